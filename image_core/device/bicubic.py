@@ -1,8 +1,8 @@
-"""Resize images on a device as Pillow does on a CPU: the same bits for 8 bits a channel, within a level for 16.
+"""Resize images as Pillow does, on a device or by the kernel: the same bits for 8 bits, within a level for 16.
 
-Pillow resizes rows, rounds, then columns, with weights in whole numbers of 2^-22. Here each pass is a matrix product.
-Dense, the matrices are no more work than one convolution of a model. float32 holds 24 bits, a product of a weight and a
-level 30: weights are split into a coarse and a fine half, whose products and sums are exact.
+Pillow resizes rows, rounds, then columns, with weights in whole numbers of 2^-22. On a device each pass is a matrix
+product. Dense, the matrices are no more work than one convolution of a model. float32 holds 24 bits, a product of a
+weight and a level 30: weights are split into a coarse and a fine half, whose products and sums are exact.
 """
 
 import functools
@@ -14,7 +14,8 @@ import torch
 from numpy.typing import NDArray
 from torch import Tensor
 
-from image_core.images import ImageArray, enlarge, to_tensor, white_of
+from image_core.device.kernel.usable import kernel
+from image_core.images import ImageArray, enlarge, peak, to_tensor, white_of
 
 WEIGHT_BITS, FINE_BITS = 22, 12
 ONE, FINE, COARSE_ONE = 1 << WEIGHT_BITS, 1 << FINE_BITS, 1 << (WEIGHT_BITS - FINE_BITS)
@@ -23,9 +24,33 @@ ONE, FINE, COARSE_ONE = 1 << WEIGHT_BITS, 1 << FINE_BITS, 1 << (WEIGHT_BITS - FI
 def enlarged(images: Sequence[ImageArray] | Tensor, size: tuple[int, int]) -> Tensor:
     """Enlarge images where they are: arrays, or a stack of them on a device. Returns (B, 3, *size) in [-1, 1]."""
     if not isinstance(images, Tensor):
-        return to_tensor([enlarge(image, *size) for image in images])
+        return to_tensor([enlarge_quickly(image, *size) for image in images])
     values = enlarge_levels(images, *size).to(memory_format=torch.channels_last)
     return values * (2 / white_of(images)) - 1
+
+
+def enlarge_quickly(image: ImageArray, height: int, width: int) -> ImageArray:
+    """Resize as `enlarge` does; by the kernel where an image of 8 bits grows."""
+    rows, columns = image.shape[:2]
+    if peak(image) != 255 or height <= rows or width <= columns or (library := kernel()) is None:
+        return enlarge(image, height, width)
+    wide = library.stretch(transposed(image), *taps(columns, width))
+    return library.stretch(transposed(wide), *taps(rows, height))
+
+
+def transposed(image: ImageArray) -> ImageArray:
+    """Return an image of 8 bits with rows and columns swapped, a whole pixel at a time."""
+    return np.ascontiguousarray(image).view("V3").swapaxes(0, 1).copy().view(np.uint8)
+
+
+@functools.lru_cache(maxsize=8)
+def taps(source: int, target: int) -> tuple[NDArray[np.int32], NDArray[np.int32]]:
+    """Return the places that each one of an enlargement is made of, and Pillow's weights of them: (target, 4) each."""
+    middle = (np.arange(target, dtype=np.float64) + 0.5) * (source / target)
+    places = np.floor(middle - 1.5) + np.arange(4)[:, None]
+    inside = places.clip(0, source - 1)
+    whole = in_whole_numbers(cubic(places - middle + 0.5) * (places == inside))
+    return np.ascontiguousarray(inside.T, np.int32), np.ascontiguousarray(whole.T, np.int32)
 
 
 def enlarge_levels(levels: Tensor, height: int, width: int) -> Tensor:
@@ -58,11 +83,15 @@ def weights(source: int, target: int, device: torch.device) -> tuple[Tensor, Ten
     step = source / target
     reach = max(step, 1.0)
     middle = (np.arange(target) + 0.5) * step
-    weight = cubic((np.arange(source)[:, None] - middle + 0.5) / reach)
-    whole = np.trunc(np.copysign(0.5, weight) + weight / weight.sum(0) * ONE)
+    whole = in_whole_numbers(cubic((np.arange(source)[:, None] - middle + 0.5) / reach))
     coarse = np.floor(whole / FINE)
     halves = np.stack([coarse, whole - coarse * FINE]).astype(np.float32)
     return cast(tuple[Tensor, Tensor], torch.from_numpy(halves).to(device).unbind())
+
+
+def in_whole_numbers(weight: NDArray[np.float64]) -> NDArray[np.float64]:
+    """Return weights, a column for each place of the result, as shares of `ONE`."""
+    return np.trunc(np.copysign(0.5, weight) + weight / weight.sum(0) * ONE)
 
 
 def cubic(distance: NDArray[np.float64]) -> NDArray[np.float64]:

@@ -17,7 +17,8 @@ from image_core.bundle import Bundle
 from image_core.color import ColorStats, fix_colors
 from image_core.device.attempts import Attempts
 from image_core.device.bicubic import enlarged
-from image_core.device.kernel.engine import replace_layers, usable_library, version_of
+from image_core.device.kernel.engine import replace_layers, version_of
+from image_core.device.kernel.usable import usable_library
 from image_core.device.memory import SMALLEST_TILE_PX, Planner, Size, Workload
 from image_core.device.precision import check_result
 from image_core.device.workers import THREADS

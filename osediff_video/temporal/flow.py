@@ -225,4 +225,4 @@ def enlarged(coarse: Motion, height: int, width: int) -> Motion:
 def in_pixels(flow: Flow, height: int, width: int) -> Flow:
     """Return a flow on its own grid, but in the pixels of one of `height` x `width`."""
     rows, columns = flow.shape[:2]
-    return flow * np.array((width / columns, height / rows), np.float32)
+    return flow * np.full((columns, 2), (width / columns, height / rows), np.float32)  # NumPy is slow with pairs

@@ -3,14 +3,12 @@
 In one pass with the kernel; where that cannot be used, in several with OpenCV, to the same levels.
 """
 
-import functools
-
 import cv2
 import numpy as np
 from numpy.typing import NDArray
 
-from image_core.device.kernel.engine import usable_library, version_of
-from image_core.device.kernel.library import Library
+from image_core.device.kernel.engine import version_of
+from image_core.device.kernel.usable import kernel
 from osediff_video.temporal.flow import Motion, in_pixels, warp_rows
 
 Fields = NDArray[np.float32]
@@ -28,8 +26,9 @@ class Course:
         if self.library is None:
             self.flow, self.share = (cv2.resize(field, (width, height)) for field in (flow, share))
         else:  # it makes the rows between these itself
-            planes = (cv2.resize(field, (width, len(share))) for field in (*cv2.split(flow), share))
-            self.planes: Fields = np.stack(list(planes))
+            self.planes = np.empty((3, len(share), width), np.float32)
+            for plane, field in zip(self.planes, (*cv2.split(flow), share), strict=True):
+                cv2.resize(np.asarray(field, np.float32), plane.shape[::-1], dst=plane)
 
     def mix(self, image: Fields, other: Fields, rows: slice, result: Fields) -> None:
         """Write some rows of the mixture of `image`, moved, and `other` to `result`, which both hold these rows alone.
@@ -42,12 +41,6 @@ class Course:
         else:
             whole, part = (np.ascontiguousarray(given, np.float32) for given in (image, other))
             self.library.carry(whole, self.planes, part, rows.start, result)
-
-
-@functools.cache
-def kernel() -> Library | None:
-    """Return the library of this machine, or None; who computes a model with it says what is wrong."""
-    return usable_library(lambda _: None)
 
 
 def way() -> str:

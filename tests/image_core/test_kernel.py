@@ -9,9 +9,9 @@ from torch import nn
 from torch.nn import functional as F
 
 from image_core.autoencoder import LiteAutoencoder, LiteAutoencoderConfig
+from image_core.device import bicubic, tuned
 from image_core.device import choice as device_choice
-from image_core.device import tuned
-from image_core.device.kernel import choice, engine
+from image_core.device.kernel import choice, engine, usable
 from image_core.device.kernel.build import SYSTEMS, build
 from image_core.device.kernel.choice import BUILT, NEEDED, Kernel, find_kernel
 from image_core.device.kernel.layers import Convolution, Normalization, Projection
@@ -20,6 +20,7 @@ from image_core.device.processor import processor_features
 from image_core.device.tuned import Tuned, write_tuned
 from image_core.errors import ModelNotFoundError
 from image_core.generator import Generator
+from image_core.images import enlarge
 from image_core.models.choice import choose_model
 from image_core.options import UpscaleOptions
 from image_core.small_unet import SmallUNet, SmallUNetConfig
@@ -43,8 +44,8 @@ def layer_of(inputs, outputs, side=3):
 
 
 @pytest.mark.parametrize("side", [1, 3])
-@pytest.mark.parametrize("channels", [(16, 16), (32, 48), (80, 64)])
-@pytest.mark.parametrize("size", [(1, 1), (2, 3), (6, 6), (7, 13), (19, 12)])
+@pytest.mark.parametrize("channels", [(16, 16), (32, 48), (80, 64), (64, 64), (16, 112)])
+@pytest.mark.parametrize("size", [(1, 1), (2, 3), (6, 6), (7, 13), (19, 12), (14, 50)])
 def test_a_convolution_is_the_sum_that_it_stands_for(library, size, channels, side):
     torch.manual_seed(0)
     layer, image = layer_of(*channels, side), torch.randn(2, channels[0], *size)
@@ -151,11 +152,31 @@ def test_all_kinds_move_an_image_alike():
     assert all(np.allclose(result, best, atol=0 if kind != "plain" else 1e-5) for kind, result in results.items())
 
 
+@pytest.mark.parametrize("channels", [(), (3,)])
+def test_pixels_that_move_together_get_the_bits_that_they_get_alone(library, channels):
+    draw = np.random.default_rng(0)
+    image, other, together, alone = draw.random((4, 20, 70, *channels), np.float32)
+    motion = draw.uniform(0.05, 0.95, (3, 20, 70)).astype(np.float32)
+    library.carry(image, motion, other, 0, together)
+    motion[1, :, 1::2] += 3
+    library.carry(image, motion, other, 0, alone)
+    assert np.array_equal(together[:, ::2], alone[:, ::2]) and not np.array_equal(together, alone)
+
+
+def test_an_image_is_enlarged_to_the_bits_of_pillow(library, monkeypatch):
+    monkeypatch.setattr(bicubic, "kernel", lambda: library)
+    draw = np.random.default_rng(0)
+    for size in [(1, 1), (1, 5), (2, 1), *draw.integers(1, 70, (200, 2))]:
+        image = draw.integers(0, 256, (*size, 3), np.uint8)[::-1]
+        height, width = (int(side * draw.choice((2, 3, 4, draw.uniform(1, 8)))) for side in size)
+        assert np.array_equal(bicubic.enlarge_quickly(image, height, width), enlarge(image, height, width))
+
+
 @pytest.mark.parametrize("content", [b"", b"no library", None])
 def test_a_library_that_cannot_be_used_is_said_and_torch_goes_on(generators, tmp_path, monkeypatch, content):
     if content is not None:
         (tmp_path / "broken.so").write_bytes(content)
-    monkeypatch.setattr(engine, "find_kernel", lambda: Kernel(tmp_path / "broken.so", "avx2"))
+    monkeypatch.setattr(usable, "find_kernel", lambda: Kernel(tmp_path / "broken.so", "avx2"))
     said = []
     assert engine.with_kernel(generators[0], said.append) == (generators[0], "none")
     assert len(said) == 1 and "torch computes" in said[0] and "install again" in said[0]

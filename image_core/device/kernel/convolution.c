@@ -6,7 +6,9 @@
 #include "product.h"
 #include "winograd.h"
 
-#define APART 16  // floats between tiles, or all would share few places of the cache
+#define USUAL 64    // channels of most layers, for which the compiler works out all places beforehand
+#define LINE 16     // floats that memory sends at once
+#define APART LINE  // floats between tiles, or all would share few places of the cache
 
 // Tiles of a group. Each group reads all weights anew, inputs x outputs, and fills the cache with its own inputs and
 // outputs: this keeps the two in proportion.
@@ -15,13 +17,18 @@ static int group(int inputs, int outputs) {
     return (tiles + ROWS - 1) / ROWS * ROWS;
 }
 
+// The sums of a tile take the place of its values as these are used up, so that a group fills half as much of the cache.
+// Floats by which the values begin later for that, and floats from one tile to the next.
+static int lead(int inputs, int wide) { return wide + (wide > inputs ? (POSITIONS - 1) * (wide - inputs) : 0); }
+static ptrdiff_t room(int inputs, int wide) { return lead(inputs, wide) + POSITIONS * inputs + APART; }
+
 // Floats that `convolve` needs for itself.
 ptrdiff_t scratch(int inputs, int outputs) {
-    return (ptrdiff_t)group(inputs, outputs) * (POSITIONS * (inputs + padded(outputs)) + 2 * APART) + POSITIONS * inputs;
+    return group(inputs, outputs) * room(inputs, padded(outputs)) + POSITIONS * inputs;
 }
 
 // Turn 8x8 values, whose rows lie `row` apart, into [position][inputs].
-static void gather(const float *values, ptrdiff_t row, int inputs, float *turned) {
+INLINE void gather(const float *values, ptrdiff_t row, int inputs, float *turned) {
     for (int c = 0; c < inputs; c += LANES) {
         lanes half[POSITIONS], line[VALUES];
         for (int j = 0; j < VALUES; j++) {
@@ -48,8 +55,17 @@ static void gather_edge(const float *image, int height, int width, int top, int 
     gather(copy, VALUES * inputs, inputs, turned);
 }
 
+// Have memory send a pixel, and its like in `count` tiles of a row, while the processor multiplies.
+INLINE void ask_ahead(const float *image, int height, int width, int channels, int top, int left, int count) {
+    if (top < 0 || top >= height) return;
+    for (; count > 0 && left < width; count--, left += RESULTS) {
+        const float *pixel = image + ((ptrdiff_t)top * width + left) * channels;
+        for (int c = 0; c < channels; c += LINE) __builtin_prefetch(pixel + c, 0, 2);
+    }
+}
+
 // Turn sums, [position][padded outputs], into rows x columns results, and add bias, SiLU and `added`.
-static void finish(const float *sums, int outputs, const float *bias, int with_silu, const float *added, float *output,
+INLINE void finish(const float *sums, int outputs, const float *bias, int with_silu, const float *added, float *output,
                    ptrdiff_t row, int rows, int columns) {
     for (int k = 0; k < outputs; k += LANES) {
         lanes half[VALUES * RESULTS], line[VALUES], offset = load(bias + k);
@@ -59,25 +75,23 @@ static void finish(const float *sums, int outputs, const float *bias, int with_s
         }
         for (int i = 0; i < rows; i++) {
             to_results(half + i * VALUES, line, 1);
-            for (int j = 0; j < columns; j++) {
+            for (int j = 0; j < RESULTS; j++) line[j] += offset;
+            if (with_silu)
+                for (int j = 0; j < RESULTS; j++) line[j] = silu(line[j]);
+            for (int j = 0; j < RESULTS; j++) {
                 ptrdiff_t place = i * row + j * outputs + k;
-                lanes result = line[j] + offset;
-                if (with_silu) result = silu(result);
-                if (added) result += load(added + place);
-                store(output + place, result);
+                if (j < columns) store(output + place, added ? line[j] + load(added + place) : line[j]);
             }
         }
     }
 }
 
-// Compute the rows of tiles from `first` to before `last` of one image.
-//
-// inputs, outputs: channels, multiples of 16. weights: at each position as product.h has them. added: like output, or NULL; may be the output.
-void convolve(const float *image, int height, int width, int inputs, int outputs, const float *weights,
-              const float *bias, int with_silu, const float *added, float *output, int first, int last, float *scratch) {
+INLINE void in_groups(const float *image, int height, int width, int inputs, int outputs, const float *weights,
+                      const float *bias, int with_silu, const float *added, float *output, int first, int last,
+                      float *scratch) {
     int across = (width + RESULTS - 1) / RESULTS, wide = padded(outputs), most = group(inputs, outputs);
-    ptrdiff_t apart = (ptrdiff_t)POSITIONS * inputs + APART, sums_apart = (ptrdiff_t)POSITIONS * wide + APART;
-    float *tiles = scratch, *sums = tiles + most * apart, *copy = sums + most * sums_apart;
+    ptrdiff_t apart = room(inputs, wide);
+    float *sums = scratch, *tiles = sums + lead(inputs, wide), *copy = sums + most * apart;
     ptrdiff_t end = (ptrdiff_t)last * across;
     for (ptrdiff_t start = (ptrdiff_t)first * across; start < end; start += most) {
         int count = end - start < most ? (int)(end - start) : most;
@@ -88,18 +102,35 @@ void convolve(const float *image, int height, int width, int inputs, int outputs
             else
                 gather_edge(image, height, width, top, left, inputs, tiles + t * apart, copy);
         }
-        for (int position = 0; position < POSITIONS; position++)
+        int y = (int)(start / across) * RESULTS, x = (int)(start % across) * RESULTS;
+        for (int position = 0; position < POSITIONS; position++) {
+            // a little at each position: what the next group gathers and this one has not, and where this one ends
+            int i = position / VALUES, j = position % VALUES;
+            if (j < RESULTS) ask_ahead(image, height, width, inputs, y + i - 1, x + most * RESULTS + j + 1, most);
+            if (j < RESULTS && i >= 2) ask_ahead(output, height, width, outputs, y + i - 2, x + j, count);
             for (int k = 0; k < wide; k += PANEL)
                 for (int t = 0; t < count; t += ROWS)
                     multiply(tiles + t * apart + position * inputs, apart, weights + ((ptrdiff_t)position * wide + k) * inputs,
-                             inputs, sums + t * sums_apart + position * wide + k, sums_apart);
+                             inputs, sums + t * apart + position * wide + k, apart);
+        }
         for (int t = 0; t < count; t++) {
             int top = (int)((start + t) / across) * RESULTS, left = (int)((start + t) % across) * RESULTS;
             int rows = height - top < RESULTS ? height - top : RESULTS;
             int columns = width - left < RESULTS ? width - left : RESULTS;
             ptrdiff_t place = ((ptrdiff_t)top * width + left) * outputs;
-            finish(sums + t * sums_apart, outputs, bias, with_silu, added ? added + place : 0, output + place,
+            finish(sums + t * apart, outputs, bias, with_silu, added ? added + place : 0, output + place,
                    (ptrdiff_t)width * outputs, rows, columns);
         }
     }
+}
+
+// Compute the rows of tiles from `first` to before `last` of one image.
+//
+// inputs, outputs: channels, multiples of 16. weights: at each position as product.h has them. added: like output, or NULL; may be the output.
+void convolve(const float *image, int height, int width, int inputs, int outputs, const float *weights,
+              const float *bias, int with_silu, const float *added, float *output, int first, int last, float *scratch) {
+    if (inputs == USUAL && outputs == USUAL)
+        in_groups(image, height, width, USUAL, USUAL, weights, bias, with_silu, added, output, first, last, scratch);
+    else
+        in_groups(image, height, width, inputs, outputs, weights, bias, with_silu, added, output, first, last, scratch);
 }

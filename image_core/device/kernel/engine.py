@@ -2,15 +2,14 @@
 
 from collections.abc import Callable
 
-import torch
 from torch import nn
 
 from image_core.autoencoder import LiteAutoencoder
 from image_core.device.free_memory import free_ram
-from image_core.device.kernel.choice import find_kernel
 from image_core.device.kernel.layers import Convolution, Projection, fits
-from image_core.device.kernel.library import CHANNELS, Library
+from image_core.device.kernel.library import Library
 from image_core.device.kernel.lite import KernelAutoencoder, KernelLayer, is_covered
+from image_core.device.kernel.usable import usable_library
 from image_core.generator import Generator, KLAutoencoder
 from image_core.small_unet import ResidualLayer
 from image_core.upscaler import Upscaler
@@ -53,34 +52,9 @@ def bytes_for(network: nn.Module) -> float:
     )
 
 
-def usable_library(report: Callable[[str], None]) -> Library | None:
-    """Return the library for this processor, tried; None where it cannot be used, of which `report` is told."""
-    kernel = find_kernel()
-    try:
-        if kernel is None:
-            raise OSError("none was built for this processor")
-        library = Library(kernel)
-        check(library)
-    except (OSError, AttributeError, ArithmeticError) as error:
-        report(
-            f"the kernel's library cannot be used ({error}), so torch computes, more slowly; install again to mend it"
-        )
-        return None
-    return library
-
-
 def version_of(library: Library) -> str:
     """Return what decides how the kernel rounds."""
     return f"{VERSION} plain" if library.kind == "plain" else str(VERSION)
-
-
-def check(library: Library) -> None:
-    """Compute one layer and compare it with torch's. Raises ArithmeticError for a library that computes wrong."""
-    layer = nn.Conv2d(CHANNELS, CHANNELS, 3, padding=1)
-    image = torch.arange(CHANNELS * 80.0).sin().view(1, CHANNELS, 8, 10)
-    with torch.no_grad():
-        if not torch.allclose(Convolution(layer, library)(image), layer(image), atol=1e-3):
-            raise ArithmeticError("it computes wrong results")
 
 
 def replace_layers(parent: nn.Module, library: Library) -> None:

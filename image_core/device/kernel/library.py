@@ -121,10 +121,19 @@ class Library:
             place(other), place(result), first, first + len(other),
         )  # fmt: skip
 
+    def stretch(self, image: NDArray[Any], sources: NDArray[np.int32], weights: NDArray[np.int32]) -> NDArray[np.uint8]:
+        """Return an image of bytes with as many rows as there are `sources` and `weights`; see resizing.c."""
+        result = np.empty((len(sources), *image.shape[1:]), np.uint8)
+        self._functions.stretch(
+            place(image, np.uint8), ctypes.c_ssize_t(image[0].size), place(sources, np.int32), place(weights, np.int32),
+            place(result, np.uint8), len(result),
+        )  # fmt: skip
+        return result
 
-def place(array: NDArray[Any]) -> ctypes.c_void_p:
+
+def place(array: NDArray[Any], kind: type = np.float32) -> ctypes.c_void_p:
     """Return where the numbers of an array begin, which must follow each other."""
-    assert array.flags.c_contiguous and array.dtype == np.float32
+    assert array.flags.c_contiguous and array.dtype == kind
     return ctypes.c_void_p(array.ctypes.data)
 
 

@@ -50,7 +50,7 @@ class KernelAutoencoder(nn.Module):
         features = from_blocks(self.from_latent(latent), self.growth, self.library)
         blocks = to_blocks(image, self.skip_px, self.library)
         features = self.decoder(self.from_image(blocks, into=features))
-        return clamped(from_blocks(self.to_patch(features), self.skip_px, self.library).add_(image))
+        return clamped(from_blocks(self.to_patch(features, into=blocks), self.skip_px, self.library))
 
 
 class KernelBlock(nn.Module):

@@ -27,9 +27,21 @@ INLINE whole split(lanes *place, int size) {
 }
 
 // Weights of four pixels in a row for a place `way` after the second: Keys 1981, with the -0.75 that OpenCV has too.
-INLINE four cubic(float way) {
-    const four cube = {-0.75f, 1.25f, -1.25f, 0.75f}, square = {1.5f, -2.25f, 1.5f, -0.75f}, line = {-0.75f, 0, 0.75f, 0};
-    return fused_four(fused_four(fused_four(cube, way, square), way, line), way, (four){0, 1, 0, 0});
+static const four CUBE = {-0.75f, 1.25f, -1.25f, 0.75f}, SQUARE = {1.5f, -2.25f, 1.5f, -0.75f};
+static const four SLOPE = {-0.75f, 0, 0.75f, 0}, START = {0, 1, 0, 0};
+
+INLINE four cubic(float way) { return fused_four(fused_four(fused_four(CUBE, way, SQUARE), way, SLOPE), way, START); }
+
+// One of those weights, for several places.
+INLINE lanes cubic_of(int tap, lanes way) {
+    return fused(fused(fused(CUBE[tap], way, SQUARE[tap]), way, SLOPE[tap]), way, START[tap]);
+}
+
+// The channels of LANES pixels fill as many vectors: give each number of one of these what its pixel has.
+INLINE lanes for_channels(lanes of_pixels, int channels, int vector) {
+    lanes result;
+    for (int i = 0; i < LANES; i++) result[i] = of_pixels[(vector * LANES + i) / channels];
+    return result;
 }
 
 // Add up 4 x 4 pixels, whose rows lie `row` apart. Of one channel the first of the result counts.
@@ -50,6 +62,26 @@ INLINE four added_up(const float *from, ptrdiff_t row, int channels, four across
     return fused_four(__builtin_shufflevector(c, c, 1, 2, 3, 3), across[3], sum);
 }
 
+// Mix LANES pixels that come from beside each other, as most do: the sums of `added_up` in its order, for all at once.
+INLINE void mix_abreast(const float *from, ptrdiff_t row, int channels, lanes x, lanes y, lanes share,
+                        const float *other, float *result) {
+#pragma unroll 3
+    for (int vector = 0; vector < channels; vector++, from += LANES, other += LANES, result += LANES) {
+        lanes sums[TAPS] = {}, across[TAPS];
+        for (int i = 0; i < TAPS; i++) {
+            lanes down = for_channels(cubic_of(i, y), channels, vector);
+            across[i] = for_channels(cubic_of(i, x), channels, vector);
+            for (int j = 0; j < TAPS; j++) sums[j] = fused(load(from + i * row + j * channels), down, sums[j]);
+        }
+        lanes moved = sums[0] * across[0];
+        if (channels == 1)
+            moved = (moved + sums[1] * across[1]) + (sums[2] * across[2] + sums[3] * across[3]);
+        else
+            for (int j = 1; j < TAPS; j++) moved = fused(sums[j], across[j], moved);
+        store(result, load(other) + for_channels(share, channels, vector) * (moved - load(other)));
+    }
+}
+
 // Copy 4 x 4 pixels from over the edge, where the image goes on as it ends.
 static void copy_edge(const float *image, int height, int width, int channels, int top, int left, float *near) {
     for (int i = 0; i < TAPS; i++)
@@ -61,6 +93,7 @@ static void copy_edge(const float *image, int height, int width, int channels, i
 
 INLINE void mix(const float *image, int height, int width, int channels, const float *motion, int rows,
                 const float *other, float *result, int first, int last) {
+    ptrdiff_t line = (ptrdiff_t)width * channels;
     lanes numbers, share, x, y;
     for (int i = 0; i < LANES; i++) numbers[i] = i;
     for (int row = first; row < last; row++) {
@@ -75,10 +108,17 @@ INLINE void mix(const float *image, int height, int width, int channels, const f
             y = on_the_way(load_some(here + plane, count), load_some(next + plane, count), way) + row;
             share = on_the_way(load_some(here + 2 * plane, count), load_some(next + 2 * plane, count), way);
             whole left = split(&x, width) - 1, top = split(&y, height) - 1;
+            whole astray = (left - __builtin_convertvector(numbers, whole) - left[0]) | (top - top[0]);
+            int is_inside = left[0] >= 0 && top[0] >= 0 && left[LANES - 1] + TAPS <= width && top[0] + TAPS <= height;
+            if (count == LANES && is_inside && !__builtin_reduce_or(astray)) {
+                mix_abreast(image + top[0] * line + left[0] * channels, line, channels, x, y, share, other, result);
+                other += LANES * channels, result += LANES * channels;
+                continue;
+            }
             for (int i = 0; i < count; i++, other += channels, result += channels) {
                 float near[TAPS * TAPS * 3];
                 const float *from = image + ((ptrdiff_t)top[i] * width + left[i]) * channels;
-                ptrdiff_t apart = (ptrdiff_t)width * channels;
+                ptrdiff_t apart = line;
                 if (left[i] < 0 || top[i] < 0 || left[i] + TAPS > width || top[i] + TAPS > height) {
                     copy_edge(image, height, width, channels, top[i], left[i], near);
                     from = near, apart = TAPS * channels;

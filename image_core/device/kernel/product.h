@@ -7,6 +7,7 @@
 #define ROWS 6  // multiplied at once: with two vectors each they fill the registers
 #endif
 #define PANEL (2 * LANES)
+#define AHEAD 512  // floats: the weights of a layer are more than the near caches hold
 
 static inline int padded(int outputs) { return (outputs + PANEL - 1) / PANEL * PANEL; }
 
@@ -14,7 +15,9 @@ static inline int padded(int outputs) { return (outputs + PANEL - 1) / PANEL * P
 static inline void multiply(const float *rows, ptrdiff_t apart, const float *weights, int inputs, float *sums,
                             ptrdiff_t sums_apart) {
     lanes left[ROWS] = {}, right[ROWS] = {};
+#pragma unroll 4
     for (int c = 0; c < inputs; c++, weights += PANEL) {
+        __builtin_prefetch(weights + AHEAD);
         lanes a = load(weights), b = load(weights + LANES);
         for (int i = 0; i < ROWS; i++) {
             lanes value = rows[i * apart + c];
