@@ -57,7 +57,9 @@ def test_lite_predicts_nearly_the_noise_that_its_own_unet_does():
     ids=str,
 )
 def test_every_engine_gives_torchs_image_with_it(module, settings):
-    pytest.importorskip(module)
+    package = pytest.importorskip(module)
+    if module == "ncnn" and not package.get_gpu_count():
+        pytest.skip("no driver for Vulkan")
     low = np.random.default_rng(0).integers(0, 256, (9, 13, 3), np.uint8)
     low = np.kron(low, np.ones((5, 5, 1), np.uint8))
     exact, other = (load_upscaler("lite", device="cpu", **one) for one in ({"engine": "torch"}, settings))
