@@ -12,7 +12,6 @@ from torch import Tensor
 
 from image_core.autoencoder import LATENT_PX
 from image_core.color import ColorStats, fix_colors
-from image_core.degradation import left_on_print, shares
 from image_core.device.attempts import Attempts
 from image_core.device.bicubic import enlarged
 from image_core.device.memory import Size, Workload
@@ -35,6 +34,8 @@ from image_core.images import (
 )
 from image_core.network_pass import NetworkPass
 from image_core.options import UpscaleOptions
+from image_core.places.degradation import shares
+from image_core.places.small_print import left_on_print, with_less_on_print
 from image_core.prompts.embedding import Prompts
 from image_core.prompts.prompter import Prompter, negative_embedding
 
@@ -60,7 +61,7 @@ class Upscaler(Attempts):
     kernel: version of the kernel that computes in torch's place; see image_core/device/kernel. spares_print: small
         print is left nearly as it came; work that earlier releases began goes on without. before_light_unet: reads the
         model again, with the UNet that its light one stands for, since such work was begun with that; None where it
-        has no other.
+        has no other. name: of its bundle.
 
     Threads may share one. `progress` may be set to a function that is called with the share of the present batch that
     is done, 0 to 1.
@@ -70,7 +71,7 @@ class Upscaler(Attempts):
     """
 
     kernel = color_fix = advised_fix = "none"
-    identity = former_identity = ""
+    name = identity = former_identity = ""
     generative = False
     spares_print = True
     before_light_unet: "Callable[[], Upscaler] | None" = None
@@ -304,7 +305,7 @@ class Upscaler(Attempts):
         result = crop(self.network(load).decoded(latent, padded), *size)
         check(result)
         reference = crop(padded, *size)  # already there: the input is not copied to the device twice
-        result = result if left is None else torch.lerp(reference.to(result), result, left.to(result))
+        result = result if left is None else with_less_on_print(result, reference, left)
         return fix_colors(result, reference, self.color_fix, tones, self.options.keep_tones)
 
     def embedding_for(self, image: Tensor) -> Tensor:

@@ -183,7 +183,7 @@ def upscaled(
         related = with_first_texts(related, upscaler.prompter, plan.height, plan.width)
     if fuse:
         device = None if upscaler.device.type == "cpu" else upscaler.device
-        related = with_neighbours(related, plan.height, plan.width, length, device)
+        related = with_neighbours(related, plan.height, plan.width, length, device, upscaler.name)
     one_thread = upscaler.device.type == "mps"  # two at once end the process there, in torch 2.14
     if not (one_thread and (fuse or upscaler.prompter is not None or plan.options.flow != "dis")):
         related = overlapped(related, sizes.related, watched)

@@ -32,6 +32,7 @@ def wheel(tmp_path_factory):
 def sources():
     """Return what a wheel must hold: modules, recipes, embedded weights, the kernel and the marks of typed packages."""
     files = {path for package in PACKAGES for path in (ROOT / package).rglob("*.py")}
+    files |= {path for package in ("image_core", "osediff_video") for path in (ROOT / package).rglob("*.safetensors")}
     files |= {path for path in (ROOT / "image_core" / "weights").rglob("*") if path.is_file()}
     kernel = ROOT / "image_core" / "device" / "kernel"
     files |= {*kernel.glob("*.[ch]"), *(kernel / "built").iterdir()}

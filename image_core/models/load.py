@@ -283,7 +283,7 @@ def _read_upscaler(
         negative=negative,
         report=report,
     )
-    upscaler.kernel = kernel
+    upscaler.kernel, upscaler.name = kernel, bundle.config.name
     if isinstance(generator.unet, LightUNet):
         given = bundle, options, device, dtype, autoencoder_dtype, report, engine
         upscaler.before_light_unet = cache(partial(_read_upscaler, *given, light=False))

@@ -43,7 +43,7 @@ def mix_models(first: Bundle, second: Bundle, share: float, out: Path, card: dic
     with new_bundle(out) as part:
         for name in first.config.files:  # nothing else: what is not listed was not verified
             if name == INT8_FILE or name.startswith(f"{LIGHT_UNET}."):
-                continue  # of other weights: train/int8.py and train/light_unet.py make those of the mixture
+                continue  # of other weights: train/int8.py and train/small_networks make those of the mixture
             (part / name).parent.mkdir(parents=True, exist_ok=True)
             shutil.copyfile(first.path / name, part / name)
         for name in MIXED:

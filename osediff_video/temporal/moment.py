@@ -7,6 +7,7 @@ learnt, so nothing is invented.
 
 from collections.abc import Sequence
 from dataclasses import dataclass
+from typing import cast
 
 import cv2
 import numpy as np
@@ -14,7 +15,10 @@ from numpy.typing import NDArray
 
 from image_core.images import ImageArray, enlarge
 from osediff_video.temporal.flow import dis_flow, positions
-from osediff_video.temporal.fusion import Luma, luma_of, sharpened, with_change
+from osediff_video.temporal.luma import Luma, luma_of, with_change
+
+LENS_BLUR = 0.1
+"""How much of its finest detail a source is taken to have lost before it was sampled."""
 
 ROUNDS = 20
 LEAST_ALIKE = 0.9
@@ -78,6 +82,11 @@ def seen_by(frame: ImageArray, reference: ImageArray, moment: Luma) -> Look | No
     expected = SAME_LEVELS**2 + SAME_PX**2 * cv2.GaussianBlur(slopes, (0, 0), 2)
     share = np.exp(-cv2.GaussianBlur(apart * apart, (0, 0), 2) / (2 * expected))
     return Look(sharpened(luma), matrix, share * cv2.warpAffine(np.ones_like(luma), matrix, size, flags=there))
+
+
+def sharpened(seen: Luma) -> Luma:
+    """Return what a frame would show without the blur of its lens."""
+    return cast(Luma, cv2.addWeighted(seen, 1 + LENS_BLUR, cv2.GaussianBlur(seen, (0, 0), 0.8), -LENS_BLUR, 0))
 
 
 def explain(estimate: Luma, look: Look, lacking: Luma, weight: Luma) -> None:

@@ -1,21 +1,31 @@
 """Let the model start from what all frames of a shot so far tell, in place of the plain enlargement of each."""
 
-from collections.abc import Iterable, Iterator
+import math
+import sys
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
-from typing import Any
 
 import cv2
 import numpy as np
 import torch
+from torch import Tensor
 
+from image_core.device.bicubic import enlarge_levels, enlarge_quickly
+from image_core.device.transfer import upload
 from image_core.drafts import AnyImage
-from image_core.images import enlarge
+from image_core.images import ImageArray, white_of
 from image_core.upscaler import Upscaler
 from osediff_video.options import VideoOptions
-from osediff_video.temporal import fusion, fusion_on_device
 from osediff_video.temporal.blend import WARMUP_FRAMES
-from osediff_video.temporal.flow import Motion
-from osediff_video.temporal.steps import Step
+from osediff_video.temporal.clues import clues_of, same_scene
+from osediff_video.temporal.flow import Motion, dis_flow
+from osediff_video.temporal.fusion import MOST_SCALE, Estimate, begun, carried
+from osediff_video.temporal.fusion_network import FusionNetwork, learnt
+from osediff_video.temporal.luma import luma_of, with_change
+from osediff_video.temporal.on_device import rounded
+from osediff_video.temporal.planes import as_array, as_planes, resized
+from osediff_video.temporal.steps import Step, steps
+from osediff_video.types import Frame
 
 LEAD_FRAMES = 2 * WARMUP_FRAMES
 """Frames before a segment that its images depend on: for the estimate of the first one that the blend looks at."""
@@ -37,44 +47,91 @@ def fuses(options: VideoOptions, upscaler: Upscaler) -> bool:
     return options.temporal != "off" and not options.realtime and upscaler.does_without_unet
 
 
-def for_blend(motion: Motion) -> Motion:
+def for_blend(motion: Motion, earlier: Motion | None) -> Motion:
     """Return the motion with less confidence where something moved, unless there is noise.
 
-    Frames that are enlarged from each other agree already, and an image loses sharpness when it is moved.
+    Frames that are enlarged from each other agree already, and an image loses sharpness when it is moved. Where
+    the scene is lost since the `earlier` motion, its detail would stay as a ghost: there is less confidence too.
     """
     moved = np.clip(np.hypot(*cv2.split(motion.flow)) / MOVED_PX, 0, 1)
     quiet = 1 - np.clip((motion.noise - QUIET[0]) / (QUIET[1] - QUIET[0]), 0, 1)
-    return replace(motion, confidence=motion.confidence * (1 - LESS_BLEND * quiet * moved).astype(np.float32))
+    lost = max(0, same_scene(earlier) - same_scene(motion)) if earlier else 0
+    share = (1 - lost) * (1 - LESS_BLEND * quiet * moved)
+    return replace(motion, confidence=motion.confidence * share.astype(np.float32))
 
 
 def with_neighbours(
-    related: Iterable[Step], height: int, width: int, segment_frames: int, device: torch.device | None = None
+    related: Iterable[Step],
+    height: int,
+    width: int,
+    segment_frames: int,
+    device: torch.device | None = None,
+    model: str = "",
 ) -> Iterator[Step]:
-    """Give every step its start, (height, width, 3): an array, or a tensor on a device.
+    """Give every step its start, (height, width, 3): an array, or a tensor on a device. model: the name of who gets it.
 
     Before every segment an estimate begins anew, some frames before it is used, so that a segment's images depend on
     nothing older, wherever reading began. It changes where the blend's warm-up begins, as whoever resumes sees it.
     """
-    estimate = warm = None
-    way = fusion_on_device if device else fusion  # the same functions, of tensors or arrays
-
-    def following(known: Any, step: Step, plain: AnyImage, alone: Any) -> Any:
-        """Return the next estimate. An equal input keeps it bit for bit; a cut begins anew, with `alone`."""
-        if known is not None and step.same:
-            return known
-        if known is None or step.motion is None:
-            return alone
-        return way.carried(known, alone, plain, step.motion)
-
+    network = learnt(model, device or torch.device("cpu"))
+    estimate = warm = earlier = None
+    before: ImageArray | None = None
     for step in related:
         left = segment_frames - step.position % segment_frames
         if left == WARMUP_FRAMES:
             estimate, warm = warm, None
-        image = step.frame.image
-        plain = fusion_on_device.enlarged(image, height, width, device) if device else enlarge(image, height, width)
-        alone = way.begun(image, plain)
-        estimate = following(estimate, step, plain, alone)
-        if WARMUP_FRAMES < left <= LEAD_FRAMES:
-            warm = following(warm, step, plain, alone)
-        start, motion = way.with_detail(plain, estimate, alone), step.motion
-        yield replace(step, start=start, motion=motion and for_blend(motion))
+        with torch.inference_mode():
+            plain = enlarged(step.frame.image, height, width, device)
+            following = follower(network, step, before, plain)
+            estimate = following(estimate)
+            if WARMUP_FRAMES < left <= LEAD_FRAMES:
+                warm = following(warm)
+            start = with_detail(plain, estimate.shown)
+        yield replace(step, start=start, motion=step.motion and for_blend(step.motion, earlier))
+        before, earlier = step.frame.image, step.motion
+
+
+def starts_of(shot: Iterable[ImageArray], height: int, width: int) -> list[ImageArray]:
+    """Return what a model would start from for each image of one shot."""
+    related = steps((Frame(image, number) for number, image in enumerate(shot)), 0, dis_flow)
+    return [step.source for step in with_neighbours(related, height, width, segment_frames=sys.maxsize)]
+
+
+def follower(
+    network: FusionNetwork, step: Step, before: ImageArray | None, plain: AnyImage
+) -> Callable[[Estimate | None], Estimate]:
+    """Return what takes an estimate on to a step. An equal input keeps it bit for bit; a cut begins anew."""
+    image = step.frame.image
+    height, width = (min(plain.shape[axis], MOST_SCALE * image.shape[axis]) for axis in (0, 1))
+    luma = resized(luma_there(plain), (height, width))
+    if before is None or step.motion is None:
+        return lambda last: last if last and step.same else begun(luma)
+    scale = math.sqrt(height * width / math.prod(image.shape[:2]))
+    clues = [as_planes(part, luma.device) for part in clues_of(luma_of(before), luma_of(image), step.motion, scale)]
+    return lambda last: carried(network, last, luma, *clues) if last else begun(luma)
+
+
+def enlarged(image: ImageArray, height: int, width: int, device: torch.device | None) -> AnyImage:
+    """Return an image enlarged by itself: an array, or a tensor on a device."""
+    if device is None:
+        return enlarge_quickly(image, height, width)
+    there = upload([image], device)
+    return enlarge_levels(there, height, width)[0].permute(1, 2, 0).to(there.dtype)
+
+
+def luma_there(image: AnyImage) -> Tensor:
+    """Return the luma of an image where that is, (1, 1, H, W) from 0 to 255; in its whole levels, as OpenCV's."""
+    if not isinstance(image, Tensor):
+        return as_planes(luma_of(image))
+    red, green, blue = image.float()[None, None].unbind(-1)
+    return (0.299 * red + 0.587 * green + 0.114 * blue).round() * (255 / white_of(image))
+
+
+def with_detail(plain: AnyImage, detail: Tensor | None) -> AnyImage:
+    """Return an image with more in its luma. detail: (1, 1, H, W) of any size, in levels of 255."""
+    if detail is None:
+        return plain
+    detail = resized(detail, plain.shape[:2])
+    if not isinstance(plain, Tensor):
+        return with_change(plain, as_array(detail))
+    return rounded(plain.float() + detail[0, 0, ..., None] * (white_of(plain) / 255), plain)

@@ -6,7 +6,6 @@ import pytest
 import torch
 
 from image_core.color import TONE_BLOCK_PX, keep_tones, tones
-from image_core.degradation import degradation, shares
 from image_core.device.memory import Planner
 from image_core.errors import CheckpointError
 from image_core.generator import predict_clean
@@ -14,6 +13,7 @@ from image_core.images import enlarge, to_images, to_tensor
 from image_core.models.load import load_generator, load_upscaler
 from image_core.models.official import import_official
 from image_core.options import UpscaleOptions
+from image_core.places.degradation import degradation, shares
 from image_core.prompts.embedding import Prompts
 from tests.support.tiny_lite import sample_images, upscaler
 

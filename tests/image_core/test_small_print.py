@@ -6,8 +6,8 @@ import pytest
 import torch
 from PIL import Image, ImageDraw, ImageFont
 
-from image_core.degradation import LEFT_ON_PRINT, left_on_print
-from image_core.images import enlarge
+from image_core.images import enlarge, to_tensor
+from image_core.places.small_print import LEFT_ON_PRINT, left_on_print, small_print, with_less_on_print
 from osediff_video import load_upscaler
 
 WORDS = "Total: 4,827.50 EUR (19 %) Ingredients: water"
@@ -40,7 +40,16 @@ def noise(sigma=0.0):
     return small(np.clip(128 + 50 * values / values.std(), 0, 255).astype(np.uint8))
 
 
-@pytest.mark.parametrize("page", [letters(), letters(28, 235, 25)], ids=["ink", "light on dark"])
+PAGES = {
+    "ink": letters(),
+    "light on dark": letters(28, 235, 25),
+    "pale": letters(20, 120, 200),
+    "tiny": letters(14),
+    "on its side": np.rot90(letters()),
+}
+
+
+@pytest.mark.parametrize("page", PAGES.values(), ids=PAGES)
 def test_little_of_the_model_is_left_on_small_print(page):
     left = left_on_print([page], (4 * SIDE, 4 * SIDE))
     assert left.shape == (1, 1, 4 * SIDE, 4 * SIDE) and left.min() >= LEFT_ON_PRINT - 1e-6 and left.mean() < 0.5
@@ -53,7 +62,20 @@ def test_everything_else_gets_all_of_it(image):
 
 
 def test_large_letters_get_nearly_all_of_it():
-    assert left_on_print([letters(70)], (4 * SIDE, 4 * SIDE)).mean() > 0.9
+    assert small_print(to_tensor([letters(70)])).mean() < 0.1
+
+
+def test_a_single_line_is_found_to_its_ends():
+    page = Image.new("L", (4 * SIDE, 4 * SIDE), 245)
+    ImageDraw.Draw(page).text((32, 122), "Platform 9 departs", 30, ImageFont.load_default(22))
+    found = small_print(to_tensor([small(np.asarray(page))]))[0, 0]
+    assert found[8, 2:13].min() > 0.9 and found[:4].max() == 0
+
+
+def test_less_is_taken_wherever_there_is_print_and_nowhere_else():
+    (result, plain), left = torch.rand(2, 2, 3, 300, 500), torch.ones(2, 1, 300, 500)
+    left[0, 0, 120:140, 30:50], left[1, 0, -1, -1] = 0.1, 0.5
+    assert torch.allclose(torch.lerp(plain, result, left), with_less_on_print(result, plain, left))
 
 
 def test_what_is_hardly_enlarged_gets_all_of_it():

@@ -11,9 +11,9 @@ from image_core.bundle import LIGHT_UNET, read_bundle, write_config
 from image_core.models.catalogue import find_model
 from osediff_video import load_upscaler
 from tests.support.train_recipes import write_images
-from train import light_unet
 from train.data.pool import HIGHS, LOWS, MOMENTS, pool_folder
 from train.settings.read import load_recipe
+from train.small_networks import light_unet
 
 RECIPE = "train/recipes/lite-fused.toml"
 

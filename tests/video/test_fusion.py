@@ -8,13 +8,14 @@ import pytest
 import torch
 
 from image_core.images import enlarge
+from osediff_video import load_upscaler, upscale_frames
 from osediff_video.job.begun import taken_over
 from osediff_video.job.manifest import Manifest
 from osediff_video.metrics.image import luma, psnr
 from osediff_video.options import VideoOptions
+from osediff_video.temporal import fusion, fusion_network, moving, planes
 from osediff_video.temporal.blend import WARMUP_FRAMES
-from osediff_video.temporal.flow import Motion, dis_flow
-from osediff_video.temporal.fusion import Estimate, begun, trusted, with_detail
+from osediff_video.temporal.flow import dis_flow
 from osediff_video.temporal.neighbours import LEAD_FRAMES, fuses, with_neighbours
 from osediff_video.temporal.steps import steps
 from osediff_video.types import Frame
@@ -38,10 +39,10 @@ def small(image):
     return cv2.resize(image, (WIDTH // SCALE, HEIGHT // SCALE), interpolation=cv2.INTER_AREA)
 
 
-def started(images, segment=1000, first=0, cuts=(0,), size=(HEIGHT, WIDTH), device=None):
+def started(images, segment=1000, first=0, cuts=(0,), size=(HEIGHT, WIDTH), device=None, model=""):
     """What the model would start from."""
     frames = [Frame(image, n, cut=n in cuts) for n, image in enumerate(images, first)]
-    return [s.start for s in with_neighbours(steps(frames, first, dis_flow), *size, segment, device)]
+    return [s.start for s in with_neighbours(steps(frames, first, dis_flow), *size, segment, device, model)]
 
 
 def gain(start, low, truth):
@@ -121,28 +122,87 @@ def still(page):
     return [shown(page, 0, 0)] * 6
 
 
-@pytest.mark.parametrize("scene", [fade, flash, other_scene, overlay, shake, passing, before_a_grid, still])
-def test_no_scene_is_worse_than_its_plain_enlargement(page, scene):
+def zoom(page):
+    views = (cv2.getRotationMatrix2D((100, 100), 0, 1.04**n) for n in range(7))
+    return [cv2.warpAffine(page, view, (WIDTH, HEIGHT), flags=cv2.INTER_CUBIC) for view in views]
+
+
+def letterbox(page):
+    return [np.pad(frame[30:-30], ((30, 30), (0, 0), (0, 0))) for frame in hand_held(page, 5)]
+
+
+@pytest.fixture(scope="module", params=fusion_network.MODELS)
+def model(request):
+    return load_upscaler(request.param)
+
+
+SCENES = fade, flash, other_scene, overlay, shake, passing, before_a_grid, still, zoom, letterbox
+
+
+@pytest.mark.parametrize("scene", SCENES)
+def test_no_frame_of_any_scene_is_worse_for_its_neighbours(page, scene, model):
     truths = scene(page)
     lows = [small(truth) for truth in truths]
-    gains = [gain(*parts) for parts in zip(started(lows), lows, truths, strict=True)]
-    assert min(gains) > -0.05, gains
+    fused, alone = (list(upscale_frames(lows, model=model, video=VideoOptions(fuse=on))) for on in (True, False))
+    gains = [psnr(luma(a), luma(t)) - psnr(luma(b), luma(t)) for a, b, t in zip(fused, alone, truths, strict=True)]
+    assert np.array_equal(fused[0], alone[0]) and min(gains) > -0.05, gains
 
 
-def test_nothing_is_trusted_beside_what_moves_otherwise():
-    flow = np.zeros((40, 60, 2), np.float32)
-    flow[:, 30:] = 1.5
-    share = trusted(Motion(flow, np.ones((40, 60), np.float32)), flow)
-    assert share[:, 28:32].max() < 0.01 and share[:, :20].min() > 0.99 and share[:, 40:].min() > 0.99
+@pytest.mark.parametrize("name", fusion_network.MODELS)
+def test_a_long_shot_does_not_drift(page, name):
+    truths = 12 * [shown(page, 3 * np.cos(turn), 3 * np.sin(turn)) for turn in np.arange(12) * np.pi / 6]
+    lows = [small(truth) for truth in truths]
+    starts = started(lows, model=name)
+    assert gain(starts[-1], lows[-1], truths[-1]) > max(1, gain(starts[23], lows[23], truths[23]) - 0.1)
 
 
-@pytest.mark.parametrize(("levels", "least", "most"), [(1, 0, 0.1), (30, 29, 30)])
-def test_what_is_hardly_new_is_left_out(page, levels, least, most):
-    low = small(shown(page, 0, 0))
-    plain = np.full((HEIGHT, WIDTH, 3), 100, np.uint8)
-    alone = begun(low, plain)
-    known = Estimate(alone.luma + levels, alone.seen)
-    assert least <= (with_detail(plain, known, alone) - plain).mean() <= most
+def test_detail_outlasts_a_pause_and_what_rests_for_long_is_enlarged_plainly(page):
+    truths, draw = hand_held(page), np.random.default_rng(0)
+    lows = [small(truth) for truth in truths]
+    lows += [lows[-1] + draw.integers(0, 2, (*lows[-1].shape[:2], 1), np.uint8) for _ in range(60)]
+    starts = started(lows, model="lite")
+    assert gain(starts[14], lows[14], truths[-1]) > 1
+    assert np.abs(starts[-1].astype(int) - enlarge(lows[-1], HEIGHT, WIDTH)).mean() < 0.2
+
+
+def test_a_scene_that_is_gone_leaves_no_ghost(page):
+    lows = [small(truth) for truth in hand_held(page, 8)]
+    plain = [np.full_like(lows[0], level) for level in (200, 201)]
+    assert np.ptp(started([*lows, *plain])[-2:]) <= 3
+
+
+def test_each_model_is_shown_its_own_detail(page):
+    lows = [small(truth) for truth in hand_held(page, 3)]
+    lite, faithful, other = (started(lows, model=name)[-1] for name in (*fusion_network.MODELS, "my-own"))
+    assert not np.array_equal(lite, faithful) and np.array_equal(other, faithful)
+
+
+def test_a_video_is_fused_for_the_model_that_makes_it(page, model):
+    lows = [small(truth) for truth in hand_held(page, 2)]
+    *_, made = upscale_frames(lows, model=model, video=VideoOptions(temporal_strength=1e-4))
+    (expected,) = model.drafts(lows[1:], starts=started(lows, model=model.name)[1:])
+    assert model.name in fusion_network.MODELS and np.abs(made.astype(int) - expected.image).max() <= 1
+
+
+def test_bands_of_a_large_frame_leave_no_seam(page, monkeypatch):
+    lows = [small(truth) for truth in hand_held(page, 5)]
+    whole = started(lows)[-1].astype(int)
+    monkeypatch.setattr(fusion, "MOST_PX", 40 * WIDTH)
+    apart = np.abs(started(lows)[-1] - whole)
+    assert apart.max() <= 1 and apart.mean() < 1e-3
+
+
+def without_kernel(monkeypatch):
+    for module in (fusion_network, moving, planes):
+        monkeypatch.setattr(module, "kernel", lambda: None)
+    monkeypatch.setattr("osediff_video.temporal.neighbours.learnt", fusion_network.learnt.__wrapped__)
+
+
+def test_frames_are_fused_alike_without_the_kernel(page, monkeypatch):
+    lows = [small(truth) for truth in hand_held(page, 6)]
+    usual = started(lows)[-1].astype(int)
+    without_kernel(monkeypatch)
+    assert np.abs(started(lows)[-1] - usual).max() <= 1
 
 
 def test_a_segment_depends_on_its_lead_alone(page):
@@ -157,13 +217,16 @@ def test_a_segment_depends_on_its_lead_alone(page):
 
 
 @pytest.mark.parametrize("dtype", [np.uint8, np.uint16])
-@pytest.mark.parametrize("size", [(HEIGHT, WIDTH), (101, 130)])
-def test_tensors_are_fused_as_arrays_are(page, size, dtype):
+@pytest.mark.parametrize("size", [(HEIGHT, WIDTH), (101, 130), (288, 384)])
+def test_tensors_are_fused_as_arrays_are(page, size, dtype, monkeypatch):
     """Tensors of the CPU stand in for those of a device."""
     white = np.iinfo(dtype).max
     lows = [small(truth).astype(dtype) * (white // 255) for truth in hand_held(page, 26)]
     lows[5] = lows[4]
-    for there, here in zip(started(lows, 24, size=size, device=torch.device("cpu")), started(lows, 24, size=size)):  # noqa: B905
+    arrays = started(lows, 24, size=size)
+    without_kernel(monkeypatch)
+    monkeypatch.setattr(planes, "is_array", lambda _: False)
+    for there, here in zip(started(lows, 24, size=size, device=torch.device("cpu")), arrays, strict=True):
         assert there.numpy().dtype == dtype
         apart = np.abs(there.numpy().astype(int) - here) * 255 / white
         assert (apart > 1).mean() <= 1e-3 and apart.mean() < 0.1

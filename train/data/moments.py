@@ -9,9 +9,7 @@ import numpy as np
 from numpy.random import Generator
 from numpy.typing import NDArray
 
-from image_core.images import enlarge
-from osediff_video.temporal.flow import motion
-from osediff_video.temporal.fusion import begun, carried, with_detail
+from osediff_video.temporal.neighbours import starts_of
 from train.data.codec import Coding, degrade_clip
 from train.data.degrade import PRESETS
 from train.data.encoders import Clip, draw_encoder, transcode
@@ -59,10 +57,4 @@ def small_clip(clip: Clip, rng: Generator) -> Clip:
 
 def fused(clip: Clip) -> NDArray[np.uint8]:
     """Return the last frame of a clip as the model gets it in a video."""
-    estimate = None
-    for number, image in enumerate(clip):
-        plain = enlarge(image, MOMENT_PX, MOMENT_PX)
-        alone = begun(image, plain)
-        estimate = carried(estimate, alone, plain, motion(clip[number - 1], image)) if estimate else alone
-    assert estimate is not None
-    return with_detail(plain, estimate, alone).astype(np.uint8, copy=False)
+    return starts_of(clip, MOMENT_PX, MOMENT_PX)[-1].astype(np.uint8, copy=False)

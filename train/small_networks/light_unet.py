@@ -1,6 +1,6 @@
 """Give an embedded model a light UNet: teach it to predict the noise that the model's own UNet predicts.
 
-python -m train.light_unet BUNDLE RECIPE [--set data.folder=IMAGES] [--steps 8000]
+python -m train.small_networks.light_unet BUNDLE RECIPE [--set data.folder=IMAGES] [--steps 8000]
 
 The images of the recipe's pool (train/data/pool.py), only made small and damaged, are encoded `--views` times each,
 turned and mirrored, and its moments, which are fewer, in all eight views. They are kept in memory with their noise, up
