@@ -1,12 +1,14 @@
 """Measure how much text survives: ten pages of text, made small and enlarged again, read by PP-OCR.
 
-python -m benchmarks.text_kept [--model lite lite-faithful ...] [--count 10]
+python -m benchmarks.text_kept [--model lite lite-faithful ...] [--count 10] [--filmed hand]
 
 The pages are those of the set "text" of `benchmarks.bars`: lines of 12 px and more, made small by four by area,
 and stored as JPEG of quality 80. Prints one JSON line for each method: text, the mean over the pages of the share of
 characters that are still read (as `osediff-video eval --text`); exact, the share of lines that are read without a
 fault; characters, how many there are. bicubic is the plain enlargement, truth the page itself. Needs
 pip install 'osediff-video[ocr]'.
+
+--filmed: each page is twelve frames of H.264 at CRF 22 instead, filmed by hand or from a tripod, and the last is read.
 
 `lite` reads no prompt, so that --prompt-mode tags+text cannot help it: what is read is its work on strokes.
 """
@@ -18,9 +20,11 @@ from pathlib import Path
 
 import numpy as np
 
+from benchmarks import neighbours
 from benchmarks.bar_sets import SETS, Sample
 from benchmarks.bars import machine
-from benchmarks.methods import Method, bicubic, model, peer, peers_folder
+from benchmarks.drawn_pages import text_page
+from benchmarks.methods import bicubic, peer, peers_folder
 from image_core.images import ImageArray
 from image_core.prompts.written import Line, Reader, load_reader
 from osediff_video.metrics.text import text_kept
@@ -34,16 +38,21 @@ def exact_lines(reader: Reader, lines: Sequence[Line], image: ImageArray) -> flo
     return float(np.mean(["".join(a.split()) == "".join(b.split()) for a, b in pairs]))
 
 
-def measure(method: Method | None, samples: Sequence[Sample], reader: Reader) -> dict[str, float]:
+def measure(method: neighbours.Method | None, samples: Sequence[Sample], reader: Reader) -> dict[str, float]:
     """Return the scores of one method; None is the truth itself."""
     score, rows, characters = text_kept(reader), [], 0
     for sample in samples:
-        truth = sample.truths[0]
-        result, lines = truth if method is None else method(sample.lows[0]), reader.lines(truth)
+        truth = sample.truths[-1]
+        result, lines = truth if method is None else method(sample.lows)[-1], reader.lines(truth)
         characters += sum(len("".join(line.text.split())) for line in lines)
         rows.append((score(result, truth), exact_lines(reader, lines, result)))
     text, exact = np.mean(rows, axis=0)
     return {"text": round(float(text), 3), "exact": round(float(exact), 3), "characters": characters}
+
+
+def filmed_page(number: int, still: bool) -> Sample:
+    truths = neighbours.filmed(text_page(number, neighbours.WIDTH + 64), still, seed=number)
+    return Sample(f"page {number}", lows=list(neighbours.made_small(truths, "crf 22")), truths=list(truths))
 
 
 def main() -> None:
@@ -51,13 +60,18 @@ def main() -> None:
     parser.add_argument("--model", nargs="+", default=["lite", "lite-faithful"])
     parser.add_argument("--count", type=int, default=10)
     parser.add_argument("--without", nargs="+", choices=list(PEERS), default=[])
+    parser.add_argument("--filmed", choices=["hand", "tripod"])
     arguments = parser.parse_args()
     samples, reader = list(SETS["text"](Path(), arguments.count)), load_reader()
-    methods: dict[str, Method | None] = {"bicubic": bicubic}
-    methods |= {name: peer(peers_folder(), stem) for name, stem in PEERS.items() if name not in arguments.without}
-    methods |= {name: model(name) for name in arguments.model} | {"truth": None}
+    if arguments.filmed:
+        samples = [filmed_page(number, arguments.filmed == "tripod") for number in range(arguments.count)]
+    peers = {name: peer(peers_folder(), stem) for name, stem in PEERS.items() if name not in arguments.without}
+    methods: dict[str, neighbours.Method | None] = {
+        name: neighbours.one_by_one(method) for name, method in {"bicubic": bicubic, **peers}.items()
+    }
+    methods |= {name: neighbours.whole(name, fuse=True) for name in arguments.model} | {"truth": None}
     for name, method in methods.items():
-        found = measure(method, samples, reader)
+        found = {"filmed": arguments.filmed, **measure(method, samples, reader)}
         print(json.dumps({"method": name, "samples": len(samples), **found, **machine()}), flush=True)
 
 

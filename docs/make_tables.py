@@ -135,20 +135,22 @@ def presets() -> str:
 
 
 def text() -> str:
-    """How much of ten pages of text is still read, by method."""
+    """How much of ten pages of text is still read, by method and by how they were taken."""
+    found = {(row["method"], row["filmed"]): f"{100 * row['text']:.0f} %" for row in rows("text_kept")}
+    ways = {None: "image", "tripod": "filmed from a tripod", "hand": "filmed by hand"}
     body = [
-        [METHODS[row["method"]], f"{100 * row['text']:.0f} %", f"{100 * row['exact']:.0f} %"]
-        for row in rows("text_kept")
+        [title, *(found.get((one, way), "") for way in ways)] for one, title in METHODS.items() if (one, None) in found
     ]
-    return table(["method", "characters read", "lines without a fault"], body)
+    return table(["characters read", *ways.values()], body)
 
 
 def neighbours() -> str:
-    """What frames gain from their neighbours, in dB, by clip."""
-    found = {(row["clip"], row["method"]): row["psnr_y"] for row in rows("neighbours")}
-    clips = dict.fromkeys(clip for clip, _ in found)
-    body = [[clip, *(f"{found[clip, method]:.2f}" for method in ("lite --no-fuse", "lite"))] for clip in clips]
-    return table(["clip", "`lite --no-fuse`", "`lite`"], body)
+    """Learned distance and PSNR without and with the neighbours, by coding."""
+    found = {(row["coding"], row["method"]): f"{row['vgg']:.2f} ({row['psnr_y']:.1f})" for row in rows("neighbours")}
+    codings = {"small": "not compressed", "crf 22": "H.264 CRF 22", "crf 26": "H.264 CRF 26"}
+    methods = dict.fromkeys(method for _, method in found)
+    body = [[METHODS.get(one, f"`{one}`"), *(found[coding, one] for coding in codings)] for one in methods]
+    return table(["video, x4", *codings.values()], body)
 
 
 def farm() -> str:

@@ -31,6 +31,8 @@ NAMES = ("osediff", "osediff-video")
 PACKAGES = r"(?:image_core|osediff_video|train|page|cli|tests|benchmarks|docs|samples|examples)"
 CODE = ("image_core", "osediff_video", "train", "page", "cli")
 FOREIGN_OPTIONS = {
+    "--peer",
+    "--filmed",
     "--index-url",
     "--torch-backend",
     "--config_file",
