@@ -14,8 +14,9 @@ import torch
 from numpy.typing import NDArray
 from torch import Tensor
 
+from image_core.device.kernel.levels import to_tensor_quickly
 from image_core.device.kernel.usable import kernel
-from image_core.images import ImageArray, enlarge, peak, to_tensor, white_of
+from image_core.images import ImageArray, enlarge, peak, white_of
 
 WEIGHT_BITS, FINE_BITS = 22, 12
 ONE, FINE, COARSE_ONE = 1 << WEIGHT_BITS, 1 << FINE_BITS, 1 << (WEIGHT_BITS - FINE_BITS)
@@ -24,7 +25,7 @@ ONE, FINE, COARSE_ONE = 1 << WEIGHT_BITS, 1 << FINE_BITS, 1 << (WEIGHT_BITS - FI
 def enlarged(images: Sequence[ImageArray] | Tensor, size: tuple[int, int]) -> Tensor:
     """Enlarge images where they are: arrays, or a stack of them on a device. Returns (B, 3, *size) in [-1, 1]."""
     if not isinstance(images, Tensor):
-        return to_tensor([enlarge_quickly(image, *size) for image in images])
+        return to_tensor_quickly([enlarge_quickly(image, *size) for image in images])
     values = enlarge_levels(images, *size).to(memory_format=torch.channels_last)
     return values * (2 / white_of(images)) - 1
 

@@ -82,7 +82,7 @@ def test_programs_alternate_and_medians_are_kept(video, monkeypatch, tmp_path):
     row = whole_runs.runs_of(video, tmp_path, "lite", "torch", "plain", 3, lambda _: None)
     assert seen == ["upscale", "plain"] * 3
     assert row["upscale"] == {"fps": 0.67, "mp_per_s": 0.0, "seconds": 3.0, "cpu_s": 1.0, "peak_mb": None}
-    assert row["plain"]["seconds"] == 8.0 and row["times_as_fast"] == 2.0  # of pairs: 2, 4.5, 1
+    assert row["plain"]["seconds"] == 8.0 and row["times_as_fast"] == 2.0 and row["by_round"] == [2, 4.5, 1]
 
 
 def test_the_fastest_that_is_exact_is_written_for_later_runs(monkeypatch):

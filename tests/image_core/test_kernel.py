@@ -8,10 +8,10 @@ import torch
 from torch import nn
 from torch.nn import functional as F
 
-from image_core.autoencoder import LiteAutoencoder, LiteAutoencoderConfig
+from image_core.autoencoder import LiteAutoencoder, LiteAutoencoderConfig, clamped
 from image_core.device import bicubic, tuned
 from image_core.device import choice as device_choice
-from image_core.device.kernel import choice, engine, usable
+from image_core.device.kernel import choice, engine, levels, usable
 from image_core.device.kernel.build import SYSTEMS, build
 from image_core.device.kernel.choice import BUILT, NEEDED, Kernel, find_kernel
 from image_core.device.kernel.layers import Convolution, Normalization, Projection
@@ -20,7 +20,7 @@ from image_core.device.processor import processor_features
 from image_core.device.tuned import Tuned, write_tuned
 from image_core.errors import ModelNotFoundError
 from image_core.generator import Generator
-from image_core.images import enlarge
+from image_core.images import enlarge, to_levels, to_tensor
 from image_core.models.choice import choose_model
 from image_core.options import UpscaleOptions
 from image_core.small_unet import SmallUNet, SmallUNetConfig
@@ -170,6 +170,37 @@ def test_an_image_is_enlarged_to_the_bits_of_pillow(library, monkeypatch):
         image = draw.integers(0, 256, (*size, 3), np.uint8)[::-1]
         height, width = (int(side * draw.choice((2, 3, 4, draw.uniform(1, 8)))) for side in size)
         assert np.array_equal(bicubic.enlarge_quickly(image, height, width), enlarge(image, height, width))
+
+
+@pytest.mark.parametrize("size", [(1, 1), (3, 5), (40, 67)])
+def test_bytes_and_values_are_converted_to_the_bits_of_torch(library, size, monkeypatch):
+    monkeypatch.setattr(levels, "kernel", lambda: library)
+    images = list(np.random.default_rng(0).integers(0, 256, (2, *size, 3), np.uint8)[:, ::-1])
+    values = levels.to_tensor_quickly(images)
+    assert torch.equal(values, to_tensor(images))
+    for others in (values + 1 / 255, 1.3 * values, values[..., ::2]):  # the first lie between two levels
+        assert torch.equal(levels.to_levels_quickly(others, 255), to_levels(others, 255))
+
+
+def test_infinity_is_not_clamped_to_white(library):
+    values = torch.tensor([-7, -1, 0.3, 1.01, torch.inf, -torch.inf, torch.nan]).repeat(1, 3, 1, 9)
+    torch.testing.assert_close(library.clamp(values.clone()), clamped(values), rtol=0, atol=0, equal_nan=True)
+
+
+def test_an_image_is_brightened_by_whole_levels(library):
+    draw = np.random.default_rng(0)
+    image, change = draw.integers(0, 256, (9, 37, 3), np.uint8), draw.integers(-1200, 1200, (9, 37)) / 4
+    expected = (image + np.rint(change)[..., None]).clip(0, 255)
+    assert np.array_equal(library.brighten(image, change.astype(np.float32)), expected)
+
+
+@pytest.mark.parametrize("size", [(2, 2), (2, 10), (14, 6)])
+def test_cells_are_measured_and_weighed_as_by_torch(library, size):
+    image = torch.randn(1, *size, 32).permute(0, 3, 1, 2)
+    cells = library.loudness(image)
+    torch.testing.assert_close(cells, F.avg_pool2d(image.abs(), 2))
+    expected = image * F.interpolate(cells, size, mode="bilinear")
+    torch.testing.assert_close(library.weigh(image, cells), expected)
 
 
 @pytest.mark.parametrize("content", [b"", b"no library", None])

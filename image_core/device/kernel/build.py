@@ -12,7 +12,7 @@ from pathlib import Path
 from image_core.device.kernel.choice import BUILT
 
 HERE = Path(__file__).parent
-SOURCES = ("blocks.c", "convolution.c", "moving.c", "normalization.c", "projection.c", "resizing.c")
+SOURCES = sorted(path.name for path in HERE.glob("*.c") if path.name != "windows.c")
 SYSTEMS: Mapping[str, tuple[str, str, tuple[str, ...]]] = {
     "linux-x86_64": ("x86_64-linux-gnu", "so", ("-fPIC",)),
     "linux-aarch64": ("aarch64-linux-gnu", "so", ("-fPIC",)),

@@ -95,12 +95,52 @@ class Library:
         return result
 
     def regroup(self, numbers: Tensor, result: Tensor, side: int, into_blocks: bool) -> Tensor:
-        """Fill `result` with an image whose blocks of `side` x `side` pixels become one pixel each, or undo it."""
+        """Fill `result` with an image whose blocks of `side` x `side` pixels become one pixel each, or undo it.
+
+        The blocks may be some of the channels of another image.
+        """
         image, blocks = (numbers, result) if into_blocks else (result, numbers)
         rows, columns = len(blocks) * blocks.shape[2], blocks.shape[3]
         self._functions.regroup(
-            address(numbers), address(result), rows, columns, side, side * image.shape[1], into_blocks
+            address(numbers), address(result), rows, columns, side, side * image.shape[1], blocks.stride(3), into_blocks
         )
+        return result
+
+    def loudness(self, image: Tensor) -> Tensor:
+        """Return the mean of the absolute values of each 2 x 2 pixels of one image, whose sides are even."""
+        _, channels, height, width = image.shape
+        cells = torch.empty(1, channels, height // 2, width // 2, memory_format=torch.channels_last)
+        self._functions.loudness(address(image), address(cells), *cells.shape[2:], channels)
+        return cells
+
+    def weigh(self, image: Tensor, cells: Tensor) -> Tensor:
+        """Multiply one image in place by another of half its size, enlarged along straight lines."""
+        _, channels, rows, columns = cells.shape
+        assert image.shape == (1, channels, 2 * rows, 2 * columns)
+        self._functions.weigh(address(image), address(cells), rows, columns, channels)
+        return image
+
+    def clamp(self, image: Tensor) -> Tensor:
+        """Do as `clamped`."""
+        self._functions.clamp(address(image), ctypes.c_ssize_t(image.numel()))
+        return image
+
+    def from_bytes(self, levels: NDArray[Any], values: NDArray[np.float32]) -> None:
+        """Write levels of 255 to as many values from -1 to 1."""
+        assert levels.shape == values.shape
+        self._functions.from_bytes(place(levels, np.uint8), place(values), ctypes.c_ssize_t(levels.size))
+
+    def to_bytes(self, values: NDArray[np.float32]) -> NDArray[np.uint8]:
+        """Undo `from_bytes`, clamped and rounded."""
+        levels = np.empty(values.shape, np.uint8)
+        self._functions.to_bytes(place(values), place(levels, np.uint8), ctypes.c_ssize_t(levels.size))
+        return levels
+
+    def brighten(self, image: NDArray[Any], change: NDArray[np.float32]) -> NDArray[np.uint8]:
+        """Return an image of bytes, (H, W, 3), with so many levels more in each channel, (H, W)."""
+        assert image.shape == (*change.shape, 3)
+        result, pixels = np.empty(image.shape, np.uint8), ctypes.c_ssize_t(change.size)
+        self._functions.brighten(place(image, np.uint8), place(change), place(result, np.uint8), pixels)
         return result
 
     def carry(

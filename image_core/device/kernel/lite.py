@@ -1,13 +1,14 @@
 """Compute the embedded model with the kernel, as its modules do with torch, in fewer passes over memory."""
 
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
+from functools import partial
 from typing import cast
 
 import torch
 from torch import Tensor, nn
 from torch.nn import functional as F
 
-from image_core.autoencoder import LATENT_PX, LiteAutoencoder, ResidualBlock, clamped
+from image_core.autoencoder import LATENT_PX, LiteAutoencoder, ResidualBlock
 from image_core.device.kernel.layers import Convolution, Normalization, fits, pixel_by_pixel
 from image_core.device.kernel.library import Library
 from image_core.small_unet import ResidualLayer
@@ -50,7 +51,29 @@ class KernelAutoencoder(nn.Module):
         features = from_blocks(self.from_latent(latent), self.growth, self.library)
         blocks = to_blocks(image, self.skip_px, self.library)
         features = self.decoder(self.from_image(blocks, into=features))
-        return clamped(from_blocks(self.to_patch(features, into=blocks), self.skip_px, self.library))
+        return self.library.clamp(from_blocks(self.to_patch(features, into=blocks), self.skip_px, self.library))
+
+
+class KernelSequence(nn.Module):
+    """Do as a sequence of convolutions, `ResidualBlock`s and activations; a SiLU goes with the convolution before."""
+
+    def __init__(self, like: nn.Sequential, library: Library) -> None:
+        super().__init__()
+        self.steps: list[Callable[[Tensor], Tensor]] = []
+        for layer in like:
+            if isinstance(layer, nn.SiLU) and self.steps and isinstance(self.steps[-1], Convolution):
+                self.steps[-1] = partial(self.steps[-1], silu=True)
+            elif isinstance(layer, ResidualBlock):
+                self.steps.append(KernelBlock(layer, library))
+            elif isinstance(layer, nn.Conv2d) and fits(layer):
+                self.steps.append(Convolution(layer, library))
+            else:
+                self.steps.append(layer)
+
+    def forward(self, x: Tensor) -> Tensor:
+        for step in self.steps:
+            x = step(pixel_by_pixel(x))
+        return x
 
 
 class KernelBlock(nn.Module):

@@ -16,6 +16,16 @@ import av
 from image_core.errors import MediaError
 from osediff_video.workflow.bench.peers import CRF, PRESET
 
+AS_THE_COMMAND = """
+import atexit, gc
+from image_core.device.allocator import keep_memory, seldom_collected
+keep_memory()
+with seldom_collected():
+    from osediff_video import Encoding, UpscaleOptions, upscale
+atexit.register(gc.freeze)
+"""
+"""Settings of the whole process, which the command makes and a function of a library must not."""
+
 PEAK = "peak of this process: "
 SAY_PEAK = f"""
 import re
@@ -49,7 +59,7 @@ def runs_of(
     """Return the medians of whole runs on a video, in alternation with those of another program."""
     target = folder / "result.mp4"
     ours = (
-        "from osediff_video import Encoding, UpscaleOptions, upscale\n"
+        f"{AS_THE_COMMAND}"
         f"upscale({str(video)!r}, {str(target)!r}, model={model!r}, engine={engine!r}, overwrite=True,\n"
         f"        options=UpscaleOptions(fast={fast}),\n"
         f"        encoding=Encoding('libx264', {CRF}, {PRESET!r}, 'yuv420p'))"
@@ -80,6 +90,7 @@ def runs_of(
         pairs = zip(runs[against], runs["upscale"], strict=True)
         ratios = [theirs.seconds / own.seconds for theirs, own in pairs]
         row["times_as_fast"] = round(statistics.median(ratios), 2)
+        row["by_round"] = [round(ratio, 2) for ratio in ratios]
     return row
 
 
