@@ -24,7 +24,7 @@ class Draft:
 
     latent, echo: (1, C, h, w), float32, where the model is. They differ by the error of the round trip through the
     latent. source: what it was made of, (H, W, 3), where the model is on a device: it is not sent there twice.
-    left: how much of the model's result each pixel got, (1, 1, H, W); None is all of it.
+    left: how much of the model's result each place got, (1, 1, h, w); None is all of it.
     """
 
     image: AnyImage

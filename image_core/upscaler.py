@@ -14,6 +14,7 @@ from image_core.autoencoder import LATENT_PX
 from image_core.color import ColorStats, fix_colors
 from image_core.device.attempts import Attempts
 from image_core.device.bicubic import enlarged
+from image_core.device.kernel.levels import to_levels_quickly
 from image_core.device.memory import Size, Workload
 from image_core.device.precision import check_result
 from image_core.device.transfer import Landing, upload
@@ -28,14 +29,13 @@ from image_core.images import (
     peak,
     scaled_size,
     tensor_to_values,
-    to_levels,
     values_to_tensor,
     white_of,
 )
 from image_core.network_pass import NetworkPass
 from image_core.options import UpscaleOptions
 from image_core.places.degradation import shares
-from image_core.places.small_print import left_on_print, with_less_on_print
+from image_core.places.spared import left_of_model, with_less_of_model
 from image_core.prompts.embedding import Prompts
 from image_core.prompts.prompter import Prompter, negative_embedding
 
@@ -59,9 +59,9 @@ class Upscaler(Attempts):
     report: called with a sentence when memory forces a smaller workload, or half precision runs over.
 
     kernel: version of the kernel that computes in torch's place; see image_core/device/kernel. spares_print: small
-        print is left nearly as it came; work that earlier releases began goes on without. before_light_unet: reads the
-        model again, with the UNet that its light one stands for, since such work was begun with that; None where it
-        has no other. name: of its bundle.
+        print and faces are left nearly as they came; work that earlier releases began goes on without.
+        before_light_unet: reads the model again, with the UNet that its light one stands for, since such work was
+        begun with that; None where it has no other. name: of its bundle.
 
     Threads may share one. `progress` may be set to a function that is called with the share of the present batch that
     is done, 0 to 1.
@@ -241,7 +241,7 @@ class Upscaler(Attempts):
         embedding = torch.cat(list(embeddings)) if embeddings else self.embedding_for(image)
         latent = network.clean_latent(padded, embedding, share)
         left = self.left_of(self.arrived(images) if starts else sources, size)
-        levels = to_levels(self.finished(latent, padded, size, tones, load, check, left), peak(images[0]))
+        levels = to_levels_quickly(self.finished(latent, padded, size, tones, load, check, left), peak(images[0]))
         drafts = drafts_of(levels, sources)
         if not revisable:
             return drafts
@@ -299,13 +299,13 @@ class Upscaler(Attempts):
     ) -> Tensor:
         """Decode, crop to the output's size and give the colours of the input. padded: the enlarged input.
 
-        left: see `left_on_print`.
+        left: see `left_of_model`.
         check: raises NotFiniteError, now or later: one such pixel would spread in the colour fix, and end black.
         """
         result = crop(self.network(load).decoded(latent, padded), *size)
         check(result)
         reference = crop(padded, *size)  # already there: the input is not copied to the device twice
-        result = result if left is None else with_less_on_print(result, reference, left)
+        result = result if left is None else with_less_of_model(result, reference, left)
         return fix_colors(result, reference, self.color_fix, tones, self.options.keep_tones)
 
     def embedding_for(self, image: Tensor) -> Tensor:
@@ -320,5 +320,5 @@ class Upscaler(Attempts):
         return shares(images, size, self.options, SMALLEST_IMAGE_PX)
 
     def left_of(self, images: Sequence[ImageArray] | Tensor, size: Size) -> Tensor | None:
-        """Return how much of the model's result each pixel of images as they came gets; see `left_on_print`."""
-        return left_on_print(images, size) if self.spares_print and not self.generative else None
+        """Return how much of the model's result each place of images as they came gets; see `left_of_model`."""
+        return left_of_model(images, size) if self.spares_print and not self.generative else None

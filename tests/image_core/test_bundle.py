@@ -11,7 +11,7 @@ from image_core.bundle import read_bundle, verify_bundle
 from image_core.errors import CheckpointError, ModelNotFoundError
 from image_core.models.catalogue import EMBEDDED, find_model, installed, models_folder
 from image_core.models.load import choose_device, load_generator
-from image_core.places import small_print
+from image_core.places import small_faces, small_print
 from image_core.prompts.embedding import Prompts
 from image_core.storage.files import sha256
 from osediff_video.temporal import fusion_network
@@ -101,7 +101,7 @@ def test_the_embedded_models_keep_their_promises(name):
     bundle = find_model(name)
     verify_bundle(bundle)
     assert bundle.config.name == name
-    weights = *EMBEDDED.rglob("*"), small_print.WEIGHTS, fusion_network.WEIGHTS
+    weights = *EMBEDDED.rglob("*"), small_faces.WEIGHTS, small_print.WEIGHTS, fusion_network.WEIGHTS
     assert sum(path.stat().st_size for path in weights if path.is_file()) < 20e6
     card = bundle.config.card
     assert {"summary", "data", "recipe", "seed", "commit", "samples_seen", "measured", "limits"} <= card.keys()

@@ -7,7 +7,9 @@ import torch
 from PIL import Image, ImageDraw, ImageFont
 
 from image_core.images import enlarge, to_tensor
-from image_core.places.small_print import LEFT_ON_PRINT, left_on_print, small_print, with_less_on_print
+from image_core.places.small_faces import small_faces
+from image_core.places.small_print import small_print
+from image_core.places.spared import LEFT_ON_PRINT, left_of_model, with_less_of_model
 from osediff_video import load_upscaler
 
 WORDS = "Total: 4,827.50 EUR (19 %) Ingredients: water"
@@ -51,14 +53,18 @@ PAGES = {
 
 @pytest.mark.parametrize("page", PAGES.values(), ids=PAGES)
 def test_little_of_the_model_is_left_on_small_print(page):
-    left = left_on_print([page], (4 * SIDE, 4 * SIDE))
-    assert left.shape == (1, 1, 4 * SIDE, 4 * SIDE) and left.min() >= LEFT_ON_PRINT - 1e-6 and left.mean() < 0.5
+    left = left_of_model([page], (4 * SIDE, 4 * SIDE))
+    assert left.shape == (1, 1, SIDE // 4, SIDE // 4) and left.min() >= LEFT_ON_PRINT - 1e-6 and left.mean() < 0.5
 
 
-@pytest.mark.parametrize("image", [drawing(), noise(), noise(4), noise(12)],
-                         ids=["drawing", "noise", "leaves", "clouds"])  # fmt: skip
+@pytest.mark.parametrize("image", [noise(), noise(4), noise(12)], ids=["noise", "leaves", "clouds"])
 def test_everything_else_gets_all_of_it(image):
-    assert left_on_print([image], (4 * SIDE, 4 * SIDE)) is None
+    assert left_of_model([image], (4 * SIDE, 4 * SIDE)) is None
+
+
+def test_a_drawing_is_no_print_though_a_circle_with_lines_may_pass_for_a_face():
+    assert not small_print(to_tensor([drawing()])).any()
+    assert small_faces(to_tensor([drawing()])).mean() < 0.04
 
 
 def test_large_letters_get_nearly_all_of_it():
@@ -73,18 +79,19 @@ def test_a_single_line_is_found_to_its_ends():
 
 
 def test_less_is_taken_wherever_there_is_print_and_nowhere_else():
-    (result, plain), left = torch.rand(2, 2, 3, 300, 500), torch.ones(2, 1, 300, 500)
-    left[0, 0, 120:140, 30:50], left[1, 0, -1, -1] = 0.1, 0.5
-    assert torch.allclose(torch.lerp(plain, result, left), with_less_on_print(result, plain, left))
+    (result, plain), left = torch.rand(2, 2, 3, 300, 500), torch.ones(2, 1, 19, 32)
+    left[0, 0, 7:9, 12:15], left[1, 0, -1, -1] = 0.1, 0.5
+    expected = torch.lerp(plain, result, torch.nn.functional.interpolate(left, (300, 500), mode="bilinear"))
+    assert torch.allclose(expected, with_less_of_model(result, plain, left), atol=1e-6)
 
 
 def test_what_is_hardly_enlarged_gets_all_of_it():
-    assert left_on_print([letters()], (SIDE, SIDE)) is None
+    assert left_of_model([letters()], (SIDE, SIDE)) is None
 
 
 def test_a_device_finds_what_a_cpu_finds():
     page = letters()
-    both = (left_on_print(images, (128, 100)) for images in ([page], torch.from_numpy(page)[None]))
+    both = (left_of_model(images, (128, 100)) for images in ([page], torch.from_numpy(page)[None]))
     assert torch.equal(*both)
 
 

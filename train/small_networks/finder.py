@@ -1,0 +1,35 @@
+"""Teach a `Finder` from pages whose cells are labelled."""
+
+from collections.abc import Callable, Sequence
+
+import numpy as np
+import torch
+from safetensors.torch import save
+from torch import Tensor
+from torch.nn import functional as F
+
+from image_core.places.finder import Finder, Shape
+from train.small_networks.print_pages import EITHER, YES, Bytes
+
+BATCH, LEARNING_RATE = 16, 6e-3
+
+View = Callable[[Tensor, Tensor, int], tuple[Tensor, Tensor]]
+"""From a batch of pages in [-1, 1], their labels and the number of a step to the planes and labels that are learnt."""
+
+
+def learn(pages: Sequence[tuple[Bytes, Bytes]], view: View, shape: Shape, steps: int) -> bytes:
+    """Return the file of the weights."""
+    images, labels = (torch.from_numpy(np.stack(each)) for each in zip(*pages, strict=True))
+    torch.manual_seed(0)
+    network = Finder(shape).to(memory_format=torch.channels_last)
+    optimizer = torch.optim.AdamW(network.parameters(), LEARNING_RATE)
+    schedule = torch.optim.lr_scheduler.OneCycleLR(optimizer, LEARNING_RATE, steps)
+    for step in range(steps):
+        drawn = torch.randint(len(images), (BATCH,))
+        seen, label = view(images[drawn] / 127.5 - 1, labels[drawn], step)
+        optimizer.zero_grad()
+        F.binary_cross_entropy_with_logits(network(seen)[:, 0], (label == YES).float(), label != EITHER).backward()
+        torch.nn.utils.clip_grad_norm_(network.parameters(), 0.5)
+        optimizer.step()
+        schedule.step()
+    return save({name: weight.half().contiguous() for name, weight in network.state_dict().items()})

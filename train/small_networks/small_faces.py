@@ -1,0 +1,72 @@
+"""Teach the network that finds small faces.
+
+python -m train.small_networks.small_faces IMAGES FACES.csv OUT.safetensors [--pages 11000] [--steps 35000]
+
+FACES.csv has the columns file, x, y and width: the middle of each face in an image of that name and how wide it is, in
+pixels. Images that it does not name show what is no face. faces.csv beside this file is that of the images which the
+embedded models learnt from, model-labelled: by MediaPipe's BlazeFace, without its false alarms.
+The result takes the place of image_core/places/small_faces.safetensors.
+"""
+
+import argparse
+import csv
+import sys
+from collections.abc import Sequence
+from pathlib import Path
+
+import numpy as np
+import torch
+from torch import Tensor
+
+from image_core.errors import OseDiffError, RecipeError
+from image_core.places.finder import CELL_PX
+from image_core.places.small_faces import SHAPE, luma_and_tints
+from image_core.storage.files import replacing
+from train.data.files import list_images, read_training_image
+from train.small_networks.face_pages import draw_crowd, head_at
+from train.small_networks.finder import learn
+from train.small_networks.shots import Values
+
+
+def read_heads(folder: Path, table: Path) -> tuple[list[Values], list[Path]]:
+    """Return the heads that a table names, and the images without any. Raises RecipeError, OSError."""
+    try:
+        rows = csv.DictReader(table.read_text("utf-8-sig").splitlines())
+        faces = [(folder / row["file"], [float(row[name]) for name in ("x", "y", "width")]) for row in rows]
+    except (KeyError, TypeError, ValueError) as error:
+        raise RecipeError(f"{table}: each row needs a file and the numbers x, y and width ({error})") from error
+    others = sorted(set(list_images(folder)) - {path for path, _ in faces})
+    if not (faces and others):
+        raise RecipeError(f"{table} must name some of the images in {folder}, and not all")
+    return [head_at(read_training_image(path), *place) for path, place in faces], others
+
+
+def view(pages: Tensor, labels: Tensor, step: int) -> tuple[Tensor, Tensor]:
+    """Cut two thirds out of a batch, and mirror every other one: where a face stands shall not tell it."""
+    side = 2 * labels.shape[1] // 3
+    for axis, first in enumerate(torch.randint(side // 2 + 1, (2,)).tolist(), 1):
+        pages, labels = pages.narrow(axis, CELL_PX * first, CELL_PX * side), labels.narrow(axis, first, side)
+    pages, labels = (stack.flip(2) if step % 2 else stack for stack in (pages, labels))
+    return luma_and_tints(pages.permute(0, 3, 1, 2)), labels
+
+
+def main(words: Sequence[str] | None = None) -> None:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    for name in ("images", "faces", "out"):
+        parser.add_argument(name, type=Path)
+    parser.add_argument("--pages", type=int, default=11000)
+    parser.add_argument("--steps", type=int, default=35000)
+    arguments, rng = parser.parse_args(words), np.random.default_rng(0)
+    if min(arguments.pages, arguments.steps) < 1:
+        parser.error("--pages and --steps must be 1 or more")
+    try:
+        heads, others = read_heads(arguments.images, arguments.faces)
+        with replacing(arguments.out) as part:  # first, so that a wrong path costs no time
+            pages = [draw_crowd(heads, others, rng) for _ in range(arguments.pages)]
+            part.write_bytes(learn(pages, view, SHAPE, arguments.steps))
+    except (OseDiffError, OSError) as error:
+        sys.exit(f"error: {error}")
+
+
+if __name__ == "__main__":
+    main()
