@@ -41,14 +41,14 @@ from osediff_video.stages.queues import depth, overlapped, step_bytes
 from osediff_video.suffixes import PIPE
 from osediff_video.temporal.blend import WARMUP_FRAMES, Blend, steadied
 from osediff_video.temporal.flow import Estimator, dis_flow, flow_threads
-from osediff_video.temporal.neighbours import LEAD_FRAMES, fuses, with_neighbours
+from osediff_video.temporal.neighbours import LEAD_FRAMES, fuses, held_to_known, with_neighbours
 from osediff_video.temporal.steady_colors import STATS_SPAN, steady_colors
 from osediff_video.temporal.steps import Step, steps
 from osediff_video.types import Frame, Plane
 
 DECODER_PATIENCE_S = 120.0
-GIVEN_BACK_FRAMES, GIVEN_BACK_BYTES = 8, 24 << 20
-"""After so many results, and so many bytes of them, freed memory is given back: it costs 3 ms a frame at 720p."""
+GIVEN_BACK_FRAMES, GIVEN_BACK_BYTES = 16, 24 << 20
+"""After so many results, and so many bytes of them, freed memory is given back: the system has to clear it anew."""
 
 Numbered = tuple[int, Frame]
 """A frame and the number of its segment."""
@@ -190,6 +190,8 @@ def upscaled(
     needed = (step for step in related if step.position >= skip - min(skip, WARMUP_FRAMES))
     revisable = plan.options.temporal == "latent"
     upscaled = live(needed) if live else upscale_steps(needed, plan, treatments, revisable)
+    if fuse:
+        upscaled = (held_to_known(step) for step in upscaled)
     if plan.options.uncertainty:
         draws = Draws(plan.options.draws, plan.options.seed)
         upscaled = with_maps(upscaled, Path(plan.options.uncertainty), draws, treatments, skip, length)

@@ -7,9 +7,12 @@ from osediff_video.ahead import ahead
 from osediff_video.plan import VideoPlan
 from osediff_video.temporal.steps import Step
 
-QUEUE_BYTES, MOST_QUEUED = 256 << 20, 8
+QUEUE_BYTES, MOST_QUEUED = 256 << 20, 4
 MOTION_BYTES = 12
 """Of a pixel of the input: two numbers of flow and one of confidence, float32."""
+
+KNOWN_BYTES = 4
+"""Of a pixel of the output, at most: the luma that the frames tell, float32."""
 
 LATENT_BYTES = 4
 """Of a pixel of the output, at most: two latents of 32 channels a block of 8 x 8, float32."""
@@ -33,7 +36,8 @@ def step_bytes(plan: VideoPlan, blend: bool, fuse: bool = False) -> StepBytes:
     output = plan.height * plan.width * 3 * sample
     latents = plan.height * plan.width * LATENT_BYTES if plan.options.temporal == "latent" else 0
     related = frame + motion + (output if fuse else 0)
-    return StepBytes(frame, related, related + output + latents, frame + output)
+    known = plan.height * plan.width * KNOWN_BYTES if fuse else 0
+    return StepBytes(frame, related + known, related + output + latents, frame + output)
 
 
 def depth(item_bytes: int) -> int:

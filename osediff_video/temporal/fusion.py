@@ -14,7 +14,7 @@ from image_core.images import crop, pad_to_multiple
 from osediff_video.temporal.fusion_network import JUDGED_PX, REACH, REMEMBERED, FusionNetwork
 from osediff_video.temporal.planes import by_area, moved, moved_into, resized
 
-VERSION = "3"
+VERSION = "4"
 """Counted up when a change of the fusion or its weights changes images: an unfinished job says so when it goes on."""
 
 MOST_PX = 1920 * 1088
@@ -33,12 +33,14 @@ class Estimate(NamedTuple):
 
     luma: (B, 1, H, W), 0 to 255. memory: the network's. stir: as in `Clues`, of late.
     shown: like luma; what is added to the plain enlargement for a model, which sharpens by itself. None is nothing.
+    held: (B, 1, H/8, W/8), 0 to 1; how far the luma of that model's image gives way to this one. None is not at all.
     """
 
     luma: Tensor
     memory: Tensor
     stir: Tensor
     shown: Tensor | None = None
+    held: Tensor | None = None
 
 
 def begun(plain: Tensor) -> Estimate:
@@ -57,14 +59,20 @@ def carried(
     motion[:, 2:] *= (2 * stir).clamp(max=1)
     luma, levels = moved_into(plain, last.luma, motion), levels.clone()
     levels[:, :1] -= by_area(luma, levels.shape[2:])
-    known, shown, memory = in_bands(
+    known, shown, held, memory = in_bands(
         network,
         pad_to_multiple(luma - plain, JUDGED_PX),
         pad_to_multiple(resized(levels * motion[:, 3:], (-(-height // 2), -(-width // 2))), JUDGED_PX // 2),
         by_area(signs, last.memory.shape[2:]),
         moved(last.memory, motion, "bilinear"),
     )
-    return Estimate(crop(known, height, width).add_(plain).clamp_(0, 255), memory, stir, crop(shown, height, width))
+    luma, trust = crop(known, height, width).add_(plain).clamp_(0, 255), by_area(motion[:, 3:], held.shape[2:])
+    return Estimate(luma, memory, stir, crop(shown, height, width), held * trust)
+
+
+def towards(known: Tensor, held: Tensor, made: Tensor) -> Tensor:
+    """Return by how much the luma that a model has made changes. known, held: of an `Estimate`, as is the size."""
+    return (known - by_area(made, known.shape[2:])).mul_(resized(held, known.shape[2:]))
 
 
 def in_bands(network: FusionNetwork, *given: Tensor) -> Sequence[Tensor]:

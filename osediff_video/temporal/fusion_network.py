@@ -2,7 +2,8 @@
 
 Detail passes through linear filters alone, so there is none where no frame holds any. The network, the *judge*, sees
 how strongly each filter answers and the signs of trust, and remembers a little of each place: so it finds out how
-blurred, noisy or badly coded the source is there. It learns in train/small_networks/fusion.py.
+blurred, noisy or badly coded the source is there. From the same findings follows how much is left to the model.
+All learn in train/small_networks/fusion.py.
 """
 
 import functools
@@ -15,20 +16,22 @@ from torch.nn import functional as F
 
 from image_core.autoencoder import ResidualBlock
 from image_core.device.kernel.engine import replace_layers
+from image_core.device.kernel.lite import KernelSequence
 from image_core.device.kernel.usable import kernel
 from image_core.storage.tensors import read_safetensors
 from osediff_video.temporal.clues import SIGNS
-from osediff_video.temporal.planes import from_blocks, resized, to_blocks
+from osediff_video.temporal.planes import from_blocks, loudness, resized, side_by_side, to_blocks, weighed
 
 WEIGHTS = Path(__file__).with_name("fusion.safetensors")
 
 MODELS = ("lite", "lite-faithful")
-"""Each sharpens in its own way, and is shown what suits that. Others are shown the same as the last, the gentler."""
+"""Each sharpens in its own way, and is shown what suits that. Others are shown the same as the last, the gentler, and
+their images are held to nothing."""
 
 BLOCK_PX, JUDGED_PX = 4, 8
 """Side of what a filter sees as one, and of what the judge does."""
 
-REACH = 4
+REACH = 5
 """How many of the judge's places around it a result depends on."""
 
 FILTERS, REMEMBERED = 32, 8
@@ -36,47 +39,68 @@ FAINT = 0.16
 """In levels: answers of a filter below this are all alike to the judge."""
 
 
-class FusionNetwork(nn.Module):
+class Knowing(nn.Module):
     """Make the detail of a frame: what its luma has more than that of its plain enlargement, in levels of 255."""
 
-    def __init__(self, filters: nn.Module, judge: nn.Module) -> None:
+    def __init__(self) -> None:
         super().__init__()
-        self.filters, self.judge = filters, judge
+        seen = FILTERS + SIGNS + REMEMBERED
+        self.filters = nn.Conv2d(2 * BLOCK_PX**2, FILTERS, 3, padding=1, bias=False)
+        self.judge = nn.Sequential(nn.Conv2d(seen, FILTERS, 1), nn.SiLU(), ResidualBlock(FILTERS), nn.SiLU())
         self.strengths = nn.Conv2d(FILTERS, FILTERS, 1)
-        self.verdict = nn.Conv2d(FILTERS, 8 + REMEMBERED, 1)
-        self.to_detail = nn.Conv2d(FILTERS, 2 * BLOCK_PX**2, 3, padding=1, bias=False)
+        self.verdict = nn.Conv2d(FILTERS, 4 + REMEMBERED, 1)
+        self.to_detail = nn.Conv2d(FILTERS, BLOCK_PX**2, 3, padding=1, bias=False)
         nn.init.zeros_(self.to_detail.weight)
 
     def forward(self, carried: Tensor, levels: Tensor, signs: Tensor, memory: Tensor) -> tuple[Tensor, Tensor, Tensor]:
-        """Return the detail that is known now, that which a model is shown, and the next memory.
+        """Return the detail that is known now, in blocks, all that the judge has found, and the next memory.
 
         carried: the detail known before, moved here, (B, 1, H, W). levels: of the new frame, (B, 4, H/2, W/2).
         signs, memory: (B, SIGNS or REMEMBERED, H/8, W/8).
         """
-        blocks = to_blocks(carried, BLOCK_PX)
-        answers = self.filters(side_by_side(blocks, to_blocks(levels, BLOCK_PX // 2)))
-        loudness = (F.avg_pool2d(answers.abs(), 2) + FAINT).log() / 2
-        judged = self.judge(side_by_side(loudness, signs, memory))
-        strengths = resized(2 * self.strengths(judged).sigmoid(), answers.shape[2:])
-        shares, memory = self.verdict(judged).sigmoid().split([8, REMEMBERED], 1)
-        doubted, passed_on = F.pixel_shuffle(shares, 2).split(1, 1)
-        correction, for_model = self.to_detail(strengths.mul_(answers)).chunk(2, 1)
-        known = torch.addcmul(correction, blocks, 1 - doubted**2)
-        shown = torch.addcmul(for_model, known, passed_on)
-        return from_blocks(known, BLOCK_PX), from_blocks(shown, BLOCK_PX), 2 * memory - 1
+        blocks = to_blocks((carried, levels), carried.shape[2] // BLOCK_PX, carried.shape[3] // BLOCK_PX)
+        answers = self.filters(blocks)
+        judged = self.judge(side_by_side(loudness(answers).add_(FAINT).log_().div_(2), signs, memory))
+        doubted, memory = self.verdict(judged).sigmoid().split([4, REMEMBERED], 1)
+        correction = self.to_detail(weighed(answers, 2 * self.strengths(judged).sigmoid_()))
+        kept = F.pixel_shuffle(1 - doubted.contiguous() ** 2, 2)
+        return correction.addcmul_(blocks[:, : BLOCK_PX**2], kept), judged, 2 * memory - 1
 
 
-def side_by_side(*parts: Tensor) -> Tensor:
-    """Join the channels of planes, those of a pixel beside each other in memory."""
-    return torch.cat([part.permute(0, 2, 3, 1) for part in parts], 3).permute(0, 3, 1, 2)
+class Showing(nn.Module):
+    """Split the work between what is known and one model, which sharpens by itself and would do it a second time."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.shares = nn.Sequential(nn.Conv2d(FILTERS, FILTERS, 1), nn.SiLU(), nn.Conv2d(FILTERS, 3, 1), nn.Sigmoid())
+        self.filter = nn.Conv2d(BLOCK_PX**2, BLOCK_PX**2, 3, padding=1, bias=False)
+        nn.init.zeros_(self.filter.weight)
+
+    def forward(self, known: Tensor, judged: Tensor) -> tuple[Tensor, Tensor]:
+        """Return the detail that the model is shown, in blocks, and how far its image is held to what is known."""
+        as_it_is, filtered, held = self.shares(judged).split(1, 1)
+        size = known.shape[2:]
+        return self.filter(known).mul_(resized(filtered, size)).addcmul_(known, resized(as_it_is, size)), held
+
+
+class FusionNetwork(nn.Module):
+    """Hold both for one model."""
+
+    def __init__(self, knowing: Knowing) -> None:
+        super().__init__()
+        self.knowing, self.showing = knowing, Showing()
+
+    def forward(self, *given: Tensor) -> tuple[Tensor, Tensor, Tensor, Tensor]:
+        """Return the detail that is known and that which is shown, the hold, and the memory. given: see `Knowing`."""
+        known, judged, memory = self.knowing(*given)
+        shown, held = self.showing(known, judged)
+        return from_blocks(known, BLOCK_PX), from_blocks(shown, BLOCK_PX), held, memory
 
 
 def networks() -> nn.ModuleDict:
-    """Return a network for each of `MODELS`, with random weights. They share their first filters and their judge."""
-    filters = nn.Conv2d(2 * BLOCK_PX**2, FILTERS, 3, padding=1, bias=False)
-    seen = FILTERS + SIGNS + REMEMBERED
-    judge = nn.Sequential(nn.Conv2d(seen, FILTERS, 1), nn.SiLU(), ResidualBlock(FILTERS), nn.SiLU())
-    return nn.ModuleDict({model: FusionNetwork(filters, judge) for model in MODELS})
+    """Return a network for each of `MODELS`, with random weights. All know the same."""
+    knowing = Knowing()
+    return nn.ModuleDict({model: FusionNetwork(knowing) for model in MODELS})
 
 
 @functools.cache
@@ -87,5 +111,8 @@ def learnt(model: str, device: torch.device) -> FusionNetwork:
         parameter.copy_(weights[name])
     network = cast(FusionNetwork, every[model if model in MODELS else MODELS[-1]])
     if device.type == "cpu" and (library := kernel()):
+        for name, part in list(network.named_modules()):
+            if isinstance(part, nn.Sequential):
+                network.set_submodule(name, KernelSequence(part, library))
         replace_layers(network, library)
     return network.to(device)

@@ -9,6 +9,7 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
+from image_core.device.kernel.usable import kernel
 from image_core.images import ImageArray, peak, strips
 
 Luma = NDArray[np.float32]
@@ -24,6 +25,8 @@ def luma_of(image: ImageArray) -> Luma:
 
 def with_change(plain: ImageArray, change: Luma) -> ImageArray:
     """Return an image with a change of its luma, (H, W) in levels of 255, rounded once."""
+    if peak(plain) == 255 and (library := kernel()):
+        return library.brighten(np.ascontiguousarray(plain), np.ascontiguousarray(change, np.float32))
     result, white = np.empty_like(plain), peak(plain)
     depth = cv2.CV_8U if white == 255 else cv2.CV_16U
     for rows in strips(*change.shape):

@@ -19,8 +19,8 @@ from osediff_video.options import VideoOptions
 from osediff_video.temporal.blend import WARMUP_FRAMES
 from osediff_video.temporal.clues import clues_of, same_scene
 from osediff_video.temporal.flow import Motion, dis_flow
-from osediff_video.temporal.fusion import MOST_SCALE, Estimate, begun, carried
-from osediff_video.temporal.fusion_network import FusionNetwork, learnt
+from osediff_video.temporal.fusion import MOST_SCALE, Estimate, begun, carried, towards
+from osediff_video.temporal.fusion_network import MODELS, FusionNetwork, learnt
 from osediff_video.temporal.luma import luma_of, with_change
 from osediff_video.temporal.on_device import rounded
 from osediff_video.temporal.planes import as_array, as_planes, resized
@@ -30,7 +30,7 @@ from osediff_video.types import Frame
 LEAD_FRAMES = 2 * WARMUP_FRAMES
 """Frames before a segment that its images depend on: for the estimate of the first one that the blend looks at."""
 
-LESS_BLEND = 0.2
+LESS_BLEND = 1 / 3
 """By how much the blend's weight falls where frames tell of each other: as steady as alone, and sharper."""
 
 MOVED_PX, QUIET = 0.2, (1.3, 2.4)
@@ -53,7 +53,7 @@ def for_blend(motion: Motion, earlier: Motion | None) -> Motion:
     Frames that are enlarged from each other agree already, and an image loses sharpness when it is moved. Where
     the scene is lost since the `earlier` motion, its detail would stay as a ghost: there is less confidence too.
     """
-    moved = np.clip(np.hypot(*cv2.split(motion.flow)) / MOVED_PX, 0, 1)
+    moved = np.clip(np.sqrt(sum(part * part for part in cv2.split(motion.flow))) / MOVED_PX, 0, 1)
     quiet = 1 - np.clip((motion.noise - QUIET[0]) / (QUIET[1] - QUIET[0]), 0, 1)
     lost = max(0, same_scene(earlier) - same_scene(motion)) if earlier else 0
     share = (1 - lost) * (1 - LESS_BLEND * quiet * moved)
@@ -87,8 +87,20 @@ def with_neighbours(
             if WARMUP_FRAMES < left <= LEAD_FRAMES:
                 warm = following(warm)
             start = with_detail(plain, estimate.shown)
-        yield replace(step, start=start, motion=step.motion and for_blend(step.motion, earlier))
+        known = (estimate.luma, estimate.held) if estimate.held is not None and model in MODELS else None
+        yield replace(step, start=start, known=known, motion=step.motion and for_blend(step.motion, earlier))
         before, earlier = step.frame.image, step.motion
+
+
+def held_to_known(step: Step) -> Step:
+    """Take the model's image back towards what the frames tell, where they are surer of it than the model can be."""
+    if step.known is None or step.draft is None:
+        return step
+    with torch.inference_mode():
+        made = luma_there(step.draft.image)
+        known, held = (plane.to(made.device) for plane in step.known)  # a device short of memory keeps no draft
+        image = with_detail(step.draft.image, towards(known, held, made))
+    return replace(step, known=None, draft=replace(step.draft, image=image))
 
 
 def starts_of(shot: Iterable[ImageArray], height: int, width: int) -> list[ImageArray]:

@@ -15,6 +15,7 @@ from torch import Tensor
 from torch.nn import functional as F
 
 from image_core.device.kernel import lite
+from image_core.device.kernel.layers import pixel_by_pixel
 from image_core.device.kernel.usable import kernel
 from image_core.device.transfer import upload
 from osediff_video.temporal.flow import Motion
@@ -49,6 +50,8 @@ def resized(planes: Tensor, size: Sequence[int]) -> Tensor:
 
 def by_area(planes: Tensor, size: Sequence[int]) -> Tensor:
     """Make smaller: each pixel is the mean of what it covers."""
+    if planes.shape[2:] == tuple(size):
+        return planes
     if is_array(planes) and planes.shape[1] == 1:
         return as_planes(cv2.resize(as_array(planes), size[::-1], interpolation=cv2.INTER_AREA))
     (height, width), (rows, columns) = planes.shape[2:], size
@@ -79,22 +82,45 @@ def moved_into(other: Tensor, plane: Tensor, motion: Tensor) -> Tensor:
     height, width = plane.shape[2:]
     if not is_array(plane):
         return torch.lerp(other, moved(plane, motion, "bicubic"), resized(motion[:, 2:3], (height, width)))
-    fields, result = as_array(motion), np.empty((height, width), np.float32)
-    course = Course(Motion(fields[..., :2], fields[..., 2]), height, width)
+    (right, down, share, *_), result = cv2.split(as_array(motion)), np.empty((height, width), np.float32)
+    course = Course(Motion(cv2.merge([right, down]), share), height, width)
     course.mix(as_array(plane), as_array(other), slice(0, height), result)
     return as_planes(result)
 
 
-def to_blocks(planes: Tensor, side: int) -> Tensor:
-    """Turn blocks of side x side pixels into one pixel each, which has the channels of one after another."""
-    if is_array(planes) and (library := kernel()):
-        return lite.to_blocks(planes, side, library)
-    blocks = planes.unflatten(3, (-1, side)).unflatten(2, (-1, side))
-    return blocks.permute(0, 2, 4, 3, 5, 1).flatten(3).permute(0, 3, 1, 2)
+def side_by_side(*parts: Tensor) -> Tensor:
+    """Join the channels of planes, those of a pixel beside each other in memory."""
+    return torch.cat([part.permute(0, 2, 3, 1) for part in parts], 3).permute(0, 3, 1, 2)
+
+
+def to_blocks(parts: Sequence[Tensor], rows: int, columns: int) -> Tensor:
+    """Cut planes into so many square blocks, `side_by_side`: each is a pixel with the channels of one after another."""
+    if is_array(parts[0]) and (library := kernel()):
+        channels = [part.numel() // (rows * columns) for part in parts]
+        blocks = torch.empty(1, sum(channels), rows, columns, memory_format=torch.channels_last)
+        for part, own in zip(parts, blocks.split(channels, 1), strict=True):
+            library.regroup(pixel_by_pixel(part), own, part.shape[2] // rows, into_blocks=True)
+        return blocks
+    cut = (part.unflatten(3, (columns, -1)).unflatten(2, (rows, -1)) for part in parts)
+    return side_by_side(*(part.permute(0, 2, 4, 3, 5, 1).flatten(3).permute(0, 3, 1, 2) for part in cut))
 
 
 def from_blocks(blocks: Tensor, side: int) -> Tensor:
     """Undo `to_blocks` of a single plane."""
     if is_array(blocks) and (library := kernel()):
-        return lite.from_blocks(blocks.contiguous(memory_format=torch.channels_last), side, library)
+        return lite.from_blocks(pixel_by_pixel(blocks), side, library)
     return F.pixel_shuffle(blocks, side)
+
+
+def loudness(planes: Tensor) -> Tensor:
+    """Return the mean of the absolute values of each two by two pixels. Channels come in multiples of 16."""
+    if is_array(planes) and (library := kernel()):
+        return library.loudness(pixel_by_pixel(planes))
+    return F.avg_pool2d(planes.abs(), 2)
+
+
+def weighed(planes: Tensor, strengths: Tensor) -> Tensor:
+    """Multiply planes by strengths of half their size, `resized`; may overwrite them. Channels: as for `loudness`."""
+    if is_array(planes) and (library := kernel()):
+        return library.weigh(pixel_by_pixel(planes), pixel_by_pixel(strengths))
+    return planes * resized(strengths, planes.shape[2:])

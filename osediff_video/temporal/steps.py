@@ -20,8 +20,9 @@ class Step:
 
     same: the input equals its predecessor, pixel for pixel. tone: how its colours differ from those of its neighbours,
     None where nobody asks. start: what several frames tell of the image at the size of the output; None is the image,
-    enlarged by itself. embedding: of its shot's prompt, (1, L, D), None where all have the same. draft: the model's
-    image, None before the model. output: the image as it is now. landing: the last image, on its way from a device.
+    enlarged by itself. known: the luma that they tell, and how far the model's image is held to it; see `Estimate`.
+    embedding: of its shot's prompt, (1, L, D), None where all have the same. draft: the model's image, None before the
+    model. output: the image as it is now. landing: the last image, on its way from a device.
     """
 
     position: int
@@ -30,6 +31,7 @@ class Step:
     same: bool = False
     tone: ColorStats | None = None
     start: AnyImage | None = None
+    known: tuple[Tensor, Tensor] | None = None
     embedding: Tensor | None = None
     draft: Draft | None = None
     output: AnyImage | None = None

@@ -1,4 +1,4 @@
-"""The fusion and the finder of small print learn from nothing, each by one command."""
+"""The fusion and the finders of small print and faces learn from nothing, each by one command."""
 
 import cv2
 import numpy as np
@@ -6,11 +6,11 @@ import pytest
 import torch
 from PIL import ImageFont
 
-from image_core.places.small_print import PrintFinder
+from image_core.places.finder import Finder
 from image_core.storage.tensors import read_safetensors
 from osediff_video.temporal.fusion_network import WEIGHTS, networks
 from osediff_video.temporal.planes import moved
-from train.small_networks import fusion, shot_pool, small_print
+from train.small_networks import face_pages, fusion, shot_pool, small_faces, small_print
 from train.small_networks.print_pages import NO, YES, draw_page
 
 
@@ -72,12 +72,42 @@ def test_the_fusion_goes_on_to_the_bits_of_a_run_that_was_not_interrupted(materi
 
 def test_the_finder_learns_where_print_is(material, tmp_path):
     small_print.main([str(material), str(material), str(tmp_path / "out"), "--pages", "30", "--steps", "200"])
-    network, rng = PrintFinder().requires_grad_(False), np.random.default_rng(1)
+    network, rng = Finder(small_print.SHAPE).requires_grad_(False), np.random.default_rng(1)
     network.load_state_dict(read_safetensors(tmp_path / "out"))
     pages = [draw_page([material / "clouds.png"], [material / "font.ttf"], rng) for _ in range(12)]
     lumas, labels = (torch.from_numpy(np.stack(each)) for each in zip(*pages, strict=True))
     odds = network(lumas[:, None] / 127.5 - 1)[:, 0]
     assert odds[labels == YES].mean() > odds[labels == NO].mean() + 0.5
+
+
+@pytest.mark.slow
+def test_what_is_known_stays_while_models_are_served(material, tmp_path):
+    fusion.main([str(material), str(tmp_path), "--shots", "1", "--rounds", "2", "1"])
+    first, second = (torch.load(tmp_path / f"stage-{number}.pt")["weights"] for number in (1, 2))
+    changed = {tuple(name.split(".")[:2]) for name in first if not torch.equal(first[name], second[name])}
+    assert changed == {("lite", "showing")}
+
+
+def test_the_finder_learns_where_faces_are(material, tmp_path):
+    face = cv2.circle(np.zeros((200, 200, 3), np.uint8), (100, 100), 45, (90, 140, 220), -1)
+    cv2.imwrite(str(tmp_path / "face.png"), face)
+    (tmp_path / "clouds.png").write_bytes((material / "clouds.png").read_bytes())
+    (table := tmp_path / "faces.csv").write_text("file,x,y,width\nface.png,100,100,90\n")
+    small_faces.main([str(tmp_path), str(table), str(tmp_path / "out"), "--pages", "16", "--steps", "120"])
+    network, rng = Finder(small_faces.SHAPE).requires_grad_(False), np.random.default_rng(1)
+    network.load_state_dict(read_safetensors(tmp_path / "out"))
+    pages = [face_pages.draw_crowd(*small_faces.read_heads(tmp_path, table), rng) for _ in range(6)]
+    images, labels = (torch.from_numpy(np.stack(each)) for each in zip(*pages, strict=True))
+    seen, labels = small_faces.view(images / 127.5 - 1, labels, 1)
+    odds = network(seen)[:, 0]
+    assert odds[labels == YES].mean() > odds[labels == NO].mean() + 2
+
+
+@pytest.mark.parametrize("rows", ["", "a.png,1,2", "a.png,left,2,3", "clouds.png,9,9,9"])
+def test_a_table_of_faces_that_teaches_nothing_is_named(material, tmp_path, rows):
+    (table := tmp_path / "faces.csv").write_text(f"file,x,y,width\n{rows}")
+    with pytest.raises(SystemExit, match=r"faces\.csv"):
+        small_faces.main([str(material), str(table), str(tmp_path / "out")])
 
 
 @pytest.mark.parametrize(("command", "paths"), [(fusion, 2), (small_print, 3)])

@@ -1,5 +1,6 @@
 """Detail that a frame has lost comes from the frames before it, and nothing else does."""
 
+from dataclasses import replace
 from types import SimpleNamespace
 
 import cv2
@@ -7,6 +8,7 @@ import numpy as np
 import pytest
 import torch
 
+from image_core.drafts import Draft
 from image_core.images import enlarge
 from osediff_video import load_upscaler, upscale_frames
 from osediff_video.job.begun import taken_over
@@ -16,7 +18,7 @@ from osediff_video.options import VideoOptions
 from osediff_video.temporal import fusion, fusion_network, moving, planes
 from osediff_video.temporal.blend import WARMUP_FRAMES
 from osediff_video.temporal.flow import dis_flow
-from osediff_video.temporal.neighbours import LEAD_FRAMES, fuses, with_neighbours
+from osediff_video.temporal.neighbours import LEAD_FRAMES, fuses, held_to_known, with_neighbours
 from osediff_video.temporal.steps import steps
 from osediff_video.types import Frame
 from train.data.encoders import encoder_options, transcode
@@ -39,10 +41,19 @@ def small(image):
     return cv2.resize(image, (WIDTH // SCALE, HEIGHT // SCALE), interpolation=cv2.INTER_AREA)
 
 
-def started(images, segment=1000, first=0, cuts=(0,), size=(HEIGHT, WIDTH), device=None, model=""):
-    """What the model would start from."""
+def fused_steps(images, segment=1000, first=0, cuts=(0,), size=(HEIGHT, WIDTH), device=None, model=""):
     frames = [Frame(image, n, cut=n in cuts) for n, image in enumerate(images, first)]
-    return [s.start for s in with_neighbours(steps(frames, first, dis_flow), *size, segment, device, model)]
+    return list(with_neighbours(steps(frames, first, dis_flow), *size, segment, device, model))
+
+
+def started(*given, **named):
+    """What the model would start from."""
+    return [step.start for step in fused_steps(*given, **named)]
+
+
+def held(step, image):
+    """What becomes of the image that a model has made of a step."""
+    return held_to_known(replace(step, draft=Draft(image))).draft.image
 
 
 def gain(start, low, truth):
@@ -153,7 +164,8 @@ def test_a_long_shot_does_not_drift(page, name):
     truths = 12 * [shown(page, 3 * np.cos(turn), 3 * np.sin(turn)) for turn in np.arange(12) * np.pi / 6]
     lows = [small(truth) for truth in truths]
     starts = started(lows, model=name)
-    assert gain(starts[-1], lows[-1], truths[-1]) > max(1, gain(starts[23], lows[23], truths[23]) - 0.1)
+    early, settled, last = (gain(starts[n], lows[n], truths[n]) for n in (23, 71, -1))
+    assert last > max(2, early - 0.2, settled - 0.02)
 
 
 def test_detail_outlasts_a_pause_and_what_rests_for_long_is_enlarged_plainly(page):
@@ -180,8 +192,26 @@ def test_each_model_is_shown_its_own_detail(page):
 def test_a_video_is_fused_for_the_model_that_makes_it(page, model):
     lows = [small(truth) for truth in hand_held(page, 2)]
     *_, made = upscale_frames(lows, model=model, video=VideoOptions(temporal_strength=1e-4))
-    (expected,) = model.drafts(lows[1:], starts=started(lows, model=model.name)[1:])
-    assert model.name in fusion_network.MODELS and np.abs(made.astype(int) - expected.image).max() <= 1
+    _, step = fused_steps(lows, model=model.name)
+    (draft,) = model.drafts(lows[1:], starts=[step.start])
+    assert model.name in fusion_network.MODELS and np.abs(made.astype(int) - held(step, draft.image)).max() <= 1
+
+
+@pytest.mark.parametrize("deep", [np.uint8(1), np.uint16(257)])
+@pytest.mark.parametrize("size", [(HEIGHT, WIDTH), (101, 130), (288, 384)])
+def test_what_a_model_wipes_out_comes_back_as_far_as_the_frames_are_sure(page, size, deep):
+    truths = hand_held(page)
+    step = fused_steps([small(truth) * deep for truth in truths], size=size, model="lite")[-1]
+    truth, wiped = enlarge(truths[-1] * deep, *size).astype(int), cv2.GaussianBlur(step.start, (0, 0), 4)
+    result = held(step, wiped)
+    assert np.std(result - truth) < 0.85 * np.std(wiped - truth)
+    assert np.abs(held(step, torch.from_numpy(wiped)).numpy().astype(int) - result).max() <= deep
+
+
+def test_nothing_is_held_at_rest_nor_of_an_unknown_model(page):
+    lows, made = [small(truth) for truth in hand_held(page, 3)], np.full((HEIGHT, WIDTH, 3), 90, np.uint8)
+    for step in (fused_steps(lows, model="sd21")[-1], fused_steps([lows[0], lows[0] + 1], model="lite")[-1]):
+        assert np.array_equal(held(step, made), made)
 
 
 def test_bands_of_a_large_frame_leave_no_seam(page, monkeypatch):

@@ -1,9 +1,9 @@
 """Teach the fusion what to take from the frames before, and what to show each embedded model of it.
 
-python -m train.small_networks.fusion IMAGES RUN [--shots 2000] [--rounds 2500 1400]
+python -m train.small_networks.fusion IMAGES RUN [--shots 2000] [--rounds 7500 1200]
 
 Shots are filmed of the images and kept in the folder RUN, 3 MB each. In the first rounds the estimate learns to be
-true; in the others, what the models make of it counts too. The same command goes on where it stopped.
+true; in the others it stays as it is, and what the models make of it counts. The command goes on where it stopped.
 RUN/fusion.safetensors is the result: it takes the place of the file of that name in osediff_video/temporal.
 Needs pip install 'osediff-video[train]'. Prints a JSON line at each checkpoint, with the dB that the estimate gains.
 """
@@ -47,10 +47,10 @@ class Stage(NamedTuple):
 
 
 STAGES = (
-    Stage(6, 96, 1.5e-3, ("lite",), (0,), through_models=False),
-    Stage(4, 120, 7e-4, ("lite", "lite", "lite", "lite-faithful"), (0, 1, 0, 2, 0, 1, 5), through_models=True),
+    Stage(6, 96, 1.5e-3, ("lite",), (0, 0, 0, 1, 0, 0, 0, 0, 3), through_models=False),
+    Stage(4, 120, 2e-3, ("lite", "lite", "lite-faithful"), (0, 0, 0, 1), through_models=True),
 )
-LOOKS = {"lite": 5.5, "lite-faithful": 1.5}
+LOOKS = {"lite": 0.7, "lite-faithful": 0.0}
 """The one is meant to look sharp, the other to be true."""
 
 FRAMES_A_STEP, WARMUP_ROUNDS, SAVED_EVERY, STEEPEST = 4, 10, 50, 0.25
@@ -107,8 +107,7 @@ def learn_shots(
         estimate = carried(network, estimate, now.plain, now.motion, now.levels, now.signs, now.stir)
         loss = loss + pixel_error(estimate.luma, now.truth).mean() / FRAMES_A_STEP
         if number % FRAMES_A_STEP == 0:
-            assert estimate.shown is not None
-            descent.step(loss + model(estimate.shown, now) if model else loss)
+            descent.step(model(estimate, now) if model else loss)
             estimate, loss = Estimate(estimate.luma.detach(), estimate.memory.detach(), estimate.stir), torch.zeros(())
     return 10 / math.log(10) * float((pixel_error(now.plain, now.truth) - pixel_error(estimate.luma, now.truth)).mean())
 
@@ -116,10 +115,10 @@ def learn_shots(
 def learn_stage(
     every: nn.ModuleDict, models: dict[str, ThroughModel], pool: list[Path], number: int, rounds: int, run: Path
 ) -> None:
-    """Do the rounds of a stage that its checkpoint lacks. All networks begin as the first has become."""
+    """Do the rounds of a stage that its checkpoint lacks."""
     stage, checkpoint, descent = STAGES[number], run / f"stage-{number + 1}.pt", Descent(every)
-    for name in MODELS[1:]:
-        every[name].load_state_dict(every[MODELS[0]].state_dict())
+    for network in every.values():  # or what is known would learn to look good
+        cast(FusionNetwork, network).knowing.requires_grad_(not stage.through_models)
     first, gains = 0, []
     if checkpoint.exists():
         state = read_torch(checkpoint)
@@ -127,7 +126,7 @@ def learn_stage(
         first = state["rounds"]
     for done in range(first, rounds):
         name, laps = stage.turns[done % len(stage.turns)], stage.laps[done % len(stage.laps)]
-        shots = draw_batch(pool, stage.batch, stage.side_px, np.random.default_rng((number, done)))
+        shots = draw_batch(pool, stage.batch, stage.side_px, np.random.default_rng((number, done)), laps > 0)
         descent.set_rate(stage.learning_rate * min((done + 1) / WARMUP_ROUNDS, 1 - done / rounds))
         model = models[name] if stage.through_models else None
         gains.append(learn_shots(cast(FusionNetwork, every[name]), shots, laps, model, descent))
@@ -157,7 +156,7 @@ def main(words: Sequence[str] | None = None) -> None:
     parser.add_argument("images", type=Path)
     parser.add_argument("run", type=Path)
     parser.add_argument("--shots", type=int, default=2000)
-    parser.add_argument("--rounds", type=int, nargs=len(STAGES), default=(2500, 1400))
+    parser.add_argument("--rounds", type=int, nargs=len(STAGES), default=(7500, 1200))
     arguments = parser.parse_args(words)
     if arguments.shots < 1 or min(arguments.rounds) < 0:
         parser.error("--shots must be 1 or more, and --rounds 0 or more")

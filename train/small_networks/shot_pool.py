@@ -64,10 +64,10 @@ def fill_pool(folder: Path, images: Sequence[Path], count: int) -> list[Path]:
     return paths
 
 
-def draw_batch(pool: Sequence[Path], count: int, side_px: int, rng: Generator) -> list[Moment]:
-    """Return parts of shots of one scale, frame by frame to their end and back: the first may follow the last."""
+def draw_batch(pool: Sequence[Path], count: int, side_px: int, rng: Generator, back: bool = True) -> list[Moment]:
+    """Return parts of shots of one scale, frame by frame. back: from their end too, so the first follows the last."""
     alike = pool[int(rng.integers(len(pool))) % len(SCALES) :: len(SCALES)]
-    shots = [draw_part(alike[number], side_px, rng) for number in rng.integers(len(alike), size=count)]
+    shots = [draw_part(alike[number], side_px, rng, back) for number in rng.integers(len(alike), size=count)]
 
     def stacked(arrays: Sequence[NDArray[Any]]) -> Tensor:
         return torch.from_numpy(np.stack([np.atleast_3d(array) for array in arrays])).float().permute(0, 3, 1, 2)
@@ -75,7 +75,7 @@ def draw_batch(pool: Sequence[Path], count: int, side_px: int, rng: Generator) -
     return [Moment(*map(stacked, zip(*frames, strict=True))) for frames in zip(*shots, strict=True)]
 
 
-def draw_part(path: Path, side_px: int, rng: Generator) -> Sequence[tuple[NDArray[Any], ...]]:
+def draw_part(path: Path, side_px: int, rng: Generator, back: bool) -> Sequence[tuple[NDArray[Any], ...]]:
     """Return what a `Moment` holds for each frame of a part of a shot, mirrored by chance."""
     corner, ways = STEP_PX * rng.integers((SHOT_PX - side_px) // STEP_PX + 1, size=2), rng.choice((1, -1), 2)
 
@@ -88,7 +88,7 @@ def draw_part(path: Path, side_px: int, rng: Generator) -> Sequence[tuple[NDArra
         noises = shot["noise"]
     side, found = frames.shape[1], []
     places, last = positions(side, side), len(frames) - 1
-    for before, now in itertools.pairwise([1, *range(last), *range(last, 0, -1)]):
+    for before, now in itertools.pairwise([1, *range(last + 1), *(range(last - 1, 0, -1) if back else ())]):
         pair = min(before, now)
         flow, confidence = flows[pair] * ways[::-1].astype(np.float32), confidences[pair].astype(np.float32)
         if now < before:  # the same motion from its other end

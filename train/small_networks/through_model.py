@@ -6,7 +6,8 @@ from torch.nn import functional as F
 
 from image_core.models.by_name import load_upscaler
 from image_core.places.degradation import luma_of, smooth
-from image_core.places.small_print import left_on_print
+from image_core.places.spared import left_of_model, with_less_of_model
+from osediff_video.temporal.fusion import Estimate, towards
 from train.losses.shift_tolerant import load_shift_tolerant
 from train.small_networks.shot_pool import Moment
 
@@ -16,10 +17,11 @@ EDGE_PX, UNSEEN_PX = 4, 20
 HARMLESS = 10.0
 """A mean square error in levels that nobody sees: shots that are nearly right do not outweigh the others."""
 
-WORSE, AIMED_AT = 2.0, 0.02
-"""How much more an error counts until it is by so much below that of the plain enlargement: no shot pays for others."""
+WORSE, AIMED_AT = torch.tensor([[1.5], [20.0]]), torch.tensor([[0.02], [0.012]])
+"""How much more each of the two errors counts until it is by so much below that of the model alone: no shot pays for
+others."""
 
-FINEST = 3.0
+FINEST = 1.0
 """Weight of `finest_error`. Without it a hatch appears beside contours, which the distance takes for texture."""
 
 
@@ -51,17 +53,25 @@ class ThroughModel:
         self.generator, self.embedding = upscaler.generator.requires_grad_(False), upscaler.embedding.clone()
         self.distance, self.looks = load_shift_tolerant("alex").to(memory_format=torch.channels_last), looks
 
-    def __call__(self, shown: Tensor, moment: Moment) -> Tensor:
-        """Return the loss of what is added to the plain enlargement, (B, 1, H, W) in levels."""
-        more = self.errors(moment.enlarged + shown, moment) - self.errors(moment.enlarged, moment)
-        of_model = (more + WORSE * (more + AIMED_AT).relu()).sum(0)
-        return (of_model + FINEST * finest_error(moment.plain + shown, moment.truth)).mean()
+    def __call__(self, estimate: Estimate, moment: Moment) -> Tensor:
+        """Return the loss of what the model is shown of an estimate, and of how far it is held to that."""
+        assert estimate.shown is not None and estimate.held is not None
+        height, width = moment.plain.shape[2:]
+        left = left_of_model(moment.source.permute(0, 2, 3, 1).byte(), (height, width))
+        left = torch.ones_like(moment.plain) if left is None else left
+        alone, made = (self.made(start, left) for start in (moment.enlarged, moment.enlarged + estimate.shown))
+        fused = made + towards(estimate.luma, estimate.held, made)
+        more = self.errors(fused, moment.truth) - self.errors(alone, moment.truth)
+        pixels, looks = torch.tensor([[1], [self.looks]]) * more + WORSE * (more + AIMED_AT).relu()
+        looks = looks * left.mean((1, 2, 3)) ** 2  # print is there to be read
+        return (pixels + looks + FINEST * finest_error(fused, moment.truth)).mean()
 
-    def errors(self, start: Tensor, moment: Moment) -> Tensor:
-        """Return both errors, (2, B), of the model's image. start: (B, 3, H, W) in levels."""
-        model, image = self.generator, (start / 127.5 - 1).clamp(-1, 1)
-        result = model.decode(model.denoise(model.encode(image), self.embedding), image)
-        left = left_on_print(moment.source.permute(0, 2, 3, 1).byte(), (image.shape[2], image.shape[3]))
-        luma = luma_of(result if left is None else torch.lerp(image, result, left))
-        greys = (inner(plane, UNSEEN_PX).expand(-1, 3, -1, -1) for plane in (luma, moment.truth / 127.5 - 1))
-        return torch.stack([pixel_error((luma + 1) * 127.5, moment.truth), self.looks * self.distance(*greys)])
+    def made(self, start: Tensor, left: Tensor) -> Tensor:
+        """Return the luma of the model's image, in levels as `start` is, (B, 3, H, W). left: see `left_of_model`."""
+        image = (start / 127.5 - 1).clamp(-1, 1)
+        return (luma_of(with_less_of_model(self.generator(image, self.embedding), image, left)) + 1) * 127.5
+
+    def errors(self, luma: Tensor, truth: Tensor) -> Tensor:
+        """Return `pixel_error` and the distance, (2, B)."""
+        greys = (inner(plane / 127.5 - 1, UNSEEN_PX).expand(-1, 3, -1, -1) for plane in (luma, truth))
+        return torch.stack([pixel_error(luma, truth), self.distance(*greys)])
