@@ -1,5 +1,9 @@
 """Options and sizes that an encoder does not know are refused before work, in one line."""
 
+import os
+import subprocess
+import sys
+
 import av.logging
 import pytest
 
@@ -97,3 +101,11 @@ def test_ten_bits_go_through_a_pipe_as_y4m():
     plan = plan_encoder(info(bit_depth=10), 64, 48, Encoding("rawvideo"), ".mkv")
     assert plan.pix_fmt == "yuv420p10le"
     try_encoder(plan, "yuv4mpegpipe")
+
+
+def test_two_frames_of_hevc_are_written_whatever_memory_held(tmp_path):
+    """glibc fills what it hands out, where it is told to."""
+    source = write_video(tmp_path / "in.mkv", [0, 512])
+    command = [sys.executable, "-m", "cli", "upscale", source, "--codec", "libx265"]
+    dirty = os.environ | {"MALLOC_PERTURB_": "1"}
+    subprocess.run(command, env=dirty, check=True)

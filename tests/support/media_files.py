@@ -9,6 +9,7 @@ import numpy as np
 from osediff_video.encoding import Encoding
 from osediff_video.media.probe import probe
 from osediff_video.media.reading.reader import VideoSource
+from osediff_video.media.writing.encoder import last_packets
 from osediff_video.options import VideoOptions
 from osediff_video.plain_resize import PlainResize
 from osediff_video.run import Result, upscale_video
@@ -88,7 +89,7 @@ def write_video(
             frame.pts, frame.time_base = time, time_base
             frame.duration = (pts[index + 1] - time) if index + 1 < len(pts) else last_duration
             container.mux(stream.encode(frame))
-        container.mux(stream.encode())
+        container.mux(last_packets(stream))
         for track in tracks:
             wave = np.sin(np.arange(48000) / 20).astype(np.float32)[None] * 0.3
             tone = av.AudioFrame.from_ndarray(wave, "fltp", "mono")

@@ -219,6 +219,16 @@ def add_video(container: OutputContainer, plan: EncoderPlan) -> VideoStream:
     return stream
 
 
+def last_packets(stream: VideoStream) -> list[Packet]:
+    """Flush an encoder. Of fewer than three frames x265 takes the decoding times from memory that it never wrote."""
+    packets = stream.encode(None)
+    times = [packet.pts or 0 for packet in packets]
+    if stream.codec_context.name == "libx265" and len(packets) < 3 and times == sorted(times):
+        for packet in packets:
+            packet.dts = packet.pts
+    return packets
+
+
 class Encoder:
     """Turn frames into packets of one stream, with the frames' own times."""
 
@@ -238,7 +248,7 @@ class Encoder:
         return self.captioned(self.stream.encode(image))
 
     def flush(self) -> list[Packet]:
-        return self.captioned(self.stream.encode(None))
+        return self.captioned(last_packets(self.stream))
 
     def captioned(self, packets: list[Packet]) -> list[Packet]:
         """Return the packets with the captions of their frames."""
