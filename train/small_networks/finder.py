@@ -1,6 +1,8 @@
 """Teach a `Finder` from pages whose cells are labelled."""
 
+import argparse
 from collections.abc import Callable, Sequence
+from pathlib import Path
 
 import numpy as np
 import torch
@@ -15,6 +17,19 @@ BATCH, LEARNING_RATE = 16, 6e-3
 
 View = Callable[[Tensor, Tensor, int], tuple[Tensor, Tensor]]
 """From a batch of pages in [-1, 1], their labels and the number of a step to the planes and labels that are learnt."""
+
+
+def read_arguments(words: Sequence[str] | None, about: str, sought: str, pages: int, steps: int) -> argparse.Namespace:
+    """Read the command line of a finder. sought: the name of its second path. pages, steps: the defaults."""
+    parser = argparse.ArgumentParser(description=about, formatter_class=argparse.RawDescriptionHelpFormatter)
+    for name in ("images", sought, "out"):
+        parser.add_argument(name, type=Path)
+    parser.add_argument("--pages", type=int, default=pages)
+    parser.add_argument("--steps", type=int, default=steps)
+    arguments = parser.parse_args(words)
+    if min(arguments.pages, arguments.steps) < 1:
+        parser.error("--pages and --steps must be 1 or more")
+    return arguments
 
 
 def learn(pages: Sequence[tuple[Bytes, Bytes]], view: View, shape: Shape, steps: int) -> bytes:

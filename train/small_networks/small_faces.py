@@ -8,7 +8,6 @@ embedded models learnt from, model-labelled: by MediaPipe's BlazeFace, without i
 The result takes the place of image_core/places/small_faces.safetensors.
 """
 
-import argparse
 import csv
 import sys
 from collections.abc import Sequence
@@ -24,7 +23,7 @@ from image_core.places.small_faces import SHAPE, luma_and_tints
 from image_core.storage.files import replacing
 from train.data.files import list_images, read_training_image
 from train.small_networks.face_pages import draw_crowd, head_at
-from train.small_networks.finder import learn
+from train.small_networks.finder import learn, read_arguments
 from train.small_networks.shots import Values
 
 
@@ -51,14 +50,7 @@ def view(pages: Tensor, labels: Tensor, step: int) -> tuple[Tensor, Tensor]:
 
 
 def main(words: Sequence[str] | None = None) -> None:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    for name in ("images", "faces", "out"):
-        parser.add_argument(name, type=Path)
-    parser.add_argument("--pages", type=int, default=11000)
-    parser.add_argument("--steps", type=int, default=35000)
-    arguments, rng = parser.parse_args(words), np.random.default_rng(0)
-    if min(arguments.pages, arguments.steps) < 1:
-        parser.error("--pages and --steps must be 1 or more")
+    arguments, rng = read_arguments(words, __doc__, "faces", pages=11000, steps=35000), np.random.default_rng(0)
     try:
         heads, others = read_heads(arguments.images, arguments.faces)
         with replacing(arguments.out) as part:  # first, so that a wrong path costs no time

@@ -6,10 +6,8 @@ Words are written on paper and on the images, in every TrueType and OpenType fon
 The result takes the place of image_core/places/small_print.safetensors.
 """
 
-import argparse
 import sys
 from collections.abc import Sequence
-from pathlib import Path
 
 import numpy as np
 from torch import Tensor
@@ -18,7 +16,7 @@ from image_core.errors import OseDiffError
 from image_core.places.small_print import SHAPE
 from image_core.storage.files import replacing
 from train.data.files import list_files, list_images
-from train.small_networks.finder import learn
+from train.small_networks.finder import learn, read_arguments
 from train.small_networks.print_pages import draw_page
 
 TURNS = (0, 1, 0, 3, 2)
@@ -32,14 +30,7 @@ def view(lumas: Tensor, labels: Tensor, step: int) -> tuple[Tensor, Tensor]:
 
 
 def main(words: Sequence[str] | None = None) -> None:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    for name in ("images", "fonts", "out"):
-        parser.add_argument(name, type=Path)
-    parser.add_argument("--pages", type=int, default=12000)
-    parser.add_argument("--steps", type=int, default=20000)
-    arguments, rng = parser.parse_args(words), np.random.default_rng(0)
-    if min(arguments.pages, arguments.steps) < 1:
-        parser.error("--pages and --steps must be 1 or more")
+    arguments, rng = read_arguments(words, __doc__, "fonts", pages=12000, steps=20000), np.random.default_rng(0)
     try:
         images, fonts = list_images(arguments.images), list_files(arguments.fonts, (".otf", ".ttf"), "fonts", "FONTS")
         with replacing(arguments.out) as part:  # first, so that a wrong path costs no time

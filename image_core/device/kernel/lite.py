@@ -2,7 +2,6 @@
 
 from collections.abc import Callable, Iterable
 from functools import partial
-from typing import cast
 
 import torch
 from torch import Tensor, nn
@@ -34,11 +33,11 @@ class KernelAutoencoder(nn.Module):
             return Convolution(by_pixel(layer, blocks_in, blocks_out, factor), library)
 
         self.projection, self.first = convolution(like.projection, LATENT_PX), convolution(first, LATENT_PX)
-        self.encoder = blocks_of(blocks, library)
+        self.encoder = KernelSequence(blocks, library)
         self.last = convolution(last)
         self.from_latent = convolution(like.from_latent, blocks_out=self.growth)
         self.from_image = convolution(like.from_image, self.skip_px)
-        self.decoder = blocks_of(like.decoder, library)
+        self.decoder = KernelSequence(like.decoder, library)
         self.to_patch = convolution(like.to_patch, blocks_out=self.skip_px, factor=0.1)
 
     def encode(self, image: Tensor) -> Tensor:
@@ -57,7 +56,7 @@ class KernelAutoencoder(nn.Module):
 class KernelSequence(nn.Module):
     """Do as a sequence of convolutions, `ResidualBlock`s and activations; a SiLU goes with the convolution before."""
 
-    def __init__(self, like: nn.Sequential, library: Library) -> None:
+    def __init__(self, like: Iterable[nn.Module], library: Library) -> None:
         super().__init__()
         self.steps: list[Callable[[Tensor], Tensor]] = []
         for layer in like:
@@ -85,10 +84,6 @@ class KernelBlock(nn.Module):
 
     def forward(self, x: Tensor) -> Tensor:
         return self.conv2(self.conv1(x, silu=True), into=x)
-
-
-def blocks_of(blocks: Iterable[nn.Module], library: Library) -> nn.Sequential:
-    return nn.Sequential(*(KernelBlock(cast(ResidualBlock, block), library) for block in blocks))
 
 
 class KernelLayer(nn.Module):
