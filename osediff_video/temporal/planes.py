@@ -16,6 +16,7 @@ from torch.nn import functional as F
 
 from image_core.device.kernel import lite
 from image_core.device.kernel.layers import pixel_by_pixel
+from image_core.device.kernel.library import new_image
 from image_core.device.kernel.usable import kernel
 from image_core.device.transfer import upload
 from osediff_video.temporal.flow import Motion
@@ -97,7 +98,7 @@ def to_blocks(parts: Sequence[Tensor], rows: int, columns: int) -> Tensor:
     """Cut planes into so many square blocks, `side_by_side`: each is a pixel with the channels of one after another."""
     if is_array(parts[0]) and (library := kernel()):
         channels = [part.numel() // (rows * columns) for part in parts]
-        blocks = torch.empty(1, sum(channels), rows, columns, memory_format=torch.channels_last)
+        blocks = new_image(1, sum(channels), rows, columns)
         for part, own in zip(parts, blocks.split(channels, 1), strict=True):
             library.regroup(pixel_by_pixel(part), own, part.shape[2] // rows, into_blocks=True)
         return blocks

@@ -64,7 +64,7 @@ INLINE void ask_ahead(const float *image, int height, int width, int channels, i
     }
 }
 
-// Turn sums, [position][padded outputs], into rows x columns results, and add bias, SiLU and `added`.
+// Turn sums, [position][padded outputs], into rows x columns results, add bias and `added`, and apply SiLU.
 INLINE void finish(const float *sums, int outputs, const float *bias, int with_silu, const float *added, float *output,
                    ptrdiff_t row, int rows, int columns) {
     for (int k = 0; k < outputs; k += LANES) {
@@ -76,14 +76,16 @@ INLINE void finish(const float *sums, int outputs, const float *bias, int with_s
         for (int i = 0; i < rows; i++) {
             to_results(half + i * VALUES, line, 1);
             for (int j = 0; j < RESULTS; j++) line[j] += offset;
-            if (with_silu)
-                for (int j = 0; j < RESULTS; j++) line[j] = silu(line[j]);
             for (int j = 0; j < RESULTS; j++) {
                 ptrdiff_t place = i * row + j * outputs + k;
                 if (j < columns) store(output + place, added ? line[j] + load(added + place) : line[j]);
             }
         }
     }
+    // by itself: the registers do not hold its constants beside those of `to_results`
+    for (int i = 0; with_silu && i < rows; i++, output += row)
+#pragma unroll 4
+        for (int k = 0; k < columns * outputs; k += LANES) store(output + k, silu(load(output + k)));
 }
 
 INLINE void in_groups(const float *image, int height, int width, int inputs, int outputs, const float *weights,

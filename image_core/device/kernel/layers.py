@@ -7,7 +7,7 @@ import torch
 from torch import Tensor, nn
 from torch.nn import functional as F
 
-from image_core.device.kernel.library import CHANNELS, Library
+from image_core.device.kernel.library import CHANNELS, Library, new_image
 
 WEIGHTS_TO_PRODUCTS = torch.tensor(
     [
@@ -65,9 +65,7 @@ class Convolution(nn.Module):
     ) -> Tensor:
         """Convolve an image. shift: added to the bias, (B, outputs). into: an image that the result is added to."""
         batch, _, height, width = image.shape
-        output = into
-        if output is None:
-            output = torch.empty(batch, self.outputs, height, width, memory_format=torch.channels_last)
+        output = new_image(batch, self.outputs, height, width) if into is None else into
         bias = self.bias if shift is None else self.bias + shift
         work = self.library.convolve if len(self.weights) > 1 else self.library.project
         work(pixel_by_pixel(image), self.weights, bias, silu, into, output)
@@ -100,18 +98,10 @@ class Normalization(nn.Module):
     def __init__(self, layer: nn.GroupNorm, library: Library) -> None:
         super().__init__()
         self.library, self.groups, self.eps = library, layer.num_groups, layer.eps
-        self.factor = layer.weight.detach().double()
-        self.offset = layer.bias.detach().double()
+        self.weights, self.bias = layer.weight.detach().float(), layer.bias.detach().float()
 
     def forward(self, image: Tensor) -> Tensor:
-        image = pixel_by_pixel(image)
-        batch, channels, height, width = image.shape
-        sums = self.library.sums(image).view(2, batch, self.groups, -1).sum(-1, keepdim=True)
-        mean, square = sums / (height * width * channels // self.groups)
-        deviation = (square - mean * mean + self.eps).sqrt()
-        factors = self.factor.view(self.groups, -1) / deviation
-        offsets = self.offset.view(self.groups, -1) - mean * factors
-        return self.library.adjusted(image, factors.view(batch, -1).float(), offsets.view(batch, -1).float())
+        return self.library.normalize(pixel_by_pixel(image), self.groups, self.eps, self.weights, self.bias)
 
 
 def pixel_by_pixel(image: Tensor) -> Tensor:

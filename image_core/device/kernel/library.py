@@ -29,69 +29,54 @@ class Library:
     def __init__(self, kernel: Kernel) -> None:
         self.kind, self._functions = kernel.kind, ctypes.CDLL(str(kernel.path))
         self._functions.scratch.restype = ctypes.c_ssize_t
+        self._scratch = cache(self._functions.scratch)
         self.panel: int = self._functions.panel()
 
     def convolve(
         self, image: Tensor, weights: Tensor, bias: Tensor, silu: bool, added: Tensor | None, output: Tensor
     ) -> None:
-        """Write a 3x3 convolution, or its SiLU, and `added` to `output`, which may be `added`.
+        """Write the sum of a 3x3 convolution and `added`, or its SiLU, to `output`, which may be `added`.
 
         weights: see convolution.c. bias: (B or 1, outputs).
         """
-        _, inputs, height, width = image.shape
+        batch, inputs, height, width = image.shape
         outputs = output.shape[1]
-        needed = self._functions.scratch(inputs, outputs)
 
         def rows(number: int, first: int, last: int) -> None:
-            scratch = torch.empty(needed)
+            scratch = aligned(self._scratch(inputs, outputs))
             self._functions.convolve(
-                address(image[number]), height, width, inputs, outputs, address(weights),
-                address(bias[min(number, len(bias) - 1)]), silu, None if added is None else address(added[number]),
-                address(output[number]), first, last, address(scratch),
+                address(image, number), height, width, inputs, outputs, address(weights), address(bias, number), silu,
+                address(added, number), address(output, number), first, last, place(scratch),
             )  # fmt: skip
 
-        in_parts(rows, len(image), -(-height // RESULTS))
+        in_parts(rows, batch, -(-height // RESULTS))
 
     def project(
         self, image: Tensor, weights: Tensor, bias: Tensor, silu: bool, added: Tensor | None, output: Tensor
     ) -> None:
         """Do as `convolve` with a 1x1 convolution."""
-        _, inputs, height, width = image.shape
+        batch, inputs, height, width = image.shape
         outputs = output.shape[1]
 
         def rows(number: int, first: int, last: int) -> None:
-            start = 4 * first * width
+            start = first * width
             self._functions.project(
-                address(image[number], start * inputs), ctypes.c_ssize_t((last - first) * width), inputs, outputs,
-                address(weights), address(bias[min(number, len(bias) - 1)]), silu,
-                None if added is None else address(added[number], start * outputs),
-                address(output[number], start * outputs),
+                address(image, number, start * inputs), ctypes.c_ssize_t((last - first) * width), inputs, outputs,
+                address(weights), address(bias, number), silu,
+                address(added, number, start * outputs), address(output, number, start * outputs),
             )  # fmt: skip
 
-        in_parts(rows, len(image), height)
+        in_parts(rows, batch, height)
 
-    def sums(self, image: Tensor) -> Tensor:
-        """Return the sums of each channel and of its squares, (2, B, C), in float64."""
+    def normalize(self, image: Tensor, groups: int, eps: float, weights: Tensor, bias: Tensor) -> Tensor:
+        """Return the SiLU of an image that is normalized by groups of channels. weights, bias: (C)."""
         batch, channels, height, width = image.shape
-        sums = torch.empty(2, batch, channels, dtype=torch.float64)
-        for number, (plain, squared) in enumerate(zip(*sums, strict=True)):
-            positions = ctypes.c_ssize_t(height * width)
-            self._functions.add_up(address(image[number]), positions, channels, address(plain), address(squared))
-        return sums
-
-    def adjusted(self, image: Tensor, factors: Tensor, offsets: Tensor) -> Tensor:
-        """Return the SiLU of each channel times its factor plus its offset, (B, C) each."""
-        _, channels, height, width = image.shape
-        result = torch.empty_like(image)
-
-        def rows(number: int, first: int, last: int) -> None:
-            start, positions = 4 * first * width * channels, ctypes.c_ssize_t((last - first) * width)
-            self._functions.adjust(
-                address(image[number], start), positions, channels,
-                address(factors[number]), address(offsets[number]), True, address(result[number], start),
+        result, scratch = new_image(*image.shape), np.empty(3 * channels)
+        for number in range(batch):
+            self._functions.normalize(
+                address(image, number), ctypes.c_ssize_t(height * width), channels, groups, ctypes.c_double(eps),
+                address(weights), address(bias), address(result, number), place(scratch, np.float64),
             )  # fmt: skip
-
-        in_parts(rows, len(image), height)
         return result
 
     def regroup(self, numbers: Tensor, result: Tensor, side: int, into_blocks: bool) -> Tensor:
@@ -109,7 +94,7 @@ class Library:
     def loudness(self, image: Tensor) -> Tensor:
         """Return the mean of the absolute values of each 2 x 2 pixels of one image, whose sides are even."""
         _, channels, height, width = image.shape
-        cells = torch.empty(1, channels, height // 2, width // 2, memory_format=torch.channels_last)
+        cells = new_image(1, channels, height // 2, width // 2)
         self._functions.loudness(address(image), address(cells), *cells.shape[2:], channels)
         return cells
 
@@ -171,15 +156,36 @@ class Library:
         return result
 
 
+def aligned(count: int) -> NDArray[np.float32]:
+    """Return room for floats that begins with a line of the cache.
+
+    Not torch's: up to 2.37 glibc does not find what was freed again when it is asked to align as much, so the heap
+    fills with holes.
+    """
+    room = np.empty(count + CHANNELS, np.float32)
+    first = -room.ctypes.data // room.itemsize % CHANNELS
+    return room[first : first + count]
+
+
+def new_image(batch: int, channels: int, height: int, width: int) -> Tensor:
+    """Return an image for the kernel to write."""
+    pixels = aligned(batch * channels * height * width).reshape(batch, height, width, channels)
+    return torch.from_numpy(pixels.transpose(0, 3, 1, 2))
+
+
 def place(array: NDArray[Any], kind: type = np.float32) -> ctypes.c_void_p:
     """Return where the numbers of an array begin, which must follow each other."""
     assert array.flags.c_contiguous and array.dtype == kind
     return ctypes.c_void_p(array.ctypes.data)
 
 
-def address(tensor: Tensor, offset: int = 0) -> ctypes.c_void_p:
-    """Return where the numbers of a tensor begin. offset: bytes from there."""
-    return ctypes.c_void_p(tensor.data_ptr() + offset)
+def address(tensor: Tensor | None, number: int = 0, offset: int = 0) -> ctypes.c_void_p:
+    """Return where one of a batch begins; a batch of one serves all. offset: floats from there."""
+    if tensor is None:
+        return ctypes.c_void_p()
+    if number and len(tensor) > 1:
+        offset += number * tensor.stride(0)
+    return ctypes.c_void_p(tensor.data_ptr() + 4 * offset)
 
 
 def in_parts(work: Callable[[int, int, int], None], images: int, count: int) -> None:

@@ -9,7 +9,7 @@ from torch.nn import functional as F
 
 from image_core.autoencoder import LATENT_PX, LiteAutoencoder, ResidualBlock
 from image_core.device.kernel.layers import Convolution, Normalization, fits, pixel_by_pixel
-from image_core.device.kernel.library import Library
+from image_core.device.kernel.library import Library, new_image
 from image_core.small_unet import ResidualLayer
 
 
@@ -121,13 +121,12 @@ def by_pixel(layer: nn.Conv2d, blocks_in: int, blocks_out: int, factor: float) -
 def to_blocks(image: Tensor, side: int, library: Library) -> Tensor:
     """Turn blocks of side x side pixels into one pixel each, which has the channels of one after another."""
     batch, channels, height, width = image.shape
-    size = batch, channels * side**2, height // side, width // side
-    result = torch.empty(size, memory_format=torch.channels_last)
+    result = new_image(batch, channels * side**2, height // side, width // side)
     return library.regroup(pixel_by_pixel(image), result, side, into_blocks=True)
 
 
 def from_blocks(image: Tensor, side: int, library: Library) -> Tensor:
     """Undo `to_blocks`."""
     batch, channels, height, width = image.shape
-    size = batch, channels // side**2, height * side, width * side
-    return library.regroup(image, torch.empty(size, memory_format=torch.channels_last), side, into_blocks=False)
+    result = new_image(batch, channels // side**2, height * side, width * side)
+    return library.regroup(image, result, side, into_blocks=False)

@@ -15,7 +15,7 @@ static inline int padded(int outputs) { return (outputs + PANEL - 1) / PANEL * P
 static inline void multiply(const float *rows, ptrdiff_t apart, const float *weights, int inputs, float *sums,
                             ptrdiff_t sums_apart) {
     lanes left[ROWS] = {}, right[ROWS] = {};
-#pragma unroll 4
+#pragma unroll 2
     for (int c = 0; c < inputs; c++, weights += PANEL) {
         __builtin_prefetch(weights + AHEAD);
         lanes a = load(weights), b = load(weights + LANES);

@@ -16,8 +16,8 @@ void project(const float *image, ptrdiff_t positions, int inputs, int outputs, c
                 for (int j = 0; j < PANEL && k + j < outputs; j += LANES) {
                     ptrdiff_t place = (start + i) * outputs + k + j;
                     lanes result = load(sums + i * PANEL + j) + load(bias + k + j);
-                    if (with_silu) result = silu(result);
-                    store(output + place, added ? result + load(added + place) : result);
+                    if (added) result += load(added + place);
+                    store(output + place, with_silu ? silu(result) : result);
                 }
         }
     }
