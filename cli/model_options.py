@@ -158,9 +158,8 @@ def own_scale(model: str) -> float:
 
 def build_upscaler(options: UpscaleOptions, *, model: str, device: str, precision: Any, engine: Any) -> "Upscaler":
     """Load the model and say on standard error which one runs, and where. Raises OseDiffError."""
-    from image_core.device.allocator import keep_memory, seldom_collected
+    from image_core.device.own_process import setting_up
 
-    keep_memory()
-    with seldom_collected():
+    with setting_up():
         from osediff_video.api import load_upscaler
     return load_upscaler(model, options, device=device, precision=precision, report=say, engine=engine)

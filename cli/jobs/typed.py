@@ -6,7 +6,6 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
 from urllib.parse import unquote, urlsplit
-from urllib.request import url2pathname
 
 import click
 
@@ -65,6 +64,8 @@ def as_meant(argument: str) -> str:
         inner = value[1:-1]
         value = inner if is_media(inner) or Path(inner).exists() else value
     if value.lower().startswith("file://"):
+        from urllib.request import url2pathname  # a fifth of the time of --help
+
         value = url2pathname(urlsplit(value).path) if os.name == "nt" else unquote(urlsplit(value).path)
     if re.match(r"~(/|\\|$)", value):
         value = os.path.expanduser(value)  # noqa: PTH111 - a text stays one

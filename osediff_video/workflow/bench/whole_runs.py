@@ -18,13 +18,11 @@ from osediff_video.workflow.bench.peers import CRF, PRESET
 
 AS_THE_COMMAND = """
 import atexit, gc
-from image_core.device.allocator import keep_memory, seldom_collected
-keep_memory()
-with seldom_collected():
+from image_core.device.own_process import setting_up
+with setting_up():
     from osediff_video import Encoding, UpscaleOptions, upscale
 atexit.register(gc.freeze)
 """
-"""Settings of the whole process, which the command makes and a function of a library must not."""
 
 PEAK = "peak of this process: "
 SAY_PEAK = f"""
