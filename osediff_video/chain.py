@@ -47,7 +47,7 @@ from osediff_video.temporal.steps import Step, steps
 from osediff_video.types import Frame, Plane
 
 DECODER_PATIENCE_S = 120.0
-GIVEN_BACK_FRAMES, GIVEN_BACK_BYTES = 16, 24 << 20
+GIVEN_BACK_FRAMES, GIVEN_BACK_BYTES = 48, 24 << 20
 """After so many results, and so many bytes of them, freed memory is given back: the system has to clear it anew."""
 
 Numbered = tuple[int, Frame]
@@ -91,6 +91,10 @@ class Steadiness:
     def from_the_start(self) -> bool:
         """Return whether the video must be read from its beginning, to know how many shots there are before a frame."""
         return self.treatments.by_number and self.survey is None
+
+    def fuses(self, plan: VideoPlan) -> bool:
+        """Return whether frames are enlarged from those before them: where that is wanted, and they grow enough."""
+        return self.fuse and min(plan.height / plan.info.height, plan.width / plan.info.width) >= LEAST_SCALE
 
 
 def prepare(options: VideoOptions, upscaler: Upscaler, survey: Survey | None = None) -> Steadiness:
@@ -170,7 +174,7 @@ def upscaled(
     bookmarks = bookmarks or Bookmarks(length, steadiness.lead_frames)
     bookmark = None if steadiness.from_the_start else bookmarks.at(skip)
     begin = 0 if steadiness.from_the_start else bookmark.position if bookmark else skip - lead
-    fuse = steadiness.fuse and min(plan.height / plan.info.height, plan.width / plan.info.width) >= LEAST_SCALE
+    fuse = steadiness.fuses(plan)
     sizes = step_bytes(plan, blend is not None, fuse)
     placed = bookmarks.placed(plan.source, begin, bookmark)
     if live is not None:
@@ -236,7 +240,7 @@ def related_steps(
     # RAFT has the device or all cores as it is; a live frame would wait for those that are looked at beside it
     alone = steadiness.estimate is not dis_flow or live is not None
     threads = 1 if alone else flow_threads(plan.info.height, plan.info.width)
-    related = steps(known, first, steadiness.estimate if blend else None, wanted, threads)
+    related = steps(known, first, steadiness.estimate if blend else None, wanted, threads, rough=steadiness.fuses(plan))
     if not (blend and treatments.fix_by_statistics):
         return related
     return steady_colors(related) if survey is None else with_tones(related, survey)

@@ -33,7 +33,8 @@ MOST_REMEMBERED = 3 * 1920 * 1080
 """Numbers of an image, all channels, up to which what was computed of it is kept for its other pair."""
 
 DIS_LEAST_SIDE_PX = 16  # what the coarsest patch of the estimator needs
-AGREEMENT_PX = 0.5
+AGREEMENT_PX, ROUGH_AGREEMENT_PX = 0.5, 0.62  # with the second, rough flow leaves as much confidence on average
+ROUGH_LEAST_SIDE_PX = 64  # for much less OpenCV chooses other settings, and keeps them
 COARSE_PX = 4
 SAME_LIGHT = 2 / 255
 NOISE_TO_TAU = 3.0
@@ -54,47 +55,50 @@ class Motion:
     noise: float = 0.0
 
 
-def dis_flow(source: ImageArray, target: ImageArray) -> Flow:
+def dis_flow(source: ImageArray, target: ImageArray, halvings: int = 0) -> Flow:
     """Estimate motion by dense inverse search (Kroeger et al. 2016) on smoothed luma.
 
-    An Estimator; zero below the size of its window.
+    An Estimator; zero below the size of its window. halvings: of the size at which the search ends.
 
     The fast preset with fewer patches and iterations, but down to single pixels: the presets stop at half the size or
     a quarter, where moving by less than a pixel goes unseen, and that cost sharpness.
     """
     if min(source.shape[:2]) < DIS_LEAST_SIDE_PX:
         return np.zeros((*source.shape[:2], 2), np.float32)
-    return dis(threading.get_ident()).calc(prepared(source), prepared(target), None)
+    return dis(threading.get_ident(), halvings).calc(prepared(source), prepared(target), None)
 
 
-@functools.lru_cache(maxsize=8)
-def dis(thread: int) -> cv2.DISOpticalFlow:  # noqa: ARG001 - it keeps its buffers, which two threads must not share
+@functools.lru_cache(maxsize=2 * MOST_FLOW_THREADS)
+def dis(thread: int, halvings: int) -> cv2.DISOpticalFlow:  # noqa: ARG001 - two threads must not share its buffers
     estimator = cv2.DISOpticalFlow.create(cv2.DISOPTICAL_FLOW_PRESET_FAST)
-    estimator.setFinestScale(0)
+    estimator.setFinestScale(halvings)
     estimator.setPatchStride(5)
     estimator.setGradientDescentIterations(8)
     estimator.setVariationalRefinementIterations(2)
     return estimator
 
 
-def motion(previous: ImageArray, current: ImageArray, estimate: Estimator = dis_flow) -> Motion:
+def motion(previous: ImageArray, current: ImageArray, estimate: Estimator = dis_flow, rough: bool = False) -> Motion:
     """Return where each pixel of `current` was in `previous`; both (H, W, 3) of one dtype.
 
     Confidence falls with the disagreement e of forward and backward flow, exp(-e^2 / (2 0.5^2)), and with the largest
     colour difference d after a slight blur, exp(-(d / tau)^2 / 2); tau follows the noise, read off the median of what
     is fine in d. Where the light of the whole image changes, in a fade, it falls everywhere. It is zero where the
     other frame does not reach. Frames above nine million pixels are looked at in overlapping parts, for their memory.
+
+    rough: `dis_flow` finds the forward flow at half the size, in a quarter of the time. That is enough for the fusion,
+    which has signs of trust of its own.
     """
     height, width = current.shape[:2]
     if height * width <= MOST_PX:
-        return motion_of_part(previous, current, estimate)
+        return motion_of_part(previous, current, estimate, rough)
     flow, confidence, noise = np.empty((height, width, 2), np.float32), np.empty((height, width), np.float32), 0.0
     for top in range(0, height, PART_PX):
         for left in range(0, width, PART_PX):
             first = max(0, top - MARGIN_PX), max(0, left - MARGIN_PX)
             ends = top + PART_PX + MARGIN_PX, left + PART_PX + MARGIN_PX
             seen = tuple(map(slice, first, ends))
-            motion_here = motion_of_part(previous[seen], current[seen], estimate)
+            motion_here = motion_of_part(previous[seen], current[seen], estimate, rough)
             part = slice(top, top + PART_PX), slice(left, left + PART_PX)
             rows, columns = top - first[0], left - first[1]
             inner = slice(rows, rows + PART_PX), slice(columns, columns + PART_PX)
@@ -103,9 +107,11 @@ def motion(previous: ImageArray, current: ImageArray, estimate: Estimator = dis_
     return Motion(flow, confidence, noise)
 
 
-def motion_of_part(previous: ImageArray, current: ImageArray, estimate: Estimator) -> Motion:
+def motion_of_part(previous: ImageArray, current: ImageArray, estimate: Estimator, rough: bool = False) -> Motion:
     """Find the motion of all that is given at once; see `motion`."""
-    backward, forward = estimate(current, previous), estimate(previous, current)
+    rough = rough and estimate is dis_flow and min(current.shape[:2]) >= ROUGH_LEAST_SIDE_PX
+    backward = estimate(current, previous)
+    forward = dis_flow(previous, current, halvings=1) if rough else estimate(previous, current)
     place = positions(*current.shape[:2]) + backward
     agreement = remap(forward, place)
     del forward  # of a large frame every field takes hundreds of megabytes: none is kept longer than it is used
@@ -127,7 +133,7 @@ def motion_of_part(previous: ImageArray, current: ImageArray, estimate: Estimato
     difference /= tau
     difference *= difference
     doubt = error
-    doubt /= AGREEMENT_PX**2
+    doubt /= (ROUGH_AGREEMENT_PX if rough else AGREEMENT_PX) ** 2
     doubt += difference
     doubt += (light / SAME_LIGHT) ** 2
     confidence = np.exp(-doubt / 2) * inside

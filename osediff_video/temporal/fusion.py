@@ -14,7 +14,7 @@ from image_core.images import crop, pad_to_multiple
 from osediff_video.temporal.fusion_network import JUDGED_PX, REACH, REMEMBERED, FusionNetwork
 from osediff_video.temporal.planes import by_area, moved, moved_into, resized
 
-VERSION = "4"
+VERSION = "5"
 """Counted up when a change of the fusion or its weights changes images: an unfinished job says so when it goes on."""
 
 MOST_PX = 1920 * 1088

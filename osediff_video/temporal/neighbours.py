@@ -105,7 +105,7 @@ def held_to_known(step: Step) -> Step:
 
 def starts_of(shot: Iterable[ImageArray], height: int, width: int) -> list[ImageArray]:
     """Return what a model would start from for each image of one shot."""
-    related = steps((Frame(image, number) for number, image in enumerate(shot)), 0, dis_flow)
+    related = steps((Frame(image, number) for number, image in enumerate(shot)), 0, dis_flow, rough=True)
     return [step.source for step in with_neighbours(related, height, width, segment_frames=sys.maxsize)]
 
 

@@ -59,18 +59,19 @@ def steps(
     estimate: Estimator | None,
     wanted: Callable[[], bool] = lambda: True,
     threads: int = 1,
+    rough: bool = False,
 ) -> Iterator[Step]:
     """Number frames from `first` on and relate each to its predecessor within the shot.
 
     estimate: None estimates no motion, nor is it while it is not `wanted`. threads: how many pairs are looked at at
-    once; what is found does not depend on it.
+    once; what is found does not depend on it. rough: see `motion`.
     """
 
     def related(pair: Pair) -> Step:
         same = pair.before is not None and np.array_equal(pair.frame.image, pair.before)
         moved = None
         if estimate and pair.before is not None and pair.measured and not same:
-            moved = motion(pair.before, pair.frame.image, estimate)
+            moved = motion(pair.before, pair.frame.image, estimate, rough)
         return Step(pair.position, pair.frame, moved, same)
 
     return in_threads(pairs(frames, first, wanted), related, threads)

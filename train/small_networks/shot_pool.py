@@ -51,7 +51,7 @@ def fill_pool(folder: Path, images: Sequence[Path], count: int) -> list[Path]:
         rng, unfinished = np.random.default_rng((30, number)), folder / "unfinished.npz"
         truth = draw_shot(images, rng)
         frames = stored(truth, SCALES[number % len(SCALES)], rng)
-        motions = [motion(*pair) for pair in itertools.pairwise(frames)]
+        motions = [motion(*pair, rough=True) for pair in itertools.pairwise(frames)]
         np.savez(
             unfinished,
             truth=np.array([luma_of(frame) for frame in truth], np.uint8),
