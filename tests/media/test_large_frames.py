@@ -60,6 +60,17 @@ def test_small_frames_are_worked_on_ahead_and_large_ones_one_at_a_time():
     assert list(overlapped(items(), 1000)) == [0, 1, 2, 3]
 
 
+def test_a_rough_check_trusts_what_moved_and_not_what_is_new():
+    page = textured(200, 400)
+    before, after = page[3:123, 5:165], page[:120, :160].copy()
+    after[40:80, 60:100] = page[150:190, 300:340]
+    fine, rough = (motion(before, after, rough=rough) for rough in (False, True))
+    assert np.array_equal(rough.flow, fine.flow) and not np.array_equal(rough.confidence, fine.confidence)
+    assert rough.confidence[10:110, 10:40].mean() > 0.9 and rough.confidence[45:75, 65:95].mean() < 0.1
+    motion(before[:20, :30], after[:20, :30], rough=True)  # OpenCV would keep what it chooses for so small a one
+    assert np.array_equal(motion(before, after, rough=True).confidence, rough.confidence)
+
+
 def test_motion_in_parts_is_the_motion_of_the_whole(monkeypatch):
     """Moved by (3, 5) px: both know it everywhere but at the edge, in parts with leftovers of every size."""
     page = textured(700, 1000)
