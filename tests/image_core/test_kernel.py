@@ -1,6 +1,9 @@
 """The kernel of our own: torch's results in any size, batch and number of threads, on every kind of processor."""
 
 import platform
+import shutil
+import subprocess
+import sys
 
 import numpy as np
 import pytest
@@ -233,6 +236,20 @@ def test_a_processor_gets_the_best_kind_that_it_can_run(monkeypatch):
         assert find_kernel.__wrapped__().kind == kind
     monkeypatch.setattr(platform, "machine", lambda: "riscv64")
     assert find_kernel.__wrapped__() is None
+
+
+@pytest.mark.skipif("avx2" not in HERE or not shutil.which("qemu-x86_64"), reason="needs AVX2 and qemu-user")
+@pytest.mark.parametrize(("processor", "kind"), [("Nehalem", "plain"), ("Haswell", "avx2")])
+def test_an_emulated_processor_is_not_taken_for_its_host(processor, kind):
+    code = "from image_core.device.kernel.choice import find_kernel; print(find_kernel().kind)"
+    said = subprocess.check_output(["qemu-x86_64", "-cpu", processor, sys.executable, "-c", code], text=True)
+    assert said.strip() == kind
+
+
+@pytest.mark.skipif("avx2" not in HERE or sys.platform != "linux", reason="needs the flags of Linux, with AVX2")
+def test_flags_that_the_processor_denies_do_not_count(monkeypatch):
+    monkeypatch.setitem(np._core._multiarray_umath.__cpu_features__, "AVX2", False)
+    assert find_kernel.__wrapped__().kind == "plain"
 
 
 def test_auto_takes_it_for_float32_and_where_it_was_measured_to_be_fastest(monkeypatch, tmp_path):
