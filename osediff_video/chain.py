@@ -47,7 +47,7 @@ from osediff_video.temporal.steps import Step, steps
 from osediff_video.types import Frame, Plane
 
 DECODER_PATIENCE_S = 120.0
-GIVEN_BACK_FRAMES, GIVEN_BACK_BYTES = 48, 24 << 20
+GIVEN_BACK_FRAMES, GIVEN_BACK_BYTES = 16, 24 << 20
 """After so many results, and so many bytes of them, freed memory is given back: the system has to clear it anew."""
 
 Numbered = tuple[int, Frame]
