@@ -24,7 +24,7 @@ def processor_features() -> set[str]:
 def denied_vectors() -> tuple[str, ...]:
     """Return how the flags begin that the processor itself denies: an emulator shows those of its host."""
     try:
-        from numpy._core._multiarray_umath import __cpu_features__ as able
+        from numpy._core._multiarray_umath import __cpu_features__ as able  # type: ignore[import-not-found]
     except ImportError:
         return ()
     return tuple(flag for flag, name in VECTORS.items() if not able.get(name, True))
