@@ -33,7 +33,7 @@ MOST_REMEMBERED = 3 * 1920 * 1080
 """Numbers of an image, all channels, up to which what was computed of it is kept for its other pair."""
 
 DIS_LEAST_SIDE_PX = 16  # what the coarsest patch of the estimator needs
-AGREEMENT_PX, ROUGH_AGREEMENT_PX = 0.5, 0.62  # with the second, rough flow leaves as much confidence on average
+AGREEMENT_PX, ROUGH_AGREEMENT_PX = 0.5, 0.62  # a rough flow disagrees more where nothing is wrong
 ROUGH_LEAST_SIDE_PX = 64  # for much less OpenCV chooses other settings, and keeps them
 COARSE_PX = 4
 SAME_LIGHT = 2 / 255
