@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import Literal, cast, get_args
 
 from image_core.options import Draws, check_range
+from image_core.storage.former import accepts_positions_of_0_3_0
 from osediff_video.encoding import Encoding
 
 Temporal = Literal["pixel", "latent", "off"]
@@ -33,6 +34,7 @@ NTSC_RATES, ROUNDED_RATE = (24, 30, 48, 60, 120), Fraction(1, 200)
 """Rates that have a slower sister, and by how much people round it: 23.98 is 23.976..."""
 
 
+@accepts_positions_of_0_3_0
 @dataclass(frozen=True)
 class VideoOptions:
     """Hold the settings for reading a video and keeping it steady. Raises ValueError for a value out of range.
@@ -46,8 +48,6 @@ class VideoOptions:
     temporal: "pixel" blends each output with the previous one along the motion, "latent" does so inside the model,
         "off" leaves frames as the model made them.
     temporal_strength: weight of the previous output in the temporal blend, between 0 and 1.
-    fuse: enlarge each frame from those before it too, before the model sees it; None does so with models such as lite,
-        where it was measured to help.
     shots: TOML file with settings for individual shots.
     uncertainty: folder for an uncertainty map of each frame.
     draws: number of results that an uncertainty map compares, 2 to 256.
@@ -60,9 +60,11 @@ class VideoOptions:
         plainly resized.
     latency_s: with `realtime`, how long after it is due a frame may be written, 0.05 to 60 seconds.
     strict: fail up front if anything would be lost.
-    record: the result says in its comment what was done with it: version, model and scale.
     allow_damaged: accept a video that ends early (read by the commands, for their exit code), and a folder
         with frames that cannot be read.
+    fuse: enlarge each frame from those before it too, before the model sees it; None does so with models such as lite,
+        where it was measured to help.
+    record: the result says in its comment what was done with it: version, model and scale.
     """
 
     size: str | None = None
@@ -72,7 +74,6 @@ class VideoOptions:
     keep_rotation: bool = False
     temporal: Temporal = "pixel"
     temporal_strength: float = 0.7
-    fuse: bool | None = None
     shots: str | None = None
     uncertainty: str | None = None
     draws: int = Draws.count
@@ -84,8 +85,9 @@ class VideoOptions:
     realtime: bool = False
     latency_s: float = 0.5
     strict: bool = False
-    record: bool = True
     allow_damaged: bool = False
+    fuse: bool | None = None
+    record: bool = True  # new fields go last: programs may pass these by position
 
     def __post_init__(self) -> None:
         if self.deinterlace not in (*DEINTERLACE, FORMER_AUTO):

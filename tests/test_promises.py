@@ -1,6 +1,9 @@
 """What releases offered works on: see `tests/releases/list_offers.py`."""
 
 import json
+import subprocess
+import sys
+import tomllib
 from pathlib import Path
 
 import click
@@ -8,13 +11,15 @@ import pytest
 
 from cli.main import cli
 from image_core.models.catalogue import find_model
-from tests.releases.list_offers import commands, public_names, recipe_words, reported
+from osediff_video import VideoOptions
+from tests.releases.list_offers import commands, positions, public_names, recipe_words, reported
 from tests.support.media_files import write_video
 from train.config import DataConfig, Recipe
 from train.recipe import build
 
 ROOT = Path(__file__).parents[1]
-RELEASES = ("0.1.0", "0.2.0")
+RELEASES = ("0.1.0", "0.2.0", "0.3.0")
+"""0.3.0 is commit 0fdfca2, which reports itself as 0.2.0."""
 
 
 @pytest.fixture(params=RELEASES)
@@ -54,9 +59,43 @@ def test_every_model_has_a_successor(offers):
 def test_public_names_keep_their_parameters(offers):
     now = public_names()
     for name, parameters in offers["public"].items():
-        assert name in now, name
-        kept = [parameter for parameter in now[name] if parameter in parameters]
-        assert kept == parameters, name
+        assert name in now and set(parameters) <= set(now[name]), name
+
+
+def test_arguments_keep_their_positions(offers):
+    """A new parameter or field goes last, or is keyword-only."""
+    now = positions()
+    for name, before in offers.get("positions", {}).items():
+        assert name == "VideoOptions" or now[name][: len(before)] == before, name  # it has two orders, see below
+
+
+@pytest.mark.parametrize(
+    "changed",
+    [
+        {},
+        {"fuse": False},
+        {"shots": "shots.toml"},
+        {"uncertainty": "maps", "draws": 3, "seed": 5},
+        {"fuse": True, "shots": "shots.toml", "uncertainty": "maps", "record": False, "allow_damaged": True},
+        {"cuts": "off", "strict": True, "allow_damaged": True},
+    ],
+)
+def test_video_options_take_the_positions_of_every_release(offers, changed):
+    names = offers.get("positions", {}).get("VideoOptions", [])
+    wanted = VideoOptions(**{name: value for name, value in changed.items() if name in names})
+    values = [getattr(wanted, name) for name in names]
+    for count in range(len(names)):
+        assert VideoOptions(*values[: count + 1], **dict(list(zip(names, values, strict=True))[count + 1 :])) == wanted
+
+
+def test_the_version_is_not_that_of_a_release():
+    version = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]["version"]
+    assert tuple(map(int, version.split("."))) > tuple(map(int, RELEASES[-1].split(".")))
+
+
+def test_the_package_runs_as_a_module():
+    done = subprocess.run([sys.executable, "-m", "osediff_video", "--help"], capture_output=True, text=True, check=True)
+    assert "osediff-video" in done.stdout and "upscale" in done.stdout
 
 
 PROGRAM = """

@@ -185,7 +185,7 @@ def test_no_folder_has_more_siblings_than_a_reader_can_survey():
     for package in PACKAGES:
         for folder in {path.parent for path in sources(package)}:
             siblings = [p for p in folder.iterdir() if p.suffix == ".py" or (p.is_dir() and list(p.glob("*.py")))]
-            siblings = [p for p in siblings if p.name != "__init__.py"]
+            siblings = [p for p in siblings if p.name not in ("__init__.py", "__main__.py")]
             assert len(siblings) <= 22, f"{folder.relative_to(ROOT)} has {len(siblings)} siblings"
 
 

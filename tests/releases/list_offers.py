@@ -3,17 +3,17 @@
     git worktree add --detach OLD v0.2.0 && cd OLD && python HERE/list_offers.py > HERE/0.2.0/offers.json
 
 Commands with their options and choices, words of recipes, names in JSON and CSV, models, and the public functions and
-classes with their parameters. `test_promises.py` holds every later version to it.
+classes with their parameters and the positions of these. `test_promises.py` holds every later version to it.
 """
 
 import ast
-import dataclasses
 import importlib
 import inspect
 import json
 import sys
 import typing
 from collections.abc import Iterator
+from dataclasses import is_dataclass
 from pathlib import Path
 from typing import Any
 
@@ -39,7 +39,7 @@ def commands(group: Any, context: Any, before: str = "") -> Iterator[tuple[str, 
 def recipe_words(kind: type, before: str = "") -> Iterator[tuple[str, list[str]]]:
     """Yield every key of a recipe with its choices."""
     for name, declared in typing.get_type_hints(kind).items():
-        if dataclasses.is_dataclass(declared):
+        if is_dataclass(declared):
             yield from recipe_words(typing.cast(type, declared), f"{before}{name}.")
         else:
             yield before + name, [word for word in typing.get_args(declared) if isinstance(word, str)]
@@ -69,6 +69,19 @@ def public_names() -> dict[str, list[str]]:
     }
 
 
+def positions() -> dict[str, list[str]]:
+    """Return the parameters that can be passed by position, for each public function and dataclass."""
+    package = importlib.import_module("osediff_video")
+    things = {name: getattr(package, name) for name in getattr(package, "__all__", ())}
+    things = {name: thing for name, thing in things.items() if inspect.isfunction(thing) or is_dataclass(thing)}
+    if hasattr(package, "Upscaler"):  # made by load_upscaler: only calling it is public
+        things["Upscaler.__call__"] = package.Upscaler.__call__
+    return {
+        name: [each.name for each in inspect.signature(thing).parameters.values() if each.kind < each.VAR_POSITIONAL]
+        for name, thing in things.items()
+    }
+
+
 def is_error(thing: Any) -> bool:
     return isinstance(thing, type) and issubclass(thing, Exception)
 
@@ -86,6 +99,7 @@ def offers() -> dict[str, Any]:
         "reported": sorted(reported(Path("cli"))),
         "models": sorted(path.parent.name for path in Path("image_core/weights").glob("*/bundle.json")),
         "public": public_names(),
+        "positions": positions(),
     }
 
 

@@ -1,0 +1,25 @@
+"""Jobs that a release began with its default model and encoder finish as they began, whatever the defaults are now."""
+
+import shutil
+from pathlib import Path
+
+import av
+import pytest
+
+from image_core.storage.sealed import read_sealed
+from tests.releases.write_default_jobs import ARGUMENTS, run
+
+RELEASE = Path(__file__).parents[1] / "releases" / "0.3.0"
+
+
+@pytest.mark.parametrize("name", ARGUMENTS)
+def test_a_default_job_of_0_3_0_resumes(name, tmp_path, monkeypatch):
+    folder = Path(shutil.copytree(RELEASE, tmp_path / "jobs"))
+    begun = read_sealed(folder / f"{name}_out.mp4.osediff" / "manifest.json")
+    monkeypatch.setattr("torch.backends.cpu.get_cpu_capability", lambda: begun["computation"]["processor"])
+    result = run(folder, name)
+    assert (result.frames, result.resumed) == (30, 24) and result.verification.ok
+    with av.open(str(result.target)) as container:
+        frames = [(frame.width, frame.height, frame.format.name) for frame in container.decode(video=0)]
+    assert frames == [tuple(begun["settings"][key] for key in ("width", "height", "pix_fmt"))] * 30
+    assert run(folder, name).already_finished
