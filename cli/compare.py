@@ -27,7 +27,10 @@ from osediff_video.options import LAYOUTS, Layout, Order
 )
 @writing_options
 def compare(first: Path, second: Path, output: Path | None, layout: Layout, overwrite: bool, **values: Any) -> None:
-    """Show FIRST and SECOND, two videos or two images, in one; frames are paired in order, sound is from SECOND."""
+    """Combine FIRST and SECOND, two videos or two images, into one to compare by eye; `eval` gives scores.
+
+    Frames are paired in order. The audio is taken from SECOND.
+    """
     how = encoding(values)
 
     from osediff_video.suffixes import is_image

@@ -1,4 +1,4 @@
-"""Show the options of a command in named groups."""
+"""Show the help of a command in two depths: the common options, or all of them in named groups."""
 
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, TypeVar
@@ -15,16 +15,24 @@ SIZE = "Size and range"
 PRESET = "Preset"
 MODEL = "Model"
 RESTORATION = "Restoration"
-STEADINESS = "Steadiness"
-READING = "Reading"
+STEADINESS = "Temporal consistency"
+READING = "Input"
 ENCODING = "Encoding"
 UNCERTAINTY = "Uncertainty"
 LOADING = "Speed and memory"
-LIBRARY = "Whole libraries"
+LIBRARY = "Libraries"
 FARM = "Several machines"
 OTHER = "Other"
 
 NAMES_WIDTH = 30
+BRIEF_NAMES_WIDTH = 24
+
+COMMON = frozenset({
+    "--output", "--overwrite", "--size", "--scale", "--start", "--end", "--preset-file", "--model", "--strength",
+    "--deinterlace", "--codec", "--crf", "--at", "--seconds", "--format", "--settle", "--once", "--help", "--help-all",
+})  # fmt: skip
+"""What --help shows of a command with more than `MANY` options."""
+MANY = 20
 
 
 class GroupedOption(click.Option):
@@ -50,12 +58,22 @@ class Group(ShortHelp, click.Group):
 class GroupedCommand(ShortHelp):
     """Define a command whose help shows options under the headings of their groups, in the order of definition.
 
-    former: options of earlier releases, see `renamed`.
+    former: options of earlier releases, see `renamed`. examples: what each does, and its arguments.
     """
 
-    def __init__(self, *names: Any, former: Mapping[str, str | None] | None = None, **settings: Any) -> None:
+    def __init__(
+        self,
+        *names: Any,
+        former: Mapping[str, str | None] | None = None,
+        examples: Mapping[str, str] | None = None,
+        **settings: Any,
+    ) -> None:
         super().__init__(*names, **settings)
-        self.former = former or {}
+        self.former, self.examples = former or {}, examples or {}
+
+    def get_params(self, ctx: click.Context) -> list[click.Parameter]:
+        """Return the parameters, with --help-all where --help leaves some out."""
+        return [*super().get_params(ctx), *([HELP_ALL] if len(self.params) > MANY else [])]
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
         """Parse what was typed, as it was meant."""
@@ -65,9 +83,14 @@ class GroupedCommand(ShortHelp):
         return super().parse_args(ctx, args)
 
     def format_options(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
-        """Write the options, group by group, in columns that are as wide in all of them."""
-        groups: dict[str, list[tuple[str, str]]] = {}
+        """Write the common options, or all of them group by group, in columns that are as wide in all groups."""
         options = [parameter for parameter in self.get_params(ctx) if isinstance(parameter, click.Option)]
+        if HELP_ALL in options and not ctx.meta.get("help_all"):
+            records = [one.get_help_record(ctx) for one in options if COMMON.intersection(one.opts)]
+            with formatter.section("Common options"):
+                formatter.write_dl([record for record in records if record], col_max=BRIEF_NAMES_WIDTH)
+            return
+        groups: dict[str, list[tuple[str, str]]] = {}
         for parameter in sorted(options, key=lambda parameter: getattr(parameter, "group", OTHER) == OTHER):
             record = parameter.get_help_record(ctx)
             if record is not None:
@@ -76,6 +99,35 @@ class GroupedCommand(ShortHelp):
         for heading, rows in groups.items():
             with formatter.section(heading):
                 formatter.write_dl([(names.ljust(width), sentence) for names, sentence in rows], col_max=NAMES_WIDTH)
+
+    def format_epilog(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
+        """Write the examples, unwrapped so that they can be copied."""
+        if self.examples:
+            with formatter.section("Examples"):
+                for purpose, arguments in self.examples.items():
+                    formatter.write(f"  # {purpose}\n  {ctx.command_path} {arguments}\n")
+
+
+def full_help(ctx: click.Context) -> str:
+    """Return the help of a command with all its options."""
+    ctx.meta["help_all"] = True
+    try:
+        return ctx.get_help()
+    finally:
+        del ctx.meta["help_all"]  # shared by all contexts of a group
+
+
+def show_full_help(ctx: click.Context, _: click.Parameter, wanted: bool) -> None:
+    """Answer --help-all."""
+    if wanted and not ctx.resilient_parsing:
+        click.echo(full_help(ctx))
+        ctx.exit()
+
+
+HELP_ALL = click.Option(
+    ["--help-all"], is_flag=True, is_eager=True, expose_value=False, callback=show_full_help,
+    help="Show all options and exit.",
+)  # fmt: skip
 
 
 def option(group: str, *names: str, **settings: Any) -> Callable[[Decorated], Decorated]:
@@ -86,10 +138,10 @@ def option(group: str, *names: str, **settings: Any) -> Callable[[Decorated], De
 
 
 def command(
-    name: str | None = None, former: Mapping[str, str | None] | None = None
+    name: str | None = None, former: Mapping[str, str | None] | None = None, examples: Mapping[str, str] | None = None
 ) -> Callable[[Callable[..., Any]], click.Command]:
-    """Return click's decorator of a command with grouped help. former: options of earlier releases, see `renamed`."""
-    return click.command(name, cls=GroupedCommand, former=former)
+    """Return click's decorator of a command with grouped help; see `GroupedCommand`."""
+    return click.command(name, cls=GroupedCommand, former=former, examples=examples)
 
 
 def together(options: Sequence[Callable[[Decorated], Decorated]]) -> Callable[[Decorated], Decorated]:

@@ -17,25 +17,33 @@ from cli.printing import message_of
 from image_core.errors import OseDiffError
 from osediff_video.suffixes import is_photo, is_video
 
-COMMANDS = {
-    "upscale": "Make videos or folders of frames sharper and larger.",
-    "plan": "Read a video once so that several processes or machines can make its segments.",
-    "assemble": "Put segments that several processes made together.",
-    "image": "Make images sharper and larger.",
-    "preview": "Upscale a short sample, show it beside the input, and estimate the time for all.",
-    "still": "Make one image of a moment of a video, from all frames around it.",
-    "compare": "Show two videos or images in one.",
-    "eval": "Score videos or images against good ones.",
-    "probe": "Inspect a video and show what upscale would do with it.",
-    "bench": "Measure a model on this machine, and find what is fastest here.",
-    "models": "List, show, pull, import, mix and verify models.",
-    "presets": "List and show presets: settings for one kind of material.",
-    "train": "Train a model from a recipe.",
-    "watch": "Upscale what arrives in a folder.",
-    "gui": "Show a page in the browser to preview and upscale.",
-    "doctor": "Check this installation and machine.",
+SECTIONS = {
+    "Everyday commands": {
+        "upscale": "Upscale videos or image sequences.",
+        "image": "Upscale images.",
+        "gui": "Open the web UI to preview, upscale and queue files.",
+        "preview": "Upscale a few seconds and show them beside the source.",
+        "probe": "Show what a file contains and what upscale would make of it.",
+        "still": "Export one frame, with detail from the frames around it.",
+        "watch": "Upscale files as they arrive in a folder.",
+    },
+    "Setup": {
+        "presets": "List and show presets for kinds of source, such as DVD or VHS.",
+        "models": "List, download, import, export and manage models.",
+        "doctor": "Check the installation and the hardware.",
+    },
+    "Quality and speed": {
+        "compare": "Put two videos or images side by side, to judge by eye.",
+        "eval": "Score quality against the ground truth (PSNR, SSIM, LPIPS).",
+        "bench": "Measure the speed of a model on this machine.",
+    },
+    "Clusters and training": {
+        "plan": "Split a job into segments for several processes or machines.",
+        "assemble": "Join the segments of a split job.",
+        "train": "Train a model from a recipe.",
+    },
 }
-
+COMMANDS = {name: summary for section in SECTIONS.values() for name, summary in section.items()}
 
 ROOMS = {"still": "preview"}
 """Files that define a command beside their own."""
@@ -67,8 +75,10 @@ class LazyGroup(Group):
             raise click.UsageError(f"{error.message} Did you mean {ctx.command_path} {meant[0]}?", ctx) from error
 
     def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:  # noqa: ARG002
-        with formatter.section("Commands"):
-            formatter.write_dl(list(COMMANDS.items()))
+        width = max(map(len, COMMANDS))
+        for heading, section in SECTIONS.items():
+            with formatter.section(heading):
+                formatter.write_dl([(name.ljust(width), summary) for name, summary in section.items()])
 
     def invoke(self, ctx: click.Context) -> Any:
         try:
@@ -98,7 +108,7 @@ def ran_out_of_memory(error: BaseException) -> bool:
 @click.option("--debug", is_flag=True, help="Show tracebacks and the libraries' warnings.")
 @click.version_option(package_name="osediff-video", message="%(version)s")
 def cli(debug: bool) -> None:
-    """Make low-quality videos and images larger and clearer."""
+    """Upscale and restore low-quality videos and images."""
     if not debug:
         import logging
         import os

@@ -32,86 +32,93 @@ size_options = together([
     preset_option,
     option(
         SIZE, "--scale", type=click.FloatRange(MIN_SCALE, MAX_SCALE),
-        help="Output size divided by input size.  [default: what the model advises, 4; for sd21-face 1]",
+        help="Upscale factor.  [default: 4; for sd21-face 1]",
     ),
     option(
         SIZE, "--size", metavar="SIZE", callback=yield_to_scale,
-        help="Output size instead of --scale: 1080p, 4k, the short side in pixels, or WIDTHxHEIGHT.",
+        help="Output resolution, instead of --scale: 1080p, 4k, WIDTHxHEIGHT, or the short side in pixels.",
     ),
 ])  # fmt: skip
 
 choice_options = together([
     option(
         MODEL, "--model", default="auto", show_default=True, metavar="NAME|FOLDER|FILE",
-        help="Model to run, the folder of a bundle, or a file of weights from elsewhere (.safetensors, .pth); auto is "
-        "the best one installed that is quick here.",
+        help="Model name (see `models list`), model folder, or weights file (.safetensors, .pth).",
     ),
-    option(MODEL, "--device", default="auto", show_default=True, help="Device to run on: cpu, cuda, cuda:1 or mps."),
+    option(MODEL, "--device", default="auto", show_default=True, help="Hardware to run on: cpu, cuda, cuda:1 or mps."),
     option(
         MODEL, "--precision", type=click.Choice(PRECISIONS), default="auto", show_default=True,
-        help="Precision of the model; auto is fp16 on a GPU quick at it, and on a CPU bf16 where it multiplies that "
-        "and the model bears it, else fp32; mixed is the autoencoder in bf16 and the UNet in fp32.",
+        help="Floating-point precision. auto is fp16 on a GPU that is fast at it, bf16 where the CPU and the model "
+        "support it, else fp32; mixed runs the autoencoder in bf16 and the UNet in fp32.",
     ),
     option(
         LOADING, "--engine", type=click.Choice(ENGINES), default="auto", show_default=True,
-        help="What computes where torch has no GPU: kernel is this program's own, in fp32; vulkan runs lite on any "
-        "graphics card; openvino runs lite; their images are within a level of torch's; openvino-int8 rounds more. "
-        "auto is what bench --tune found fastest here, else vulkan, kernel or torch.",
+        help="Backend that runs the model when --device is the CPU: kernel is built in (fp32), vulkan uses any GPU, "
+        "openvino-int8 is quantized; the others match torch within one 8-bit code value. auto is what bench "
+        "--tune found fastest, else vulkan, kernel or torch.",
     ),
 ])  # fmt: skip
 
 fast_option = option(
     LOADING, "--fast/--no-fast",
-    help="Leave out the UNet: lite-faithful is about 1.4 times as fast, lite hardly faster. Noise stays.",
+    help="Skip the UNet, and with it denoising: lite-faithful is about 1.4 times as fast, lite hardly faster. Unlike "
+    "--engine and --compile, this changes the look.",
 )  # fmt: skip
 
 model_options = together([
     choice_options,
-    option(MODEL, "--prompt", help="Text of what the image shows, for models that read text."),
+    option(MODEL, "--prompt", help="Description of the content, for models that take a text prompt."),
     option(
         MODEL, "--prompt-mode", type=click.Choice(PROMPT_MODES), default=DEFAULT.prompt_mode, show_default=True,
-        help="Source of the prompt: tags names what each image shows and adds --prompt, tags+text adds what is "
-        "written in it too, fixed is --prompt alone, auto is tags if the model has a tagger.",
+        help="Source of the prompt: tags adds automatic tags to --prompt, tags+text also adds text found in the "
+        "image, fixed is --prompt alone, auto is tags if the model has a tagger.",
     ),
-    option(MODEL, "--negative-prompt", help="Text that --guidance leads away from.  [default: empty]"),
+    option(MODEL, "--negative-prompt", help="Text that --guidance steers away from.  [default: empty]"),
     option(
         RESTORATION, "--strength", type=float, default=DEFAULT.strength, show_default=True,
-        help="Blend from the enlarged input (0) to the model's result (1).",
+        help="Amount of restoration, from 0 (least) to 1 (full).",
     ),
     option(
-        RESTORATION, "--adaptive/--no-adaptive", help="Restore less where the input is already sharp and clean.",
+        RESTORATION, "--adaptive/--no-adaptive",
+        help="Lower the strength automatically in areas that are already sharp and clean.",
     ),
     option(
         RESTORATION, "--guidance", type=float, default=DEFAULT.guidance, show_default=True,
-        help="Classifier-free guidance scale, 1 to 20; above 1 the UNet runs twice.",
+        help="Classifier-free guidance scale, 1 to 20: how closely a model that takes a prompt follows it. Above 1 "
+        "the UNet runs twice.",
     ),
     option(
         RESTORATION, "--lora-scale", type=float, default=DEFAULT.lora_scale, show_default=True,
-        help="Scale of unmerged LoRA adapters, 0 to 2.",
+        help="Weight of unmerged LoRA adapters, 0 to 2. The bundled models have none; use --strength.",
     ),
     option(
         RESTORATION, "--color-fix", type=click.Choice(COLOR_FIXES), default=DEFAULT.color_fix, show_default=True,
-        help="Method that holds colours to the input's; auto is the one the model advises.",
+        help="Colour correction towards the input: adain matches the statistics of the whole frame, wavelet its low "
+        "frequencies; auto is the model's recommendation.",
     ),
-    option(RESTORATION, "--keep-tones/--no-keep-tones", help="Keep brightness and colour of every area exactly."),
+    option(
+        RESTORATION, "--keep-tones/--no-keep-tones",
+        help="Keep the mean brightness and colour of every 16x16 block exactly; stricter than --color-fix.",
+    ),
     option(
         LOADING, "--compile/--no-compile",
-        help="Compile the model for the size of the images with torch.compile: a minute or so for each new size, then "
-        "kept for later runs; needs a C++ compiler, on CUDA triton.",
+        help="Speed up the torch backend with torch.compile. Takes about a minute for each new resolution, then is "
+        "cached; needs a C++ compiler, on CUDA triton.",
     ),
     fast_option,
     option(
         LOADING, "--tiny-decoder", metavar="FOLDER|own",
-        help="Folder of an AutoencoderTiny (such as TAESD) that decodes in place of sd21's own: half the work, less "
-        "detail; own is sd21's, where the model names a tiny one.",
+        help="Folder of an AutoencoderTiny (such as TAESD) that replaces sd21's decoder: half the work, less detail. "
+        "own selects the full decoder where the model names a tiny one.",
     ),
     option(
         LOADING, "--batch", type=click.IntRange(1),
-        help="Images in one call of the model.  [default: as many as memory allows; 1 on a CPU]",
+        help="Frames per model call.  [default: as many as fit in memory; 1 on a CPU]",
     ),
     option(
         LOADING, "--tile", "tile_px", type=click.IntRange(128),
-        help="Edge of tiles in pixels of the output, 128 or more.  [default: whole images if they fit in memory]",
+        help="Tile size in output pixels, 128 or more; smaller tiles need less RAM or VRAM.  [default: no tiling if "
+        "the frame fits]",
     ),
 ])  # fmt: skip
 

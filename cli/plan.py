@@ -46,10 +46,10 @@ from osediff_video.options import Order
 def plan(
     sources: tuple[Path, ...], output: Path | None, overwrite: bool, restart: bool, as_json: bool, **values: Any
 ) -> None:
-    """Read every SOURCE once and record what its segments need, so that several processes can make them.
+    """Split the job for each SOURCE into segments that several processes or machines can work on.
 
-    The record lies beside the output, in a folder that ends in .osediff. Then `upscale` with the same options and
-    --segments A-B makes a part of them, on any machine that sees the folder, and `assemble` puts all together.
+    The plan is stored beside the output, in a folder ending in .osediff. Run `upscale --segments A-B` with the same
+    options on any machine that sees the folder, then `assemble`. To see what a job would do, use `probe`.
     """
     images, options, how = image_options(values), video_options(values), encoding(values)
     pairs = jobs(sources, output, options.size or f"x{images.scale:g}")

@@ -31,8 +31,8 @@ def yield_to_scale(ctx: click.Context, _: click.Parameter, size: str | None) -> 
 
 preset_option: Any = option(
     PRESET, "--preset-file", metavar="NAME|FILE", is_eager=True, expose_value=False, callback=take_defaults,
-    help="Settings for a kind of material, whose values hold unless an option says otherwise: a name that "
-    "`presets list` shows, or a TOML file of your own.",
+    help="Settings for a kind of source, such as dvd or vhs (see `presets list`), or a TOML file. Other options "
+    "override them.",
 )  # fmt: skip
 
 
@@ -58,7 +58,7 @@ def show(name: str) -> None:
 
 @click.group(cls=Group)
 def presets() -> None:
-    """List and show presets: settings for one kind of material."""
+    """List and show presets for kinds of source, such as DVD or VHS; --preset-file applies one."""
 
 
 for subcommand in (list_presets, show):

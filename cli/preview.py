@@ -9,10 +9,10 @@ import click
 
 from cli.help import MODEL, OUTPUT, SIZE, command, option
 from cli.jobs.sources import in_folder
+from cli.jobs.value_types import Time
 from cli.model_options import build_upscaler, image_options, model_options, size_options
 from cli.printing import say
 from cli.video_options import (
-    Time,
     check_named_files,
     encoding,
     overwrite_option,
@@ -50,9 +50,9 @@ from osediff_video.suffixes import is_photo, split_pattern
 def preview(
     source: Path, output: Path | None, overwrite: bool, at_s: Fraction | None, seconds: float, **values: Any
 ) -> None:  # fmt: skip
-    """Upscale a short sample of SOURCE, show it beside the input, and say how long the whole video would take.
+    """Upscale a short sample of SOURCE, show it beside the input, and estimate the time for the whole video.
 
-    SOURCE is a video or a folder of frames; the options are those of `upscale`.
+    SOURCE is a video or an image sequence; the options are those of `upscale`.
     """
     images, how = image_options(values), encoding(values)
     origin = split_pattern(source)[0].resolve()

@@ -50,7 +50,10 @@ def probe(
     engine: Any,
     **values: Any,
 ) -> None:
-    """Inspect SOURCE and show what `upscale`, or `image`, would do with it with the same options; writes nothing."""
+    """Show what SOURCE contains and what `upscale` or `image` would make of it with the same options.
+
+    No output is written. To see the picture, use `preview`.
+    """
     images, options, how = image_options(values, model), video_options(values), encoding(values)
     if is_photo(source) and source.is_file():
         from osediff_video.workflow.probe import is_single_image, plan_single_image

@@ -37,8 +37,14 @@ if TYPE_CHECKING:
     from image_core.errors import OseDiffError
     from image_core.upscaler import Upscaler
 
+EXAMPLES = {
+    "Upscale to Full HD": "in.mp4 --size 1080p",
+    "Restore a DVD, as HEVC": "in.mkv --preset-file dvd --codec x265 -o out.mkv",
+    "Try ten seconds at twice the resolution": "in.mp4 --scale 2 --start 1:00 --end 1:10",
+}
 
-@command()
+
+@command(examples=EXAMPLES)
 @click.argument(
     "sources", nargs=-1, required=True, type=click.Path(path_type=Path, allow_dash=True), metavar="SOURCE..."
 )
@@ -74,12 +80,10 @@ def upscale(
     segments: range | None,
     **values: Any,
 ) -> None:
-    """Make every SOURCE, a video or a folder of frames, sharper and larger.
+    """Upscale each SOURCE: a video, a folder of videos, or an image sequence (a folder, or in/%06d.png).
 
-    The output keeps every frame, every timestamp and every stream: in.mp4 becomes in_x4.mp4, a folder of frames a
-    folder of PNG frames (or a video, if OUTPUT ends in .mp4, .mov, .mkv, .webm, .ts or .gif), and a folder of videos a
-    folder like it. Numbered frames are named as FFmpeg does: in/%06d.png, out/%06d.tif. Interrupted at any time, the
-    same command resumes.
+    Timestamps, audio and subtitles are kept. in.mp4 becomes in_x4.mp4; an image sequence stays one unless --output
+    names a video. After an interruption, the same command resumes.
     """
     library = pop_library(values)
     images, options, how = image_options(values), video_options(values), encoding(values)

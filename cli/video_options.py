@@ -2,7 +2,6 @@
 
 from collections.abc import Callable
 from dataclasses import fields
-from fractions import Fraction
 from pathlib import Path
 from typing import Any
 
@@ -10,85 +9,33 @@ import click
 from click.core import ParameterSource
 
 from cli.help import ENCODING, FARM, LIBRARY, OUTPUT, READING, SIZE, STEADINESS, UNCERTAINTY, option, together
+from cli.jobs.value_types import EncoderOption, FrameRate, Segments, Time
 from cli.model_options import drawing_options
 from cli.printing import say
 from osediff_video.encoding import Encoding
 from osediff_video.farm.options import FarmOptions
-from osediff_video.options import (
-    DEINTERLACE,
-    PIPE_FORMATS,
-    TEMPORALS,
-    VideoOptions,
-    parse_rate,
-    parse_segments,
-    parse_size,
-    parse_time,
-)
+from osediff_video.options import DEINTERLACE, PIPE_FORMATS, TEMPORALS, VideoOptions, parse_size
 from osediff_video.suffixes import PIPE
 from osediff_video.workflow.hours import parse_hours
 
-
-class FrameRate(click.ParamType):
-    name = "rate"
-
-    def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> Fraction:
-        try:
-            rate = value if isinstance(value, Fraction) else parse_rate(str(value))
-        except ValueError:
-            rate = Fraction(0)
-        if not 0 < rate <= 1000:
-            self.fail(f"expected a rate such as 25 or 30000/1001, got {value!r}", param, ctx)
-        return rate
-
-
-class Time(click.ParamType):
-    name = "time"
-
-    def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> Fraction:
-        try:
-            return value if isinstance(value, Fraction) else parse_time(value)
-        except ValueError as error:
-            self.fail(str(error), param, ctx)
-
-
-class Segments(click.ParamType):
-    name = "segments"
-
-    def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> range:
-        try:
-            return value if isinstance(value, range) else parse_segments(value)
-        except ValueError as error:
-            self.fail(str(error), param, ctx)
-
-
-class EncoderOption(click.ParamType):
-    name = "key=value"
-
-    def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> tuple[str, str]:
-        key, equals, setting = str(value).partition("=")
-        if not key or not equals:
-            self.fail(f"expected key=value, got {value!r}", param, ctx)
-        return key, setting
-
-
 range_options = together([
-    option(SIZE, "--start", "start_s", type=Time(), help="Time where to begin: seconds or h:mm:ss.  [default: 0]"),
-    option(SIZE, "--end", "end_s", type=Time(), help="Time where to stop: seconds or h:mm:ss.  [default: the end]"),
+    option(SIZE, "--start", "start_s", type=Time(), help="Start time, in seconds or h:mm:ss."),
+    option(SIZE, "--end", "end_s", type=Time(), help="End time, in seconds or h:mm:ss."),
 ])  # fmt: skip
 
 reading_options = together([
     option(
         READING, "--fps", type=FrameRate(), default="25", show_default=True,
-        help="Frames per second of a folder of frames, such as 25 or 30000/1001.",
+        help="Frame rate of an image sequence, such as 25 or 30000/1001. A video keeps its own.",
     ),
     option(
         READING, "--deinterlace", type=click.Choice(DEINTERLACE), default=VideoOptions.deinterlace, show_default=True,
-        help="What to make of interlaced fields: fields makes an image of each, which keeps all motion, film restores "
-        "the images of telecined film, on makes one image of each frame; auto finds out what the video is.",
+        help="Deinterlacing: fields is double rate (bob), on is single rate, film is inverse telecine; auto detects "
+        "which is needed.",
     ),
     option(
         READING, "--keep-rotation/--no-keep-rotation",
-        help="Keep images as coded and the rotation tag, instead of turning.",
+        help="Keep the rotation as metadata instead of rotating the frames.",
     ),
     option(
         READING, "--allow-damaged", is_flag=True,
@@ -96,27 +43,27 @@ reading_options = together([
     ),
     option(
         STEADINESS, "--temporal", type=click.Choice(TEMPORALS), default=VideoOptions.temporal, show_default=True,
-        help="Way to remove flicker: pixel blends frames along the motion, latent does so inside the model (slower), "
-        "off leaves frames as the model made them.",
+        help="Flicker reduction after the model: pixel blends each frame with the previous one along the optical "
+        "flow, latent does so inside the model (slower).",
     ),
     option(
         STEADINESS, "--fuse/--no-fuse", default=VideoOptions.fuse,
-        help="Enlarge each frame from those before it too, which brings detail where the camera moves.  "
-        "[default: with lite and lite-faithful]",
+        help="Multi-frame super-resolution before the model: recover detail from earlier frames where the camera "
+        "moves. Needs --temporal.  [default: with lite and lite-faithful]",
     ),
     option(
         STEADINESS, "--temporal-strength", type=float, default=VideoOptions.temporal_strength, show_default=True,
-        help="Weight of the previous frame in the temporal blend, between 0 and 1.",
+        help="Amount of flicker reduction: the weight of the previous frame in --temporal, between 0 and 1.",
     ),
     option(
         STEADINESS, "--flow", default=VideoOptions.flow, show_default=True, metavar="dis|FILE",
-        help="Motion estimator: dis needs no weights, FILE holds those of RAFT.",
+        help="Optical flow method for --temporal and --fuse: dis needs no weights, FILE holds RAFT weights.",
     ),
     option(
         STEADINESS, "--cuts", default=VideoOptions.cuts, show_default=True, metavar="auto|off|FILE",
-        help="Cuts between shots: auto detects them, FILE lists their times, one per line.",
+        help="Scene changes: auto detects them, FILE lists their times, one per line.",
     ),
-    option(STEADINESS, "--shots", metavar="FILE", help="TOML file with settings for individual shots."),
+    option(STEADINESS, "--shots", metavar="FILE", help="TOML file with settings for individual scenes."),
 ])  # fmt: skip
 
 map_options = together([
@@ -140,15 +87,18 @@ def encoder_preset(_: click.Context, __: click.Parameter, name: str | None) -> s
 writing_options = together([
     option(
         ENCODING, "--codec",
-        help="Video encoder: x264, x265, av1, vp9, prores, ffv1, or FFmpeg's name.  "
-        "[default: x264; x265 for HDR; what keeps transparency]",
+        help="Video encoder: x264, x265, av1, vp9, prores, ffv1, or an FFmpeg name.  [default: x264; x265 for HDR; "
+        "one with alpha if needed]",
     ),
     option(
         ENCODING, "--crf", type=float,
-        help="Constant quality of the encoder; lower is better.  [default: visually lossless]",
+        help="Constant quality; lower is better and larger.  [default: visually lossless]",
     ),
-    option(ENCODING, "--preset", callback=encoder_preset, help="Encoder preset, e.g. slow.  [default: the encoder's]"),
-    option(ENCODING, "--pix-fmt", help="Pixel format of the output.  [default: as deep as the source]"),
+    option(
+        ENCODING, "--preset", callback=encoder_preset,
+        help="Encoder speed preset, such as slow. For dvd or vhs, see --preset-file.  [default: the encoder's]",
+    ),
+    option(ENCODING, "--pix-fmt", help="Pixel format of the output.  [default: the source's bit depth]"),
     option(
         ENCODING, "--encoder-option", "encoder_options", multiple=True, type=EncoderOption(),
         help="Extra encoder option; repeatable.",
@@ -162,7 +112,7 @@ pipe_option = together([
     ),
     option(
         OUTPUT, "--realtime", is_flag=True,
-        help="Keep up with a live SOURCE on --output -: what is too slow is made without the UNet, or plainly resized.",
+        help="Keep up with a live SOURCE on --output -: late frames skip the UNet, or are only resized.",
     ),
     option(
         OUTPUT, "--latency", "latency_s", type=click.FloatRange(0.05, 60), default=VideoOptions.latency_s,
@@ -192,13 +142,13 @@ farm_options = together([
     option(FARM, "--allow-public", is_flag=True, help="Accept a cluster at a public address, which is dangerous."),
     option(
         FARM, "--allow-mixed", is_flag=True,
-        help="Accept machines with another kind of device, processor, torch or state of this program; bits may differ.",
+        help="Accept machines with another device, CPU, torch or program version; output may not be bit-exact.",
     ),
 ])  # fmt: skip
 
 record_option = option(
     OUTPUT, "--record/--no-record", default=True, show_default=True,
-    help="Write into the result what was done with it: version, model and scale.",
+    help="Write provenance metadata into the output: version, model and scale.",
 )  # fmt: skip
 
 overwrite_option = option(OUTPUT, "--overwrite", is_flag=True, help="Replace an existing output.")
@@ -252,13 +202,13 @@ def parsed(parse: Callable[[str], Any]) -> Callable[[click.Context, click.Parame
 library_options = together([
     option(
         LIBRARY, "--only-below", callback=parsed(lambda words: parse_size(words, 9, 16) and words), metavar="SIZE",
-        help="Leave out videos that are not smaller than this, such as 720p, and those that this program made.",
+        help="Skip videos of this resolution or higher, such as 720p, and earlier outputs of this program.",
     ),
     option(
         LIBRARY, "--between", "hours", callback=parsed(parse_hours), metavar="HH:MM-HH:MM",
-        help="Work in these hours alone, such as 22:00-07:00; then wait, with what is finished kept.",
+        help="Work only during these hours, such as 22:00-07:00, and pause outside them.",
     ),
-    option(LIBRARY, "--background", is_flag=True, help="Let other programs go first at the processor and the disk."),
+    option(LIBRARY, "--background", is_flag=True, help="Run at low CPU and disk priority."),
     option(
         LIBRARY, "--name", "naming", type=click.Choice(["size", "media-server"]), default="size", show_default=True,
         help="Name of a result: Film_x4.mkv, or as a version that media servers group with its source: "

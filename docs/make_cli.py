@@ -4,14 +4,19 @@ from pathlib import Path
 
 import click
 
+from cli.help import full_help
 from cli.main import COMMANDS, cli
 
 WIDTH = 100
+INTRODUCTION = (
+    "Made by `python docs/make_cli.py`. `osediff` is an alias of `osediff-video`. For commands with many options, "
+    "`--help` shows the common ones and `--help-all` what is listed here."
+)
 
 
 def reference() -> str:
     """Return the help of every command as Markdown."""
-    pages = ["# Commands", "", "Made by `python docs/make_cli.py`. `osediff` is an alias of `osediff-video`.", ""]
+    pages = ["# Commands", "", INTRODUCTION, ""]
     root = context(cli, "osediff-video", None)
     for name in COMMANDS:
         command = cli.get_command(root, name)
@@ -22,7 +27,7 @@ def reference() -> str:
 
 def section(command: click.Command, here: click.Context) -> list[str]:
     """Return the heading and help of one command, and those of its subcommands."""
-    lines = [f"## {here.command_path}", "", "```text", command.get_help(here), "```", ""]
+    lines = [f"## {here.command_path}", "", "```text", full_help(here), "```", ""]
     if isinstance(command, click.Group):
         for name in command.list_commands(here):
             inner = command.get_command(here, name)

@@ -214,7 +214,7 @@ def test_every_command_of_a_page_is_understood_with_its_values(path, tmp_path, m
 def test_options_in_the_text_exist(path):
     known = {option for words in every_command(cli, []) for option in words}
     named = {option for code in re.findall(r"`([^`]+)`", prose(path)) for option in re.findall(r"--[a-z][\w-]*", code)}
-    assert named <= known | FOREIGN_OPTIONS | {"--help"}
+    assert named <= known | FOREIGN_OPTIONS | {"--help", "--help-all"}
 
 
 def every_command(command, result):

@@ -9,7 +9,7 @@ import numpy as np
 import pytest
 from PIL import Image
 
-from cli.help import OTHER, GroupedOption
+from cli.help import COMMON, OTHER, GroupedOption, full_help
 from cli.main import COMMANDS, cli
 from osediff_video.media.probe import probe
 from osediff_video.options import VideoOptions
@@ -37,7 +37,7 @@ def options(context):
 
 @pytest.mark.parametrize("context", ALL, ids=lambda context: context.command_path)
 def test_every_option_stands_in_a_group_with_a_sentence_of_its_own(context):
-    text = context.get_help()
+    text = full_help(context)
     for one in options(context):
         assert isinstance(one, GroupedOption) and one.group != OTHER, one.name
         assert one.help and one.help[0].isupper() and "." in one.help, one.name
@@ -53,6 +53,27 @@ def test_numbers_say_their_range(context):
         if isinstance(one.type, click.types.FloatParamType | click.types.IntParamType):
             record = one.get_help_record(context)[1]
             assert re.search(r"\d", record) or "lower is better" in record, record
+
+
+def test_help_is_short_and_help_all_is_complete():
+    brief, full = (run("upscale", flag) for flag in ("--help", "--help-all"))
+    assert len(brief.splitlines()) <= 60 and "--help-all" in brief and "--realtime" not in brief
+    assert len(re.findall(r"^  -", brief, re.M)) == 12 + 2
+    upscale = next(context for context in ALL if context.info_name == "upscale")
+    assert all(one.opts[-1] in full for one in options(upscale))
+    assert {flag for context in ALL for one in options(context) for flag in one.opts} >= COMMON - {
+        "--help",
+        "--help-all",
+    }
+    assert len(upscale.command.examples) == 3
+    for arguments in upscale.command.examples.values():
+        assert arguments in brief
+        upscale.command.make_context("upscale", arguments.split())
+
+
+def test_everyday_commands_come_first():
+    text = run("--help")
+    assert text.index("Everyday") < text.index("  upscale ") < text.index("  gui ") < text.index("  plan ")
 
 
 def test_commands_that_share_options_share_their_definition():
