@@ -18,8 +18,8 @@ from osediff_video.plan import VideoPlan
 if TYPE_CHECKING:
     from image_core.upscaler import Upscaler
 
-UNDECISIVE = {"batch", "strict", "record", "allow_damaged", "notes", "losses", "tiny_decoder", "latency_s"}
-"""Settings that say what is reported, or are recorded as `computation` or in what identifies the model."""
+UNDECISIVE = {"batch", "strict", "record", "allow_damaged", "notes", "losses", "tiny_decoder", "latency_s", "siting"}
+"""Settings that say what is reported, follow from others, or are recorded as `computation` or with the model."""
 
 TAKEN_OVER = {"threads", "workload", "spares_print", "light_unet"}
 """Parts of a computation that a resumed job can have as they were."""

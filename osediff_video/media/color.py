@@ -10,9 +10,7 @@ from av import VideoFrame
 from av.video.reformatter import ColorRange, Colorspace, Interpolation, VideoReformatter
 
 from osediff_video.types import ColorTags, ImageArray, Plane
-
-UNSAID, RGB, BT709, BT470BG, SMPTE170M = 2, 0, 1, 5, 6
-"""Matrix coefficients of ITU-T H.273."""
+from osediff_video.types.color import BT470BG, BT709, SMPTE170M
 
 SWS_MATRIX = {
     1: Colorspace.ITU709,

@@ -15,12 +15,14 @@ from av.video.stream import VideoStream
 from numpy.typing import NDArray
 
 from image_core.errors import MediaError
-from osediff_video.media.color import BT709, RGB, UNSAID, guess_matrix, is_rgb
+from osediff_video.media.color import guess_matrix, is_rgb
 from osediff_video.media.container import open_container, pipe_advice, readable_packets, reason, ticks, video_stream
-from osediff_video.media.cropping import cropping
 from osediff_video.media.reading.timeline import FALLBACK_RATE, frame_rate
+from osediff_video.media.track_header import chroma_siting, cropping
+from osediff_video.media.yuv import sampling_of
 from osediff_video.suffixes import PIPE
 from osediff_video.types import UPRIGHT, ColorTags, Light, Orientation, VideoInfo
+from osediff_video.types.color import BT709, RGB, UNSAID
 
 ALPHA_FRAMES, RATE_PACKETS = 200, 200
 ALWAYS_ALPHA = ("rgba", "bgra", "argb", "abgr")
@@ -59,6 +61,7 @@ def probe(path: Path) -> VideoInfo:
         width, height = frame.width - crop.left - crop.right, frame.height - crop.top - crop.bottom
         alpha = hidden_alpha or uses_alpha(container, stream, frame)
         rate = frame_rate(stream) if stream.average_rate or path == PIPE else counted_rate(container, stream)
+        color = color_tags(frame, float(rate), said)
         return VideoInfo(
             path=path,
             width=height if orientation.transpose else width,
@@ -68,7 +71,8 @@ def probe(path: Path) -> VideoInfo:
             frame_count_estimate=stream.frames or (round(duration_s * rate) if duration_s else None),
             duration_s=duration_s,
             bit_depth=max(component.bits for component in frame.format.components),
-            color=color_tags(frame, float(rate), said),
+            color=color,
+            siting=chroma_siting(stream, color.full_range),
             sample_aspect_ratio=1 / ratio if orientation.transpose else ratio,
             orientation=orientation,
             display_matrix=matrix,
@@ -195,7 +199,9 @@ def color_tags(frame: VideoFrame, rate: float, said: tuple[int, int, int] = (UNS
         matrix = guess_matrix(frame.height, frame.width, rate)
     elif matrix == RGB:
         matrix = BT709  # a YCbCr format cannot mean RGB: a wrong tag
-    full = int(frame.color_range) == 2 or frame.format.name.startswith("yuvj")
+    # grey is full range unless it says otherwise
+    is_grey, stated = sampling_of(frame.format.name) is None, int(frame.color_range)
+    full = stated == 2 or frame.format.name.startswith("yuvj") or (is_grey and stated != 1)
     return ColorTags(matrix, primaries, transfer, full, guessed)
 
 

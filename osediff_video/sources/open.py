@@ -5,7 +5,6 @@ from dataclasses import replace
 from pathlib import Path
 
 from image_core.errors import MediaError
-from osediff_video.media.color import UNSAID
 from osediff_video.media.extras import DOLBY_VISION, find_extras
 from osediff_video.media.file_tags import find_made, timecode_at
 from osediff_video.media.probe import probe
@@ -16,6 +15,7 @@ from osediff_video.sources.folder import FolderSource, gaps, is_sequence
 from osediff_video.sources.weaving import choose_weave, woven
 from osediff_video.suffixes import PIPE, is_photo
 from osediff_video.types import UPRIGHT, Source, VideoInfo
+from osediff_video.types.color import UNSAID
 
 
 def open_source(path: Path, options: VideoOptions) -> tuple[Source, list[str]]:

@@ -100,7 +100,7 @@ def test_targets_that_are_refused(video, tmp_path):
 )
 def test_what_cannot_be_encoded_fails_at_once_and_leaves_nothing(tmp_path, target, encoding):
     source = write_video(tmp_path / "in.mp4", [0, 512])
-    with pytest.raises(OutputError, match=r"cannot be written|no video encoder"):
+    with pytest.raises(OutputError, match=r"cannot be written|no video encoder|no such pixel format"):
         copy(source, tmp_path / target, encoding)
     assert list(tmp_path.iterdir()) == [source]
 

@@ -1,4 +1,4 @@
-"""Convert decoded frames to RGB, each by its own tags, also where these change in mid-video."""
+"""Convert decoded frames to ours, each by its own tags, also where these change in mid-video."""
 
 from dataclasses import replace
 from fractions import Fraction
@@ -12,7 +12,8 @@ from osediff_video.media.color import ColorConverter
 from osediff_video.media.extras import CAPTIONS, captions_of, extras_of
 from osediff_video.media.probe import color_tags, is_transparent
 from osediff_video.media.reading.aspects import Aspects
-from osediff_video.types import ColorTags, Faults, Frame, ImageArray, Plane, VideoInfo
+from osediff_video.media.yuv import Repacker
+from osediff_video.types import ColorTags, Faults, Frame, ImageArray, Plane, Planes, VideoInfo
 
 
 class Properties(NamedTuple):
@@ -36,7 +37,7 @@ WORDS = {
 
 
 class FrameConverter:
-    """Convert the frames of one video to RGB of one size and depth.
+    """Convert the frames of one video to one size and depth: YUV planes where they fit as decoded, else RGB.
 
     A frame of another size keeps its aspect within the size of the first, on black. faults: filled with a sentence for
     the first frame at which a property changes. strict: such a change is an error. aspects: of the pixels, as far
@@ -46,6 +47,7 @@ class FrameConverter:
     def __init__(self, info: VideoInfo, faults: Faults, strict: bool, aspects: Aspects) -> None:
         self.info, self.faults, self.strict, self.aspects = info, faults, strict, aspects
         self.converters: dict[tuple[int, bool], ColorConverter] = {}
+        self.repacker = Repacker()
         self.first: Properties | None = None
         self.last: VideoFrame | None = None
         self.changed: set[str] = set()
@@ -58,13 +60,20 @@ class FrameConverter:
             tags = replace(tags, matrix=info.color.matrix)
         size, aspect = f"{frame.width} x {frame.height}", self.aspects.at(pts)
         self.watch(Properties(size, frame.format.name, (tags.matrix, tags.full_range), aspect), pts)
-        image, alpha = self.to_rgb(frame, tags, pts)
-        image, alpha = info.crop(image), None if alpha is None else info.orientation(info.crop(alpha))
+        if not info.alpha and "transparency" not in self.changed and is_transparent(frame):
+            self.changed.add("transparency")
+            self.note("transparency begins and is lost", pts)
+        pixels: Planes | ImageArray | None = self.to_planes(frame, tags, pts)
+        alpha = None
+        if pixels is None or info.alpha:
+            image, alpha = self.to_rgb(frame, tags, pts)
+            pixels = pixels or info.orientation(info.crop(image))
+            alpha = None if alpha is None else info.orientation(info.crop(alpha))
         # a good frame that stands in for a damaged one must not repeat its text
         captions = b"" if frame is self.last else captions_of(frame)
         self.last = frame
         self.watch_extras(frame, pts)
-        return Frame(info.orientation(image), pts, duration, alpha, captions=captions)
+        return Frame(pixels=pixels, pts=pts, duration=duration, alpha=alpha, captions=captions)
 
     def watch(self, now: Properties, pts: int) -> None:
         """Note a property that is not as in the first frame, once for each."""
@@ -90,21 +99,37 @@ class FrameConverter:
             raise MediaError(f"{self.info.path}: {sentence}; with --strict nothing may be lost")
         self.faults.changes.append(sentence)
 
-    def to_rgb(self, frame: VideoFrame, tags: ColorTags, pts: int) -> tuple[ImageArray, Plane | None]:
-        """Return image and alpha in the coded orientation."""
+    @property
+    def coded_size(self) -> tuple[int, int]:
+        """Return width and height of the first frame, before cropping and rotation."""
         info = self.info
         width, height = (info.height, info.width) if info.orientation.transpose else (info.width, info.height)
-        width, height = width + info.crop.left + info.crop.right, height + info.crop.top + info.crop.bottom
-        converter = self.converters.setdefault((tags.matrix, tags.full_range), ColorConverter(tags))
-        deep = info.bit_depth > 8
+        return width + info.crop.left + info.crop.right, height + info.crop.top + info.crop.bottom
+
+    def fitted_size(self, frame: VideoFrame, pts: int) -> tuple[int, int]:
+        """Return width and height at which a frame fits into the first one with its own aspect ratio."""
+        width, height = self.coded_size
         first, now = self.first.aspect if self.first else None, self.aspects.at(pts)
         wide = Fraction(frame.width) * (now / first if now and first else 1)  # in pixels of the first frame's aspect
         factor = min(width / wide, Fraction(height, frame.height))
-        inner_width, inner_height = round(wide * factor), round(frame.height * factor)
-        image, alpha = converter.to_rgb(frame, inner_width, inner_height, deep, info.alpha)
-        if not info.alpha and "transparency" not in self.changed and is_transparent(frame):
-            self.changed.add("transparency")
-            self.note("transparency begins and is lost", pts)
+        return round(wide * factor), round(frame.height * factor)
+
+    def to_planes(self, frame: VideoFrame, tags: ColorTags, pts: int) -> Planes | None:
+        """Return the planes, cropped and upright; None for RGB and for another size or depth than the first frame's."""
+        info = self.info
+        if not (frame.width, frame.height) == self.fitted_size(frame, pts) == self.coded_size:
+            return None
+        color = replace(info.color, matrix=tags.matrix, full_range=tags.full_range)
+        planes = self.repacker.planes(frame, color, info.siting)
+        if planes is None or planes.bit_depth != info.bit_depth:
+            return None
+        return planes.cropped(info.crop).oriented(info.orientation)
+
+    def to_rgb(self, frame: VideoFrame, tags: ColorTags, pts: int) -> tuple[ImageArray, Plane | None]:
+        """Return image and alpha in the coded orientation."""
+        (width, height), (inner_width, inner_height) = self.coded_size, self.fitted_size(frame, pts)
+        converter = self.converters.setdefault((tags.matrix, tags.full_range), ColorConverter(tags))
+        image, alpha = converter.to_rgb(frame, inner_width, inner_height, self.info.bit_depth > 8, self.info.alpha)
         if (inner_width, inner_height) == (width, height):
             return image, alpha
         top, left = (height - inner_height) // 2, (width - inner_width) // 2

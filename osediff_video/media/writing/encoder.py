@@ -14,15 +14,15 @@ from av.video.stream import VideoStream
 from image_core.device.choice import processor_features
 from image_core.errors import OutputError
 from osediff_video.encoding import Encoding
-from osediff_video.media.color import BT709, RGB, ColorConverter, is_rgb
+from osediff_video.media.color import ColorConverter, is_rgb
 from osediff_video.media.writing.captions import caption_codec, with_captions
 from osediff_video.media.writing.losses import extras_losses, frames_losses, unused_settings
 from osediff_video.media.writing.pixel_formats import choose_pix_fmt, format_losses, needs_full_chroma
+from osediff_video.media.yuv import Repacker, depth_of, has_alpha, on_grid, planar_format, sampling_of
 from osediff_video.suffixes import FRAME_NAMES
-from osediff_video.types import ColorTags, Frame, VideoInfo
-
-PQ, HLG = 16, 18
-"""Transfer functions of HDR in ITU-T H.273."""
+from osediff_video.types import ColorTags, Frame, Planes, VideoInfo
+from osediff_video.types.color import BT709, BT2020, HLG, PQ, RGB, SRGB, UNSAID
+from osediff_video.types.planes import LEFT, TOP_LEFT
 
 MOST_GIF_RATE = 50
 
@@ -33,6 +33,9 @@ EXTENDED = {"yuv4mpegpipe": {"strict": "-1"}}
 """Options of a container without which it takes less than programs read: y4m of 10 bits."""
 
 HOLDS_ALPHA = {"prores_ks", "ffv1", "libvpx-vp9", "qtrle", "png", "gif"}
+
+STATES_RANGE = {"libx264", "libx265", "libsvtav1", "libvpx-vp9", "ffv1", "mjpeg"}
+"""Encoders whose output can be marked as full range. All others, ProRes among them, get limited range."""
 
 os.environ.setdefault("SVT_LOG", "1")  # SVT-AV1 greets on standard error otherwise
 
@@ -47,6 +50,7 @@ class EncoderPlan:
     notes: what the user should know.
     losses: those of them that say what is lost.
     frames: names of the frames where the result is a folder.
+    siting: of the encoded chroma, as for 4:2:0.
     """
 
     codec: str
@@ -62,6 +66,7 @@ class EncoderPlan:
     notes: tuple[str, ...] = ()
     losses: tuple[str, ...] = ()
     frames: str = FRAME_NAMES
+    siting: tuple[float, float] = LEFT
 
 
 def plan_encoder(info: VideoInfo, width: int, height: int, encoding: Encoding, suffix: str) -> EncoderPlan:
@@ -83,6 +88,7 @@ def plan_encoder(info: VideoInfo, width: int, height: int, encoding: Encoding, s
             f"transparency is lost: {codec} in {suffix} cannot hold it; write .mov (ProRes 4444), .mkv (FFV1) or .webm"
         )
     pix_fmt = encoding.pix_fmt or choose_pix_fmt(info, codec, alpha, width, height)
+    check_pix_fmt(pix_fmt)
     if suffix not in ("", ".gif"):  # images are made of what is stored in RGB
         losses += format_losses(info, codec, pix_fmt)
     if suffix == "":
@@ -120,7 +126,7 @@ def plan_encoder(info: VideoInfo, width: int, height: int, encoding: Encoding, s
         width=width,
         height=height,
         options=tuple(sorted(options.items())),
-        color=encoded_color(info.color, pix_fmt),
+        color=encoded_color(info, codec, pix_fmt),
         alpha=alpha,
         rate=info.frame_rate,
         time_base=info.time_base,
@@ -128,6 +134,7 @@ def plan_encoder(info: VideoInfo, width: int, height: int, encoding: Encoding, s
         notes=(*notes, *losses),
         losses=tuple(losses),
         frames=encoding.frames or FRAME_NAMES,
+        siting=encoded_siting(info, codec),
     )
 
 
@@ -161,6 +168,14 @@ def check_codec(codec: str) -> None:
         )
 
 
+def check_pix_fmt(pix_fmt: str) -> None:
+    """Raise OutputError for a name that is no pixel format of images in memory."""
+    try:
+        depth_of(pix_fmt)
+    except ValueError as error:
+        raise OutputError(f"--pix-fmt {pix_fmt}: no such pixel format; try yuv420p or yuv420p10le") from error
+
+
 def light_options(info: VideoInfo, codec: str, options: dict[str, str]) -> dict[str, str] | None:
     """Return options that write HDR10 mastering data, merged with the user's; None when the codec has none."""
     light = info.light
@@ -191,13 +206,26 @@ def svt_mastering(words: str) -> str:
     return "".join(parts)
 
 
-def encoded_color(color: ColorTags, pix_fmt: str) -> ColorTags:
-    """Return the tags of what is encoded: the source's, but YCbCr made from RGB is BT.709 of limited range."""
+def encoded_color(info: VideoInfo, codec: str, pix_fmt: str) -> ColorTags:
+    """Return the tags of what is encoded: the source's, as far as the codec and the pixel format can state them."""
+    color = info.color
     if is_rgb(pix_fmt):
         return ColorTags(RGB, color.primaries, color.transfer, True)
     if color.matrix == RGB:
-        return ColorTags(BT709, BT709, BT709, False)
+        primaries = BT709 if color.primaries == UNSAID else color.primaries
+        transfer = BT709 if color.transfer in (UNSAID, SRGB) else color.transfer
+        color = ColorTags(BT2020 if primaries == BT2020 else BT709, primaries, transfer, False)
+    if pix_fmt.startswith("yuvj") or sampling_of(pix_fmt) is None:
+        return replace(color, full_range=True)
+    if codec not in STATES_RANGE or sampling_of(info.pix_fmt) is None:
+        return replace(color, full_range=False)
     return color
+
+
+def encoded_siting(info: VideoInfo, codec: str) -> tuple[float, float]:
+    """Return left, which players assume without a tag, or the top left of Ultra HD where the bitstream can state it."""
+    is_kept = info.siting == TOP_LEFT and sampling_of(info.pix_fmt) == (2, 2) and codec in ("libx265", "libsvtav1")
+    return TOP_LEFT if is_kept else LEFT
 
 
 def matrix_name(matrix: int) -> str:
@@ -207,7 +235,8 @@ def matrix_name(matrix: int) -> str:
 def add_video(container: OutputContainer, plan: EncoderPlan) -> VideoStream:
     """Add the planned video stream without opening it."""
     # rate is a hint for rate control only; the frames' own times go into the file
-    stream = container.add_stream(plan.codec, rate=plan.rate, options=dict(plan.options))
+    siting = {"chroma_sample_location": "topleft" if plan.siting == TOP_LEFT else "left"}
+    stream = container.add_stream(plan.codec, rate=plan.rate, options=siting | dict(plan.options))
     assert isinstance(stream, VideoStream)
     context = stream.codec_context
     context.width, context.height, context.pix_fmt = plan.width, plan.height, plan.pix_fmt
@@ -234,12 +263,24 @@ class Encoder:
 
     def __init__(self, stream: VideoStream, plan: EncoderPlan) -> None:
         self.stream, self.plan = stream, plan
-        self.convert = ColorConverter(plan.color)
+        self.convert, self.repacker = ColorConverter(plan.color), Repacker()
         self.caption_codec = caption_codec(plan.codec)
         self.captions: dict[int, bytes] = {}  # of frames that the encoder still holds, by their times
 
+    def converted(self, frame: Frame) -> av.VideoFrame:
+        """Return a frame in the encoder's format; planes do not go through RGB."""
+        plan = self.plan
+        alpha = frame.alpha if plan.alpha else None
+        if planar_format(plan.pix_fmt, alpha is not None) is None:
+            return self.convert.from_rgb(frame.image, plan.pix_fmt, alpha)
+        sampling = sampling_of(plan.pix_fmt) or (2, 2)
+        wanted = depth_of(plan.pix_fmt), plan.color, sampling, on_grid(plan.siting, sampling)
+        planes = frame.planes.converted(*wanted) if frame.planes else Planes.from_rgb(frame.image, *wanted)
+        return self.repacker.frame(planes, plan.pix_fmt, alpha if has_alpha(plan.pix_fmt) else None)
+
     def encode(self, frame: Frame) -> list[Packet]:
-        image = self.convert.from_rgb(frame.image, self.plan.pix_fmt, frame.alpha if self.plan.alpha else None)
+        image = self.converted(frame)
+        image.colorspace, image.color_range = self.plan.color.matrix, 2 if self.plan.color.full_range else 1
         image.pts, image.time_base, image.duration = frame.pts, self.plan.time_base, frame.duration
         # an encoder takes its tags from its settings, but for ProRes, which reads those of the frame
         image.color_primaries, image.color_trc = self.plan.color.primaries, self.plan.color.transfer

@@ -1,16 +1,14 @@
 """Choose the pixel format of the result, and say what of depth and chroma it does not hold."""
 
-from av import VideoFormat
 from av.codec.codec import Codec, UnknownCodecError
 
-from osediff_video.media.color import RGB, is_rgb
+from osediff_video.media.color import is_rgb
+from osediff_video.media.yuv import SAMPLING, depth_of, has_alpha, sampling_of
 from osediff_video.types import VideoInfo
+from osediff_video.types.color import RGB
 
 NEEDS_EVEN_SIZES = {"libx264", "libx265"}
 """In 4:2:0; the other encoders round chroma up."""
-
-SAMPLING = {(1, 1): "4:4:4", (2, 1): "4:2:2", (2, 2): "4:2:0", (1, 2): "4:4:0", (4, 1): "4:1:1", (4, 4): "4:1:0"}
-"""Names of how often chroma is sampled: every so many columns and rows."""
 
 KEEPS_ALL = "--codec ffv1 in .mkv keeps them"
 
@@ -49,10 +47,6 @@ def formats_of(codec: str) -> list[str]:
 def format_losses(info: VideoInfo, codec: str, pix_fmt: str) -> list[str]:
     """Return what of the source's depth and chroma the format does not hold, each with what would."""
     losses: list[str] = []
-    try:
-        VideoFormat(pix_fmt)
-    except ValueError:  # a name nobody knows: refused when the encoder is tried
-        return losses
     depth, full, chroma = depth_of(pix_fmt), sampling_of(info.pix_fmt), sampling_of(pix_fmt)
     formats = [
         name for name in formats_of(codec) if not name.startswith("yuvj") and has_alpha(name) == has_alpha(pix_fmt)
@@ -81,25 +75,3 @@ def has_chroma(pix_fmt: str, full: tuple[int, int] | None) -> bool:
 
 def remedy(better: str | None) -> str:
     return f"--pix-fmt {better} keeps them" if better else KEEPS_ALL
-
-
-def depth_of(pix_fmt: str) -> int:
-    """Return the bits of a sample of colour."""
-    pixel_format = VideoFormat(pix_fmt)
-    if pixel_format.has_palette:
-        return 8
-    return max(component.bits for component in pixel_format.components)
-
-
-def has_alpha(pix_fmt: str) -> bool:
-    return any(component.is_alpha for component in VideoFormat(pix_fmt).components)
-
-
-def sampling_of(pix_fmt: str) -> tuple[int, int] | None:
-    """Return how many columns and rows share one sample of chroma; None for grey."""
-    pixel_format = VideoFormat(pix_fmt)
-    if pixel_format.has_palette or is_rgb(pix_fmt):
-        return 1, 1
-    if len([component for component in pixel_format.components if not component.is_alpha]) < 3:
-        return None
-    return 64 // pixel_format.chroma_width(64), 64 // pixel_format.chroma_height(64)

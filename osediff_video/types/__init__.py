@@ -5,35 +5,23 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 from fractions import Fraction
 from pathlib import Path
-from typing import Any, Protocol, TypeVar, cast
+from typing import Protocol
 
 import numpy as np
-from numpy.typing import NDArray
 
 from image_core.images import ImageArray
+from osediff_video.types.color import ColorTags
+from osediff_video.types.frame import Frame
+from osediff_video.types.geometry import UNCROPPED, UPRIGHT, Crop, Orientation
+from osediff_video.types.planes import LEFT, Plane, Planes
 
-Pixels = TypeVar("Pixels", bound=NDArray[Any])
+__all__ = [
+    "MILLISECOND", "UPRIGHT", "Bookmark", "ColorTags", "Crop", "Faults", "Frame", "ImageArray", "Jump", "Light",
+    "Orientation", "Plane", "Planes", "Source", "VideoInfo", "checksum_of", "number_of",
+]  # fmt: skip
 
 MILLISECOND = Fraction(1, 1000)
 """A time base, in seconds."""
-
-Plane = NDArray[np.uint8] | NDArray[np.uint16]
-"""(H, W), one channel of the same range: alpha."""
-
-
-@dataclass(frozen=True)
-class ColorTags:
-    """State how the samples of a video stream mean colour: values of ITU-T H.273, as FFmpeg numbers them.
-
-    matrix, primaries, transfer: 2 is "not said". full_range: samples use the whole code range.
-    guessed: the file did not say its matrix and we chose by image size.
-    """
-
-    matrix: int
-    primaries: int
-    transfer: int
-    full_range: bool
-    guessed: bool = False
 
 
 @dataclass(frozen=True)
@@ -46,43 +34,6 @@ class Light:
 
     mastering: str | None = None
     content: tuple[int, int] | None = None
-
-
-@dataclass(frozen=True)
-class Orientation:
-    """Turn a coded image upright: first rows and columns change places, then it is mirrored."""
-
-    transpose: bool = False
-    mirror_x: bool = False
-    mirror_y: bool = False
-
-    def __call__(self, image: Pixels) -> Pixels:
-        """Return the image upright and contiguous in memory. image: (H, W) or (H, W, C)."""
-        if not (self.transpose or self.mirror_x or self.mirror_y):
-            return image
-        turned = np.swapaxes(image, 0, 1) if self.transpose else image
-        return cast(Pixels, np.ascontiguousarray(turned[:: -1 if self.mirror_y else 1, :: -1 if self.mirror_x else 1]))
-
-
-UPRIGHT = Orientation()
-
-
-@dataclass(frozen=True)
-class Crop:
-    """Hold how many pixels of a coded image are hidden at each edge."""
-
-    left: int = 0
-    top: int = 0
-    right: int = 0
-    bottom: int = 0
-
-    def __call__(self, image: Pixels) -> Pixels:
-        """Return what is shown of an image, contiguous in memory. image: (H, W) or (H, W, C)."""
-        if self == Crop():
-            return image
-        height, width = image.shape[:2]
-        shown = image[self.top : height - self.bottom, self.left : width - self.right]
-        return cast(Pixels, np.ascontiguousarray(shown))
 
 
 @dataclass(frozen=True)
@@ -109,6 +60,7 @@ class VideoInfo:
     zero_s: time on the file's clock that is zero in a result: a broadcast begins anywhere on its own.
     extras: what the first frames carry beside their images, in words.
     timecode: SMPTE time code of the first frame, where the images carry one.
+    siting: position (x, y) of the first chroma sample of a coded frame, in luma pixels.
     """
 
     path: Path
@@ -128,7 +80,7 @@ class VideoInfo:
     container: str = ""
     alpha: bool = False
     blank_alpha: bool = False
-    crop: Crop = Crop()
+    crop: Crop = UNCROPPED
     light: Light = Light()
     interlaced: bool = False
     begins_s: Fraction = Fraction(0)
@@ -140,27 +92,7 @@ class VideoInfo:
 
     extras: tuple[str, ...] = ()
     timecode: str | None = None
-
-
-@dataclass(frozen=True)
-class Frame:
-    """Hold a decoded image and its exact time.
-
-    image: (H, W, 3) RGB, uint8 or uint16.
-    pts, duration: in the time base of its VideoInfo; duration 0 is unknown.
-    alpha: (H, W) of the same dtype, or None.
-    cut: the frame begins a shot.
-    treatment: number of its settings in the list of shots; None is the command's own.
-    captions: closed captions, three bytes for each pair of characters.
-    """
-
-    image: ImageArray
-    pts: int
-    duration: int = 0
-    alpha: Plane | None = None
-    cut: bool = False
-    treatment: int | None = None
-    captions: bytes = b""
+    siting: tuple[float, float] = LEFT
 
 
 @dataclass

@@ -1,4 +1,4 @@
-"""Read which edges of the images a container hides: PyAV does not tell, but FFmpeg copies it to a Matroska header."""
+"""Read the cropping and chroma siting of a stream: PyAV hides them, but FFmpeg copies them to a Matroska header."""
 
 import io
 from collections.abc import Iterator
@@ -9,9 +9,11 @@ import av
 from av.video.stream import VideoStream
 
 from osediff_video.types import Crop
+from osediff_video.types.planes import CENTER, LEFT
 
 SEGMENT, TRACKS, TRACK, VIDEO = 0x18538067, 0x1654AE6B, 0xAE, 0xE0
 EDGES = {"left": 0x54CC, "top": 0x54BB, "right": 0x54DD, "bottom": 0x54AA}
+COLOUR, SITING = 0x55B0, (0x55B7, 0x55B8)
 """Elements of Matroska (RFC 9559, 5.1.4.1.28)."""
 
 
@@ -24,6 +26,22 @@ class Element(NamedTuple):
 
 def cropping(stream: VideoStream) -> Crop:
     """Return how many pixels of the coded images players hide at each edge."""
+    found = video_elements(stream)
+    return Crop(**{edge: int.from_bytes(found.get(kind, b"")) for edge, kind in EDGES.items()})
+
+
+def chroma_siting(stream: VideoStream, full_range: bool) -> tuple[float, float]:
+    """Return the position of the first chroma sample, as for 4:2:0.
+
+    Without a tag, full-range video is taken to be centred like JPEG, and all other to be left-sited.
+    """
+    found = dict(elements(video_elements(stream).get(COLOUR, b"")))
+    x, y = (int.from_bytes(found.get(kind, b"")) for kind in SITING)
+    return ((x - 1) / 2, (y - 1) / 2) if x and y else CENTER if full_range else LEFT
+
+
+def video_elements(stream: VideoStream) -> dict[int, bytes]:
+    """Return what the Video element of a Matroska track would hold for this stream."""
     written = io.BytesIO()
     with suppress(av.FFmpegError, ValueError):  # a codec that Matroska does not take
         with av.open(written, "w", format="matroska") as output:
@@ -32,9 +50,8 @@ def cropping(stream: VideoStream) -> Crop:
         data = written.getvalue()
         for kind in (SEGMENT, TRACKS, TRACK, VIDEO):
             data = next((element.data for element in elements(data) if element.kind == kind), b"")
-        found = {element.kind: int.from_bytes(element.data) for element in elements(data)}
-        return Crop(**{edge: found.get(kind, 0) for edge, kind in EDGES.items()})
-    return Crop()
+        return dict(elements(data))
+    return {}
 
 
 def elements(data: bytes) -> Iterator[Element]:

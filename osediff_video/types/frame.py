@@ -1,0 +1,64 @@
+"""Define the frame that travels from the decoder to the encoder."""
+
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from image_core.images import ImageArray
+from osediff_video.types.planes import Plane, Planes
+
+
+@dataclass(frozen=True, init=False)
+class Frame:
+    """Hold a picture, as RGB or as YUV planes, and its exact time.
+
+    image: (H, W, 3) RGB, uint8 or uint16; of a frame with planes it is computed on first use.
+    planes: the YUV samples; None for a frame that was made from RGB.
+    pixels: whichever of the two the frame was made from. As the only field that holds the picture, it lets
+        `dataclasses.replace` copy a frame without converting it, and a new `image` or new `planes` replace it whole.
+    pts, duration: in the time base of its VideoInfo; duration 0 is unknown.
+    alpha: (H, W) of the same dtype as the image, or None.
+    cut: the frame begins a shot.
+    treatment: number of its settings in the list of shots; None is the command's own.
+    captions: closed captions, three bytes for each pair of characters.
+    """
+
+    pixels: ImageArray | Planes
+    pts: int
+    duration: int
+    alpha: Plane | None
+    cut: bool
+    treatment: int | None
+    captions: bytes
+
+    def __init__(
+        self,
+        image: ImageArray | None = None,
+        pts: int = 0,
+        duration: int = 0,
+        alpha: Plane | None = None,
+        cut: bool = False,
+        treatment: int | None = None,
+        captions: bytes = b"",
+        *,
+        planes: Planes | None = None,
+        pixels: ImageArray | Planes | None = None,
+    ) -> None:
+        pixels = image if image is not None else planes or pixels
+        if pixels is None or (image is not None and planes is not None):
+            raise ValueError("a frame needs either an image or planes")
+        vars(self).update(
+            pixels=pixels, pts=pts, duration=duration, alpha=alpha, cut=cut, treatment=treatment, captions=captions
+        )
+
+    if TYPE_CHECKING:  # as fields, so that `replace(frame, image=...)` passes the type check
+        image: ImageArray
+        planes: Planes | None
+    else:
+
+        @property
+        def image(self) -> ImageArray:
+            return self.pixels.rgb if isinstance(self.pixels, Planes) else self.pixels
+
+        @property
+        def planes(self) -> Planes | None:
+            return self.pixels if isinstance(self.pixels, Planes) else None
