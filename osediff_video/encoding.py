@@ -1,5 +1,6 @@
 """Define how a video is encoded. Imports only the standard library, so that `--help` is instant."""
 
+import re
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
@@ -26,9 +27,9 @@ ALPHA_CODEC = {".mov": "prores_ks", ".mkv": "ffv1", ".webm": "libvpx-vp9"}
 class Encoding:
     """Hold the settings for encoding the result.
 
-    codec: encoder by its common name (x264, x265, av1, vp9, prores, ffv1) or FFmpeg's; None is x264, x265 for HDR, VP9
-        in WebM, AV1 there for more than 8 bits, and one with alpha where the source has transparency and the
-        container can hold it.
+    codec: encoder by its common name (x264, x265, av1, vp9, prores, ffv1) or FFmpeg's; None is x264, or x265 for HDR
+        and more than 8 bits; in WebM VP9, or AV1 for more than 8 bits; and one with alpha where the source has
+        transparency and the container can hold it.
     crf: quality, lower is better; None is visually lossless.
     preset: encoder preset, such as "slow"; None is the encoder's own.
     pix_fmt: pixel format; None is as deep as the source.
@@ -54,7 +55,9 @@ class Encoding:
             return ALPHA_CODEC[suffix]
         if suffix == ".webm":
             return "libsvtav1" if deep else "libvpx-vp9"  # the VP9 that comes with PyAV has 8 bits only
-        return "libx265" if hdr else "libx264"
+        # hardly any hardware decodes 10-bit H.264; options without a codec were written for x264
+        is_deep = deep and not self.options and (self.pix_fmt is None or bool(re.search(r"1[02]", self.pix_fmt)))
+        return "libx265" if hdr or is_deep else "libx264"
 
     def options_for(self, codec: str) -> dict[str, str]:
         """Return the options passed to FFmpeg's encoder."""

@@ -82,6 +82,8 @@ def assemble_result(
         jumps=jumps,
         timecode=plan.info.timecode,
         made=made,
+        sample_aspect_ratio=plan.encoder.sample_aspect_ratio,
+        view_aspect=plan.info.view_aspect,
     )
     return part, assemble(assembly, part, plan.suffix)
 

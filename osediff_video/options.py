@@ -134,10 +134,11 @@ class Order:
     restart: bool = False
 
 
-def parse_size(words: str, height: int, width: int) -> tuple[int, int]:
-    """Return height and width of the output for an input of this size; a short side keeps the aspect.
+def parse_size(words: str, height: int, width: int, aspect: Fraction | int = 1) -> tuple[int, int]:
+    """Return height and width of the output for an input of this size and sample aspect ratio.
 
-    Computed sides are even. Raises ValueError for words that are no size.
+    A name such as 1080p is a 16:9 frame, turned like the input, into which the picture fits with square pixels. A bare
+    number is the short side. Computed sides are even. Raises ValueError for words that are no size.
     """
     plain = re.sub(r"\s|(?<=[a-z])[_-](?=[a-z])|px$", "", words.lower())
     if exact := re.fullmatch(r"(\d{1,6})(?:px)?[x×*:](\d{1,6})", plain, re.ASCII):
@@ -148,8 +149,16 @@ def parse_size(words: str, height: int, width: int) -> tuple[int, int]:
     short = int(match[1]) if match else SHORT_SIDE.get(plain, 0)
     if not short:
         raise ValueError(f"size must be like 1080p, 4k, 1080 or 1920x1080, got {words!r}")
-    long = round(short * max(height, width) / min(height, width) / 2) * 2
-    return (short, long) if height <= width else (long, short)
+    if plain.isdigit():
+        long = nearest_even(Fraction(short * max(height, width), min(height, width)))
+        return (short, long) if height <= width else (long, short)
+    shown = Fraction(width * aspect)
+    factor = min(short / min(shown, Fraction(height)), nearest_even(Fraction(short * 16, 9)) / max(shown, height))
+    return nearest_even(height * factor), nearest_even(shown * factor)
+
+
+def nearest_even(side: Fraction) -> int:
+    return max(2, round(side / 2) * 2)
 
 
 def parse_time(words: str) -> Fraction:

@@ -3,6 +3,7 @@
 import shutil
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
+from fractions import Fraction
 from pathlib import Path
 
 from image_core.errors import OutputError
@@ -12,6 +13,7 @@ from osediff_video.encoding import Encoding
 from osediff_video.media.stream_plan import StreamPlan, plan_streams
 from osediff_video.media.writing.encoder import EncoderPlan, plan_encoder
 from osediff_video.media.writing.encoder_check import try_encoder
+from osediff_video.media.writing.pixel_formats import is_subsampled
 from osediff_video.media.writing.rehearsal import rehearse
 from osediff_video.media.writing.stdout import MUXER
 from osediff_video.options import Order, VideoOptions, parse_size
@@ -106,7 +108,7 @@ def plan_opened(
     """
     source, target, encoding, options = order.source, order.target, order.encoding, order.options
     info, notes = opened.info, list(notes)
-    height, width = output_size(info.height, info.width, order.scale, options.size)
+    height, width = video_size(info, order)
     suffix = ending(target)
     if target == PIPE:
         return plan_pipe(opened, order, height, width, notes)
@@ -165,6 +167,13 @@ def plan_pipe(source: Source, order: Order, height: int, width: int, notes: Sequ
     if options.pipe_format == "y4m":
         encoder = replace(encoder, time_base=1 / encoder.rate)
         notes.append("y4m knows a frame rate but no times: a video of varying rate plays at its average")
+    if (
+        options.pipe_format == "nut"
+        and encoder.sample_aspect_ratio != 1
+        and encoder.codec not in ("libx264", "libx265")
+    ):
+        lost = f"the sample aspect ratio {encoder.sample_aspect_ratio} is lost in NUT; --pipe-format matroska keeps it"
+        encoder = replace(encoder, notes=(*encoder.notes, lost), losses=(*encoder.losses, lost))
     notes += encoder.notes
     notes += try_encoder(encoder, MUXER[options.pipe_format], encoding)
     if options.strict and encoder.losses:
@@ -174,15 +183,39 @@ def plan_pipe(source: Source, order: Order, height: int, width: int, notes: Sequ
     )
 
 
-def output_size(height: int, width: int, scale: float, size: str | None = None) -> tuple[int, int]:
-    """Return height and width of the output for an input of this size.
+def video_size(info: VideoInfo, order: Order) -> tuple[int, int]:
+    """Return height and width of the output frames. Raises OutputError as `output_size`.
 
-    size: "1080p", "4k", a short side in pixels or WIDTHxHEIGHT, instead of `scale`. Raises OutputError when that is out
-    of the model's range.
+    Image sequences and GIF get square pixels. A scale gives even sides where chroma is subsampled.
+    """
+    size, suffix, aspect = order.options.size, ending(order.target), info.sample_aspect_ratio
+    is_pictures = order.target != PIPE and suffix in ("", ".gif")
+    shape = info.height, info.width
+    if is_pictures and (size is None or size.strip().isdigit()):
+        shape, aspect = square_size(*shape, aspect), Fraction(1)
+    height, width = output_size(*shape, order.scale, size, aspect)
+    if size is None and not is_pictures and order.target != PIPE and is_subsampled(info, order.encoding, suffix):
+        return height + height % 2, width + width % 2
+    return height, width
+
+
+def square_size(height: int, width: int, aspect: Fraction) -> tuple[int, int]:
+    """Return height and width at which pixels of this aspect ratio are square; no side shrinks."""
+    return (height, round(width * aspect)) if aspect >= 1 else (round(height / aspect), width)
+
+
+def output_size(
+    height: int, width: int, scale: float, size: str | None = None, aspect: Fraction | int = 1
+) -> tuple[int, int]:
+    """Return height and width of the output for an input of this size and sample aspect ratio.
+
+    size: as in `parse_size`, instead of `scale`. Raises OutputError when that is out of the model's range.
     """
     if size is None:
         return scaled_size(height, width, scale)
-    target_height, target_width = parse_size(size, height, width)
+    target_height, target_width = parse_size(size, height, width, aspect)
+    if (target_height, target_width) != parse_size(size, height, width) and target_height >= height:
+        target_width = max(target_width, width)  # 480p of a 4:3 DVD: square pixels would lose columns
     factors = (target_height / height, target_width / width)
     if min(factors) < MIN_SCALE or max(factors) > MAX_SCALE:
         times = " to ".join(dict.fromkeys(f"{factor:.3g}" for factor in sorted(factors)))

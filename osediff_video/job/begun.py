@@ -17,6 +17,7 @@ from osediff_video.job.manifest import DEFAULTS, Manifest, value_before
 from osediff_video.options import Order, VideoOptions
 from osediff_video.plan import VideoPlan
 from osediff_video.suffixes import PIPE, split_pattern
+from osediff_video.types import ColorTags
 
 PRECISIONS = {"float32": "fp32", "float16": "fp16", "bfloat16": "bf16", "float32 bfloat16": "mixed"}
 
@@ -27,15 +28,7 @@ def as_begun(plan: VideoPlan, upscaler: Upscaler, begun: Manifest) -> tuple[Vide
     begun: that of the job, which `Manifest.changes` found to be the same but for such settings.
     """
     images, video = taken_over(upscaler.options, begun), taken_over(plan.options, begun)
-    settings = begun.settings
-    options = tuple((name, value) for name, value in settings.get("options", plan.encoder.options))
-    encoder = replace(
-        plan.encoder,
-        options=options,
-        codec=settings.get("codec", plan.encoder.codec),
-        pix_fmt=settings.get("pix_fmt", plan.encoder.pix_fmt),
-    )
-    plan = replace(plan, options=replace(plan.options, **video), encoder=encoder)
+    plan = replace(encoded_as_begun(plan, begun), options=replace(plan.options, **video))
     upscaler = upscaler.steered(replace(upscaler.options, **images)) if images else upscaler
     if (before := upscaler.before_light_unet) and not begun.computation["light_unet"]:
         upscaler = copy.copy(upscaler)
@@ -44,6 +37,19 @@ def as_begun(plan: VideoPlan, upscaler: Upscaler, begun: Manifest) -> tuple[Vide
         upscaler = copy.copy(upscaler)
         upscaler.spares_print = begun.computation["spares_print"]
     return plan, upscaler
+
+
+def encoded_as_begun(plan: VideoPlan, begun: Manifest) -> VideoPlan:
+    """Return the plan with the size and the encoder of the job's finished segments."""
+    settings = asdict(plan.encoder) | begun.settings
+    encoder = replace(
+        plan.encoder,
+        options=tuple((name, value) for name, value in settings["options"]),
+        color=ColorTags(**settings["color"]),
+        sample_aspect_ratio=Fraction(settings["sample_aspect_ratio"]),
+        **{name: settings[name] for name in ("codec", "pix_fmt", "width", "height")},
+    )
+    return replace(plan, encoder=encoder, width=encoder.width, height=encoder.height)
 
 
 def taken_over(options: UpscaleOptions | VideoOptions, begun: Manifest) -> dict[str, Any]:

@@ -33,6 +33,9 @@ RECORDED = {"auto": "found", FORMER_AUTO: "auto"}
 ASKED = ("codec", "pix_fmt", "frames")
 """What can be asked of an encoder, besides its options."""
 
+DERIVED = ("width", "height", "sample_aspect_ratio", "color")
+"""What follows from the source and other settings, by rules that a release may correct: a job keeps its own."""
+
 BEFORE_IT_EXISTED: Mapping[str, Any] = {"fuse": False}
 """Settings younger than 0.2.0, each with the value that does what was done before: {"name": value}.
 
@@ -81,6 +84,8 @@ class Manifest:
         for name in sorted(before.keys() | after.keys()):
             old, new = before.get(name, value_before(name)), after.get(name)
             is_left = (name in self.usual or name not in before) and (name in now.usual or name not in after)
+            if name in DERIVED:
+                is_left = name in now.usual
             if name == "model":
                 is_left = weights_of(str(old)) in (weights_of(str(new)), weights_of(now.former_model))
             if old != new and not is_left:
@@ -119,6 +124,8 @@ class Manifest:
         if any(self.settings[name] != value and name not in self.usual for name, value in BEFORE_IT_EXISTED.items()):
             return set()
         known = {name: value for name, value in self.settings.items() if name not in BEFORE_IT_EXISTED}
+        if "option level" in self.usual:
+            known["options"] = [option for option in known["options"] if option[0] != "level"]
         models = {self.former_model, re.sub(r" \S+ \d+(\.\d+)+$", "", self.former_model)}
         is_left = known["deinterlace"] in RECORDED.values()
         presets = ("auto", "on") if is_left else (known["deinterlace"],)  # see `former_auto`
@@ -182,6 +189,8 @@ def manifest_of(plan: VideoPlan, upscaler: "Upscaler") -> Manifest:
     usual = [name for name, value in settings.items() if name in DEFAULTS and value == DEFAULTS[name]]
     usual += ["fuse"] if plan.options.fuse is None else []
     usual += unasked(plan.encoding, plan.encoder.options)
+    # the source's own colour tags are no choice: read otherwise, they would change the colours in mid-video
+    usual += [name for name in DERIVED if name != "color" or plan.encoder.color != plan.info.color]
     return Manifest(settings, computation, tuple(usual), upscaler.former_identity)
 
 

@@ -39,6 +39,12 @@ QUARTER_TURNS = {
 }
 """Display matrices of counter-clockwise turns."""
 
+STEREO_PACKING = {
+    **dict.fromkeys(("left_right", "right_left", "col_interleaved_lr", "col_interleaved_rl"), Fraction(2)),
+    **dict.fromkeys(("top_bottom", "bottom_top", "row_interleaved_lr", "row_interleaved_rl"), Fraction(1, 2)),
+}
+"""Views across / views down, by Matroska's stereo mode."""
+
 ALPHA_DECODER = {"vp8": "libvpx", "vp9": "libvpx-vp9"}
 """FFmpeg's own decoders of these drop the alpha plane that the tag `alpha_mode` announces."""
 
@@ -54,11 +60,9 @@ def probe(path: Path) -> VideoInfo:
         duration_s = video_duration(container, stream)
         matrix = display_matrix(frame)
         orientation = orientation_of(matrix) if matrix else UPRIGHT
-        # players take the container's word before the bitstream's
-        ratio = stream.sample_aspect_ratio or stream.codec_context.sample_aspect_ratio or Fraction(1)
-        ratio = Fraction(ratio) if ratio > 0 else Fraction(1)
         crop = cropping(stream)
         width, height = frame.width - crop.left - crop.right, frame.height - crop.top - crop.bottom
+        ratio, view_aspect = aspect_ratios(stream, width, height)
         alpha = hidden_alpha or uses_alpha(container, stream, frame)
         rate = frame_rate(stream) if stream.average_rate or path == PIPE else counted_rate(container, stream)
         color = color_tags(frame, float(rate), said)
@@ -74,6 +78,7 @@ def probe(path: Path) -> VideoInfo:
             color=color,
             siting=chroma_siting(stream, color.full_range),
             sample_aspect_ratio=1 / ratio if orientation.transpose else ratio,
+            view_aspect=view_aspect,
             orientation=orientation,
             display_matrix=matrix,
             pix_fmt=frame.format.name,
@@ -89,6 +94,16 @@ def probe(path: Path) -> VideoInfo:
             if container.format.name in STREAMED
             else Fraction(0),
         )
+
+
+def aspect_ratios(stream: VideoStream, width: int, height: int) -> tuple[Fraction, Fraction | None]:
+    """Return the sample aspect ratio of coded frames, and the display aspect ratio of one view of stereo 3D."""
+    own = max(Fraction(stream.codec_context.sample_aspect_ratio or 0), Fraction(0)) or Fraction(1)
+    stated = max(Fraction(stream.sample_aspect_ratio or 0), Fraction(0))  # players trust the container first
+    packing = STEREO_PACKING.get(stream.metadata.get("stereo_mode", ""))
+    if packing and stated:  # FFmpeg has multiplied Matroska's display size by the packing
+        return own, stated * width / height / packing
+    return stated or own, None
 
 
 def counted_rate(container: InputContainer, stream: VideoStream) -> Fraction:

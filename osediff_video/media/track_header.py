@@ -47,11 +47,15 @@ def video_elements(stream: VideoStream) -> dict[int, bytes]:
         with av.open(written, "w", format="matroska") as output:
             output.add_stream_from_template(stream, opaque=True)
             output.start_encoding()
-        data = written.getvalue()
-        for kind in (SEGMENT, TRACKS, TRACK, VIDEO):
-            data = next((element.data for element in elements(data) if element.kind == kind), b"")
-        return dict(elements(data))
+        return dict(elements(child(written.getvalue(), SEGMENT, TRACKS, TRACK, VIDEO)))
     return {}
+
+
+def child(data: bytes, *kinds: int) -> bytes:
+    """Return the content of the first element at the end of a path; empty where there is none."""
+    for kind in kinds:
+        data = next((element.data for element in elements(data) if element.kind == kind), b"")
+    return data
 
 
 def elements(data: bytes) -> Iterator[Element]:

@@ -61,6 +61,7 @@ class VideoInfo:
     extras: what the first frames carry beside their images, in words.
     timecode: SMPTE time code of the first frame, where the images carry one.
     siting: position (x, y) of the first chroma sample of a coded frame, in luma pixels.
+    view_aspect: display aspect ratio that Matroska states for one view of stereo 3D; None for other video.
     """
 
     path: Path
@@ -93,6 +94,12 @@ class VideoInfo:
     extras: tuple[str, ...] = ()
     timecode: str | None = None
     siting: tuple[float, float] = LEFT
+    view_aspect: Fraction | None = None
+
+    @property
+    def display_aspect(self) -> Fraction:
+        """Return width / height of a frame on the screen, upright."""
+        return self.sample_aspect_ratio * self.width / self.height
 
 
 @dataclass

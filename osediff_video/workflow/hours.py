@@ -61,12 +61,12 @@ def time_left(orders: "Sequence[Order]", latest: "Order", state: "Progress") -> 
     state: of the latest, which may be among them. None where a file does not say enough.
     """
     from osediff_video.media.probe import probe
-    from osediff_video.plan import output_size
+    from osediff_video.plan import video_size
 
     def work_of(order: "Order", done: int = 0) -> int:
         """Return how many pixels are to be made."""
         info = probe(order.source)
-        height, width = output_size(info.height, info.width, order.scale, order.options.size)
+        height, width = video_size(info, order)
         return height * width * ((info.frame_count_estimate or 0) - done)
 
     try:

@@ -50,7 +50,7 @@ def version_name(source: Path, info: VideoInfo, scale: float, size: str | None, 
     is_taken: another source's result has this name; "Film (1999) - 1080p (avi).mkv" says of which it is. Raises
     OutputError.
     """
-    height, width = output_size(info.height, info.width, scale, size)
+    height, width = output_size(info.height, info.width, scale, size, info.sample_aspect_ratio)
     lines = max(min(height, width), round(max(height, width) * 9 / 16))  # wide films have fewer lines than their name
     base = SIZE_LABEL.sub("", source.stem)
     which = f" ({source.name.removeprefix(base).strip(' -.')})" if is_taken else ""

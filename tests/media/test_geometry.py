@@ -13,6 +13,7 @@ from osediff_video.images.image_file import ImageFile, write_image
 from osediff_video.media.probe import orientation_of, probe
 from osediff_video.media.reading.reader import VideoSource
 from osediff_video.options import VideoOptions, parse_rate, parse_size, parse_time
+from osediff_video.plan import output_size
 from tests.support.media_files import copy, read, read_times, sample_image, write_video
 
 TIMES = [512 * n for n in range(12)]
@@ -65,6 +66,22 @@ def test_sizes(words, size):
     assert parse_size(words, 360, 640) == size
     if "x" not in words:
         assert parse_size(words, 640, 360) == size[::-1]
+
+
+@pytest.mark.parametrize(
+    ("words", "source", "aspect", "size"),
+    [
+        ("1080p", (272, 640), 1, (816, 1920)),
+        ("1080p", (640, 272), 1, (1920, 816)),
+        ("1080p", (480, 720), Fraction(32, 27), (1080, 1920)),
+        ("1080p", (576, 720), Fraction(16, 15), (1080, 1440)),
+        ("4k", (1080, 1440), Fraction(4, 3), (2160, 3840)),
+        ("1080", (272, 640), 1, (1080, 2542)),
+        ("480p", (480, 720), Fraction(8, 9), (480, 720)),
+    ],
+)
+def test_a_named_size_is_a_frame_to_fit_into(words, source, aspect, size):
+    assert output_size(*source, 1, words, aspect) == size
 
 
 @pytest.mark.parametrize("words", ["big", "0", "12x", "", "-5"])

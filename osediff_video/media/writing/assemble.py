@@ -23,6 +23,7 @@ from osediff_video.media.payload import PayloadDigest, Payloads, numbered
 from osediff_video.media.reading.timeline import LONGEST_REORDERING
 from osediff_video.media.stream_plan import StreamPlan, name_for_apple
 from osediff_video.media.streams import OtherStreams
+from osediff_video.media.writing.display_size import reserve_display_size, write_display_size
 from osediff_video.media.writing.segment import Segment
 from osediff_video.suffixes import CONTAINERS
 from osediff_video.types import Jump
@@ -38,6 +39,7 @@ class Assembly:
     rate: of the frames, a hint that only time code tracks need. alpha: the segments hold transparency.
     display_matrix: written instead of turned images. jumps: where the times of the source start again.
     timecode: of the first frame, where the file itself says none. made: what was done, for the comment of the file.
+    sample_aspect_ratio: of the encoded frames. view_aspect: as in `VideoInfo`.
     """
 
     segments: list[Segment]
@@ -52,6 +54,8 @@ class Assembly:
     jumps: tuple[Jump, ...] = ()
     timecode: str | None = None
     made: str | None = None
+    sample_aspect_ratio: Fraction = Fraction(1)
+    view_aspect: Fraction | None = None
 
 
 @dataclass(frozen=True)
@@ -86,6 +90,9 @@ def assemble(assembly: Assembly, part: Path, suffix: str) -> Assembled:
             if assembly.made:
                 key = next((key for key in output.metadata if key.lower() == "comment"), "comment")
                 output.metadata[key] = with_sentence(output.metadata.get(key, ""), assembly.made)
+            aspect = display_aspect(video, assembly) if container_format in ("matroska", "webm") else None
+            if aspect:
+                reserve_display_size(video)
             output.start_encoding()
             payload = PayloadDigest(first.streams.video[0])
             for packet in video_packets(assembly):
@@ -97,14 +104,22 @@ def assemble(assembly: Assembly, part: Path, suffix: str) -> Assembled:
             if others is not None:
                 others.mux_until(None)
             payloads = {numbered(output.streams, {video.index})[video.index]: payload.hexdigest()}
-            if others is None:
-                return Assembled([], payloads)
-            return Assembled(others.notes, payloads | others.payloads)
+            assembled = Assembled(others.notes, payloads | others.payloads) if others else Assembled([], payloads)
+        if aspect:
+            write_display_size(part, aspect)
+        return assembled
     except (av.FFmpegError, ValueError, OSError) as error:
         raise OutputError(
             f"{part}: joining the segments failed ({reason(error)}); all finished frames are kept: make room or "
             "choose another container and run again"
         ) from error
+
+
+def display_aspect(video: VideoStream, assembly: Assembly) -> Fraction | None:
+    """Return the display aspect ratio that Matroska has to state; None for square pixels."""
+    if assembly.view_aspect or assembly.sample_aspect_ratio == 1:
+        return assembly.view_aspect
+    return assembly.sample_aspect_ratio * video.width / video.height
 
 
 def has_free_keys(source: Path | None, container_format: str) -> bool:
@@ -152,6 +167,7 @@ def add_video_copy(output: OutputContainer, template: VideoStream, assembly: Ass
     video = output.add_stream_from_template(template, opaque=True)
     name_for_apple(video, output)
     video.time_base, video.codec_context.framerate = assembly.time_base, assembly.rate
+    video.codec_context.sample_aspect_ratio = assembly.sample_aspect_ratio
     if assembly.alpha:
         video.metadata["alpha_mode"] = "1"  # VP9 keeps it in a second image beside the first, which players look for
     if assembly.display_matrix:

@@ -14,28 +14,27 @@ from av.video.stream import VideoStream
 from image_core.device.choice import processor_features
 from image_core.errors import OutputError
 from osediff_video.encoding import Encoding
-from osediff_video.media.color import ColorConverter, is_rgb
+from osediff_video.media.color import ColorConverter
 from osediff_video.media.writing.captions import caption_codec, with_captions
 from osediff_video.media.writing.losses import extras_losses, frames_losses, unused_settings
-from osediff_video.media.writing.pixel_formats import choose_pix_fmt, format_losses, needs_full_chroma
+from osediff_video.media.writing.pixel_formats import check_pix_fmt, choose_pix_fmt, format_losses
+from osediff_video.media.writing.playback import level_option, playback_notes
+from osediff_video.media.writing.tags import encoded_aspect, encoded_color, encoded_siting, light_options, matrix_name
 from osediff_video.media.yuv import Repacker, depth_of, has_alpha, on_grid, planar_format, sampling_of
 from osediff_video.suffixes import FRAME_NAMES
 from osediff_video.types import ColorTags, Frame, Planes, VideoInfo
-from osediff_video.types.color import BT709, BT2020, HLG, PQ, RGB, SRGB, UNSAID
+from osediff_video.types.color import HLG, PQ, RGB
 from osediff_video.types.planes import LEFT, TOP_LEFT
 
 MOST_GIF_RATE = 50
 
-WIDEST_H264 = 4096
-"""Where the decoders of graphics cards end."""
+X265_SIDES = range(16, 8193)
+"""Sizes that x265 takes, in pixels."""
 
 EXTENDED = {"yuv4mpegpipe": {"strict": "-1"}}
 """Options of a container without which it takes less than programs read: y4m of 10 bits."""
 
 HOLDS_ALPHA = {"prores_ks", "ffv1", "libvpx-vp9", "qtrle", "png", "gif"}
-
-STATES_RANGE = {"libx264", "libx265", "libsvtav1", "libvpx-vp9", "ffv1", "mjpeg"}
-"""Encoders whose output can be marked as full range. All others, ProRes among them, get limited range."""
 
 os.environ.setdefault("SVT_LOG", "1")  # SVT-AV1 greets on standard error otherwise
 
@@ -72,7 +71,8 @@ class EncoderPlan:
 def plan_encoder(info: VideoInfo, width: int, height: int, encoding: Encoding, suffix: str) -> EncoderPlan:
     """Plan for output frames of `width` x `height` in a file with the suffix `suffix`. Raises OutputError."""
     hdr = info.color.transfer in (PQ, HLG)
-    codec = encoding.codec_for(suffix, alpha=info.alpha, hdr=hdr, deep=info.bit_depth > 8)
+    deep = info.bit_depth > 8 and (suffix == ".webm" or (width in X265_SIDES and height in X265_SIDES))
+    codec = encoding.codec_for(suffix, alpha=info.alpha, hdr=hdr, deep=deep)
     if suffix in ("", ".gif"):
         # frames and GIF are made of lossless RGB at the end
         info = replace(info, color=replace(info.color, matrix=RGB, guessed=False))
@@ -80,6 +80,7 @@ def plan_encoder(info: VideoInfo, width: int, height: int, encoding: Encoding, s
     else:
         check_codec(codec)
         options = encoding.options_for(codec)
+        options |= level_option(codec, options, width, height, info.frame_rate)
     notes = unused_settings(encoding, suffix)
     losses: list[str] = []
     alpha = info.alpha and codec in HOLDS_ALPHA and (encoding.pix_fmt is None or "a" in encoding.pix_fmt)
@@ -94,15 +95,7 @@ def plan_encoder(info: VideoInfo, width: int, height: int, encoding: Encoding, s
     if suffix == "":
         losses += frames_losses(info, encoding.frames or FRAME_NAMES)
     losses += extras_losses(info, codec, suffix)
-    if encoding.pix_fmt is None and needs_full_chroma(codec, width, height):
-        notes.append(
-            f"{width} x {height} is odd: encoded as 4:4:4; many players show 4:2:0 only, which needs even sizes"
-        )
-    if codec == "libx264" and encoding.codec is None and max(width, height) > WIDEST_H264:
-        notes.append(
-            f"{width} x {height}: many players decode H.264 up to {WIDEST_H264} pixels a side only, HEVC twice as "
-            "far: --codec x265"
-        )
+    notes += playback_notes(encoding, codec, pix_fmt, width, height)
     if suffix == ".gif" and info.frame_rate > MOST_GIF_RATE:
         notes.append(f"a GIF shows at most {MOST_GIF_RATE} images a second: those between are left out")
     if info.color.guessed:
@@ -130,7 +123,7 @@ def plan_encoder(info: VideoInfo, width: int, height: int, encoding: Encoding, s
         alpha=alpha,
         rate=info.frame_rate,
         time_base=info.time_base,
-        sample_aspect_ratio=display_aspect(info, height, width),
+        sample_aspect_ratio=encoded_aspect(info, height, width),
         notes=(*notes, *losses),
         losses=tuple(losses),
         frames=encoding.frames or FRAME_NAMES,
@@ -147,14 +140,6 @@ def repeatable(codec: str) -> str:
     return ""
 
 
-def display_aspect(info: VideoInfo, height: int, width: int) -> Fraction:
-    """Return the pixel aspect that shows the output in the shape of the source; rounding by a pixel is ignored."""
-    stretch = Fraction(info.width, info.height) / Fraction(width, height)
-    if abs(stretch - 1) < Fraction(1, 100):
-        return info.sample_aspect_ratio
-    return (info.sample_aspect_ratio * stretch).limit_denominator(1000)
-
-
 def check_codec(codec: str) -> None:
     """Raise OutputError, with a suggestion, for a name that is no video encoder of this FFmpeg."""
     try:
@@ -166,70 +151,6 @@ def check_codec(codec: str) -> None:
             f"{codec}: no video encoder of this name here; x264, x265, av1, vp9, prores and ffv1 are (osediff-video "
             "doctor lists all)"
         )
-
-
-def check_pix_fmt(pix_fmt: str) -> None:
-    """Raise OutputError for a name that is no pixel format of images in memory."""
-    try:
-        depth_of(pix_fmt)
-    except ValueError as error:
-        raise OutputError(f"--pix-fmt {pix_fmt}: no such pixel format; try yuv420p or yuv420p10le") from error
-
-
-def light_options(info: VideoInfo, codec: str, options: dict[str, str]) -> dict[str, str] | None:
-    """Return options that write HDR10 mastering data, merged with the user's; None when the codec has none."""
-    light = info.light
-    words = [options.get({"libx265": "x265-params", "libsvtav1": "svtav1-params"}.get(codec, ""), "")]
-    if codec == "libx265":
-        words.append("hdr10=1")
-        if light.mastering:
-            words.append(f"master-display={light.mastering}")
-        if light.content:
-            words.append(f"max-cll={light.content[0]},{light.content[1]}")
-        return {"x265-params": ":".join(filter(None, words))}
-    if codec == "libsvtav1":
-        if light.mastering:
-            words.append(f"mastering-display={svt_mastering(light.mastering)}")
-        if light.content:
-            words.append(f"content-light={light.content[0]},{light.content[1]}")
-        return {"svtav1-params": ":".join(filter(None, words))}
-    return None
-
-
-def svt_mastering(words: str) -> str:
-    """Convert x265's whole numbers to the fractions that SVT-AV1 reads: G(.265,.69)...L(1000,.0001)."""
-    parts = []
-    for point in words.split(")")[:-1]:
-        name, numbers = point.split("(")
-        unit = 10_000 if name == "L" else 50_000
-        parts.append(f"{name}({','.join(f'{int(n) / unit:.5f}' for n in numbers.split(','))})")
-    return "".join(parts)
-
-
-def encoded_color(info: VideoInfo, codec: str, pix_fmt: str) -> ColorTags:
-    """Return the tags of what is encoded: the source's, as far as the codec and the pixel format can state them."""
-    color = info.color
-    if is_rgb(pix_fmt):
-        return ColorTags(RGB, color.primaries, color.transfer, True)
-    if color.matrix == RGB:
-        primaries = BT709 if color.primaries == UNSAID else color.primaries
-        transfer = BT709 if color.transfer in (UNSAID, SRGB) else color.transfer
-        color = ColorTags(BT2020 if primaries == BT2020 else BT709, primaries, transfer, False)
-    if pix_fmt.startswith("yuvj") or sampling_of(pix_fmt) is None:
-        return replace(color, full_range=True)
-    if codec not in STATES_RANGE or sampling_of(info.pix_fmt) is None:
-        return replace(color, full_range=False)
-    return color
-
-
-def encoded_siting(info: VideoInfo, codec: str) -> tuple[float, float]:
-    """Return left, which players assume without a tag, or the top left of Ultra HD where the bitstream can state it."""
-    is_kept = info.siting == TOP_LEFT and sampling_of(info.pix_fmt) == (2, 2) and codec in ("libx265", "libsvtav1")
-    return TOP_LEFT if is_kept else LEFT
-
-
-def matrix_name(matrix: int) -> str:
-    return {1: "BT.709", 5: "BT.601 (625 lines)", 6: "BT.601 (525 lines)", 9: "BT.2020"}.get(matrix, str(matrix))
 
 
 def add_video(container: OutputContainer, plan: EncoderPlan) -> VideoStream:

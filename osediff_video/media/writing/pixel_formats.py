@@ -2,6 +2,8 @@
 
 from av.codec.codec import Codec, UnknownCodecError
 
+from image_core.errors import OutputError
+from osediff_video.encoding import Encoding
 from osediff_video.media.color import is_rgb
 from osediff_video.media.yuv import SAMPLING, depth_of, has_alpha, sampling_of
 from osediff_video.types import VideoInfo
@@ -11,6 +13,22 @@ NEEDS_EVEN_SIZES = {"libx264", "libx265"}
 """In 4:2:0; the other encoders round chroma up."""
 
 KEEPS_ALL = "--codec ffv1 in .mkv keeps them"
+
+
+def is_subsampled(info: VideoInfo, encoding: Encoding, suffix: str) -> bool:
+    """Return whether a video of an even size would be encoded with subsampled chroma."""
+    codec = encoding.codec_for(suffix, alpha=info.alpha)
+    pix_fmt = encoding.pix_fmt or choose_pix_fmt(info, codec, info.alpha, 2, 2)
+    check_pix_fmt(pix_fmt)
+    return sampling_of(pix_fmt) not in (None, (1, 1))
+
+
+def check_pix_fmt(pix_fmt: str) -> None:
+    """Raise OutputError for a name that is no pixel format of images in memory."""
+    try:
+        depth_of(pix_fmt)
+    except ValueError as error:
+        raise OutputError(f"--pix-fmt {pix_fmt}: no such pixel format; try yuv420p or yuv420p10le") from error
 
 
 def choose_pix_fmt(info: VideoInfo, codec: str, alpha: bool, width: int, height: int) -> str:

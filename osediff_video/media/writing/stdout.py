@@ -7,6 +7,7 @@ import av
 
 from image_core.errors import OutputError
 from osediff_video.media.container import reason
+from osediff_video.media.writing.display_size import reserve_display_size, with_display_size
 from osediff_video.media.writing.encoder import EXTENDED, Encoder, EncoderPlan, add_video
 from osediff_video.types import Frame
 
@@ -16,17 +17,33 @@ MUXER = {"matroska": "matroska", "nut": "nut", "y4m": "yuv4mpegpipe"}
 class PipeOut:
     """Give FFmpeg standard output to write to; everything else printed there goes elsewhere."""
 
+    def __init__(self, plan: EncoderPlan, pipe_format: str) -> None:
+        self.plan, self.pipe_format, self.is_header = plan, pipe_format, True
+
     def write(self, data: bytes) -> int:
-        return sys.stdout.buffer.write(data)
+        sys.stdout.buffer.write(self.with_aspect(bytes(data)) if self.is_header else data)
+        self.is_header = False
+        return len(data)
+
+    def with_aspect(self, header: bytes) -> bytes:
+        """Return the header with the aspect ratio, which PyAV cannot pass to these muxers."""
+        ratio = self.plan.sample_aspect_ratio
+        if self.pipe_format == "matroska":
+            return with_display_size(header, ratio * self.plan.width / self.plan.height)
+        if self.pipe_format == "y4m":
+            return header.replace(b" A0:0", f" A{ratio.numerator}:{ratio.denominator}".encode(), 1)
+        return header
 
 
 def write_pipe(frames: Iterable[Frame], plan: EncoderPlan, pipe_format: str) -> int:
     """Encode frames to standard output; return their number. Raises OutputError when the reader goes away."""
     count = 0
     try:
-        muxer = MUXER[pipe_format]
-        with av.open(PipeOut(), "w", format=muxer, container_options=EXTENDED.get(muxer, {})) as container:
+        muxer, pipe = MUXER[pipe_format], PipeOut(plan, pipe_format)
+        with av.open(pipe, "w", format=muxer, container_options=EXTENDED.get(muxer, {})) as container:
             stream = add_video(container, plan)
+            if pipe_format == "matroska":
+                reserve_display_size(stream)
             encoder = Encoder(stream, plan)
             for count, frame in enumerate(frames, 1):  # noqa: B007 - the last count is the result
                 container.mux(encoder.encode(frame))

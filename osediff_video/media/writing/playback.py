@@ -1,0 +1,43 @@
+"""Keep H.264 within what hardware decoders play, and warn where the requested settings do not."""
+
+import math
+from fractions import Fraction
+
+from osediff_video.encoding import Encoding
+from osediff_video.media.writing.pixel_formats import needs_full_chroma
+from osediff_video.media.yuv import depth_of
+
+WIDEST_H264 = 4096
+"""Where the decoders of graphics cards end."""
+
+H264_LEVELS = {"4.1": (8192, 245_760), "4.2": (8704, 522_240), "5.1": (36_864, 983_040), "5.2": (36_864, 2_073_600)}
+"""The levels of HD and 4K players, with macroblocks per frame and per second (H.264, table A-1)."""
+
+MANY_REFERENCES = ("slow", "slower", "veryslow", "placebo")
+"""Presets of x264 whose reference frames raise the level, to 5.0 and more for 1080p, unless one is given."""
+
+
+def level_option(codec: str, options: dict[str, str], width: int, height: int, rate: Fraction) -> dict[str, str]:
+    """Return the option that limits x264 to the level that the size and the frame rate need, where it would not."""
+    if codec != "libx264" or options.get("preset") not in MANY_REFERENCES or options.keys() & {"level", "refs"}:
+        return {}
+    blocks = math.ceil(width / 16) * math.ceil(height / 16)
+    fitting = (name for name, (size, speed) in H264_LEVELS.items() if blocks <= size and blocks * rate <= speed)
+    return {"level": level} if (level := next(fitting, None)) else {}
+
+
+def playback_notes(encoding: Encoding, codec: str, pix_fmt: str, width: int, height: int) -> list[str]:
+    """Return a sentence for each reason why many players will not show the result."""
+    notes = []
+    if encoding.pix_fmt is None and needs_full_chroma(codec, width, height):
+        notes.append(
+            f"{width} x {height} is odd: encoded as 4:4:4; many players show 4:2:0 only, which needs even sizes"
+        )
+    if codec == "libx264" and encoding.codec is None and max(width, height) > WIDEST_H264:
+        notes.append(
+            f"{width} x {height}: many players decode H.264 up to {WIDEST_H264} pixels a side only, HEVC twice as "
+            "far: --codec x265"
+        )
+    if codec == "libx264" and depth_of(pix_fmt) > 8:
+        notes.append("few televisions, phones and browsers play 10-bit H.264: use --codec x265 or --pix-fmt yuv420p")
+    return notes
