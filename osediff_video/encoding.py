@@ -55,8 +55,9 @@ class Encoding:
             return ALPHA_CODEC[suffix]
         if suffix == ".webm":
             return "libsvtav1" if deep else "libvpx-vp9"  # the VP9 that comes with PyAV has 8 bits only
-        # hardly any hardware decodes 10-bit H.264; options without a codec were written for x264
-        is_deep = deep and not self.options and (self.pix_fmt is None or bool(re.search(r"1[02]", self.pix_fmt)))
+        # hardly any hardware decodes 10-bit H.264; options without a codec, and a CRF above 51, are meant for x264
+        is_for_x264 = bool(self.options) or (self.crf or 0) > 51
+        is_deep = deep and not is_for_x264 and (self.pix_fmt is None or bool(re.search(r"1[02]", self.pix_fmt)))
         return "libx265" if hdr or is_deep else "libx264"
 
     def options_for(self, codec: str) -> dict[str, str]:

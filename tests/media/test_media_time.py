@@ -142,9 +142,11 @@ def test_ten_bits_stay_more_than_eight(tmp_path):
     assert probe(tmp_path / "default.mp4").pix_fmt == "yuv420p10le"
 
 
-def test_odd_sizes_come_out_exactly(tmp_path):
+def test_odd_sizes_become_even_unless_they_are_requested(tmp_path):
     source = write_video(tmp_path / "in.mkv", [0, 40], time_base=Fraction(1, 1000), codec="ffv1", size=(33, 51))
-    result = copy(source, tmp_path / "out.mp4")
+    even = probe(copy(source, tmp_path / "even.mp4").target)
+    assert (even.width, even.height, even.pix_fmt) == (52, 34, "yuv420p")
+    result = copy(source, tmp_path / "out.mp4", size="51x33")
     again = probe(tmp_path / "out.mp4")
     assert (again.width, again.height) == (51, 33) and any("odd" in note for note in result.notes)
 

@@ -38,7 +38,7 @@ def test_settings_of_the_encoder_arrive(monkeypatch):
 
     assert options() == {"crf": "16", "threads": "8"}
     assert options(crf=30, preset="slow", options={"g": "5"}) | {"threads": "8"} == {
-        "crf": "30", "preset": "slow", "g": "5", "threads": "8",
+        "crf": "30", "preset": "slow", "g": "5", "threads": "8", "level": "4.1",
     }  # fmt: skip
     assert "crf" not in options(options={"qp": "0"})
     assert [options(codec=codec)["crf"] for codec in ("x264", "x265", "av1", "vp9")] == ["16", "18", "20", "20"]
@@ -46,8 +46,8 @@ def test_settings_of_the_encoder_arrive(monkeypatch):
 
 @pytest.mark.parametrize(("transfer", "codec"), [(16, "libx265"), (18, "libx265"), (1, "libx264")])
 def test_pq_and_hlg_are_hdr(transfer, codec):
-    deep = info(bit_depth=10, pix_fmt="yuv420p10le", color=ColorTags(9, 9, transfer, False))
-    assert plan_encoder(deep, 64, 48, Encoding(), ".mkv").codec == codec
+    source = info(color=ColorTags(9, 9, transfer, False))
+    assert plan_encoder(source, 64, 48, Encoding(), ".mkv").codec == codec
 
 
 def test_a_result_too_wide_for_many_players_is_said():
