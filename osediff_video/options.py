@@ -1,5 +1,6 @@
 """Define the settings of a video as a whole. Imports only the standard library, so that `--help` is instant."""
 
+import math
 import re
 import warnings
 from dataclasses import dataclass, field
@@ -25,6 +26,10 @@ FORMER_AUTO = cast(Deinterlace, "flagged")
 SHORT_SIDE = {"hd": 720, "fullhd": 1080, "fhd": 1080, "qhd": 1440, "uhd": 2160, "4k": 2160, "8k": 4320}
 """What people call sizes, beside 720p or 1080i."""
 
+AUTO_SIZE = "auto"
+LEAST_AUTO_SCALE, MOST_AUTO_SCALE = Fraction(6, 5), Fraction(9, 2)
+"""From 900 lines up 1080p gains too little; 240 lines are the least that fill it."""
+
 HOURS = re.compile(
     r"(?:([\d.]+) ?(?:h|hrs?|hours?))? ?(?:([\d.]+) ?(?:m|min|minutes?))? ?(?:([\d.]+) ?(?:s|sec|seconds?))?", re.ASCII
 )
@@ -39,7 +44,8 @@ NTSC_RATES, ROUNDED_RATE = (24, 30, 48, 60, 120), Fraction(1, 200)
 class VideoOptions:
     """Hold the settings for reading a video and keeping it steady. Raises ValueError for a value out of range.
 
-    size: "1080p", "4k", a short side in pixels, or WIDTHxHEIGHT; None is the scale of `UpscaleOptions`.
+    size: "1080p", "4k", a short side in pixels, WIDTHxHEIGHT, or "auto": 1080p for SD and 720p, 4k for 1080p. None is
+        the scale of `UpscaleOptions`.
     start_s: beginning of the part to keep, in seconds from the first frame; None is its beginning.
     end_s: end of the part to keep, in seconds from the first frame; None is its end.
     deinterlace: what to make of fields: "fields" an image of each, which keeps all motion, "film" the images of film
@@ -141,6 +147,8 @@ def parse_size(words: str, height: int, width: int, aspect: Fraction | int = 1) 
     number is the short side. Computed sides are even. Raises ValueError for words that are no size.
     """
     plain = re.sub(r"\s|(?<=[a-z])[_-](?=[a-z])|px$", "", words.lower())
+    if plain == AUTO_SIZE:
+        return parse_size(standard_size(height, width, aspect), height, width, aspect)
     if exact := re.fullmatch(r"(\d{1,6})(?:px)?[x×*:](\d{1,6})", plain, re.ASCII):
         return int(exact[2]), int(exact[1])
     if percent := re.fullmatch(r"(\d{1,6})%", plain, re.ASCII):
@@ -148,13 +156,27 @@ def parse_size(words: str, height: int, width: int, aspect: Fraction | int = 1) 
     match = re.fullmatch(r"(\d{1,6})[pi]?", plain, re.ASCII)
     short = int(match[1]) if match else SHORT_SIDE.get(plain, 0)
     if not short:
-        raise ValueError(f"size must be like 1080p, 4k, 1080 or 1920x1080, got {words!r}")
+        raise ValueError(f"size must be like 1080p, 4k, 1080, 1920x1080 or auto, got {words!r}")
     if plain.isdigit():
         long = nearest_even(Fraction(short * max(height, width), min(height, width)))
         return (short, long) if height <= width else (long, short)
     shown = Fraction(width * aspect)
     factor = min(short / min(shown, Fraction(height)), nearest_even(Fraction(short * 16, 9)) / max(shown, height))
     return nearest_even(height * factor), nearest_even(shown * factor)
+
+
+def standard_size(height: int, width: int, aspect: Fraction | int = 1) -> str:
+    """Return the size that "auto" stands for, with square pixels: 1080p for SD and 720p, 4k for 1080p and above.
+
+    Below 240 lines it is 720p, below 160 four times the input. What exceeds 4K keeps its size.
+    """
+    factors = {name: Fraction(parse_size(name, height, width, aspect)[0], height) for name in ("720p", "1080p", "4k")}
+    for name, least in (("1080p", LEAST_AUTO_SCALE), ("720p", LEAST_AUTO_SCALE), ("4k", 1)):
+        if least <= factors[name] <= MOST_AUTO_SCALE:
+            return name
+    scale = 4 if factors["4k"] > 1 else 1
+    sides = width * max(Fraction(aspect), Fraction(1)), height / min(Fraction(aspect), Fraction(1))
+    return "x".join(str(math.ceil(side * scale / 2) * 2) for side in sides)
 
 
 def nearest_even(side: Fraction) -> int:

@@ -17,6 +17,7 @@ from osediff_video.job.begun import as_begun
 from osediff_video.job.elsewhere import take_over
 from osediff_video.job.finished import Finished
 from osediff_video.job.folder import Job
+from osediff_video.job.forecast import SizeForecast
 from osediff_video.job.manifest import Manifest, manifest_of
 from osediff_video.media.verify import Verification
 from osediff_video.media.writing.segment import SegmentWriter
@@ -33,6 +34,7 @@ from osediff_video.types import Faults, Frame
 DEFAULTS = VideoOptions()
 MOST_ATTEMPTS = 3
 """How often segments are made before a disk that gives back something else is given up."""
+LONGEST_START_S = 120
 
 
 @dataclass(frozen=True)
@@ -44,6 +46,8 @@ class Progress:
     elapsed_s: seconds since this run began.
     resumed: frames finished by earlier runs.
     kept: frames in finished segments, which survive whatever happens.
+    startup_s: seconds that this run took for its first frame, which are left out of the rate; 0 where not measured.
+    estimated_bytes: expected size of the output file; None until enough of it is encoded.
     """
 
     frames: int
@@ -51,16 +55,25 @@ class Progress:
     elapsed_s: float
     resumed: int = 0
     kept: int = 0
+    startup_s: float = 0.0
+    estimated_bytes: int | None = None
+
+    @property
+    def is_starting(self) -> bool:
+        """Return whether the rate is not reliable yet: parallel workers deliver their frames in bursts."""
+        return self.elapsed_s - self.startup_s < min(3 * self.startup_s, LONGEST_START_S)
 
     @property
     def fps(self) -> float:
         """Return the frames per second of this run."""
+        if self.startup_s and not self.is_starting:
+            return (self.frames - self.resumed - 1) / (self.elapsed_s - self.startup_s)
         return (self.frames - self.resumed) / self.elapsed_s if self.elapsed_s else 0.0
 
     @property
     def eta_s(self) -> float | None:
-        """Return the estimated seconds to the end, or None when the total is unknown."""
-        if self.total is None or not self.fps:
+        """Return the estimated seconds to the end, or None while the total or the rate is unknown."""
+        if self.total is None or self.is_starting or not self.fps:
             return None
         return max(0, self.total - self.frames) / self.fps
 
@@ -172,10 +185,14 @@ def run_job(plan: VideoPlan, upscaler: Upscaler, progress: Callable[[Progress], 
         upscaler.use_workload(plan.height, plan.width, workload)  # that of the first run, whatever is free now
         resumed = count(job.segments)
         steadiness = prepare(plan.options, upscaler, job.survey)
+        forecast, startup_s = SizeForecast(plan), 0.0
 
         def report(frames: int) -> None:
+            nonlocal startup_s
             kept, total = count(job.segments), job.survey.frames if job.survey else plan.info.frame_count_estimate
-            progress(Progress(kept + frames, total, time.monotonic() - started, resumed, kept))
+            elapsed_s, size = time.monotonic() - started, forecast.whole_bytes(job.segments, total)
+            startup_s = startup_s or elapsed_s
+            progress(Progress(kept + frames, total, elapsed_s, resumed, kept, startup_s, size))
 
         embeddings = find_embeddings(plan, upscaler, steadiness, job)
         make_segments(plan, upscaler, steadiness, embeddings, job, report)
