@@ -14,7 +14,7 @@ from osediff_video.images.decoded import Decoded, check_memory
 from osediff_video.images.heic import decode_heic
 from osediff_video.images.jpeg_end import with_end
 from osediff_video.images.metadata import ORIENTATION, read_metadata, upright_exif
-from osediff_video.images.phone import find_attached
+from osediff_video.images.phone import GAIN_MAP, find_attached
 from osediff_video.images.record import CREDENTIALS, find_record
 from osediff_video.types import UPRIGHT, ImageArray, Orientation
 
@@ -68,13 +68,15 @@ def decode(data: bytes) -> Decoded:
         if DNG_VERSION in getattr(opened, "tag_v2", ()):
             raise ValueError(RAW)
         check_memory(opened)
-        notes = first_of_many(opened)
-        result = decode_pixels(opened, data, dict(chunks).get(b"tRNS"), notes)
+        more_images = first_of_many(opened)
+        result = decode_pixels(opened, data, dict(chunks).get(b"tRNS"), [])
         result.metadata = read_metadata(opened, chunks, CREDENTIALS in data)
         if result.icc is None and opened.info.get("icc_profile"):  # the colours were converted
             result.metadata = replace(result.metadata, colors=())
         turn = read_exif(opened, result)
     result.metadata = replace(result.metadata, attached=find_attached(data, result.metadata.xmp, turn != UPRIGHT))
+    if GAIN_MAP not in result.metadata.attached.names:  # which Pillow counts as an image
+        result.notes[:0] = more_images
     if made := find_record((result.metadata.xmp or b"").decode("utf-8", "replace")):
         result.notes.append(f"the file says: {made}")
     result.color = turn(result.color)

@@ -9,6 +9,7 @@ from numpy.typing import NDArray
 from PIL import Image
 
 from image_core.images import to_eight_bit
+from osediff_video.images.edges import unpremultiplied
 from osediff_video.types import Plane
 
 cv2.utils.logging.setLogLevel(
@@ -76,8 +77,7 @@ def read_deep_tiff(data: bytes, loaded: Image.Image) -> tuple[Deep, Plane | None
     extra = tags.get(EXTRA_SAMPLES, ())
     color, alpha = agreed(decoded(data), loaded, straight=PREMULTIPLIED not in extra)
     if PREMULTIPLIED in extra and alpha is not None:
-        share = np.maximum(alpha, 1)[..., None].astype(np.float64) / WHITE
-        color = np.rint(np.minimum(color / share, WHITE)).astype(np.uint16)
+        color = unpremultiplied(color, alpha)
     return color, alpha if {PREMULTIPLIED, STRAIGHT} & set(extra) else None
 
 

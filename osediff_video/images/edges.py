@@ -1,6 +1,6 @@
 """Fill what is transparent with the colours beside it, so that what nobody was to see does not bleed into edges."""
 
-from typing import cast
+from typing import Any, cast
 
 import cv2
 import numpy as np
@@ -34,3 +34,10 @@ def filled_from(colors: NDArray[np.float32], weight: NDArray[np.float32]) -> NDA
     lent = cv2.resize(coarse, (width, height), interpolation=cv2.INTER_LINEAR).reshape(height, width, 3)
     result: NDArray[np.float32] = np.where(weight > 0, own, lent)
     return result
+
+
+def unpremultiplied(color: NDArray[Any], alpha: NDArray[Any]) -> NDArray[Any]:
+    """Divide (H, W, C) colours that were stored multiplied by their (H, W) alpha."""
+    white = np.iinfo(color.dtype).max
+    share = np.maximum(alpha, 1)[..., None].astype(np.float64) / white
+    return np.rint(np.minimum(color / share, white)).astype(color.dtype)

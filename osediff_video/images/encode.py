@@ -10,6 +10,7 @@ from PIL import Image
 
 from osediff_video.images import png, tiff
 from osediff_video.images.metadata import Metadata, exif_with_dpi
+from osediff_video.images.multi_picture import joined
 from osediff_video.images.png import Chunk
 
 LOSSY_QUALITY = 95
@@ -41,7 +42,7 @@ def encode(
     elif metadata.dpi is not None:
         carried["exif"] = exif_with_dpi(exif, metadata.dpi)
     plain = by_pillow(pixels, suffix, {name: value for name, value in carried.items() if value})
-    return plain + metadata.attached.data if suffix in (".jpg", ".jpeg") else plain
+    return joined(plain, metadata.attached.data, metadata.attached.segment) if suffix in (".jpg", ".jpeg") else plain
 
 
 def png_chunks(icc: bytes | None, exif: bytes | None, metadata: Metadata) -> list[Chunk]:

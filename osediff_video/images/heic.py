@@ -10,6 +10,7 @@ from PIL import Image
 
 from image_core.device.installation import import_complaint
 from osediff_video.images.decoded import Decoded, check_memory
+from osediff_video.images.edges import unpremultiplied
 from osediff_video.images.metadata import Metadata, upright_exif, upright_xmp
 from osediff_video.images.phone import GAIN_MAP, MOVING_PART, find_attached
 from osediff_video.images.record import CREDENTIALS, CREDENTIALS_NAME
@@ -40,6 +41,10 @@ def decode_heic(data: bytes) -> Decoded:
         pixels = whole_range(pixels, info["bit_depth"])
     alpha = cast(Plane, pixels[..., -1]) if opened.has_alpha else None
     result = Decoded(cast(ImageArray, pixels[..., :-1] if opened.has_alpha else pixels), alpha)
+    if alpha is not None and opened.premultiplied_alpha:
+        result.color = cast(ImageArray, unpremultiplied(result.color, alpha))
+    if len(opened) > 1:
+        result.notes.append(f"only the main image of {len(opened)} images in the file")
     if result.color.ndim == 3 and result.color.shape[2] == 1:
         result.color = result.color[..., 0]
     xmp = upright_xmp(info["xmp"]) if info.get("xmp") else None

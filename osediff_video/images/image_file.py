@@ -21,6 +21,7 @@ from osediff_video.images.encode import JPEG_BLOCK, SIXTEEN_BIT, encode
 from osediff_video.images.metadata import Metadata, resized_exif
 from osediff_video.images.phone import NOTHING, without_claims
 from osediff_video.images.record import Record, with_record
+from osediff_video.images.xmp_sizes import resized_xmp
 from osediff_video.suffixes import RAW_IMAGES, is_video
 from osediff_video.target import put_in_place
 from osediff_video.types import ImageArray, Plane
@@ -60,10 +61,13 @@ class ImageFile:
         return extend_colors(self.image, self.alpha)
 
     def enlarged(self, image: ImageArray) -> "ImageFile":
-        """Return the same file around a larger `image`; alpha (bicubic) and resolution grow with it."""
+        """Return the same file around a larger `image`; alpha (bicubic), resolution and stated sizes grow with it."""
         height, width = image.shape[:2]
         alpha = None if self.alpha is None else enlarge_plane(self.alpha, height, width)
-        metadata = self.metadata.scaled(width / self.image.shape[1], height / self.image.shape[0])
+        across, down = width / self.image.shape[1], height / self.image.shape[0]
+        metadata = self.metadata.scaled(across, down)
+        if metadata.xmp:
+            metadata = replace(metadata, xmp=resized_xmp(metadata.xmp, width, height, across, down))
         exif = resized_exif(self.exif, width, height, metadata.dpi) if self.exif else None
         return replace(self, image=image, alpha=alpha, metadata=metadata, exif=exif)
 

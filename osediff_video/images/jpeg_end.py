@@ -5,7 +5,7 @@ import io
 import numpy as np
 from PIL import Image
 
-from osediff_video.images.phone import end_of_jpeg
+from osediff_video.images.multi_picture import end_of_jpeg
 
 START, END = b"\xff\xd8", b"\xff\xd9"
 

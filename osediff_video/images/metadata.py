@@ -16,6 +16,7 @@ from osediff_video.images.tiff import STRUCTURE
 ORIENTATION = 0x0112  # EXIF tag; the pixels are turned upright instead
 RESOLUTION_TAGS, UNIT, INCH = (282, 283), 296, 2
 EXIF_FOLDER, EXIF_WIDTH, EXIF_HEIGHT = 0x8769, 0xA002, 0xA003
+IMAGE_WIDTH, IMAGE_HEIGHT = 256, 257
 TEXTS = (b"tEXt", b"zTXt", b"iTXt")
 COLOR_CHUNKS = (b"gAMA", b"cHRM", b"sRGB", b"cICP", b"mDCV", b"cLLI")
 XMP_KEYWORD = b"XML:com.adobe.xmp"
@@ -133,6 +134,8 @@ def resized_exif(exif: bytes, width: int, height: int, dpi: tuple[float, float] 
         tags.load(exif)
         if dpi is not None and RESOLUTION_TAGS[0] in tags:
             tags[RESOLUTION_TAGS[0]], tags[RESOLUTION_TAGS[1]], tags[UNIT] = *dpi, INCH
+        if IMAGE_WIDTH in tags or IMAGE_HEIGHT in tags:
+            tags[IMAGE_WIDTH], tags[IMAGE_HEIGHT] = width, height
         inner = tags.get_ifd(EXIF_FOLDER)
         if EXIF_WIDTH in inner or EXIF_HEIGHT in inner:
             inner[EXIF_WIDTH], inner[EXIF_HEIGHT] = width, height

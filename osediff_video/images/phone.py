@@ -7,18 +7,28 @@ so that another JPEG takes them as they are: https://developer.android.com/media
 import re
 from dataclasses import dataclass
 
+from osediff_video.images.multi_picture import START, appended_images, end_of_jpeg, segments
+
 GAIN_MAP, MOVING_PART = "its HDR gain map", "its moving part"
 
-CLAIMS = rb"(?:hdrgm:\w+|HDRGainMap:\w+|GCamera:(?:MotionPhoto|MicroVideo)\w*)"
+CLAIMS = rb"(?:hdrgm:\w+|HDRGainMap:\w+|\w+:(?:MotionPhoto|MicroVideo)\w*)"
 """Properties in XMP that are untrue without what they describe."""
+
+ISO_GAIN_MAP = b"urn:iso:std:iso:ts:21496:-1"
+GAIN_MAP_SIGNS = re.compile(rb"hdrgm:Version|HDRGainMap:|aux:hdrgainmap|" + ISO_GAIN_MAP)
 
 
 @dataclass(frozen=True)
 class Attached:
-    """Hold what lies behind an image. names: what it is. data: as it stands there; nothing where it cannot go on."""
+    """Hold what lies behind an image.
+
+    names: what it is. data: as it stands there; nothing where it cannot go on. segment: of the image's own header,
+    which announces an ISO gain map.
+    """
 
     names: tuple[str, ...] = ()
     data: bytes = b""
+    segment: bytes = b""
 
 
 NOTHING = Attached()
@@ -26,33 +36,25 @@ NOTHING = Attached()
 
 def find_attached(data: bytes, xmp: bytes | None, turned: bool, known: tuple[str, ...] = ()) -> Attached:
     """Return what lies behind an image. turned: the image was, so that its gain map would have to be. known: names."""
-    said, behind = xmp or b"", data[end_of_jpeg(data) :] if data.startswith(b"\xff\xd8") else b""
+    is_jpeg = data.startswith(START)
+    said, behind = xmp or b"", data[end_of_jpeg(data) :] if is_jpeg else b""
+    images = appended_images(behind)
     names = [*known]
-    if re.search(rb"hdrgm:Version|HDRGainMap:", said) and GAIN_MAP not in names:
+    # Apple and ISO 21496-1 name the gain map in its own header only
+    if GAIN_MAP not in names and any(GAIN_MAP_SIGNS.search(part) for part in (said, *(behind[a:b] for a, b in images))):
         names.append(GAIN_MAP)
     if re.search(rb"(?:MotionPhoto|MicroVideo)(?:=[\"']|>)1", said) or b"MotionPhoto_Data" in behind:
         names.append(MOVING_PART)
-    return Attached(tuple(names), b"" if not names or (turned and GAIN_MAP in names) else behind)
-
-
-def end_of_jpeg(data: bytes) -> int:
-    """Return where the first image of a JPEG ends, which is the file's end in most."""
-    place = 2
-    while data[place : place + 1] == b"\xff" and len(data) >= place + 4:
-        marker = data[place + 1]
-        if marker == 0xD9:
-            return place + 2
-        place += 2 + int.from_bytes(data[place + 2 : place + 4], "big")
-        if marker == 0xDA:  # what follows is coded, with a zero after each byte of 255, and restarts
-            found = re.compile(rb"\xff[^\x00\xd0-\xd7\xff]").search(data, place)
-            place = found.start() if found else len(data)
-    return len(data)
+    if not names or (turned and GAIN_MAP in names):
+        return Attached(tuple(names))
+    found = (data[start:end] for _, start, end in (segments(data) if is_jpeg else ()))
+    return Attached(tuple(names), behind, next((part for part in found if part.startswith(ISO_GAIN_MAP, 4)), b""))
 
 
 def without_claims(xmp: bytes | None) -> bytes | None:
     """Return the packet without what it says of parts that are left out."""
     if xmp is None:
         return None
-    xmp = re.sub(rb"<Container:Directory\b.*?</Container:Directory>", b"", xmp, flags=re.DOTALL)
+    xmp = re.sub(rb"<(G?Container:Directory)\b.*?</\1>", b"", xmp, flags=re.DOTALL)
     xmp = re.sub(rb"<(" + CLAIMS + rb")\b[^>]*(?:/>|>.*?</\1>)", b"", xmp, flags=re.DOTALL)
     return re.sub(rb"\s" + CLAIMS + rb"=(?:\"[^\"]*\"|'[^']*')", b"", xmp)

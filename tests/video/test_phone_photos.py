@@ -1,6 +1,7 @@
 """Photos as phones make them: HEIC at its depth and in its colours, and what lies behind a JPEG."""
 
 import io
+import re
 import sys
 
 import numpy as np
@@ -10,7 +11,7 @@ from PIL import Image
 from image_core.errors import ImageError, MediaError
 from osediff_video import ImagePlan, VideoOptions, probe, read_frame
 from osediff_video.images.image_file import read_image, write_image
-from osediff_video.images.phone import end_of_jpeg
+from osediff_video.images.multi_picture import end_of_jpeg
 from osediff_video.images.profiles import to_srgb
 from osediff_video.sources.open import open_source
 from osediff_video.workflow.watch import arrived
@@ -128,3 +129,61 @@ def test_raw_is_explained(tmp_path):
     for name in ("x.tif", "x.cr3"):
         with pytest.raises(ImageError, match="RAW has to be developed first"):
             read_image(tmp_path / name)
+
+
+def plain_jpeg(size, **saved):
+    file = io.BytesIO()
+    Image.new("RGB", size, (90, 90, 90)).save(file, "JPEG", **saved)
+    return file.getvalue()
+
+
+ISO = b"\xff\xe2\0\x22urn:iso:std:iso:ts:21496:-1\0\0\0\0\0"
+APPLE = b"<apdi:AuxiliaryImageType>urn:com:apple:photo:2020:aux:hdrgainmap</apdi:AuxiliaryImageType>"
+
+
+@pytest.mark.parametrize(
+    ("primary", "gain_map"),
+    [({"xmp": XMP % GAIN}, {"xmp": XMP % GAIN}), ({}, {"xmp": APPLE}), ({"extra": ISO}, {"extra": ISO})],
+    ids=["Ultra HDR", "Apple", "ISO"],
+)
+def test_a_gain_map_is_kept_with_an_index_that_leads_to_it(tmp_path, primary, gain_map):
+    second = plain_jpeg((8, 6), **gain_map)
+    found = read(tmp_path, "x.jpg", plain_jpeg((32, 24), **primary) + second + BEHIND)
+    kept, lost = found.enlarged(np.zeros((48, 64, 3), np.uint8)).fitted(".jpg")
+    write_image(tmp_path / "out.jpg", kept)
+    written = (tmp_path / "out.jpg").read_bytes()
+    with Image.open(tmp_path / "out.jpg") as opened:
+        first, entry = (getattr(opened, "mpinfo", None) or opened._getmp())[0xB002]
+    start = written.index(b"MPF\0") + 4 + entry["DataOffset"]
+    assert written[start : start + entry["Size"]] == second and first["Size"] == start and written.endswith(BEHIND)
+    assert (ISO in written[:start]) == ("extra" in primary)
+    again = read_image(tmp_path / "out.jpg")  # now with an index, as phones write it
+    assert not lost and not again.notes and again.fitted(".png")[1][0].startswith("left out: its HDR gain map")
+
+
+def test_the_other_prefix_of_a_motion_photo_goes_with_its_video(tmp_path):
+    found = read(tmp_path, "x.jpg", phone_jpeg(MOTION.replace(b"GCamera", b"Camera")))
+    assert b"MotionPhoto" not in found.fitted(".png")[0].metadata.xmp
+
+
+def test_a_heic_with_premultiplied_alpha_and_more_images(tmp_path):
+    library, file = pytest.importorskip("pillow_heif"), io.BytesIO()
+    images = library.from_bytes("RGBa", (64, 64), bytes((100, 50, 25, 128)) * 64 * 64)
+    images.add_frombytes("RGB", (64, 64), bytes(3 * 64 * 64))
+    images.save(file, quality=100, chroma=444)
+    found = read(tmp_path, "x.heic", file.getvalue())
+    assert np.abs(found.image[32, 32].astype(int) - (199, 100, 50)).max() <= 4 and abs(found.alpha[0, 0] - 128) <= 1
+    assert found.notes == ("only the main image of 2 images in the file",)
+
+
+def test_sizes_in_xmp_and_exif_grow_with_the_image(tmp_path):
+    xmp = b"""<rdf:Description GPano:FullPanoWidthPixels="64" GPano:CroppedAreaTopPixels='-2'
+    GPano:PoseHeadingDegrees="9" exif:PixelXDimension="32">
+    <GPano:CroppedAreaImageHeightPixels>24</GPano:CroppedAreaImageHeightPixels>
+    <mwg-rs:AppliedToDimensions stDim:w="32" stDim:h="24"/><xmpTPg:MaxPageSize stDim:w="21"/></rdf:Description>"""
+    exif = Image.Exif()
+    exif[256], exif[257] = 32, 24
+    found = read(tmp_path, "x.jpg", plain_jpeg((32, 24), xmp=xmp, exif=exif)).enlarged(np.zeros((72, 64, 3), np.uint8))
+    assert re.findall(rb"-?\d+", found.metadata.xmp) == [b"128", b"-6", b"9", b"64", b"72", b"64", b"72", b"21"]
+    exif.load(found.exif)
+    assert (exif[256], exif[257]) == (64, 72)
