@@ -1,15 +1,21 @@
 """The node for ComfyUI, against a stand-in of its interface: with a small command, and (slow) with the real one."""
 
+import io
 import json
+import signal
 import sys
 import time
+from fractions import Fraction
 from pathlib import Path
+from types import SimpleNamespace
 
 import av
+import numpy as np
 import pytest
+import torch
 
-from tests.support.comfy_stand_in import Interrupted, VideoFromFile, load_node
-from tests.support.media_files import write_video
+from tests.support.comfy_stand_in import Interrupted, OldVideoFromFile, VideoFromFile, load_node
+from tests.support.media_files import read, write_video
 from tests.support.rich_video import write_rich
 
 COMMAND = f"""#!{sys.executable}
@@ -66,17 +72,51 @@ def test_a_file_goes_through_as_it_is(tmp_path, monkeypatch, command, source):
 
 def test_a_cropped_video_is_written_first(tmp_path, monkeypatch, command, source):
     words = command()
-    load_node(monkeypatch, tmp_path)[0].execute(VideoFromFile(source, crop=(8, 8)), "2x", "auto", "none")
+    video = VideoFromFile(source, crop=(8, 8))
+    load_node(monkeypatch, tmp_path)[0].execute(video, "2x", "auto", "none")
     assert words()[1] != source and not Path(words()[1]).exists()  # and removed at the end
+    assert video.crf == 0
+
+
+def file_of(video, tmp_path, monkeypatch, from_file=VideoFromFile):
+    load_node(monkeypatch, tmp_path, from_file=from_file)
+    return sys.modules["osediff_pack.source"].file_of(video, tmp_path)
+
+
+def test_an_older_comfyui_does_not_tell_its_trim(tmp_path, monkeypatch, source):
+    assert file_of(OldVideoFromFile(source), tmp_path, monkeypatch, OldVideoFromFile) == (Path(source), [])
+    trimmed = OldVideoFromFile(source, duration=1)
+    assert file_of(trimmed, tmp_path, monkeypatch, OldVideoFromFile) == (tmp_path / "video.mp4", [])
+
+
+def test_a_trim_counts_on_the_clock_of_the_stream(tmp_path, monkeypatch):
+    late = write_video(tmp_path / "late.mkv", [1500 + 500 * n for n in range(8)], time_base=Fraction(1, 1000))
+    for file in (str(late), io.BytesIO(late.read_bytes())):
+        found, words = file_of(VideoFromFile(file, start_time=2, duration=1), tmp_path, monkeypatch)
+        assert found.read_bytes() == late.read_bytes() and words == ["--start", "0.500000", "--end", "1.500000"]
+
+
+def test_generated_frames_are_not_compressed_on_the_way(tmp_path, monkeypatch):
+    noise = torch.rand(3, 32, 48, 1, generator=torch.Generator().manual_seed(0)).expand(-1, -1, -1, 3)
+    audio = {"waveform": torch.zeros(1, 2, 9000), "sample_rate": 48000}
+    parts = SimpleNamespace(images=noise, audio=audio, frame_rate=Fraction(16))
+    found, _ = file_of(SimpleNamespace(get_components=lambda: parts, save_to=lambda _: None), tmp_path, monkeypatch)
+    assert np.abs(np.stack([frame.image for frame in read(found)]) - noise.numpy() * 255).max() < 3
+    with av.open(str(found)) as container:
+        assert container.streams.audio and container.streams.video[0].average_rate == 16
 
 
 def test_an_interruption_ends_the_command_and_a_failure_is_told(tmp_path, monkeypatch, command, source):
     node, seen = load_node(monkeypatch, tmp_path)
     command(lasts=60)
     seen.stops, started = (lambda: len(seen.progress) == 2), time.monotonic()
-    with pytest.raises(Interrupted):
-        node.execute(VideoFromFile(source), "2x", "auto", "none")
-    assert time.monotonic() - started < 30
+    usual = signal.signal(signal.SIGINT, signal.SIG_IGN)  # as in a ComfyUI that was started with &
+    try:
+        with pytest.raises(Interrupted):
+            node.execute(VideoFromFile(source), "2x", "auto", "none")
+    finally:
+        signal.signal(signal.SIGINT, usual)
+    assert time.monotonic() - started < 15
     command(fails=True)
     seen.stops = lambda: False
     with pytest.raises(RuntimeError, match="no room on the disk"):

@@ -5,7 +5,6 @@ import json
 import os
 import queue
 import shutil
-import signal
 import subprocess
 import threading
 from collections.abc import Callable, Sequence
@@ -121,11 +120,8 @@ def read_event(line: str) -> dict[str, Any]:
 
 
 def stop(process: "subprocess.Popen[str]") -> None:
-    """End the command as Ctrl+C does. Finished parts of its work are kept either way."""
-    if os.name == "nt":
-        process.terminate()
-    else:
-        process.send_signal(signal.SIGINT)
+    """End the command; its finished segments are kept."""
+    process.terminate()  # not SIGINT, which a ComfyUI started with & hands down as ignored
     try:
         process.wait(STOPPING_S)
     except subprocess.TimeoutExpired:

@@ -10,6 +10,7 @@ import folder_paths
 from comfy_api.latest import InputImpl, io, ui
 
 from .command import name_result, upscale
+from .source import file_of
 
 SIZES = ("2x", "4x", "720p", "1080p", "1440p", "4k")
 MODELS = ("auto", "lite", "lite-faithful", "sd21")
@@ -60,18 +61,3 @@ class UpscaleVideoFile(io.ComfyNode):
             upscale(source, target, words, bar.update_absolute, check)
         shown = ui.PreviewVideo([ui.SavedResult(target.name, "video", io.FolderType.output)])
         return io.NodeOutput(InputImpl.VideoFromFile(str(target)), ui=shown)
-
-
-def file_of(video: Any, scratch: Path) -> tuple[Path, list[str]]:
-    """Return the file that a video plays, and the options for the part of it that is used.
-
-    One that was cropped, joined or made of images is written into `scratch` first.
-    """
-    file = video.get_stream_source() if isinstance(video, InputImpl.VideoFromFile) else None
-    is_whole = isinstance(file, str) and InputImpl.VideoFromFile(file).get_dimensions() == video.get_dimensions()
-    if not is_whole:
-        video.save_to(str(scratch / "video.mp4"))
-        return scratch / "video.mp4", []
-    start, duration = video.get_active_trim_window()
-    words = ["--start", f"{start:.6f}"] if start else []
-    return Path(file), words + (["--end", f"{start + duration:.6f}"] if duration else [])

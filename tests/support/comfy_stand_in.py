@@ -15,17 +15,21 @@ class Interrupted(BaseException):
     """Raised by ComfyUI while a workflow is being stopped."""
 
 
-class VideoFromFile:
+class OldVideoFromFile:
+    """A video of a ComfyUI that does not tell its trim and has no quality setting."""
+
     def __init__(self, file, *, start_time=0, duration=0, crop=None):
         self.file, self.window, self.crop = file, (start_time, duration), crop
 
     def get_stream_source(self):
         return self.file
 
-    def get_active_trim_window(self):
-        return self.window
+    def get_duration(self):
+        return self.window[1] or 10 - self.window[0]
 
     def get_dimensions(self):
+        if not isinstance(self.file, str):
+            self.file.seek(0)
         with av.open(self.file) as container:
             stream = container.streams.video[0]
             return self.crop or (stream.width, stream.height)
@@ -34,11 +38,20 @@ class VideoFromFile:
         shutil.copy(self.file, path)
 
 
+class VideoFromFile(OldVideoFromFile):
+    def get_active_trim_window(self):
+        return self.window
+
+    def save_to(self, path, crf=None):
+        self.crf = crf
+        super().save_to(path)
+
+
 def keep(**values):
     return SimpleNamespace(**values)
 
 
-def load_node(monkeypatch, output, models=()):
+def load_node(monkeypatch, output, models=(), from_file=VideoFromFile):
     """Return the node's class, and what ComfyUI would see: values of the progress bar, and whether to interrupt."""
     seen = SimpleNamespace(progress=[], stops=lambda: False)
 
@@ -59,9 +72,7 @@ def load_node(monkeypatch, output, models=()):
         NodeOutput=lambda *values, ui=None: SimpleNamespace(values=values, ui=ui),
     )  # fmt: skip
     ui = SimpleNamespace(PreviewVideo=list, SavedResult=lambda *facts: facts)
-    latest = SimpleNamespace(
-        ComfyExtension=object, InputImpl=SimpleNamespace(VideoFromFile=VideoFromFile), io=io, ui=ui
-    )
+    latest = SimpleNamespace(ComfyExtension=object, InputImpl=SimpleNamespace(VideoFromFile=from_file), io=io, ui=ui)
     management = SimpleNamespace(
         unload_all_models=lambda: None, soft_empty_cache=lambda: None, throw_exception_if_processing_interrupted=ask
     )
@@ -80,7 +91,7 @@ def load_node(monkeypatch, output, models=()):
         monkeypatch.setitem(sys.modules, name, module)
     spec = importlib.util.spec_from_file_location("osediff_pack", PACK / "__init__.py")
     pack = importlib.util.module_from_spec(spec)
-    for name in ("osediff_pack", "osediff_pack.node", "osediff_pack.command"):
+    for name in ("osediff_pack", "osediff_pack.node", "osediff_pack.command", "osediff_pack.source"):
         monkeypatch.delitem(sys.modules, name, raising=False)
     monkeypatch.setitem(sys.modules, "osediff_pack", pack)
     spec.loader.exec_module(pack)
