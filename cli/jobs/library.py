@@ -91,6 +91,8 @@ class Library:
                 pass
             kept.append((source, target))
             taken.add(target)
+        if self.naming == "media-server":
+            note_flat_folders({source.parent for source, target in kept if source.parent == target.parent})
         return kept
 
     def ended(self, source: Path, target: Path, is_well: bool, is_earlier: bool) -> None:
@@ -132,6 +134,17 @@ class Library:
             f"{len(left)} left for the next time{about}" if left else "",
         ]
         say(f"summary: {', '.join(filter(None, parts))}")
+
+
+def note_flat_folders(folders: set[Path]) -> None:
+    """Report folders in which a media server would list a result as a second film."""
+    from osediff_video.workflow.media_server import groups_versions
+
+    if flat := sorted(str(folder) for folder in folders if folder.is_dir() and not groups_versions(folder)):
+        say(
+            f"note: {flat[0]}{f' and {len(flat) - 1} more' * (len(flat) > 1)}: Jellyfin groups the versions of a film "
+            "only in a folder of its own, with whose name every file name begins; here results are listed separately"
+        )
 
 
 def pop_library(values: dict[str, Any]) -> Library:

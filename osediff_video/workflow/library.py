@@ -3,6 +3,7 @@
 import os
 import re
 import shutil
+import sys
 from contextlib import suppress
 from pathlib import Path
 
@@ -15,6 +16,7 @@ from osediff_video.options import parse_size
 from osediff_video.plan import output_size
 from osediff_video.target import result_name
 from osediff_video.types import VideoInfo
+from osediff_video.workflow.media_server import split_mark
 
 SUBTITLES = (".srt", ".ass", ".ssa", ".vtt", ".sub", ".idx", ".sup", ".smi")
 SIZE_LABEL = re.compile(r" - \d{2,4}[pi]$")
@@ -52,9 +54,10 @@ def version_name(source: Path, info: VideoInfo, scale: float, size: str | None, 
     """
     height, width = output_size(info.height, info.width, scale, size, info.sample_aspect_ratio)
     lines = max(min(height, width), round(max(height, width) * 9 / 16))  # wide films have fewer lines than their name
-    base = SIZE_LABEL.sub("", source.stem)
+    title, mark = split_mark(source)
+    base = SIZE_LABEL.sub("", title)
     which = f" ({source.name.removeprefix(base).strip(' -.')})" if is_taken else ""
-    return f"{base} - {lines}p{which}{Path(result_name(source, 'x')).suffix}"
+    return f"{base} - {lines}p{which}{mark}{Path(result_name(source, 'x')).suffix}"
 
 
 def copy_subtitles(source: Path, target: Path) -> list[Path]:
@@ -75,8 +78,10 @@ def stay_behind_others() -> None:
     with suppress(psutil.Error, OSError):
         if os.name == "nt":
             process.nice(psutil.IDLE_PRIORITY_CLASS)
-        else:
+        elif sys.platform == "linux":
             for thread in process.threads():  # each has a priority of its own; later ones take that of their maker
                 os.setpriority(os.PRIO_PROCESS, thread.id, NICE)
+        else:  # elsewhere the ids of threads are no process ids
+            os.setpriority(os.PRIO_PROCESS, 0, NICE)
     with suppress(psutil.Error, OSError, AttributeError):  # macOS has none for disks
         process.ionice(psutil.IOPRIO_VERYLOW if os.name == "nt" else psutil.IOPRIO_CLASS_IDLE)

@@ -145,3 +145,36 @@ def test_what_one_job_was_begun_with_is_not_for_the_next(shelf, tmp_path, monkey
     )
     run("upscale", shelf, "-o", tmp_path / "out", *QUICK)
     assert built == ["auto", "torch", "auto"]
+
+
+@pytest.mark.parametrize(
+    ("folder", "name", "expected"),
+    [
+        ("Film (1999)", "Film (1999)-trailer", "Film (1999) - 96p-trailer"),
+        ("Film (1999)", "Film (1999) - 48p.Sample", "Film (1999) - 96p.Sample"),
+        ("Film (1999)", "Film (1999) cd1", "Film (1999) - 96p cd1"),
+        ("Film (1999)", "Film (1999)[disc b]", "Film (1999) - 96p-[disc b]"),
+        ("Film (1999)", "trailer", "trailer - 96p-trailer"),
+        ("Film Part 2", "Film Part 2", "Film Part 2 - 96p"),
+    ],
+)
+def test_marks_of_extras_and_parts_stay_last(tmp_path, folder, name, expected):
+    info = probe(write_video(tmp_path / "in.mkv", [0], size=(48, 64)))
+    assert library.version_name(tmp_path / folder / f"{name}.mkv", info, 2, None) == f"{expected}.mkv"
+
+
+def test_a_flat_folder_is_reported(tmp_path, capsys):
+    (tmp_path / "Film").mkdir()
+    for name, is_flat in (("Film", False), ("Making of-featurette", False), ("Another", True)):
+        source = write_video(tmp_path / "Film" / f"{name}.mkv", [0])
+        Library(None, None, "media-server").chosen([(source, source.with_stem("x"))], 2, None, None)
+        assert ("Jellyfin groups" in capsys.readouterr().err) == is_flat
+
+
+def test_only_on_linux_threads_have_priorities_of_their_own(monkeypatch):
+    asked = []
+    monkeypatch.setattr("sys.platform", "darwin")
+    monkeypatch.setattr("os.setpriority", lambda *given: asked.append(given[1]))
+    monkeypatch.setattr("psutil.Process.ionice", lambda *_: None)
+    library.stay_behind_others()
+    assert asked == [0]
