@@ -12,7 +12,7 @@ from image_core.device.choice import choose_device_name
 from image_core.errors import CheckpointError, ModelNotFoundError, OutputError
 
 EMBEDDED = Path(__file__).parent.parent / "weights"
-MODEL_FILES = (".safetensors", ".pth", ".pt", ".ckpt")
+MODEL_FILES = (".safetensors", ".sft", ".pth", ".pt", ".ckpt")
 """How models of others are called, which are one file of weights."""
 
 BEST_FIRST = ("sd21", "lite")
@@ -88,7 +88,7 @@ def best_model(known: Mapping[str, Path], report: Callable[[str], None], device:
         if bundle.config.autoencoder == "lite" or choose_device_name(device) != "cpu":
             return bundle
         report(f"note: {name} is left out: without a GPU it takes minutes for a frame; --model {name} uses it anyway")
-    raise CheckpointError(f"{EMBEDDED}: no readable model is left; install osediff-video again")
+    raise CheckpointError(f"{EMBEDDED}: no readable model is left; install the program again")
 
 
 def remove_model(name: str) -> Path:

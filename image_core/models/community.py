@@ -14,7 +14,7 @@ from image_core.device.installation import import_complaint
 from image_core.errors import CheckpointError, ModelNotFoundError
 from image_core.options import MAX_SCALE
 from image_core.storage.files import sha256
-from image_core.storage.tensors import is_finite, plain_tensors, read_safetensors, read_torch
+from image_core.storage.tensors import is_finite, is_safetensors, plain_tensors, read_safetensors, read_torch
 
 if TYPE_CHECKING:
     from spandrel import ImageModelDescriptor
@@ -58,7 +58,7 @@ def read_network(path: Path) -> "ImageModelDescriptor[nn.Module]":
         import spandrel
     except ImportError as error:
         raise ModelNotFoundError(f"{path}: {import_complaint(error, 'models')}") from error
-    content: dict[str, Any] = read_safetensors(path) if path.suffix.lower() == ".safetensors" else read_torch(path)
+    content: dict[str, Any] = read_safetensors(path) if is_safetensors(path) else read_torch(path)
     with suppress(AttributeError):  # of names that are no words, which the next line refuses
         content = spandrel.canonicalize_state_dict(content)
     tensors = plain_tensors(content, str(path))

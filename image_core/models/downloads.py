@@ -21,6 +21,7 @@ SD21_BASE = Download(
     ),
     files={
         "scheduler/scheduler_config.json": "b68a817036d3f5c36537e9c332a42c7e63a9d4e9",
+        "vae/config.json": None,  # we know no hash: early, so that a mirror fails on it before the large files
         "tokenizer/merges.txt": "76e821f1b6f0a9709293c3b6b51ed90980b3166b",
         "tokenizer/special_tokens_map.json": "ae0c5be6f35217e51c4c000fd325d8de0294e99c",
         "tokenizer/tokenizer_config.json": "65d055d1103982d6ba7cf1c5c876a9413077daf5",
@@ -31,7 +32,6 @@ SD21_BASE = Download(
         "unet/diffusion_pytorch_model.fp16.safetensors": (
             "28ec9cf3b239c0751c201b1f6fb46b551df5862731b30a37aa1360101cb3fbab"
         ),
-        "vae/config.json": None,  # only the word of the mirror that gives it
         "vae/diffusion_pytorch_model.fp16.safetensors": (
             "3e4c08995484ee61270175e9e7a072b66a6e4eeb5f0c266667fe1f45b90daf9a"
         ),
@@ -45,11 +45,15 @@ OSEDIFF_FILES = {
     "osediff.pkl": "bc84dc9729aa6173e8b1087977025a4fc566a5db",
     "osediff_face.pkl": "4465e04da247be8f9af700f8cafbbd906439430c",
 }
-OSEDIFF_FOLDER = "https://raw.githubusercontent.com/cswry/OSEDiff/main/preset/models"
+OSEDIFF_FOLDERS = tuple(
+    f"https://raw.githubusercontent.com/cswry/OSEDiff/{revision}/preset/models" for revision in ("f79a9db", "main")
+)
+"""The commit that the hashes belong to; the branch serves only if that commit is ever removed."""
+
 OSEDIFF = {
     file: Download(
         folder="osediff",
-        sources=(OSEDIFF_FOLDER,),
+        sources=OSEDIFF_FOLDERS,
         files={file: digest},
         by_hand=f"get preset/models/{file} from https://github.com/cswry/OSEDiff, put it into {{folder}} and run the "
         "same command again.",

@@ -36,7 +36,7 @@ from image_core.models.sources import (
     open_no_link,
     read_note,
 )
-from image_core.storage.files import replacing, write_whole
+from image_core.storage.files import replacing, sha256, write_whole
 from image_core.storage.json_file import read_object
 from image_core.storage.tensors import refuse_stand_ins
 
@@ -155,6 +155,10 @@ class Fetcher:
         if digest and theirs and len(theirs) == len(digest) and theirs != digest:
             raise SourceError(f"offers another file (hash {theirs[:12]}..., expected {digest[:12]}...)")
         expected = digest or theirs
+        if expected is None and file.suffix == ".json":
+            self.report(f"{path}: downloading from {source}")
+            self.load_settings(url, file, facts.size, build_hf_headers(token=None if on_hub else False))
+            return
         if expected is None:
             raise SourceError("gives no hash, so its file could not be checked (a login page of the network?)")
         # named by its content, so that another mirror goes on where this one stopped
@@ -166,6 +170,19 @@ class Fetcher:
             raise SourceError(f"sent a file with a wrong hash (expected {expected[:12]}...); it was removed")
         if digest is None:
             write_whole(note_of(file), expected)
+        part.replace(file)
+
+    def load_settings(self, url: str, file: Path, size: int | None, headers: dict[str, str]) -> None:
+        """Bring a JSON file of which neither we nor the mirror know a hash; parsing checks it."""
+        part = file.with_name(f"{file.name}.unhashed.part")
+        part.unlink(missing_ok=True)
+        try:
+            self.load(url, part, size, headers)
+            read_object(part, "settings")
+        except (SourceError, CheckpointError) as error:
+            part.unlink(missing_ok=True)
+            raise SourceError("gives no hash, and its file is no JSON (a login page of the network?)") from error
+        write_whole(note_of(file), sha256(part))
         part.replace(file)
 
     def load(self, url: str, part: Path, size: int | None, headers: dict[str, str]) -> None:

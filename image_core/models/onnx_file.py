@@ -1,10 +1,11 @@
 """Write a small model as an ONNX file, for VapourSynth, mpv, chaiNNer and browsers, and check what was written.
 
-One input and one output, (B, 3, H, W) of RGB from 0 to 1, as those programs expect. Sizes are free, odd ones too.
+One input and one output, (1, 3, H, W) of RGB from 0 to 1, as those programs expect. Sizes are free, odd ones too.
 """
 
 import warnings
 from pathlib import Path
+from typing import Any
 
 import numpy as np
 import torch
@@ -22,6 +23,9 @@ from image_core.storage.tensors import TensorFile
 
 SCALE, OPSET, REACH = 4, 18, 2
 """REACH: pixels on each side that the bicubic filter looks at."""
+
+IR_VERSION = 8
+"""The one that belongs to opset 18; older runtimes, such as that of vs-mlrt, refuse the exporter's 10."""
 
 SMALLEST_PX, LARGEST_PX = 16, 8192
 CHECKED = ((24, 40), (33, 19))
@@ -93,8 +97,9 @@ def export(bundle: Bundle, target: Path) -> None:
             dynamic_shapes=({2: height, 3: width},),
         )
     assert program is not None
+    make_portable(program.model)
     program.model.metadata_props.update(
-        model=bundle.config.name, licence=bundle.config.licence, scale=str(SCALE), pixels="RGB, 0 to 1, N x 3 x H x W"
+        model=bundle.config.name, licence=bundle.config.licence, scale=str(SCALE), pixels="RGB, 0 to 1, 1 x 3 x H x W"
     )
     try:
         with replacing(target) as part:
@@ -103,6 +108,16 @@ def export(bundle: Bundle, target: Path) -> None:
             compare(network, session, target)
     except OSError as error:
         raise OutputError(f"{target}: cannot be written: {error}") from error
+
+
+def make_portable(model: Any) -> None:
+    """Remove the exporter's stack traces, which name paths of this installation, and state the lowest IR version."""
+    model.ir_version = IR_VERSION
+    model.graph.metadata_props.clear()
+    for node in model.graph.all_nodes():
+        for part in (node, *node.inputs, *node.outputs):
+            if part is not None:
+                part.metadata_props.clear()
 
 
 def compare(network: Plain, session: "onnxruntime.InferenceSession", target: Path) -> None:  # type: ignore[name-defined] # noqa: F821

@@ -20,7 +20,7 @@ from torch import Tensor, nn
 from image_core.architecture import build_vae, first_line
 from image_core.errors import CheckpointError
 from image_core.models.base import load_vae, modern_attention
-from image_core.storage.tensors import fill, read_checkpoint
+from image_core.storage.tensors import fill, is_safetensors, read_checkpoint
 
 if TYPE_CHECKING:
     from transformers import CLIPTextModel
@@ -136,7 +136,7 @@ def refuse_other_files(path: Path, tensors: Mapping[str, Tensor], settings: Sett
     Raises CheckpointError for another model, as far as names, shapes and metadata tell.
     """
     prediction = ""
-    if path.suffix == ".safetensors":
+    if is_safetensors(path):
         with safe_open(path, "pt") as file:
             prediction = (file.metadata() or {}).get("modelspec.prediction_type", "")
     if prediction.startswith("v") or re.search(r"768|v[-_.]?pred", path.name):

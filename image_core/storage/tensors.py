@@ -4,7 +4,9 @@ Nothing in a file is ever run, and names and shapes are checked both ways.
 """
 
 import zipfile
+import zlib
 from collections.abc import Callable, Iterator, Mapping
+from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
@@ -81,6 +83,15 @@ def refuse_stand_ins(path: Path) -> None:
             raise CheckpointError(f"{path}: this is not the file itself but {what}")
 
 
+def is_safetensors(path: Path) -> bool:
+    """Tell by the name, or by the JSON header after eight bytes of length: ComfyUI also names such files .sft."""
+    if path.suffix.lower() == ".safetensors":
+        return True
+    refuse_stand_ins(path)
+    with path.open("rb") as file:
+        return file.read(9)[5:] == b"\0\0\0{"
+
+
 def read_safetensors(path: Path) -> dict[str, Tensor]:
     """Read all tensors of a file. Raises CheckpointError for a file that is missing, damaged or of another kind."""
     return dict(TensorFile(path))
@@ -92,6 +103,7 @@ def read_torch(path: Path) -> dict[str, Any]:
     Raises CheckpointError for anything else, for code in the file too.
     """
     refuse_stand_ins(path)
+    refuse_other_formats(path)
     try:
         # mapped: of the tagger's 5.6 GB only 0.85 are needed
         content = torch.load(path, map_location="cpu", weights_only=True, mmap=zipfile.is_zipfile(path))
@@ -104,9 +116,26 @@ def read_torch(path: Path) -> dict[str, Any]:
     return content
 
 
+def refuse_other_formats(path: Path) -> None:
+    """Raise CheckpointError for intact files of torch that cannot be read without running their code."""
+    advice = "get the model as .safetensors, or, if you trust it, load it and save its state_dict() with torch.save"
+    with path.open("rb") as file:
+        start = file.read(2)
+    damage = (zipfile.BadZipFile, zlib.error, OSError, RuntimeError, EOFError, ValueError)  # which torch reports
+    with suppress(*damage), zipfile.ZipFile(path) as archive:
+        names = {name.rpartition("/")[2]: name for name in archive.namelist()}
+        if "constants.pkl" in names:
+            raise CheckpointError(f"{path}: a TorchScript program, not a file of weights; {advice}")
+        if "data.pkl" in names:
+            with archive.open(names["data.pkl"]) as pickled:
+                start = pickled.read(2)
+    if start in (b"\x80\x04", b"\x80\x05"):
+        raise CheckpointError(f"{path}: uses pickle protocol {start[1]}, which torch cannot read safely; {advice}")
+
+
 def read_checkpoint(path: Path) -> Mapping[str, Tensor]:
     """Read tensors by name from safetensors, or from a torch file, also below "state_dict". Raises CheckpointError."""
-    if path.suffix == ".safetensors":
+    if is_safetensors(path):
         return TensorFile(path)
     content = read_torch(path)
     content = content.get("state_dict", content)

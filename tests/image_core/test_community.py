@@ -7,6 +7,7 @@ import pytest
 import torch
 from click.testing import CliRunner
 from PIL import Image
+from safetensors.torch import save_file
 
 from cli.main import cli
 from image_core.device.kernel.choice import find_kernel
@@ -182,3 +183,18 @@ def test_a_missing_file_or_library_is_said(monkeypatch, tmp_path):
     monkeypatch.setitem(sys.modules, "spandrel", None)
     with pytest.raises(ModelNotFoundError, match="spandrel"):
         load_upscaler(str(write_model(tmp_path / "model.safetensors", torch.nn.Linear(2, 2))))
+
+
+def test_safetensors_are_known_by_their_content(tmp_path):
+    save_file(compact().state_dict(), tmp_path / "model.sft")
+    assert find_model(str(tmp_path / "model.sft")).config.files
+
+
+@pytest.mark.filterwarnings("ignore")
+def test_intact_files_that_cannot_be_read_safely_are_not_called_damaged(tmp_path):
+    torch.jit.trace(torch.nn.Conv2d(3, 3, 1), torch.zeros(1, 3, 4, 4)).save(str(tmp_path / "script.pt"))
+    torch.save(compact().state_dict(), tmp_path / "four.pth", pickle_protocol=4)
+    torch.save(compact().state_dict(), tmp_path / "old.pth", pickle_protocol=5, _use_new_zipfile_serialization=False)
+    for name, said in (("script.pt", "TorchScript"), ("four.pth", "protocol 4"), ("old.pth", "protocol 5")):
+        with pytest.raises(CheckpointError, match=said):
+            find_model(str(tmp_path / name))

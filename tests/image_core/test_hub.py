@@ -5,6 +5,7 @@ import os
 import shutil
 import subprocess
 import sys
+from dataclasses import replace
 from functools import partial
 
 import numpy as np
@@ -270,3 +271,10 @@ def test_a_link_in_the_place_of_a_part_is_not_followed(fetcher, tmp_path):
     with pytest.raises(DownloadError, match="cannot be written"):
         fetcher.fetch(download("owner/first"))
     assert victim.read_text() == "precious"
+
+
+@pytest.mark.parametrize("etag", [None, "W/17", "0" * 32])
+def test_settings_without_a_known_hash_come_whatever_the_etag(fetcher, monkeypatch, etag):
+    ask = hub_module.get_hf_file_metadata
+    monkeypatch.setattr(hub_module, "get_hf_file_metadata", lambda *a, **k: replace(ask(*a, **k), etag=etag))
+    whole(fetcher.fetch(download("owner/first")))

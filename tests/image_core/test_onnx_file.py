@@ -37,6 +37,9 @@ def test_the_file_is_checked_and_says_what_it_is(tmp_path, monkeypatch):
     session = onnxruntime.InferenceSession(target, providers=["CPUExecutionProvider"])
     facts = session.get_modelmeta().custom_metadata_map
     assert facts["scale"] == "4" and facts["licence"] == find_model("lite").config.licence
+    content = target.read_bytes()
+    assert content.startswith(b"\x08\x08") and b"image_core" not in content  # IR version 8; no paths of source files
+    assert session.get_inputs()[0].shape[0] == 1 and facts["pixels"].endswith("1 x 3 x H x W")
     (given,), (made,) = session.get_inputs(), session.get_outputs()
     assert (given.name, made.name, given.type) == ("input", "output", "tensor(float)")
     assert session.run(None, {"input": np.zeros((1, 3, 21, 50), np.float32)})[0].shape == (1, 3, 84, 200)
