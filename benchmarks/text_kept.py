@@ -6,7 +6,7 @@ The pages are those of the set "text" of `benchmarks.bars`: lines of 12 px and m
 and stored as JPEG of quality 80. Prints one JSON line for each method: text, the mean over the pages of the share of
 characters that are still read (as `osediff-video eval --text`); exact, the share of lines that are read without a
 fault; characters, how many there are. bicubic is the plain enlargement, truth the page itself. Needs
-pip install 'osediff-video[ocr]'.
+pip install '.[ocr]'.
 
 --filmed: each page is twelve frames of H.264 at CRF 22 instead, filmed by hand or from a tripod, and the last is read.
 

@@ -1,7 +1,8 @@
 """Run the page as a Hugging Face Space, in one file: python examples/space.py [PORT].
 
-As app.py of a Space with `sdk: gradio`, beside a requirements.txt that names osediff-video[gui]. Everybody who sees the
-Space shares its files and its queue: make it private, or use it with people you know.
+Use it as app.py of a Space with `sdk: gradio`, beside a requirements.txt with the line git+URL, where URL is that of
+your copy of this repository. Everybody who sees the Space shares its files and its queue: make it private,
+or use it with people you know.
 """
 
 import sys

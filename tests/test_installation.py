@@ -2,13 +2,15 @@
 
 import os
 import re
+import shlex
 import subprocess
 import sys
 from pathlib import Path
 
 import pytest
 
-from image_core.device.installation import complaint, import_complaint, record
+from image_core.device.installation import complaint, import_complaint, pip_install, record
+from image_core.device.kernel.choice import find_kernel
 
 CLIP = Path(__file__).parent.parent / "samples" / "clip.mp4"
 
@@ -54,3 +56,28 @@ def test_a_damaged_library_is_installed_anew():
 
 def test_this_installation_has_what_its_metadata_asks_for():
     assert complaint("test") is None
+
+
+def test_a_python_with_spaces_in_its_path_is_quoted(monkeypatch):
+    monkeypatch.setattr(sys, "executable", "/My Programs/python")
+    assert "/My Programs/python" in shlex.split(pip_install("av"))
+
+
+def test_nothing_installs_this_project_by_its_name():
+    """It is on no package index: the name would find nothing, or somebody else's package."""
+    root, this = Path(__file__).parents[1], Path(__file__)
+    by_name = re.compile(r"osediff[-_]video\[|\b(?:install|uvx|uv add|pipx run)(?: +-\S+)* +['\"]?osediff", re.I)
+    kinds = {".md", ".py", ".toml", ".yaml", ".yml", ".txt", ".html", ".js", ".sbatch", ""}
+    made = re.compile(r"\.(?!ci$|github$).*|build|dist|site|runs|venv|.*\.egg-info")
+    folders = [path for path in root.iterdir() if not made.fullmatch(path.name)]
+    files = [path for folder in folders for path in (folder, *folder.rglob("*")) if path.suffix in kinds]
+    texts = {path: path.read_text(errors="replace") for path in files if path.is_file() and path != this}
+    assert not [str(path.relative_to(root)) for path, text in texts.items() if by_name.search(text)]
+
+
+def test_windows_gets_the_kernel_of_the_process_not_of_the_processor(monkeypatch):
+    monkeypatch.setattr("platform.system", lambda: "Windows")
+    monkeypatch.setattr("platform.machine", lambda: "ARM64")
+    for python, library in (("win-amd64", "windows-amd64"), ("win-arm64", "windows-arm64")):
+        monkeypatch.setattr("sysconfig.get_platform", lambda python=python: python)
+        assert find_kernel.__wrapped__().path.name.startswith(library)

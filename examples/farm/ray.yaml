@@ -9,8 +9,10 @@ provider:
 auth:
   ssh_user: osediff
 max_workers: 2
+file_mounts:
+  /tmp/osediff-source: .  # this repository, from where `ray up` is run
 setup_commands:
-  - pip install 'osediff-video[cluster]'
+  - pip install '/tmp/osediff-source[cluster]'
 head_start_ray_commands:
   - ray stop
   - >-

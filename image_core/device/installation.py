@@ -1,6 +1,9 @@
 """Compare this installation with what the package's own metadata asks for, and name the command that mends it."""
 
 import importlib.util
+import os
+import shlex
+import subprocess
 import sys
 from collections.abc import Iterator
 from email.message import Message
@@ -71,9 +74,10 @@ def working(wanted: "Requirement") -> str:
 
 def pip_install(*words: str) -> str:
     """Return the command that installs into this very environment; those of uv have no pip."""
-    pip = f"{sys.executable} -m pip install"
+    python = subprocess.list2cmdline([sys.executable]) if os.name == "nt" else shlex.quote(sys.executable)
+    pip = f"{python} -m pip install"
     if importlib.util.find_spec("pip") is None:
-        pip = f"uv pip install --python {sys.executable}"
+        pip = f"uv pip install --python {python}"
     return " ".join([pip, *(word if word.startswith("-") else f'"{word}"' for word in words)])
 
 

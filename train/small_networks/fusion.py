@@ -5,7 +5,7 @@ python -m train.small_networks.fusion IMAGES RUN [--shots 2000] [--rounds 7500 1
 Shots are filmed of the images and kept in the folder RUN, 3 MB each. In the first rounds the estimate learns to be
 true; in the others it stays as it is, and what the models make of it counts. The command goes on where it stopped.
 RUN/fusion.safetensors is the result: it takes the place of the file of that name in osediff_video/temporal.
-Needs pip install 'osediff-video[train]'. Prints a JSON line at each checkpoint, with the dB that the estimate gains.
+Needs pip install '.[train]'. Prints a JSON line at each checkpoint, with the dB that the estimate gains.
 """
 
 import argparse

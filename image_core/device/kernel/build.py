@@ -16,13 +16,13 @@ SOURCES = sorted(path.name for path in HERE.glob("*.c") if path.name != "windows
 SYSTEMS: Mapping[str, tuple[str, str, tuple[str, ...]]] = {
     "linux-x86_64": ("x86_64-linux-gnu", "so", ("-fPIC",)),
     "linux-aarch64": ("aarch64-linux-gnu", "so", ("-fPIC",)),
-    "darwin-x86_64": ("x86_64-macos", "dylib", ("-fPIC", "-Wl,-install_name,kernel")),
-    "darwin-arm64": ("aarch64-macos", "dylib", ("-fPIC", "-Wl,-install_name,kernel")),
+    "darwin-x86_64": ("x86_64-macos.14.0", "dylib", ("-fPIC", "-Wl,-install_name,kernel")),
+    "darwin-arm64": ("aarch64-macos.14.0", "dylib", ("-fPIC", "-Wl,-install_name,kernel")),
     "windows-amd64": ("x86_64-windows-gnu", "dll", ("windows.c", "-lcompiler_rt")),
     "windows-arm64": ("aarch64-windows-gnu", "dll", ("windows.c", "-lcompiler_rt")),
 }
 """What Python calls `platform.system()` and `platform.machine()`, the compiler's name of it, the ending of a library,
-and what else is needed there."""
+and what else is needed there. macOS 14 is the oldest that torch runs on."""
 
 KINDS: Mapping[str, Mapping[str, tuple[str, ...]]] = {
     "x86_64": {

@@ -1,6 +1,7 @@
 """Choose the library that was built for this system and processor; torch is not needed for that on Linux."""
 
 import platform
+import sysconfig
 from collections.abc import Mapping
 from functools import cache
 from pathlib import Path
@@ -29,5 +30,7 @@ class Kernel(NamedTuple):
 def find_kernel() -> Kernel | None:
     """Return the best library for this machine; None where none was built for it."""
     system, machine, features = platform.system().lower(), platform.machine().lower(), processor_features()
+    if system == "windows":  # there `machine` names the processor, also for an x64 Python that is emulated on ARM
+        machine = sysconfig.get_platform().removeprefix("win-")
     kinds = [kind for kind, needed in NEEDED.items() if needed <= features]
     return next((Kernel(path, kind) for kind in kinds for path in BUILT.glob(f"{system}-{machine}-{kind}.*")), None)
