@@ -21,6 +21,7 @@ def take_defaults(ctx: click.Context, _: click.Parameter, name: str | None) -> N
     if pairs:
         given["encoder_options"] = [f"{key}={value}" for key, value in pairs.items()]
     ctx.default_map = {**(ctx.default_map or {}), **given}
+    ctx.meta["preset"] = name, ctx  # see `cli.printing.named_as_given`
 
 
 def yield_to_scale(ctx: click.Context, _: click.Parameter, size: str | None) -> str | None:

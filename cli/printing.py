@@ -3,9 +3,11 @@
 Names of files and models come from anywhere: they must not steer it or forge a line.
 """
 
+import re
 import unicodedata
 
 import click
+from click.core import ParameterSource
 
 KEPT = {"\u200c", "\u200d"}
 """Joiners, which names in Persian and faces of several people need."""
@@ -27,12 +29,27 @@ def write(line: object) -> None:
     click.echo(printable(str(line)))
 
 
+def named_as_given(message: str) -> str:
+    """Return a message about an option with the preset's name in place of the flag, where the preset set it."""
+    current = click.get_current_context(silent=True)
+    if current is None or "preset" not in current.meta:
+        return message
+    preset, ctx = current.meta["preset"]
+    for option in ctx.command.params:
+        if ctx.get_parameter_source(option.name) == ParameterSource.DEFAULT_MAP:
+            flag, key = option.opts[-1], "option" if option.name == "encoder_options" else option.name
+            subject = re.search(rf"(?:^|(?<=: )){flag}(?= \S+(:| is ))", message)
+            if subject:
+                return f"{message[: subject.start()]}preset {preset}, {key}{message[subject.end() :]}"
+    return message
+
+
 def say(sentence: str) -> None:
     """Write a sentence to standard error."""
-    click.echo(printable(sentence.strip()), err=True)
+    click.echo(printable(named_as_given(sentence.strip())), err=True)
 
 
 def message_of(error: BaseException) -> str:
     """Return an error's message and, each on a line of its own, its notes."""
     notes = (f"\n  {printable(note)}" for note in getattr(error, "__notes__", ()))
-    return printable(str(error)) + "".join(notes)
+    return printable(named_as_given(str(error))) + "".join(notes)

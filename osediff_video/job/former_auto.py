@@ -17,6 +17,9 @@ FIRST_FORMAT = 4
 FORMER_VALUES = {"auto": FORMER_AUTO, "on": "on"}
 """Up to 0.2.0 `auto` made one image of each frame, and so did the presets vhs and dvd, which said "on"."""
 
+FORMER_ANIMATION = {"deinterlace": "off", "temporal_strength": 0.4}
+"""What tells the jobs of the preset animation up to 0.3.0, when it did not deinterlace."""
+
 
 def as_released(order: Order, finished: Finished | None = None) -> Order:
     """Return the order with the deinterlacing that a release began it with, where it is left to the program.
@@ -33,7 +36,10 @@ def as_released(order: Order, finished: Finished | None = None) -> Order:
     else:
         manifest = work_for(split_pattern(order.target)[0]) / MANIFEST
         values = read_sealed(manifest) or read_manifest(manifest) or {}
-    before = values.get("settings", {}).get("deinterlace")
+    settings = values.get("settings", {})
+    before = settings.get("deinterlace")
+    if FORMER_ANIMATION.items() <= settings.items():
+        return replace(order, options=replace(order.options, deinterlace="off"))
     if before == "on" and values.get("format", FIRST_FORMAT) >= FIRST_FORMAT:
         return order  # a user said so
     if before not in FORMER_VALUES:

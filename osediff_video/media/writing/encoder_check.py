@@ -16,6 +16,7 @@ HIGHEST_CRF = {"libx264": 51, "libx265": 51, "libsvtav1": 63, "libvpx-vp9": 63}
 """What the codecs have for the worst quality; some encoders take more and mean this. x264 has more above 8 bits."""
 
 DEEP_X264_CRF = 63
+OWN_SETTINGS = {"libx264": "x264-params", "libx265": "x265-params", "libsvtav1": "svtav1-params"}
 
 
 def check_size(plan: EncoderPlan) -> None:
@@ -68,9 +69,10 @@ def try_encoder(plan: EncoderPlan, container_format: str, encoding: Encoding | N
     for name, value in unused.items():
         flag = {"crf": "--crf", "preset": "--preset"}.get(name) if encoding and name not in encoding.options else None
         if flag is None:
+            own = f"its own settings go into {OWN_SETTINGS[plan.codec]}; " if plan.codec in OWN_SETTINGS else ""
             raise OutputError(
-                f"--encoder-option {name}={value}: {plan.codec} has no option {name}; leave it out, or choose another "
-                "--codec"
+                f"--encoder-option {name}={value}: {plan.codec} has no option {name}; {own}leave it out, or choose "
+                "another codec"
             )
         notes.append(f"{flag} {value}: without effect, {plan.codec} has no such setting")
     return notes

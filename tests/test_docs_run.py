@@ -1,0 +1,158 @@
+"""The TOML files and commands of the documentation, and the examples in --help, run on small inputs."""
+
+import re
+import shlex
+import shutil
+import subprocess
+import sys
+from fractions import Fraction
+from pathlib import Path
+
+import click
+import pytest
+from click.testing import CliRunner
+from PIL import Image
+
+from cli.main import COMMANDS, cli
+from tests.image_core.test_models import published  # noqa: F401 - a fixture
+from tests.image_core.test_tiny_decoder import write_tiny
+from tests.support.community_models import compact, write_model
+from tests.support.media_files import sample_image, write_video
+from tests.test_docs import PAGES, ROOT, blocks, commands_of, read
+
+SMALLER = {
+    "1080p": "72p", "720p": "54p", "4k": "96p", "300x120+640+200": "16x16+4+4", "0-449": "0",
+    "450-899": "1", "22:00-07:00": "00:00-23:59",
+}  # fmt: skip
+"""Values that are replaced, so that a command takes seconds."""
+
+ADDED = {
+    "watch": "--once --settle 0.1",
+    "train": "--set loop.steps=1 --set loop.batch=2 --set data.workers=0 --set data.holdout=1 --set data.crop_px=64",
+}
+NOT_RUN = {
+    r"^gui": "serves until it is interrupted, or writes to the desktop: see tests/page",
+    r"--cluster|--workers": "needs Ray: see tests/farm",
+    r"^bench": "takes minutes: see tests/commands/test_bench.py",
+    r"^eval .*--(paper|also)": "downloads the weights of its metrics",
+    r"^train (?!.*lite-one-stage)": "needs data sets or earlier stages: see tests/train",
+}
+"""Commands that are only parsed, by `test_docs.py`, and why."""
+
+TIMES_MS = [0, 40, 80, 41_000, 41_500, 60_000, 65_000, 83_400, 83_440, 90_000, 100_000, 125_000]
+"""Few frames, at the times that the pages name."""
+
+
+def video(path, times=TIMES_MS, size=(24, 32)):
+    path.parent.mkdir(exist_ok=True)
+    return write_video(path, times, time_base=Fraction(1, 1000), size=size, last_duration=40)
+
+
+def write_inputs(folder):
+    """Write the files that the pages name."""
+    for name in ("in.mp4", "in.mkv", "good.mp4", "result.mp4", "samples/clip.mp4", "videos/a.mp4", "incoming/a.mp4"):
+        video(folder / name)
+    video(folder / "films" / "Film.mkv")
+    video(folder / "in_x4.mp4", size=(96, 128))
+    video(folder / "film.mkv", [40 * number for number in range(104)], (16, 16))  # two segments
+    write_video(folder / "tape.avi", list(range(6)), time_base=Fraction(1, 25), codec="mpeg4", last_duration=1)
+    names = ["in.png", "in.tif", "in_x4.png", "result.png", "good.png", "scans/a.png", "held-out/a.png"]
+    names += [f"{name}/{number:06}.png" for name in ("frames", "in") for number in (1, 2)]
+    for name in (*names, "RealSR/LR/a.png"):
+        (folder / name).parent.mkdir(parents=True, exist_ok=True)
+        Image.fromarray(sample_image(0, 32, 32)).save(folder / name)
+    (folder / "IMAGES").mkdir()
+    for number in range(4):
+        Image.fromarray(sample_image(number, 256, 256)).save(folder / "IMAGES" / f"{number}.png")
+    (folder / "train").symlink_to(ROOT / "train")
+
+
+def prepare(words, request):
+    """Provide what only some commands need."""
+    line = " ".join(words)
+    if "4x-UltraSharp.pth" in words:
+        pytest.importorskip("spandrel")
+        write_model(Path("4x-UltraSharp.pth"), compact())
+    if line.startswith("models export"):
+        pytest.importorskip("onnxscript")
+    if "taesd" in words:
+        write_tiny(Path("taesd"))
+    if line.startswith("eval results/ references/"):
+        if not Path("results").exists():
+            shutil.copytree("scans", "results")
+        shutil.copytree("results", "references", ignore=shutil.ignore_patterns(".*"), dirs_exist_ok=True)
+    if re.search(r"sd21|^models import", line):
+        request.getfixturevalue("published")
+        if line.startswith("models pull"):
+            shutil.rmtree("data/models/sd21", ignore_errors=True)  # the pages show alternatives
+        elif "sd21" in words and not Path("data/models/sd21").exists():
+            run(["models", "pull", "sd21"])
+    if line.startswith("models import") and not Path("osediff.pkl").exists():
+        shutil.rmtree("data/models", ignore_errors=True)
+        shutil.copytree(request.getfixturevalue("tiny_base"), "stable-diffusion-2-1-base")
+        shutil.copytree(request.getfixturevalue("tiny_ram"), ".", dirs_exist_ok=True)
+        shutil.copy(request.getfixturevalue("tiny_weights"), "osediff.pkl")
+
+
+def run(words):
+    """Run one command, and return its standard output."""
+    if "-" in words:
+        stream = Path(video(Path("stream.mkv"), TIMES_MS[:3])).read_bytes()
+        done = subprocess.run([sys.executable, "-m", "cli", *words], input=stream, capture_output=True)
+        assert done.returncode == 0 and done.stdout, f"{words}: {done.stderr}"
+        return ""
+    outcome = CliRunner().invoke(cli, words, catch_exceptions=False)
+    assert outcome.exit_code == 0 and "without effect" not in outcome.output, f"{words}: {outcome.output}"
+    return outcome.stdout
+
+
+def small(words):
+    """Return a command with small sizes, and free to replace what the one before it wrote."""
+    command = cli.get_command(click.Context(cli), words[0])
+    replaces = any("--overwrite" in option.opts for option in command.params) and "-" not in words
+    words = ["72p" if (before, word) == ("--size", "auto") else SMALLER.get(word, word) for before, word in
+             zip(["", *words], words, strict=False)]  # fmt: skip
+    return [*words, *ADDED.get(words[0], "").split(), *(["--overwrite"] if replaces else [])]
+
+
+def help_examples():
+    commands = {name: cli.get_command(click.Context(cli), name) for name in COMMANDS}
+    examples = {name: getattr(command, "examples", {}).values() for name, command in commands.items()}
+    return [[name, *shlex.split(line)] for name, lines in examples.items() for line in lines]
+
+
+SCRIPTS = {str(path.relative_to(ROOT)): list(commands_of(read(path))) for path in PAGES} | {"--help": help_examples()}
+TOML = [(path.name, block) for path in PAGES for block in blocks(read(path), "toml")]
+
+
+@pytest.fixture
+def here(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr("platformdirs.user_data_path", lambda *_, **__: tmp_path / "data")
+    return tmp_path
+
+
+@pytest.mark.parametrize("block", [block for _, block in TOML], ids=[name for name, _ in TOML])
+def test_toml_of_the_pages_makes_a_video(block, here):
+    (here / "mine.toml").write_text(block)
+    video(here / "in.mkv", [0, 40, 80])
+    flag = "--shots" if "[[shot]]" in block else "--preset-file"
+    run(["upscale", "in.mkv", flag, "mine.toml", "--device", "cpu"])
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("page", [name for name, commands in SCRIPTS.items() if commands])
+def test_commands_of_a_page_run_in_their_order(page, here, request):
+    write_inputs(here)
+    (here / "shots.toml").write_text(next(block for _, block in TOML if "[[shot]]" in block))
+    for words in SCRIPTS[page]:
+        if not any(re.search(pattern, " ".join(words)) for pattern in NOT_RUN):
+            prepare(words, request)
+            printed = run(small(words))
+            if words[:2] == ["presets", "show"]:
+                (here / "mine.toml").write_text(printed)
+
+
+def test_every_exception_is_needed():
+    lines = [" ".join(words) for commands in SCRIPTS.values() for words in commands]
+    assert all(any(re.search(pattern, line) for line in lines) for pattern in NOT_RUN)
