@@ -14,7 +14,6 @@ from image_core.models.by_name import load_upscaler
 from image_core.models.catalogue import advised_scale
 from image_core.options import AsPublished, Engine, Precision, UpscaleOptions, checked
 from image_core.upscaler import Upscaler
-from osediff_video.chain import prepare, upscaled
 from osediff_video.encoding import Encoding
 from osediff_video.images.image_file import read_image, write_image
 from osediff_video.images.restore import check_size_fits, restore_file
@@ -22,7 +21,7 @@ from osediff_video.job.begin import plan_run
 from osediff_video.job.begun import begun_otherwise
 from osediff_video.options import Order, VideoOptions, exact_rate
 from osediff_video.plan import VideoPlan, output_size, plan_pipe
-from osediff_video.run import Progress, Result, upscale_planned
+from osediff_video.run import Progress, Result, pipeline_for, upscale_planned
 from osediff_video.sources.arrays import ArraySource
 from osediff_video.suffixes import PIPE
 from osediff_video.target import check_image_target, default_image_target, default_target
@@ -228,11 +227,11 @@ def upscale_frames(
     # planned as a pipe, which comes once too; what it would encode is not used
     order = Order(PIPE, PIPE, upscaler.options.scale, options=replace(video, pipe_format="y4m"))
     plan = plan_pipe(source, order, height, width)
-    steadiness = prepare(video, upscaler)
+    pipeline = pipeline_for(plan, upscaler)
 
     def results() -> Iterator[ImageArray]:
         workers = upscaler.workers.engaged(upscaler.crew_for(height, width))
-        with workers, closing(upscaled(plan, upscaler, steadiness, None, 0)) as numbered:
+        with workers, closing(pipeline.frames()) as numbered:
             for _, frame in numbered:
                 yield frame.image
 

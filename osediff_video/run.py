@@ -9,7 +9,6 @@ from pathlib import Path
 from image_core.device.memory import Workload
 from image_core.errors import OutputError
 from image_core.upscaler import Upscaler
-from osediff_video.chain import Numbered, Steadiness, find_embeddings, prepare, upscaled
 from osediff_video.encoding import Encoding
 from osediff_video.finish import count, finish_job
 from osediff_video.job.begin import plan_run
@@ -23,11 +22,13 @@ from osediff_video.media.verify import Verification
 from osediff_video.media.writing.segment import SegmentWriter
 from osediff_video.media.writing.stdout import write_pipe
 from osediff_video.options import Order, VideoOptions
+from osediff_video.pipeline import Numbered, Pipeline
 from osediff_video.plan import VideoPlan
-from osediff_video.shots.prompts import ShotEmbeddings
+from osediff_video.restorers.choice import restorer_for
+from osediff_video.restorers.framewise import FramewiseRestorer
+from osediff_video.restorers.pace import InTime
+from osediff_video.shots.scenes import Scenes
 from osediff_video.sources.bookmarks import Bookmarks
-from osediff_video.stages.live import LiveWork
-from osediff_video.stages.pace import InTime
 from osediff_video.suffixes import PIPE
 from osediff_video.types import Faults, Frame
 
@@ -184,7 +185,6 @@ def run_job(plan: VideoPlan, upscaler: Upscaler, progress: Callable[[Progress], 
         workload = Workload(**job.manifest.computation["workload"])
         upscaler.use_workload(plan.height, plan.width, workload)  # that of the first run, whatever is free now
         resumed = count(job.segments)
-        steadiness = prepare(plan.options, upscaler, job.survey)
         forecast, startup_s = SizeForecast(plan), 0.0
 
         def report(frames: int) -> None:
@@ -194,8 +194,7 @@ def run_job(plan: VideoPlan, upscaler: Upscaler, progress: Callable[[Progress], 
             startup_s = startup_s or elapsed_s
             progress(Progress(kept + frames, total, elapsed_s, resumed, kept, startup_s, size))
 
-        embeddings = find_embeddings(plan, upscaler, steadiness, job)
-        make_segments(plan, upscaler, steadiness, embeddings, job, report)
+        make_segments(plan, upscaler, job, report)
         check, notes, faults = finish_job(plan, job)
     elapsed_s = time.monotonic() - started
     return Result(plan.target, count(job.segments), resumed, elapsed_s, (*plan.notes, *notes), faults, check)
@@ -207,20 +206,19 @@ def engaged(upscaler: Upscaler, plan: VideoPlan, job: Job) -> AbstractContextMan
     return upscaler.workers.engaged(crew)
 
 
-def make_segments(
-    plan: VideoPlan,
-    upscaler: Upscaler,
-    steadiness: Steadiness,
-    embeddings: ShotEmbeddings | None,
-    job: Job,
-    report: Callable[[int], None],
-) -> None:
+def pipeline_for(plan: VideoPlan, upscaler: Upscaler, job: Job | None = None) -> Pipeline:
+    """Read the files that the options name, and connect the stages. Raises MediaError or CheckpointError."""
+    scenes = Scenes(plan.options, job.survey.cuts if job and job.survey else None, upscaler.report)
+    return Pipeline(plan, scenes, restorer_for(plan, upscaler, scenes, job))
+
+
+def make_segments(plan: VideoPlan, upscaler: Upscaler, job: Job, report: Callable[[int], None]) -> None:
     """Encode the segments that the job lacks, again where the disk does not return what was written.
 
     report: called with the number of frames encoded after those of finished segments. Raises OutputError where that
     is so time and again.
     """
-    length, survey = plan.segment_frames, job.survey
+    length, survey, pipeline = plan.segment_frames, job.survey, pipeline_for(plan, upscaler, job)
     for _ in range(MOST_ATTEMPTS):
         for first, after in job.gaps():
             begin, end = first * length, None if after is None else after * length
@@ -228,8 +226,8 @@ def make_segments(
                 begin, bookmark = count(job.segments), job.segments[-1].bookmark if job.segments else None
             else:
                 bookmark = survey.bookmarks[first]
-            bookmarks = Bookmarks(length, steadiness.lead_frames, bookmark)
-            with closing(upscaled(plan, upscaler, steadiness, embeddings, begin, bookmarks, end)) as results:
+            bookmarks = Bookmarks(length, pipeline.lead_frames, bookmark)
+            with closing(pipeline.frames(begin, end, bookmarks)) as results:
                 write_segments(results, job, plan, bookmarks, report)
         damaged = job.drop_damaged()
         if damaged is None:
@@ -240,14 +238,11 @@ def make_segments(
 
 def pipe_through(plan: VideoPlan, upscaler: Upscaler, progress: Callable[[Progress], None]) -> Result:
     """Write straight to standard output: nothing to resume, nothing to verify."""
-    steadiness = prepare(plan.options, upscaler)
-    embeddings, live = find_embeddings(plan, upscaler, steadiness, None), None
-    if plan.options.realtime:
-        info, size = plan.info, (plan.height, plan.width)
-        shape, latency_s = (info.height, info.width, 3), plan.options.latency_s
-        live = LiveWork(steadiness.treatments, size, shape, info.frame_rate, latency_s)
-    started = time.monotonic()
-    results = upscaled(plan, upscaler, steadiness, embeddings, 0, live=live)
+    pipeline = pipeline_for(plan, upscaler)
+    live = pipeline.restorer.live if isinstance(pipeline.restorer, FramewiseRestorer) else None
+    if live is not None:
+        pipeline = replace(pipeline, on_decoded=lambda frames: live.clock.arriving(frames, plan.info.time_base))
+    started, results = time.monotonic(), pipeline.frames()
 
     def reported(frames: Iterable[Numbered]) -> Iterator[Frame]:
         for done, (_, frame) in enumerate(frames, 1):

@@ -78,7 +78,7 @@ def test_train_reaches_into_video_only_for_media_flow_and_metrics():
                 assert (node.module or "").split(".")[1:2] in (["media"], ["temporal"], ["metrics"], ["suffixes"])
 
 
-STORY = {"api", "chain", "finish", "run"}
+STORY = {"api", "pipeline", "finish", "run"}
 """Rooms on top of osediff_video that tell how a video is made; nothing below them may know them. `workflow` stands
 around a whole job, above them, and only the public door knows it; `farm` tells the same story over many machines.
 """

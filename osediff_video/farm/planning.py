@@ -7,8 +7,6 @@ from pathlib import Path
 from image_core.color import ColorStats
 from image_core.errors import OutputError
 from image_core.upscaler import Upscaler
-from osediff_video.ahead import ahead
-from osediff_video.chain import Steadiness, find_embeddings, prepare, watch, with_cuts, with_extended_colors
 from osediff_video.job.begun import as_begun
 from osediff_video.job.elsewhere import take_over
 from osediff_video.job.folder import Job
@@ -16,20 +14,22 @@ from osediff_video.job.former_auto import as_released
 from osediff_video.job.manifest import manifest_of
 from osediff_video.job.survey import Survey, tones_of, write_survey
 from osediff_video.options import Order
+from osediff_video.pipeline import Pipeline, with_extended_colors
 from osediff_video.plan import VideoPlan, plan_video
-from osediff_video.run import engaged
+from osediff_video.restorers.queues import prefetched
+from osediff_video.run import engaged, pipeline_for
+from osediff_video.shots.treatment import Treatments
 from osediff_video.sources.bookmarks import Bookmarks
-from osediff_video.stages.queues import depth, step_bytes
 from osediff_video.suffixes import PIPE
 from osediff_video.temporal.steady_colors import steady_colors
 from osediff_video.temporal.steps import Step, steps
 from osediff_video.types import Frame
 
 
-def survey_video(plan: VideoPlan, steadiness: Steadiness, order: Order) -> Survey:
+def survey_video(pipeline: Pipeline, upscaler: Upscaler, order: Order) -> Survey:
     """Read the video once, without the model, for what its segments need. Raises as reading does."""
-    treatments, length = steadiness.treatments, plan.segment_frames
-    bookmarks = Bookmarks(length, steadiness.warmup_frames)
+    plan, scenes, length = pipeline.plan, pipeline.scenes, pipeline.plan.segment_frames
+    bookmarks = Bookmarks(length, pipeline.restorer.context_frames)
     cuts: list[int] = []
     tones: list[ColorStats | None] = []
 
@@ -39,11 +39,10 @@ def survey_video(plan: VideoPlan, steadiness: Steadiness, order: Order) -> Surve
                 cuts.append(position)
             yield frame
 
-    placed = with_extended_colors(bookmarks.placed(plan.source, 0, None))
-    frames = ahead(placed, max(1, depth(step_bytes(plan, False).frame)), lambda: watch(plan))
-    marked = treatments.marked(noted(with_cuts(frames, plan, steadiness, 0)), plan.info)
+    frames = prefetched(with_extended_colors(bookmarks.placed(plan.source, 0, None)), plan)
+    marked = scenes.with_treatments(noted(scenes.with_cuts(frames, plan.info)), plan.info)
     known: Iterable[Step] = steps(marked, 0, None)
-    for step in steady_colors(known) if steadiness.blend and treatments.fix_by_statistics else known:
+    for step in steady_colors(known) if Treatments(scenes.shots, plan.options, upscaler).fix_by_statistics else known:
         tones.append(step.tone)
     starts = range(0, len(tones), length)
     marks = tuple(bookmarks.take(first) for first in starts)
@@ -91,9 +90,7 @@ def plan_job(
 def survey_job(plan: VideoPlan, upscaler: Upscaler, order: Order, job: Job) -> Survey:
     """Return what reading the video once finds; it is read where nobody has done so. Raises as reading does."""
     if job.survey is None:
-        steadiness = prepare(plan.options, upscaler)
-        find_embeddings(plan, upscaler, steadiness, job)
-        survey = survey_video(plan, steadiness, order)
+        survey = survey_video(pipeline_for(plan, upscaler, job), upscaler, order)
         job.begin()
         write_survey(job.folder, survey)
         job.survey = survey

@@ -7,7 +7,6 @@ from pathlib import Path
 
 from image_core.device.memory import Workload
 from image_core.upscaler import Upscaler
-from osediff_video.chain import find_embeddings, prepare
 from osediff_video.finish import count
 from osediff_video.job.begun import as_begun
 from osediff_video.job.folder import Job
@@ -69,8 +68,6 @@ def make_planned(
         def report(frames: int) -> None:
             progress(Progress(count(job.segments) + frames, total, time.monotonic() - started, resumed))
 
-        steadiness = prepare(plan.options, upscaler, job.survey)
-        embeddings = find_embeddings(plan, upscaler, steadiness, job)
-        make_segments(plan, upscaler, steadiness, embeddings, job, report)
+        make_segments(plan, upscaler, job, report)
         job.check_sources()
         return Stretch(job.folder, segments, count(job.segments), resumed, time.monotonic() - started)

@@ -1,6 +1,5 @@
 """Record what one reading of a video finds, so that each segment can be made alone, anywhere, to the same bits."""
 
-import bisect
 import io
 from collections.abc import Sequence
 from dataclasses import asdict, dataclass
@@ -53,10 +52,6 @@ class Survey:
     def length(self, index: int) -> int:
         """Return the number of frames in a segment."""
         return min(self.segment_frames, self.frames - index * self.segment_frames)
-
-    def cuts_before(self, position: int) -> int:
-        """Return how many shots begin before the frame at `position`."""
-        return bisect.bisect_left(self.cuts, position)
 
     def tone(self, position: int) -> "ColorStats | None":
         """Return the tone of a frame, the same numbers that were found."""

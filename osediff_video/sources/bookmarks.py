@@ -24,9 +24,9 @@ class Bookmarks:
         return first - self.lead_frames - 1
 
     def at(self, first: int) -> Bookmark | None:
-        """Return the known bookmark, if it is that of a segment that begins with the frame `first`."""
+        """Return the known bookmark, if it lies early enough for a segment that begins with the frame `first`."""
         known = self.known
-        return known if known is not None and known.position == self.position(first) else None
+        return known if known is not None and known.position <= self.position(first) else None
 
     def placed(self, source: Source, begin: int, bookmark: Bookmark | None) -> Generator[Frame, None, None]:
         """Yield the frames of `source` from number `begin` on, and set bookmarks on the way.

@@ -21,12 +21,12 @@ from image_core.options import UpscaleOptions
 from image_core.prompts import embedding as embeddings
 from image_core.prompts.embedding import Prompts
 from image_core.prompts.prompter import load_prompter, published_prompt
-from osediff_video.chain import find_embeddings, prepare
 from osediff_video.encoding import Encoding
 from osediff_video.job.folder import Job
 from osediff_video.job.manifest import manifest_of
 from osediff_video.options import Order, VideoOptions
 from osediff_video.plan import plan_video
+from osediff_video.restorers.framewise import scene_embeddings
 from osediff_video.run import upscale_video
 from osediff_video.shots.prompts import (
     ShotEmbeddings,
@@ -36,6 +36,7 @@ from osediff_video.shots.prompts import (
     with_first_texts,
     write_shots,
 )
+from osediff_video.shots.scenes import Scenes
 from osediff_video.temporal.steps import steps
 from osediff_video.types import Frame
 from tests.support.media_files import read, sample_image, write_video
@@ -244,17 +245,17 @@ def test_what_was_found_is_not_looked_for_again(tagging_bundle, tmp_path):
     upscaler.prompter = counting = Counting(upscaler.prompter)
     source, options = two_shots(tmp_path / "in.mkv"), VideoOptions(cuts="off")
     plan = plan_video(Order(source, tmp_path / "out.mkv", 1, Encoding("ffv1"), options))
-    steadiness = prepare(plan.options, upscaler)
+    scenes = Scenes(plan.options)
     with Job(plan.target, plan.sources, manifest_of(plan, upscaler)) as job:
-        first = find_embeddings(plan, upscaler, steadiness, job)
+        first = scene_embeddings(plan, upscaler, scenes, job)
         assert len(counting.seen) == len(first.shots) == 1
     with Job(plan.target, plan.sources, manifest_of(plan, upscaler)) as job:
-        assert find_embeddings(plan, upscaler, steadiness, job).shots == first.shots and len(counting.seen) == 1
+        assert scene_embeddings(plan, upscaler, scenes, job).shots == first.shots and len(counting.seen) == 1
     with Job(plan.target, plan.sources, manifest_of(plan, upscaler), restart=True) as job:
-        find_embeddings(plan, upscaler, steadiness, job)
+        scene_embeddings(plan, upscaler, scenes, job)
         assert len(counting.seen) == 2
     upscaler.prompter = None
-    assert find_embeddings(plan, upscaler, steadiness, None) is None
+    assert scene_embeddings(plan, upscaler, scenes, None) is None
 
 
 def test_frames_that_come_only_once_have_the_text_of_their_shot_s_first(tagging_bundle):

@@ -22,8 +22,8 @@ from image_core.options import Draws, UpscaleOptions
 from image_core.upscaler import Upscaler
 from osediff_video.images.uncertainty_maps import UNITS_PER_LEVEL, overlay, overlay_path, top_level
 from osediff_video.options import VideoOptions
+from osediff_video.restorers.maps import with_maps
 from osediff_video.run import upscale_video
-from osediff_video.stages.maps import with_maps
 from osediff_video.temporal.steps import Step
 from osediff_video.types import Frame
 from tests.support.media_files import FAST, sample_image, write_video
@@ -190,8 +190,8 @@ def test_maps_of_a_segment_depend_on_nothing_before_it(tmp_path, monkeypatch):
     starts = [np.full((16, 16, 3), level, np.uint8) for level in (100, 100, 110, 110)]
     steps = [Step(n, Frame(starts[0], n), None, n > 0, start=s, draft=Draft(s)) for n, s in enumerate(starts)]
     treatments, seen = types.SimpleNamespace(at=lambda _: types.SimpleNamespace(upscaler=created(Sure()))), []
-    monkeypatch.setattr("osediff_video.stages.maps.spread", lambda *given: seen.append(given[-1].max()))
-    monkeypatch.setattr("osediff_video.stages.maps.write_map", lambda *_: None)
+    monkeypatch.setattr("osediff_video.restorers.maps.spread", lambda *given: seen.append(given[-1].max()))
+    monkeypatch.setattr("osediff_video.restorers.maps.write_map", lambda *_: None)
     list(with_maps(steps, tmp_path, Draws(2), treatments, 0, 2))
     assert seen[0] == 100 and seen[-1] == 110
 

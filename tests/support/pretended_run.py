@@ -26,7 +26,7 @@ from PIL import Image  # noqa: E402
 
 from cli.main import cli  # noqa: E402
 from image_core.generator import Generator  # noqa: E402
-from osediff_video.stages import drafting  # noqa: E402
+from osediff_video.restorers import drafting  # noqa: E402
 from tests.support.media_files import read  # noqa: E402
 from tests.support.train_recipes import tiny, tiny_sd21  # noqa: E402
 from train.loop import run as train  # noqa: E402

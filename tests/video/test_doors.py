@@ -14,12 +14,13 @@ import torch
 from image_core.errors import MediaError, OutputError
 from image_core.options import Draws, UpscaleOptions
 from image_core.upscaler import Draft
-from osediff_video import Encoding, VideoOptions, api, chain, finish, read_preset, target, upscale, upscale_frames
+from osediff_video import Encoding, VideoOptions, api, finish, read_preset, target, upscale, upscale_frames
 from osediff_video.images.image_file import ImageFile, pixels_of, read_image, write_image
 from osediff_video.options import Order
 from osediff_video.plain_resize import PlainResize
 from osediff_video.plan import VideoPlan, plan_video
-from osediff_video.run import Progress, carry_out, upscale_video
+from osediff_video.restorers import framewise
+from osediff_video.run import Progress, carry_out, pipeline_for, upscale_video
 from osediff_video.shots.treatment import Treatments
 from osediff_video.sources.animation import AnimationSource
 from osediff_video.sources.comparison import compose
@@ -132,9 +133,9 @@ def plan_of(video, **options):
 
 def test_maps_of_a_video_are_asked_for_with_draws_and_seed(video, monkeypatch):
     seen = []
-    monkeypatch.setattr(chain, "with_maps", lambda steps, folder, draws, *_: seen.append((folder, draws)) or steps)
+    monkeypatch.setattr(framewise, "with_maps", lambda steps, folder, draws, *_: seen.append((folder, draws)) or steps)
     plan = plan_of(video, uncertainty="maps", draws=3, seed=9, temporal="off")
-    assert len(list(chain.upscaled(plan, PlainResize(), chain.prepare(plan.options, PlainResize()), None, 0))) == 6
+    assert len(list(pipeline_for(plan, PlainResize()).frames())) == 6
     assert seen == [(Path("maps"), Draws(3, 9))]
 
 
@@ -144,19 +145,21 @@ def test_maps_of_a_video_are_asked_for_with_draws_and_seed(video, monkeypatch):
 def test_a_video_under_adain_has_steady_tones(video, generator, fix, temporal, expected):
     plan, model = plan_of(video, temporal=temporal, cuts="off"), upscaler(generator, scale=1, color_fix=fix)
     frames = [Frame(sample_image(n, 16, 24), n) for n in range(4)]
-    related = list(chain.related_steps(frames, plan, chain.prepare(plan.options, model), 0, 0))
+    related = list(pipeline_for(plan, model).restorer.analyzed(frames, 0))
     assert [step.tone is not None for step in related] == [expected] * 4
 
 
 def test_a_live_frame_does_not_wait_for_those_that_are_looked_at_beside_it(video, monkeypatch):
     """On a machine where several pairs of frames are looked at at once."""
-    monkeypatch.setattr(chain, "flow_threads", lambda *_: 4)
+    monkeypatch.setattr(framewise, "flow_threads", lambda *_: 4)
     plan, model, read = plan_of(video, temporal="pixel", cuts="off"), PlainResize(), []
 
     def read_before_the_first(live):
         read.clear()
         frames = (read.append(n) or Frame(sample_image(n, 16, 24), n) for n in range(6))
-        next(chain.related_steps(frames, plan, chain.prepare(plan.options, model), 0, 0, live=live))
+        restorer = pipeline_for(plan, model).restorer
+        restorer.live = live
+        next(restorer.analyzed(frames, 0))
         return len(read)
 
     assert read_before_the_first(SimpleNamespace(wants_motion=lambda: True)) == 1 < read_before_the_first(None)
@@ -257,7 +260,7 @@ def test_tones_that_came_from_other_frames_go(generator, kept, place):
     image = sample_image(0, 32, 48)
     other = place(image + np.uint8(20))
     step = Step(1, Frame(image, 1), None, start=other, draft=Draft(other), output=other)
-    result = chain.last_image(step, upscaler(generator, scale=1, keep_tones=kept))
+    result = framewise.last_image(step, upscaler(generator, scale=1, keep_tones=kept))
     assert abs(np.asarray(result).mean() - image.mean() - (0 if kept else 20)) < 0.5
 
 
@@ -266,41 +269,41 @@ def test_what_waits_for_the_encoder_is_one_image(generator):
     blended = image + np.uint8(20)
     step = Step(0, Frame(image, 0), None, draft=Draft(image), output=blended)
     model = upscaler(generator, scale=1)
-    (left,) = chain.leaving([step], Treatments((), VideoOptions(), model))
+    (left,) = framewise.downloading([step], Treatments((), VideoOptions(), model))
     assert left.draft is None and left.output is None
-    assert chain.finished(left).image is blended
+    assert left.landing.array() is blended
 
 
 @pytest.mark.parametrize(("least_bytes", "times"), [(0, 3), (3 * 2 * 16 * 24 * 3, 2), (10**9, 0)])
 def test_freed_memory_is_given_back_now_and_then(video, monkeypatch, least_bytes, times):
     calls = []
-    monkeypatch.setattr(chain, "GIVEN_BACK_FRAMES", 2)
-    monkeypatch.setattr(chain, "GIVEN_BACK_BYTES", least_bytes)
-    monkeypatch.setattr(chain, "give_back_heap", lambda: calls.append(None))
+    monkeypatch.setattr(framewise, "GIVEN_BACK_FRAMES", 2)
+    monkeypatch.setattr(framewise, "GIVEN_BACK_BYTES", least_bytes)
+    monkeypatch.setattr(framewise, "give_back_heap", lambda: calls.append(None))
     plan = plan_of(video, temporal="off")
-    assert len(list(chain.upscaled(plan, PlainResize(1), chain.prepare(plan.options, PlainResize(1)), None, 0))) == 6
+    assert len(list(pipeline_for(plan, PlainResize(1)).frames())) == 6
     assert len(calls) == times
 
 
 def test_each_frame_is_finished_as_its_shot_asks(video, tmp_path, generator, monkeypatch):
     (tmp_path / "shots.toml").write_text("[[shot]]\nstart = 0.1\nkeep_tones = true\n")
     plan, model = plan_of(video, shots=str(tmp_path / "shots.toml"), cuts="off"), upscaler(generator, scale=1)
-    asked, real = [], chain.last_image
+    asked, real = [], framewise.last_image
 
     def last_image(step, own):
         asked.append(own.options.keep_tones)
         return real(step, own)
 
-    monkeypatch.setattr(chain, "last_image", last_image)
-    list(chain.upscaled(plan, model, chain.prepare(plan.options, model), None, 0))
+    monkeypatch.setattr(framewise, "last_image", last_image)
+    list(pipeline_for(plan, model).frames())
     assert asked == [False] * 3 + [True] * 3  # the fourth of 25 a second is the first after 0.1 s
 
 
-def test_the_motion_is_estimated_as_asked(monkeypatch, generator):
+def test_the_motion_is_estimated_as_asked(video, monkeypatch, generator):
     monkeypatch.setattr("osediff_video.temporal.raft.load_raft", lambda path, *_: f"raft of {path}")
     model = upscaler(generator)
-    assert chain.prepare(VideoOptions(flow="x.pth"), model).estimate == "raft of x.pth"
-    assert chain.prepare(VideoOptions(), model).estimate is chain.dis_flow
+    assert pipeline_for(plan_of(video, flow="x.pth"), model).restorer.estimate == "raft of x.pth"
+    assert pipeline_for(plan_of(video), model).restorer.estimate is framewise.dis_flow
 
 
 def test_what_is_taken_up_later_is_as_if_all_had_been_read(tmp_path, generator):
@@ -311,10 +314,7 @@ def test_what_is_taken_up_later_is_as_if_all_had_been_read(tmp_path, generator):
         write_image(tmp_path / f"{n:03d}.png", ImageFile(image))
     plan = plan_video(Order(tmp_path, tmp_path.with_name("made"), 1, FAST, VideoOptions(fps=Fraction(6))))
     model = upscaler(generator, scale=1, color_fix="adain")
-    whole, later = (
-        [frame.image for _, frame in chain.upscaled(plan, model, chain.prepare(plan.options, model), None, skip)]
-        for skip in (0, 48)
-    )
+    whole, later = ([frame.image for _, frame in pipeline_for(plan, model).frames(skip)] for skip in (0, 48))
     assert len(later) == 6 and all(np.array_equal(a, b) for a, b in zip(whole[48:], later, strict=True))
 
 

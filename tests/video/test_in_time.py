@@ -12,9 +12,9 @@ from click.testing import CliRunner
 from cli.main import cli
 from image_core.upscaler import Upscaler
 from osediff_video import OutputError, VideoOptions, upscale, upscale_frames
+from osediff_video.restorers.live import LiveWork
+from osediff_video.restorers.pace import ASKED, FAST, RESIZED, Clock, InTime, Pace
 from osediff_video.shots.treatment import Treatments
-from osediff_video.stages.live import LiveWork
-from osediff_video.stages.pace import ASKED, FAST, RESIZED, Clock, InTime, Pace
 from osediff_video.temporal.blend import PixelBlend, steadied
 from osediff_video.temporal.steps import steps
 from osediff_video.types import Frame
@@ -139,7 +139,7 @@ def test_frames_keep_place_and_time_and_are_made_as_is_said(way, source, tmp_pat
     def cost_of(upscaler, *_):
         return 99.0 if ("fast" if upscaler.options.fast else "asked") in slow else 0.0
 
-    monkeypatch.setattr("osediff_video.stages.live.cost_of", cost_of)
+    monkeypatch.setattr("osediff_video.restorers.live.cost_of", cost_of)
     words = ["--model", "lite", "--scale", "2", "--pipe-format", "nut"]
     outcome = piped(source, *words, "--realtime", "--latency", "60")
     images, times = images_of(outcome, tmp_path / "out.nut")
@@ -163,7 +163,7 @@ def test_a_frame_that_is_not_ready_when_it_must_be_is_resized(source, tmp_path, 
         time.sleep(1.5)
         return slow(*given)
 
-    monkeypatch.setattr("osediff_video.stages.live.cost_of", lambda *_: 0.0)
+    monkeypatch.setattr("osediff_video.restorers.live.cost_of", lambda *_: 0.0)
     monkeypatch.setattr(Upscaler, "draft_batch", draft_batch)
     outcome = piped(source, "--model", "lite", "--scale", "2", "--realtime", "--latency", "0.1")
     images, times = images_of(outcome, tmp_path / "out.mkv")
@@ -177,7 +177,7 @@ def test_a_frame_that_is_not_ready_when_it_must_be_is_resized(source, tmp_path, 
 def test_what_stands_still_is_restored_once_there_is_time(monkeypatch):
     """It equals the frame before, which was resized: a slide would stay soft for as long as it is shown."""
     ways, [image] = iter((RESIZED, ASKED, ASKED)), sample_images(1, 24, 32)
-    monkeypatch.setattr("osediff_video.stages.live.cost_of", lambda *_: 0.0)
+    monkeypatch.setattr("osediff_video.restorers.live.cost_of", lambda *_: 0.0)
     monkeypatch.setattr(Pace, "choose", lambda *_: next(ways))
     model = upscaler(random_generator(), scale=2)
     live = LiveWork(Treatments((), VideoOptions(), model), (48, 64), image.shape, Fraction(25), 60)
@@ -189,7 +189,7 @@ def test_what_stands_still_is_restored_once_there_is_time(monkeypatch):
 
 def test_a_machine_that_is_too_slow_says_so_and_still_gives_every_frame(source, tmp_path, monkeypatch):
     """What it measured first does not hold: frames are late until it has learnt, and then are resized."""
-    monkeypatch.setattr("osediff_video.stages.live.cost_of", lambda *_: 0.0)
+    monkeypatch.setattr("osediff_video.restorers.live.cost_of", lambda *_: 0.0)
     outcome = piped(source, "--model", "lite", "--scale", "4", "--realtime", "--latency", "0.05")
     images, times = images_of(outcome, tmp_path / "out.mkv")
     assert times == read_times(source) and len(images) == len(TIMES)

@@ -11,14 +11,16 @@ from image_core.errors import CheckpointError, MediaError
 from image_core.models.load import load_upscaler
 from image_core.options import UpscaleOptions
 from image_core.upscaler import Workload
-from osediff_video.chain import prepare, upscaled
 from osediff_video.images.image_file import ImageFile, write_image
 from osediff_video.job.manifest import manifest_of
 from osediff_video.options import Order, VideoOptions, parse_number, parse_time
 from osediff_video.plan import plan_video
+from osediff_video.restorers.drafting import batches
+from osediff_video.run import pipeline_for
 from osediff_video.shots.cuts import read_cut_list
+from osediff_video.shots.scenes import Scenes
 from osediff_video.shots.shot_list import KINDS, read_shot_list
-from osediff_video.stages.drafting import batches
+from osediff_video.shots.treatment import Treatments
 from osediff_video.temporal.steps import Step
 from osediff_video.types import Frame
 from tests.support.media_files import FAST, sample_image
@@ -47,7 +49,11 @@ def listed(folder, text):
 def frames(video, model, skip=0, **options):
     options = VideoOptions(**{"temporal": "off", **options})
     plan = plan_video(Order(video, video.parent / "out", model.options.scale, FAST, options))
-    return [frame.image for _, frame in upscaled(plan, model, prepare(plan.options, model), None, skip)]
+    return [frame.image for _, frame in pipeline_for(plan, model).frames(skip)]
+
+
+def treatments_of(options, model):
+    return Treatments(Scenes(options).shots, options, model)
 
 
 def equal(a, b):
@@ -184,7 +190,7 @@ def test_no_key_is_left_out():
 def test_a_batch_is_treated_alike(video, generator):
     shots = listed(video, "[[shot]]\nstart = 0\nstrength = 0.5\n")
     model = upscaler(generator)
-    treatments = prepare(VideoOptions(shots=shots), model).treatments
+    treatments = treatments_of(VideoOptions(shots=shots), model)
     for treatment in (treatments.usual, treatments.own[0]):
         treatment.upscaler.use_workload(64, 64, Workload(4, None))
     tables = [None, None, 0, 0, 0, 0, 0, None]
@@ -256,15 +262,15 @@ def test_times_are_exact(tmp_path):
 def test_what_cannot_be_done_is_said_before_the_work(video, generator):
     shots = listed(video, "[[shot]]\nnumber = 3\ntemporal_strength = 0.5\n")
     with pytest.raises(MediaError, match="number 3: temporal_strength does nothing with --temporal off"):
-        prepare(VideoOptions(shots=shots, temporal="off"), upscaler(generator))
+        treatments_of(VideoOptions(shots=shots, temporal="off"), upscaler(generator))
     shots = listed(video, '[[shot]]\nstart = 3\nnegative_prompt = "blur"\n')
     with pytest.raises(MediaError, match="start 3 s: a negative prompt does nothing at guidance 1"):
-        prepare(VideoOptions(shots=shots), upscaler(generator))
+        treatments_of(VideoOptions(shots=shots), upscaler(generator))
     from image_core.models.catalogue import find_model
 
     lite = load_upscaler(find_model("lite"), UpscaleOptions(), device=torch.device("cpu"), dtype=torch.float32)
     with pytest.raises(CheckpointError, match="reads no prompts"):
-        prepare(VideoOptions(shots=listed(video, "[[shot]]\nnumber = 1\nguidance = 2\n")), lite)
+        treatments_of(VideoOptions(shots=listed(video, "[[shot]]\nnumber = 1\nguidance = 2\n")), lite)
 
 
 @pytest.mark.parametrize(

@@ -15,7 +15,6 @@ from image_core.models.identity import RELEASED, weights_digest
 from image_core.options import UpscaleOptions
 from image_core.storage.sealed import read_sealed, write_sealed
 from osediff_video import run, upscale
-from osediff_video.chain import prepare
 from osediff_video.encoding import Encoding
 from osediff_video.farm.planning import plan_job
 from osediff_video.job import manifest
@@ -26,7 +25,7 @@ from osediff_video.job.order import order_from, order_values
 from osediff_video.media.writing.encoder import EncoderPlan
 from osediff_video.options import FORMER_AUTO, Order, VideoOptions
 from osediff_video.plain_resize import PlainResize
-from osediff_video.run import upscale_video
+from osediff_video.run import pipeline_for, upscale_video
 from tests.support.media_files import read, write_video
 from tests.support.woven import as_video, moments, write_woven
 
@@ -101,7 +100,7 @@ def test_a_job_goes_on_with_the_defaults_that_it_was_begun_with(work, monkeypatc
     write_sealed(path, values)
     monkeypatch.setattr(manifest, "BEFORE_IT_EXISTED", {"draws": 3})
     seen = []
-    monkeypatch.setattr(run, "prepare", lambda *given: seen.append(given[0]) or prepare(*given))
+    monkeypatch.setattr(run, "pipeline_for", lambda *given: seen.append(given[0].options) or pipeline_for(*given))
     assert go_on(folder, encoding=Encoding()).resumed == 48  # the encoder too: FFV1, which is not the usual one
     assert (seen[0].temporal_strength, seen[0].draws) == (0.5, 3)
 

@@ -20,8 +20,8 @@ from osediff_video.options import Order, VideoOptions
 from osediff_video.plain_resize import PlainResize
 from osediff_video.plan import plan_video
 from osediff_video.shots.prompts import ShotEmbeddings, ShotPrompt
+from osediff_video.shots.scenes import Scenes
 from osediff_video.shots.shot_list import ShotSettings
-from osediff_video.shots.treatment import Treatments
 from osediff_video.temporal.blend import WARMUP_FRAMES, LatentBlend, PixelBlend, State, choose_blend
 from osediff_video.temporal.flow import Motion, motion
 from osediff_video.temporal.raft import UPDATES, Raft
@@ -227,10 +227,10 @@ def test_what_came_from_outside_is_not_trusted():
     assert confidence[:, :53].min() > 0.9 and confidence[:, 55:].max() == 0
 
 
-def test_shots_count_from_the_first_frame(generator):
+def test_shots_count_from_the_first_frame():
     """Recordings of transport streams begin at any time of the clock."""
     facts = info(begins_s=Fraction(100), time_base=Fraction(1, 25))
-    shots = (ShotSettings(start_s=Fraction(2, 25), strength=0.2),)
-    treatments = Treatments(shots, VideoOptions(temporal="off"), upscaler(generator))
+    scenes = Scenes(VideoOptions(temporal="off"))
+    scenes.shots = (ShotSettings(start_s=Fraction(2, 25), strength=0.2),)
     frames = [Frame(sample_image(n, 16, 16), 2500 + n, cut=n == 0) for n in range(4)]
-    assert [frame.treatment for frame in treatments.marked(frames, facts)] == [None, None, 0, 0]
+    assert [frame.treatment for frame in scenes.marked(frames, facts)] == [None, None, 0, 0]

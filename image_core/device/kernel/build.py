@@ -26,13 +26,13 @@ and what else is needed there. macOS 14 is the oldest that torch runs on."""
 
 KINDS: Mapping[str, Mapping[str, tuple[str, ...]]] = {
     "x86_64": {
-        "avx512": ("-mcpu=x86_64+avx2+fma+avx512f+avx512bw+avx512dq+avx512vl", "-DLANES=16", "-DROWS=14"),
+        "avx512": ("-mcpu=x86_64+avx2+fma+avx512f+avx512bw+avx512dq+avx512vl", "-DLANES=16", "-DROWS=8"),
         "avx2": ("-mcpu=x86_64+avx2+fma", "-DLANES=8", "-DROWS=6"),
         "plain": ("-mcpu=x86_64", "-DLANES=4", "-DROWS=6"),
     },
     "aarch64": {"neon": ("-DLANES=8", "-DROWS=6")},
 }
-"""For what a processor can do: lanes of a vector, and as many rows as fill its registers."""
+"""For what a processor can do: lanes of a vector, and as many rows as its registers hold, with their addresses."""
 
 FLAGS = ("-std=c23", "-O3", "-ffp-contract=off", "-fno-math-errno", "-mprefer-vector-width=512")
 WARNINGS = ("-Wall", "-Wextra", "-Werror", "-Wno-unused-command-line-argument")

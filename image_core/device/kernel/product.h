@@ -18,6 +18,7 @@ static inline void multiply(const float *rows, ptrdiff_t apart, const float *wei
 #pragma unroll 2
     for (int c = 0; c < inputs; c++, weights += PANEL) {
         __builtin_prefetch(weights + AHEAD);
+        if (LANES == 16 && both) __builtin_prefetch(weights + AHEAD + LANES);  // a line of the cache each
         lanes a = load(weights), b = load(weights + LANES);
         for (int i = 0; i < ROWS; i++) {
             lanes value = rows[i * apart + c];

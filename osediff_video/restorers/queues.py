@@ -1,12 +1,17 @@
-"""Bound what waits between the stages of the chain by bytes: a frame may have a thousand pixels or millions."""
+"""Bound what waits between the stages of the pipeline by bytes: a frame may have a thousand pixels or millions."""
 
-from collections.abc import Callable, Iterator
+import time
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
+from typing import TypeVar
 
-from osediff_video.ahead import ahead
+from osediff_video.ahead import StageHangsError, ahead
 from osediff_video.plan import VideoPlan
-from osediff_video.temporal.steps import Step
+from osediff_video.types import Frame
 
+T = TypeVar("T")
+
+DECODER_PATIENCE_S = 120.0
 QUEUE_BYTES, MOST_QUEUED = 256 << 20, 4
 MOTION_BYTES = 12
 """Of a pixel of the input: two numbers of flow and one of confidence, float32."""
@@ -20,7 +25,7 @@ LATENT_BYTES = 4
 
 @dataclass(frozen=True)
 class StepBytes:
-    """Hold the memory of one item between two stages of the chain, in bytes."""
+    """Hold the memory of one item between two stages of the pipeline, in bytes."""
 
     frame: int
     related: int
@@ -45,7 +50,19 @@ def depth(item_bytes: int) -> int:
     return min(MOST_QUEUED, QUEUE_BYTES // max(1, item_bytes))
 
 
-def overlapped(items: Iterator[Step], item_bytes: int, watch: Callable[[], None] = lambda: None) -> Iterator[Step]:
+def overlapped(items: Iterator[T], item_bytes: int, watch: Callable[[], None] = lambda: None) -> Iterator[T]:
     """Let a stage run ahead of its reader, unless there is room for one of its items only."""
     held = depth(item_bytes)
     return ahead(items, held, watch) if held else items
+
+
+def prefetched(frames: Iterable[Frame], plan: VideoPlan) -> Iterator[Frame]:
+    """Decode frames in a thread of their own. Raises StageHangsError."""
+    return ahead(frames, max(1, depth(step_bytes(plan, False).frame)), lambda: watch(plan))
+
+
+def watch(plan: VideoPlan) -> None:
+    """Raise StageHangsError when the decoder has produced nothing for long."""
+    silence = time.monotonic() - plan.source.last_sign
+    if silence > DECODER_PATIENCE_S:
+        raise StageHangsError(f"{plan.info.path}: the decoder produced nothing for {silence:.0f} s; giving up")

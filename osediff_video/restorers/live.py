@@ -14,8 +14,8 @@ from image_core.drafts import Draft, Pending
 from image_core.images import ImageArray
 from image_core.upscaler import Size, Upscaler
 from osediff_video.ahead import ahead
+from osediff_video.restorers.pace import ASKED, FAST, RESIZED, Clock, InTime, Pace
 from osediff_video.shots.treatment import Treatments
-from osediff_video.stages.pace import ASKED, FAST, RESIZED, Clock, InTime, Pace
 from osediff_video.temporal.steps import Step
 
 ROUNDS = 3

@@ -9,8 +9,8 @@ from image_core.drafts import Draft, Pending
 from image_core.errors import NotFiniteError
 from osediff_video.ahead import early
 from osediff_video.plan import VideoPlan
+from osediff_video.restorers.queues import QUEUE_BYTES
 from osediff_video.shots.treatment import Treatments
-from osediff_video.stages.queues import QUEUE_BYTES
 from osediff_video.temporal.blend import WARMUP_FRAMES
 from osediff_video.temporal.steps import Step
 

@@ -1,1 +1,0 @@
-"""Take every frame through the stages of the chain: they overlap in bounded queues, and give frames to the model."""
