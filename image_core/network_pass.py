@@ -8,9 +8,9 @@ from torch import Tensor
 
 from image_core.autoencoder import LATENT_PX
 from image_core.device.memory import Workload
+from image_core.device.tiling import run_tiled
 from image_core.generator import Generator
 from image_core.options import UpscaleOptions
-from image_core.tiling import run_tiled
 
 DECODING_BEGINS = 0.43
 """Share of the multiplications of Stable Diffusion that lie before its decoder, at 512 px."""

@@ -21,6 +21,7 @@ from image_core.device.kernel.engine import replace_layers, version_of
 from image_core.device.kernel.usable import usable_library
 from image_core.device.memory import SMALLEST_TILE_PX, Planner, Size, Workload
 from image_core.device.precision import check_result
+from image_core.device.tiling import even_tile, run_tiled
 from image_core.device.workers import THREADS
 from image_core.drafts import AnyImage, Draft, drafts_of
 from image_core.errors import CheckpointError
@@ -28,7 +29,6 @@ from image_core.generator import dtype_of
 from image_core.images import ImageArray, crop, from_levels, peak, to_levels, to_tensor
 from image_core.models.community import read_network
 from image_core.options import Engine, UpscaleOptions
-from image_core.tiling import even_tile, run_tiled
 from image_core.upscaler import Upscaler
 
 if TYPE_CHECKING:

@@ -11,6 +11,7 @@ from safetensors.torch import save_file
 
 from cli.main import cli
 from image_core.device.kernel.choice import find_kernel
+from image_core.device.tiling import even_tile, starts
 from image_core.errors import CheckpointError, ModelNotFoundError
 from image_core.images import enlarge, to_images, to_tensor
 from image_core.models.catalogue import advised_scale, find_model
@@ -18,7 +19,6 @@ from image_core.models.choice import choose_model
 from image_core.models.load import load_generator
 from image_core.models.mixing import mix_models
 from image_core.options import UpscaleOptions
-from image_core.tiling import even_tile, starts
 from osediff_video import Encoding, VideoOptions, load_upscaler, upscale
 from tests.support.community_models import compact, swin, write_model
 from tests.support.media_files import write_video

@@ -8,8 +8,8 @@ import torch
 from torch.nn import functional as F
 
 from image_core.color import tones
+from image_core.device.tiling import run_tiled, starts
 from image_core.images import enlarge, to_tensor
-from image_core.tiling import run_tiled, starts
 from osediff_video.images import parts
 from tests.support.tiny_lite import random_generator, sample_images, upscaler
 
