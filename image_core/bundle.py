@@ -9,6 +9,8 @@ light_unet.json/.safetensors    LightUNet, which predicts the noise in place of 
 text_encoder/, tokenizer/                       for prompts that are not stored (optional)
 tagger/                                         says in tags what an image shows (optional)
 tiny_decoder/                                   decodes in place of the VAE (optional, may lie elsewhere)
+
+A compact model has bundle.json and network.json/.safetensors (CompactNetwork) alone.
 """
 
 import dataclasses
@@ -42,10 +44,14 @@ LIGHT_UNET = "light_unet"
 """Name of the two files of a light UNet."""
 
 NEEDED = ("unet.json", "unet.safetensors", "autoencoder.json", "autoencoder.safetensors", "prompts.safetensors")
+COMPACT, COMPACT_FILES = "compact", ("network.json", "network.safetensors")
+WITHOUT_DIFFUSION: Mapping[str, Any] = {"timestep": 0, "alpha_bar": 0.0, "latent_scale": 1.0, "prompts": ("",)}
+"""What stands for the keys that the `bundle.json` of a compact model does not have."""
+
 RULES: Mapping[str, Rule] = {
     "format_version": one_of(FORMAT_VERSION),
     "name": Rule("a text of 1 to 200 characters", lambda value: isinstance(value, str) and 0 < len(value) <= 200),
-    "autoencoder": one_of("kl", "lite"),
+    "autoencoder": one_of("kl", "lite", COMPACT),
     "timestep": whole(0, 99_999),
     "alpha_bar": number(1e-6, 1 - 1e-6),  # 0 leaves no signal to scale up, 1 no noise to take away
     "latent_scale": number(1e-4, 1e4),
@@ -71,8 +77,8 @@ OPTIONAL = ("scale", "tiny_decoder")
 class BundleConfig:
     """Hold what a bundle says of itself. files: relative path -> sha256, filled in by `write_bundle`.
 
-    autoencoder: "kl" or "lite"; "none" of a file that others made, which enlarges by itself. scale: of the output, when
-        the user names none.
+    autoencoder: "kl" or "lite"; "compact" for the network of lite-x2, which has none; "none" of a file that others
+        made, which enlarges by itself. scale: of the output, when the user names none.
     prompts: the texts whose embeddings are stored. card: provenance, free of form.
     tiny_decoder: folder of the AutoencoderTiny that decodes, within the bundle or absolute; None is the VAE's own.
     """
@@ -134,7 +140,7 @@ class Bundle:
 
     def file(self, name: str) -> Path:
         """Return the path of a file that is listed. Raises CheckpointError for any other."""
-        if self.config.autoencoder == "none":
+        if self.config.autoencoder == "none" or (self.config.autoencoder == COMPACT and name not in COMPACT_FILES):
             raise CheckpointError(f"{self.path / self.names[-1]}: enlarges by itself; this needs a model such as lite")
         if not self.holds(name):
             raise CheckpointError(f"{self.path / 'bundle.json'}: does not list {name}; only files with a hash are used")
@@ -178,6 +184,8 @@ def save_config(folder: Path, config: BundleConfig) -> None:
     for name in OPTIONAL:
         if values[name] == BundleConfig.__dataclass_fields__[name].default:
             del values[name]
+    if config.autoencoder == COMPACT:
+        values = {name: value for name, value in values.items() if name not in WITHOUT_DIFFUSION}
     (folder / "bundle.json").write_text(json.dumps(values, indent=1) + "\n", encoding="utf-8")
 
 
@@ -197,16 +205,19 @@ def read_bundle(path: Path) -> Bundle:
             f"{file}: format version {shown(values.get('format_version'))}, this program reads {FORMAT_VERSION}; "
             "update osediff-video or import the model again"
         )
-    check(values, RULES, str(file), needed=[key for key in RULES if key not in OPTIONAL])
+    compact = values.get("autoencoder") == COMPACT
+    implied = WITHOUT_DIFFUSION if compact else {}
+    check(values, RULES, str(file), needed=[key for key in RULES if key not in (*OPTIONAL, *implied)])
+    values = {**values, **implied}
     for name in values["files"]:
         if not is_inside(name):
             raise CheckpointError(f"{file}: {name!r} lies outside the bundle")
-    for name in NEEDED:
+    for name in COMPACT_FILES if compact else NEEDED:
         if name not in values["files"]:
             raise CheckpointError(f"{file}: does not list {name}, which every model has")
     if (tiny := values.get("tiny_decoder")) is not None:
         _check_tiny(tiny, values, file)
-    return Bundle(path, BundleConfig(**{**values, "prompts": tuple(values["prompts"])}))
+    return Bundle(path, BundleConfig(**{**values, "prompts": tuple(values["prompts"])}), bears_half=not compact)
 
 
 def _check_tiny(tiny: str, values: Mapping[str, Any], file: Path) -> None:

@@ -100,11 +100,11 @@ def wavelet(image: Tensor, reference: Tensor) -> Tensor:
 def low_frequencies(image: Tensor) -> Tensor:
     """Return what five a-trous levels of a 3 x 3 binomial filter leave, (B, 3, H, W)."""
     row = image.new_tensor([0.25, 0.5, 0.25])
-    kernel = torch.outer(row, row).expand(3, 1, 3, 3)
+    kernel = torch.outer(row, row).expand(image.shape[1], 1, 3, 3)
     for level in range(WAVELET_LEVELS):
         step = 2**level
         padded = F.pad(image, (step, step, step, step), mode="replicate")
-        image = F.conv2d(padded, kernel, groups=3, dilation=step)
+        image = F.conv2d(padded, kernel, groups=image.shape[1], dilation=step)
     return image
 
 

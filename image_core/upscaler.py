@@ -62,6 +62,7 @@ class Upscaler(Attempts):
         print and faces are left nearly as they came; work that earlier releases began goes on without.
         before_light_unet: reads the model again, with the UNet that its light one stands for, since such work was
         begun with that; None where it has no other. name: of its bundle.
+        is_recurrent: in a video it reads the neighbouring frames itself.
 
     Threads may share one. `progress` may be set to a function that is called with the share of the present batch that
     is done, 0 to 1.
@@ -72,7 +73,7 @@ class Upscaler(Attempts):
 
     kernel = color_fix = advised_fix = "none"
     name = identity = former_identity = ""
-    generative = False
+    generative = is_recurrent = False
     spares_print = True
     before_light_unet: "Callable[[], Upscaler] | None" = None
     prompter: Prompter | None = None

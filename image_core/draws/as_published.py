@@ -22,12 +22,12 @@ from image_core.autoencoder import LATENT_PX
 from image_core.color import channel_statistics, match_statistics, wavelet
 from image_core.device.memory import Workload
 from image_core.device.precision import check_result
+from image_core.device.tiling import starts
 from image_core.errors import CheckpointError
 from image_core.generator import Unsure, predict_clean
 from image_core.images import ImageArray, to_eight_bit, to_tensor
 from image_core.network_pass import DECODING_BEGINS
 from image_core.options import AsPublished
-from image_core.tiling import starts
 from image_core.upscaler import Upscaler
 
 TILE, OVERLAP = 96, 32

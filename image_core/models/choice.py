@@ -3,7 +3,7 @@
 from collections.abc import Callable
 from dataclasses import dataclass
 
-from image_core.bundle import Bundle
+from image_core.bundle import COMPACT, Bundle
 from image_core.device.choice import (
     AUTOENCODER_NAMES,
     DTYPE_NAMES,
@@ -62,8 +62,10 @@ def choose_model(
     """
     bundle, place = find_model(str(model), report, device), choose_device_name(device, report)
     kind, has_ranges = bundle.config.autoencoder, bundle.holds(INT8_FILE)
-    covered = kind == "lite"
+    covered = kind == "lite" or (kind == COMPACT and not engine.startswith("openvino"))
     preferred = preferred_engine(engine, place, covered, fast, cards=device != "cpu")
+    if kind == COMPACT and engine == "auto" and preferred != "vulkan":
+        preferred = "auto"  # `bench --tune` measured lite
     if precision == "auto" and preferred in ("kernel", "vulkan", "openvino-int8"):
         # all that the first two have; beside 8 bits conversions to bfloat16 cost more than they spare
         precision = "fp32"

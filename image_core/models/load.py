@@ -11,7 +11,7 @@ from torch import nn
 
 from image_core.architecture import build_light_unet, build_lite, build_small_unet, build_unet, build_vae, first_line
 from image_core.autoencoder import LiteAutoencoder
-from image_core.bundle import LIGHT_UNET, Bundle, verify_bundle
+from image_core.bundle import COMPACT, LIGHT_UNET, Bundle, verify_bundle
 from image_core.device.choice import AUTOENCODER_NAMES, DTYPE_NAMES, choose_device_name, choose_precision
 from image_core.device.free_memory import free_bytes
 from image_core.device.memory import attempt, give_back_cache
@@ -21,6 +21,7 @@ from image_core.errors import CheckpointError, ModelNotFoundError, OutOfMemoryEr
 from image_core.generator import Generator, KLAutoencoder, set_precision
 from image_core.light_unet import SEEN, LightUNet
 from image_core.lora import LoraWeights, check_weights, from_tensors, merged
+from image_core.models.compact import load_compact
 from image_core.models.direct import check_settings, load_direct
 from image_core.models.engines import run_by
 from image_core.models.identity import former_digest, weights_digest
@@ -167,6 +168,9 @@ BYTES_PER_PIXEL = {"lite": 600, "kl": 7000, "tiny": 5300}
 """By the autoencoder; tiny: with a tiny decoder, beside which the VAE's encoder takes most."""
 
 
+READERS = {"none": load_direct, COMPACT: load_compact}
+"""By the kind of a bundle, for models without a diffusion step."""
+
 DTYPES = {name: getattr(torch, dtype) for name, dtype in DTYPE_NAMES.items()}
 AUTOENCODER_DTYPES = {name: getattr(torch, dtype) for name, dtype in AUTOENCODER_NAMES.items()}
 
@@ -197,8 +201,8 @@ def load_upscaler(
 
     Raises CheckpointError for damaged files or a prompt it cannot read, OutOfMemoryError for too small a device.
     """
-    direct = bundle.config.autoencoder == "none"
-    if direct:
+    read = READERS.get(bundle.config.autoencoder, _read_upscaler)
+    if read is not _read_upscaler:
         check_settings(options, bundle.config.name)
     if options.fast and bundle.config.autoencoder != "lite":
         raise CheckpointError(
@@ -217,7 +221,6 @@ def load_upscaler(
         # or float32 would round to ten bits, what is left of it beside fp16 too; some containers have both on
         torch.backends.cudnn.allow_tf32 = torch.backends.cuda.matmul.allow_tf32 = False
     other = autoencoder_dtype or dtype
-    read = load_direct if direct else _read_upscaler
     upscaler, _ = attempt(lambda: read(bundle, options, device, dtype, other, report, engine))
     if upscaler is None:
         give_back_cache(device)

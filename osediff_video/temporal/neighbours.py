@@ -40,11 +40,11 @@ MOVED_PX, QUIET = 0.2, (1.3, 2.4)
 def fuses(options: VideoOptions, upscaler: Upscaler) -> bool:
     """Return whether frames are enlarged from their neighbours, as the options say, or where it helps.
 
-    That is with models that look at the enlarged image to the end, such as lite.
+    That is with models that look at the enlarged image to the end, such as lite, and with recurrent ones.
     """
     if options.fuse is not None:
         return options.fuse
-    return options.temporal != "off" and not options.realtime and upscaler.does_without_unet
+    return options.temporal != "off" and not options.realtime and (upscaler.does_without_unet or upscaler.is_recurrent)
 
 
 def for_blend(motion: Motion, earlier: Motion | None) -> Motion:

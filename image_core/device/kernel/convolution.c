@@ -55,6 +55,23 @@ static void gather_edge(const float *image, int height, int width, int top, int 
     gather(copy, VALUES * inputs, inputs, turned);
 }
 
+// Where a tile lies in a batch of images: the first pixel of its image, and its first result there.
+typedef struct { ptrdiff_t origin; int top, left; } tile;
+
+INLINE tile tile_at(ptrdiff_t number, int height, int width) {
+    int across = (width + RESULTS - 1) / RESULTS, down = (height + RESULTS - 1) / RESULTS, row = (int)(number / across);
+    return (tile){(ptrdiff_t)(row / down) * height * width, row % down * RESULTS, (int)(number % across) * RESULTS};
+}
+
+INLINE void gather_tile(const float *images, int height, int width, int inputs, tile at, float *turned, float *copy) {
+    const float *image = images + at.origin * inputs;
+    int top = at.top - 1, left = at.left - 1;
+    if (top >= 0 && left >= 0 && top + VALUES <= height && left + VALUES <= width)
+        gather(image + ((ptrdiff_t)top * width + left) * inputs, (ptrdiff_t)width * inputs, inputs, turned);
+    else
+        gather_edge(image, height, width, top, left, inputs, turned, copy);
+}
+
 // Have memory send a pixel, and its like in `count` tiles of a row, while the processor multiplies.
 INLINE void ask_ahead(const float *image, int height, int width, int channels, int top, int left, int count) {
     if (top < 0 || top >= height) return;
@@ -97,13 +114,8 @@ INLINE void in_groups(const float *image, int height, int width, int inputs, int
     ptrdiff_t end = (ptrdiff_t)last * across;
     for (ptrdiff_t start = (ptrdiff_t)first * across; start < end; start += most) {
         int count = end - start < most ? (int)(end - start) : most;
-        for (int t = 0; t < count; t++) {
-            int top = (int)((start + t) / across) * RESULTS - 1, left = (int)((start + t) % across) * RESULTS - 1;
-            if (top >= 0 && left >= 0 && top + VALUES <= height && left + VALUES <= width)
-                gather(image + ((ptrdiff_t)top * width + left) * inputs, (ptrdiff_t)width * inputs, inputs, tiles + t * apart);
-            else
-                gather_edge(image, height, width, top, left, inputs, tiles + t * apart, copy);
-        }
+        for (int t = 0; t < count; t++)
+            gather_tile(image, height, width, inputs, tile_at(start + t, height, width), tiles + t * apart, copy);
         int y = (int)(start / across) * RESULTS, x = (int)(start % across) * RESULTS;
         for (int position = 0; position < POSITIONS; position++) {
             // a little at each position: what the next group gathers and this one has not, and where this one ends
@@ -113,20 +125,20 @@ INLINE void in_groups(const float *image, int height, int width, int inputs, int
             for (int k = 0; k < wide; k += PANEL)
                 for (int t = 0; t < count; t += ROWS)
                     multiply(tiles + t * apart + position * inputs, apart, weights + ((ptrdiff_t)position * wide + k) * inputs,
-                             inputs, sums + t * apart + position * wide + k, apart);
+                             inputs, outputs - k, sums + t * apart + position * wide + k, apart);
         }
         for (int t = 0; t < count; t++) {
-            int top = (int)((start + t) / across) * RESULTS, left = (int)((start + t) % across) * RESULTS;
-            int rows = height - top < RESULTS ? height - top : RESULTS;
-            int columns = width - left < RESULTS ? width - left : RESULTS;
-            ptrdiff_t place = ((ptrdiff_t)top * width + left) * outputs;
+            tile at = tile_at(start + t, height, width);
+            int rows = height - at.top < RESULTS ? height - at.top : RESULTS;
+            int columns = width - at.left < RESULTS ? width - at.left : RESULTS;
+            ptrdiff_t place = (at.origin + (ptrdiff_t)at.top * width + at.left) * outputs;
             finish(sums + t * apart, outputs, bias, with_silu, added ? added + place : 0, output + place,
                    (ptrdiff_t)width * outputs, rows, columns);
         }
     }
 }
 
-// Compute the rows of tiles from `first` to before `last` of one image.
+// Compute the rows of tiles from `first` to before `last`. Past the end of an image they go on in the next of a batch.
 //
 // inputs, outputs: channels, multiples of 16. weights: at each position as product.h has them. added: like output, or NULL; may be the output.
 void convolve(const float *image, int height, int width, int inputs, int outputs, const float *weights,
@@ -135,4 +147,27 @@ void convolve(const float *image, int height, int width, int inputs, int outputs
         in_groups(image, height, width, USUAL, USUAL, weights, bias, with_silu, added, output, first, last, scratch);
     else
         in_groups(image, height, width, inputs, outputs, weights, bias, with_silu, added, output, first, last, scratch);
+}
+
+// For training: transform `count` tiles of an input and of the gradient of its output, from tile `first` on, each to
+// [tile][position][channels]. Their products, summed over tiles, are the gradient of the transformed weights.
+void transform_pair(const float *images, const float *gradients, int height, int width, int inputs, int outputs, int first,
+                    int count, float *values, float *sums, float *copy) {
+    for (int t = 0; t < count; t++, values += POSITIONS * inputs + APART, sums += POSITIONS * outputs + APART) {
+        tile at = tile_at(first + t, height, width);
+        gather_tile(images, height, width, inputs, at, values, copy);
+        const float *corner = gradients + (at.origin + (ptrdiff_t)at.top * width + at.left) * outputs;
+        for (int k = 0; k < outputs; k += LANES) {
+            lanes half[VALUES * RESULTS], line[VALUES];
+            for (int j = 0; j < RESULTS; j++) {
+                for (int i = 0; i < RESULTS; i++)
+                    line[i] = at.top + i < height && at.left + j < width ? load(corner + (i * width + j) * outputs + k) : 0;
+                from_results(line, half + j, RESULTS);
+            }
+            for (int i = 0; i < VALUES; i++) {
+                from_results(half + i * RESULTS, line, 1);
+                for (int j = 0; j < VALUES; j++) store(sums + (i * VALUES + j) * outputs + k, line[j]);
+            }
+        }
+    }
 }

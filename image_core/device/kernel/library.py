@@ -13,6 +13,7 @@ import numpy as np
 import torch
 from numpy.typing import NDArray
 from torch import Tensor
+from torch.nn import functional as F
 
 from image_core.device.kernel.choice import Kernel
 
@@ -22,15 +23,29 @@ CHANNELS = 16
 RESULTS = 6
 """Rows of pixels that are computed at once."""
 
+POSITIONS, CORRELATED_TILES = 64, 112
+"""Products of one tile, and tiles whose weight gradients are summed at once."""
+
 
 class Library:
-    """Call one library. Raises OSError for a file that is none."""
+    """Call one library. Raises OSError for a file that is none. threads: returns how many share one call."""
 
     def __init__(self, kernel: Kernel) -> None:
-        self.kind, self._functions = kernel.kind, ctypes.CDLL(str(kernel.path))
-        self._functions.scratch.restype = ctypes.c_ssize_t
-        self._scratch = cache(self._functions.scratch)
-        self.panel: int = self._functions.panel()
+        self.kind, self.functions = kernel.kind, ctypes.CDLL(str(kernel.path))
+        self.functions.scratch.restype = ctypes.c_ssize_t
+        self._scratch = cache(self.functions.scratch)
+        self.threads: Callable[[], int] = torch.get_num_threads
+        self.panel: int = self.functions.panel()
+
+    def in_parts(self, work: Callable[[int, int, int], None], images: int, count: int) -> None:
+        """Do `work(number, first, last)` for each image on what it has, `count`, spread over the threads."""
+        threads = min(self.threads(), count)
+        ends = [count * part // threads for part in range(threads + 1)]
+        for number in range(images):
+            if threads == 1:
+                work(number, 0, count)
+            else:
+                list(_pool().map(partial(work, number), ends[:-1], ends[1:]))
 
     def convolve(
         self, image: Tensor, weights: Tensor, bias: Tensor, silu: bool, added: Tensor | None, output: Tensor
@@ -44,12 +59,47 @@ class Library:
 
         def rows(number: int, first: int, last: int) -> None:
             scratch = aligned(self._scratch(inputs, outputs))
-            self._functions.convolve(
+            self.functions.convolve(
                 address(image, number), height, width, inputs, outputs, address(weights), address(bias, number), silu,
                 address(added, number), address(output, number), first, last, place(scratch),
             )  # fmt: skip
 
-        in_parts(rows, batch, -(-height // RESULTS))
+        tile_rows = -(-height // RESULTS)
+        # with one bias a batch is one run of tiles, so that small images fill the registers too
+        self.in_parts(rows, *((1, batch * tile_rows) if len(bias) == 1 else (batch, tile_rows)))
+
+    def correlate(self, image: Tensor, gradient: Tensor) -> Tensor:
+        """Return the gradient of a convolution's transformed weights, (64, inputs, outputs), from its output's."""
+        (batch, inputs, height, width), outputs = image.shape, gradient.shape[1]
+        tiles = batch * -(-height // RESULTS) * -(-width // RESULTS)
+        size = -(-tiles // -(-tiles // CORRELATED_TILES))
+        rooms = [aligned(size * (POSITIONS * count + CHANNELS)).reshape(size, -1) for count in (inputs, outputs)]
+        values, sums = (torch.from_numpy(room)[:, :-CHANNELS].unflatten(1, (POSITIONS, -1)) for room in rooms)
+        result, copy = torch.empty(POSITIONS, inputs, outputs), aligned(POSITIONS * inputs)
+        for first in range(0, tiles, size):
+            count = min(size, tiles - first)
+            self.functions.transform_pair(
+                address(image), address(gradient), height, width, inputs, outputs, first, count,
+                *map(place, rooms), place(copy),
+            )  # fmt: skip
+            result.baddbmm_(values[:count].permute(1, 2, 0), sums[:count].transpose(0, 1), beta=first > 0)
+        return result
+
+    def warp(self, plane: Tensor, flow: Tensor) -> Tensor:
+        """Do as `warp` of image_core/compact/step.py."""
+        (batch, _, height, width), (rows, columns) = plane.shape, flow.shape[2:]
+        motion, result = torch.ones(batch, 3, rows, width), torch.zeros(batch, 1, height, width)
+        motion[:, :2] = F.interpolate(flow * (width / columns), (rows, width), mode="bilinear")
+        plane = plane.contiguous()
+
+        def part(number: int, first: int, last: int) -> None:
+            here = address(result, number, first * width)
+            self.functions.carry(
+                address(plane, number), height, width, 1, address(motion, number), rows, here, here, first, last
+            )
+
+        self.in_parts(part, batch, height)
+        return result
 
     def project(
         self, image: Tensor, weights: Tensor, bias: Tensor, silu: bool, added: Tensor | None, output: Tensor
@@ -60,20 +110,20 @@ class Library:
 
         def rows(number: int, first: int, last: int) -> None:
             start = first * width
-            self._functions.project(
+            self.functions.project(
                 address(image, number, start * inputs), ctypes.c_ssize_t((last - first) * width), inputs, outputs,
                 address(weights), address(bias, number), silu,
                 address(added, number, start * outputs), address(output, number, start * outputs),
             )  # fmt: skip
 
-        in_parts(rows, batch, height)
+        self.in_parts(rows, batch, height)
 
     def normalize(self, image: Tensor, groups: int, eps: float, weights: Tensor, bias: Tensor) -> Tensor:
         """Return the SiLU of an image that is normalized by groups of channels. weights, bias: (C)."""
         batch, channels, height, width = image.shape
         result, scratch = new_image(*image.shape), np.empty(3 * channels)
         for number in range(batch):
-            self._functions.normalize(
+            self.functions.normalize(
                 address(image, number), ctypes.c_ssize_t(height * width), channels, groups, ctypes.c_double(eps),
                 address(weights), address(bias), address(result, number), place(scratch, np.float64),
             )  # fmt: skip
@@ -86,7 +136,7 @@ class Library:
         """
         image, blocks = (numbers, result) if into_blocks else (result, numbers)
         rows, columns = len(blocks) * blocks.shape[2], blocks.shape[3]
-        self._functions.regroup(
+        self.functions.regroup(
             address(numbers), address(result), rows, columns, side, side * image.shape[1], blocks.stride(3), into_blocks
         )
         return result
@@ -95,37 +145,37 @@ class Library:
         """Return the mean of the absolute values of each 2 x 2 pixels of one image, whose sides are even."""
         _, channels, height, width = image.shape
         cells = new_image(1, channels, height // 2, width // 2)
-        self._functions.loudness(address(image), address(cells), *cells.shape[2:], channels)
+        self.functions.loudness(address(image), address(cells), *cells.shape[2:], channels)
         return cells
 
     def weigh(self, image: Tensor, cells: Tensor) -> Tensor:
         """Multiply one image in place by another of half its size, enlarged along straight lines."""
         _, channels, rows, columns = cells.shape
         assert image.shape == (1, channels, 2 * rows, 2 * columns)
-        self._functions.weigh(address(image), address(cells), rows, columns, channels)
+        self.functions.weigh(address(image), address(cells), rows, columns, channels)
         return image
 
     def clamp(self, image: Tensor) -> Tensor:
         """Do as `clamped`."""
-        self._functions.clamp(address(image), ctypes.c_ssize_t(image.numel()))
+        self.functions.clamp(address(image), ctypes.c_ssize_t(image.numel()))
         return image
 
     def from_bytes(self, levels: NDArray[Any], values: NDArray[np.float32]) -> None:
         """Write levels of 255 to as many values from -1 to 1."""
         assert levels.shape == values.shape
-        self._functions.from_bytes(place(levels, np.uint8), place(values), ctypes.c_ssize_t(levels.size))
+        self.functions.from_bytes(place(levels, np.uint8), place(values), ctypes.c_ssize_t(levels.size))
 
     def to_bytes(self, values: NDArray[np.float32]) -> NDArray[np.uint8]:
         """Undo `from_bytes`, clamped and rounded."""
         levels = np.empty(values.shape, np.uint8)
-        self._functions.to_bytes(place(values), place(levels, np.uint8), ctypes.c_ssize_t(levels.size))
+        self.functions.to_bytes(place(values), place(levels, np.uint8), ctypes.c_ssize_t(levels.size))
         return levels
 
     def brighten(self, image: NDArray[Any], change: NDArray[np.float32]) -> NDArray[np.uint8]:
         """Return an image of bytes, (H, W, 3), with so many levels more in each channel, (H, W)."""
         assert image.shape == (*change.shape, 3)
         result, pixels = np.empty(image.shape, np.uint8), ctypes.c_ssize_t(change.size)
-        self._functions.brighten(place(image, np.uint8), place(change), place(result, np.uint8), pixels)
+        self.functions.brighten(place(image, np.uint8), place(change), place(result, np.uint8), pixels)
         return result
 
     def carry(
@@ -141,7 +191,7 @@ class Library:
         image: (H, W) or (H, W, 3). motion: (3, rows, W), see moving.c.
         """
         height, width = image.shape[:2]
-        self._functions.carry(
+        self.functions.carry(
             place(image), height, width, image[0, 0].size, place(motion), motion.shape[1],
             place(other), place(result), first, first + len(other),
         )  # fmt: skip
@@ -149,7 +199,7 @@ class Library:
     def stretch(self, image: NDArray[Any], sources: NDArray[np.int32], weights: NDArray[np.int32]) -> NDArray[np.uint8]:
         """Return an image of bytes with as many rows as there are `sources` and `weights`; see resizing.c."""
         result = np.empty((len(sources), *image.shape[1:]), np.uint8)
-        self._functions.stretch(
+        self.functions.stretch(
             place(image, np.uint8), ctypes.c_ssize_t(image[0].size), place(sources, np.int32), place(weights, np.int32),
             place(result, np.uint8), len(result),
         )  # fmt: skip
@@ -186,17 +236,6 @@ def address(tensor: Tensor | None, number: int = 0, offset: int = 0) -> ctypes.c
     if number and len(tensor) > 1:
         offset += number * tensor.stride(0)
     return ctypes.c_void_p(tensor.data_ptr() + 4 * offset)
-
-
-def in_parts(work: Callable[[int, int, int], None], images: int, count: int) -> None:
-    """Do `work(number, first, last)` for each image on what it has, `count`, spread over torch's number of threads."""
-    threads = min(torch.get_num_threads(), count)
-    ends = [count * part // threads for part in range(threads + 1)]
-    for number in range(images):
-        if threads == 1:
-            work(number, 0, count)
-        else:
-            list(_pool().map(partial(work, number), ends[:-1], ends[1:]))
 
 
 @cache

@@ -11,9 +11,8 @@
 
 static inline int padded(int outputs) { return (outputs + PANEL - 1) / PANEL * PANEL; }
 
-// Multiply ROWS rows, which lie `apart`, by one panel.
-static inline void multiply(const float *rows, ptrdiff_t apart, const float *weights, int inputs, float *sums,
-                            ptrdiff_t sums_apart) {
+INLINE void multiply_vectors(const float *rows, ptrdiff_t apart, const float *weights, int inputs, float *sums,
+                             ptrdiff_t sums_apart, int both) {
     lanes left[ROWS] = {}, right[ROWS] = {};
 #pragma unroll 2
     for (int c = 0; c < inputs; c++, weights += PANEL) {
@@ -23,11 +22,20 @@ static inline void multiply(const float *rows, ptrdiff_t apart, const float *wei
         for (int i = 0; i < ROWS; i++) {
             lanes value = rows[i * apart + c];
             left[i] = fused(value, a, left[i]);
-            right[i] = fused(value, b, right[i]);
+            if (both) right[i] = fused(value, b, right[i]);
         }
     }
     for (int i = 0; i < ROWS; i++) {
         store(sums + i * sums_apart, left[i]);
-        store(sums + i * sums_apart + LANES, right[i]);
+        if (both) store(sums + i * sums_apart + LANES, right[i]);
     }
+}
+
+// Multiply ROWS rows, which lie `apart`, by one panel. outputs: how many remain; only the widest panel can be half empty.
+static inline void multiply(const float *rows, ptrdiff_t apart, const float *weights, int inputs, int outputs, float *sums,
+                            ptrdiff_t sums_apart) {
+    if (LANES == 16 && outputs <= LANES)
+        multiply_vectors(rows, apart, weights, inputs, sums, sums_apart, 0);
+    else
+        multiply_vectors(rows, apart, weights, inputs, sums, sums_apart, 1);
 }

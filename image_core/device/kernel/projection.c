@@ -11,7 +11,7 @@ void project(const float *image, ptrdiff_t positions, int inputs, int outputs, c
     for (ptrdiff_t start = 0, count; start < positions; start += count) {
         count = positions - start < ROWS ? 1 : ROWS;  // what is left at the end goes one by one
         for (int k = 0; k < outputs; k += PANEL) {
-            multiply(image + start * inputs, count == 1 ? 0 : inputs, weights + (ptrdiff_t)k * inputs, inputs, sums, PANEL);
+            multiply(image + start * inputs, count == 1 ? 0 : inputs, weights + (ptrdiff_t)k * inputs, inputs, outputs - k, sums, PANEL);
             for (int i = 0; i < count; i++)
                 for (int j = 0; j < PANEL && k + j < outputs; j += LANES) {
                     ptrdiff_t place = (start + i) * outputs + k + j;

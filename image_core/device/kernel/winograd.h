@@ -37,3 +37,20 @@ INLINE void to_results(const lanes *x, lanes *y, int step) {
     y[4 * step] = fused(16, sum2, fused(0.0625f, sum3, sum1));
     y[5 * step] = fused(32, difference2, fused(0.03125f, difference3, difference1)) + x[7];
 }
+
+// A times a column of 6 gradients of results: the gradients of the 8 sums, `step` apart.
+INLINE void from_results(const lanes *x, lanes *y, int step) {
+    lanes even = x[0] + x[2] + x[4], odd = x[1] + x[3] + x[5];
+    y[0] = x[0];
+    y[7 * step] = x[5];
+    y[1 * step] = even + odd;
+    y[2 * step] = even - odd;
+    even = fused(16, x[4], fused(4, x[2], x[0]));
+    odd = fused(32, x[5], fused(8, x[3], 2 * x[1]));
+    y[3 * step] = even + odd;
+    y[4 * step] = even - odd;
+    even = fused(0.0625f, x[4], fused(0.25f, x[2], x[0]));
+    odd = fused(0.03125f, x[5], fused(0.125f, x[3], 0.5f * x[1]));
+    y[5 * step] = even + odd;
+    y[6 * step] = even - odd;
+}

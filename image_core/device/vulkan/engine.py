@@ -12,6 +12,7 @@ import torch
 from torch import Tensor, nn
 
 from image_core.autoencoder import LATENT_PX, LiteAutoencoder, clamped
+from image_core.compact.network import CompactNetwork
 from image_core.device.kernel.engine import with_kernel
 from image_core.device.memory import SMALLEST_TILE_PX
 from image_core.device.vulkan.cards import Card, find_card
@@ -207,4 +208,18 @@ def with_vulkan(generator: Generator, report: Callable[[str], None]) -> tuple[Ge
         part = Part(denoise, lambda latent, text: plain.unet(latent, timestep, text).sample, trust, LATENT_PX)
         noise = CardUNet(part, unet.config, timestep)
     made = Generator(inner, noise, generator.alpha_bar, timestep)
-    return made, f"vulkan {VERSION} {ncnn.__version__} on {card.name}"
+    return made, version_on(card)
+
+
+def compact_on_card(
+    network: CompactNetwork, on_cpu: Callable[[Tensor], Tensor], report: Callable[[str], None]
+) -> tuple[Part, str]:
+    """Return the compact network on the GPU, with `on_cpu` as its fallback, and what decides how it rounds."""
+    card, writer = find_card(), GraphWriter()
+    assert card is not None, "the engine was chosen with it"
+    writer.compact(network)
+    return Part(Graph(writer, card), on_cpu, Trust(card, report), unit_px=4), version_on(card)
+
+
+def version_on(card: Card) -> str:
+    return f"vulkan {VERSION} {ncnn.__version__} on {card.name}"

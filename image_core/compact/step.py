@@ -1,0 +1,77 @@
+"""Double one frame: what is computed around the convolutions of the compact network.
+
+Planes are floats in 8-bit code values, never clipped. Luma is (B, 1, H, W) with sides that are multiples of 4, chroma
+is (B, 2, H / 2, W / 2) and sited at the centre of its luma samples. The nonlinear functions here are quotients, which
+round alike on every CPU.
+"""
+
+from collections.abc import Callable
+
+import torch
+from torch import Tensor
+from torch.nn import functional as F
+
+LUMA_GAIN, CHROMA_GAIN = 8, 4
+"""Code values for one unit of the network's output."""
+
+Network = Callable[[Tensor], Tensor]
+Double = Callable[[Tensor, Tensor, Tensor | None, Tensor | None], tuple[Tensor, Tensor]]
+"""`double` with its network."""
+
+
+def double(
+    network: Network, luma: Tensor, chroma: Tensor, previous: Tensor | None = None, following: Tensor | None = None
+) -> tuple[Tensor, Tensor]:
+    """Return luma and chroma at twice the size.
+
+    previous: the luma that was returned for the previous frame. following: the source luma of the next frame. Both
+    are warped onto this frame; None where there is none.
+    """
+    base = bicubic(luma)
+    carried = F.pixel_unshuffle(torch.zeros_like(base) if previous is None else previous - base, 4)
+    ahead = F.pixel_unshuffle(torch.zeros_like(luma) if following is None else following - luma, 2)
+    inputs = [*own_features(luma, chroma), *neighbour_features(squashed(carried), squashed(ahead))]
+    outputs = network(torch.cat(inputs, 1).contiguous(memory_format=torch.channels_last))
+    detail, colour, gate, _ = outputs.contiguous().split([16, 8, 4, 4], 1)  # the kernel writes multiples of 16
+    # one gate for each source pixel, that is for 2 x 2 of the 4 x 4 output pixels
+    gate = (0.5 + 0.5 * F.softsign(gate - 1)).unflatten(1, (2, 1, 2, 1))
+    kept = (carried.unflatten(1, (2, 2, 2, 2)) * gate).flatten(1, 4)
+    luma = base + F.pixel_shuffle(LUMA_GAIN * detail + kept, 4)
+    return luma, bicubic(chroma) + F.pixel_shuffle(CHROMA_GAIN * colour, 2)
+
+
+def own_features(luma: Tensor, chroma: Tensor) -> list[Tensor]:
+    """Return 9 channels: the frame's local contrast, amplified, and its local mean."""
+    cells = F.pixel_unshuffle(luma, 2)
+    mean = local_mean(torch.cat([cells.mean(1, keepdim=True), chroma], 1))
+    return [(cells - mean[:, :1]) / 16, (chroma - mean[:, 1:]) / 4, (mean - 128) / 128]
+
+
+def neighbour_features(carried: Tensor, ahead: Tensor) -> list[Tensor]:
+    """Return 23 channels: how the neighbours differ from the frame, and how much."""
+    amounts = torch.cat([difference.detach().abs().mean(1, keepdim=True) for difference in (carried, ahead)], 1)
+    return [carried, ahead, amounts[:, :1], local_mean(amounts)]
+
+
+def squashed(difference: Tensor) -> Tensor:
+    """Compress code values into (-4, 4): large differences are occlusions, whose size tells nothing."""
+    return 4 * F.softsign(difference / 16)
+
+
+def local_mean(planes: Tensor) -> Tensor:
+    padded = F.pad(planes, (1, 1, 1, 1), "replicate")
+    rows = padded[..., :-2, :] + padded[..., 1:-1, :] + padded[..., 2:, :]
+    return (rows[..., :-2] + rows[..., 1:-1] + rows[..., 2:]) / 9
+
+
+def bicubic(planes: Tensor) -> Tensor:
+    return F.interpolate(planes, scale_factor=2, mode="bicubic")
+
+
+def warp(plane: Tensor, flow: Tensor) -> Tensor:
+    """Sample a plane, (B, 1, H, W), bicubically along a flow, (B, 2, h, w), that is given on a coarser grid."""
+    height, width = plane.shape[2:]
+    right, down = F.interpolate(flow, (height, width), mode="bilinear").unbind(1)
+    columns, rows = (torch.arange(size, device=plane.device) + 0.5 for size in (width, height))
+    places = columns / width + right / flow.shape[3], rows[:, None] / height + down / flow.shape[2]
+    return F.grid_sample(plane, 2 * torch.stack(places, -1) - 1, "bicubic", "border", align_corners=False)
