@@ -11,7 +11,9 @@ from torch import Tensor
 
 from image_core.autoencoder import LiteAutoencoder
 from image_core.bundle import Bundle, BundleConfig, save_config
+from image_core.compact.network import CompactNetwork
 from image_core.errors import OutputError, RecipeError
+from image_core.models.compact import write_compact
 from image_core.models.official import import_official
 from image_core.models.official_layout import OfficialWeights, write_official
 from image_core.models.write_bundle import write_bundle
@@ -24,6 +26,7 @@ from train.state import averaged, load_partial, read_run
 LITE_SUMMARY = (
     "Small, faithful and quick; runs anywhere and invents no texture. For the full model: osediff models pull sd21."
 )
+COMPACT_SUMMARY = "A compact network for factors up to 3; one pass, not a diffusion step."
 SD21_SUMMARY = "OSEDiff, trained with this program: invents plausible detail; wants a GPU."
 PATHS = (
     ("data", "folder"),
@@ -48,6 +51,10 @@ def export_run(run: Path, recipe: Recipe, out: Path, commit: str = "", card: Map
     content = read_run(run)
     weights = averaged(content)
     facts = provenance(recipe, content, commit) | dict(card or {})
+    if recipe.model == "compact":
+        network = CompactNetwork(recipe.compact)
+        network.load_state_dict({key.removeprefix("network."): value for key, value in weights.items()})
+        return write_compact(out, network, recipe.name, LITE_LICENCE, {"summary": COMPACT_SUMMARY, **facts}).path
     if recipe.model == "lite":
         return _lite_bundle(recipe, weights, out, facts).path
     official = official_weights(weights)
@@ -64,8 +71,10 @@ def check_export(recipe: Recipe, out: Path) -> None:
     """
     if recipe.stage == "prior":
         raise RecipeError(f"{recipe.name}: the stage 'prior' trains no generator; its result is used as start.prior")
-    if recipe.model == "lite" and out.suffix == ".pkl":
-        raise RecipeError(f"{out}: the published layout is of the full model; export the lite one as a bundle")
+    if recipe.model != "sd21" and out.suffix == ".pkl":
+        raise RecipeError(
+            f"{out}: the published layout is of the full model; export the {recipe.model} one as a bundle"
+        )
     if out.exists():
         raise OutputError(f"{out}: exists already; remove it or choose another name")
     if not out.absolute().parent.is_dir():
@@ -92,6 +101,7 @@ def provenance(recipe: Recipe, content: Mapping[str, Any], commit: str) -> dict[
     settings = dataclasses.asdict(recipe)
     for section, key in PATHS:
         settings[section][key] = Path(settings[section][key]).name
+    settings["data"]["shots"] |= {"folder": "", "fonts": Path(recipe.data.shots.fonts).name}
     settings["data"]["lists"] = [Path(name).name for name in recipe.data.lists]
     return {
         "data": recipe.data.licence,

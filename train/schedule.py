@@ -23,10 +23,12 @@ def alpha_bar(timestep: int) -> float:
 
 
 def learning_rate_share(step: int, config: LoopConfig) -> float:
-    """Return the share of the learning rate at `step`: up in a line, then constant, or down along a cosine to 1 %."""
+    """Return the share of the learning rate at `step`: up in a line, then constant, or down to 1 %."""
     if step < config.warmup_steps:
         return (step + 1) / config.warmup_steps
     if config.schedule == "constant":
         return 1.0
     done = (step - config.warmup_steps) / max(1, config.steps - config.warmup_steps)
+    if config.schedule == "linear":
+        return 1 - 0.99 * done
     return 0.01 + 0.99 * 0.5 * (1 + math.cos(math.pi * done))

@@ -11,6 +11,7 @@ from image_core.models.base import load_unet
 from image_core.perceptual import load_lpips
 from image_core.storage.tensors import read_safetensors
 from train.batch import Batch
+from train.compact_stage import CompactStage
 from train.data.samples import training_images
 from train.generator_stage import GeneratorStage, Parts
 from train.losses.discriminator import PatchDiscriminator
@@ -53,6 +54,8 @@ def build_stage(recipe: Recipe, device: torch.device) -> Stage:
 
     Raises CheckpointError for unusable weights, RecipeError for unusable images or runs, before any work is done.
     """
+    if recipe.model == "compact":
+        return CompactStage(recipe, device, load_perceptual(recipe.loss).to(device) if recipe.loss.lpips else None)
     if recipe.model == "sd21":
         return GeneratorStage(recipe, _sd21_parts(recipe, device))
     if recipe.stage == "prior":

@@ -13,6 +13,7 @@ from torch.distributed.checkpoint.state_dict import StateDictOptions, get_state_
 
 from image_core.errors import OutputError, RecipeError
 from image_core.storage.files import replacing
+from train.muon import Muon
 from train.settings.loop import LoopConfig
 from train.settings.model import StartConfig
 from train.settings.read import build
@@ -21,7 +22,10 @@ from train.settings.recipe import Recipe
 RUN_FORMAT = 1
 FREE = {
     "name",
-    *(f"data.{name}" for name in ("folder", "latent", "licence", "workers", "pool.folder")),
+    *(
+        f"data.{name}"
+        for name in ("folder", "latent", "licence", "workers", "pool.folder", "shots.folder", "shots.fonts")
+    ),
     *(f"loop.{name}" for name in ("batch", "accumulate", "device", "keep")),
     *(f"loop.{name}_every" for name in ("log", "checkpoint", "sample", "validate")),
 }
@@ -29,7 +33,7 @@ FREE = {
 
 
 class TrainState:
-    """Hold the modules that learn, an AdamW for each, the average of the first, and the step.
+    """Hold the modules that learn, an optimizer for each, the average of the first, and the step.
 
     items_per_step: over all passes and processes; with the step it says where in the data the run is.
 
@@ -40,8 +44,9 @@ class TrainState:
         self, modules: dict[str, nn.Module], rates: dict[str, float], config: LoopConfig, items_per_step: int
     ) -> None:
         self.modules, self.items_per_step, self.step = modules, items_per_step, 0
+        optimizer = Muon if config.optimizer == "muon" else torch.optim.AdamW
         self.optimizers: dict[str, torch.optim.Optimizer] = {
-            name: torch.optim.AdamW(trainable(module).values(), rates[name], weight_decay=config.weight_decay)
+            name: optimizer(trainable(module).values(), rates[name], weight_decay=config.weight_decay)
             for name, module in modules.items()
         }
         self.ema = config.ema

@@ -11,11 +11,14 @@ from train.data.files import find_sources
 from train.data.pool import HIGH_PX
 from train.data.pool_samples import PoolSamples
 from train.data.samples import HOLDOUT_SEED, Sample, middles, open_samples
+from train.data.shots.samples import ShotSamples, held_out_shots
 from train.settings.data import DataConfig
 
 
 def open_material(data: DataConfig, seed: int, length: int) -> Dataset[Sample[str]]:
     """Open the samples of all but what is held out. Raises RecipeError for empty folders, lists and pools."""
+    if data.shots.count:
+        return ShotSamples(data, seed, length)
     return PoolSamples(data, seed, length) if data.pool.shards else open_samples(data, seed, length)
 
 
@@ -24,6 +27,8 @@ def held_out(data: DataConfig) -> list[tuple[Tensor, Tensor]]:
 
     With a pool, its kinds of damage take turns by their probabilities. Raises RecipeError when nothing can be used.
     """
+    if data.shots.count:
+        return held_out_shots(data)
     if not data.pool.shards or not data.holdout:
         return samples.held_out(data)
     pairs = []

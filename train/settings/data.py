@@ -1,4 +1,4 @@
-"""Define the tables [data] and [data.pool] of a recipe: good images, and how they are degraded."""
+"""Define the tables [data], [data.pool] and [data.shots] of a recipe: good images, and how they are degraded."""
 
 from dataclasses import dataclass, field
 
@@ -81,6 +81,21 @@ POOL_CHANCES = (
 
 
 @dataclass(frozen=True)
+class ShotsConfig:
+    """Define the shots that the compact network learns from (train/data/shots).
+
+    count: number of different shots; each takes 2 MB in `folder`, which is the user's cache if empty.
+    holdout: names of videos that are kept for validation. fonts: folder of TrueType fonts for drawn text.
+    """
+
+    count: int = 0
+    folder: str = ""
+    holdout: tuple[str, ...] = ()
+    fonts: str = ""
+    seed: int = 0
+
+
+@dataclass(frozen=True)
 class DataConfig:
     """Define where good images and videos are, and how they are degraded.
 
@@ -116,6 +131,7 @@ class DataConfig:
     most_bad: int = 20
     workers: int = 1
     cache_mb: int = 512
+    shots: ShotsConfig = ShotsConfig()
 
     def __post_init__(self) -> None:
         chances = {"clip_share": self.clip_share, "drawn": self.drawn, "codec": self.codec} | {

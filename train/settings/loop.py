@@ -10,8 +10,9 @@ from image_core.errors import RecipeError
 class LoopConfig:
     """Define the loop: batch, optimiser, schedule, checkpoints.
 
-    batch: items per process and pass; accumulate: passes per step. schedule: "constant" or "cosine", after a
-    linear warm-up. precision: "float32" or "bf16" (float16 is left out: the one step multiplies its rounding by 14.65).
+    batch: items per process and pass; accumulate: passes per step. schedule: "constant", "cosine" or "linear", after a
+    linear warm-up. optimizer: "adamw", or "muon" for the weights of hidden layers.
+    precision: "float32" or "bf16" (float16 is left out: the one step multiplies its rounding by 14.65).
 
     device: "auto" or "cpu". ema: share of the average kept at each step; 0 keeps no average. keep: the last so many
     checkpoints. *_every: in steps; 0 is never.
@@ -21,7 +22,7 @@ class LoopConfig:
     batch: int = 4
     accumulate: int = 1
     learning_rate: float = 5e-5
-    schedule: Literal["constant", "cosine"] = "constant"
+    schedule: Literal["constant", "cosine", "linear"] = "constant"
     warmup_steps: int = 0
     weight_decay: float = 1e-2
     clip_norm: float = 1.0
@@ -34,6 +35,7 @@ class LoopConfig:
     log_every: int = 50
     sample_every: int = 0
     validate_every: int = 0
+    optimizer: Literal["adamw", "muon"] = "adamw"
 
     def __post_init__(self) -> None:
         for name in ("steps", "batch", "accumulate", "checkpoint_every", "keep", "log_every"):

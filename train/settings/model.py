@@ -37,7 +37,7 @@ class Sd21Config:
 class StartConfig:
     """Name the weights to start from besides the base.
 
-    generator: what is trained on: a training run (folder or checkpoint), for the lite model also a bundle (name or
+    generator: what is trained on: a training run (folder or checkpoint), for lite and compact also a bundle (name or
     folder), for sd21 also weights in the published layout (osediff.pkl). prior: run of the stage "prior", for the lite
     model: the frozen base of VSD, and where the UNet starts unless `generator` brings a trained one.
     """

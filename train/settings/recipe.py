@@ -1,13 +1,37 @@
 """Define a recipe as a whole, and refuse settings that contradict each other or do nothing."""
 
-from dataclasses import dataclass, field
+from dataclasses import astuple, dataclass, field, fields
 from typing import Literal
 
+from image_core.compact.shape import CompactShape
 from image_core.errors import RecipeError
-from train.settings.data import DataConfig
+from train.settings.data import DataConfig, ShotsConfig
 from train.settings.loop import LoopConfig
 from train.settings.losses import LossConfig, VsdConfig
 from train.settings.model import LiteShape, Sd21Config, StartConfig
+
+MAX_COMPACT_CROP_PX = 256
+COMPACT_KEYS = {
+    "start": ("generator",),
+    "lite": (),
+    "sd21": (),
+    "vsd": (),
+    "loss": ("lpips", "lpips_network", "lpips_backbone", "warp", "stipple", "beads", "contours"),
+    "data": (
+        "folder",
+        "lists",
+        "clips",
+        "clip_share",
+        "drawn",
+        "frames",
+        "holdout",
+        "crop_px",
+        "licence",
+        "workers",
+        "shots",
+    ),
+}
+"""The keys that the compact model reads, of the tables that it does not read whole."""
 
 
 @dataclass(frozen=True)
@@ -18,7 +42,7 @@ class Recipe:
     """
 
     name: str = "lite"
-    model: Literal["lite", "sd21"] = "lite"
+    model: Literal["lite", "sd21", "compact"] = "lite"
     stage: Literal["generator", "autoencoder", "prior"] = "generator"
     start: StartConfig = field(default_factory=StartConfig)
     lite: LiteShape = field(default_factory=LiteShape)
@@ -27,10 +51,32 @@ class Recipe:
     loss: LossConfig = field(default_factory=LossConfig)
     vsd: VsdConfig = field(default_factory=VsdConfig)
     loop: LoopConfig = field(default_factory=LoopConfig)
+    compact: CompactShape = field(default_factory=CompactShape)
 
     def __post_init__(self) -> None:
+        if self.model == "compact":
+            self._check_compact()
+        elif self.compact != CompactShape() or self.data.shots != ShotsConfig():
+            raise RecipeError("[compact] and [data.shots] do nothing here; say model = 'compact' or remove them")
         self._check_model()
         self._check_losses()
+
+    def _check_compact(self) -> None:
+        for name, used in COMPACT_KEYS.items():
+            table = getattr(self, name)
+            for key in (key.name for key in fields(table) if key.name not in used):
+                if getattr(table, key) != getattr(type(table)(), key):
+                    raise RecipeError(f"{name}.{key} does nothing in a recipe of the compact model; remove it")
+        if self.stage != "generator":
+            raise RecipeError(f"stage {self.stage!r} is of the lite model; the compact model has one stage")
+        if self.data.shots.count < 1:
+            raise RecipeError("the compact model learns from shots: set data.shots.count, such as 4000")
+        if self.data.crop_px > MAX_COMPACT_CROP_PX:
+            raise RecipeError(f"data.crop_px is {self.data.crop_px}; shots are {MAX_COMPACT_CROP_PX} px high")
+        if self.loop.precision != "float32":
+            raise RecipeError("the compact model computes in code values, which need loop.precision = 'float32'")
+        if min(self.compact.width, self.compact.coarse_width) < 1 or min(astuple(self.compact)) < 0:
+            raise RecipeError(f"[compact]: widths must be at least 1 and blocks at least 0, got {self.compact}")
 
     def _check_model(self) -> None:
         if self.model == "sd21" and self.stage != "generator":

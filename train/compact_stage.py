@@ -1,0 +1,125 @@
+"""Train the compact network on sequences of frames, with backpropagation through time."""
+
+from pathlib import Path
+
+import torch
+from torch import Tensor, nn
+from torch.nn import functional as F
+
+from image_core.bundle import COMPACT
+from image_core.compact.network import CompactNetwork
+from image_core.compact.step import bicubic, double, warp
+from image_core.errors import RecipeError
+from image_core.models.catalogue import find_model
+from image_core.models.compact import read_compact
+from train.batch import Batch
+from train.data.shots.samples import unpack_high, unpack_low
+from train.losses.artifacts import beads, stipple
+from train.losses.contours import crookedness
+from train.networks.on_kernel import on_kernel
+from train.settings.recipe import Recipe
+from train.state import averaged, find_checkpoint, load_partial, read_run
+from train.validation import SHOWN, Validation
+
+ERROR_FLOOR = 2.0
+"""Squared code values that are added to an error before its logarithm, so that flat crops do not prevail."""
+
+CHROMA_WEIGHT, MARGIN_PX = 0.25, 2
+
+
+class Unrolled(nn.Module):
+    """Run the network over sequences, each frame with the output for the previous one."""
+
+    def __init__(self, network: CompactNetwork, device: torch.device) -> None:
+        super().__init__()
+        self.network = network.to(device, memory_format=torch.channels_last)  # type: ignore[call-overload]
+        self.warp = on_kernel(network) if device.type == "cpu" else warp
+
+    def forward(self, low: Tensor) -> tuple[Tensor, Tensor]:
+        """Return luma and chroma, (B, T, C, H, W), for packed frames, (B, T + 1, 9, h, w)."""
+        luma, chroma, flow, visible = unpack_low(low)
+        outputs: list[tuple[Tensor, Tensor]] = []
+        for time in range(low.shape[1] - 1):
+            previous = self.warp(outputs[-1][0], flow[:, time]) if outputs else None
+            following = self.warp(luma[:, time + 1], -flow[:, time + 1]).where(visible[:, time + 1], luma[:, time])
+            outputs.append(double(self.network, luma[:, time], chroma[:, time], previous, following))
+        lumas, chromas = zip(*outputs, strict=True)
+        return torch.stack(lumas, 1), torch.stack(chromas, 1)
+
+
+class CompactStage:
+    """Minimize the logarithm of each sequence's squared error, so that every shot counts by its decibels."""
+
+    def __init__(self, recipe: Recipe, device: torch.device, lpips: nn.Module | None) -> None:
+        unrolled = Unrolled(CompactNetwork(recipe.compact), device)
+        if start := recipe.start.generator:
+            load_partial(unrolled, start_weights(start), start)
+        self.modules: dict[str, nn.Module] = {"network": unrolled}
+        self.learning_rates = {"network": recipe.loop.learning_rate}
+        self.weights, self.lpips, self.warp = recipe.loss, lpips, unrolled.warp
+
+    def losses(self, turn: str, batch: Batch) -> dict[str, Tensor]:
+        low, weights = batch.low.unflatten(0, (-1, batch.frames)), self.weights
+        luma, chroma = self.modules[turn](low)
+        true_luma, true_chroma = unpack_high(batch.high.unflatten(0, luma.shape[:2]))
+        error = luma - true_luma
+        losses = {"luma": log_power(error), "chroma": CHROMA_WEIGHT * log_power(chroma - true_chroma)}
+        if weights.warp:  # flicker: how the error changes along the optical flow
+            before = self.warp(error[:, :-1].flatten(0, 1), unpack_low(low[:, 1:-1])[2].flatten(0, 1))
+            losses["warp"] = weights.warp * log_power(error[:, 1:] - before.unflatten(0, (len(low), -1)))
+        # the perceptual losses cost more than the network: they see one frame of each sequence
+        chosen = torch.arange(len(low)), batch.draws.integers("perceptual frame", 0, luma.shape[1])
+        image, target = (as_image(frames[chosen]) for frames in (luma, true_luma))
+        if self.lpips is not None:
+            losses["lpips"] = weights.lpips * self.lpips(image, target).mean()
+        for name, loss in (("stipple", stipple), ("beads", beads), ("contours", crookedness)):
+            if weight := getattr(weights, name):
+                losses[name] = weight * loss(image, target)
+        return losses
+
+    @torch.no_grad()
+    def scores(self, validation: Validation) -> dict[str, float]:
+        """Return the mean and median gain in PSNR over bicubic, in dB."""
+        gains = []
+        for low, high in validation.pairs:
+            low, high = low.to(validation.device), high.to(validation.device)
+            planes = zip(self.modules["network"](low[None]), unpack_low(low[:-1]), unpack_high(high), strict=False)
+            gains.append([gain_db(output[0], bicubic(source), truth) for output, source, truth in planes])
+        luma, chroma = torch.tensor(gains).T
+        scores = {"luma_db": luma.mean(), "median_luma_db": luma.median(), "chroma_db": chroma.mean()}
+        return {f"held_out/{name}": float(value) for name, value in scores.items()}
+
+    @torch.no_grad()
+    def samples(self, validation: Validation) -> list[list[Tensor]]:
+        """Return the luma of the last frame of some shots."""
+        rows = []
+        for low, high in validation.pairs[:SHOWN]:
+            output = self.modules["network"](low[None].to(validation.device))[0][0].cpu()
+            lumas = bicubic(unpack_low(low[:-1])[0]), output, unpack_high(high)[0]
+            rows.append([as_image(luma)[-1] for luma in lumas])
+        return rows
+
+
+def start_weights(name: str) -> dict[str, Tensor]:
+    """Return the weights of a training run or a model. Raises RecipeError for a model of another kind."""
+    if find_checkpoint(Path(name)) or Path(name).suffix == ".pt":
+        return averaged(read_run(Path(name)))
+    bundle = find_model(name)
+    if bundle.config.autoencoder != COMPACT:
+        raise RecipeError(f"start.generator: {name} is not a compact model, such as lite-x2")
+    return {f"network.{key}": value for key, value in read_compact(bundle).state_dict().items()}
+
+
+def as_image(luma: Tensor) -> Tensor:
+    """Return luma of limited range as grey RGB in [-1, 1]."""
+    return ((luma - 125.5) / 109.5).expand(-1, 3, -1, -1)
+
+
+def log_power(errors: Tensor) -> Tensor:
+    inner = errors[..., MARGIN_PX:-MARGIN_PX, MARGIN_PX:-MARGIN_PX]
+    return (inner.square().flatten(1).mean(1) + ERROR_FLOOR).log().mean()
+
+
+def gain_db(output: Tensor, baseline: Tensor, truth: Tensor) -> float:
+    before, after = (F.mse_loss(planes, truth) + 1 / 12 for planes in (baseline, output))  # as after rounding
+    return float(10 * (before / after).log10())

@@ -1,0 +1,91 @@
+"""Halve a shot and pass it through real encoders, in YUV 4:2:0 with centred chroma throughout."""
+
+import os
+from concurrent.futures import ThreadPoolExecutor
+from fractions import Fraction
+
+import cv2
+import numpy as np
+from av.video.codeccontext import VideoCodecContext
+from av.video.frame import VideoFrame
+from numpy.random import Generator
+from numpy.typing import NDArray
+
+from train.data.encoders import DECODERS, decode, encoder_options
+
+Yuv420 = NDArray[np.uint8]
+"""(T, 3 H / 2, W): the planes of each frame one after the other, as FFmpeg stores them."""
+
+AV1 = "libsvtav1"
+CODECS = {"libx264": 0.56, "libx265": 0.15, "mpeg2video": 0.13, "libvpx-vp9": 0.08, AV1: 0.05, "mpeg4": 0.03}
+QUALITY = {
+    "libx264": (12, 23, 36),
+    "libx265": (15, 25, 36),
+    "mpeg2video": (2, 4, 12),
+    "mpeg4": (2, 4, 12),
+    "libvpx-vp9": (15, 34, 52),
+    AV1: (18, 36, 55),
+}
+"""Best, most frequent and worst CRF or quantizer."""
+
+FILTERS = {"BICUBIC": 0.66, "LANCZOS": 0.16, "AREA": 0.12, "BILINEAR": 0.06}
+
+
+def subsampled(frames: NDArray[np.uint8]) -> Yuv420:
+    """Convert (T, H, W, 3) YUV to 4:2:0."""
+    count, height, width = frames.shape[:3]
+    halves = np.stack([cv2.resize(frame, (width // 2, height // 2), interpolation=cv2.INTER_AREA) for frame in frames])
+    chroma = halves[..., 1:].transpose(0, 3, 1, 2).reshape(count, height // 2, width)
+    return np.concatenate([frames[..., 0], chroma], axis=1)
+
+
+def degraded(high: Yuv420, rng: Generator) -> Yuv420:
+    """Return a shot at half its size: clean, encoded once, or encoded twice."""
+    low = halved(high, pick(FILTERS, rng))
+    for _ in range(rng.choice(3, p=[0.09, 0.82, 0.09])):
+        codec = pick(CODECS, rng)
+        with ThreadPoolExecutor(1) as thread:  # SVT-AV1 gives the thread that opens it real-time priority, if it may
+            low = thread.submit(transcoded, low, codec, draw_options(codec, rng)).result()
+    return low
+
+
+def halved(high: Yuv420, interpolation: str) -> Yuv420:
+    size = {"width": high.shape[2] // 2, "height": high.shape[1] // 3}
+    frames = (VideoFrame.from_ndarray(frame, "yuv420p") for frame in high)
+    return np.stack([frame.to_ndarray(**size, interpolation=interpolation) for frame in frames])  # type: ignore[arg-type]
+
+
+def pick(chances: dict[str, float], rng: Generator) -> str:
+    return str(rng.choice(list(chances), p=list(chances.values())))
+
+
+def draw_options(codec: str, rng: Generator) -> dict[str, str]:
+    """Draw a quality and a preset, as FFmpeg's options."""
+    quality = round(rng.triangular(*QUALITY[codec]))
+    if codec == AV1:
+        return {"crf": str(quality), "preset": "8", "svtav1-params": "lp=1"}
+    preset = pick({"medium": 0.65, "veryfast": 0.27, "ultrafast": 0.08}, rng)
+    options = encoder_options(codec, quality, preset)
+    if codec == "libvpx-vp9":
+        options |= {"deadline": "good", "cpu-used": "4", "lag-in-frames": "16"}
+    if codec.startswith("mpeg"):
+        options["bf"] = str(rng.choice([0, 2]))
+    return options
+
+
+def transcoded(shot: Yuv420, codec: str, options: dict[str, str]) -> Yuv420:
+    """Encode and decode a shot."""
+    os.environ.setdefault("SVT_LOG", "0")  # it writes to the terminal past FFmpeg's log
+    encoder = VideoCodecContext.create(codec, "w")
+    assert isinstance(encoder, VideoCodecContext)
+    encoder.height, encoder.width, encoder.pix_fmt = shot.shape[1] * 2 // 3, shot.shape[2], "yuv420p"
+    encoder.time_base, encoder.framerate, encoder.thread_count = Fraction(1, 25), Fraction(25), 1
+    encoder.options = options
+    packets = []
+    for number, planes in enumerate(shot):
+        frame = VideoFrame.from_ndarray(planes, "yuv420p")
+        frame.pts, frame.time_base = number, encoder.time_base
+        packets += encoder.encode(frame)
+    frames = decode("libdav1d" if codec == AV1 else DECODERS[codec], packets + encoder.encode(None))
+    assert len(frames) == len(shot)
+    return np.stack([frame.to_ndarray() for frame in frames])  # type: ignore[return-value]

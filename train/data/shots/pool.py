@@ -1,0 +1,100 @@
+"""Make each shot when it is first needed, from its number and a seed alone, and keep it in a cache folder."""
+
+import hashlib
+import json
+from itertools import pairwise
+from pathlib import Path
+from typing import NamedTuple
+
+import numpy as np
+import platformdirs
+from numpy.random import Generator
+from numpy.typing import NDArray
+
+from image_core.errors import RecipeError
+from image_core.storage.files import replacing
+from osediff_video.temporal.coarse_flow import coarse_flow, flow_image
+from train.data.files import Sources, find_sources, list_files, read_training_image
+from train.data.shots import scenes
+from train.data.shots.compression import Yuv420, degraded, subsampled
+from train.data.shots.footage import Frames, cut_shot, draw_weights, reduced, resized
+from train.data.shots.graphics import graphic
+from train.data.shots.scenes import FRAMES, HEIGHT, WIDTH
+from train.settings.data import DataConfig
+
+LAYOUT = np.dtype(
+    [
+        ("high", np.uint8, (FRAMES, HEIGHT * 3 // 2, WIDTH)),
+        ("low", np.uint8, (FRAMES, HEIGHT * 3 // 4, WIDTH // 2)),
+        ("flow", np.float16, (FRAMES, 2, HEIGHT // 4, WIDTH // 4)),
+    ]
+)
+
+
+class Shot(NamedTuple):
+    """Hold the ground truth, its degraded half, and the optical flow from each degraded frame to the previous one."""
+
+    high: Yuv420
+    low: Yuv420
+    flow: NDArray[np.float16]
+
+
+class ShotPool:
+    """Provide the shots of the training material, or of what is held out. Raises RecipeError for missing material."""
+
+    def __init__(self, data: DataConfig, held_out: bool = False) -> None:
+        self.data, self.sources = data, split_sources(data)[held_out]
+        self.weights = draw_weights(self.sources.videos)
+        fonts = data.shots.fonts
+        self.fonts = list_files(Path(fonts), (".otf", ".ttf"), "fonts", "data.shots.fonts") if fonts else []
+        self.seed = (0, 1) if held_out else (data.shots.seed, 0)
+        self.cache = Path(data.shots.folder or platformdirs.user_cache_path("osediff-video") / "shots")
+        files = [(path.name, path.stat().st_size) for path in (*self.sources.images, *self.sources.videos, *self.fonts)]
+        identity = json.dumps([self.seed, data.clip_share, data.drawn, files])
+        self.folder = self.cache / hashlib.sha256(identity.encode()).hexdigest()[:12]
+
+    def __getitem__(self, number: int) -> Shot:
+        path = self.folder / f"{number:06d}.bin"
+        if not path.is_file():
+            shot = self.make(np.random.default_rng((*self.seed, number)))
+            self.folder.mkdir(parents=True, exist_ok=True)
+            with replacing(path) as part:
+                np.array(tuple(shot), LAYOUT).tofile(part)
+        stored = np.memmap(path, LAYOUT, "r")[0]
+        return Shot(stored["high"], stored["low"], stored["flow"])
+
+    def make(self, rng: Generator) -> Shot:
+        high = subsampled(scenes.with_events(self.scene(rng), self.fonts, rng))
+        low = degraded(high, rng)
+        images = [flow_image(frame[: HEIGHT // 2]) for frame in low]
+        flows = [coarse_flow(current, previous) for previous, current in pairwise(images)]
+        return Shot(high, low, np.stack([np.zeros_like(flows[0]), *flows]).astype(np.float16))
+
+    def scene(self, rng: Generator) -> Frames:
+        """Return a piece of a video, or an animated photograph or drawing."""
+        kind, videos = rng.random(), self.sources.videos
+        if videos and self.data.drawn <= kind < self.data.drawn + self.data.clip_share:
+            video = videos[rng.choice(len(videos), p=self.weights)]
+            return cut_shot(reduced(video, self.cache / "videos"), FRAMES, HEIGHT, WIDTH, rng)
+        frames = self.animated(kind < self.data.drawn, rng)
+        if rng.random() < 0.3:
+            frames = scenes.with_foreground(frames, self.animated(kind < self.data.drawn, rng), rng)
+        return frames
+
+    def animated(self, drawn: bool, rng: Generator) -> Frames:
+        photo = read_training_image(self.sources.images[rng.integers(len(self.sources.images))])
+        if drawn:
+            return scenes.filmed(scenes.to_yuv(graphic(photo, self.fonts, rng)), rng, still=0.35)
+        scale = rng.uniform(0.6, 1.0)  # also hides the photograph's own JPEG artifacts
+        image = scenes.to_yuv(photo, full_range=rng.random() < 0.2)
+        return scenes.filmed(resized(image, *(round(side * scale) for side in photo.shape[:2])), rng)
+
+
+def split_sources(data: DataConfig) -> tuple[Sources, Sources]:
+    """Return the files to train on, and those held out. Raises RecipeError."""
+    training, held_out = find_sources(data)
+    if not training.images:
+        raise RecipeError("the compact network needs photographs: set data.folder or data.lists")
+    videos = [video for video in training.videos if video.name in data.shots.holdout]
+    kept = [video for video in training.videos if video not in videos]
+    return Sources(training.images, kept), Sources(held_out.images, videos)

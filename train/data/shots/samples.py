@@ -1,0 +1,132 @@
+"""Cut training samples from shots: crops that follow the motion, mirrored, transposed and recoloured."""
+
+import numpy as np
+import torch
+from numpy.random import Generator
+from numpy.typing import NDArray
+from torch import Tensor
+from torch.nn import functional as F
+from torch.utils.data import Dataset
+
+from train.data.samples import Sample
+from train.data.shots.compression import Yuv420
+from train.data.shots.pool import Shot, ShotPool
+from train.data.shots.scenes import FRAMES, HEIGHT, WIDTH
+from train.settings.data import DataConfig
+
+HELD_OUT_SHOTS = 64
+
+
+class ShotSamples(Dataset[Sample[str]]):
+    """Provide `length` samples, each a function of the seed and its number. Raises RecipeError.
+
+    A sample lies on half the source's grid; `unpack` names its channels. low: (T + 1, 9, h, w), since the last frame
+    looks ahead too. high: (T, 24, h, w).
+    """
+
+    def __init__(self, data: DataConfig, seed: int, length: int) -> None:
+        self.pool, self.data, self.seed, self.length = ShotPool(data), data, seed, length
+
+    def __len__(self) -> int:
+        return self.length
+
+    def __getitem__(self, number: int) -> Sample[str]:
+        rng = np.random.default_rng((self.seed, number))
+        shot = self.pool[int(rng.integers(self.data.shots.count))]
+        times = draw_times(self.data.frames + 1, rng)
+        low, high, flow = tracked_crop(shot, times, self.data.crop_px // 4, rng)
+        visible = rng.random(len(times)) > np.where(np.arange(len(times)) == 1, 0.45, 0.05)  # images have no next frame
+        return Sample(*pack(*augmented(low, high, flow, rng), torch.from_numpy(visible)), "")
+
+
+def held_out_shots(data: DataConfig) -> list[tuple[Tensor, Tensor]]:
+    """Return low and high of whole shots of the held-out photographs and videos."""
+    pool, visible = ShotPool(data, held_out=True), torch.ones(FRAMES, dtype=torch.bool)
+    shots = (pool[number] for number in range(min(HELD_OUT_SHOTS, data.shots.count)))
+    return [
+        pack(tensors(*planes(shot.low)), tensors(*planes(shot.high)), torch.tensor(shot.flow).float(), visible)
+        for shot in shots
+    ]
+
+
+def draw_times(count: int, rng: Generator) -> NDArray[np.int64]:
+    """Draw consecutive frame numbers. More than a shot has run back and forth."""
+    first = rng.integers(max(1, FRAMES - count + 1))
+    return FRAMES - 1 - np.abs((first + np.arange(count)) % (2 * FRAMES - 2) - (FRAMES - 1))
+
+
+def planes(frames: Yuv420) -> tuple[NDArray[np.uint8], NDArray[np.uint8]]:
+    """Return views of luma, (T, 1, H, W), and chroma, (T, 2, H / 2, W / 2)."""
+    count, height, width = len(frames), frames.shape[1] * 2 // 3, frames.shape[2]
+    return frames[:, None, :height], frames[:, height:].reshape(count, 2, height // 2, width // 2)
+
+
+def tensors(*arrays: NDArray[np.generic]) -> list[Tensor]:
+    return [torch.from_numpy(array.astype(np.float32)) for array in arrays]
+
+
+def tracked_crop(
+    shot: Shot, times: NDArray[np.int64], side: int, rng: Generator
+) -> tuple[list[Tensor], list[Tensor], Tensor]:
+    """Return the planes of low and high, and the flow, in a square of `side` cells that moves with its content.
+
+    A fixed crop would lose most of the previous frame in a fast pan, which a whole frame does not.
+    """
+    limit = np.array([WIDTH // 4 - side, HEIGHT // 4 - side])
+    grid = 2 if rng.random() < 0.85 else 1  # a codec's blocks are aligned with the coarse level, unless it was cropped
+    sources = (*planes(shot.low), *planes(shot.high))
+
+    def cut(array: NDArray[np.generic], corner: NDArray[np.int64]) -> NDArray[np.generic]:
+        scale = array.shape[-1] * 4 // WIDTH
+        left, top = corner * scale
+        return array[:, top : top + side * scale, left : left + side * scale]
+
+    candidates = rng.integers(0, limit + 1, (rng.integers(1, 3), 2))
+    place = max(candidates, key=lambda corner: np.diff(cut(sources[0][times[0]], corner).astype(np.int16)).std())
+    crops, corner = [], place // grid * grid
+    for before, time in zip((times[0], *times), times, strict=False):
+        field, sign = shot.flow[max(before, time)], int(time - before)
+        place = (place - sign * cut(field, corner)[:, ::3, ::3].astype(np.float32).mean((1, 2))).clip(0, limit)
+        last, corner = corner, place.astype(int) // grid * grid
+        flow = sign * cut(field, corner).astype(np.float32) + (corner - last)[:, None, None]
+        crops.append((*(cut(source[time], corner) for source in sources), flow))
+    stacks = tensors(*map(np.stack, zip(*crops, strict=True)))
+    return stacks[:2], stacks[2:4], stacks[4]
+
+
+def augmented(
+    low: list[Tensor], high: list[Tensor], flow: Tensor, rng: Generator
+) -> tuple[list[Tensor], list[Tensor], Tensor]:
+    """Mirror, transpose, change the hue and invert, each by chance. All of them commute with an encoder, nearly."""
+    images = [*low, *high]
+    for axis, signs in ((3, [-1, 1]), (2, [1, -1])):
+        if rng.random() < 0.5:
+            images, flow = [image.flip(axis) for image in images], flow.flip(axis) * torch.tensor(signs).view(2, 1, 1)
+    if rng.random() < 0.3:
+        images, flow = [image.mT for image in images], flow.mT.flip(1)
+    if rng.random() < 0.2:
+        images[1::2] = [chroma.flip(1) for chroma in images[1::2]]
+    if rng.random() < 0.15:
+        images[1::2] = [256 - chroma for chroma in images[1::2]]
+    if rng.random() < 0.08:
+        images[::2] = [255 - luma for luma in images[::2]]
+    return images[:2], images[2:], flow
+
+
+def pack(low: list[Tensor], high: list[Tensor], flow: Tensor, visible: Tensor) -> tuple[Tensor, Tensor]:
+    """Put everything on one grid. visible: whether the frame before may look ahead to this one, (T + 1,)."""
+    flags = visible.view(-1, 1, 1, 1).expand_as(flow[:, :1])
+    packed = torch.cat([F.pixel_unshuffle(low[0], 2), low[1], flow, flags], 1)
+    return packed, torch.cat([F.pixel_unshuffle(high[0][:-1], 4), F.pixel_unshuffle(high[1][:-1], 2)], 1)
+
+
+def unpack_low(low: Tensor) -> tuple[Tensor, Tensor, Tensor, Tensor]:
+    """Return luma, chroma, the flow to the previous frame, and `visible` as (..., 1, 1, 1)."""
+    luma, chroma, flow, visible = low.split([4, 2, 2, 1], -3)
+    return F.pixel_shuffle(luma, 2), chroma, flow, visible[..., :1, :1] > 0
+
+
+def unpack_high(high: Tensor) -> tuple[Tensor, Tensor]:
+    """Return luma and chroma of the ground truth."""
+    luma, chroma = high.split([16, 8], -3)
+    return F.pixel_shuffle(luma, 4), F.pixel_shuffle(chroma, 2)

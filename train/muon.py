@@ -1,0 +1,49 @@
+"""Optimize with Muon (Jordan et al. 2024, https://kellerjordan.github.io/posts/muon/).
+
+torch.optim.Muon takes matrices only, and iterates in bfloat16, which most CPUs emulate slowly.
+"""
+
+from collections.abc import Iterable
+from typing import Any
+
+import torch
+from torch import Tensor, nn
+
+MOMENTUM = 0.95
+UPDATE_RMS = 0.2  # as AdamW's, so that one learning rate serves both (Liu et al. 2025, arXiv 2502.16982)
+
+
+class Muon(torch.optim.AdamW):
+    """Give the weights of hidden layers orthogonalized momentum, and all other parameters AdamW without decay."""
+
+    def __init__(self, parameters: Iterable[nn.Parameter], lr: float, weight_decay: float) -> None:
+        parameters = list(parameters)
+        hidden = [parameter for parameter in parameters if parameter.ndim > 1][:-1]
+        others = [parameter for parameter in parameters if not any(parameter is weight for weight in hidden)]
+        groups: list[dict[str, Any]] = [{"params": others, "weight_decay": 0.0}, {"params": hidden}]
+        super().__init__(groups, lr, betas=(0.9, 0.99), weight_decay=weight_decay)
+
+    @torch.no_grad()
+    def step(self, closure: None = None) -> None:  # type: ignore[override]
+        group = self.param_groups[1]
+        for weight in group["params"]:
+            if weight.grad is None:
+                continue
+            momentum = self.state[weight].setdefault("momentum", torch.zeros_like(weight))
+            momentum.lerp_(weight.grad, 1 - MOMENTUM)
+            update = orthogonalized(weight.grad.lerp(momentum, MOMENTUM).flatten(1))
+            weight.mul_(1 - group["lr"] * group["weight_decay"])
+            weight.sub_(update.reshape(weight.shape), alpha=group["lr"] * UPDATE_RMS * max(update.shape) ** 0.5)
+            weight.grad = None  # AdamW passes over it
+        super().step(closure)
+
+
+def orthogonalized(matrix: Tensor) -> Tensor:
+    """Return a matrix with the same singular vectors and singular values near 1, by five Newton-Schulz iterations."""
+    if len(matrix) > matrix.shape[1]:
+        return orthogonalized(matrix.T).T
+    matrix = matrix / (matrix.norm() + 1e-12)
+    for _ in range(5):
+        gram = matrix @ matrix.T
+        matrix = torch.addmm(matrix, torch.addmm(gram, gram, gram, beta=-4.775, alpha=2.0315), matrix, beta=3.4445)
+    return matrix

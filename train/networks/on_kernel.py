@@ -1,0 +1,82 @@
+"""Train on a CPU with the C kernel: Winograd convolutions forward and backward, and warping."""
+
+from collections.abc import Callable
+from functools import partial
+from typing import Any
+
+import torch
+from torch import Tensor, nn
+from torch.nn import functional as F
+
+from image_core.compact.step import warp
+from image_core.device.kernel.layers import ALL_TO_PRODUCTS, fits, packed, pixel_by_pixel
+from image_core.device.kernel.library import Library, new_image
+from image_core.device.kernel.usable import kernel
+
+TO_PRODUCTS = ALL_TO_PRODUCTS.float()
+
+
+def on_kernel(network: nn.Module) -> Callable[[Tensor, Tensor], Tensor]:
+    """Let the kernel compute the 3x3 convolutions of a network, if there is one. Returns the function to warp with."""
+    library = kernel()
+    if library is None:
+        return warp
+    for layer in network.modules():
+        if isinstance(layer, nn.Conv2d) and layer.kernel_size == (3, 3) and fits(layer):
+            layer.forward = KernelForward(layer, library)  # type: ignore[method-assign,assignment]
+    return partial(Warp.apply, library)
+
+
+class KernelForward:
+    """Compute a layer, and transform its weights only when they have changed."""
+
+    def __init__(self, layer: nn.Conv2d, library: Library) -> None:
+        self.layer, self.library, self.version = layer, library, (0, 0)
+
+    def __call__(self, image: Tensor) -> Tensor:
+        weight = self.layer.weight
+        if self.version != (version := (weight.data_ptr(), weight._version)):
+            self.version = version
+            self.forward = self.transformed(weight.detach())
+            self.backward = self.transformed(weight.detach().flip(2, 3).transpose(0, 1))
+        return Convolve.apply(self, pixel_by_pixel(image.float()), weight, self.layer.bias)
+
+    def transformed(self, weight: Tensor) -> Tensor:
+        return TO_PRODUCTS @ packed(weight, self.library.panel).flatten(1)
+
+    def convolve(self, image: Tensor, weights: Tensor, bias: Tensor) -> Tensor:
+        output = new_image(len(image), len(bias), *image.shape[2:])
+        self.library.convolve(image, weights, bias[None], False, None, output)
+        return output
+
+
+class Convolve(torch.autograd.Function):
+    @staticmethod
+    def forward(ctx: Any, layer: KernelForward, image: Tensor, weight: Tensor, bias: Tensor) -> Tensor:  # noqa: ARG004
+        ctx.layer = layer
+        ctx.save_for_backward(image)
+        return layer.convolve(image, layer.forward, bias)
+
+    @staticmethod
+    def backward(ctx: Any, gradient: Tensor) -> tuple[Tensor | None, ...]:
+        layer, (image,), gradient = ctx.layer, ctx.saved_tensors, pixel_by_pixel(gradient)
+        inputs, outputs = image.shape[1], gradient.shape[1]
+        of_image = layer.convolve(gradient, layer.backward, torch.zeros(inputs)) if ctx.needs_input_grad[1] else None
+        products = layer.library.correlate(image, gradient)
+        of_weight = (TO_PRODUCTS.T @ products.flatten(1)).view(3, 3, inputs, outputs).permute(3, 2, 0, 1)
+        return None, of_image, of_weight, gradient.permute(0, 2, 3, 1).flatten(0, 2).sum(0)
+
+
+class Warp(torch.autograd.Function):
+    """Warp as `warp` does. The gradient is warped back along the negated flow, which is exact for a translation."""
+
+    @staticmethod
+    def forward(ctx: Any, library: Library, plane: Tensor, flow: Tensor) -> Tensor:
+        ctx.library, ctx.flow = library, flow
+        return library.warp(plane, flow)
+
+    @staticmethod
+    def backward(ctx: Any, gradient: Tensor) -> tuple[Tensor | None, ...]:
+        # zeros around it, one cell wide: what was outside the image has no gradient
+        padded = F.pad(gradient, (4, 4, 4, 4)), F.pad(-ctx.flow, (1, 1, 1, 1), "replicate")
+        return None, ctx.library.warp(*padded)[..., 4:-4, 4:-4], None
