@@ -9,7 +9,7 @@ from typing import NamedTuple
 from image_core.errors import RecipeError
 from train.loop import run
 from train.progress import ReportStep
-from train.settings.read import load_recipe
+from train.settings.read import find_recipe, load_recipe
 from train.settings.recipe import Recipe
 from train.state import find_checkpoint, with_starts
 
@@ -29,6 +29,7 @@ def plan_runs(files: Sequence[Path], overrides: tuple[str, ...] = (), out: Path 
     overrides: for every recipe. out: the run folder of one recipe, or of several the folder in place of `runs`. Raises
     RecipeError for what no recipe may hold, for two of one name, and for a start that nothing has trained or will.
     """
+    files = [find_recipe(file) for file in files]
     folders = [out] if out and len(files) == 1 else [(out or RUNS) / file.stem for file in files]
     runs: list[Run] = []
     for file, folder in zip(files, folders, strict=True):

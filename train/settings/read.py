@@ -20,11 +20,28 @@ FORMER_DAMAGES = {"film": "video"}
 SUCCESSORS = {"lite.toml": "lite-one-stage.toml", "lite-vivid.toml": "lite-crisp.toml"}
 """Recipes that came with 0.1.0."""
 
+SHIPPED = Path(__file__).parents[1] / "recipes"
+
+
+def find_recipe(path: Path) -> Path:
+    """Return a recipe's file: by its path, or one of the package by its name. Raises RecipeError."""
+    if path.is_file():
+        return path
+    file = f"{path.name.lower().removesuffix('.toml')}.toml"
+    is_name = path.parent in (Path(), Path("train/recipes"))  # as the manual writes it, also outside the repository
+    if is_name and (SHIPPED / file).is_file():
+        return SHIPPED / file
+    if file in SUCCESSORS:
+        raise RecipeError(f"{path}: came with version 0.1.0 alone; its successor is {path.with_name(SUCCESSORS[file])}")
+    names = sorted(recipe.stem for recipe in SHIPPED.glob("*.toml"))
+    near = difflib.get_close_matches(path.stem, names, 1)
+    hint = f"did you mean {near[0]!r}?" if near else f"expected a TOML file, or one of {', '.join(names)}"
+    raise RecipeError(f"{path}: cannot read this recipe: no such file; {hint}")
+
 
 def load_recipe(path: Path, overrides: tuple[str, ...] = ()) -> Recipe:
     """Read a recipe. overrides: `section.key=value`, the value in TOML. Raises RecipeError for anything unknown."""
-    if not path.is_file() and (successor := path.with_name(SUCCESSORS.get(path.name, ""))).is_file():
-        raise RecipeError(f"{path}: came with version 0.1.0 alone; its successor is {successor}")
+    path = find_recipe(path)
     try:
         tables = parse_toml(read_text(path))
     except (OSError, ValueError) as error:
