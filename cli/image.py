@@ -1,6 +1,5 @@
 """Define the command `osediff image`."""
 
-import glob
 import json
 import sys
 from collections.abc import Sequence
@@ -10,16 +9,17 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from cli.help import MODEL, OUTPUT, UNCERTAINTY, command, option
+from cli.jobs.image_sources import expand, names_several
 from cli.jobs.progress import ImageProgress
-from cli.jobs.sources import told_apart, without_results
+from cli.jobs.sources import make_folder, told_apart, without_results
+from cli.jobs.typed import names_folder
 from cli.model_options import build_upscaler, draws_option, image_options, model_options, seed_option, size_options
 from cli.printing import say
 from cli.video_options import on_done_option, overwrite_option, record_option
 from image_core.errors import OseDiffError, OutputError
 from image_core.options import AsPublished, Draws, UpscaleOptions
 from osediff_video.options import parse_size
-from osediff_video.sources.kinds import folders_below, kind_of, left_out
-from osediff_video.suffixes import IMAGES, WRITABLE_IMAGES, is_image
+from osediff_video.suffixes import WRITABLE_IMAGES, is_image
 
 if TYPE_CHECKING:
     from image_core.images import ImageArray
@@ -87,7 +87,7 @@ def image(
     several = len(found) > 1 or any(names_several(source) for source in sources)
     published = published_wish(options, output, size, uncertainty, seed) if as_published else None
     several |= published is not None and not is_image(output or Path())
-    if several and output is not None and is_image(output):
+    if several and output is not None and is_image(output) and not names_folder(output):
         raise click.UsageError(f"several images need a folder as output, got {output}")
     label, kind = ("", "png") if published else (size or f"x{options.scale:g}", kind)
     pairs = [(path, image_target(path, output, label, several, below, kind)) for path, below in found]
@@ -99,6 +99,9 @@ def image(
     is_remembered = several and not (published or uncertainty)
     made_before = Made({target.parent for target in targets} if is_remembered and not overwrite else ())
     new = [job for job in zip(paths, targets, maps, strict=True) if not made_before.holds(job[1])]
+    for folder in filter(None, (output, uncertainty)):
+        if names_folder(folder) and paths[0].exists():
+            make_folder(folder)
     check_outputs(new, overwrite, [output, uncertainty] if several else [])
     if several:
         for folder in {target.parent for target in (*targets, *filter(None, maps))}:
@@ -186,12 +189,6 @@ def published_wish(
     return wish
 
 
-def names_several(source: str) -> bool:
-    """Return whether a source stands for any number of images, also when it is one today: a folder or a pattern."""
-    path = Path(source)
-    return path.is_dir() or (glob.has_magic(source) and not path.exists())
-
-
 def report_line(source: Path, *, error: str = "", target: str = "", notes: Sequence[str] = (), **_: Any) -> None:
     """Say on standard error what became of one image."""
     for note in notes:
@@ -216,7 +213,7 @@ def map_for(target: Path, uncertainty: Path | None, several: bool) -> Path | Non
     """Return where the map of the result `target` goes."""
     if uncertainty is None:
         return None
-    return uncertainty / f"{target.stem}_map.png" if several or uncertainty.is_dir() else uncertainty
+    return uncertainty / f"{target.stem}_map.png" if several or names_folder(uncertainty) else uncertainty
 
 
 def check_outputs(jobs: Sequence[tuple[Path, Path, Path | None]], overwrite: bool, made: Sequence[Path | None]) -> None:
@@ -262,31 +259,6 @@ def tell_uncertainty(upscaler: "Upscaler", image: "ImageArray", result: "ImageAr
     say(f"{path}, {overlay_path(path)}: {measured}")
 
 
-def expand(sources: tuple[str, ...], output: Path | None) -> list[tuple[Path, Path]]:
-    """Return files as given and the images below folders and in patterns, in order, and say what is left out.
-
-    output: is passed over where it lies in a folder. With each image comes the folder of its result, as it lies below
-    the folder that was named. Raises UsageError where none are.
-    """
-    images: list[tuple[Path, Path]] = []
-    for source in sources:
-        path, note = Path(source), ""
-        if path.is_dir():
-            files = [file for _, inner in folders_below(path, output and output.resolve()) for file in inner]
-            matches = sorted(file for file in files if kind_of(file) == "image" or file.suffix.lower() == ".gif")
-            note = left_out(set(files).difference(matches))
-            if matches and note:
-                say(f"note: {path}: {len(matches)} to make; left out: {note}")
-        elif path.exists() or not glob.has_magic(source):
-            matches = [path]
-        else:
-            matches = sorted(Path(match) for match in glob.glob(source, recursive=True))  # noqa: PTH207 - may be absolute
-        if not matches:
-            raise click.UsageError(f"{source}: no images here (expected {' '.join(IMAGES)}){note and f', but {note}'}")
-        images += [(match, match.parent.relative_to(path) if path.is_dir() else Path()) for match in matches]
-    return images
-
-
 def image_target(source: Path, output: Path | None, label: str, several: bool, below: Path, kind: str) -> Path:
     """Return where the result goes: beside its source or `below` the output, unless the output's name says otherwise.
 
@@ -297,4 +269,4 @@ def image_target(source: Path, output: Path | None, label: str, several: bool, b
     default = (default_image_target(source, label) if label else source).with_suffix(f".{kind}")
     if output is None:
         return default
-    return output / below / default.name if several or output.is_dir() else output
+    return output / below / default.name if several or names_folder(output) else output

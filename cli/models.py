@@ -6,6 +6,7 @@ from pathlib import Path
 import click
 
 from cli.help import OUTPUT, Group, command, option, together
+from cli.jobs.sources import in_folder
 from cli.printing import printable, say, write
 
 HERE = click.Path(path_type=Path)
@@ -186,7 +187,9 @@ def export(name: str, output: Path) -> None:
     from image_core.models.catalogue import find_model
     from image_core.models.onnx_file import export as export_model
 
-    export_model(find_model(name), output)
+    bundle = find_model(name)
+    output = in_folder(output, Path(f"{bundle.config.name}.onnx"))
+    export_model(bundle, output)
     say(f"{output}: gives the images of {name}; RGB from 0 to 1 in, four times as large out")
 
 

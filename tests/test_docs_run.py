@@ -39,7 +39,7 @@ NOT_RUN = {
 }
 """Commands that are only parsed, by `test_docs.py`, and why."""
 
-TIMES_MS = [0, 40, 80, 41_000, 41_500, 60_000, 65_000, 83_400, 83_440, 90_000, 100_000, 125_000]
+TIMES_MS = list(range(0, 126_000, 2780))
 """Few frames, at the times that the pages name."""
 
 
@@ -108,6 +108,7 @@ def run(words):
 
 def small(words):
     """Return a command with small sizes, and free to replace what the one before it wrote."""
+    words = words[: words.index("|")] if "|" in words else words
     command = cli.get_command(click.Context(cli), words[0])
     replaces = any("--overwrite" in option.opts for option in command.params) and "-" not in words
     words = ["72p" if (before, word) == ("--size", "auto") else SMALLER.get(word, word) for before, word in

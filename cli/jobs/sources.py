@@ -6,6 +6,7 @@ from pathlib import Path
 
 import click
 
+from cli.jobs.typed import names_folder
 from cli.printing import say
 from image_core.errors import OutputError
 from osediff_video.sources.kinds import folders_below, kind_of, left_out
@@ -24,7 +25,7 @@ def jobs(named: tuple[Path, ...], output: Path | None, scale: str) -> list[tuple
     several = len(sources) > 1 or bool(trees)
     if several and output is not None and is_pattern(output):
         raise click.UsageError(f"several sources need a folder as output, got the pattern {output}")
-    if several and output is not None and output.suffix.lower() in CONTAINERS and not output.is_dir():
+    if several and output is not None and output.suffix.lower() in CONTAINERS and not names_folder(output):
         raise click.UsageError(f"several sources need a folder as output, got {output}")
     pairs = []
     for source in sources:
@@ -67,7 +68,18 @@ def named_in_full(source: Path, target: Path) -> Path:
 
 def in_folder(output: Path | None, usual: Path) -> Path:
     """Return where one result goes: `output`, or its usual name in it where that is a folder, or the usual place."""
-    return usual if output is None else output / usual.name if output.is_dir() else output
+    if output is None or not names_folder(output):
+        return output or usual
+    make_folder(output)
+    return output / usual.name
+
+
+def make_folder(folder: Path, parents: bool = True) -> None:
+    """Create a folder for results unless it exists. Raises OutputError."""
+    try:
+        folder.mkdir(parents=parents, exist_ok=True)
+    except OSError as error:
+        raise OutputError(f"{folder}: cannot be created ({error.strerror}); choose another output") from error
 
 
 def make_folders(pairs: list[tuple[Path, Path]], named: tuple[Path, ...], output: Path | None) -> None:
@@ -76,13 +88,11 @@ def make_folders(pairs: list[tuple[Path, Path]], named: tuple[Path, ...], output
     Raises OutputError.
     """
     mirrored = any(source not in named for source, _ in pairs)
-    if not mirrored and (len(named) == 1 or output is None):  # of several only one may be left to make
+    is_asked = output is not None and names_folder(output) and any(source.exists() for source, _ in pairs)
+    if not (mirrored or is_asked) and (len(named) == 1 or output is None):  # of several only one may be left
         return
     for folder in {target.parent for _, target in pairs}:
-        try:
-            folder.mkdir(parents=mirrored, exist_ok=True)
-        except OSError as error:
-            raise OutputError(f"{folder}: cannot be created ({error.strerror}); choose another output") from error
+        make_folder(folder, parents=mirrored or is_asked)
 
 
 def expanded(name: Path) -> Iterator[Path]:
@@ -140,6 +150,6 @@ def video_target(source: Path, output: Path | None, scale: str, several: bool) -
         return default_target(source, scale)
     if output == PIPE:
         return output
-    if several or (output.is_dir() and not source.is_dir() and not is_pattern(source)):
+    if several or (names_folder(output) and not source.is_dir() and not is_pattern(source)):
         return output / result_name(source, scale)
     return output

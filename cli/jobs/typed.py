@@ -39,12 +39,31 @@ class NumberRange(click.FloatRange):
         return super().convert(number_words(value), param, ctx)
 
 
+class SlashedPath(click.Path):
+    """Read a path, and remember a slash at its end, which `Path` drops: see `names_folder`."""
+
+    def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> Any:
+        if ctx is not None and isinstance(value, str) and value.endswith(("/", os.sep)):
+            ctx.meta.setdefault("folders", set()).add(Path(value))
+        return super().convert(value, param, ctx)
+
+
+def names_folder(path: Path) -> bool:
+    """Return whether a path is a folder, or was typed as one, with a slash at its end."""
+    ctx = click.get_current_context(silent=True)
+    return path.is_dir() or (ctx is not None and path in ctx.meta.get("folders", ()))
+
+
 def as_typed(kind: Any) -> Any:
     """Return the type of an option, forgiving in how its values are spelled."""
     if kind is float:
         return Number()
     if isinstance(kind, click.Choice):
         return click.Choice(kind.choices, case_sensitive=False)
+    if type(kind) is click.Path:
+        slashed = SlashedPath()
+        vars(slashed).update(vars(kind))
+        return slashed
     if type(kind) is click.FloatRange:
         return NumberRange(kind.min, kind.max, kind.min_open, kind.max_open, kind.clamp)
     return kind

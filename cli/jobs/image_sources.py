@@ -1,0 +1,41 @@
+"""Turn the files, folders and patterns given to `image` into a list of images."""
+
+import glob
+from pathlib import Path
+
+import click
+
+from cli.printing import say
+from osediff_video.sources.kinds import folders_below, kind_of, left_out
+from osediff_video.suffixes import IMAGES
+
+
+def expand(sources: tuple[str, ...], output: Path | None) -> list[tuple[Path, Path]]:
+    """Return files as given and the images below folders and in patterns, in order, and say what is left out.
+
+    output: is passed over where it lies in a folder. With each image comes the folder of its result, as it lies below
+    the folder that was named. Raises UsageError where none are.
+    """
+    images: list[tuple[Path, Path]] = []
+    for source in sources:
+        path, note = Path(source), ""
+        if path.is_dir():
+            files = [file for _, inner in folders_below(path, output and output.resolve()) for file in inner]
+            matches = sorted(file for file in files if kind_of(file) == "image" or file.suffix.lower() == ".gif")
+            note = left_out(set(files).difference(matches))
+            if matches and note:
+                say(f"note: {path}: {len(matches)} to make; left out: {note}")
+        elif path.exists() or not glob.has_magic(source):
+            matches = [path]
+        else:
+            matches = sorted(Path(match) for match in glob.glob(source, recursive=True))  # noqa: PTH207 - may be absolute
+        if not matches:
+            raise click.UsageError(f"{source}: no images here (expected {' '.join(IMAGES)}){note and f', but {note}'}")
+        images += [(match, match.parent.relative_to(path) if path.is_dir() else Path()) for match in matches]
+    return images
+
+
+def names_several(source: str) -> bool:
+    """Return whether a source stands for any number of images, also when it is one today: a folder or a pattern."""
+    path = Path(source)
+    return path.is_dir() or (glob.has_magic(source) and not path.exists())
