@@ -36,7 +36,8 @@ size_options = together([
     ),
     option(
         SIZE, "--size", metavar="SIZE", callback=yield_to_scale,
-        help="Output resolution, instead of --scale: 1080p, 4k, WIDTHxHEIGHT, or the short side in pixels.",
+        help="Output resolution, instead of --scale: auto (SD and 720p to 1080p, 1080p to 4K), 1080p, 4k, "
+        "WIDTHxHEIGHT, or the short side in pixels.",
     ),
 ])  # fmt: skip
 
@@ -163,10 +164,21 @@ def own_scale(model: str) -> float:
         return UpscaleOptions.scale
 
 
-def build_upscaler(options: UpscaleOptions, *, model: str, device: str, precision: Any, engine: Any) -> "Upscaler":
-    """Load the model and say on standard error which one runs, and where. Raises OseDiffError."""
+def build_upscaler(
+    options: UpscaleOptions, *, model: str, device: str, precision: Any, engine: Any, named_later: bool = False
+) -> "Upscaler":
+    """Load the model and say on standard error which one runs, and where. Raises OseDiffError.
+
+    named_later: the caller names the model, so that only a GPU or an optional backend is worth a line.
+    """
     from image_core.device.own_process import setting_up
+
+    def report(sentence: str) -> None:
+        if not sentence.startswith("model: "):
+            say(sentence)
+        elif not named_later or " on cpu" not in sentence or " through " in sentence:
+            say(sentence.partition(". ")[0])  # the rest is the model card's summary, which `models show` prints
 
     with setting_up():
         from osediff_video.api import load_upscaler
-    return load_upscaler(model, options, device=device, precision=precision, report=say, engine=engine)
+    return load_upscaler(model, options, device=device, precision=precision, report=report, engine=engine)

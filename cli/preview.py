@@ -8,6 +8,7 @@ from typing import Any
 import click
 
 from cli.help import MODEL, OUTPUT, SIZE, command, option
+from cli.jobs.headline import size_of
 from cli.jobs.sources import in_folder
 from cli.jobs.value_types import Time
 from cli.model_options import build_upscaler, image_options, model_options, size_options
@@ -88,7 +89,7 @@ def preview(
     if sample.whole_s is not None:
         say(
             f"measured: {1 / sample.frame_s:.2f} fps; the whole video of about {sample.whole_frames} frames would take "
-            f"{clock(sample.whole_s)} (h:mm:ss or m:ss) here"
+            f"{clock(sample.whole_s)} (h:mm:ss or m:ss) here, file size about {size_of(sample.whole_bytes or 0)}"
         )
     else:
         say(f"measured: {1 / sample.frame_s:.2f} fps; the video does not say how many frames it has")

@@ -8,8 +8,10 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from cli.help import OUTPUT, command, option
+from cli.jobs.headline import preset_advice, size_of, size_warning
+from cli.jobs.progress import clock, plan_facts
 from cli.jobs.sources import video_target
-from cli.model_options import image_options, model_options, size_options
+from cli.model_options import build_upscaler, image_options, model_options, size_options
 from cli.printing import say, write
 from cli.video_options import (
     check_named_files,
@@ -20,6 +22,7 @@ from cli.video_options import (
     video_options,
     writing_options,
 )
+from image_core.options import UpscaleOptions
 from osediff_video.options import Order
 from osediff_video.suffixes import is_photo
 
@@ -33,6 +36,7 @@ if TYPE_CHECKING:
 @option(
     OUTPUT, "-o", "--output", type=click.Path(path_type=Path), help="Target to plan for.  [default: as for upscale]"
 )
+@option(OUTPUT, "--estimate", is_flag=True, help="Upscale a short sample to predict the time and the file size.")
 @strict_option
 @option(OUTPUT, "--json", "as_json", is_flag=True, help="Print one JSON object on standard output.")
 @size_options
@@ -43,6 +47,7 @@ if TYPE_CHECKING:
 def probe(
     source: Path,
     output: Path | None,
+    estimate: bool,
     as_json: bool,
     model: str,
     device: str,
@@ -55,18 +60,24 @@ def probe(
     No output is written. To see the picture, use `preview`.
     """
     images, options, how = image_options(values, model), video_options(values), encoding(values)
+    loading = {"model": model, "device": device, "precision": precision, "engine": engine}
+
+    def measured(target: Path) -> dict[str, Any]:
+        return measure(Order(source, target, images.scale, how, options), images, loading) if estimate else {}
+
     if is_photo(source) and source.is_file():
         from osediff_video.workflow.probe import is_single_image, plan_single_image
 
         if is_single_image(source):
-            tell_image(plan_single_image(source, output, images.scale, options.size, overwrite=True), as_json)
+            image = plan_single_image(source, output, images.scale, options.size, overwrite=True)
+            tell_image(image, measured(image.target), as_json)
             return
     target = video_target(source, output, options.size or f"x{images.scale:g}", False)
     check_named_files(options)
 
-    from cli.jobs.progress import plan_facts
     from image_core.models.choice import choose_model
     from osediff_video.plan import plan_video
+    from osediff_video.workflow.summary import summarize
 
     choice = choose_model(model, device, precision, report=say, engine=engine, fast=images.fast)
     order = Order(source, target, images.scale, how, options, overwrite=True)  # which `upscale` has to be told
@@ -76,28 +87,48 @@ def probe(
     tiny = choice.bundle.chosen_tiny_decoder(images.tiny_decoder)
     chosen = f"{choice} It decodes by the AutoencoderTiny in {tiny}." if tiny else str(choice)
     if as_json:
-        click.echo(json.dumps(plan_facts(plan) | {"model": chosen}, indent=1))
+        click.echo(json.dumps(plan_facts(plan) | {"model": chosen} | measured(target), indent=1))
     else:
+        summary = summarize(plan)
+        write(f"{summary}, {choice.bundle.config.name}")
         for name, value in rows(plan).items():
             write(f"{name:10} {value}")
         write(f"{'model':10} {chosen.removeprefix('model: ')}")
         for stream in plan.streams:
             where = f"stream {stream.index}" if stream.index >= 0 else "video"
             write(f"{where:10} {stream.kind} {stream.codec}".rstrip() + f" {stream.fate}")
-        for note in plan.notes:
+        for note in (*size_warning(plan, summary), *preset_advice(summary), *plan.notes):
             write(f"{'note':10} {note}")
+        tell_estimate(measured(target))
 
 
-def tell_image(plan: "ImagePlan", as_json: bool) -> None:
+def measure(order: Order, images: UpscaleOptions, loading: dict[str, Any]) -> dict[str, Any]:
+    """Return the time and the file size that a sample predicts; None for what is unknown. Raises OseDiffError."""
+    from osediff_video.workflow.preview import quick_sample
+
+    made = quick_sample(order, build_upscaler(images, named_later=True, **loading))
+    return {"estimate": {"seconds": made.whole_s, "bytes": made.whole_bytes, "sample_frames": made.frames}}
+
+
+def tell_estimate(facts: dict[str, Any]) -> None:
+    """Print what `measure` returned, if anything."""
+    if found := facts.get("estimate"):
+        time = "unknown" if found["seconds"] is None else clock(found["seconds"])
+        size = "unknown" if found["bytes"] is None else size_of(found["bytes"])
+        write(f"{'estimate':10} time {time}, file size {size}")
+
+
+def tell_image(plan: "ImagePlan", estimate: dict[str, Any], as_json: bool) -> None:
     """Print what would be done with an image."""
     height, width = plan.source_size
     if as_json:
-        click.echo(json.dumps(asdict(plan), indent=1, default=str))
+        click.echo(json.dumps(asdict(plan) | estimate, indent=1, default=str))
         return
     write(f"{'size':10} {width} x {height}, {plan.bit_depth} bit{', with transparency' if plan.alpha else ''}")
     write(f"{'output':10} {plan.target} {plan.width} x {plan.height}")
     for note in plan.notes:
         write(f"{'note':10} {note}")
+    tell_estimate(estimate)
 
 
 def rows(plan: "VideoPlan") -> dict[str, str]:

@@ -2,6 +2,7 @@
 
 from collections import deque
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -38,7 +39,7 @@ if TYPE_CHECKING:
     from image_core.upscaler import Upscaler
 
 EXAMPLES = {
-    "Upscale to Full HD": "in.mp4 --size 1080p",
+    "Upscale to the next standard resolution": "in.mp4 --size auto",
     "Restore a DVD, as HEVC": "in.mkv --preset-file dvd --codec x265 -o out.mkv",
     "Try ten seconds at twice the resolution": "in.mp4 --scale 2 --start 1:00 --end 1:10",
 }
@@ -156,7 +157,7 @@ def upscale(
             library.failed.append(order.source.name)
             continue
         if upscaler is None or how_begun:  # of the job before, and of no other
-            upscaler = build_upscaler(images, **values)
+            upscaler = build_upscaler(images, named_later=not as_json, **values)
 
         from osediff_video.farm.stretch import make_stretch  # with torch, for which a refusal must not wait
         from osediff_video.job.begun import begun_otherwise
@@ -166,8 +167,8 @@ def upscale(
         how_begun = begun_otherwise(order, upscaler, values)
         try:
             if how_begun:  # with an engine that may be gone
-                upscaler = build_upscaler(images, **(values | how_begun))
-            progress, planned = library.watched(teller.progress, order), teller.planned
+                upscaler = build_upscaler(images, named_later=not as_json, **(values | how_begun))
+            progress, planned = library.watched(teller.progress, order), partial(teller.planned, upscaler=upscaler)
             if segments is not None:
                 stretch = make_stretch(order, upscaler, segments, mixed=allow_mixed, progress=progress, planned=planned)
                 teller.stretched(stretch)

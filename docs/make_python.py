@@ -14,10 +14,11 @@ MARK = "<!-- From here on this page is made by `python docs/make_python.py`. -->
 GROUPS = {
     "Functions": (
         "upscale", "upscale_image", "upscale_frames", "load_upscaler", "probe", "preview", "still", "read_frame",
-        "read_preset", "preset_names", "model_names", "unfinished_frames", "discard_unfinished",
+        "read_preset", "preset_names", "model_names", "unfinished_frames", "discard_unfinished", "summarize",
+        "output_name", "browser_clip",
     ),
     "Models and settings": ("Upscaler", "UpscaleOptions", "AsPublished", "VideoOptions", "Encoding", "Preset"),
-    "Results": ("Result", "Progress", "VideoPlan", "ImagePlan", "Preview", "Still"),
+    "Results": ("Result", "Progress", "VideoPlan", "ImagePlan", "Preview", "Still", "Summary"),
     "Errors": (
         "OseDiffError", "CheckpointError", "DownloadError", "ImageError", "MediaError", "ModelNotFoundError",
         "OutOfMemoryError", "OutputError", "PresetError",

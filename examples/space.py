@@ -1,4 +1,4 @@
-"""Run the page as a Hugging Face Space, in one file: python examples/space.py [PORT].
+"""Run the web UI as a Hugging Face Space, in one file: python examples/space.py [PORT].
 
 Use it as app.py of a Space with `sdk: gradio`, beside a requirements.txt with the line git+URL, where URL is that of
 your copy of this repository. Everybody who sees the Space shares its files and its queue: make it private,

@@ -31,10 +31,12 @@ if TYPE_CHECKING:
     from osediff_video.options import VideoOptions
     from osediff_video.plan import VideoPlan
     from osediff_video.run import Progress, Result
+    from osediff_video.sources.names import output_name
     from osediff_video.workflow.presets import Preset, preset_names, read_preset
-    from osediff_video.workflow.preview import Preview, preview
+    from osediff_video.workflow.preview import Preview, browser_clip, preview
     from osediff_video.workflow.probe import ImagePlan, model_names, probe, read_frame
     from osediff_video.workflow.still import Still, still
+    from osediff_video.workflow.summary import Summary, summarize
 
     __version__: str
 
@@ -56,20 +58,24 @@ __all__ = [
     "Progress",
     "Result",
     "Still",
+    "Summary",
     "UpscaleOptions",
     "Upscaler",
     "VideoOptions",
     "VideoPlan",
     "__version__",
+    "browser_clip",
     "discard_unfinished",
     "load_upscaler",
     "model_names",
+    "output_name",
     "preset_names",
     "preview",
     "probe",
     "read_frame",
     "read_preset",
     "still",
+    "summarize",
     "unfinished_frames",
     "upscale",
     "upscale_frames",
@@ -85,19 +91,23 @@ _ROOMS = {
     "Progress": "osediff_video.run",
     "Result": "osediff_video.run",
     "Still": "osediff_video.workflow.still",
+    "Summary": "osediff_video.workflow.summary",
     "UpscaleOptions": "image_core.options",
     "Upscaler": "image_core.upscaler",
     "VideoOptions": "osediff_video.options",
     "VideoPlan": "osediff_video.plan",
+    "browser_clip": "osediff_video.workflow.preview",
     "discard_unfinished": "osediff_video.job.folder",
     "load_upscaler": "osediff_video.api",
     "model_names": "osediff_video.workflow.probe",
+    "output_name": "osediff_video.sources.names",
     "preset_names": "osediff_video.workflow.presets",
     "preview": "osediff_video.workflow.preview",
     "probe": "osediff_video.workflow.probe",
     "read_frame": "osediff_video.workflow.probe",
     "read_preset": "osediff_video.workflow.presets",
     "still": "osediff_video.workflow.still",
+    "summarize": "osediff_video.workflow.summary",
     "unfinished_frames": "osediff_video.job.folder",
     "upscale": "osediff_video.api",
     "upscale_frames": "osediff_video.api",

@@ -1,50 +1,39 @@
-"""Do what buttons and controls of the page ask for; each answers with what is shown."""
+"""Open sources, plan them with the settings of the web UI, and manage their jobs in the queue."""
 
 import os
-import secrets
 import shlex
 import shutil
 import subprocess
-import threading
-from collections.abc import Callable, Iterator
+import sys
+from collections.abc import Iterator
 from contextlib import contextmanager
-from dataclasses import dataclass, field, replace
-from fractions import Fraction
+from dataclasses import dataclass, fields, replace
 from pathlib import Path
 from typing import Any
-from urllib.parse import quote
 
-from osediff_video import (
-    ImagePlan,
-    OseDiffError,
-    OutputError,
-    Preview,
-    Progress,
-    VideoPlan,
-    preview,
-    probe,
-    still,
-)
-from page.facts import entry_facts
+from osediff_video import ImagePlan, OutputError, VideoPlan, output_name, probe, read_frame
+from page.facts import entry_facts, plan_facts
 from page.folders import Folders
-from page.queue import Entry, Queue, StoppedError
+from page.queue import Entry, Queue
 from page.request import NO_PRESET, Request
 
-Line = dict[str, Any]
-"""What a line of text shows: {"text": ..., "error": ...}."""
-SAMPLE = Path(__file__).parent / "parts" / "sample.mp4"
-MOST_VIEWS = 6
-LONGEST_PREVIEW_S = 10.0
-PLAYED = {".mp4", ".m4v", ".mov", ".webm", ".mkv"}
+STATIC = Path(__file__).parent / "static"
+SAMPLE = STATIC / "sample.mp4"
+SUFFIXES = {".mp4", ".m4v", ".mkv", ".mov", ".webm", ".ts", ".gif", ".png", ".jpg", ".jpeg", ".webp", ".tif", ".tiff"}
+"""What counts as an extension in a typed name, unlike the end of "Vol. 2"."""
 
 
 @dataclass(frozen=True)
 class Controls:
-    """Hold what the controls of one page say. start, end: of the stretch; None where none was picked."""
+    """Hold the values of the web UI's controls; an empty text is the default.
+
+    container, image_format: extension of the output, for a video and for an image.
+    start, end: the selection on the timeline, in seconds. only_stretch: upscale the selection alone.
+    """
 
     preset: str = NO_PRESET
     model: str = "auto"
-    size: str = "x4"
+    size: str = "auto"
     strength: float = Request.strength
     steadiness: float = Request.steadiness
     deinterlace: str = Request.deinterlace
@@ -53,29 +42,37 @@ class Controls:
     only_stretch: bool = False
     start: float | None = None
     end: float | None = None
+    codec: str = ""
+    container: str = ""
+    image_format: str = ""
+
+
+def controls_from(values: dict[str, Any]) -> Controls:
+    """Return the controls that a browser sent; a form sends numbers as text. Raises ValueError."""
+    kinds = {one.name: float if one.default is None else type(one.default) for one in fields(Controls)}
+    return Controls(**{name: kind(values[name]) for name, kind in kinds.items() if values.get(name) is not None})
 
 
 @dataclass(frozen=True)
 class Looked:
-    """Hold what was found about a source: the request as it stands, and its plan."""
+    """Hold a request as it would be queued, and its plan."""
 
     request: Request
     plan: VideoPlan | ImagePlan
 
-    @property
-    def duration_s(self) -> float | None:
-        return self.plan.info.duration_s if isinstance(self.plan, VideoPlan) else None
-
 
 @dataclass
 class Actions:
-    """Act for all open pages. previews: those that are being made, by page."""
+    """Act for all open browser tabs."""
 
     folders: Folders
     queue: Queue
-    views: Path
-    previews: dict[str, threading.Event] = field(default_factory=dict)
-    machine: threading.Lock = field(default_factory=threading.Lock)
+
+    def open(self, words: str) -> dict[str, str]:
+        """Return the path and the name of a source whose first frame can be read. Raises OseDiffError."""
+        source = self.folders.readable(words)
+        read_frame(source)
+        return {"source": str(source), "label": source.name}
 
     def look(self, words: str, controls: Controls) -> Looked:
         """Find a source and plan for it. Raises OseDiffError."""
@@ -92,125 +89,86 @@ class Actions:
             crf=parse_crf(controls.crf),
             start=seconds(controls.start) if controls.only_stretch else None,
             end=seconds(controls.end) if controls.only_stretch else None,
+            codec=controls.codec or None,
         )
         with arguments_checked():
-            target = self.folders.writable(controls.name) if controls.name.strip() else self.folders.output
+            scale, video = request.image_options().scale, request.video_options()
             plan = probe(
                 source,
-                target,
+                self.target(output_name(source, scale, video.size), controls),
                 model=request.model,
-                scale=request.scale or request.image_options().scale,
-                size=None if request.scale else request.size,
-                overwrite=True,  # said when it is queued
-                video=replace(request.video_options(), strict=False),
+                scale=scale,
+                overwrite=True,  # `add` refuses an existing file
+                video=video,
                 encoding=request.encoding(),
             )
         return Looked(replace(request, target=str(plan.target), is_image=isinstance(plan, ImagePlan)), plan)
 
+    def target(self, usual: str, controls: Controls) -> Path:
+        """Return the path of the output: the typed name, or the usual one, numbered if taken. Raises OutputError."""
+        stem, suffix = split_name(usual)
+        typed_stem, typed_suffix = split_name(controls.name.strip())
+        suffix = (controls.image_format if suffix == ".png" else controls.container) or typed_suffix or suffix
+        if typed_stem:
+            return self.folders.writable(typed_stem + suffix)
+        return self.folders.unused(stem, suffix)
+
+    def inspect(self, words: str, controls: Controls) -> dict[str, Any]:
+        """Return what the web UI shows of a source under these settings. Raises OseDiffError."""
+        looked = self.look(words, controls)
+        request = looked.request
+        if Path(request.source).is_relative_to(self.folders.uploads):  # the user knows the original, not our copy
+            request = replace(request, source=Path(request.source).name)
+        return plan_facts(looked.plan, controls.preset, self.folders) | {"command": command_of(request)}
+
     def sample(self) -> Path:
-        """Return a copy of the video that comes with the page, where dropped files lie."""
+        """Return a copy of the bundled sample video, placed like an upload."""
         place = self.folders.uploads / "sample" / SAMPLE.name
-        place.parent.mkdir(exist_ok=True)
-        shutil.copy(SAMPLE, place)
+        if not place.is_file():  # a new copy would look like a changed source to a queued job
+            place.parent.mkdir(exist_ok=True)
+            shutil.copy(SAMPLE, place)
         return place
 
     def add(self, words: str, controls: Controls) -> Entry:
-        """Queue what the page shows. Raises OseDiffError."""
-        looked = self.look(words, controls)
-        target = Path(looked.request.target)
-        if target.exists():
-            raise OutputError(
-                f"{target.name}: exists already in {target.parent}; give the result another name, under More settings"
-            )
-        return self.queue.add(looked.request)
-
-    def preview(self, words: str, controls: Controls, page: str, progress: Callable[[Progress], None]) -> Preview:
-        """Make a preview of the stretch; the queue waits. Raises OseDiffError, and StoppedError when it is stopped."""
+        """Queue a job. Raises OseDiffError."""
         request = self.look(words, controls).request
-        stop = self.previews[page] = threading.Event()
-        folder = self.views / secrets.token_urlsafe(16)
+        if Path(request.target).exists():
+            raise OutputError(f"{Path(request.target).name}: already exists; enter another file name")
+        return self.queue.add(request)
 
-        def report(state: Progress) -> None:
-            progress(state)
-            if stop.is_set():
-                raise StoppedError
+    def act(self, number: int, action: str, is_local: bool = True) -> None:
+        """Pause, resume or remove a job, or show its result in the file manager. Raises OseDiffError."""
+        actions = {"pause": self.queue.pause, "resume": self.queue.resume, "remove": self.queue.remove}
+        if action in actions:
+            actions[action](number)
+        elif action == "reveal" and is_local:
+            reveal(Path(self.finished(number).request.target))
 
-        length = LONGEST_PREVIEW_S if None in (controls.start, controls.end) else controls.end - controls.start  # type: ignore[operator]
-        with self.queue.held(), self.machine, arguments_checked():
-            folder.mkdir(parents=True)
-            try:
-                return preview(
-                    request.source,
-                    folder,
-                    model=request.model,
-                    options=request.image_options(),
-                    video=replace(request.video_options(), strict=False),
-                    encoding=request.encoding(),
-                    at_s=None if controls.start is None else Fraction(seconds(controls.start) or 0),
-                    seconds=min(LONGEST_PREVIEW_S, length),
-                    suffix=Path(request.target).suffix,
-                    progress=report,
-                )
-            except BaseException:
-                shutil.rmtree(folder, ignore_errors=True)
-                raise
-            finally:
-                self.previews.pop(page, None)
-                self.forget_old_views()
-
-    def still(self, words: str, at_s: float) -> dict[str, Any]:
-        """Write a moment as an image, and return what shows it. Raises OseDiffError."""
-        source = self.folders.readable(words)
-        target = self.folders.writable(f"{source.stem}_at_{seconds(at_s)}s.png")
-        with self.queue.held(), self.machine:
-            made = still(source, target, at_s=at_s)
-        view = self.views / secrets.token_urlsafe(16) / "after.png"
-        view.parent.mkdir()
-        shutil.copy(target, view)
-        self.forget_old_views()
-        told = f"{made.width} x {made.height}, of {made.frames} frames; nothing in it is invented"
-        return {
-            "address": f"view/{view.parent.name}/{view.name}",
-            "video": False,
-            "place": str(target),
-            "lines": [told],
-        }
-
-    def stop_preview(self, page: str) -> None:
-        """Stop the preview that a page waits for, if it waits for one."""
-        if stop := self.previews.get(page):
-            stop.set()
-
-    def forget_old_views(self) -> None:
-        """Remove all previews but the latest."""
-        folders = sorted(self.views.iterdir(), key=lambda folder: folder.stat().st_mtime)
-        for folder in folders[:-MOST_VIEWS]:
-            shutil.rmtree(folder, ignore_errors=True)
-
-    def act(self, number: int, deed: str) -> dict[str, Any] | None:
-        """Pause, resume, show or remove an entry of the queue, or return what shows its result. Raises OseDiffError."""
-        if deed == "show":
-            return self.result_of(number)
-        deeds = {"pause": self.queue.pause, "resume": self.queue.resume, "remove": self.queue.remove}
-        if deed in deeds:
-            deeds[deed](number)
-        return None
-
-    def result_of(self, number: int) -> dict[str, Any]:
-        """Return where the result of a finished entry is shown. Raises OutputError for one that is gone."""
+    def finished(self, number: int) -> Entry:
+        """Return a finished job. Raises OutputError if it or its result is gone."""
         entry = next((one for one in self.queue.listed() if one.number == number and one.state == "done"), None)
-        if entry is None or not Path(entry.request.target).is_file():
-            raise OutputError(f"{entry.request.target if entry else 'this result'}: is not there any more")
-        return {
-            "address": f"result/{number}?v={Path(entry.request.target).stat().st_mtime_ns}",
-            "video": not entry.request.is_image,
-            "place": entry.request.target,
-            "lines": list(entry.lines),
-        }
+        if entry is None or not Path(entry.request.target).exists():
+            raise OutputError(f"{entry.request.target if entry else 'this result'}: was moved or deleted")
+        return entry
 
-    def listed(self) -> list[dict[str, Any]]:
-        """Return the rows of the queue."""
-        return [entry_facts(entry) for entry in self.queue.listed()]
+    def listed(self, is_local: bool = True) -> list[dict[str, Any]]:
+        """Return the rows of the queue. is_local: the browser runs on this machine."""
+        return [entry_facts(entry, self.folders, is_local) for entry in self.queue.listed()]
+
+
+def reveal(path: Path) -> None:
+    """Show a file in the desktop's file manager. Raises OutputError where there is none."""
+    command = {"win32": ["explorer", "/select,", path], "darwin": ["open", "-R", path]}.get(sys.platform)
+    has_desktop = os.environ.get("DISPLAY") or os.environ.get("WAYLAND_DISPLAY")
+    if command is None and not (has_desktop and shutil.which("xdg-open")):
+        raise OutputError(f"There is no file manager on this machine. The file is {path}")
+    subprocess.Popen(command or ["xdg-open", path.parent], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+
+
+def split_name(name: str) -> tuple[str, str]:
+    """Return the stem and the extension of a file name; the extension is empty unless it is a known one."""
+    suffix = Path(name).suffix
+    return (name.removesuffix(suffix), suffix) if suffix.lower() in SUFFIXES else (name, "")
 
 
 def seconds(value: float | None) -> str | None:
@@ -229,28 +187,8 @@ def parse_crf(words: str) -> float | None:
 
 
 def command_of(request: Request) -> str:
-    """Return the equal command, quoted for the system's shell."""
+    """Return the equivalent command, quoted for the system's shell."""
     return subprocess.list2cmdline(request.words()) if os.name == "nt" else shlex.join(request.words())
-
-
-def source_of(looked: Looked) -> dict[str, Any]:
-    """Return what is shown of a source before there is a preview."""
-    at = 0 if (track := timeline_of(looked)) is None else track["start"]
-    return {"source": f"picture?path={quote(looked.request.source)}&at={at}&large=true", "begins": at}
-
-
-def timeline_of(looked: Looked) -> dict[str, Any] | None:
-    """Return what the timeline shows: all of the video, and the second after a third of it."""
-    duration = looked.duration_s
-    if not duration or duration < 0.4:
-        return None
-    start = round(max(0.0, min(duration / 3, duration - 1)), 1)
-    return {
-        "pictures": f"picture?path={quote(looked.request.source)}",
-        "duration": round(duration, 3),
-        "start": start,
-        "end": min(round(duration, 3), start + 1.0),
-    }
 
 
 @contextmanager
@@ -260,8 +198,3 @@ def arguments_checked() -> Iterator[None]:
         yield
     except (ValueError, OverflowError) as error:
         raise OutputError(str(error)) from error
-
-
-def line(error: OseDiffError | str) -> Line:
-    """Return a line for what went wrong, or for what is to be said."""
-    return {"text": str(error), "error": isinstance(error, OseDiffError)}

@@ -1,111 +1,152 @@
-"""Say in rows and sentences what a source holds and what becomes of it, in the types of JSON."""
+"""Describe the setup, plans, previews and jobs for the web UI, in the types of JSON."""
 
-from collections.abc import Sequence
+import os
+import re
+from pathlib import Path
 from typing import Any
 
-from osediff_video import ImagePlan, Preview, VideoPlan
+from osediff_video import ImagePlan, Preset, Preview, VideoPlan, model_names, preset_names, read_preset, summarize
+from page.folders import Folders
 from page.queue import Entry
+from page.request import NO_PRESET
+from page.units import clock, size_of
 
-Row = tuple[str, str, str]
-"""A name, what is there, and what becomes of it."""
-
-
-def facts_of(plan: VideoPlan | ImagePlan) -> dict[str, Any]:
-    """Return the rows of the table below a source, and the notes."""
-    rows = image_rows(plan) if isinstance(plan, ImagePlan) else video_rows(plan)
-    return {"rows": rows, "notes": list(plan.notes)}
-
-
-def image_rows(plan: ImagePlan) -> list[Row]:
-    height, width = plan.source_size
-    rows = [
-        ("Image", f"{width} x {height}, {plan.bit_depth} bit", f"{plan.width} x {plan.height}, {plan.target.suffix}"),
-        ("Transparency", "yes", "enlarged with the image" if not lost(plan.notes, "transparency") else "lost"),
-    ]
-    return rows if plan.alpha else rows[:1]
+CONTROLS = {
+    "--codec x265": "choose the codec HEVC",
+    "--deinterlace on": 'Deinterlace "Single rate"',
+    "--deinterlace film": "inverse telecine",
+    "--size": "resolution",
+}
+"""Messages name options of the command; the web UI has controls for them."""
 
 
-def video_rows(plan: VideoPlan) -> list[Row]:
-    info, encoder = plan.info, plan.encoder
-    rate = f"{float(info.frame_rate):.3f}".rstrip("0").rstrip(".")
-    frames = f"about {info.frame_count_estimate} frames, " if info.frame_count_estimate else ""
-    length = f"{clock(info.duration_s)}, " if info.duration_s else ""
-    rows: list[Row] = [
-        ("Images", f"{info.width} x {info.height}, {info.codec or 'images'}, {info.bit_depth} bit",
-         f"{plan.width} x {plan.height}, {encoder.codec}, {encoder.pix_fmt}"),
-        ("Time", f"{length}{frames}{rate} a second", "every frame at its time"),
-    ]  # fmt: skip
-    for stream in plan.streams:
-        if stream.action != "upscale":
-            where = f"Stream {stream.index}" if stream.index >= 0 else "File"
-            rows.append((f"{where}: {stream.kind}", stream.codec, stream.fate))
-    return rows
-
-
-def lost(notes: Sequence[str], word: str) -> bool:
-    return any(word in note and "lost" in note for note in notes)
-
-
-def estimate_of(preview: Preview) -> str:
-    """Return what a preview measured, in a sentence."""
-    if preview.frames == 1 and preview.whole_s is not None:
-        measured = f"Measured here on the middle of the image: the whole takes about {clock(preview.whole_s)}"
-    else:
-        measured = f"Measured here: {preview.frames / preview.elapsed_s:.2f} frames a second"
-        measured += f"; the whole takes about {clock(preview.whole_s)}" if preview.whole_s is not None else ""
-    if preview.whole_bytes is None:
-        return f"{measured}."
-    twice = ", and as much again while it works" if preview.frames > 1 else ""
-    return f"{measured} and about {size_of(preview.whole_bytes)} of disk{twice}."
-
-
-def entry_facts(entry: Entry) -> dict[str, Any]:
-    """Return one row of the queue."""
-    progress, request = entry.progress, entry.request
-    total = progress.total if progress else None
-    frames = progress.frames if progress else entry.frames
-    share = min(1.0, frames / total) if frames is not None and total else None
+def setup_facts(folders: Folders, largest_upload: int) -> dict[str, Any]:
+    """Return what the web UI offers when it loads."""
+    presets = [Preset(NO_PRESET, "None"), *map(read_preset, preset_names())]
+    limit = size_of(largest_upload)
     return {
-        "number": entry.number,
-        "name": name_of(request.target),
-        "place": request.target,
-        "state": entry.state,
-        "ok": entry.ok,
-        "share": share,
-        "detail": detail_of(entry, frames, total),
-        "lines": list(entry.lines),
+        "presets": [
+            {"name": one.name, "label": one.summary.partition(":")[0], "settings": settings_of(one)} for one in presets
+        ],
+        "models": [("Auto", "auto"), *((name, name) for name in model_names()), *folders.model_files()],
+        "folder": str(folders.roots[0]),
+        "files": folders.names(),
+        "output": str(folders.output),
+        "largest_upload": largest_upload,
+        "limit": f"Up to {limit} each. Open larger files and image sequences by their path.",
+        "too_large": f"is larger than {limit}. Open it by its path instead.",
     }
 
 
-def detail_of(entry: Entry, frames: int | None, total: int | None) -> str:
-    """Return how far a request is, in words."""
-    if entry.state == "running":
-        progress = entry.progress
-        if progress is None:
-            return "reading the source and loading the model"
-        left = f", about {clock(progress.eta_s)} left" if progress.eta_s is not None else ""
-        if entry.request.is_image:
-            return f"{frames} %{left}"
-        return f"frame {frames}{f' of {total}' if total else ''}, {progress.fps:.2f} a second{left}"
-    if entry.state in ("waiting", "paused"):
-        return f"{entry.state}, {frames} frames are finished" if frames else entry.state
-    return ""
+def settings_of(preset: Preset) -> dict[str, Any]:
+    """Return the values that a preset gives the controls."""
+    video, crf = preset.video, preset.encoding.crf
+    return {
+        "model": preset.model,
+        "size": video.size or (f"x{preset.image.scale:g}" if "scale" in preset.given else "auto"),
+        "strength": preset.image.strength,
+        "steadiness": 0 if video.temporal == "off" else video.temporal_strength,
+        "deinterlace": video.deinterlace,
+        "crf": "" if crf is None else f"{crf:g}",
+    }
 
 
-def name_of(path: str) -> str:
-    return path.replace("\\", "/").rstrip("/").rsplit("/", 1)[-1]
+def plan_facts(plan: VideoPlan | ImagePlan, preset: str, folders: Folders) -> dict[str, Any]:
+    """Return the formats, streams and warnings of a plan. preset: the one that is chosen."""
+    facts = image_facts(plan) if isinstance(plan, ImagePlan) else video_facts(plan, preset)
+    warnings = [shortened(text, folders) for text in (*facts["warnings"], *plan.notes)]
+    return facts | {"name": plan.target.name, "warnings": [text[0].upper() + text[1:] for text in warnings]}
 
 
-def clock(seconds: float) -> str:
-    """Return seconds as m:ss or h:mm:ss."""
-    minutes, rest = divmod(round(seconds), 60)
-    hours, minutes = divmod(minutes, 60)
-    return f"{hours}:{minutes:02d}:{rest:02d}" if hours else f"{minutes}:{rest:02d}"
+def image_facts(plan: ImagePlan) -> dict[str, Any]:
+    """Return the part of `plan_facts` that is particular to an image."""
+    height, width = plan.source_size
+    return {
+        "is_image": True,
+        "source_format": f"{width}x{height}, {plan.source.suffix[1:].upper()}",
+        "output_format": f"{plan.width}x{plan.height}, {plan.target.suffix[1:].upper()}",
+        "display_size": [plan.width, plan.height],
+        "streams": [("Image", f"{plan.bit_depth} bit{', with alpha' if plan.alpha else ''}")],
+        "warnings": [],
+    }
 
 
-def size_of(count: int) -> str:
-    """Return a number of bytes in a unit that reads well."""
-    for unit, size in (("GB", 1e9), ("MB", 1e6)):
-        if count >= size:
-            return f"{count / size:.1f} {unit}"
-    return f"{max(1, round(count / 1e3))} kB"
+def video_facts(plan: VideoPlan, preset: str) -> dict[str, Any]:
+    """Return the part of `plan_facts` that is particular to a video."""
+    info, summary = plan.info, summarize(plan)
+    length = f", {clock(info.duration_s)}" if info.duration_s else ""
+    container = f" {plan.suffix[1:].upper()}" if plan.is_video else ""
+    others = [stream for stream in plan.streams if stream.action != "upscale"]
+    streams = [("Video", f"{info.pix_fmt} becomes {plan.encoder.pix_fmt}")]
+    streams += [(stream.kind.capitalize(), f"{stream.codec} {stream.fate}") for stream in others]
+    warnings = ["the output is larger than 4K, which is slow; Resolution Auto stays within 4K"] * summary.above_4k
+    suggests = summary.preset and preset == NO_PRESET
+    return {
+        "is_image": False,
+        "source_format": f"{summary.source}, {summary.source_codec}{length}",
+        "output_format": f"{summary.output}, {summary.codec}{container}, {float(info.frame_rate):.4g} fps",
+        "display_size": [round(plan.width * plan.encoder.sample_aspect_ratio), plan.height],
+        "streams": streams,
+        "warnings": warnings + [str(stream) for stream in others if stream.lossy],
+        "suggestion": {"preset": summary.preset, "text": f"Looks like {summary.detected}."} if suggests else None,
+        "timeline": timeline_of(info.duration_s),
+    }
+
+
+def timeline_of(duration_s: float | None) -> dict[str, float] | None:
+    """Return the length of the timeline and its first selection: one second, after a third of the video."""
+    if not duration_s or duration_s < 0.4:
+        return None
+    start = round(max(0.0, min(duration_s / 3, duration_s - 1)), 1)
+    return {"duration": round(duration_s, 3), "start": start, "end": min(round(duration_s, 3), start + 1.0)}
+
+
+def estimate_of(preview: Preview) -> str:
+    """Return the time and file size of the whole job, as measured on a preview."""
+    if preview.whole_s is None:
+        return f"{preview.frames / preview.elapsed_s:.2f} fps; the length is unknown"
+    size = "" if preview.whole_bytes is None else f", file size {size_of(preview.whole_bytes)}"
+    return f"time {clock(preview.whole_s)}{size}"
+
+
+def entry_facts(entry: Entry, folders: Folders, is_local: bool) -> dict[str, Any]:
+    """Return one row of the queue. is_local: the browser runs on this machine."""
+    progress, target = entry.progress, Path(entry.request.target)
+    share = min(1.0, progress.frames / progress.total) if progress and progress.total else None
+    of_result = ["compare", "download"] * target.is_file() + ["reveal"] * is_local if entry.state == "done" else []
+    actions = {"done": [*of_result, "log"], "failed": ["resume", "log"], "paused": ["resume"]}.get(entry.state)
+    return {
+        "number": entry.number,
+        "name": target.name,
+        "place": str(target),
+        "state": entry.state,
+        "share": share,
+        "detail": shortened(detail_of(entry), folders),
+        "lines": [shortened(line, folders) for line in entry.lines],
+        "actions": [*(actions or ["pause"]), "remove"],
+    }
+
+
+def detail_of(entry: Entry) -> str:
+    """Return the progress or the outcome of a job in one line."""
+    progress = entry.progress
+    if entry.state in ("done", "failed"):
+        return entry.summary or " ".join(entry.lines[:1])  # earlier releases stored no summary
+    if entry.state != "running":
+        return f"{entry.frames} frames finished" if entry.frames else ""
+    if progress is None:
+        return "loading the model"
+    left = "" if progress.eta_s is None else f", {clock(progress.eta_s)} left"
+    if entry.request.is_image:
+        return f"{progress.frames}%{left}"
+    total = f" of {progress.total}" if progress.total else ""
+    size = f", output about {size_of(progress.estimated_bytes)}" if progress.estimated_bytes else ""
+    return f"frame {progress.frames}{total}, {progress.fps:.2f} fps{left}{size}"
+
+
+def shortened(message: str, folders: Folders) -> str:
+    """Return a message without the temporary folder of an upload, and with controls in place of options."""
+    message = re.sub(re.escape(f"{folders.uploads}{os.sep}") + r"\w+[/\\]", "", message)
+    for option, control in CONTROLS.items():
+        message = message.replace(option, control)
+    return message

@@ -1,12 +1,15 @@
 """Decide which files the page may read, and where its results go."""
 
 from dataclasses import dataclass
+from itertools import count
 from pathlib import Path
 
 from osediff_video import MediaError, OutputError, model_names
 
 MODEL_FILES = (".safetensors", ".pth")
 """Endings of models that others trained."""
+
+MOST_NAMES = 500
 
 
 @dataclass(frozen=True)
@@ -26,7 +29,7 @@ class Folders:
         """Return the file or folder that a user named, links resolved. Raises MediaError for one outside the roots."""
         words = words.strip()
         if not words or "\0" in words:
-            raise MediaError("name a video, an image or a folder of frames, or drop one on the page")
+            raise MediaError("enter the path of a video, an image or an image sequence, or drop a file")
         path = self.roots[0] / Path(words).expanduser()
         try:
             place = path.resolve()
@@ -35,8 +38,8 @@ class Folders:
         if not any(place.is_relative_to(root) for root in (*self.roots, self.output, self.uploads)):
             shown = ", ".join(map(str, self.roots))
             raise MediaError(
-                f"{words}: lies outside the folders of this page ({shown}); start it with that folder: osediff-video "
-                "gui FOLDER"
+                f"{words}: is outside the folders of this web UI ({shown}); drop the file here, or restart with "
+                "osediff-video gui FOLDER"
             )
         try:
             if not place.exists():
@@ -49,6 +52,11 @@ class Folders:
         """Return name and path of the files of weights that lie in the roots themselves."""
         files = [path for root in self.roots for path in sorted(root.iterdir()) if path.suffix.lower() in MODEL_FILES]
         return [(path.name, str(path)) for path in files]
+
+    def names(self) -> list[str]:
+        """Return the names in the first root that the path field suggests."""
+        names = sorted(path.name for path in self.roots[0].iterdir() if not path.name.startswith("."))
+        return [name for name in names if not name.endswith((".osediff", *MODEL_FILES))][:MOST_NAMES]
 
     def model(self, words: str) -> str:
         """Return the model that a user chose: a known name, or the path of a file. Raises MediaError."""
@@ -67,6 +75,11 @@ class Folders:
         if not name or "\0" in name or place.parent != self.output or name in (".", ".."):
             raise OutputError(f"{name or 'the name of the result'}: expected the name of a file, without a folder")
         return place
+
+    def unused(self, stem: str, suffix: str) -> Path:
+        """Return a path in the output folder that does not exist: the name, numbered from 2 if it is taken."""
+        places = (self.writable(f"{stem}{f'_{number}' * (number > 1)}{suffix}") for number in count(1))
+        return next(place for place in places if not place.exists())
 
 
 def make_folders(roots: tuple[Path, ...], output: Path | None, uploads: Path) -> Folders:

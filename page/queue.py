@@ -39,6 +39,7 @@ class Entry:
     begun: unfinished work beside the result is of this request, so that it may be discarded.
     frames: finished by earlier runs; None where there are none.
     progress: of the work, as it runs.
+    summary, span_s: as in `Outcome`.
     """
 
     number: int
@@ -50,6 +51,8 @@ class Entry:
     begun: bool = False
     frames: int | None = None
     progress: Progress | None = field(default=None, compare=False)
+    summary: str = ""
+    span_s: tuple[float, ...] = ()
 
 
 def is_locked(folder: Path) -> bool:
@@ -81,7 +84,7 @@ class Queue:
         try:
             self.lock.acquire()
         except Timeout:
-            raise OutputError(f"{folder}: a page with these folders runs already; use that one, or end it") from None
+            raise OutputError(f"{folder}: a web UI with these folders is already running; use it, or stop it") from None
         self._load()
         self.thread = threading.Thread(target=self._run, name="queue", daemon=True)
 
@@ -102,10 +105,13 @@ class Queue:
         stamp = stamp_of(Path(request.source))
         with self.changed:
             if any(one.request.target == request.target and one.state in OPEN for one in self.entries.values()):
-                raise OutputError(f"{request.target}: is in the queue already")
+                raise OutputError(f"{Path(request.target).name}: is in the queue already")
             entry = Entry(max(self.entries, default=0) + 1, request, stamp)
+            try:
+                write_entry(self._file(entry.number), entry)
+            except OSError as error:
+                raise OutputError(f"the queue cannot be saved in {self.folder} ({error.strerror})") from error
             self.entries[entry.number] = entry
-            self._save(entry)
             self.changed.notify_all()
         return entry
 
@@ -126,7 +132,7 @@ class Queue:
                 return
             with suppress(MediaError):
                 entry.stamp = stamp_of(Path(entry.request.source)) if not entry.frames else entry.stamp
-            entry.state, entry.lines = "waiting", ()
+            entry.state, entry.lines, entry.summary = "waiting", (), ""
             self._save(entry)
             self.changed.notify_all()
 
@@ -192,6 +198,7 @@ class Queue:
                 traceback.print_exc(file=sys.stderr)
                 self._end(entry, "failed", (f"{type(error).__name__}: {error}",))
             else:
+                entry.summary, entry.span_s = outcome.summary, outcome.span_s
                 self._end(entry, "done" if outcome.ok else "failed", outcome.lines, outcome.ok)
 
     def _next(self) -> Entry | None:
@@ -233,16 +240,21 @@ class Queue:
             self.entries[entry.number] = entry
 
     def _save(self, entry: Entry) -> None:
-        if self.entries.get(entry.number) is not entry:
-            return  # removed
-        values = asdict(entry)
-        del values["progress"], values["frames"]
-        part = self._file(entry.number).with_suffix(".part")
-        part.write_text(json.dumps(values), encoding="utf-8")
-        part.replace(self._file(entry.number))
+        if self.entries.get(entry.number) is entry:  # else it was removed
+            with suppress(OSError):  # on a full disk the last record stays valid: at worst the job resumes again
+                write_entry(self._file(entry.number), entry)
 
     def _file(self, number: int) -> Path:
         return self.folder / f"{number:06d}.json"
+
+
+def write_entry(file: Path, entry: Entry) -> None:
+    """Store a request, whole or not at all. Raises OSError."""
+    values = asdict(entry)
+    del values["progress"], values["frames"]
+    part = file.with_suffix(".part")
+    part.write_text(json.dumps(values), encoding="utf-8")
+    part.replace(file)
 
 
 def read_entry(file: Path) -> Entry:
@@ -253,6 +265,7 @@ def read_entry(file: Path) -> Entry:
         request, unknown = from_json(values["request"])
         stamp, state = tuple(values["stamp"]), values["state"]
         entry = Entry(number, request, stamp, state, tuple(values["lines"]), values["ok"], values["begun"])
+        entry.summary, entry.span_s = values.get("summary", ""), tuple(values.get("span_s", ()))
     except (OSError, ValueError, TypeError, KeyError) as error:
         why = f"cannot be read any more ({type(error).__name__}); add the file again, then clear this"
         return Entry(number, Request("", str(file)), (0, 0), "failed", (why,))
@@ -280,4 +293,4 @@ def stamp_of(source: Path) -> tuple[int, int]:
 def check_stamp(entry: Entry) -> None:
     """Refuse a source that is not what was queued. Raises MediaError."""
     if stamp_of(Path(entry.request.source)) != entry.stamp:
-        raise MediaError(f"{entry.request.source}: changed after it was queued; look at it again, then add it again")
+        raise MediaError(f"{entry.request.source}: changed after it was queued; add it again")

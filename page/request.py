@@ -24,6 +24,7 @@ class Request:
     deinterlace: as in `VideoOptions`.
     crf: quality of the encoder; None is the preset's, or visually lossless.
     start, end: seconds of the stretch, as decimal numbers; None is all.
+    codec: as in `Encoding`; None is the preset's, or the default.
     """
 
     source: str
@@ -38,6 +39,7 @@ class Request:
     crf: float | None = None
     start: str | None = None
     end: str | None = None
+    codec: str | None = None
 
     @property
     def base(self) -> Preset:
@@ -78,7 +80,7 @@ class Request:
     def encoding(self) -> Encoding:
         """Return the settings of the encoder."""
         base = self.base.encoding
-        return base if self.crf is None else replace(base, crf=self.crf)
+        return replace(base, crf=base.crf if self.crf is None else self.crf, codec=self.codec or base.codec)
 
     def words(self) -> list[str]:
         """Return the words of the command that does the same. Raises as `image_options`."""
@@ -98,6 +100,7 @@ class Request:
         words += [] if video.deinterlace == base.video.deinterlace else ["--deinterlace", video.deinterlace]
         if self.crf is not None and self.crf != base.encoding.crf:
             words += ["--crf", f"{self.crf:g}"]
+        words += ["--codec", self.codec] if self.codec else []
         words += ["--start", self.start] if self.start else []
         return words + (["--end", self.end] if self.end else [])
 

@@ -1,19 +1,28 @@
 """Carry out a request by the public API, and say in lines how it ended."""
 
+import math
 import time
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
+from pathlib import Path
 
-from osediff_video import Progress, Result, Upscaler, load_upscaler, upscale, upscale_image
+from osediff_video import Progress, Result, Upscaler, VideoPlan, load_upscaler, probe, summarize, upscale, upscale_image
 from page.request import Request
+from page.units import clock, size_of
 
 
 @dataclass(frozen=True)
 class Outcome:
-    """Hold how a request ended. ok: it was finished and verified. lines: what happened, in sentences."""
+    """Hold how a request ended.
+
+    ok: it was finished and verified. lines: the log. summary: the result in one line.
+    span_s: time of its first frame in the source, and its length.
+    """
 
     ok: bool
     lines: tuple[str, ...]
+    summary: str = ""
+    span_s: tuple[float, ...] = ()
 
 
 Work = Callable[[Request, Callable[[Progress], None]], Outcome]
@@ -28,6 +37,7 @@ def carry_out(request: Request, progress: Callable[[Progress], None], model: str
     model = model or request.model
     if request.is_image:
         return carry_out_image(request, progress, model, told)
+    plans: list[VideoPlan] = []
     result = upscale(
         request.source,
         request.target,
@@ -36,9 +46,19 @@ def carry_out(request: Request, progress: Callable[[Progress], None], model: str
         options=None if isinstance(model, Upscaler) else request.image_options(),
         video=request.video_options(),
         encoding=request.encoding(),
+        planned=plans.append,
         report=lambda sentence: told.append(shortened(sentence)),
     )
-    return outcome_of(result, told)
+    outcome = outcome_of(result, told)
+    if not outcome.ok:
+        return replace(outcome, summary=str(result.faults if not result.complete else result.verification))
+    if not plans:  # finished by an earlier run
+        return replace(outcome, summary=size_on_disk(result.target))
+    summary, damage = summarize(plans[0]), "; the source is damaged, see the log" * bool(result.faults)
+    words = f"{summary.output}, {summary.codec}, {size_on_disk(result.target)}, took {clock(result.elapsed_s)}{damage}"
+    rate = plans[0].info.frame_rate
+    first = math.ceil((plans[0].options.start_s or 0) * rate)
+    return replace(outcome, summary=words, span_s=(float(first / rate), float(result.frames / rate)))
 
 
 def carry_out_image(
@@ -53,8 +73,15 @@ def carry_out_image(
     )
     upscaler.progress = lambda share: progress(Progress(round(100 * share), 100, time.monotonic() - started))
     size = None if request.scale else request.size
-    upscale_image(request.source, request.target, model=upscaler, size=size, report=told.append)
-    return Outcome(True, (f"finished in {time.monotonic() - started:.1f} s", *told))
+    plan = probe(request.source, request.target, scale=upscaler.options.scale, size=size)
+    target = upscale_image(request.source, request.target, model=upscaler, size=size, report=told.append)
+    summary = f"{plan.width}x{plan.height}, {size_on_disk(target)}, took {clock(time.monotonic() - started)}"
+    return Outcome(True, tuple(told), summary)
+
+
+def size_on_disk(path: Path) -> str:
+    """Return the size of a file, or of the frames in a folder, in words."""
+    return size_of(sum(one.stat().st_size for one in (path.iterdir() if path.is_dir() else [path])))
 
 
 def shortened(sentence: str) -> str:

@@ -54,7 +54,7 @@ def test_frames():
 
 
 def test_space(tmp_path):
-    pytest.importorskip("gradio", reason="needs gradio: pip install '.[gui]'")
+    pytest.importorskip("uvicorn", reason="needs the extra gui: pip install '.[gui]'")
     environment = os.environ | {
         "PYTHONPATH": str(ROOT),
         "XDG_STATE_HOME": str(tmp_path),

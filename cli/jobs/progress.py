@@ -8,9 +8,11 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
+from cli.jobs.headline import bytes_of, preset_advice, size_of, size_warning
 from cli.printing import printable, say
 
 if TYPE_CHECKING:
+    from image_core.upscaler import Upscaler
     from osediff_video.farm.planning import Planned
     from osediff_video.farm.stretch import Stretch
     from osediff_video.plan import VideoPlan
@@ -56,8 +58,18 @@ class Teller:
         self.source, self.process = source, psutil.Process()
         self.console, self.last = Console(stderr=True), 0.0
         self.reported: tuple[str, ...] = ()
+        self.output = ""
 
-    def planned(self, plan: "VideoPlan") -> None:
+    def planned(self, plan: "VideoPlan", upscaler: "Upscaler | None" = None) -> None:
+        from osediff_video.workflow.summary import summarize
+
+        summary = summarize(plan)
+        self.output = summary.output
+        for warning in size_warning(plan, summary):
+            self.line(f"warning: {warning}")
+        self.line(f"{summary}, {upscaler.name}" if upscaler and upscaler.name else str(summary))
+        for advice in preset_advice(summary):
+            self.line(f"hint: {advice}")
         for stream in plan.streams:
             if stream.action not in ("copy", "upscale"):
                 self.line(f"note: {stream}")
@@ -70,12 +82,17 @@ class Teller:
         if self.last and now - self.last < (0.2 if live else 10):
             return
         self.last = now
-        self.console.print(self.progress_line(progress), end="\r" if live else "\n", **PLAIN)
+        line = self.progress_line(progress)
+        if live:  # cover the last line, and cut the name rather than the numbers
+            width = self.console.width - 1
+            line = line.ljust(width) if len(line) <= width else line.rpartition(": ")[2].ljust(width)[:width]
+        self.console.print(line, end="\r" if live else "\n", soft_wrap=True, **PLAIN)
 
     def progress_line(self, progress: "Progress") -> str:
         total = f" of {progress.total} ({progress.frames / progress.total:.0%})" if progress.total else ""
         eta = f", {clock(progress.eta_s)} left" if progress.eta_s is not None else ""
-        rate = f"{progress.fps:.2f} fps{eta}, {self.memory_mb():.0f} MB"
+        size = f", file ~{size_of(progress.estimated_bytes)}" if progress.estimated_bytes else ""
+        rate = f"{progress.fps:.2f} fps{eta}{size}, RAM {size_of(self.process.memory_info().rss)}"
         return f"{printable(self.source.name)}: frame {progress.frames}{total}, {rate}"
 
     def memory_mb(self) -> float:
@@ -89,7 +106,6 @@ class Teller:
         fresh = result.frames - result.resumed
         before = f" ({result.resumed} from an earlier run)" if result.resumed else ""
         rate = f"{fresh / result.elapsed_s:.2f} fps" if fresh else "put together"
-        self.line(f"{result.target}: {result.frames} frames{before} in {result.elapsed_s:.1f} s ({rate})")
         if result.in_time:
             self.line(str(result.in_time))
         for note in result.notes[len(self.reported) :]:
@@ -98,6 +114,10 @@ class Teller:
             self.line(f"damage: {result.faults}")
         if result.verification:
             self.line(str(result.verification))
+        size = bytes_of(result.target)
+        made = ", ".join(filter(None, (self.output, size and size_of(size), f"{result.frames} frames{before}")))
+        took = f"{result.elapsed_s:.1f} s" if result.elapsed_s < 60 else clock(result.elapsed_s)
+        self.line(f"{result.target}: {made} in {took} ({rate})")
 
     def surveyed(self, job: "Planned") -> None:
         finished = f", {job.finished} of them finished" if job.finished else ""
@@ -130,7 +150,7 @@ class JsonTeller(Teller):
     def event(self, name: str, **values: Any) -> None:
         click.echo(json.dumps({"event": name, "source": str(self.source), **values}, default=str))
 
-    def planned(self, plan: "VideoPlan") -> None:
+    def planned(self, plan: "VideoPlan", upscaler: "Upscaler | None" = None) -> None:  # noqa: ARG002 - as Teller
         self.event("plan", **plan_facts(plan))
 
     def progress(self, progress: "Progress") -> None:
@@ -146,6 +166,7 @@ class JsonTeller(Teller):
             fps=round(progress.fps, 3),
             eta_s=None if progress.eta_s is None else round(progress.eta_s, 1),
             memory_mb=round(self.memory_mb(), 1),
+            estimated_bytes=progress.estimated_bytes,
         )
 
     def done(self, result: "Result") -> None:
@@ -154,6 +175,7 @@ class JsonTeller(Teller):
         self.event(
             "done",
             target=str(result.target),
+            bytes=bytes_of(result.target),
             frames=result.frames,
             resumed=result.resumed,
             already_finished=result.already_finished,

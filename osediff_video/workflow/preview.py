@@ -1,5 +1,6 @@
 """Make a sample of a result, and two files that show it before and after; measure what the whole would take."""
 
+import tempfile
 import time
 from collections.abc import Callable
 from dataclasses import dataclass, replace
@@ -12,11 +13,13 @@ from image_core.upscaler import Upscaler
 from osediff_video.api import AnyPath, as_path, load_upscaler
 from osediff_video.encoding import Encoding
 from osediff_video.images.image_file import ImageFile, read_image, write_image
-from osediff_video.options import VideoOptions
+from osediff_video.options import Order, VideoOptions
 from osediff_video.plain_resize import PlainResize
-from osediff_video.plan import output_size
+from osediff_video.plan import VideoPlan, output_size
 from osediff_video.run import Progress, Result, upscale_video
 from osediff_video.sources.open import open_source
+from osediff_video.suffixes import ending
+from osediff_video.workflow.estimate import whole_bytes
 from osediff_video.workflow.probe import is_single_image
 
 VIEW = Encoding("x264", crf=14, preset="veryfast", pix_fmt="yuv420p")
@@ -24,6 +27,8 @@ VIEW = Encoding("x264", crf=14, preset="veryfast", pix_fmt="yuv420p")
 
 AS_IT_IS = VideoOptions(temporal="off", cuts="off", deinterlace="off")
 LARGEST_CROP_PX = 384
+STEADY_S, LONGEST_SAMPLE_S = 5.0, 30.0
+"""A sample that takes less than the first is mostly start-up time."""
 
 
 @dataclass(frozen=True)
@@ -33,11 +38,13 @@ class Sample:
     result: of the sample.
     part: settings of the video with the stretch's begin and end.
     whole_frames: estimated frames of all that is selected; None when the container does not say.
+    whole_bytes: estimated size of the whole result; None when its length is unknown.
     """
 
     result: Result
     part: VideoOptions
     whole_frames: int | None
+    whole_bytes: int | None = None
 
     @property
     def frame_s(self) -> float:
@@ -48,13 +55,6 @@ class Sample:
     def whole_s(self) -> float | None:
         """Return the seconds that the whole would take here."""
         return None if self.whole_frames is None else self.frame_s * self.whole_frames
-
-    @property
-    def whole_bytes(self) -> int | None:
-        """Return about how large the whole result would be."""
-        if self.whole_frames is None or not self.result.target.is_file():
-            return None
-        return round(self.result.target.stat().st_size / self.result.frames * self.whole_frames)
 
 
 def make_sample(
@@ -72,8 +72,10 @@ def make_sample(
     begins_s, ends_s = options.start_s or Fraction(0), options.end_s or Fraction(info.duration_s or 0)
     start_s = at_s if at_s is not None else begins_s + (ends_s - begins_s) / 3
     part = replace(options, start_s=start_s, end_s=start_s + seconds)
-    result = upscale_video(source, target, upscaler, encoding, part, progress=progress)
-    return Sample(result, part, info.frame_count_estimate)
+    plans: list[VideoPlan] = []
+    result = upscale_video(source, target, upscaler, encoding, part, progress=progress, planned=plans.append)
+    frames = info.frame_count_estimate
+    return Sample(result, part, frames, whole_bytes(plans[0], result, options, frames) if frames and plans else None)
 
 
 @dataclass(frozen=True)
@@ -139,20 +141,48 @@ def preview(
     video = video or VideoOptions()
     if is_single_image(origin):
         return preview_image(origin, place, upscaler, video.size, suffix)
-    suffix = suffix if suffix not in ("", ".gif") else ".mkv"
-    raw = place / f"sample{suffix}"
+    is_video = suffix not in ("", ".gif")
+    raw = place / f"sample{suffix if is_video else '.mkv'}"
     sample = make_sample(origin, raw, upscaler, encoding or Encoding(), video, at_s, Fraction(str(seconds)), progress)
     after, before = place / "after.mp4", place / "before.mp4"
     info = open_source(raw, AS_IT_IS)[0].info
     even = f"{info.width + info.width % 2}x{info.height + info.height % 2}"  # all that 4:2:0 takes
-    upscale_video(raw, after, PlainResize(), VIEW, replace(AS_IT_IS, size=even))
-    plain = replace(
-        sample.part, temporal="off", fuse=None, cuts="off", shots=None, uncertainty=None, strict=False, size=even
-    )
-    upscale_video(origin, before, PlainResize(), VIEW, plain)
-    taken = Preview(before, after, sample.result.frames, sample.result.elapsed_s, sample.whole_s, sample.whole_bytes)
+    browser_clip(raw, after, replace(AS_IT_IS, size=even))
+    browser_clip(origin, before, replace(sample.part, size=even))
     raw.unlink()
-    return taken
+    size = sample.whole_bytes if is_video else None
+    return Preview(before, after, sample.result.frames, sample.result.elapsed_s, sample.whole_s, size)
+
+
+def quick_sample(order: Order, upscaler: Upscaler) -> Preview:
+    """Measure a job on a sample of one second, or more on a fast machine; its files are gone. Raises OseDiffError."""
+
+    def measured(seconds: float) -> Preview:
+        with tempfile.TemporaryDirectory(prefix="osediff-sample-") as folder:
+            return preview(
+                order.source, folder, model=upscaler, seconds=seconds, suffix=ending(order.target),
+                video=order.options, encoding=order.encoding,
+            )  # fmt: skip
+
+    first = measured(1.0)
+    if first.elapsed_s > STEADY_S or (first.whole_s or 0) < STEADY_S or is_single_image(order.source):
+        return first
+    return measured(round(min(2 * STEADY_S / first.elapsed_s, LONGEST_SAMPLE_S), 1))
+
+
+def browser_clip(source: AnyPath, target: AnyPath, video: VideoOptions | None = None) -> Path:
+    """Convert a video, without a model, to the H.264 that every browser plays, and return its path.
+
+    source: a video or an image sequence; never changed.
+    target: an MP4 that does not exist yet.
+    video: which part to take, how to deinterlace it, and its size, which is reached by bicubic interpolation.
+
+    Raises an `OseDiffError` for everything that `upscale` refuses.
+    """
+    plain = replace(
+        video or VideoOptions(), temporal="off", fuse=None, cuts="off", shots=None, uncertainty=None, strict=False
+    )
+    return upscale_video(as_path(source, "source"), as_path(target, "target"), PlainResize(), VIEW, plain).target
 
 
 def preview_image(source: Path, folder: Path, upscaler: Upscaler, size: str | None, suffix: str) -> Preview:

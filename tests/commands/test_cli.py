@@ -56,7 +56,11 @@ def test_a_video_becomes_four_times_larger_with_its_sound(video):
     output = run("upscale", video)
     target = video.with_name("video_x4.mp4")
     facts = probe(target)
-    assert (facts.width, facts.height) == (96, 64) and "model: lite" in output and "verified: 7 of 7" in output
+    assert (
+        (facts.width, facts.height) == (96, 64)
+        and "24x16 -> 96x64, H.264, lite" in output
+        and "verified: 7 of 7" in output
+    )
     assert [frame.pts for frame in read(target)] == [512 * n for n in range(7)]
     assert [data for _, data in packets(video, "audio")] == [data for _, data in packets(target, "audio")]
 

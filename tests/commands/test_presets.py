@@ -66,7 +66,7 @@ def test_a_preset_holds_until_the_user_says_otherwise(tmp_path):
 
 def test_the_result_is_that_of_the_preset(tmp_path):
     source = write_video(tmp_path / "in.mp4", [512 * n for n in range(3)], size=(16, 24))
-    assert "model: lite on" in run("upscale", source, "--preset-file", "dvd", "-o", tmp_path / "out.mp4")
+    assert "H.264, lite" in run("upscale", source, "--preset-file", "dvd", "-o", tmp_path / "out.mp4")
     assert (probe(tmp_path / "out.mp4").width, probe(tmp_path / "out.mp4").height) == (48, 32)
 
 

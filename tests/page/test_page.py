@@ -1,5 +1,6 @@
 """The page without a browser: its words are the command's, its folders are walls, its sentences are plain."""
 
+import asyncio
 import itertools
 import os
 import shlex
@@ -7,7 +8,6 @@ import socket
 import time
 from fractions import Fraction
 from pathlib import Path
-from types import SimpleNamespace
 
 import click
 import pytest
@@ -16,15 +16,18 @@ from click.testing import CliRunner
 from cli.main import cli
 from cli.model_options import image_options
 from cli.video_options import encoding, video_options
-from osediff_video import MediaError, OutputError, Preview, preset_names
+from osediff_video import MediaError, OseDiffError, OutputError, Preset, Preview, preset_names, read_preset
 from osediff_video.images.image_file import ImageFile, write_image
-from page.actions import Actions, Controls, command_of, timeline_of
-from page.facts import clock, estimate_of, facts_of, size_of
+from page.actions import Actions, Controls, command_of, controls_from
+from page.facts import estimate_of, settings_of
 from page.folders import make_folders
-from page.queue import Queue, StoppedError
+from page.queue import Queue
 from page.request import Request, from_json
 from page.serve import address_of, listening, queue_folder
-from page.uploads import KEPT_S, remove_unneeded
+from page.units import clock, size_of
+from page.uploads import KEPT_S, receive, remove_unneeded
+from page.views import Views
+from page.work import Outcome
 from tests.support.media_files import sample_image, write_video
 
 
@@ -40,7 +43,8 @@ def parsed(request):
 CHOICES = {
     "preset": ["none", *preset_names()],
     "model": ["auto", "lite-faithful"],
-    "size": ["x2", "x1.5", "1080p"],
+    "size": ["x2", "x1.5", "1080p", "auto"],
+    "codec": [None, "x265"],
     "strength": [1.0, 0.35],
     "steadiness": [0.7, 0.3, 0],
     "deinterlace": ["auto", "fields", "on", "off"],
@@ -85,7 +89,7 @@ def test_paths_outside_the_folders_are_refused(folders, tmp_path):
     )
     outside = ["../secret/key.mp4", str(tmp_path / "secret/key.mp4"), "/etc/passwd", "link.mp4", "~/x", "/", ".."]
     for words in outside:
-        with pytest.raises(MediaError, match="outside the folders of this page"):
+        with pytest.raises(MediaError, match="outside the folders of this web UI"):
             folders.readable(words)
     for words in ("", "  ", "none.mp4", "in.mp4\0", "http://example.org/in.mp4", "x" * 5000, "round"):
         with pytest.raises(MediaError) as caught:
@@ -109,51 +113,91 @@ def never(*_):
 
 @pytest.fixture
 def actions(folders, tmp_path):
-    (tmp_path / "views").mkdir()
-    return Actions(folders, Queue(tmp_path / "queue", never), tmp_path / "views")
+    return Actions(folders, Queue(tmp_path / "queue", never))
 
 
 def test_a_source_is_looked_at_planned_and_queued(actions, tmp_path):
     write_video(tmp_path / "films" / "in.mp4", [512 * n for n in range(100)], size=(16, 24), sound_from=Fraction(0))
-    looked = actions.look("in.mp4", Controls(size="x2"))
-    facts = facts_of(looked.plan)
-    assert facts["rows"][0] == ("Images", "24 x 16, h264, 8 bit", "48 x 32, libx264, yuv420p")
-    assert facts["rows"][2] == ("Stream 1: audio", "aac", "is copied")
-    track = timeline_of(looked)
-    assert (track["duration"], track["start"], track["end"]) == (4.0, 1.3, 2.3)
+    facts = actions.inspect("in.mp4", Controls(size="x2"))
+    assert (facts["source_format"], facts["output_format"]) == ("24x16, H.264, 0:04", "48x32, H.264 MP4, 25 fps")
+    assert facts["streams"][1] == ("Audio", "aac is copied")
+    assert facts["timeline"] == {"duration": 4.0, "start": 1.3, "end": 2.3}
+    other = actions.inspect("in.mp4", controls_from({"codec": "ffv1", "container": ".mkv", "strength": "0.5"}))
+    assert other["name"] == "in_96x64.mkv" and other["command"].endswith("--size auto --strength 0.5 --codec ffv1")
     entry = actions.add("in.mp4", Controls(size="x2", only_stretch=True, start=1.0, end=2.5, name="part.mkv"))
     assert entry.request.target == str(tmp_path / "out" / "part.mkv") and (entry.request.start, entry.request.end) == (
         "1",
         "2.5",
     )
     (tmp_path / "out" / "in_x2.mp4").touch()
+    assert actions.target("in_x2.mp4", Controls()).name == "in_x2_2.mp4"
+    assert actions.target("in_x2.mp4", Controls(name="Vol. 2")).name == "Vol. 2.mp4"
+    assert actions.target("in_x2.mp4", Controls(name="a.mov", container=".mkv")).name == "a.mkv"
     for controls, words in (
-        (Controls(size="x2"), "give the result another name"),
+        (Controls(name="in_x2"), "enter another file name"),
         (Controls(size="x9"), "scale must be from 1 to 8"),
         (Controls(size="large"), "size must be like 1080p"),
         (Controls(size="x"), "size must be like x2"),
         (Controls(crf="fine"), "CRF must be a number"),
         (Controls(name="../in.mp4"), "without a folder"),
-        (Controls(name="out.xyz"), "cannot write .xyz"),
+        (Controls(codec="x264", container=".webm"), "webm"),
     ):
         with pytest.raises(OutputError, match=words):
             actions.add("in.mp4", controls)
     assert len(actions.listed()) == 1
 
 
-def test_a_preview_that_is_stopped_leaves_nothing(actions, tmp_path):
+def test_a_preview_that_is_stopped_leaves_nothing(actions, tmp_path, monkeypatch):
     write_video(tmp_path / "films" / "in.mp4", [512 * n for n in range(30)], size=(16, 24))
-    frames = []
+    (tmp_path / "views").mkdir()
+    views, controls = Views(actions.folders, actions.queue, tmp_path / "views"), Controls(size="x1", model="lite")
+    monkeypatch.setattr("page.views.Running.__init__", lambda running: setattr(running, "stopped", True))
+    assert views.preview(actions.look("in.mp4", controls), controls, "a tab") == {}
+    assert not list(views.folder.iterdir()) and not views.previews and actions.queue.held_by == 0
+    views.stop_preview("a tab")
 
-    def stop(progress):
-        frames.append(progress.frames)
-        actions.stop_preview("a page")
 
-    with pytest.raises(StoppedError):
-        actions.preview("in.mp4", Controls(size="x1", model="lite"), "a page", stop)
-    assert frames == [1] and not list(actions.views.iterdir()) and not actions.previews
-    actions.stop_preview("a page")
-    assert actions.queue.held_by == 0
+def test_a_preset_without_a_size_leaves_it_automatic():
+    assert settings_of(Preset("none"))["size"] == settings_of(read_preset("web"))["size"] == "auto"
+    assert settings_of(read_preset("archive"))["size"] == "x2"
+
+
+async def chunks(*parts):
+    for part in parts:
+        if isinstance(part, Exception):
+            raise part
+        yield part
+
+
+def test_of_a_broken_upload_nothing_is_left(tmp_path, monkeypatch):
+    monkeypatch.setattr("page.uploads.LARGEST_BYTES", 4)
+    for name, parts, error, words in (
+        ("a.mp4", (b"ab", EOFError("gone")), EOFError, "gone"),
+        ("a.mp4", (b"ab", OSError(28, "No space left on device")), OutputError, r"\(No space left on device\)"),
+        ("a.mp4", (b"ab", b"cde"), OutputError, "too large"),
+        ("../a.mp4", (b"ab",), OutputError, "without a folder"),
+        ("", (b"ab",), OutputError, "without a folder"),
+    ):
+        with pytest.raises(error, match=words):
+            asyncio.run(receive(tmp_path, name, chunks(*parts)))
+        assert not list(tmp_path.iterdir())
+    assert asyncio.run(receive(tmp_path, "a.mp4", chunks(b"ab", b"cd"))).read_bytes() == b"abcd"
+
+
+@pytest.mark.skipif(not Path("/dev/full").exists(), reason="needs /dev/full")
+def test_the_queue_survives_a_full_disk(tmp_path):
+    (tmp_path / "in.mp4").touch()
+    queue = Queue(tmp_path / "queue", lambda *_: Outcome(True, ()))
+    queue.add(Request(str(tmp_path / "in.mp4"), str(tmp_path / "a.mp4")))
+    for number in (1, 2):
+        (queue.folder / f"{number:06d}.part").symlink_to("/dev/full")
+    with pytest.raises(OutputError, match=r"queue cannot be saved .*No space left"):
+        queue.add(Request(str(tmp_path / "in.mp4"), str(tmp_path / "b.mp4")))
+    with queue:
+        while queue.listed()[0].state != "done":
+            assert queue.thread.is_alive()
+            time.sleep(0.01)
+    assert [entry.state for entry in Queue(queue.folder, never).listed()] == ["waiting"]
 
 
 def test_every_option_of_gui_reaches_the_page(tmp_path, monkeypatch):
@@ -176,27 +220,24 @@ def test_every_option_of_gui_reaches_the_page(tmp_path, monkeypatch):
 
 def test_an_image_is_looked_at_as_one(actions, tmp_path):
     write_image(tmp_path / "films" / "in.png", ImageFile(sample_image(0, 16, 24)))
-    looked = actions.look("in.png", Controls())
-    assert looked.request.is_image and timeline_of(looked) is None
-    assert facts_of(looked.plan)["rows"] == [("Image", "24 x 16, 8 bit", "96 x 64, .png")]
+    facts = actions.inspect("in.png", Controls(image_format=".jpg", container=".mkv"))
+    assert facts["is_image"] and "timeline" not in facts and facts["name"] == "in_96x64.jpg"
+    assert (facts["source_format"], facts["output_format"]) == ("24x16, PNG", "96x64, JPG")
 
 
 def test_a_broken_file_is_one_line(actions, tmp_path):
     (tmp_path / "films" / "broken.mp4").write_bytes(b"no video at all" * 100)
     (tmp_path / "films" / "broken.png").write_bytes(b"no image at all" * 100)
     for name in ("broken.mp4", "broken.png"):
-        with pytest.raises(Exception, match=name) as caught:
-            actions.look(name, Controls())
+        with pytest.raises(OseDiffError, match=name) as caught:
+            actions.open(name)
         assert "\n" not in str(caught.value)
 
 
 def test_sentences_and_numbers():
     shown = Preview(None, None, 50, 25.0, 3725.0, 4_200_000_000)
-    assert estimate_of(shown) == (
-        "Measured here: 2.00 frames a second; the whole takes about 1:02:05 and about 4.2 GB of disk, and as much "
-        "again while it works."
-    )
-    assert estimate_of(Preview(None, None, 50, 25.0, None, None)) == "Measured here: 2.00 frames a second."
+    assert estimate_of(shown) == "time 1:02:05, file size 4.2 GB"
+    assert estimate_of(Preview(None, None, 50, 25.0, None, None)) == "2.00 fps; the length is unknown"
     assert (clock(0.4), clock(59.6), size_of(12), size_of(2_500_000)) == ("0:00", "1:00", "1 kB", "2.5 MB")
 
 
@@ -226,7 +267,10 @@ def test_the_icon_shows_the_page_that_runs(folders, tmp_path, monkeypatch):
         said = CliRunner().invoke(cli, ["gui", str(tmp_path), "--open"])
         assert said.exit_code == 0 and opened == ["http://127.0.0.1:7861"]
         said = CliRunner().invoke(cli, ["gui", str(tmp_path)])
-        assert said.exit_code == 1 and "http://127.0.0.1:7861: a page with these folders runs already" in said.output
+        assert (
+            said.exit_code == 1
+            and "http://127.0.0.1:7861: a web UI with these folders is already running" in said.output
+        )
 
 
 def test_the_usual_port_gives_way(monkeypatch):
@@ -260,7 +304,7 @@ def test_dropped_files_go_when_no_request_needs_them(tmp_path):
             os.utime(uploads / name, (0, time.time() - KEPT_S - 1))
     for name in ("waits", "done"):
         source = uploads / name / "film.mp4"
-        with Queue(queues / name, lambda *_, name=name: SimpleNamespace(ok=name == "done", lines=())) as queue:
+        with Queue(queues / name, lambda *_, name=name: Outcome(name == "done", ())) as queue:
             queue.add(Request(str(source), str(tmp_path / f"{name}.mp4")))
             while queue.listed()[0].state not in ("done", "failed"):
                 time.sleep(0.01)

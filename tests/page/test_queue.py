@@ -176,7 +176,7 @@ def test_twice_the_same_result_a_missing_source_and_a_second_program_are_refused
         queue.add(request_of)
     with pytest.raises(MediaError, match="no such file"):
         queue.add(replace(request_of, source=str(tmp_path / "none.mkv"), target="other"))
-    with pytest.raises(OutputError, match="runs already"):
+    with pytest.raises(OutputError, match="already running"):
         Queue(tmp_path / "queue", PLAIN)
     queue.lock.release()
     assert [entry.number for entry in Queue(tmp_path / "queue", PLAIN).listed()] == [1]

@@ -1,4 +1,4 @@
-"""Run the page as a program that notes every address outside this machine that it asks: FOLDER OUTSIDE [SECONDS].
+"""Run the page as a program that notes every address outside this machine that it asks: FOLDER OUTSIDE SECONDS PORT.
 
 SECONDS: by which each frame in the queue takes longer, so that there is time to pause it.
 """
@@ -9,6 +9,7 @@ import time
 from pathlib import Path
 
 import page.serve
+import page.uploads
 from page.work import carry_out
 
 folder, outside, slower_s = Path(sys.argv[1]), Path(sys.argv[2]), float(sys.argv[3])
@@ -32,6 +33,6 @@ def slowly(request, progress):
 
 
 sys.addaudithook(note)
-page.serve.LARGEST_UPLOAD = "1mb"
+page.uploads.LARGEST_BYTES = 1_000_000
 page.serve.carry_out = slowly
-page.serve.serve((folder,), port=0, ready=functools.partial(print, flush=True))
+page.serve.serve((folder,), port=int(sys.argv[4]), ready=functools.partial(print, flush=True))

@@ -137,7 +137,7 @@ SHARED = {
 }
 
 
-PRINTED = {"--json"}
+PRINTED = {"--json", "--estimate"}
 """Changes what is said, not what is done; tested with what is said."""
 
 

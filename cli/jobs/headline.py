@@ -1,0 +1,46 @@
+"""Word the lines around a job: what will come out, advice before the work, and what came out."""
+
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import click
+
+if TYPE_CHECKING:
+    from osediff_video.plan import VideoPlan
+    from osediff_video.workflow.summary import Summary
+
+
+def size_warning(plan: "VideoPlan", summary: "Summary") -> list[str]:
+    """Return a warning if a scale factor leads past 4K, else nothing."""
+    if plan.options.size is not None or not summary.above_4k:
+        return []
+
+    from osediff_video.options import AUTO_SIZE, parse_size
+
+    height, width = parse_size(AUTO_SIZE, plan.info.height, plan.info.width, plan.info.sample_aspect_ratio)
+    if height * width >= plan.height * plan.width:
+        return []
+    return [f"the output will be {summary.output}, larger than 4K; --size auto gives {width}x{height}"]
+
+
+def preset_advice(summary: "Summary") -> list[str]:
+    """Return the preset that fits the source, unless the running command was given one."""
+    ctx = click.get_current_context(silent=True)
+    if summary.preset is None or ctx is None or ctx.default_map:
+        return []
+    return [f"this looks like {summary.detected}; --preset-file {summary.preset} has settings for it"]
+
+
+def bytes_of(path: Path) -> int | None:
+    """Return the size of a file, or of the frames in a folder; None for standard output."""
+    if str(path) == "-" or not path.exists():
+        return None
+    return sum(file.stat().st_size for file in (path.iterdir() if path.is_dir() else [path]))
+
+
+def size_of(count: int) -> str:
+    """Return a number of bytes in a unit that reads well."""
+    for unit, size in (("GB", 1e9), ("MB", 1e6)):
+        if count >= size:
+            return f"{count / size:.1f} {unit}"
+    return f"{max(1, round(count / 1e3))} kB"

@@ -1,0 +1,40 @@
+"""Name a result after its source and its size."""
+
+from os import PathLike
+from pathlib import Path
+
+from image_core.errors import MediaError
+from image_core.options import UpscaleOptions
+from osediff_video.options import AUTO_SIZE, standard_size
+from osediff_video.suffixes import HEIC_IMAGES, PIPE, is_image, is_pattern, is_photo, numbered
+from osediff_video.target import default_image_target, result_name
+
+
+def output_name(source: str | PathLike[str], scale: float = UpscaleOptions.scale, size: str | None = None) -> str:
+    """Return the file name that the result of a source gets by default, such as in_x4.mp4 or in_1080p.mp4.
+
+    source: a video, an image sequence or an image.
+    scale: output size / input size.
+    size: as in `probe`, in place of the scale.
+    """
+    from osediff_video.sources.animation import is_animation
+
+    path = Path(source)
+    label = resolved_label(path, size or f"x{scale:g}")
+    is_still = is_photo(path) and path.is_file() and not is_animation(path)
+    return default_image_target(path, label).name if is_still else result_name(path, label)
+
+
+def resolved_label(source: Path, label: str) -> str:
+    """Return the label of a result's name, with "auto" replaced by the size it stands for, such as "1080p"."""
+    if label.strip().lower() != AUTO_SIZE or source == PIPE or source.suffix.lower() in HEIC_IMAGES:
+        return label  # FFmpeg reads one tile of a HEIC photo
+
+    from osediff_video.media.probe import probe  # with PyAV, for which --help must not wait
+
+    try:
+        frames = numbered(source) if is_pattern(source) else filter(is_image, source.glob("[!.]*"))
+        info = probe(min(frames, default=source))
+    except (MediaError, OSError):
+        return label  # planning reports what is wrong with the source
+    return standard_size(info.height, info.width, info.sample_aspect_ratio)

@@ -1,0 +1,48 @@
+"""Estimate the file size of a whole job from a short sample of it.
+
+A sample alone misleads: its key frame weighs too much, and other scenes are easier or harder to compress. A quick trial
+encode of the source at a small size, of the sample and of segments all over the video, tells by how much.
+"""
+
+from contextlib import suppress
+from dataclasses import replace
+from fractions import Fraction
+from statistics import fmean
+
+from image_core.errors import MediaError
+from osediff_video.media.bitrates import audio_bytes_per_s, trial_bytes_per_frame
+from osediff_video.options import VideoOptions
+from osediff_video.plan import VideoPlan
+from osediff_video.run import Result
+from osediff_video.sources.open import open_source
+
+MOST_TRIALS = 6
+
+
+def whole_bytes(plan: VideoPlan, sample: Result, whole: VideoOptions, frames: int) -> int:
+    """Return the expected size of the whole output. Raises MediaError.
+
+    plan, sample: of the sample. whole: the options that select the whole; frames: its length.
+    """
+    target = sample.target
+    size = sum(file.stat().st_size for file in (target.iterdir() if target.is_dir() else [target])) / sample.frames
+    audio = min(size, audio_bytes_per_s(plan.path, plan.streams) / plan.info.frame_rate)
+    of_sample = trial(plan, plan.options.start_s or Fraction(0), sample.frames)
+    trials = [trial(plan, start_s, min(frames, plan.segment_frames)) for start_s in starts(plan, whole, frames)]
+    weight = fmean(filter(None, trials)) / of_sample if of_sample and any(trials) else 1.0
+    return round(frames * ((size - audio) * weight + audio))
+
+
+def starts(plan: VideoPlan, whole: VideoOptions, frames: int) -> list[Fraction]:
+    """Return the times at which segments begin that are spread evenly over the whole."""
+    count = max(1, min(MOST_TRIALS, round(frames / plan.segment_frames)))
+    firsts = (max(0, (frames * (2 * number + 1) // count - plan.segment_frames) // 2) for number in range(count))
+    return [(whole.start_s or 0) + first / plan.info.frame_rate for first in firsts]
+
+
+def trial(plan: VideoPlan, start_s: Fraction, frames: int) -> float:
+    """Return the bytes per frame of a trial encode of a part of the source; 0 where it cannot be read."""
+    part = replace(plan.options, start_s=start_s, end_s=start_s + frames / plan.info.frame_rate, deinterlace="off")
+    with suppress(MediaError):
+        return trial_bytes_per_frame(open_source(plan.path, part)[0].frames(), plan.encoder)
+    return 0.0

@@ -1,0 +1,90 @@
+"""Describe a plan in a few words: the formats that go in and come out, and the preset that fits the source."""
+
+from dataclasses import dataclass
+from fractions import Fraction
+
+from osediff_video.media.container import open_container
+from osediff_video.plan import VideoPlan
+from osediff_video.suffixes import ending
+
+CODEC_NAMES = {
+    "264": "H.264", "265": "HEVC", "hevc": "HEVC", "av1": "AV1", "vp9": "VP9", "prores": "ProRes", "ffv1": "FFV1",
+    "mpeg2": "MPEG-2", "mpeg4": "MPEG-4", "rawvideo": "uncompressed",
+}  # fmt: skip
+"""Common names of codecs, by a part of FFmpeg's name of an encoder or decoder."""
+
+USUAL_ASPECTS = ((4, 3), (16, 9), (3, 4), (9, 16))
+TALLEST_SD = 576
+CAPTURE_CODECS = ("dvvideo", "huffyuv", "ffvhuff", "utvideo", "lagarith")
+PHONE_TAGS = ("com.android.", "com.apple.quicktime.model")
+
+
+@dataclass(frozen=True)
+class Summary:
+    """Hold a plan in words; `str` gives one line, such as "720x480 (16:9) -> 1920x1080, H.264".
+
+    source, output: resolutions, with the display aspect ratio where pixels are not square.
+    source_codec, codec: common names of the codecs; for an image sequence, the image format.
+    above_4k: the output has more pixels than 4096x2160.
+    preset: name of the preset that fits the source; None where nothing was detected.
+    detected: what the source looks like, where a preset fits.
+    """
+
+    source: str
+    output: str
+    source_codec: str
+    codec: str
+    above_4k: bool
+    preset: str | None = None
+    detected: str = ""
+
+    def __str__(self) -> str:
+        return f"{self.source} -> {self.output}, {self.codec}"
+
+
+def summarize(plan: VideoPlan) -> Summary:
+    """Describe what a plan will make of its source.
+
+    plan: as `probe` returns it for a video.
+    """
+    info, encoder = plan.info, plan.encoder
+    codec = codec_name(encoder.codec)
+    if not (plan.is_video or plan.is_piped):
+        codec = "GIF" if plan.suffix else f"{encoder.frames.rpartition('.')[2].upper()} sequence"
+    return Summary(
+        resolution(info.width, info.height, info.sample_aspect_ratio),
+        resolution(plan.width, plan.height, encoder.sample_aspect_ratio),
+        codec_name(info.codec) or ending(plan.path)[1:].upper() or "image sequence",
+        codec,
+        plan.width * plan.height > 4096 * 2160,
+        *fitting_preset(plan),
+    )
+
+
+def resolution(width: int, height: int, pixel_aspect: Fraction = Fraction(1)) -> str:
+    """Return "1920x1080", or "720x480 (16:9)" where pixels are not square."""
+    if pixel_aspect == 1:
+        return f"{width}x{height}"
+    aspect = float(width * pixel_aspect / height)
+    # BT.601 frames are 2 to 3 % wider than the 4:3 or 16:9 that they go by
+    usual = [f"{across}:{down}" for across, down in USUAL_ASPECTS if abs(aspect * down / across - 1) < 0.03]
+    return f"{width}x{height} ({usual[0] if usual else f'{aspect:.2f}:1'})"
+
+
+def codec_name(codec: str) -> str:
+    """Return the common name of a codec, or FFmpeg's where it has none."""
+    return next((name for part, name in CODEC_NAMES.items() if part in codec), codec)
+
+
+def fitting_preset(plan: VideoPlan) -> tuple[str | None, str]:
+    """Return the preset that suits the source, and what the source looks like."""
+    info = plan.info
+    if info.height <= TALLEST_SD and info.codec == "mpeg2video":
+        return "dvd", "a DVD or an SD broadcast"
+    if info.height <= TALLEST_SD and info.interlaced and info.codec in CAPTURE_CODECS:
+        return "vhs", "a tape capture"
+    if "mp4" in info.container and plan.path.is_file():
+        with open_container(plan.path) as container:
+            if any(key.startswith(PHONE_TAGS) for key in container.metadata):
+                return "phone", "a phone video"
+    return None, ""

@@ -1,0 +1,153 @@
+"""Map the addresses of the web UI to its actions, and refuse requests that other sites make."""
+
+import json
+import mimetypes
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any
+
+from starlette.applications import Starlette
+from starlette.concurrency import run_in_threadpool
+from starlette.middleware.trustedhost import TrustedHostMiddleware
+from starlette.requests import ClientDisconnect, Request
+from starlette.responses import FileResponse, Response
+from starlette.routing import BaseRoute, Mount, Route
+from starlette.staticfiles import StaticFiles
+
+from osediff_video import OseDiffError
+from page import uploads
+from page.actions import STATIC, Actions, controls_from
+from page.facts import setup_facts, shortened
+from page.views import Views, picture_of
+
+LOCAL_HOSTS = ["127.0.0.1", "localhost", "::1", "[::1]"]
+HEADERS = [
+    (b"content-security-policy", b"default-src 'self'; img-src 'self' data:; object-src 'none'"),
+    (b"x-content-type-options", b"nosniff"),
+    (b"cache-control", b"no-cache"),  # after an upgrade, old scripts must not meet a new server
+]
+Body = dict[str, Any]
+
+
+def build_app(actions: Actions, views: Views, is_local: bool) -> Starlette:
+    """Return the web application. is_local: it listens to this machine only."""
+    mimetypes.add_type("text/javascript", ".js")  # the Windows registry may say text/plain, which browsers do not run
+
+    def refuse(request: Request, error: Exception) -> Response:
+        text = f"{error.strerror}: {error.filename or 'disk error'}" if isinstance(error, OSError) else str(error)
+        status = 404 if request.method == "GET" else 200  # for the UI, a refusal is an ordinary answer
+        return answer({"error": shortened(text, actions.folders)}, status)
+
+    routes = [*api_routes(actions, views, is_local), *file_routes(actions, views)]
+    app = Starlette(routes=routes, exception_handlers=dict.fromkeys((OseDiffError, OSError, ValueError), refuse))
+    app.add_middleware(SameOriginOnly)
+    if is_local:  # against DNS rebinding
+        app.add_middleware(TrustedHostMiddleware, allowed_hosts=LOCAL_HOSTS, www_redirect=False)
+    return app
+
+
+def answer(values: Any, status: int = 200) -> Response:
+    """Return JSON in ASCII, which also carries file names that are not valid UTF-8."""
+    return Response(json.dumps(values), status, media_type="application/json")
+
+
+def post(path: str, action: Callable[[Body], Any]) -> Route:
+    """Return a route that calls `action` in a thread with the JSON body and the parameters of the path."""
+
+    async def endpoint(request: Request) -> Response:
+        return answer(await run_in_threadpool(action, await request.json() | request.path_params) or {})
+
+    return Route(f"/api/{path}", endpoint, methods=["POST"])
+
+
+def api_routes(actions: Actions, views: Views, is_local: bool) -> list[BaseRoute]:
+    """Return the routes that answer in JSON. is_local: the browser runs on this machine."""
+
+    def jobs(_: object = None) -> Body:
+        return {"jobs": actions.listed(is_local)}
+
+    def status(request: Request) -> Response:
+        return answer(jobs() | {"preview": views.progress(request.query_params.get("client", ""))})
+
+    async def upload(request: Request) -> Response:
+        try:
+            path = await uploads.receive(actions.folders.uploads, request.query_params["name"], request.stream())
+        except ClientDisconnect:
+            return Response(status_code=400)
+        return answer({"source": str(path)})
+
+    def preview(body: Body) -> Body:
+        controls = controls_from(body["controls"])
+        return views.preview(actions.look(body["source"], controls), controls, body["client"])
+
+    return [
+        Route("/api/setup", lambda _: answer(setup_facts(actions.folders, uploads.LARGEST_BYTES))),
+        Route("/api/status", status),
+        Route("/api/upload", upload, methods=["POST"]),
+        post("sample", lambda _: {"source": str(actions.sample())}),
+        post("open", lambda body: actions.open(body["source"])),
+        post("inspect", lambda body: actions.inspect(body["source"], controls_from(body["controls"]))),
+        post("preview", preview),
+        post("preview/stop", lambda body: views.stop_preview(body["client"])),
+        post("still", lambda body: views.still(actions.folders.readable(body["source"]), body["at"])),
+        post("queue", lambda body: jobs(actions.add(body["source"], controls_from(body["controls"])))),
+        post("queue/{number:int}/compare", lambda body: views.compare(actions.finished(body["number"]))),
+        post("queue/{number:int}/excerpt", lambda body: views.excerpt(actions.finished(body["number"]), body["at"])),
+        post("queue/{number:int}/{action}", lambda body: jobs(actions.act(body["number"], body["action"], is_local))),
+    ]
+
+
+def file_routes(actions: Actions, views: Views) -> list[BaseRoute]:
+    """Return the routes of the UI itself, frames, previews, and the sources and results of finished jobs."""
+
+    def picture(request: Request) -> Response:
+        query = request.query_params
+        path = actions.folders.readable(query.get("path", ""))
+        data = picture_of(path, path.stat().st_mtime_ns, float(query.get("at", 0)), "large" in query)
+        return Response(data, media_type="image/jpeg")
+
+    def result(request: Request) -> Response:
+        path = Path(actions.finished(request.path_params["number"]).request.target)
+        return send(path, path.name if "download" in request.query_params else None)
+
+    def source(request: Request) -> Response:
+        return send(actions.folders.readable(actions.finished(request.path_params["number"]).request.source))
+
+    return [
+        Route("/", lambda _: send(STATIC / "index.html")),
+        Route("/picture", picture),
+        Route("/result/{number:int}", result),
+        Route("/source/{number:int}", source),
+        Mount("/view", StaticFiles(directory=views.folder)),
+        Mount("/static", StaticFiles(directory=STATIC)),
+    ]
+
+
+def send(path: Path, download_as: str | None = None) -> Response:
+    """Return a file; an image sequence is a folder and cannot be sent."""
+    return FileResponse(path, filename=download_as) if path.is_file() else Response(status_code=404)
+
+
+class SameOriginOnly:
+    """Refuse requests that pages of other sites make, and tell the browser to load nothing from outside."""
+
+    def __init__(self, app: Any) -> None:
+        self.app = app
+
+    async def __call__(self, scope: Any, receive: Any, send: Any) -> None:
+        if scope["type"] != "http":
+            await self.app(scope, receive, send)
+            return
+        headers = {name.lower(): value for name, value in scope["headers"]}
+        crossed = headers.get(b"sec-fetch-site") == b"cross-site" and headers.get(b"sec-fetch-mode") != b"navigate"
+        origin = headers.get(b"origin")  # "null" is another origin too
+        if crossed or (origin and origin.partition(b"://")[2] != headers.get(b"host")):
+            await Response("requests from other sites are refused", 403)(scope, receive, send)
+            return
+
+        async def send_with_headers(message: Any) -> None:
+            if message["type"] == "http.response.start":
+                message["headers"] = [*message.get("headers", []), *HEADERS]
+            await send(message)
+
+        await self.app(scope, receive, send_with_headers)

@@ -1,0 +1,31 @@
+// Requests to the server, and small helpers. Text from files is only ever set as textContent, never as markup.
+export const $ = (id) => document.getElementById(id);
+
+export function element(tag, text) {
+  const made = document.createElement(tag);
+  made.textContent = text;
+  return made;
+}
+
+export function clock(seconds) {
+  const tenths = Math.round(seconds * 10), minutes = Math.floor(tenths / 600), hours = Math.floor(minutes / 60);
+  const rest = (tenths % 600 / 10).toFixed(1).padStart(4, '0');
+  return hours ? `${hours}:${String(minutes % 60).padStart(2, '0')}:${rest}` : `${minutes}:${rest}`;
+}
+
+/** Show a message, or clear it, and scroll to it: on a phone it may be off screen. */
+export function say(id, text = '') {
+  $(id).textContent = text;
+  if (text) $(id).scrollIntoView({ block: 'nearest' });
+}
+
+export class Offline extends Error {}
+
+/** Return the server's answer, or throw an Error whose message is for the user. */
+export async function api(path, body) {
+  const options = body ? { method: 'POST', body: JSON.stringify(body) } : {};
+  const response = await fetch('api/' + path, options).catch(() => { throw new Offline('The server is not responding.'); });
+  const answer = await response.json().catch(() => ({ error: 'Internal error; see the terminal that runs osediff-video gui.' }));
+  if (answer.error) throw new Error(answer.error);
+  return answer;
+}

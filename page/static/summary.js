@@ -1,0 +1,28 @@
+// What stands beside the Upscale button: formats, estimate, warnings; and the folded details above it.
+import { $, element } from './common.js';
+import * as settings from './settings.js';
+
+/** plan: the server's answer for the current file and settings, or null. estimate: of an up-to-date preview. */
+export function show(plan, estimate) {
+  for (const id of ['summary', 'details', 'command-box']) $(id).hidden = !plan;
+  $('still-box').hidden = !plan?.timeline;
+  $('suggestion').hidden = !plan?.suggestion;
+  $('warnings').replaceChildren(...(plan?.warnings ?? []).map((text) => element('li', text)));
+  if (!plan) return;
+  $('source-format').textContent = plan.source_format;
+  $('output-format').textContent = plan.output_format;
+  $('estimate').textContent = estimate ?? 'Preview measures time and size';
+  $('estimate').classList.toggle('dim', !estimate);
+  $('name').placeholder = plan.name;
+  $('streams').replaceChildren(...plan.streams.flatMap(([name, text]) => [element('dt', name), element('dd', text)]));
+  $('command').value = plan.command;
+  $('suggestion').firstElementChild.textContent = plan.suggestion?.text ?? '';
+  $('suggestion').lastElementChild.onclick = () => settings.usePreset(plan.suggestion.preset);
+}
+
+$('copy').onclick = async () => {
+  $('command').select();
+  try { await navigator.clipboard.writeText($('command').value); } catch { document.execCommand('copy'); }  // no clipboard API over http
+  $('copy').textContent = 'Copied';
+  setTimeout(() => { $('copy').textContent = 'Copy'; }, 1500);
+};

@@ -1,0 +1,179 @@
+// Source and result in one place: wipe or side by side, zoom and pan, and two videos played in sync.
+import { $, clock } from './common.js';
+
+const view = $('view'), after = view.querySelector('.after'), before = view.querySelector('.before');
+const lead = after.querySelector('video'), follow = before.querySelector('video'), image = after.querySelector('img');
+const NEAR_S = 0.008, FAR_S = 0.12, PAN_PX = 60;
+let shown = null, zoom = 0, split = 50, centre = [0.5, 0.5], frameRequest = 0, playing = false;
+
+/**
+ * Show a pair {before, after}, a single picture {after, label}, or nothing.
+ * video: both are videos. offset: seconds by which `before` is ahead. begins: time of the first frame in the source.
+ * size: the pixels at 100%, where they are not the file's. name: for saved frames. failed: called if it cannot be shown.
+ */
+export function show(media) {
+  shown = media;
+  view.hidden = $('toolbar').hidden = !media;
+  $('empty').hidden = Boolean(media);
+  for (const video of [lead, follow]) { video.removeAttribute('src'); video.load(); }
+  if (!media) return;
+  view.classList.toggle('still', !media.video);
+  view.classList.toggle('alone', !media.before);
+  view.querySelector('.tag.left').textContent = media.label ?? 'Source';
+  view.querySelector('.tag.right').textContent = media.model ? `Upscaled, ${media.model}` : 'Upscaled';
+  $('transport').hidden = !media.video;
+  $('layouts').hidden = $('save-frame').hidden = !media.before;
+  if (media.video) {
+    lead.src = media.after; follow.src = media.before;
+    lead.muted = $('audio').ariaPressed !== 'true';
+    play();
+  } else {
+    image.src = media.after;
+    if (media.before) before.querySelector('img').src = media.before;
+  }
+  place();
+}
+
+/** Return the time in the source of the frame that is shown. */
+export const position = () => (shown.begins ?? 0) + (shown.video ? lead.currentTime : 0);
+
+const natural = () => (shown.video ? [lead.videoWidth, lead.videoHeight] : [image.naturalWidth, image.naturalHeight]);
+const clamp = (value, low, high) => Math.min(high, Math.max(low, value));
+
+/** Size and place both pictures alike. 100% is one pixel of the output on one pixel of the screen. */
+function place() {
+  const size = shown && (shown.size ?? natural()), room = [after.clientWidth, after.clientHeight];
+  if (!size?.[0]) return;
+  const scale = zoom ? zoom / devicePixelRatio : Math.min(room[0] / size[0], room[1] / size[1]);
+  for (const [axis, length, edge] of [[0, '--width', '--left'], [1, '--height', '--top']]) {
+    const extent = size[axis] * scale, margin = Math.min(0.5, room[axis] / extent / 2);
+    centre[axis] = clamp(centre[axis], margin, 1 - margin);
+    const offset = Math.round((room[axis] / 2 - centre[axis] * extent) * devicePixelRatio) / devicePixelRatio;
+    view.style.setProperty(length, extent + 'px');
+    view.style.setProperty(edge, offset + 'px');
+  }
+}
+
+function pan(x, y) {
+  const box = (shown.video ? lead : image).getBoundingClientRect();
+  centre = [centre[0] - x / box.width, centre[1] - y / box.height];
+  place();
+}
+
+function setSplit(percent) {
+  split = clamp(percent, 0, 100);
+  $('wipe').ariaValueNow = Math.round(split);
+  view.style.setProperty('--split', split + '%');
+}
+
+function press(group, value) {
+  for (const button of $(group).children) button.ariaPressed = button.value === String(value);
+}
+
+function setZoom(value) {
+  zoom = value;
+  press('zooms', zoom);
+  view.classList.toggle('zoomed', zoom > 0);
+  place();
+}
+
+const wanted = () => lead.currentTime + (shown?.offset ?? 0);
+
+function play() {
+  playing = true;
+  $('play').textContent = 'Pause';
+  // A file that cannot be played is reported by its error event.
+  for (const video of [lead, follow]) video.play().catch(() => {});
+  cancelAnimationFrame(frameRequest);
+  frameRequest = requestAnimationFrame(keepInSync);
+}
+
+function pause() {
+  playing = false;
+  $('play').textContent = 'Play';
+  lead.pause(); follow.pause();
+  seek(lead.currentTime);
+}
+
+function seek(time) {
+  lead.currentTime = time;
+  follow.currentTime = wanted();
+}
+
+/** The result leads. The source makes up small differences by its speed, large ones by a jump, for which the result waits. */
+function keepInSync() {
+  if (!playing || !shown?.video) return;
+  const behind = wanted() - follow.currentTime;
+  if (Math.abs(behind) > FAR_S && !follow.seeking) follow.currentTime = wanted();
+  lead.playbackRate = follow.readyState < follow.HAVE_FUTURE_DATA && !follow.ended ? 0 : 1;
+  follow.playbackRate = Math.abs(behind) < NEAR_S ? 1 : behind > 0 ? 1.06 : 0.94;
+  if (follow.paused && !follow.ended) follow.play().catch(() => {});
+  frameRequest = requestAnimationFrame(keepInSync);
+}
+
+function saveFrame() {
+  if (shown.video) pause();
+  const canvas = document.createElement('canvas'), link = document.createElement('a');
+  [canvas.width, canvas.height] = natural();
+  canvas.getContext('2d').drawImage(shown.video ? lead : image, 0, 0, canvas.width, canvas.height);
+  link.download = `${shown.name.replace(/\.[^.]*$/, '')}_${shown.video ? position().toFixed(2) + 's' : 'frame'}.png`;
+  canvas.toBlob((blob) => {
+    link.href = URL.createObjectURL(blob);
+    link.click();
+    setTimeout(() => URL.revokeObjectURL(link.href), 60_000);
+  });
+}
+
+function fail() {
+  const failed = shown?.failed;
+  if (shown) shown.failed = null;  // once, though both files may fail
+  failed?.();
+}
+
+view.addEventListener('pointerdown', (down) => {
+  if (down.button) return;
+  const wipes = down.target === $('wipe') || !zoom, box = view.getBoundingClientRect();
+  let last = down;
+  view.setPointerCapture(down.pointerId);
+  view.onpointermove = (move) => {
+    if (wipes) setSplit((move.clientX - box.left) / box.width * 100);
+    else pan(move.clientX - last.clientX, move.clientY - last.clientY);
+    last = move;
+  };
+  view.onlostpointercapture = () => { view.onpointermove = null; };
+});
+view.addEventListener('dblclick', (event) => {
+  const box = (shown.video ? lead : image).getBoundingClientRect();
+  const x = event.clientX + (event.clientX < after.getBoundingClientRect().left ? after.offsetLeft : 0);
+  centre = [(x - box.left) / box.width, (event.clientY - box.top) / box.height];
+  setZoom((zoom + 1) % 3);
+});
+view.addEventListener('keydown', (event) => {
+  const step = { ArrowLeft: [-1, 0], ArrowRight: [1, 0], ArrowUp: [0, -1], ArrowDown: [0, 1] }[event.key];
+  if (event.key === ' ' && shown.video) $('play').click();
+  else if (!step) return;
+  else if (event.target === $('wipe')) setSplit(split + 2 * (step[0] - step[1]));
+  else pan(-step[0] * PAN_PX, -step[1] * PAN_PX);
+  event.preventDefault();
+});
+for (const button of $('zooms').children) button.onclick = () => setZoom(Number(button.value));
+for (const button of $('layouts').children) {
+  button.onclick = () => { $('viewer').dataset.layout = button.value; press('layouts', button.value); place(); };
+}
+$('play').onclick = () => (playing ? pause() : play());
+$('seek').oninput = () => seek($('seek').value * (lead.duration || 0));
+$('audio').onclick = () => { lead.muted = !lead.muted; $('audio').ariaPressed = !lead.muted; };
+$('save-frame').onclick = saveFrame;
+lead.onended = () => { if (playing) { seek(0); play(); } };
+lead.ontimeupdate = () => {
+  $('seek').value = lead.currentTime / lead.duration || 0;
+  if (shown) $('position').textContent = clock(position());
+};
+for (const video of [lead, follow]) {
+  video.onerror = fail;
+  video.onloadedmetadata = () => (video.videoWidth ? place() : fail());  // without a decoder, only the audio plays
+}
+image.onload = place;
+image.onerror = fail;
+new ResizeObserver(place).observe(view);
+setSplit(50);

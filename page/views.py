@@ -1,0 +1,173 @@
+"""Make what the viewer shows: frames of a source, previews, stills, and excerpts that any browser plays."""
+
+import io
+import secrets
+import shutil
+import threading
+from collections.abc import Iterator
+from contextlib import contextmanager
+from dataclasses import dataclass, field, replace
+from fractions import Fraction
+from functools import lru_cache
+from pathlib import Path
+from typing import Any
+from urllib.parse import quote
+
+from PIL import Image
+
+from osediff_video import Progress, VideoOptions, browser_clip, preview, read_frame, still
+from page.actions import Controls, Looked, seconds
+from page.facts import estimate_of
+from page.folders import Folders
+from page.queue import Entry, Queue, StoppedError
+
+MOST_VIEWS = 12
+LONGEST_PREVIEW_S = 10.0
+EXCERPT_S = 3
+THUMBNAIL_PX = 160
+
+
+@dataclass
+class Running:
+    """Hold the state of a preview that is being made."""
+
+    progress: Progress | None = None
+    stopped: bool = False
+
+
+@dataclass
+class Views:
+    """Make files for the viewer, one at a time, while the queue waits.
+
+    folder: temporary; holds a folder for each view. previews: those being made, by browser tab.
+    """
+
+    folders: Folders
+    queue: Queue
+    folder: Path
+    previews: dict[str, Running] = field(default_factory=dict)
+    machine: threading.Lock = field(default_factory=threading.Lock)
+
+    @contextmanager
+    def new_view(self) -> Iterator[Path]:
+        """Yield an empty folder, which is removed on failure; the oldest views make room."""
+        with self.queue.held(), self.machine:
+            for old in sorted(self.folder.iterdir(), key=lambda one: one.stat().st_mtime)[:-MOST_VIEWS]:
+                shutil.rmtree(old, ignore_errors=True)
+            folder = self.folder / secrets.token_hex(16)
+            folder.mkdir()
+            try:
+                yield folder
+            except BaseException:
+                shutil.rmtree(folder, ignore_errors=True)
+                raise
+
+    def preview(self, looked: Looked, controls: Controls, client: str) -> dict[str, Any]:
+        """Preview the selection; the answer is empty if `stop_preview` ended it. Raises OseDiffError."""
+        running = self.previews[client] = Running()
+        request, start, told = looked.request, controls.start or 0, list[str]()
+
+        def report(progress: Progress) -> None:
+            running.progress = progress
+            if running.stopped:
+                raise StoppedError
+
+        try:
+            with self.new_view() as folder:
+                made = preview(
+                    request.source,
+                    folder,
+                    model=request.model,
+                    options=request.image_options(),
+                    video=replace(request.video_options(), strict=False),
+                    encoding=request.encoding(),
+                    at_s=Fraction(seconds(start) or 0),
+                    seconds=min(LONGEST_PREVIEW_S, (controls.end or LONGEST_PREVIEW_S) - start),
+                    suffix=Path(request.target).suffix,
+                    progress=report,
+                    report=told.append,
+                )
+        except StoppedError:
+            return {}
+        finally:
+            self.previews.pop(client, None)
+        pair = {"before": address(made.before), "after": address(made.after)}
+        model = next((line[7:].partition(" on ")[0] for line in told if line.startswith("model: ")), None)
+        if request.is_image and size_of_image(made.after) != (looked.plan.width, looked.plan.height):
+            pair["label"] = "Source, centre crop"
+        return pair | {"video": not request.is_image, "begins": start, "estimate": estimate_of(made), "model": model}
+
+    def progress(self, client: str) -> dict[str, Any] | None:
+        """Return how far the preview of a browser tab is; None before its first frame."""
+        progress = running.progress if (running := self.previews.get(client)) else None
+        if progress is None:
+            return None
+        total = max(progress.total or 0, progress.frames)
+        return {"text": f"Preview: frame {progress.frames} of {total}", "share": progress.frames / total}
+
+    def stop_preview(self, client: str) -> None:
+        """Stop the preview that a browser tab waits for, if there is one."""
+        if running := self.previews.get(client):
+            running.stopped = True
+
+    def still(self, source: Path, at_s: float) -> dict[str, Any]:
+        """Merge the frames around a moment into an image in the output folder. Raises OseDiffError."""
+        target = self.folders.unused(f"{source.stem}_at_{seconds(at_s)}s", ".png")
+        with self.new_view() as folder:
+            made = still(source, target, at_s=at_s)
+            view = address(Path(shutil.copy(target, folder / "still.png")))
+        summary = f"{made.width}x{made.height}, merged from {made.frames} frames, saved in the output folder"
+        return {
+            "name": target.name,
+            "summary": summary,
+            "after": view,
+            "download": view,
+            "label": "Still",
+            "begins": at_s,
+        }
+
+    def compare(self, entry: Entry) -> dict[str, Any]:
+        """Return what shows a finished job beside its source."""
+        request, number = entry.request, entry.number
+        target, (offset, duration) = Path(request.target), entry.span_s or (float(request.start or 0), 0)
+        version = f"?v={target.stat().st_mtime_ns}"  # job numbers are used again
+        pair = {"before": f"source/{number}{version}", "after": f"result/{number}{version}"}
+        if request.is_image:  # browsers read neither HEIC nor TIFF
+            pair["before"] = f"picture?path={quote(request.source)}&large"
+            pair["after"] = pair["after"] if target.suffix != ".tif" else f"picture?path={quote(request.target)}&large"
+        times = {"offset": offset, "begins": offset, "duration": duration}
+        names = {"name": target.name, "summary": entry.summary, "download": f"result/{number}?download"}
+        return pair | times | names | {"video": not request.is_image}
+
+    def excerpt(self, entry: Entry, at_s: float) -> dict[str, str]:
+        """Convert a few seconds of a finished job and its source for a browser that cannot play them."""
+        request, start = entry.request, Fraction(seconds(at_s) or 0)
+        offset = start + Fraction(request.start or 0)
+        of_result = VideoOptions(start_s=start, end_s=start + EXCERPT_S, deinterlace="off")
+        of_source = replace(request.video_options(), start_s=offset, end_s=offset + EXCERPT_S, size=None)
+        with self.new_view() as folder:
+            after = browser_clip(request.target, folder / "after.mp4", of_result)
+            before = browser_clip(request.source, folder / "before.mp4", of_source)
+        return {"before": address(before), "after": address(after)}
+
+
+def address(path: Path) -> str:
+    """Return the address of a file of a view."""
+    return f"view/{path.parent.name}/{path.name}"
+
+
+def size_of_image(path: Path) -> tuple[int, int]:
+    """Return width and height of an image file."""
+    with Image.open(path) as image:
+        return image.size
+
+
+@lru_cache(maxsize=64)
+def picture_of(path: Path, changed_ns: int, at_s: float, large: bool) -> bytes:  # noqa: ARG001 - part of the cache key
+    """Return a frame as JPEG, at full resolution or as a thumbnail. Raises OseDiffError."""
+    image = Image.fromarray(read_frame(path, at_s))
+    if not large:
+        image.thumbnail((THUMBNAIL_PX, THUMBNAIL_PX))
+    data = io.BytesIO()
+    image.save(data, "JPEG", quality=95, subsampling=0)
+    return data.getvalue()

@@ -1,0 +1,1 @@
+from tests.support.browser import chromium, films, page, served  # noqa: F401 - fixtures

@@ -1,0 +1,86 @@
+"""Bad input in a real browser: one sentence where the user is looking, and the queue survives."""
+
+import socket
+import time
+from urllib.parse import urlsplit
+
+import pytest
+
+from tests.support.browser import LONG_MS, MARKUP, button, job, looking, open_source, serving, shown_in, until
+
+pytestmark = pytest.mark.browser
+
+
+def test_what_cannot_be_opened_is_one_line_above_the_picture(page, films, tmp_path):
+    notice = page.locator("#notice")
+    for words, said in (("broken.mp4", "broken.mp4: not a video"), ("../", "outside the"), ("no.mp4", "no such file")):
+        page.get_by_label("Path of a file").fill(words)
+        button(page, "Open").click()
+        shown_in(notice, said)
+        assert button(page, "Upscale").is_disabled()
+    (tmp_path / "large.mp4").write_bytes(bytes(2 << 20))
+    page.locator("#file-input").set_input_files([films / "broken.mp4", tmp_path / "large.mp4", films / "clip.mp4"])
+    shown_in(page.locator("#summary"), "64x36")
+    first, second = sorted(notice.inner_text().splitlines())
+    assert first.startswith("broken.mp4: not a video") and second.startswith("large.mp4: is larger than 1.0 MB")
+
+
+def test_an_upload_that_breaks_off_is_reported(page, films):
+    page.route("**/api/upload*", lambda route: route.abort("connectionreset"))
+    page.locator("#file-input").set_input_files(films / "clip.mp4")
+    shown_in(page.locator("#notice"), "clip.mp4: the upload was interrupted")
+    assert page.locator("#files li").count() == 0
+
+
+def test_wrong_settings_are_reported_beside_the_button(page):
+    open_source(page, "clip.mp4")
+    page.get_by_label("Resolution").select_option(label="Custom")
+    page.get_by_label("Custom size").fill("9x")
+    page.get_by_label("Custom size").press("Tab")
+    shown_in(page.locator("#answer"), "scale must be from 1 to 8")
+    assert 0 < page.locator("#upscale").bounding_box()["y"] - page.locator("#answer").bounding_box()["y"] < 100
+    assert button(page, "Upscale").is_disabled()
+    page.get_by_label("Resolution").select_option("x2")
+    shown_in(page.locator("#summary"), "128x72")
+
+
+def test_a_file_name_stays_text(page):
+    open_source(page, MARKUP, "x1")
+    button(page, "Upscale").click()
+    name = MARKUP.replace(".mp4", "_x1.mp4")
+    button(page, f"Compare {name}").click(timeout=LONG_MS)
+    shown_in(page.locator("#result"), name)
+    assert page.locator("img[src=x]").count() == 0
+
+
+def test_other_sites_and_paths_are_refused(page, served):
+    api, picture = page.context.request, f"{served}/picture?path=clip.mp4&at=0"
+    assert api.get(served, headers={"host": f"other.example:{urlsplit(served).port}"}).status == 400
+    for headers in ({"origin": "http://other.example"}, {"origin": "null"}, {"sec-fetch-site": "cross-site"}):
+        assert api.get(picture, headers=headers).status == 403
+    assert api.get(picture).status == 200
+    for path in ("picture?path=../outside.png", "view/..%2Fbefore.mp4", "static/..%2Fserve.py", "result/99"):
+        assert api.get(f"{served}/{path}").status == 404
+
+
+@pytest.mark.slow
+def test_the_server_is_killed_during_a_job_and_the_open_tab_goes_on(chromium, films, tmp_path):
+    with serving(films, tmp_path, slower_s=0.1) as (address, process), looking(chromium, address) as page:
+        port = urlsplit(address).port
+        with socket.create_connection(("127.0.0.1", port)) as upload:  # a real upload that breaks off
+            upload.sendall(
+                b"POST /api/upload?name=half.mp4 HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Length: 99\r\n\r\nab"
+            )
+            while not list(tmp_path.rglob("half.mp4")):
+                time.sleep(0.05)
+        open_source(page, "clip.mp4")
+        assert not list(tmp_path.rglob("half.mp4"))
+        button(page, "Upscale").click()
+        until(page, "/frame 1[01]\\d/.test(document.querySelector('#queue').textContent)", LONG_MS)
+        process.kill()
+        page.locator("#offline").wait_for()
+        with serving(films, tmp_path, port=port):
+            page.locator("#offline").wait_for(state="hidden")
+            button(page, "Log clip_x2.mp4").click(timeout=LONG_MS)
+            assert "30 of them made" in job(page, "clip_x2.mp4").inner_text()
+            page.goto("about:blank")

@@ -1,0 +1,122 @@
+"""A real server with the embedded model, and Chromium driven by Playwright to look at it."""
+
+import os
+import shutil
+import signal
+import subprocess
+import sys
+from contextlib import contextmanager
+from pathlib import Path
+
+import pytest
+
+from tests.support.media_files import write_video
+
+CHROMIUM = shutil.which("chromium") or shutil.which("chromium-browser") or shutil.which("google-chrome")
+ARGUMENTS = [
+    "--no-sandbox", "--disable-gpu", "--disable-quic", "--no-first-run", "--disable-background-networking",
+    "--disable-component-update", "--disable-sync", "--autoplay-policy=no-user-gesture-required",
+]  # fmt: skip
+ROOT = Path(__file__).parent.parent.parent
+MARKUP = "<img src=x onerror=alert(1)> ${1+1} {{value}}.mp4"
+SHORT_MS, LONG_MS = 30_000, 180_000
+
+
+@pytest.fixture(scope="module")
+def chromium():
+    pytest.importorskip("uvicorn", reason="needs the extra gui: pip install '.[gui]'")
+    driver = pytest.importorskip("playwright.sync_api", reason="needs playwright: pip install playwright")
+    if CHROMIUM is None:
+        pytest.skip("needs Chromium on the path")
+    with driver.sync_playwright() as playwright:
+        browser = playwright.chromium.launch(executable_path=CHROMIUM, args=ARGUMENTS)
+        yield browser
+        browser.close()
+
+
+@pytest.fixture(scope="module")
+def films(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("films")
+    write_video(folder / "clip.mp4", [512 * n for n in range(130)], size=(36, 64))
+    write_video(folder / MARKUP, [512 * n for n in range(12)], size=(36, 64))
+    (folder / "broken.mp4").write_bytes(b"no video at all" * 100)
+    return folder
+
+
+@contextmanager
+def serving(films, home, slower_s=0.0, port=0):
+    """Run the page as a process of its own; give its address and the process."""
+    environment = os.environ | {"PYTHONPATH": str(ROOT), "XDG_STATE_HOME": str(home), "XDG_CACHE_HOME": str(home)}
+    words = [sys.executable, "-m", "tests.support.page_server", films, home / "outside", slower_s, port]
+    with subprocess.Popen([*map(str, words)], env=environment, cwd=ROOT, stdout=subprocess.PIPE, text=True) as process:
+        try:
+            yield process.stdout.readline().strip(), process
+        finally:
+            process.send_signal(signal.SIGINT)
+            assert process.wait(60) in (0, -signal.SIGKILL)
+            assert not (home / "outside").exists(), (home / "outside").read_text()
+
+
+@pytest.fixture(scope="module")
+def served(films, tmp_path_factory):
+    with serving(films, tmp_path_factory.mktemp("home"), slower_s=0.05) as (address, _):
+        yield address
+
+
+def is_failure(message):
+    """Connections that a test breaks on purpose are logged as errors too."""
+    return message.type == "error" and "net::ERR_" not in message.text
+
+
+@contextmanager
+def looking(chromium, address):
+    """Open the page in a fresh browser; at the end nothing outside was asked, and no script has failed."""
+    context = chromium.new_context(viewport={"width": 1440, "height": 900})
+    page = context.new_page()
+    page.set_default_timeout(SHORT_MS)
+    asked, failures = [], []
+    page.on("request", lambda request: asked.append(request.url))
+    page.on("pageerror", lambda error: failures.append(str(error)))
+    page.on("console", lambda message: failures.append(message.text) if is_failure(message) else None)
+    page.on("dialog", lambda dialog: dialog.accept() if dialog.type == "confirm" else failures.append(dialog.message))
+    page.goto(address)
+    shown_in(page.locator("#output-folder"), "Output folder")
+    yield page
+    foreign = [url for url in asked if not url.startswith((address, "data:", "blob:"))]
+    assert not foreign and not failures
+    context.close()
+
+
+@pytest.fixture
+def page(chromium, served):
+    with looking(chromium, served) as page:
+        yield page
+
+
+def button(page, name):
+    return page.get_by_role("button", name=name, exact=True)
+
+
+def shown_in(box, words, timeout=SHORT_MS):
+    box.filter(has_text=words).wait_for(timeout=timeout)
+
+
+def until(page, condition, timeout=SHORT_MS):
+    page.wait_for_function(f"() => {condition}", timeout=timeout)
+
+
+def open_source(page, name, size="x2"):
+    page.get_by_label("Resolution").select_option(size)
+    page.get_by_label("Path of a file").fill(name)
+    button(page, "Open").click()
+    shown_in(page.locator("#files [aria-current=true]"), name)
+    page.locator("#summary").wait_for()
+
+
+def job(page, name):
+    return page.locator("#queue li").filter(has=page.get_by_text(name, exact=True))
+
+
+def clear(page, name):
+    button(page, f"Clear {name}").click()
+    job(page, name).wait_for(state="detached")
