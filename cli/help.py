@@ -5,6 +5,7 @@ from typing import Any, TypeVar
 
 import click
 
+from cli.jobs.no_effect import without_effect
 from cli.jobs.typed import as_meant, as_typed, renamed
 from cli.printing import say
 
@@ -82,6 +83,12 @@ class GroupedCommand(ShortHelp):
         for note in notes:
             say(note)
         return super().parse_args(ctx, args)
+
+    def invoke(self, ctx: click.Context) -> Any:
+        """Run the command, after a note on each option that has no effect."""
+        for sentence in without_effect(ctx):
+            say(f"note: {sentence}")
+        return super().invoke(ctx)
 
     def format_options(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
         """Write the common options, or all of them group by group, in columns that are as wide in all groups."""

@@ -11,6 +11,7 @@ from cli.help import OUTPUT, command, option
 from cli.jobs.headline import preset_advice, size_of, size_warning
 from cli.jobs.progress import clock, plan_facts
 from cli.jobs.sources import video_target
+from cli.jobs.typed import names_folder
 from cli.model_options import build_upscaler, image_options, model_options, size_options
 from cli.printing import say, write
 from cli.video_options import (
@@ -65,12 +66,16 @@ def probe(
     def measured(target: Path) -> dict[str, Any]:
         return measure(Order(source, target, images.scale, how, options), images, loading) if estimate else {}
 
+    new_folder = output if output and names_folder(output) and not output.exists() and source.is_file() else None
+    if new_folder:  # `upscale` would create it; nothing is written here
+        output = next(folder for folder in new_folder.absolute().parents if folder.exists())
     if is_photo(source) and source.is_file():
         from osediff_video.workflow.probe import is_single_image, plan_single_image
 
         if is_single_image(source):
             image = plan_single_image(source, output, images.scale, options.size, overwrite=True)
-            tell_image(image, measured(image.target), as_json)
+            shown = replace(image, target=new_folder / image.target.name) if new_folder else image
+            tell_image(shown, measured(image.target), as_json)
             return
     target = video_target(source, output, options.size or f"x{images.scale:g}", False)
     check_named_files(options)
@@ -82,7 +87,9 @@ def probe(
     choice = choose_model(model, device, precision, report=say, engine=engine, fast=images.fast)
     order = Order(source, target, images.scale, how, options, overwrite=True)  # which `upscale` has to be told
     plan = plan_video(order)
-    if target.exists():
+    if new_folder:
+        plan = replace(plan, target=new_folder / target.name)
+    elif target.exists():
         plan = replace(plan, notes=(*plan.notes, f"{target} exists already: upscale replaces it with --overwrite only"))
     tiny = choice.bundle.chosen_tiny_decoder(images.tiny_decoder)
     chosen = f"{choice} It decodes by the AutoencoderTiny in {tiny}." if tiny else str(choice)

@@ -62,10 +62,11 @@ def train(
     commit: str,
     card: Path | None,
 ) -> None:
-    """Train a model as the TOML files RECIPES say, one after the other. Run it again to resume.
+    """Train a model as RECIPES say, one after the other: TOML files, or names such as lite-one-stage.
 
-    What a recipe starts from, `runs/NAME`, is looked for beside its own run folder first: recipes of one command find
-    each other under any --output. On several GPUs or machines: accelerate launch -m cli train RECIPES.
+    Run it again to resume. What a recipe starts from, `runs/NAME`, is looked for beside its own run folder first:
+    recipes of one command find each other under any --output. On several GPUs or machines: accelerate launch -m cli
+    train RECIPES.
     """
     import math
 

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from cli.help import OUTPUT, command, option
+from cli.jobs.interrupt import what_is_kept
 from cli.jobs.library import pop_library
 from cli.jobs.sources import jobs, make_folders
 from cli.model_options import build_upscaler, image_options, model_options, size_options
@@ -186,7 +187,7 @@ def upscale(
             continue
         except KeyboardInterrupt:
             teller.end()
-            say(f"{order.source}: stopped; finished segments are kept. Run the same command again to resume.")
+            say(f"{order.source}: stopped{what_is_kept([order])}")
             raise SystemExit(1) from None
         is_well = is_well_done(teller, result, options.allow_damaged, on_done)
         failed += not is_well

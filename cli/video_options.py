@@ -6,16 +6,13 @@ from pathlib import Path
 from typing import Any
 
 import click
-from click.core import ParameterSource
 
 from cli.help import ENCODING, FARM, LIBRARY, OUTPUT, READING, SIZE, STEADINESS, UNCERTAINTY, option, together
 from cli.jobs.value_types import EncoderOption, FrameRate, Segments, Time
 from cli.model_options import drawing_options
-from cli.printing import say
 from osediff_video.encoding import Encoding
 from osediff_video.farm.options import FarmOptions
 from osediff_video.options import DEINTERLACE, PIPE_FORMATS, TEMPORALS, VideoOptions, parse_size
-from osediff_video.suffixes import PIPE
 from osediff_video.workflow.hours import parse_hours
 
 range_options = together([
@@ -217,34 +214,11 @@ library_options = together([
 ])  # fmt: skip
 
 
-def without_effect(ctx: click.Context) -> list[str]:
-    """Return a sentence on each option that was typed and does nothing beside the others."""
-    given = ctx.params
-    sources = [path for path in (*given.get("sources", ()), given.get("source")) if path is not None]
-    is_still, has_map = given.get("temporal") == "off", bool(given.get("uncertainty"))
-    idle = {
-        "fps": (all(path.is_file() for path in sources), "a video has a rate of its own"),
-        "pipe_format": (given.get("output") != PIPE, "it is for --output -"),
-        "draws": (not has_map, "it is for --uncertainty"),
-        "seed": (not has_map, "it is for --uncertainty"),
-        "temporal_strength": (is_still, "--temporal is off"),
-        "flow": (is_still, "--temporal is off"),
-    }
-    return [
-        f"--{name.replace('_', '-')}: without effect, {why}"
-        for name, (is_idle, why) in idle.items()
-        if is_idle and ctx.get_parameter_source(name) == ParameterSource.COMMANDLINE
-    ]
-
-
 def video_options(values: dict[str, Any]) -> VideoOptions:
     """Take out of `values` what the options of a video added to it; those a command lacks keep their defaults.
 
     Raises UsageError.
     """
-    if ctx := click.get_current_context(silent=True):
-        for sentence in without_effect(ctx):
-            say(f"note: {sentence}")
     names = [field.name for field in fields(VideoOptions) if field.name in values]
     try:
         return VideoOptions(**{name: values.pop(name) for name in names})

@@ -4,9 +4,12 @@ import os
 import signal
 import threading
 import time
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from types import FrameType
+
+from osediff_video.options import Order
+from osediff_video.suffixes import PIPE, split_pattern
 
 GRACE_S = 2.0
 """Ctrl-C pressed again within this time is the same wish; later it means that stopping takes too long."""
@@ -40,3 +43,15 @@ def one_interrupt() -> Iterator[None]:
     finally:
         if not first_s:  # after an interrupt the interpreter still has threads to join
             signal.signal(signal.SIGINT, usual)
+
+
+def what_is_kept(orders: Sequence[Order]) -> str:
+    """Return the end of the line after an interrupt: how many frames the next run begins with."""
+    from osediff_video.job.folder import unfinished_frames
+
+    if any(PIPE in (order.source, order.target) for order in orders):
+        return "; a pipe cannot be resumed."
+    kept = sum(unfinished_frames(split_pattern(order.target)[0]) or 0 for order in orders)
+    if not kept:
+        return "; 0 frames are kept, as work is saved in segments of about four seconds. The next run starts over."
+    return f"; {kept} frames are kept. Run the same command again to resume."

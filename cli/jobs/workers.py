@@ -3,6 +3,7 @@
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from cli.jobs.interrupt import what_is_kept
 from cli.printing import say
 from image_core.options import UpscaleOptions
 from osediff_video.farm.options import FarmOptions
@@ -55,6 +56,6 @@ def by_workers(
         upscale_batch(orders, choice, farm, tell=tell)
     except KeyboardInterrupt:
         batch.end()
-        say("stopped; finished segments are kept. Run the same command again to resume.")
+        say(f"stopped{what_is_kept(orders)}")
         raise SystemExit(1) from None
     return len(failed)

@@ -107,7 +107,7 @@ def test_a_stopped_command_says_so_and_fails(video, tmp_path, monkeypatch):
         raise KeyboardInterrupt
 
     monkeypatch.setattr("osediff_video.run.upscale_planned", upscale_planned)
-    assert "stopped; finished segments are kept" in run("upscale", video, "-o", tmp_path / "out.mkv", code=1)
+    assert "stopped; 0 frames are kept" in run("upscale", video, "-o", tmp_path / "out.mkv", code=1)
 
 
 @pytest.mark.usefixtures("no_model")

@@ -1,0 +1,101 @@
+"""Report typed options that have no effect with the other options or on this kind of source.
+
+What depends on the content of a video is reported with its plan, see `osediff_video.sources.no_effect`.
+"""
+
+from collections.abc import Callable, Iterator, Mapping
+from pathlib import Path
+from typing import Any
+
+import click
+from click.core import ParameterSource
+
+from cli.jobs.typed import names_folder
+from image_core.errors import OseDiffError
+from osediff_video.suffixes import PIPE, is_image, is_pattern, is_photo
+
+Values = Mapping[str, Any]
+Rule = tuple[str, Callable[[Values], object], str]
+"""Names of parameters, when they have no effect, and why."""
+
+ENCODER = "codec crf preset pix_fmt encoder_options"
+OF_VIDEOS = (
+    f"{ENCODER} start_s end_s deinterlace keep_rotation allow_damaged temporal temporal_strength fuse flow cuts shots "
+    "fps strict"
+)
+
+
+def sources_of(values: Values) -> list[Path]:
+    named = (*values.get("sources", ()), values.get("source"), values.get("second"))
+    return [Path(source) for source in named if source is not None]
+
+
+def reads_sequence(values: Values) -> bool:
+    """Return whether a source may be an image sequence, or a folder that holds one."""
+    from cli.jobs.sources import expanded, holds_images
+
+    paths = [path for source in sources_of(values) for path in expanded(source)]
+    folders = (folder for path in paths if path.is_dir() for folder in (path, *path.rglob("*/")))
+    return any(map(is_pattern, paths)) or any(folder.is_dir() and holds_images(folder) for folder in folders)
+
+
+def is_one_image(values: Values) -> bool:
+    """Return whether `probe` or `compare` is given an image that is no animation."""
+    source = values.get("source") or values.get("second")
+    if source is None or "at_s" in values or not (is_photo(source) and source.is_file()):
+        return False
+
+    from osediff_video.workflow.probe import is_single_image
+
+    return is_single_image(source)
+
+
+def names_file(values: Values) -> bool:
+    output = values.get("output")
+    return output is not None and (output == PIPE or (bool(output.suffix) and not names_folder(output)))
+
+
+def reads_no_text(values: Values) -> bool:
+    """Return whether the model is one of those that have neither a text encoder nor a tagger."""
+    from image_core.models.catalogue import find_model
+
+    try:
+        return find_model(values["model"]).config.autoencoder != "kl"
+    except OseDiffError:  # loading it reports that
+        return False
+
+
+def ignores_cuts(values: Values) -> bool:
+    """Return whether nothing is done per shot: blending, settings, smoothed colours or prompts."""
+    is_unused = values["temporal"] == "off" and not values["shots"] and values["color_fix"] != "adain"
+    return is_unused and reads_no_text(values)
+
+
+RULES: tuple[Rule, ...] = (
+    (OF_VIDEOS, is_one_image, "the source is an image"),
+    ("fps", lambda v: not reads_sequence(v), "it is the rate of an image sequence; a video keeps its timestamps"),
+    ("scale", lambda v: v.get("size"), "--size decides"),
+    ("pipe_format", lambda v: v["output"] != PIPE, "it is for --output -"),
+    ("codec", lambda v: v.get("output") == PIPE and v.get("pipe_format") == "y4m", "y4m is uncompressed"),
+    ("overwrite restart record", lambda v: v.get("output") == PIPE, "--output - is a plain stream, not a file"),
+    ("draws", lambda v: not v.get("uncertainty", True), "it is for --uncertainty"),
+    ("seed", lambda v: not (v.get("uncertainty", True) or v.get("as_published")), "it is for --uncertainty"),
+    ("temporal_strength flow", lambda v: v.get("temporal") == "off", "--temporal is off"),
+    ("cuts", ignores_cuts, "--temporal is off"),
+    ("prompt prompt_mode negative_prompt guidance lora_scale adaptive", lambda v: v.get("strength") == 0,
+     "--strength is 0"),
+    ("kind", lambda v: v.get("as_published") and v["kind"] != "png", "--as-published writes PNG"),
+    ("kind", lambda v: names_file(v) and is_image(v["output"]), "the name given to --output decides"),
+    ("naming", names_file, "the name given to --output decides"),
+    ("naming only_below", lambda v: "sources" in v and all(map(is_pattern, sources_of(v))), "it is for video files"),
+)  # fmt: skip
+
+
+def without_effect(ctx: click.Context) -> Iterator[str]:
+    """Yield a sentence on each option that was typed and does nothing, with the first reason that holds."""
+    for option in ctx.command.params:
+        if option.name and ctx.get_parameter_source(option.name) == ParameterSource.COMMANDLINE:
+            reasons = (why for names, holds, why in RULES if option.name in names.split() and holds(ctx.params))
+            if why := next(reasons, None):
+                flags = option.secondary_opts if ctx.params[option.name] is False else option.opts
+                yield f"{flags[-1]}: without effect, {why}"

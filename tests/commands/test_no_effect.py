@@ -1,0 +1,83 @@
+"""Options that have no effect on an input say so, and nothing else does."""
+
+from fractions import Fraction
+
+import click
+import pytest
+from click.testing import CliRunner
+from PIL import Image
+
+from cli.jobs.no_effect import RULES, without_effect
+from cli.main import COMMANDS, cli
+from tests.support.media_files import write_video
+
+
+@pytest.fixture
+def inputs(here):
+    for name in ("frames/0001.png", "frames/0002.png"):
+        (here / name).parent.mkdir(exist_ok=True)
+        Image.new("RGB", (24, 16)).save(here / name)
+    (here / "videos").mkdir()
+    (here / "videos" / "a.mkv").write_bytes((here / "in.mkv").read_bytes())
+    (here / "late.txt").write_text("0\n100\n250\n")
+    (here / "some.txt").write_text("0.04\n250\n")
+    return here
+
+
+def command(name):
+    return cli.get_command(click.Context(cli), name)
+
+
+@pytest.mark.parametrize(
+    ("line", "flags"),
+    [
+        ("upscale in.mkv --fps 25", "--fps"),
+        ("upscale videos --fps 60", "--fps"),
+        ("upscale *.mkv --fps 60", "--fps"),
+        ("upscale - -o - --fps 60 --pipe-format y4m --codec x264 --restart", "--restart --fps --codec"),
+        ("watch videos -o out --fps 60", "--fps"),
+        ("upscale frames --fps 60", ""),
+        ("upscale . --fps 60", ""),
+        ("upscale frames/%04d.png --fps 60 --only-below 720p", "--only-below"),
+        ("upscale in.mkv --scale 2 --size 720p", "--scale"),
+        ("upscale in.mkv --preset-file dvd --size 720p", ""),
+        ("upscale in.mkv --preset-file archive --flow dis --cuts off --model lite", "--flow --cuts"),
+        ("upscale in.mkv --temporal off --cuts off --shots SHOTS", ""),
+        ("upscale in.mkv --strength 0 --adaptive", "--adaptive"),
+        ("upscale in.mkv --name media-server -o out.mkv", "--name"),
+        ("upscale in.mkv --name media-server -o out.d/", ""),
+        ("image in.png --draws 4 --seed 1 --format jpg -o out.png", "--format --draws --seed"),
+        ("image in.png --seed 1 --as-published -o out", ""),
+        ("probe in.png --crf 20 --start 1 --no-fuse", "--start --no-fuse --crf"),
+        ("compare in.png two.png --codec x265", "--codec"),
+    ],
+)
+@pytest.mark.usefixtures("inputs")
+def test_typed_options_without_effect_are_named(line, flags):
+    name, *words = line.split()
+    with command(name).make_context(name, words) as ctx:
+        assert {note.split(":")[0] for note in without_effect(ctx)} == set(flags.split())
+
+
+def test_the_rules_name_options_that_exist():
+    known = {option.name for name in COMMANDS for option in command(name).params}
+    assert {name for names, _, _ in RULES for name in names.split()} <= known
+
+
+@pytest.mark.parametrize(("stop_at", "said"), [(10, "0 frames are kept"), (27, "24 frames are kept")])
+def test_an_interrupt_says_how_many_frames_are_kept(here, monkeypatch, stop_at, said):
+    write_video(here / "long.mkv", list(range(30)), time_base=Fraction(1, 6), rate=Fraction(6), size=(16, 16))
+
+    def interrupt(_, progress):
+        if progress.frames == stop_at:
+            raise KeyboardInterrupt
+
+    monkeypatch.setattr("cli.jobs.progress.Teller.progress", interrupt)
+    outcome = CliRunner().invoke(cli, ["upscale", "long.mkv", "--scale", "1", "--temporal", "off"])
+    assert outcome.exit_code == 1 and f"; {said}" in outcome.output
+
+
+def test_probe_plans_for_a_folder_without_creating_it(here):
+    for name, made in (("in.mkv", "new/in_x4.mkv"), ("in.png", "new/in_x4.png")):
+        assert made in CliRunner().invoke(cli, ["probe", name, "-o", "new/"]).stdout
+    assert not (here / "new").exists()
