@@ -1,5 +1,6 @@
 """Turn finished segments into the result, check it, and let it appear by one rename."""
 
+from dataclasses import replace
 from fractions import Fraction
 from pathlib import Path
 
@@ -7,14 +8,18 @@ from image_core.errors import OutputError
 from osediff_video.images.record import describe
 from osediff_video.job.finished import Finished, record_finished
 from osediff_video.job.folder import Job
+from osediff_video.media.appearance import level_differences, tag_differences, time_differences
 from osediff_video.media.cut import Cut
 from osediff_video.media.gif_tags import gif_tags, with_record
 from osediff_video.media.payload import Payloads
+from osediff_video.media.probe import as_coded, probe
+from osediff_video.media.reading.reader import VideoSource
 from osediff_video.media.verify import Verification, verify
 from osediff_video.media.writing.assemble import Assembled, Assembly, assemble
 from osediff_video.media.writing.export import export_folder, export_gif
 from osediff_video.media.writing.segment import Segment
 from osediff_video.plan import VideoPlan
+from osediff_video.suffixes import PIPE
 from osediff_video.target import put_in_place
 from osediff_video.types import Faults, Jump
 
@@ -37,7 +42,7 @@ def finish_job(plan: VideoPlan, job: Job) -> tuple[Verification | None, list[str
     cut = cut_of(plan, segments)
     made = describe(job.manifest.settings["model"], plan.info.height, plan.height) if plan.options.record else None
     part, assembled = assemble_result(plan, job.folder, segments, cut, jumps, made)
-    check = verify_result(plan, part, assembled.payloads, segments, cut) if assembled else None
+    check = verify_result(plan, part, assembled.payloads, segments, cut, faults) if assembled else None
     job.check_sources()
     place(plan, part)
     if faults.is_complete and (check is None or check.ok):
@@ -88,8 +93,10 @@ def assemble_result(
     return part, assemble(assembly, part, plan.suffix)
 
 
-def verify_result(plan: VideoPlan, part: Path, payloads: Payloads, segments: list[Segment], cut: Cut) -> Verification:
-    """Compare the video `part` with what was encoded. Raises OutputError where its images differ."""
+def verify_result(
+    plan: VideoPlan, part: Path, payloads: Payloads, segments: list[Segment], cut: Cut, faults: Faults
+) -> Verification:
+    """Compare the video `part` with what was encoded, and with the source. Raises OutputError where images differ."""
     shift = cut.shift(plan.info.time_base)
     times = sorted(pts - shift for segment in segments for pts in segment.order)
     check = verify(plan.path, plan.info.time_base, part, times, plan.streams, cut, payloads)
@@ -98,7 +105,15 @@ def verify_result(plan: VideoPlan, part: Path, payloads: Payloads, segments: lis
             f"{part}: holds other images than were encoded; the disk or the memory of this machine may be faulty. All "
             "finished segments are kept: run the same command again"
         )
-    return check
+    source, result = plan.source, probe(part)
+    result = as_coded(result) if plan.options.keep_rotation else result
+    differences = list(tag_differences(plan.info, result))
+    if plan.path != PIPE and isinstance(source, VideoSource) and not faults.moved:
+        differences += time_differences(source, segments, faults.is_complete and cut.end_s is None)
+    if plan.path != PIPE and check.ok and not faults:  # a damaged source need not decode the same way twice
+        moved_s = check.shift_s - shift * plan.info.time_base
+        differences += level_differences(source, result, segments, plan.encoder, moved_s)
+    return replace(check, differences=tuple(differences))
 
 
 def place(plan: VideoPlan, part: Path) -> None:

@@ -161,7 +161,8 @@ def parse_size(words: str, height: int, width: int, aspect: Fraction | int = 1) 
         long = nearest_even(Fraction(short * max(height, width), min(height, width)))
         return (short, long) if height <= width else (long, short)
     shown = Fraction(width * aspect)
-    factor = min(short / min(shown, Fraction(height)), nearest_even(Fraction(short * 16, 9)) / max(shown, height))
+    shorter, longer = sorted((shown, Fraction(height)))
+    factor = min(short / shorter, nearest_even(Fraction(short * 16, 9)) / longer)
     return nearest_even(height * factor), nearest_even(shown * factor)
 
 

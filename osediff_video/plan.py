@@ -124,6 +124,7 @@ def plan_opened(
         elif is_video(source, opened):
             streams = [cut_timecode(stream, options) for stream in plan_streams(source, CONTAINERS[suffix])]
             streams = rehearse(source, streams, CONTAINERS[suffix], info)
+            notes += [str(stream) for stream in streams if (stream.kind, stream.action) == ("video", "copy")]
     elif is_video(source, opened):
         streams = plan_streams(source, "gif")
     lost = [str(stream) for stream in streams if stream.lossy] + list(encoder.losses)
@@ -186,18 +187,19 @@ def video_size(info: VideoInfo, order: Order) -> tuple[int, int]:
     """
     size, suffix, aspect = order.options.size, ending(order.target), info.sample_aspect_ratio
     is_pictures = order.target != PIPE and suffix in ("", ".gif")
-    shape = info.height, info.width
-    if is_pictures and (size is None or size.strip().isdigit()):
-        shape, aspect = square_size(*shape, aspect), Fraction(1)
-    height, width = output_size(*shape, order.scale, size, aspect)
-    if size is None and not is_pictures and order.target != PIPE and is_subsampled(info, order.encoding, suffix):
+    if is_pictures and size is None:
+        return square_size(info.height, info.width, aspect, order.scale)
+    is_short_side = is_pictures and size is not None and size.strip().isdigit()
+    shape = square_size(info.height, info.width, aspect) if is_short_side else (info.height, info.width)
+    height, width = output_size(*shape, order.scale, size, 1 if is_short_side else aspect)
+    if size is None and order.target != PIPE and is_subsampled(info, order.encoding, suffix):
         return height + height % 2, width + width % 2
     return height, width
 
 
-def square_size(height: int, width: int, aspect: Fraction) -> tuple[int, int]:
-    """Return height and width at which pixels of this aspect ratio are square; no side shrinks."""
-    return (height, round(width * aspect)) if aspect >= 1 else (round(height / aspect), width)
+def square_size(height: int, width: int, aspect: Fraction, scale: float = 1) -> tuple[int, int]:
+    """Return the scaled height and width at which pixels of this aspect ratio are square; no side shrinks for that."""
+    return round(height * scale / min(float(aspect), 1)), round(width * scale * max(float(aspect), 1))
 
 
 def output_size(

@@ -186,6 +186,7 @@ class JsonTeller(Teller):
                 "repeated": len(faults.repeated),
                 "lost": len(faults.lost),
                 "concealed": faults.concealed,
+                "corrupt_s": faults.corrupt_s,
                 "moved": faults.moved,
                 "joined": len(faults.joined),
                 "changes": faults.changes,

@@ -9,6 +9,7 @@ from image_core.errors import NotFiniteError, OutputError
 from image_core.images import scaled_size
 from image_core.options import AsPublished
 from image_core.upscaler import Size, Upscaler
+from osediff_video.images.grey import keep_grey
 from osediff_video.images.image_file import ImageFile
 from osediff_video.images.parts import enlarged_in_parts
 from osediff_video.images.record import Record, describe
@@ -55,6 +56,8 @@ def restore_file(
         if wish is not None:
             return published_file(upscaler, file, wish)
         result = file.enlarged(enlarged_in_parts(upscaler, file.model_input, size))
+        if not file.is_grey:  # which is written with one channel
+            result = replace(result, image=keep_grey(file.model_input, result.image))
         text = describe(upscaler.identity, file.image.shape[0], size[0]) if record else None
         return replace(result, record=Record(text, upscaler.generative) if text else None), []
     except NotFiniteError as error:

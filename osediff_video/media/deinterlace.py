@@ -72,8 +72,8 @@ class Moment:
 def deinterlaced(frames: Iterator[Timed], weave: Weave, info: VideoInfo) -> Iterator[Timed]:
     """Yield the images that `weave` makes of frames, each with its time. info: of these images."""
     usual = round(weave.rate / (info.frame_rate * info.time_base))
-    runs = itertools.groupby(frames, lambda timed: (timed[0].width, timed[0].height, timed[0].format.name))
-    moments = itertools.chain.from_iterable(woven(run, chain(weave, *size), usual) for size, run in runs)
+    runs = itertools.groupby(frames, lambda timed: buffer_arguments(timed[0]))
+    moments = itertools.chain.from_iterable(woven(run, chain(weave, buffer), usual) for buffer, run in runs)
     for stretch in without_repeats(moments, info, weave.rate) if weave.repeats else ([one] for one in moments):
         yield from timed([image for moment in stretch for image in moment.images], stretch, usual)
 
@@ -145,12 +145,18 @@ def without_repeats(moments: Iterable[Moment], info: VideoInfo, rate: Fraction) 
         yield five
 
 
-def chain(weave: Weave, width: int, height: int, pixel_format: str) -> Graph:
-    """Return the filters for frames of one size and format: a graph does not survive a change of them."""
-    graph = Graph()
-    source = graph.add_buffer(
-        width=width, height=height, format=av.VideoFormat(pixel_format), time_base=Fraction(1, 25)
+def buffer_arguments(frame: VideoFrame) -> str:
+    """Describe a frame to a filter graph. Without matrix and range, a conversion in the graph would shift colours."""
+    return (
+        f"video_size={frame.width}x{frame.height}:pix_fmt={frame.format.name}:time_base=1/25:pixel_aspect=1/1"
+        f":colorspace={int(frame.colorspace)}:range={int(frame.color_range)}"
     )
+
+
+def chain(weave: Weave, buffer: str) -> Graph:
+    """Return the filters for frames of one description: a graph does not survive a change of it."""
+    graph = Graph()
+    source = graph.add("buffer", buffer)
     nodes = [graph.add(name, arguments.format(first=weave.first)) for name, arguments in FILTERS[weave.kind]]
     graph.link_nodes(source, *nodes, graph.add("buffersink")).configure()
     return graph

@@ -2,6 +2,7 @@
 
 import itertools
 from contextlib import suppress
+from dataclasses import replace
 from fractions import Fraction
 from pathlib import Path
 from typing import Any
@@ -17,8 +18,9 @@ from numpy.typing import NDArray
 from image_core.errors import MediaError
 from osediff_video.media.color import guess_matrix, is_rgb
 from osediff_video.media.container import open_container, pipe_advice, readable_packets, reason, ticks, video_stream
+from osediff_video.media.reading.file_end import end_of, tagged_duration
 from osediff_video.media.reading.timeline import FALLBACK_RATE, frame_rate
-from osediff_video.media.track_header import chroma_siting, cropping
+from osediff_video.media.reading.track_header import chroma_siting, cropping
 from osediff_video.media.yuv import sampling_of
 from osediff_video.suffixes import PIPE
 from osediff_video.types import UPRIGHT, ColorTags, Light, Orientation, VideoInfo
@@ -57,7 +59,7 @@ def probe(path: Path) -> VideoInfo:
         said = int(context.colorspace), int(context.color_primaries), int(context.color_trc)  # before it decodes
         hidden_alpha = announces_alpha(stream) and stream.codec_context.name in ALPHA_DECODER
         frame = first_frame(container, stream, path)
-        duration_s = video_duration(container, stream)
+        duration_s = video_duration(container, stream, path)
         matrix = display_matrix(frame)
         orientation = orientation_of(matrix) if matrix else UPRIGHT
         crop = cropping(stream)
@@ -94,6 +96,13 @@ def probe(path: Path) -> VideoInfo:
             if container.format.name in STREAMED
             else Fraction(0),
         )
+
+
+def as_coded(info: VideoInfo) -> VideoInfo:
+    """Return the facts of a video that is read without being turned upright."""
+    if info.orientation.transpose:
+        info = replace(info, width=info.height, height=info.width, sample_aspect_ratio=1 / info.sample_aspect_ratio)
+    return replace(info, orientation=UPRIGHT)
 
 
 def aspect_ratios(stream: VideoStream, width: int, height: int) -> tuple[Fraction, Fraction | None]:
@@ -194,10 +203,25 @@ def has_opacity(frame: VideoFrame) -> bool:
     return alpha is not None and bool(alpha.any())
 
 
-def video_duration(container: InputContainer, stream: VideoStream) -> float | None:
-    if stream.duration and stream.time_base:
+def video_duration(container: InputContainer, stream: VideoStream, path: Path) -> float | None:
+    """Return the length of the video itself in seconds; that of the file is the length of its longest stream."""
+    is_matroska = "matroska" in container.format.name  # whose tracks get the duration of the file from FFmpeg
+    if stream.duration and stream.time_base and not is_matroska:
         return float(stream.duration * stream.time_base)
-    return container.duration / 1e6 if container.duration else None
+    whole_s = container.duration / MICROSECONDS if container.duration else None
+    if whole_s is None or len(container.streams) == 1:
+        return whole_s
+    own_s = tagged_duration(stream.metadata) or (None if path == PIPE else last_time(path, whole_s))
+    return min(whole_s, float(own_s or whole_s))
+
+
+def last_time(path: Path, whole_s: float) -> Fraction | None:
+    """Return when the last frame ends, by reading on from the last key frame; None where seeking fails."""
+    with suppress(av.FFmpegError, MediaError), open_container(path) as container:
+        stream = video_stream(container, path)
+        container.seek(round(Fraction(whole_s) / ticks(stream)) + (stream.start_time or 0), stream=stream)
+        return max(map(end_of, readable_packets(container, [stream])), default=None)
+    return None
 
 
 def color_tags(frame: VideoFrame, rate: float, said: tuple[int, int, int] = (UNSAID, UNSAID, UNSAID)) -> ColorTags:

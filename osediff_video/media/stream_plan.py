@@ -1,6 +1,7 @@
 """Decide, by trial and before work starts, what happens to every stream besides the one that is upscaled."""
 
 import io
+import re
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -127,7 +128,7 @@ def plan_stream(stream: Stream, target: str, has_chapters: bool) -> StreamPlan:
     if kind == "attachment" and target != "matroska":  # WebM's muxer takes them and writes none
         return planned("drop", reason=f"{target} holds no attachments", remedy=remedy)
     if accepts(target, stream):
-        return planned("copy", reason="as it is: only one video is upscaled" if kind == "video" else "")
+        return planned("copy", reason="at its old size: only one video is upscaled" if kind == "video" else "")
     if kind == "subtitle" and target in TEXT_SUBTITLE and is_text(stream):
         return planned("convert", TEXT_SUBTITLE[target], f"{target} does not hold {codec}; styles may be lost", remedy)
     if kind == "audio" and not has_parameters(stream):
@@ -214,7 +215,19 @@ def add_copy(output: OutputContainer, stream: Stream) -> Stream:
     added = output.add_stream_from_template(stream, opaque=True if stream.type == "video" else None)
     if isinstance(added, VideoStream):
         name_for_apple(added, output)
+    elif codec_name(stream) == "dvdsub":
+        added.codec_context.extradata = with_canvas(stream)
     return added
+
+
+def with_canvas(stream: Stream) -> bytes:
+    """Return the header of DVD subtitles with the size they are drawn for; players would assume the upscaled one."""
+    header = (stream.codec_context.extradata or b"").rstrip(b"\0")
+    if re.search(rb"^size:", header, re.MULTILINE):
+        return header
+    assert isinstance(stream.container, InputContainer)
+    video = video_stream(stream.container, Path())
+    return f"size: {video.width}x{video.height}\n".encode() + header
 
 
 def name_for_apple(stream: VideoStream, output: OutputContainer) -> None:

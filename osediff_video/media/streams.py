@@ -56,8 +56,8 @@ class OtherStreams:
         self.moved = self.lost = 0
         self.waiting: Packet | None = None
         self.container = self.files.enter_context(open_container(source))
-        forward = "mpegts" in self.container.format.name
-        self.timelines = {s.index: Timeline(forward, list(jumps)) for s in self.container.streams} if jumps else {}
+        name = self.container.format.name
+        self.timelines = {s.index: Timeline(name, list(jumps)) for s in self.container.streams} if jumps else {}
         for plan in plans:
             if plan.index >= 0:
                 self.add(plan, self.container.streams[plan.index])

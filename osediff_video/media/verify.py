@@ -36,6 +36,7 @@ class Verification:
     sound_tolerance_s: largest such change that is none.
     same_images: the encoded images are those that were written.
     changed: copied streams that hold other packets than the source.
+    differences: how the picture differs from the source in aspect ratio, colour description, times or levels.
     """
 
     frames_expected: int
@@ -47,12 +48,13 @@ class Verification:
     same_images: bool = True
     changed: tuple[str, ...] = ()
     sound_tolerance_s: Fraction = SOUND_TOLERANCE_S
+    differences: tuple[str, ...] = ()
 
     @property
     def ok(self) -> bool:
         times = self.frames_expected == self.frames_found and self.largest_error_s <= self.tolerance_s
         sound = self.sound_error_s is None or abs(self.sound_error_s) <= self.sound_tolerance_s
-        return times and sound and self.same_images and not self.changed
+        return times and sound and self.same_images and not self.changed and not self.differences
 
     def __str__(self) -> str:
         shift = f", everything starts {float(self.shift_s) * 1000:.0f} ms later" if self.shift_s else ""
@@ -63,7 +65,7 @@ class Verification:
             f"{verdict}: {self.frames_found} of {self.frames_expected} frames, "
             f"largest timestamp error {float(self.largest_error_s) * 1000:.3f} ms{sound}{shift}"
             f"{'' if self.same_images else ', the encoded images are not those of the finished segments'}"
-            f"{changed}"
+            f"{changed}{''.join(f', {difference}' for difference in self.differences)}"
         )
 
 

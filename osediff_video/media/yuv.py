@@ -5,7 +5,7 @@ from typing import cast
 import numpy as np
 from av import VideoFormat, VideoFrame
 from av.video.plane import VideoPlane
-from av.video.reformatter import VideoReformatter
+from av.video.reformatter import Colorspace, VideoReformatter
 
 from osediff_video.media.color import EXACT, is_rgb
 from osediff_video.types import ColorTags, Plane, Planes
@@ -76,7 +76,7 @@ class Repacker:
             return None
         depth, sampling = depth_of(planar), sampling_of(planar) or (2, 2)
         y, *chroma = (samples(plane, depth).copy() for plane in self.repacked(frame, planar).planes)
-        u, v = chroma or [np.full(y[::2, ::2].shape, 1 << depth - 1, y.dtype)] * 2
+        u, v = chroma or [np.full_like(y[::2, ::2], 1 << depth - 1)] * 2
         return Planes(y, u, v, depth, color, sampling, on_grid(siting, sampling))
 
     def frame(self, planes: Planes, pix_fmt: str, alpha: Plane | None = None) -> VideoFrame:
@@ -98,8 +98,8 @@ class Repacker:
         return self.reformatter.reformat(
             frame,
             format=pix_fmt,
-            src_colorspace="ITU709",
-            dst_colorspace="ITU709",
+            src_colorspace=Colorspace.ITU709,
+            dst_colorspace=Colorspace.ITU709,
             src_color_range="MPEG",
             dst_color_range="MPEG",
             interpolation=EXACT,

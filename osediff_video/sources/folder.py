@@ -15,6 +15,7 @@ import numpy as np
 from image_core.errors import ImageError, MediaError
 from image_core.images import enlarge, enlarge_plane, to_eight_bit
 from osediff_video.images.image_file import read_image
+from osediff_video.images.video_color import stated_color
 from osediff_video.sources.frame_headers import FrameHeader, main_size, named, read_header
 from osediff_video.suffixes import IMAGES, frame_name, is_image, is_pattern, is_video, numbered, unreadable
 from osediff_video.types import Bookmark, ColorTags, Faults, Frame, ImageArray, Plane, VideoInfo
@@ -110,7 +111,7 @@ class FolderSource:
             frame_count_estimate=len(self.paths),
             duration_s=float(len(self.paths) / fps),
             bit_depth=16 if any(deep) else 8,
-            color=SRGB,
+            color=stated_color(headers[0].path),
             container="folder",
             alpha=any(header.alpha for header in headers),
         )

@@ -7,14 +7,14 @@ from pathlib import Path
 from image_core.errors import MediaError
 from osediff_video.media.extras import DOLBY_VISION, find_extras
 from osediff_video.media.file_tags import find_made, timecode_at
-from osediff_video.media.probe import probe
+from osediff_video.media.probe import as_coded, probe
 from osediff_video.media.reading.reader import VideoSource
 from osediff_video.options import VideoOptions
 from osediff_video.sources.animation import AnimationSource, is_animation
 from osediff_video.sources.folder import FolderSource, gaps, is_sequence
 from osediff_video.sources.weaving import choose_weave, woven
 from osediff_video.suffixes import PIPE, is_photo
-from osediff_video.types import UPRIGHT, Source, VideoInfo
+from osediff_video.types import Source, VideoInfo
 from osediff_video.types.color import UNSAID
 
 
@@ -40,11 +40,7 @@ def open_source(path: Path, options: VideoOptions) -> tuple[Source, list[str]]:
         notes.append(f"the file says: {made}")
     weave, found = choose_weave(info, options)
     notes += found
-    if options.keep_rotation and info.orientation.transpose:
-        ratio = 1 / info.sample_aspect_ratio
-        info = replace(info, width=info.height, height=info.width, sample_aspect_ratio=ratio)
-    if options.keep_rotation:
-        info = replace(info, orientation=UPRIGHT)
+    info = as_coded(info) if options.keep_rotation else info
     info = woven(info, weave) if weave else info
     info = replace(info, frame_count_estimate=frames_within(info, options))
     if path != PIPE:

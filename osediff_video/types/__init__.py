@@ -113,6 +113,7 @@ class Faults:
     joined: times, in pts, where the clock started again and was continued.
     changes: sentences on properties that changed in mid-video.
     cut_short: why reading ended before the end, or None.
+    corrupt_s: seconds from the first frame at which the file lacks data, so that frames may be missing.
     """
 
     repeated: list[int] = field(default_factory=list)
@@ -122,6 +123,7 @@ class Faults:
     joined: list[int] = field(default_factory=list)
     changes: list[str] = field(default_factory=list)
     cut_short: str | None = None
+    corrupt_s: list[float] = field(default_factory=list)
 
     def __bool__(self) -> bool:
         return self != Faults()
@@ -141,6 +143,9 @@ class Faults:
             sentences.append(f"{number_of('damaged frame', self.repeated)} replaced by the last good one")
         if self.concealed:
             sentences.append(f"{number_of('damaged frame', self.concealed)} patched by the decoder")
+        if self.corrupt_s:
+            times = ", ".join(f"{at_s:.2f}" for at_s in self.corrupt_s[:5]) + ", ..." * (len(self.corrupt_s) > 5)
+            sentences.append(f"data is missing or corrupt at {times} s: frames there are lost or damaged")
         if self.moved:
             sentences.append(f"{number_of('frame', self.moved)} with the time of the one before, moved behind it")
         if self.joined:
@@ -160,6 +165,7 @@ class Faults:
             self.joined + other.joined,
             self.changes + other.changes,
             self.cut_short or other.cut_short,
+            self.corrupt_s + other.corrupt_s,
         )
 
 

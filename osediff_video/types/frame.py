@@ -20,6 +20,8 @@ class Frame:
     cut: the frame begins a shot.
     treatment: number of its settings in the list of shots; None is the command's own.
     captions: closed captions, three bytes for each pair of characters.
+    original: the pixels that the frame was first made with, which `replace` hands on. The encoder takes from them
+        what models lose: that a picture is grey, and values outside RGB.
     """
 
     pixels: ImageArray | Planes
@@ -29,6 +31,7 @@ class Frame:
     cut: bool
     treatment: int | None
     captions: bytes
+    original: ImageArray | Planes
 
     def __init__(
         self,
@@ -42,13 +45,13 @@ class Frame:
         *,
         planes: Planes | None = None,
         pixels: ImageArray | Planes | None = None,
+        original: ImageArray | Planes | None = None,
     ) -> None:
         pixels = image if image is not None else planes or pixels
         if pixels is None or (image is not None and planes is not None):
             raise ValueError("a frame needs either an image or planes")
-        vars(self).update(
-            pixels=pixels, pts=pts, duration=duration, alpha=alpha, cut=cut, treatment=treatment, captions=captions
-        )
+        vars(self).update(pixels=pixels, original=pixels if original is None else original, pts=pts, duration=duration)
+        vars(self).update(alpha=alpha, cut=cut, treatment=treatment, captions=captions)
 
     if TYPE_CHECKING:  # as fields, so that `replace(frame, image=...)` passes the type check
         image: ImageArray

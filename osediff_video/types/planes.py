@@ -61,6 +61,9 @@ class Planes:
     ) -> "Planes":
         """Convert RGB (H, W, 3), uint8 or uint16, to planes of this description."""
         matrix = color.coding(bit_depth) @ np.linalg.inv(FULL_RGB.coding(8 * image.itemsize))
+        if bit_depth == 8 and image.dtype == np.uint8:  # twice as fast, in fixed point
+            y, u, v = cast(Sequence[Plane], cv2.split(cv2.transform(image, matrix[:3])))
+            return cls(y, u, v, 8, color, *FULL).converted(8, color, subsampling, siting)
         y, u, v = transform(cv2.split(image), FULL, matrix, Grid(subsampling, siting), bit_depth)
         return cls(y, u, v, bit_depth, color, subsampling, siting)
 
@@ -76,6 +79,11 @@ class Planes:
             matrix = FULL_RGB.coding(depth) @ np.linalg.inv(self.color.coding(self.bit_depth))
             vars(self)["_rgb"] = cv2.merge(transform((self.y, self.u, self.v), self.grid, matrix, FULL, depth))
         return cast(ImageArray, vars(self)["_rgb"])
+
+    def unclipped_rgb(self) -> list[NDArray[np.float32]]:
+        """Return red, green and blue, (H, W) each, with black at 0 and white at 1."""
+        matrix = np.linalg.inv(self.color.coding(self.bit_depth))
+        return transform((self.y, self.u, self.v), self.grid, matrix, FULL, None)
 
     def converted(
         self, bit_depth: int, color: ColorTags, subsampling: tuple[int, int], siting: tuple[float, float]
@@ -114,13 +122,13 @@ def visible(first: float, step: int, pixels: int, samples: int) -> tuple[NDArray
 
 
 def transform(
-    channels: Sequence[NDArray[Any]], grid: Grid, matrix: NDArray[np.float64], to: Grid, bit_depth: int
-) -> list[Plane]:
+    channels: Sequence[NDArray[Any]], grid: Grid, matrix: NDArray[Any], to: Grid, bit_depth: int | None
+) -> list[NDArray[Any]]:
     """Apply an affine map (4, 4) to three channels, rounding once.
 
     The first channel has full size, the others lie on `grid` before and on `to` afterwards.
     """
-    shape, matrix = channels[0].shape, matrix.round(9)
+    shape, matrix = channels[0].shape, matrix.round(12)
     moved: dict[tuple[int, Grid], NDArray[Any]] = {}
     results = []
     for row, target in zip(matrix, (FULL, to, to), strict=False):
@@ -132,16 +140,18 @@ def transform(
     return results
 
 
-def weighted_sum(planes: Sequence[NDArray[Any]], weights: NDArray[np.float64], offset: float, bit_depth: int) -> Plane:
-    """Return the sum of one to three weighted planes and an offset as code values, rounded and clipped."""
-    dtype, depth = (np.uint8, cv2.CV_8U) if bit_depth <= 8 else (np.uint16, cv2.CV_16U)
+def weighted_sum(
+    planes: Sequence[NDArray[Any]], weights: NDArray[np.float64], offset: float, bit_depth: int | None
+) -> NDArray[Any]:
+    """Return the sum of one to three weighted planes and an offset: rounded and clipped, or float32 without a depth."""
+    dtype, depth = {None: (np.float32, cv2.CV_32F), 8: (np.uint8, cv2.CV_8U)}.get(bit_depth, (np.uint16, cv2.CV_16U))
     first, weight = planes[0], weights[0]
     if len(planes) == 1 and (first.dtype, weight, offset) == (dtype, 1, 0):
         return first
     if len(planes) == 3:
         first, weight = cv2.addWeighted(first, weight, planes[1], weights[1], 0, dtype=cv2.CV_32F), 1.0
     total = cv2.addWeighted(first, weight, planes[-1], weights[-1] if len(planes) > 1 else 0, offset, dtype=depth)
-    return cast(Plane, total if bit_depth in (8, 16) else np.minimum(total, (1 << bit_depth) - 1, out=total))
+    return total if bit_depth is None or bit_depth in (8, 16) else np.minimum(total, (1 << bit_depth) - 1, out=total)
 
 
 def resampled(plane: NDArray[Any], grid: Grid, to: Grid, shape: tuple[int, ...]) -> NDArray[Any]:

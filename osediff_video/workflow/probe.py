@@ -8,19 +8,19 @@ from fractions import Fraction
 from pathlib import Path
 
 from image_core.errors import MediaError
-from image_core.images import ImageArray, to_eight_bit
+from image_core.images import ImageArray, enlarge, to_eight_bit
 from image_core.models.catalogue import advised_scale, installed
 from image_core.options import UpscaleOptions
 from osediff_video.api import AnyPath, as_path
 from osediff_video.encoding import Encoding
 from osediff_video.images.image_file import read_image
+from osediff_video.images.video_color import to_srgb
 from osediff_video.options import Order, VideoOptions
-from osediff_video.plan import VideoPlan, output_size, plan_video
+from osediff_video.plan import VideoPlan, output_size, plan_video, square_size
 from osediff_video.sources.animation import is_animation
 from osediff_video.sources.open import open_source
 from osediff_video.suffixes import is_photo
 from osediff_video.target import check_image_target, default_image_target, default_target, result_name
-from osediff_video.types import Frame
 
 LONGEST_FRAME_S = 1
 
@@ -125,8 +125,8 @@ def read_frame(source: AnyPath, at_s: float = 0.0) -> ImageArray:
     source: a video, a folder of frames or an image.
     at_s: seconds from the first frame.
 
-    Returns (H, W, 3) RGB of uint8. Within the last frame that is the last one. Raises ImageError or MediaError,
-    also for a time after the end.
+    Returns (H, W, 3) RGB of uint8; a frame has square pixels, and HDR is tone-mapped. Within the last frame that is
+    the last one. Raises ImageError or MediaError, also for a time after the end.
     """
     path = as_path(source, "source")
     if is_single_image(path):
@@ -136,17 +136,20 @@ def read_frame(source: AnyPath, at_s: float = 0.0) -> ImageArray:
     start_s = Fraction(at_s).limit_denominator(1_000_000)
     with suppress(MediaError):
         for frame in frames_from(path, start_s):
-            return to_eight_bit(frame.image)
+            return frame
     # the time may lie within the last frame, which began before it
     last = deque(frames_from(path, max(Fraction(0), start_s - LONGEST_FRAME_S)), maxlen=1)
     if not last:
         raise MediaError(f"{path}: shows nothing at {at_s:g} s")
-    return to_eight_bit(last[0].image)
+    return last[0]
 
 
-def frames_from(path: Path, start_s: Fraction) -> Iterator[Frame]:
-    """Yield the frames of a video or folder from a time on. Raises MediaError."""
-    return open_source(path, VideoOptions(start_s=start_s, deinterlace="off"))[0].frames()
+def frames_from(path: Path, start_s: Fraction) -> Iterator[ImageArray]:
+    """Yield the frames of a video or folder from a time on, as `read_frame` returns them. Raises MediaError."""
+    source = open_source(path, VideoOptions(start_s=start_s, deinterlace="off"))[0]
+    info = source.info
+    size = square_size(info.height, info.width, info.sample_aspect_ratio)
+    return (enlarge(to_eight_bit(to_srgb(frame.image, info.color)), *size) for frame in source.frames())
 
 
 def model_names() -> list[str]:

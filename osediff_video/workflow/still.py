@@ -3,7 +3,7 @@
 import math
 import re
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from fractions import Fraction
 from pathlib import Path
 from typing import cast
@@ -11,16 +11,20 @@ from typing import cast
 import numpy as np
 
 from image_core.errors import MediaError
-from image_core.images import ImageArray, scaled_size
+from image_core.images import ImageArray
 from image_core.options import MAX_SCALE, UpscaleOptions, check_range
 from image_core.upscaler import Upscaler
 from osediff_video.api import AnyPath, as_path, load_upscaler
-from osediff_video.images.image_file import ImageFile, write_image
+from osediff_video.images.grey import keep_grey
+from osediff_video.images.image_file import write_image
 from osediff_video.images.record import Record, describe
+from osediff_video.images.video_color import color_note, image_of
 from osediff_video.options import VideoOptions
+from osediff_video.plan import square_size
 from osediff_video.sources.open import open_source
 from osediff_video.target import check_image_target
 from osediff_video.temporal.moment import fuse_moment
+from osediff_video.types import VideoInfo
 from osediff_video.workflow.probe import LONGEST_FRAME_S, is_single_image
 
 EACH_WAY = 7
@@ -64,7 +68,7 @@ def still(
     at_s: the moment, in seconds from the first frame.
     crop: part of the frame, in its pixels: "300x120+640+200" is 300 wide and 120 high, 640 from the left, 200 from the
         top. None is all of it.
-    scale: output size / input size, 1 to 8.
+    scale: output size / input size, 1 to 8. Anamorphic video is also stretched to square pixels.
     model: what sharpens the result, as in `upscale`. None adds nothing that the video does not hold.
     overwrite: replace an existing target.
     report: called with a sentence when the work begins.
@@ -78,12 +82,12 @@ def still(
     check_image_target(origin, place, overwrite)
     if is_single_image(origin):
         raise MediaError(f"{origin}: is an image, which has no neighbours; use osediff image")
-    frames, at, time_s = around(origin, Fraction(at_s).limit_denominator(1_000_000))
+    frames, at, time_s, info = around(origin, Fraction(at_s).limit_denominator(1_000_000))
     height, width = frames[at].shape[:2]
     left, top, wide, high = part or (0, 0, width, height)
     if left + wide > width or top + high > height:
         raise MediaError(f"{origin}: is {width}x{height}; the crop {crop} reaches beyond it")
-    size = scaled_size(high, wide, scale)
+    size = square_size(high, wide, info.sample_aspect_ratio, scale)
     if size[0] * size[1] > MOST_PX:
         raise MediaError(
             f"{size[1]}x{size[0]} is more than {MOST_PX // 10**6} megapixels: choose a part by --crop, or a lower scale"
@@ -95,18 +99,21 @@ def still(
     # what moves over the edge of the crop is seen too
     y, x = max(0, top - MARGIN_PX), max(0, left - MARGIN_PX)
     seen = [cut(frame, y, x, top + high + MARGIN_PX, left + wide + MARGIN_PX) for frame in frames]
-    larger = scaled_size(seen[at].shape[0], seen[at].shape[1], scale)
+    factors = size[0] / high, size[1] / wide
+    larger = round(seen[at].shape[0] * factors[0]), round(seen[at].shape[1] * factors[1])
     image, used = fuse_moment(seen, at, *larger)
     record = None
     if upscaler is not None:
         image = cast(ImageArray, upscaler.drafts([seen[at]], larger, starts=[image])[0].landed().image)
         text = describe(upscaler.identity, high, size[0])
         record = Record(text, upscaler.generative) if text else None
-    first, begin = (
-        min(round(edge * scale), all_ - own) for edge, all_, own in zip((top - y, left - x), larger, size, strict=True)
-    )
-    image = cut(image, first, begin, first + size[0], begin + size[1])
-    write_image(place, ImageFile(image, record=record), overwrite=overwrite)
+    edges = zip((top - y, left - x), factors, larger, size, strict=True)
+    first, begin = (min(round(edge * factor), all_ - own) for edge, factor, all_, own in edges)
+    image = cut(keep_grey(seen[at], image), first, begin, first + size[0], begin + size[1])
+    file, lost = replace(image_of(image, None, info.color, place.suffix), record=record).fitted(place.suffix)
+    for note in filter(None, (color_note(info.color, place.suffix), *lost)):
+        report(note)
+    write_image(place, file, overwrite=overwrite)
     return Still(place, size[1], size[0], used, time_s)
 
 
@@ -126,8 +133,8 @@ def parse_crop(words: str) -> tuple[int, int, int, int]:
     return left, top, wide, high
 
 
-def around(path: Path, at_s: Fraction) -> tuple[list[ImageArray], int, float]:
-    """Return the frames around a moment, the number of its own among them, and the time of that one.
+def around(path: Path, at_s: Fraction) -> tuple[list[ImageArray], int, float, VideoInfo]:
+    """Return the frames around a moment, the number and the time of its own, and the facts of the video.
 
     Raises MediaError where the video shows nothing then.
     """
@@ -135,18 +142,18 @@ def around(path: Path, at_s: Fraction) -> tuple[list[ImageArray], int, float]:
     while True:
         start_s = max(Fraction(0), at_s - back_s)
         try:
-            frames, times = near(path, start_s, at_s)
+            frames, times, info = near(path, start_s, at_s)
         except MediaError:
             if not start_s:
                 raise
         else:
             if times[0] <= at_s or not start_s:
                 at = max(0, sum(time_s <= at_s for time_s in times) - 1)
-                return frames, at, float(times[at])
+                return frames, at, float(times[at]), info
         back_s *= 30  # what is shown then began long before, as in a recorded screen
 
 
-def near(path: Path, start_s: Fraction, at_s: Fraction) -> tuple[list[ImageArray], list[Fraction]]:
+def near(path: Path, start_s: Fraction, at_s: Fraction) -> tuple[list[ImageArray], list[Fraction], VideoInfo]:
     """Return the frames from `start_s` on that are nearest to a moment, and their times. Raises MediaError."""
     source, _ = open_source(path, VideoOptions(start_s=start_s))
     info, frames, times = source.info, list[ImageArray](), list[Fraction]()
@@ -162,4 +169,4 @@ def near(path: Path, start_s: Fraction, at_s: Fraction) -> tuple[list[ImageArray
             del frames[0], times[0]
     if at_s > end_s:
         raise MediaError(f"{path}: ends at {float(end_s):.3f} s, and shows nothing at {float(at_s):g} s")
-    return frames, times
+    return frames, times, info

@@ -14,6 +14,7 @@ from osediff_video.media.probe import color_tags, is_transparent
 from osediff_video.media.reading.aspects import Aspects
 from osediff_video.media.yuv import Repacker
 from osediff_video.types import ColorTags, Faults, Frame, ImageArray, Plane, Planes, VideoInfo
+from osediff_video.types.color import RGB, SMPTE170M
 
 
 class Properties(NamedTuple):
@@ -56,8 +57,8 @@ class FrameConverter:
         """Return the frame as ours. Raises MediaError for a change where nothing may be lost."""
         info = self.info
         tags = color_tags(frame, float(info.frame_rate))
-        if tags.guessed:
-            tags = replace(tags, matrix=info.color.matrix)
+        if tags.guessed:  # YUV that a filter made of RGB has FFmpeg's default matrix
+            tags = replace(tags, matrix=SMPTE170M if info.color.matrix == RGB else info.color.matrix)
         size, aspect = f"{frame.width} x {frame.height}", self.aspects.at(pts)
         self.watch(Properties(size, frame.format.name, (tags.matrix, tags.full_range), aspect), pts)
         if not info.alpha and "transparency" not in self.changed and is_transparent(frame):

@@ -1,4 +1,4 @@
-"""Read all frames of a video, upright, in RGB, each with its exact time; damage is skipped and reported."""
+"""Read all frames of a video, upright, each with its exact time; damage is skipped and reported."""
 
 import math
 import time
@@ -191,7 +191,9 @@ class VideoSource:
                 raise MediaError(f"{self.info.path}: decoding failed ({reason(error)})") from error
             self.aspects.see(packet, decoder.sample_aspect_ratio)
             for frame in frames:
-                self.faults.concealed += frame.is_corrupt
+                if frame.is_corrupt:
+                    self.faults.concealed += 1
+                    self.note_corrupt(frame.pts)
                 yield from self.counted(order.receive(frame), start_s)
         yield from self.counted(order.end(), start_s)
 
@@ -218,7 +220,7 @@ class VideoSource:
 
         All streams are read, to see whether the file ends where it promises.
         """
-        timeline = Timeline(forward="mpegts" in container.format.name)
+        timeline = Timeline(container.format.name)
         end = FileEnd(container, stream, sought)
         finer = max(1, round(ticks(stream) / self.info.time_base))
         try:
@@ -231,16 +233,31 @@ class VideoSource:
                     if len(timeline.jumps) > before:
                         self.jumps.append(timeline.jumps[-1])
                         self.faults.joined.append(round(timeline.jumps[-1].at_s / self.info.time_base))
+                    if packet.is_corrupt:
+                        self.note_corrupt(packet.dts if packet.pts is None else packet.pts)
                     end.see_video(packet)
                     yield packet
                 else:
+                    if packet.stream.type == "audio":
+                        timeline.hear(packet)
                     end.see_other(packet)
         except UnreadableError as error:
             self.faults.cut_short = str(error)
+        # where recordings were joined, the counters of a transport stream break too
+        joins = [float(jump.at_s - self.info.begins_s) for jump in self.jumps]
+        self.faults.corrupt_s = [at for at in self.faults.corrupt_s if all(abs(at - join) > 1 for join in joins)]
         if not self.faults.cut_short:
             self.faults.cut_short = end.shortfall(jumped=bool(self.jumps))
             if end.stays_until_s and not self.faults.cut_short:
                 self.stays_until = round(min(end.stays_until_s, self.end_s or math.inf) / self.info.time_base)
+
+    def note_corrupt(self, stamp: int | None) -> None:
+        """Note when the demuxer or the decoder lacks data, as after lost packets of a broadcast; once a second."""
+        if stamp is None or stamp * self.info.time_base < (self.start_s or -math.inf):
+            return
+        at_s, known = float(self.info.since_start(stamp)), self.faults.corrupt_s
+        if not known or at_s - known[-1] > 1:
+            known.append(at_s)
 
 
 def refine(packet: Packet, finer: int) -> None:

@@ -15,6 +15,9 @@ from osediff_video.types import Jump
 DECODING_TIMES_ONLY = ("avi", "asf")
 """Formats that store when an image is decoded, not when it is shown: FFmpeg makes up the rest, and wrongly."""
 
+NO_DECODING_TIMES = ("matroska,webm", "nut")
+"""Formats that store only when an image is shown: the decoding times that FFmpeg guesses may fall after a still."""
+
 FALLBACK_RATE = Fraction(25)
 
 LONGEST_REORDERING = 16
@@ -134,11 +137,13 @@ def is_second_field(time: int, before: int, after: int) -> bool:
 class Timeline:
     """Continue the times of one stream where they jump.
 
-    forward: take long gaps for jumps too. known: the jumps of the video, which other streams follow; None finds them.
+    container_format: FFmpeg's name. known: the jumps of the video, which other streams follow; None finds them.
+    audio_s: from when to when the latest audio has played without a jump.
     """
 
-    forward: bool
+    container_format: str
     known: list[Jump] | None = None
+    audio_s: tuple[Fraction, Fraction] | None = None
     jumps: list[Jump] = field(default_factory=list)
     last_s: Fraction | None = None
     end_s: Fraction = Fraction(0)
@@ -147,16 +152,19 @@ class Timeline:
 
     def adjust(self, packet: Packet) -> None:
         """Move a packet, in the order of the file, onto the continuous clock."""
-        stamp = packet.dts if packet.dts is not None else packet.pts
+        is_guessed = self.container_format in NO_DECODING_TIMES
+        stamp = packet.pts if is_guessed or packet.dts is None else packet.dts
         if stamp is None or not packet.time_base:
             return
         base = Fraction(packet.time_base)
         time_s = stamp * base
-        # times may well fall that are of presentation, as at the start of Matroska, or of what an edit list leaves out
-        if packet.dts is not None and not packet.is_discard:
+        # times of presentation may well fall, but not at a key frame; so may those that an edit list leaves out
+        if is_guessed and not packet.is_keyframe:
+            self.last_s = max(time_s, self.last_s or time_s)
+        elif (is_guessed or packet.dts is not None) and not packet.is_discard:
             if self.last_s is not None:
                 step_s = time_s - self.last_s
-                if self.is_jump(step_s):
+                if self.is_jump(self.last_s, time_s):
                     self.jump(time_s)
                 elif step_s > 0:
                     self.step_s = step_s
@@ -168,9 +176,18 @@ class Timeline:
         lasts_s = packet.duration * base if packet.duration else self.step_s  # a transport stream says no durations
         self.end_s = max(self.end_s, time_s + self.by_s + lasts_s)
 
-    def is_jump(self, step_s: Fraction) -> bool:
-        """Return whether times that go on by `step_s` start again."""
-        return step_s < -BACK_S or (self.forward and step_s > FORWARD_S)
+    def hear(self, packet: Packet) -> None:
+        """Note a packet of audio: where it plays on through a gap in the video, the picture only stands still."""
+        if packet.pts is not None and packet.time_base:
+            time_s = packet.pts * Fraction(packet.time_base)
+            begin_s, end_s = self.audio_s or (time_s, time_s)
+            self.audio_s = (begin_s if abs(time_s - end_s) < FORWARD_S else time_s), time_s
+
+    def is_jump(self, last_s: Fraction, time_s: Fraction) -> bool:
+        """Return whether the clock starts again between two packets."""
+        begin_s, end_s = self.audio_s or (last_s, last_s)
+        known_s = max(last_s, end_s) if begin_s < last_s + FORWARD_S else last_s
+        return time_s < last_s - BACK_S or (self.container_format == "mpegts" and time_s > known_s + FORWARD_S)
 
     def jump(self, time_s: Fraction) -> None:
         """Shift times so that they continue after the last packet, or as those of the video do."""

@@ -3,6 +3,7 @@
 import os
 from dataclasses import dataclass, replace
 from fractions import Fraction
+from pathlib import Path
 
 import av
 from av.codec.codec import UnknownCodecError
@@ -14,15 +15,17 @@ from av.video.stream import VideoStream
 from image_core.device.choice import processor_features
 from image_core.errors import OutputError
 from osediff_video.encoding import Encoding
+from osediff_video.images.video_color import color_note
 from osediff_video.media.color import ColorConverter
 from osediff_video.media.writing.captions import caption_codec, with_captions
 from osediff_video.media.writing.losses import extras_losses, frames_losses, unused_settings
 from osediff_video.media.writing.pixel_formats import check_pix_fmt, choose_pix_fmt, format_losses
 from osediff_video.media.writing.playback import level_option, playback_notes
+from osediff_video.media.writing.samples import planes_of, rgb_of
 from osediff_video.media.writing.tags import encoded_aspect, encoded_color, encoded_siting, light_options, matrix_name
 from osediff_video.media.yuv import Repacker, depth_of, has_alpha, on_grid, planar_format, sampling_of
 from osediff_video.suffixes import FRAME_NAMES
-from osediff_video.types import ColorTags, Frame, Planes, VideoInfo
+from osediff_video.types import ColorTags, Frame, VideoInfo
 from osediff_video.types.color import HLG, PQ, RGB
 from osediff_video.types.planes import LEFT, TOP_LEFT
 
@@ -94,6 +97,9 @@ def plan_encoder(info: VideoInfo, width: int, height: int, encoding: Encoding, s
         losses += format_losses(info, codec, pix_fmt)
     if suffix == "":
         losses += frames_losses(info, encoding.frames or FRAME_NAMES)
+    picture_suffix = suffix or Path(encoding.frames or FRAME_NAMES).suffix.lower()
+    if suffix in ("", ".gif") and (note := color_note(info.color, picture_suffix)):
+        (notes if picture_suffix == ".png" else losses).append(note)
     losses += extras_losses(info, codec, suffix)
     notes += playback_notes(encoding, codec, pix_fmt, width, height)
     if suffix == ".gif" and info.frame_rate > MOST_GIF_RATE:
@@ -193,10 +199,9 @@ class Encoder:
         plan = self.plan
         alpha = frame.alpha if plan.alpha else None
         if planar_format(plan.pix_fmt, alpha is not None) is None:
-            return self.convert.from_rgb(frame.image, plan.pix_fmt, alpha)
+            return self.convert.from_rgb(rgb_of(frame), plan.pix_fmt, alpha)
         sampling = sampling_of(plan.pix_fmt) or (2, 2)
-        wanted = depth_of(plan.pix_fmt), plan.color, sampling, on_grid(plan.siting, sampling)
-        planes = frame.planes.converted(*wanted) if frame.planes else Planes.from_rgb(frame.image, *wanted)
+        planes = planes_of(frame, depth_of(plan.pix_fmt), plan.color, sampling, on_grid(plan.siting, sampling))
         return self.repacker.frame(planes, plan.pix_fmt, alpha if has_alpha(plan.pix_fmt) else None)
 
     def encode(self, frame: Frame) -> list[Packet]:

@@ -14,7 +14,8 @@ from av.video.frame import VideoFrame
 from av.video.stream import VideoStream
 
 from image_core.errors import OutputError
-from osediff_video.images.image_file import ImageFile, write_image
+from osediff_video.images.image_file import write_image
+from osediff_video.images.video_color import image_of, is_like_srgb, to_srgb
 from osediff_video.media.color import rgb_layout
 from osediff_video.media.container import ffmpeg_name, open_container, reason
 from osediff_video.media.deinterlace import pulled
@@ -40,18 +41,22 @@ def stored_frames(folder: Path, segments: list[Segment]) -> Iterator[tuple[Video
             yield from zip(container.decode(video=0), sorted(segment.order), strict=True)
 
 
+def layout_of(plan: EncoderPlan) -> str:
+    """Return the packed RGB format that holds all of the stored frames."""
+    return rgb_layout("16" in plan.pix_fmt, plan.alpha)
+
+
 def export_folder(folder: Path, segments: list[Segment], plan: EncoderPlan, target: Path) -> None:
     """Write the numbered frames, from 1, into `target`, which must not exist. Raises OutputError."""
-    layout = rgb_layout("16" in plan.pix_fmt, plan.alpha)
     shutil.rmtree(target, ignore_errors=True)
     try:
         target.mkdir()
         for number, (frame, _) in enumerate(stored_frames(folder, segments), 1):
-            pixels = frame.to_ndarray(format=layout)
+            pixels = frame.to_ndarray(format=layout_of(plan))
             alpha = cast(Plane, pixels[..., 3]) if plan.alpha else None
             path = target / frame_name(plan.frames, number)
-            image, _ = ImageFile(cast(ImageArray, pixels[..., :3]), alpha).fitted(path.suffix)  # noted in the plan
-            write_image(path, image)
+            image = image_of(cast(ImageArray, pixels[..., :3]), alpha, plan.color, path.suffix)
+            write_image(path, image.fitted(path.suffix)[0])  # what is lost is noted in the plan
     except (OSError, av.FFmpegError) as error:
         raise OutputError(
             f"{target}: writing the frames failed ({reason(error)}); run the same command again to resume"
@@ -75,7 +80,7 @@ def export_gif(folder: Path, segments: list[Segment], plan: EncoderPlan, target:
             for frame, time in shown_frames(folder, segments, plan.time_base):
                 times.append(time)
                 frame.pts, frame.time_base = len(times) - 1, NUMBERED
-                inputs[0].push(frame)
+                inputs[0].push(in_srgb(frame, plan))
                 mux_pulled(graph, stream, output, times)
             inputs[0].push(None)
             mux_pulled(graph, stream, output, times)
@@ -83,6 +88,18 @@ def export_gif(folder: Path, segments: list[Segment], plan: EncoderPlan, target:
         write_comment(target, tags.comment)
     except (OSError, ValueError, av.FFmpegError) as error:
         raise OutputError(f"{target}: writing the GIF failed ({reason(error)})") from error
+
+
+def in_srgb(frame: VideoFrame, plan: EncoderPlan) -> VideoFrame:
+    """Return a stored frame in the only colours that a GIF knows, in the same format."""
+    if is_like_srgb(plan.color):
+        return frame
+    layout = layout_of(plan)
+    pixels = frame.to_ndarray(format=layout).copy()
+    pixels[..., :3] = to_srgb(cast(ImageArray, pixels[..., :3]), plan.color)
+    mapped = VideoFrame.from_ndarray(pixels, layout).reformat(format=plan.pix_fmt)
+    mapped.pts, mapped.time_base = frame.pts, frame.time_base
+    return mapped
 
 
 def shown_frames(folder: Path, segments: list[Segment], time_base: Fraction) -> Iterator[tuple[VideoFrame, int]]:
@@ -118,7 +135,7 @@ def video_palette(folder: Path, segments: list[Segment], plan: EncoderPlan) -> V
     graph.link_nodes(video_buffer(graph, plan), maker, graph.add("buffersink")).configure()
     for number, (frame, _) in enumerate(stored_frames(folder, segments)):
         frame.pts, frame.time_base = number, NUMBERED
-        graph.vpush(frame)
+        graph.vpush(in_srgb(frame, plan))
     graph.vpush(None)
     return graph.vpull()
 

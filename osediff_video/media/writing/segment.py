@@ -12,6 +12,7 @@ from image_core.storage.files import flush_to_disk, sha256
 from image_core.storage.sealed import read_sealed, write_sealed
 from osediff_video.media.container import ffmpeg_name, reason
 from osediff_video.media.writing.encoder import Encoder, EncoderPlan, add_video
+from osediff_video.media.writing.levels import SAMPLED, model_change
 from osediff_video.types import Bookmark, Frame
 
 
@@ -22,6 +23,7 @@ class Segment:
     index: from 0 on. order: presentation times of its packets in the order of the file, in the video's time base; the
     file's own times are Matroska's, rounded to milliseconds. last_duration: of the last frame, in the same units.
     bytes, sha256: of the file. bookmark: where the source is read from for the next segment, None is its beginning.
+    change: by how much the model moved the levels of the frames that are verified; None in work of earlier releases.
     """
 
     index: int
@@ -30,6 +32,7 @@ class Segment:
     bytes: int
     sha256: str
     bookmark: Bookmark | None = None
+    change: float | None = None
 
     @property
     def delay(self) -> int:
@@ -106,7 +109,7 @@ class SegmentWriter:
         self.part = self.path.with_name(self.path.name + ".part")
         self.count = 0
         self.order: list[int] = []
-        self.last_duration = 0
+        self.last_duration, self.change = 0, 0.0
         try:
             self.container = av.open(ffmpeg_name(self.part), "w", format="matroska")
             self.encoder = Encoder(add_video(self.container, plan), plan)
@@ -115,6 +118,8 @@ class SegmentWriter:
 
     def write(self, frame: Frame) -> None:
         """Encode one frame. Raises OutputError when the encoder or the disk fails."""
+        if self.count in SAMPLED:
+            self.change = max(self.change, model_change(frame))
         self.count += 1
         self.last_duration = frame.duration
         try:
@@ -139,7 +144,7 @@ class SegmentWriter:
                 packets = len(set(self.order))
                 raise OutputError(f"{self.path}: {self.plan.codec} made {packets} packets of {self.count} frames")
             content = self.path.stat().st_size, sha256(self.path)
-            segment = Segment(self.index, tuple(self.order), self.last_duration, *content, bookmark)
+            segment = Segment(self.index, tuple(self.order), self.last_duration, *content, bookmark, self.change)
             segment.save(self.folder)
         except (av.FFmpegError, OSError) as error:
             raise self.failed(error) from error

@@ -1,0 +1,44 @@
+"""Measure the mean luma and chroma of a frame in a few cells, by which a result is compared with its source."""
+
+from typing import cast
+
+import cv2
+import numpy as np
+from numpy.typing import NDArray
+
+from osediff_video.types import ColorTags, Frame
+from osediff_video.types.color import BT709, FULL_RGB
+
+SAMPLED = (0, 6, 12)
+"""The frames of a segment that are compared."""
+
+CELLS, LEAST_CELL_PX = 8, 12
+MEASURE = ColorTags(BT709, BT709, BT709, False).coding(8)
+"""All levels are 8-bit code values of limited-range BT.709, whatever the frame is coded in."""
+
+
+def cells_for(height: int, width: int) -> tuple[int, int]:
+    """Return the columns and rows of cells for a source of this size."""
+    columns, rows = (min(CELLS, max(1, side // LEAST_CELL_PX)) for side in (width, height))
+    return columns, rows
+
+
+def levels(frame: Frame, cells: tuple[int, int], rows: slice = slice(None)) -> NDArray[np.float64]:
+    """Return mean Y, U and V of each cell, (cells, 3), without clipping. rows: all, or those of one field."""
+    if (planes := frame.planes) is None:
+        channels, coding = list(np.moveaxis(frame.image, 2, 0)), FULL_RGB.coding(8 * frame.image.itemsize)
+    else:
+        channels, coding = [planes.y, planes.u, planes.v], planes.color.coding(planes.bit_depth)
+    means = [cv2.resize(channel[rows].astype(np.float32), cells, interpolation=cv2.INTER_AREA) for channel in channels]
+    values = np.stack([*means, np.ones_like(means[0])], axis=-1).reshape(-1, 4)
+    return cast(NDArray[np.float64], values @ (MEASURE @ np.linalg.inv(coding))[:3].T)
+
+
+def model_change(frame: Frame) -> float:
+    """Return by how much the model moved the levels of a frame: the mean over the cells, in the worst channel."""
+    before = Frame(pixels=frame.original)
+    height, width = (before.planes.y if before.planes else before.image).shape[:2]
+    if frame.planes is None:  # what RGB cannot hold is not the model's doing
+        before = Frame(before.image)
+    cells = cells_for(height, width)
+    return round(float(np.abs(levels(frame, cells) - levels(before, cells)).mean(axis=0).max()), 2)
