@@ -3,6 +3,7 @@
 import itertools
 import math
 import re
+from collections import Counter
 from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import replace
@@ -54,7 +55,23 @@ def list_frames(folder: Path) -> list[Path]:
         raise MediaError(
             f"{folder}: holds no frames; expected images ({' '.join(IMAGES)}){unreadable(folder.iterdir())}"
         )
+    refuse_twins(folder, paths)
     return paths
+
+
+def refuse_twins(folder: Path, paths: list[Path]) -> None:
+    """Refuse a folder that holds the same frame in two formats, or two numbered sequences. Raises MediaError."""
+    first: dict[str | int, Path] = {}
+    are_numbered = all(len(re.findall(r"\d+", path.stem)) == 1 for path in paths)
+    for path in paths:
+        other = first.setdefault(int(re.sub(r"\D", "", path.stem)) if are_numbered else path.stem, path)
+        if other != path and (other.stem == path.stem or other.suffix.lower() != path.suffix.lower()):
+            patterns = [re.sub(r"\d+(?=\D*$)", lambda n: f"%0{len(n[0])}d", p.stem) + p.suffix for p in (other, path)]
+            choice = f"name one sequence, {' or '.join(str(folder / name) for name in patterns)}"
+            raise MediaError(
+                f"{folder}: {other.name} and {path.name} would be the same frame; "
+                f"{choice if '%' in patterns[0] else 'move one kind to another folder'}"
+            )
 
 
 class FolderSource:
@@ -100,6 +117,10 @@ class FolderSource:
         deep = [header.deep for header in headers]
         self.notes += [f"{len(odd)} frames are fitted into {width} x {height}, on black: {named(odd)}"] if odd else []
         self.notes += ["frames of 8 bits among those of 16 become 16"] if any(deep) and not all(deep) else []
+        formats = Counter(path.suffix.lower() for path in self.paths)
+        if len(formats) > 1:
+            counts = ", ".join(f"{count} {suffix}" for suffix, count in formats.most_common())
+            self.notes.append(f"files of several formats are read as one sequence: {counts}")
         if not all(header.in_srgb for header in headers):
             self.notes.append("frames are converted from their colour profile to sRGB")
         self.info = VideoInfo(

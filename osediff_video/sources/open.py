@@ -12,6 +12,7 @@ from osediff_video.media.reading.reader import VideoSource
 from osediff_video.options import VideoOptions
 from osediff_video.sources.animation import AnimationSource, is_animation
 from osediff_video.sources.folder import FolderSource, gaps, is_sequence
+from osediff_video.sources.no_effect import without_effect
 from osediff_video.sources.weaving import choose_weave, woven
 from osediff_video.suffixes import PIPE, is_photo
 from osediff_video.types import Source, VideoInfo
@@ -26,9 +27,11 @@ def open_source(path: Path, options: VideoOptions) -> tuple[Source, list[str]]:
             path, options.fps, options.start_s, options.end_s, mixed_sizes=mixed, allow_damaged=damaged
         )
         missing = gaps(source.paths)
-        return source, [*source.notes, *([missing] if missing else [])]
+        whole = replace(source.info, duration_s=float((source.first + len(source.paths)) / options.fps))
+        return source, [*source.notes, *([missing] if missing else []), *without_effect(whole, options, of_images=True)]
     if is_animation(path):
-        return AnimationSource(path, options.start_s, options.end_s), []
+        animation = AnimationSource(path, options.start_s, options.end_s)
+        return animation, [*without_effect(animation.info, options, of_images=True)]
     info = probe(path)
     is_still = is_photo(path) and info.container != "apng"
     if path != PIPE and (is_still or info.container.endswith("_pipe")):  # so FFmpeg calls files of one image
@@ -39,7 +42,7 @@ def open_source(path: Path, options: VideoOptions) -> tuple[Source, list[str]]:
     if path != PIPE and (made := find_made(path)):
         notes.append(f"the file says: {made}")
     weave, found = choose_weave(info, options)
-    notes += found
+    notes += [*found, *without_effect(info, options)]
     info = as_coded(info) if options.keep_rotation else info
     info = woven(info, weave) if weave else info
     info = replace(info, frame_count_estimate=frames_within(info, options))

@@ -1,5 +1,6 @@
 """Options that have no effect on an input say so, and nothing else does."""
 
+import re
 from fractions import Fraction
 
 import click
@@ -9,6 +10,9 @@ from PIL import Image
 
 from cli.jobs.no_effect import RULES, without_effect
 from cli.main import COMMANDS, cli
+from image_core.errors import MediaError
+from osediff_video import VideoOptions
+from osediff_video.sources.open import open_source
 from tests.support.media_files import write_video
 
 
@@ -81,3 +85,31 @@ def test_probe_plans_for_a_folder_without_creating_it(here):
     for name, made in (("in.mkv", "new/in_x4.mkv"), ("in.png", "new/in_x4.png")):
         assert made in CliRunner().invoke(cli, ["probe", name, "-o", "new/"]).stdout
     assert not (here / "new").exists()
+
+
+@pytest.mark.parametrize(
+    ("source", "options", "said"),
+    [
+        ("in.mkv", {"cuts": "late.txt"}, "--cuts late.txt: without effect.*not frame numbers"),
+        ("in.mkv", {"cuts": "some.txt"}, "--cuts some.txt: 1 of its 2 times lie outside 0 to 0.08 s"),
+        ("in.mkv", {"end_s": Fraction(50)}, "--end 50: without effect, the source ends at 0.08 s"),
+        ("in.mkv", {"keep_rotation": True}, "--keep-rotation: without effect"),
+        ("in.mkv", {"end_s": Fraction(2, 25), "deinterlace": "on"}, "^$"),
+        ("frames", {"deinterlace": "fields"}, "--deinterlace fields: without effect"),
+        ("frames", {"start_s": Fraction(1, 25), "end_s": Fraction(9)}, "--end 9: without effect.* 0.08 s"),
+        ("frames", {"start_s": Fraction(1, 25), "end_s": Fraction(2, 25)}, "^$"),
+    ],
+)
+def test_options_that_the_content_leaves_without_effect_are_named(inputs, source, options, said):
+    assert re.search(said, "\n".join(open_source(inputs / source, VideoOptions(**options))[1]))
+
+
+def test_a_folder_with_each_frame_in_two_formats_is_refused(inputs):
+    Image.new("RGB", (24, 16)).save(inputs / "frames" / "0003.jpg")
+    assert "2 .png, 1 .jpg" in open_source(inputs / "frames", VideoOptions())[1][0]
+    for name, patterns in (("0001.jpg", "%04d.jpg or .*%04d.png"), ("thumb_1.jpg", "%04d.png or .*thumb_%01d.jpg")):
+        Image.new("RGB", (24, 16)).save(inputs / "frames" / name)
+        with pytest.raises(MediaError, match=f"would be the same frame.*{patterns}"):
+            open_source(inputs / "frames", VideoOptions())
+        assert open_source(inputs / "frames" / "%04d.png", VideoOptions())[0].info.frame_count_estimate == 2
+        (inputs / "frames" / name).unlink()
