@@ -84,7 +84,7 @@ def encoder_preset(_: click.Context, __: click.Parameter, name: str | None) -> s
 writing_options = together([
     option(
         ENCODING, "--codec",
-        help="Video encoder: x264, x265, av1, vp9, prores, ffv1, or an FFmpeg name.  [default: x264; x265 for HDR; "
+        help="Video encoder: x264, x265, av1, vp9, prores, ffv1, or an FFmpeg name.  [default: x264; x265 for 10 bit; "
         "one with alpha if needed]",
     ),
     option(

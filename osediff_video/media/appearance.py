@@ -98,6 +98,8 @@ def level_differences(
     source: Source, result: VideoInfo, segments: Sequence[Segment], encoder: EncoderPlan, moved_s: Fraction
 ) -> Iterator[str]:
     """Yield a phrase for the first place whose frames differ in luma or chroma. moved_s: result's clock - source's."""
+    if sampling_of(encoder.pix_fmt) is None:  # grey of a coloured source has no right luma in another matrix
+        return
     count, base = len(segments), source.info.time_base
     for index in (0,) if count < MANY_SEGMENTS else (count // 4, count // 2, 3 * count // 4):
         segment, position = segments[index], sum(len(earlier.order) for earlier in segments[:index])
@@ -147,7 +149,7 @@ def place_difference(
     luma, *chroma = np.median(errors, axis=0) - (segment.change or 0)
     if luma > level_tolerance(encoder):
         return f"luma off by {luma:.0f} code values"
-    if max(chroma) > level_tolerance(encoder) and sampling_of(encoder.pix_fmt):
+    if max(chroma) > level_tolerance(encoder):
         return f"chroma off by {max(chroma):.0f} code values"
     if is_grey and max(saturation(frame) for _, frame in after) > level_tolerance(encoder):
         return "colour in black-and-white video"
