@@ -264,9 +264,10 @@ def image_target(source: Path, output: Path | None, label: str, several: bool, b
 
     label: "x4" or "1080p", which the name ends in; "" keeps the source's name. kind: ending of the name.
     """
+    from osediff_video.sources.names import resolved_label
     from osediff_video.target import default_image_target
 
-    default = (default_image_target(source, label) if label else source).with_suffix(f".{kind}")
+    default = (default_image_target(source, resolved_label(source, label)) if label else source).with_suffix(f".{kind}")
     if output is None:
         return default
     return output / below / default.name if several or names_folder(output) else output

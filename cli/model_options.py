@@ -3,6 +3,7 @@
 Shared by every command that runs one.
 """
 
+from collections.abc import Callable
 from dataclasses import fields
 from typing import TYPE_CHECKING, Any
 
@@ -164,20 +165,29 @@ def own_scale(model: str) -> float:
         return UpscaleOptions.scale
 
 
+def say_model(sentence: str) -> None:
+    """Print what loading reports; of the model its name and backend, without the summary that `models show` has."""
+    say(sentence.partition(". ")[0] if sentence.startswith("model: ") else sentence)
+
+
+def say_backend(sentence: str) -> None:
+    """Print as `say_model`, for commands that name the model later: only a GPU or an optional backend gets a line."""
+    if not (sentence.startswith("model: ") and " on cpu" in sentence and " through " not in sentence):
+        say_model(sentence)
+
+
 def build_upscaler(
-    options: UpscaleOptions, *, model: str, device: str, precision: Any, engine: Any, named_later: bool = False
+    options: UpscaleOptions,
+    report: Callable[[str], None] = say_model,
+    /,
+    *,
+    model: str,
+    device: str,
+    precision: Any,
+    engine: Any,
 ) -> "Upscaler":
-    """Load the model and say on standard error which one runs, and where. Raises OseDiffError.
-
-    named_later: the caller names the model, so that only a GPU or an optional backend is worth a line.
-    """
+    """Load the model and say on standard error which one runs, and where. Raises OseDiffError."""
     from image_core.device.own_process import setting_up
-
-    def report(sentence: str) -> None:
-        if not sentence.startswith("model: "):
-            say(sentence)
-        elif not named_later or " on cpu" not in sentence or " through " in sentence:
-            say(sentence.partition(". ")[0])  # the rest is the model card's summary, which `models show` prints
 
     with setting_up():
         from osediff_video.api import load_upscaler

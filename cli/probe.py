@@ -12,7 +12,7 @@ from cli.jobs.headline import preset_advice, size_of, size_warning
 from cli.jobs.progress import clock, plan_facts
 from cli.jobs.sources import video_target
 from cli.jobs.typed import names_folder
-from cli.model_options import build_upscaler, image_options, model_options, size_options
+from cli.model_options import build_upscaler, image_options, model_options, say_backend, size_options
 from cli.printing import say, write
 from cli.video_options import (
     check_named_files,
@@ -113,7 +113,7 @@ def measure(order: Order, images: UpscaleOptions, loading: dict[str, Any]) -> di
     """Return the time and the file size that a sample predicts; None for what is unknown. Raises OseDiffError."""
     from osediff_video.workflow.preview import quick_sample
 
-    made = quick_sample(order, build_upscaler(images, named_later=True, **loading))
+    made = quick_sample(order, build_upscaler(images, say_backend, **loading))
     return {"estimate": {"seconds": made.whole_s, "bytes": made.whole_bytes, "sample_frames": made.frames}}
 
 

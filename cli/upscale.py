@@ -12,7 +12,7 @@ from cli.help import OUTPUT, command, option
 from cli.jobs.interrupt import what_is_kept
 from cli.jobs.library import pop_library
 from cli.jobs.sources import jobs, make_folders
-from cli.model_options import build_upscaler, image_options, model_options, size_options
+from cli.model_options import build_upscaler, image_options, model_options, say_backend, say_model, size_options
 from cli.printing import say
 from cli.video_options import (
     check_named_files,
@@ -144,7 +144,7 @@ def upscale(
         return
     upscaler: Upscaler | None = None
     how_begun: dict[str, str] = {}
-    waiting = deque(accepted)
+    waiting, report = deque(accepted), say_model if as_json else say_backend
     while waiting:
         order = waiting.popleft()
         if not library.may_work():
@@ -158,7 +158,7 @@ def upscale(
             library.failed.append(order.source.name)
             continue
         if upscaler is None or how_begun:  # of the job before, and of no other
-            upscaler = build_upscaler(images, named_later=not as_json, **values)
+            upscaler = build_upscaler(images, report, **values)
 
         from osediff_video.farm.stretch import make_stretch  # with torch, for which a refusal must not wait
         from osediff_video.job.begun import begun_otherwise
@@ -168,7 +168,7 @@ def upscale(
         how_begun = begun_otherwise(order, upscaler, values)
         try:
             if how_begun:  # with an engine that may be gone
-                upscaler = build_upscaler(images, named_later=not as_json, **(values | how_begun))
+                upscaler = build_upscaler(images, report, **(values | how_begun))
             progress, planned = library.watched(teller.progress, order), partial(teller.planned, upscaler=upscaler)
             if segments is not None:
                 stretch = make_stretch(order, upscaler, segments, mixed=allow_mixed, progress=progress, planned=planned)

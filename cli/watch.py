@@ -72,6 +72,7 @@ def watch(
     from osediff_video.job.begun import begun_otherwise
     from osediff_video.job.finished import is_made_of
     from osediff_video.run import upscale_video
+    from osediff_video.sources.names import resolved_label
     from osediff_video.target import default_image_target, result_name
     from osediff_video.workflow.hours import TimeIsUpError
     from osediff_video.workflow.library import version_name
@@ -85,7 +86,7 @@ def watch(
     def handle(source: Path, teller: "Teller", upscaler: "Upscaler") -> bool:
         """Upscale one file; return whether it is whole. Raises OseDiffError."""
         if is_photo(source):
-            target = place_in(output, source, folder, default_image_target(source, label).name)
+            target = place_in(output, source, folder, default_image_target(source, resolved_label(source, label)).name)
             if shares_name(source, lambda path: default_image_target(path, label).name):
                 target = named_in_full(source, target)
             if target.exists() and target.stat().st_mtime >= source.stat().st_mtime:
@@ -105,7 +106,7 @@ def watch(
                 """Return where the result goes. is_taken: its usual name is that of another file's."""
                 if library.naming == "media-server" and info:
                     return place_in(output, source, folder, version_name(source, info, images.scale, size, is_taken))
-                place = place_in(output, source, folder, result_name(source, label))
+                place = place_in(output, source, folder, result_name(source, resolved_label(source, label)))
                 return named_in_full(source, place) if is_taken else place
 
             target = target_of()

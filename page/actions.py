@@ -49,7 +49,7 @@ class Controls:
 
 def controls_from(values: dict[str, Any]) -> Controls:
     """Return the controls that a browser sent; a form sends numbers as text. Raises ValueError."""
-    kinds = {one.name: float if one.default is None else type(one.default) for one in fields(Controls)}
+    kinds: dict[str, Any] = {one.name: float if one.default is None else type(one.default) for one in fields(Controls)}
     return Controls(**{name: kind(values[name]) for name, kind in kinds.items() if values.get(name) is not None})
 
 
@@ -158,11 +158,11 @@ class Actions:
 
 def reveal(path: Path) -> None:
     """Show a file in the desktop's file manager. Raises OutputError where there is none."""
-    command = {"win32": ["explorer", "/select,", path], "darwin": ["open", "-R", path]}.get(sys.platform)
+    command = {"win32": ["explorer", "/select,", str(path)], "darwin": ["open", "-R", str(path)]}.get(sys.platform)
     has_desktop = os.environ.get("DISPLAY") or os.environ.get("WAYLAND_DISPLAY")
     if command is None and not (has_desktop and shutil.which("xdg-open")):
         raise OutputError(f"There is no file manager on this machine. The file is {path}")
-    subprocess.Popen(command or ["xdg-open", path.parent], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+    subprocess.Popen(command or ["xdg-open", str(path.parent)], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
 
 
 def split_name(name: str) -> tuple[str, str]:

@@ -63,8 +63,16 @@ def post(path: str, action: Callable[[Body], Any]) -> Route:
 def api_routes(actions: Actions, views: Views, is_local: bool) -> list[BaseRoute]:
     """Return the routes that answer in JSON. is_local: the browser runs on this machine."""
 
-    def jobs(_: object = None) -> Body:
+    def jobs() -> Body:
         return {"jobs": actions.listed(is_local)}
+
+    def add(body: Body) -> Body:
+        actions.add(body["source"], controls_from(body["controls"]))
+        return jobs()
+
+    def act(body: Body) -> Body:
+        actions.act(body["number"], body["action"], is_local)
+        return jobs()
 
     def status(request: Request) -> Response:
         return answer(jobs() | {"preview": views.progress(request.query_params.get("client", ""))})
@@ -90,10 +98,10 @@ def api_routes(actions: Actions, views: Views, is_local: bool) -> list[BaseRoute
         post("preview", preview),
         post("preview/stop", lambda body: views.stop_preview(body["client"])),
         post("still", lambda body: views.still(actions.folders.readable(body["source"]), body["at"])),
-        post("queue", lambda body: jobs(actions.add(body["source"], controls_from(body["controls"])))),
+        post("queue", add),
         post("queue/{number:int}/compare", lambda body: views.compare(actions.finished(body["number"]))),
         post("queue/{number:int}/excerpt", lambda body: views.excerpt(actions.finished(body["number"]), body["at"])),
-        post("queue/{number:int}/{action}", lambda body: jobs(actions.act(body["number"], body["action"], is_local))),
+        post("queue/{number:int}/{action}", act),
     ]
 
 

@@ -115,7 +115,7 @@ class Teller:
         if result.verification:
             self.line(str(result.verification))
         size = bytes_of(result.target)
-        made = ", ".join(filter(None, (self.output, size and size_of(size), f"{result.frames} frames{before}")))
+        made = ", ".join(filter(None, (self.output, size_of(size) if size else "", f"{result.frames} frames{before}")))
         took = f"{result.elapsed_s:.1f} s" if result.elapsed_s < 60 else clock(result.elapsed_s)
         self.line(f"{result.target}: {made} in {took} ({rate})")
 

@@ -10,6 +10,7 @@ from cli.jobs.typed import names_folder
 from cli.printing import say
 from image_core.errors import OutputError
 from osediff_video.sources.kinds import folders_below, kind_of, left_out
+from osediff_video.sources.names import resolved_label
 from osediff_video.suffixes import CONTAINERS, PIPE, is_image, is_pattern
 from osediff_video.target import default_target, result_name
 
@@ -32,7 +33,8 @@ def jobs(named: tuple[Path, ...], output: Path | None, scale: str) -> list[tuple
         if source in trees:
             root = output or source.resolve().with_name(f"{source.resolve().name}_{scale}")
             inner = sources_below(source, root)
-            pairs += [(path, root / path.relative_to(source).parent / result_name(path, scale)) for path in inner]
+            names = {path: result_name(path, resolved_label(path, scale)) for path in inner}
+            pairs += [(path, root / path.relative_to(source).parent / name) for path, name in names.items()]
         else:
             pairs.append((source, video_target(source, output, scale, several)))
     return without_results(told_apart(pairs, "sources"))
@@ -146,6 +148,7 @@ def video_target(source: Path, output: Path | None, scale: str, several: bool) -
         if output is None:
             raise click.UsageError("reading from a pipe needs --output")
         return output
+    scale = resolved_label(source, scale)
     if output is None:
         return default_target(source, scale)
     if output == PIPE:

@@ -18,6 +18,7 @@ from osediff_video.images.video_color import to_srgb
 from osediff_video.options import Order, VideoOptions
 from osediff_video.plan import VideoPlan, output_size, plan_video, square_size
 from osediff_video.sources.animation import is_animation
+from osediff_video.sources.names import resolved_label
 from osediff_video.sources.open import open_source
 from osediff_video.suffixes import is_photo
 from osediff_video.target import check_image_target, default_image_target, default_target, result_name
@@ -83,7 +84,7 @@ def probe(
     place = None if target is None else as_path(target, "target")
     if is_single_image(origin):
         return plan_single_image(origin, place, scale, size, overwrite)
-    label = size or f"x{scale:g}"
+    label = resolved_label(origin, size or f"x{scale:g}")
     place = in_folder(place, result_name(origin, label)) or default_target(origin, label)
     options = VideoOptions(**{**vars(video), "size": size})
     return plan_video(Order(origin, place, scale, encoding or Encoding(), options, overwrite))
@@ -91,7 +92,7 @@ def probe(
 
 def plan_single_image(source: Path, target: Path | None, scale: float, size: str | None, overwrite: bool) -> ImagePlan:
     """Plan one image. target: a file, the folder of the result, or None for the usual place. Raises as `probe`."""
-    usual = default_image_target(source, size or f"x{scale:g}")
+    usual = default_image_target(source, resolved_label(source, size or f"x{scale:g}"))
     return plan_image(source, in_folder(target, usual.name) or usual, scale, size, overwrite)
 
 

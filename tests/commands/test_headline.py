@@ -7,8 +7,10 @@ from fractions import Fraction
 import av
 import numpy as np
 import pytest
+from PIL import Image
 
 from cli.jobs.progress import Teller
+from cli.jobs.sources import jobs
 from osediff_video import Progress, output_name, probe, summarize
 from tests.commands.test_cli import run
 from tests.support.media_files import write_video
@@ -41,7 +43,18 @@ def test_a_dvd_gets_square_pixels_and_its_preset_is_suggested_once(tmp_path):
     assert output_name(source, size="auto") == "dvd_1080p.mkv"
     said = run("probe", source, "--size", "auto", "--deinterlace", "off")
     assert said.startswith("720x480 (16:9) -> 1920x1080, H.264, ") and "--preset-file dvd" in said
+    assert "dvd_1080p.mkv" in said and probe(source, size="auto").target.name == "dvd_1080p.mkv"
     assert "--preset-file" not in run("probe", source, "--preset-file", "vhs")
+
+
+def test_auto_names_each_result_by_its_own_size(tmp_path):
+    (tmp_path / "in" / "frames").mkdir(parents=True)
+    write_clip(tmp_path / "in" / "small.mp4", "mpeg4", 320, 180)
+    Image.new("RGB", (1080, 1920)).save(tmp_path / "in" / "frames" / "1.png")
+    (tmp_path / "in" / "broken.mp4").write_bytes(b"no video")
+    names = [target.name for _, target in jobs((tmp_path / "in",), None, "auto")]
+    assert names == ["broken_auto.mp4", "frames_4k", "small_720p.mp4"]
+    assert output_name(tmp_path / "in" / "frames" / "1.png", size="auto") == "1_4k.png"
 
 
 def test_more_than_4k_is_said_first(tmp_path, capsys):
