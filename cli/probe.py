@@ -13,7 +13,7 @@ from cli.jobs.progress import clock, plan_facts
 from cli.jobs.sources import video_target
 from cli.jobs.typed import names_folder
 from cli.model_options import build_upscaler, image_options, model_options, say_backend, size_options
-from cli.printing import say, write
+from cli.printing import named_as_given, say, write
 from cli.video_options import (
     check_named_files,
     encoding,
@@ -105,7 +105,7 @@ def probe(
             where = f"stream {stream.index}" if stream.index >= 0 else "video"
             write(f"{where:10} {stream.kind} {stream.codec}".rstrip() + f" {stream.fate}")
         for note in (*size_warning(plan, summary), *preset_advice(summary), *plan.notes):
-            write(f"{'note':10} {note}")
+            write(f"{'note':10} {named_as_given(note)}")
         tell_estimate(measured(target))
 
 

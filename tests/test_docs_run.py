@@ -39,7 +39,7 @@ NOT_RUN = {
 }
 """Commands that are only parsed, by `test_docs.py`, and why."""
 
-TIMES_MS = list(range(0, 126_000, 2780))
+TIMES_MS = sorted([*range(0, 126_000, 2780), 42_000])
 """Few frames, at the times that the pages name."""
 
 

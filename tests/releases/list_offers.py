@@ -19,6 +19,9 @@ from typing import Any
 
 sys.path.insert(0, "")
 
+NOT_REPORTED = {"help_option_names", "draws", "flow", "pipe_format", "seed", "temporal_strength"}
+"""Keys of tables that a release used internally and never printed as JSON."""
+
 
 def commands(group: Any, context: Any, before: str = "") -> Iterator[tuple[str, dict[str, list[str]]]]:
     """Yield every command with its options, each with its choices."""
@@ -56,7 +59,7 @@ def reported(folder: Path) -> set[str]:
                 }
             elif isinstance(node, ast.Call) and getattr(node.func, "attr", getattr(node.func, "id", "")) == "event":
                 names |= {word.arg for word in node.keywords if word.arg}
-    return {name for name in names if isinstance(name, str) and name.isidentifier()} - {"help_option_names"}
+    return {name for name in names if isinstance(name, str) and name.isidentifier()} - NOT_REPORTED
 
 
 def public_names() -> dict[str, list[str]]:
