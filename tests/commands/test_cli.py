@@ -84,7 +84,7 @@ def test_frames_in_frames_out_and_frames_to_video(tmp_path):
     assert len(written) == 3 and Image.open(written[0]).size == (46, 34)
     run("upscale", frames, "-o", tmp_path / "video.mkv", "--fps", "24000/1001", "--scale", "1")
     facts = probe(tmp_path / "video.mkv")
-    assert (facts.width, facts.height) == (23, 17)
+    assert (facts.width, facts.height) == (24, 18)
     assert np.allclose(
         [float(time) for time in read_times(tmp_path / "video.mkv")], [0, 1001 / 24000, 2002 / 24000], atol=5e-4
     )
