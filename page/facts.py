@@ -16,6 +16,7 @@ CONTROLS = {
     "--deinterlace on": 'Deinterlace "Single rate"',
     "--deinterlace film": "inverse telecine",
     "--size": "resolution",
+    "run the same command again": "click Retry",
 }
 """Messages name options of the command; the web UI has controls for them."""
 
@@ -84,7 +85,7 @@ def video_facts(plan: VideoPlan, preset: str) -> dict[str, Any]:
     return {
         "is_image": False,
         "source_format": f"{summary.source}, {summary.source_codec}{length}",
-        "output_format": f"{summary.output}, {summary.codec}{container}, {float(info.frame_rate):.4g} fps",
+        "output_format": f"{summary.output}, {summary.codec}{container}, {float(info.frame_rate):.4g}\u00a0fps",
         "display_size": [round(plan.width * plan.encoder.sample_aspect_ratio), plan.height],
         "streams": streams,
         "warnings": warnings + [str(stream) for stream in others if stream.lossy],

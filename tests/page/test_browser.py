@@ -36,7 +36,7 @@ def paused_times(page):
 
 def test_a_preview_plays_in_sync_is_saved_as_shown_and_goes_stale(page, films):
     page.locator("#file-input").set_input_files(films / "clip.mp4")
-    shown_in(page.locator("#summary"), "256x144, H.264 MP4, 25 fps")
+    shown_in(page.locator("#summary"), "256x144, H.264 MP4, 25")
     assert page.locator("#command").input_value().startswith("osediff-video upscale clip.mp4 -o ")
     until(page, "[...document.querySelectorAll('#strip img')].filter((image) => image.naturalWidth).length === 12")
     page.get_by_label("End of the selection").fill("2.1")

@@ -119,7 +119,7 @@ def actions(folders, tmp_path):
 def test_a_source_is_looked_at_planned_and_queued(actions, tmp_path):
     write_video(tmp_path / "films" / "in.mp4", [512 * n for n in range(100)], size=(16, 24), sound_from=Fraction(0))
     facts = actions.inspect("in.mp4", Controls(size="x2"))
-    assert (facts["source_format"], facts["output_format"]) == ("24x16, H.264, 0:04", "48x32, H.264 MP4, 25 fps")
+    assert (facts["source_format"], facts["output_format"]) == ("24x16, H.264, 0:04", "48x32, H.264 MP4, 25\u00a0fps")
     assert facts["streams"][1] == ("Audio", "aac is copied")
     assert facts["timeline"] == {"duration": 4.0, "start": 1.3, "end": 2.3}
     other = actions.inspect("in.mp4", controls_from({"codec": "ffv1", "container": ".mkv", "strength": "0.5"}))
