@@ -1,4 +1,4 @@
-"""Format durations and file sizes."""
+"""Write durations and file sizes as text."""
 
 
 def clock(seconds: float) -> str:

@@ -63,7 +63,7 @@ class Views:
                 raise
 
     def preview(self, looked: Looked, controls: Controls, client: str) -> dict[str, Any]:
-        """Preview the selection; the answer is empty if `stop_preview` ended it. Raises OseDiffError."""
+        """Make a preview of the selection; the answer is empty if `stop_preview` ended it. Raises OseDiffError."""
         running = self.previews[client] = Running()
         request, start, told = looked.request, controls.start or 0, list[str]()
 
@@ -111,7 +111,7 @@ class Views:
             running.stopped = True
 
     def still(self, source: Path, at_s: float) -> dict[str, Any]:
-        """Merge the frames around a moment into an image in the output folder. Raises OseDiffError."""
+        """Combine the frames around a moment into an image in the output folder. Raises OseDiffError."""
         target = self.folders.unused(f"{source.stem}_at_{seconds(at_s)}s", ".png")
         with self.new_view() as folder:
             made = still(source, target, at_s=at_s)

@@ -1,4 +1,4 @@
-"""Word the lines around a job: what will come out, advice before the work, and what came out."""
+"""Build the lines around a job: what will come out, advice before the work, and what came out."""
 
 from pathlib import Path
 from typing import TYPE_CHECKING

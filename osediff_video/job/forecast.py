@@ -1,4 +1,4 @@
-"""Extrapolate the size of the output file from the finished segments of a running job."""
+"""Predict the size of the output file from the finished segments of a running job."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass

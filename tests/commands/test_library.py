@@ -138,7 +138,7 @@ def test_subtitles_that_are_there_stay(shelf):
 def test_what_one_job_was_begun_with_is_not_for_the_next(shelf, tmp_path, monkeypatch):
     """Else one old job would slow down the whole night."""
     built = []
-    monkeypatch.setattr("cli.upscale.build_upscaler", lambda _, **how: built.append(how["engine"]) or PlainResize())
+    monkeypatch.setattr("cli.upscale.build_upscaler", lambda *_, **how: built.append(how["engine"]) or PlainResize())
     monkeypatch.setattr(
         "osediff_video.job.begun.begun_otherwise",
         lambda target, *_: {"engine": "torch"} if "Large" in str(target) else {},
