@@ -1,6 +1,7 @@
 """Upscale a batch of images, end to end: enlarge, encode, one UNet call, decode, colour fix."""
 
 import copy
+import math
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 from functools import partial
@@ -62,7 +63,8 @@ class Upscaler(Attempts):
         print and faces are left nearly as they came; work that earlier releases began goes on without.
         before_light_unet: reads the model again, with the UNet that its light one stands for, since such work was
         begun with that; None where it has no other. name: of its bundle.
-        is_recurrent: in a video it reads the neighbouring frames itself.
+        is_recurrent: in a video it reads the neighbouring frames itself. automatic: returns the model for a factor,
+        where the choice was left to the program.
 
     Threads may share one. `progress` may be set to a function that is called with the share of the present batch that
     is done, 0 to 1.
@@ -76,6 +78,7 @@ class Upscaler(Attempts):
     generative = is_recurrent = False
     spares_print = True
     before_light_unet: "Callable[[], Upscaler] | None" = None
+    automatic: "Callable[[UpscaleOptions, float], Upscaler] | None" = None
     prompter: Prompter | None = None
     prompts: Prompts | None = None
     negative: Tensor | None = None
@@ -144,7 +147,8 @@ class Upscaler(Attempts):
         Returns one array for each image, `options.scale` times as large, of the same type.
         Raises OutOfMemoryError when not even the smallest tile fits.
         """
-        landings = [Landing(draft.image) for draft in self.drafts(images, size)]
+        factor = math.sqrt(math.prod(size) / math.prod(images[0].shape[:2])) if size and images else self.options.scale
+        landings = [Landing(draft.image) for draft in self.for_factor(factor).drafts(images, size)]
         return [landing.array() for landing in landings]
 
     def drafts(
@@ -277,8 +281,18 @@ class Upscaler(Attempts):
         result = self.within_memory(work, (height, width))
         return result if isinstance(draft.image, Tensor) else result.cpu().numpy()
 
-    def need_latent(self, user: str) -> None:
-        """Refuse what needs a latent where a model has none: one that enlarges by itself. user: what was asked for."""
+    def need_latent(self, user: str) -> "Upscaler":  # noqa: ARG002
+        """Return a model with a latent, or refuse where there is none. user: what was asked for."""
+        return self.for_factor(math.inf)
+
+    def for_factor(self, factor: float) -> "Upscaler":
+        """Return the model that an automatic name stands for at this upscale factor, for good; any other as it is."""
+        if self.automatic is None:
+            return self
+        chosen = self.automatic(self.options, factor)
+        chosen = copy.copy(self) if chosen.name == self.name else chosen
+        chosen.automatic, chosen.progress = None, self.progress
+        return chosen
 
     def network(self, load: Workload | None = None) -> NetworkPass:
         """Return what runs the network under a workload; None is as the options say."""

@@ -18,7 +18,7 @@ from osediff_video.encoding import Encoding
 from osediff_video.images.image_file import read_image, write_image
 from osediff_video.images.restore import check_size_fits, restore_file
 from osediff_video.job.begin import plan_run
-from osediff_video.job.begun import begun_otherwise
+from osediff_video.job.begun import begun_otherwise, model_for
 from osediff_video.options import Order, VideoOptions, exact_rate
 from osediff_video.plan import VideoPlan, output_size, plan_pipe
 from osediff_video.run import Progress, Result, pipeline_for, upscale_planned
@@ -227,6 +227,7 @@ def upscale_frames(
     # planned as a pipe, which comes once too; what it would encode is not used
     order = Order(PIPE, PIPE, upscaler.options.scale, options=replace(video, pipe_format="y4m"))
     plan = plan_pipe(source, order, height, width)
+    upscaler = model_for(plan, upscaler)
     pipeline = pipeline_for(plan, upscaler)
 
     def results() -> Iterator[ImageArray]:

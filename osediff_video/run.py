@@ -12,7 +12,7 @@ from image_core.upscaler import Upscaler
 from osediff_video.encoding import Encoding
 from osediff_video.finish import count, finish_job
 from osediff_video.job.begin import plan_run
-from osediff_video.job.begun import as_begun
+from osediff_video.job.begun import as_begun, model_for
 from osediff_video.job.elsewhere import take_over
 from osediff_video.job.finished import Finished
 from osediff_video.job.folder import Job
@@ -145,6 +145,7 @@ def upscale_planned(
     planned: Callable[[VideoPlan], None] = lambda _: None,
 ) -> Result:
     """Execute what `plan_run` returned; the rest as `upscale_video`."""
+    upscaler = model_for(plan, upscaler, finished)
     if finished is not None:
         return earlier_result(plan, finished, manifest_of(plan, upscaler))
     planned(plan)

@@ -146,7 +146,7 @@ def engine_obstacle(engine: Engine, device: str, precision: Precision, covered: 
     if engine == "torch":
         return None
     if not covered:
-        return "it runs models of the embedded kind only, lite and lite-faithful"
+        return "it runs models of the embedded kind only: lite, lite-faithful and (not in OpenVINO) lite-x2"
     if device != "cpu":
         place = "on cards that torch does not know" if engine == "vulkan" else "on a CPU"
         return f"it runs {place}, not on {device}; add --device cpu"

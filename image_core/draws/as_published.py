@@ -81,7 +81,7 @@ def upscale_as_published(
 
 def check_model(upscaler: Upscaler, embedding: Tensor | None = None) -> None:
     """Refuse a model that is not of the published kind. Raises CheckpointError."""
-    upscaler.need_latent("--as-published")
+    upscaler = upscaler.need_latent("--as-published")
     name = upscaler.identity.split(" ")[0]
     if not isinstance(upscaler.generator.autoencoder, Unsure):
         raise CheckpointError(

@@ -8,6 +8,7 @@ import torch
 from image_core.bundle import Bundle
 from image_core.device.estimate import seconds_per_megapixel
 from image_core.models import load
+from image_core.models.auto import automatic_models, compact_suits
 from image_core.models.choice import choose_model
 from image_core.options import Engine, Precision, UpscaleOptions, checked
 from image_core.upscaler import Upscaler
@@ -21,16 +22,19 @@ def load_upscaler(
     precision: Precision = "auto",
     engine: Engine = "auto",
     report: Callable[[str], None] | None = None,
+    factor: float | None = None,
 ) -> Upscaler:
     """Load a model once, for many calls.
 
-    model: a name, the folder of a bundle, or a file of weights from elsewhere; "auto" is the best one installed that
-        takes no minutes a frame.
+    model: a name, the folder of a bundle, or a file of weights from elsewhere; "auto" is sd21 where it is
+        installed and has a GPU, else lite-x2 up to a factor of 3 and lite above. "auto-crisp" never takes sd21, and
+        "auto-faithful" takes the faithful models.
     options: settings for each image, the scale among them.
     device: as in `upscale`.
     precision: as in `upscale`.
     engine: as in `upscale`.
     report: called with sentences: which model runs, and what memory forces.
+    factor: expected output size / input size, where that is not the scale; lets "auto" load the right model at once.
 
     Returns an upscaler: `upscaler([image, ...])` upscales arrays, `upscale(source, model=upscaler)` a video.
     Raises ModelNotFoundError for a model or device that is not here, CheckpointError for damaged weights, TypeError or
@@ -40,16 +44,41 @@ def load_upscaler(
     report = report or (lambda _: None)
     if given.compile and engine == "auto":
         engine = "torch"
-    choice = choose_model(model, device, precision, report, engine, given.fast)
+    if (pair := automatic_models(str(model), device)) is None:
+        return load_named(model, options, device, precision, engine, report)
+    loaded: dict[bool, Upscaler] = {}
+
+    def automatic(settings: UpscaleOptions, factor: float) -> Upscaler:
+        """Return a copy of the model for a factor; each of the two is loaded once."""
+        compact = compact_suits(factor, settings, precision, engine)
+        if compact not in loaded:
+            loaded[compact] = load_named(pair[1] if compact else model, settings, device, precision, engine, report)
+        chosen = loaded[compact].steered(settings)
+        chosen.automatic = automatic
+        return chosen
+
+    return automatic(given, factor or given.scale)
+
+
+def load_named(
+    model: str,
+    options: UpscaleOptions | None,
+    device: str,
+    precision: Precision,
+    engine: Engine,
+    report: Callable[[str], None],
+) -> Upscaler:
+    """Load one model, and report which. options: None is the defaults at the scale that it advises."""
+    choice = choose_model(model, device, precision, report, engine, bool(options and options.fast))
     bundle, place, dtype = choice.bundle, torch.device(choice.device), load.DTYPES[choice.precision]
-    other = load.AUTOENCODER_DTYPES[choice.precision]
-    if options is None:
-        given = replace(given, scale=bundle.config.scale)
+    other, given = load.AUTOENCODER_DTYPES[choice.precision], options or UpscaleOptions(bundle.config.scale)
     if note := duration_note(bundle, place, dtype, other, bundle.chosen_tiny_decoder(given.tiny_decoder) is not None):
         report(note)
     upscaler = load.load_upscaler(
         bundle, given, device=place, dtype=dtype, autoencoder_dtype=other, report=report, engine=choice.engine
     )
+    if choice.engine == "kernel" and upscaler.kernel == Upscaler.kernel:  # it could not be used, which was reported
+        choice = replace(choice, engine="torch")
     report(f"model: {choice}")
     return upscaler
 

@@ -18,6 +18,9 @@ MODEL_FILES = (".safetensors", ".sft", ".pth", ".pt", ".ckpt")
 BEST_FIRST = ("sd21", "lite")
 """What `--model auto` tries, in this order."""
 
+AUTOMATIC = {"auto-crisp": "lite", "auto-faithful": "lite-faithful"}
+"""Names for a look whatever the factor, and their models for large factors; see auto.py."""
+
 SUCCESSORS = {"lite-vivid": "lite"}
 """Models that are no longer shipped."""
 
@@ -42,15 +45,15 @@ def find_model(name: str, report: Callable[[str], None] = lambda _: None, device
     known = installed()
     if name == "auto":
         return best_model(known, report, device)
-    if name in known:
-        return read_bundle(known[name])
+    if AUTOMATIC.get(name, name) in known:
+        return read_bundle(known[AUTOMATIC.get(name, name)])
     if Path(name).is_dir():
         return read_bundle(Path(name))
     if Path(name).is_file() or Path(name).suffix.lower() in MODEL_FILES:
         from image_core.models.community import read_model_file
 
         return read_model_file(Path(name))
-    if name.lower() in ("auto", *known):
+    if name.lower() in ("auto", *AUTOMATIC, *known):
         return find_model(name.lower(), report, device)
     if name in SUCCESSORS:
         report(f"note: {name} came with version 0.1.0 alone; its successor {SUCCESSORS[name]} runs")

@@ -3,6 +3,7 @@
 It sees images as they came. What it makes is resized to what was asked for; all else is as with every upscaler.
 """
 
+import math
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import fields, replace
@@ -105,11 +106,15 @@ class DirectUpscaler(Upscaler):
 
     def steered(self, options: UpscaleOptions) -> Upscaler:
         """Return the same model under other options. Raises CheckpointError for those that it does not have."""
+        if self.automatic and unused_settings(options):
+            return self.automatic(options, math.inf)
         check_settings(options, self.name)
         return super().steered(options)
 
-    def need_latent(self, user: str) -> None:
-        """Refuse what needs a latent. Raises CheckpointError."""
+    def need_latent(self, user: str) -> Upscaler:
+        """Return the one-step model if this one was chosen automatically. Raises CheckpointError otherwise."""
+        if self.automatic:
+            return self.for_factor(math.inf)
         raise CheckpointError(f"{user} needs a model with a latent, which {self.name} has not; use --model lite")
 
     @torch.inference_mode()
@@ -163,12 +168,16 @@ def resized(images: Tensor, size: Size) -> Tensor:
     return F.interpolate(images, size, mode="bicubic", antialias=True).clamp(-1, 1)
 
 
+def unused_settings(options: UpscaleOptions) -> list[str]:
+    """Return the flags of the settings that are given and steer what such a network has not."""
+    given = [field.name for field in fields(options) if getattr(options, field.name) != field.default]
+    return [f"--{name.replace('_', '-')}" for name in given if name in WITHOUT]
+
+
 def check_settings(options: UpscaleOptions, name: str) -> None:
     """Refuse settings that steer what such a network has not. Raises CheckpointError."""
-    for field in fields(options):
-        if field.name in WITHOUT and getattr(options, field.name) != field.default:
-            word = f"--{field.name.replace('_', '-')}"
-            raise CheckpointError(f"{name} enlarges by itself and has nothing that {word} steers; leave it out")
+    for word in unused_settings(options):
+        raise CheckpointError(f"{name} enlarges by itself and has nothing that {word} steers; leave it out")
 
 
 def load_direct(

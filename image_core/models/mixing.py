@@ -11,7 +11,7 @@ from typing import Any
 
 from safetensors.torch import save_file
 
-from image_core.bundle import LIGHT_UNET, Bundle, new_bundle, verify_bundle, write_config
+from image_core.bundle import COMPACT, LIGHT_UNET, Bundle, new_bundle, verify_bundle, write_config
 from image_core.errors import CheckpointError
 from image_core.options import INT8_FILE
 from image_core.storage.tensors import read_safetensors
@@ -30,8 +30,9 @@ def mix_models(first: Bundle, second: Bundle, share: float, out: Path, card: dic
     """
     if not math.isfinite(share):
         raise ValueError(f"share must be a finite number, got {share}")
+    mixed = ("network.safetensors",) if first.config.autoencoder == COMPACT else MIXED
     for bundle in (first, second):
-        bundle.file("unet.safetensors")
+        bundle.file(mixed[-1])
         verify_bundle(bundle)
         if any(name.startswith("lora.") for name in bundle.config.files):
             raise CheckpointError(f"{bundle.path}: has adapters beside its weights; import it again with --merge")
@@ -46,7 +47,7 @@ def mix_models(first: Bundle, second: Bundle, share: float, out: Path, card: dic
                 continue  # of other weights: train/int8.py and train/small_networks make those of the mixture
             (part / name).parent.mkdir(parents=True, exist_ok=True)
             shutil.copyfile(first.path / name, part / name)
-        for name in MIXED:
+        for name in mixed:
             mix_file(first.path / name, second.path / name, share, part / name)
         summary = f"Between {first.config.name} and {second.config.name}: {share:g} of the second."
         added = {"name": second.config.name, "share": share, "card": second.config.card}

@@ -4,6 +4,7 @@ One input and one output, (1, 3, H, W) of RGB from 0 to 1, as those programs exp
 """
 
 import warnings
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -12,11 +13,14 @@ import torch
 from torch import Tensor, nn
 from torch.nn import functional as F
 
-from image_core.bundle import Bundle
+from image_core.bundle import COMPACT, Bundle
+from image_core.compact.rgb import double_rgb
+from image_core.compact.step import double
 from image_core.device.bicubic import cubic
 from image_core.device.installation import import_complaint
 from image_core.errors import CheckpointError, ModelNotFoundError, OutputError
 from image_core.generator import Generator
+from image_core.models.compact import read_compact
 from image_core.models.load import load_generator
 from image_core.storage.files import replacing
 from image_core.storage.tensors import TensorFile
@@ -63,10 +67,23 @@ class Plain(nn.Module):
         return (result / 2 + 0.5).clamp(0, 1)[..., : SCALE * height, : SCALE * width]
 
 
-def read_plain(bundle: Bundle) -> Plain:
+class Compact(nn.Module):
+    """Double single images as `lite-x2` does: these programs hand over no neighbouring frames."""
+
+    def __init__(self, network: nn.Module) -> None:
+        super().__init__()
+        self.network = network
+
+    def forward(self, image: Tensor) -> Tensor:
+        return double_rgb(partial(double, self.network), image)
+
+
+def read_plain(bundle: Bundle) -> nn.Module:
     """Return the network that is exported. Raises CheckpointError for models of other kinds."""
+    if bundle.config.autoencoder == COMPACT:
+        return Compact(read_compact(bundle).to(memory_format=torch.contiguous_format)).eval()  # type: ignore[call-overload]
     if bundle.config.autoencoder != "lite":
-        raise CheckpointError(f"{bundle.config.name}: only small models such as lite and lite-faithful become ONNX")
+        raise CheckpointError(f"{bundle.config.name}: only small models such as lite and lite-x2 become ONNX")
     return Plain(load_generator(bundle, light=True), TensorFile(bundle.file("prompts.safetensors"))["0"].float()).eval()
 
 
@@ -99,7 +116,10 @@ def export(bundle: Bundle, target: Path) -> None:
     assert program is not None
     make_portable(program.model)
     program.model.metadata_props.update(
-        model=bundle.config.name, licence=bundle.config.licence, scale=str(SCALE), pixels="RGB, 0 to 1, 1 x 3 x H x W"
+        model=bundle.config.name,
+        licence=bundle.config.licence,
+        scale=str(2 if isinstance(network, Compact) else SCALE),
+        pixels="RGB, 0 to 1, 1 x 3 x H x W",
     )
     try:
         with replacing(target) as part:
@@ -120,7 +140,7 @@ def make_portable(model: Any) -> None:
                 part.metadata_props.clear()
 
 
-def compare(network: Plain, session: "onnxruntime.InferenceSession", target: Path) -> None:  # type: ignore[name-defined] # noqa: F821
+def compare(network: nn.Module, session: "onnxruntime.InferenceSession", target: Path) -> None:  # type: ignore[name-defined] # noqa: F821
     """Raise OutputError unless the file gives the images that the network gives."""
     for height, width in CHECKED:
         image = torch.rand(1, 3, height, width, generator=torch.Generator().manual_seed(0))

@@ -84,7 +84,7 @@ class Crew:
             raise OutputError("this program has already connected to a Ray cluster; end that first (ray.shutdown())")
         bundle = find_model(self.choice.model, device=self.choice.device)  # said before a cluster is asked
         if self.choice.model == "auto":  # chosen once: each machine would choose by its own models and GPU
-            self.choice = replace(self.choice, model=bundle.path.name)
+            self.choice = replace(self.choice, model="auto-crisp" if bundle.path.name == "lite" else bundle.path.name)
         if self.settings.cluster is not None and EMBEDDED not in bundle.path.parents:
             self.bundle = {name: bundle.path / name for name in bundle.names}
             self.model = sha256(self.bundle[bundle.names[-1]])

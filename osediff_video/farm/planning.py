@@ -7,7 +7,7 @@ from pathlib import Path
 from image_core.color import ColorStats
 from image_core.errors import OutputError
 from image_core.upscaler import Upscaler
-from osediff_video.job.begun import as_begun
+from osediff_video.job.begun import as_begun, model_for
 from osediff_video.job.elsewhere import take_over
 from osediff_video.job.folder import Job
 from osediff_video.job.former_auto import as_released
@@ -74,6 +74,7 @@ def plan_job(
     if PIPE in (plan.path, plan.target):
         raise OutputError("segments made by several processes need a file as input and as output, not a pipe")
     planned(plan)
+    upscaler = model_for(plan, upscaler)
     manifest = manifest_of(plan, upscaler)
     if not plan.restart:
         take_over(plan.target, plan.sources, manifest, upgraded=False)

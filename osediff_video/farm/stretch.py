@@ -8,7 +8,7 @@ from pathlib import Path
 from image_core.device.memory import Workload
 from image_core.upscaler import Upscaler
 from osediff_video.finish import count
-from osediff_video.job.begun import as_begun
+from osediff_video.job.begun import as_begun, model_for
 from osediff_video.job.folder import Job
 from osediff_video.job.former_auto import as_released
 from osediff_video.job.manifest import manifest_of
@@ -55,7 +55,7 @@ def make_planned(
     progress: Callable[[Progress], None] = lambda _: None,
 ) -> Stretch:
     """Make segments as `make_stretch` does. Raises as `upscale_video`."""
-    started = time.monotonic()
+    started, upscaler = time.monotonic(), model_for(plan, upscaler)
     with (
         Job(plan.target, plan.sources, manifest_of(plan, upscaler), stretch=segments, mixed=mixed) as job,
         engaged(upscaler, plan, job),

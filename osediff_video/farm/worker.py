@@ -27,7 +27,7 @@ from osediff_video.api import load_upscaler
 from osediff_video.farm.planning import plan_job
 from osediff_video.farm.shipping import Shelf
 from osediff_video.farm.stretch import make_planned
-from osediff_video.job.begun import otherwise
+from osediff_video.job.begun import model_for, otherwise
 from osediff_video.job.folder import job_folder
 from osediff_video.job.manifest import Manifest, computation_of, manifest_of
 from osediff_video.media.writing.segment import segment_file
@@ -130,7 +130,7 @@ class Worker:
         how = otherwise(task.begun, self.upscaler, self.asked)
         if how and str(how) not in self.others:
             self.others[str(how)] = self.loaded(how)
-        return self.others[str(how)] if how else self.upscaler
+        return model_for(self.plan(task), self.others[str(how)] if how else self.upscaler, before=task.begun)
 
     def manifest(self, task: Task) -> Manifest:
         """Return what decides the result. Raises OseDiffError."""

@@ -1,17 +1,21 @@
 """Keep to what a job was begun with, where the program or its defaults are others now."""
 
 import copy
+import math
 import re
 from collections.abc import Mapping
 from dataclasses import asdict, fields, replace
 from fractions import Fraction
+from pathlib import Path
 from typing import Any
 
+from image_core.models.auto import COMPACT_OF
 from image_core.options import UpscaleOptions
 from image_core.storage.sealed import read_sealed
 from image_core.upscaler import Upscaler
 from osediff_video.job.begin import find_earlier
 from osediff_video.job.elsewhere import work_for
+from osediff_video.job.finished import Finished
 from osediff_video.job.folder import MANIFEST
 from osediff_video.job.manifest import DEFAULTS, Manifest, value_before
 from osediff_video.options import Order, VideoOptions
@@ -80,21 +84,55 @@ def begun_otherwise(order: Order, upscaler: Upscaler, asked: Mapping[str, str]) 
 
 
 def begun_with(order: Order) -> dict[str, str]:
-    """Return the device, the precision and the engine of work that an order goes on with; nothing without such work."""
+    """Return what `recorded` does of the work that an order goes on with."""
     if order.restart or order.source == PIPE:
         return {}
-    if (finished := find_earlier(order)) is not None:
+    return recorded(split_pattern(order.target)[0], find_earlier(order))
+
+
+def recorded(target: Path, finished: Finished | None) -> dict[str, str]:
+    """Return the model, the device, the precision and the engine of earlier work for a target; nothing without any.
+
+    The first releases recorded less: then the model is an empty name.
+    """
+    if finished is not None:
         values = {} if isinstance(finished.manifest, str) else asdict(finished.manifest)
+    elif (manifest := work_for(target) / MANIFEST).is_file():
+        values = read_sealed(manifest) or {}
     else:
-        target, _ = split_pattern(order.target)
-        values = read_sealed(work_for(target) / MANIFEST) or {}
-    device = values.get("computation", {}).get("device")
-    return {"device": device, **computed_by(values["settings"]["model"])} if device else {}
+        return {}
+    if not (device := values.get("computation", {}).get("device")):
+        return {"model": ""}
+    model = values["settings"]["model"]
+    return {"model": model.partition(" ")[0], "device": device, **computed_by(model)}
+
+
+def model_for(
+    plan: VideoPlan, upscaler: Upscaler, finished: Finished | None = None, before: Mapping[str, str] | None = None
+) -> Upscaler:
+    """Return the model that an automatic name stands for with this video; earlier work keeps the one it began with.
+
+    before: what `recorded` returns, where that work lies on another machine.
+    """
+    if upscaler.automatic is None:
+        return upscaler
+    if before is None:
+        before = {} if plan.restart or PIPE in (plan.path, plan.target) else recorded(plan.target, finished)
+    return upscaler.for_factor(deciding_factor(plan, before))
+
+
+def deciding_factor(plan: VideoPlan, before: Mapping[str, str]) -> float:
+    """Return the upscale factor by which a model is chosen; infinite where only the one-step model will do."""
+    if before:
+        return 1.0 if before["model"] in COMPACT_OF.values() else math.inf
+    if plan.options.temporal == "latent" or plan.options.uncertainty:
+        return math.inf
+    return math.sqrt(plan.height * plan.width / (plan.info.height * plan.info.width))
 
 
 def otherwise(before: Mapping[str, str], upscaler: Upscaler, asked: Mapping[str, str]) -> dict[str, str]:
     """Return what `begun_otherwise` does. before: as `begun_with` returns it."""
-    if not before or before["device"] != upscaler.device.type:
+    if before.get("device") != upscaler.device.type:
         return {}
     now = computed_by(upscaler.identity)
     return {name: before[name] for name in now if asked[name] == "auto" and before.get(name, now[name]) != now[name]}
