@@ -19,3 +19,5 @@ keep_module(
     },
 )
 keep_module("train.recipe", dict.fromkeys(["build", "load_recipe"], "train.settings.read"))
+keep_module("train.generator_stage", dict.fromkeys(["GeneratorStage", "Parts"], "train.stages.generator"))
+keep_module("train.prior_stage", {"PriorStage": "train.stages.prior"})

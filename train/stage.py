@@ -11,19 +11,19 @@ from image_core.models.base import load_unet
 from image_core.perceptual import load_lpips
 from image_core.storage.tensors import read_safetensors
 from train.batch import Batch
-from train.compact_stage import CompactStage
 from train.data.samples import training_images
-from train.generator_stage import GeneratorStage, Parts
 from train.losses.discriminator import PatchDiscriminator
 from train.losses.shift_tolerant import load_shift_tolerant
 from train.losses.vsd import Score
 from train.networks.captions import caption_encoder, empty_captions
 from train.networks.lite import BlockLatent, block_basis, build_unet
 from train.networks.prior import Prior
-from train.prior_stage import PriorStage
 from train.schedule import alpha_bars
 from train.settings.losses import LossConfig
 from train.settings.recipe import Recipe
+from train.stages.compact import CompactStage
+from train.stages.generator import GeneratorStage, Parts
+from train.stages.prior import PriorStage
 from train.start import BLOCK, build_lite, build_sd21, load_prior
 from train.state import load_partial
 from train.validation import Validation

@@ -5,10 +5,10 @@ from collections.abc import Callable
 import torch
 
 from image_core.bundle import Bundle
+from image_core.device.int8_ranges import read_ranges
 from image_core.errors import ModelNotFoundError
 from image_core.generator import Generator
 from image_core.light_unet import LightUNet
-from image_core.models.int8_ranges import read_ranges
 from image_core.options import Engine
 from image_core.small_unet import SmallUNet
 from image_core.upscaler import Upscaler

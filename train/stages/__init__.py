@@ -1,0 +1,1 @@
+"""Compute the losses of each kind of model; train/stage.py builds them."""
