@@ -149,6 +149,7 @@ def score_videos(result: Path, reference: Path, scorers: "Scorers", estimate: "E
     from image_core.errors import MediaError
     from image_core.images import to_eight_bit
     from osediff_video.metrics.video import VideoScores
+    from osediff_video.metrics.vmaf import Vmaf, luma_of
     from osediff_video.options import VideoOptions
     from osediff_video.shots.cuts import mark_cuts
     from osediff_video.sources.open import open_source
@@ -159,11 +160,12 @@ def score_videos(result: Path, reference: Path, scorers: "Scorers", estimate: "E
         raise MediaError(
             f"{result}: {a.width} x {a.height}, but {reference} is {b.width} x {b.height}; expected one size"
         )
-    scores = VideoScores(estimate, scorers)
+    scores, vmaf = VideoScores(estimate, scorers), Vmaf()
     for count, (ours, theirs) in enumerate(zip_longest(sources[0].frames(), mark_cuts(sources[1].frames()))):
         if ours is None or theirs is None:
             longer, shorter = (result, reference) if theirs is None else (reference, result)
             say(f"note: {shorter} ends after {count} frames, {longer} goes on; what is beyond was not compared")
             break
         scores.add(to_eight_bit(ours.image), to_eight_bit(theirs.image), theirs.cut)
-    return scores.means()
+        vmaf.add(luma_of(ours), luma_of(theirs))
+    return scores.means() | vmaf.means()

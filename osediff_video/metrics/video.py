@@ -8,6 +8,7 @@ from osediff_video.temporal.flow import DIS_LEAST_SIDE_PX, Estimator, Flow, warp
 from osediff_video.types import ImageArray
 
 VIDEO_DEFINITIONS = {
+    "vmaf": "0 to 100, Netflix's VMAF (model v0.6.1) of the luma, mean over frames; rewards sharpening",
     "e_warp": "x 1e-4, Lai et al. 2018: squared difference along the reference's motion where nothing is occluded",
     "e_star_warp": "x 1e-3, E*_warp of EvalCrafter: the same along the result's own motion, at half size; rewards blur",
     "mawe": "E*_warp as of StreamingT2V: the same on 0..255, by the mean motion x 9.5, per pair; rewards blur",
