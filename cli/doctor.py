@@ -31,7 +31,7 @@ def doctor() -> None:
     from image_core.device.vulkan.cards import find_card, free_on_card
     from image_core.errors import OseDiffError
     from image_core.models.catalogue import installed
-    from image_core.models.choice import choose_model
+    from image_core.models.choice import automatic_models, choose_model
 
     write(f"{'ffmpeg':24} libavcodec {'.'.join(map(str, av.library_versions['libavcodec']))}")
     memory = psutil.virtual_memory()
@@ -58,6 +58,8 @@ def doctor() -> None:
         except OseDiffError as error:
             problems.append(str(error))
     write(f"{'--model auto':24} {choose_model('auto')}")
+    if pair := automatic_models("auto"):
+        write(f"{'--model auto, up to x3':24} {choose_model(pair[1])}")
     for problem in problems:
         say(f"PROBLEM: {problem}")
     sys.exit(1 if problems else 0)

@@ -13,7 +13,15 @@ from cli.jobs.image_sources import expand, names_several
 from cli.jobs.progress import ImageProgress
 from cli.jobs.sources import make_folder, told_apart, without_results
 from cli.jobs.typed import names_folder
-from cli.model_options import build_upscaler, draws_option, image_options, model_options, seed_option, size_options
+from cli.model_options import (
+    build_upscaler,
+    draws_option,
+    image_options,
+    model_options,
+    say_model,
+    seed_option,
+    size_options,
+)
 from cli.printing import say
 from cli.video_options import on_done_option, overwrite_option, record_option
 from image_core.errors import OseDiffError, OutputError
@@ -112,9 +120,9 @@ def image(
     from osediff_video.plan import output_size
     from osediff_video.workflow.on_done import run_on_done
 
-    upscaler = build_upscaler(options, **values)
+    upscaler = build_upscaler(options, say_model, size, **values)
     if uncertainty is not None:
-        upscaler.need_latent("--uncertainty")
+        upscaler = upscaler.need_latent("--uncertainty")
     if published:
         from image_core.draws.as_published import check_model
 

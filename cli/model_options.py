@@ -179,6 +179,7 @@ def say_backend(sentence: str) -> None:
 def build_upscaler(
     options: UpscaleOptions,
     report: Callable[[str], None] = say_model,
+    size: str | None = None,
     /,
     *,
     model: str,
@@ -191,4 +192,6 @@ def build_upscaler(
 
     with setting_up():
         from osediff_video.api import load_upscaler
-    return load_upscaler(model, options, device=device, precision=precision, report=report, engine=engine)
+    return load_upscaler(
+        model, options, device=device, precision=precision, report=report, engine=engine, any_factor=bool(size)
+    )

@@ -7,7 +7,7 @@ import click
 
 from cli.help import OUTPUT, command, option
 from cli.jobs.sources import jobs, make_folders
-from cli.model_options import build_upscaler, image_options, model_options, size_options
+from cli.model_options import build_upscaler, image_options, model_options, say_model, size_options
 from cli.video_options import (
     check_named_files,
     encoding,
@@ -64,13 +64,13 @@ def plan(
     make_folders(pairs, sources, output)
     for source, target in pairs:
         check_target(source, target, overwrite)
-    upscaler, failed = build_upscaler(images, **values), 0
+    upscaler, failed = build_upscaler(images, say_model, options.size, **values), 0
     for source, target in pairs:
         teller = (JsonTeller if as_json else Teller)(source)
         try:
             order = Order(source, target, images.scale, how, options, overwrite, restart)
             begun = begun_otherwise(order, upscaler, values)
-            chosen = build_upscaler(images, **(values | begun)) if begun else upscaler
+            chosen = build_upscaler(images, say_model, options.size, **(values | begun)) if begun else upscaler
             teller.surveyed(plan_job(order, chosen, planned=teller.planned))
         except OseDiffError as error:
             if len(pairs) == 1:

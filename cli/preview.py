@@ -11,7 +11,7 @@ from cli.help import MODEL, OUTPUT, SIZE, command, option
 from cli.jobs.headline import size_of
 from cli.jobs.sources import in_folder
 from cli.jobs.value_types import Time
-from cli.model_options import build_upscaler, image_options, model_options, size_options
+from cli.model_options import build_upscaler, image_options, model_options, say_model, size_options
 from cli.printing import say
 from cli.video_options import (
     check_named_files,
@@ -75,7 +75,7 @@ def preview(
     from osediff_video.sources.comparison import open_comparison
     from osediff_video.workflow.preview import make_sample
 
-    upscaler = build_upscaler(images, **values)
+    upscaler = build_upscaler(images, say_model, options.size, **values)
     teller = Teller(source)
     with tempfile.TemporaryDirectory(dir=target.absolute().parent, prefix=".preview.") as folder:
         file = Path(folder) / "sample.mkv"

@@ -80,13 +80,16 @@ def probe(
     target = video_target(source, output, options.size or f"x{images.scale:g}", False)
     check_named_files(options)
 
-    from image_core.models.choice import choose_model
-    from osediff_video.plan import plan_video
+    from image_core.models.choice import automatic_models, choose_model, compact_suits
+    from osediff_video.plan import deciding_factor, plan_video
     from osediff_video.workflow.summary import summarize
 
-    choice = choose_model(model, device, precision, report=say, engine=engine, fast=images.fast)
     order = Order(source, target, images.scale, how, options, overwrite=True)  # which `upscale` has to be told
     plan = plan_video(order)
+    pair = automatic_models(model, device)
+    if pair and compact_suits(deciding_factor(plan), images, precision, engine):
+        model = pair[1]
+    choice = choose_model(model, device, precision, report=say, engine=engine, fast=images.fast)
     if new_folder:
         plan = replace(plan, target=new_folder / target.name)
     elif target.exists():

@@ -38,6 +38,7 @@ if TYPE_CHECKING:
     from cli.jobs.progress import Teller
     from image_core.errors import OseDiffError
     from image_core.upscaler import Upscaler
+    from osediff_video.plan import VideoPlan
 
 EXAMPLES = {
     "Upscale to the next standard resolution": "in.mp4 --size auto",
@@ -158,7 +159,7 @@ def upscale(
             library.failed.append(order.source.name)
             continue
         if upscaler is None or how_begun:  # of the job before, and of no other
-            upscaler = build_upscaler(images, report, **values)
+            upscaler = build_upscaler(images, report, options.size, **values)
 
         from osediff_video.farm.stretch import make_stretch  # with torch, for which a refusal must not wait
         from osediff_video.job.begun import begun_otherwise
@@ -168,8 +169,8 @@ def upscale(
         how_begun = begun_otherwise(order, upscaler, values)
         try:
             if how_begun:  # with an engine that may be gone
-                upscaler = build_upscaler(images, report, **(values | how_begun))
-            progress, planned = library.watched(teller.progress, order), partial(teller.planned, upscaler=upscaler)
+                upscaler = build_upscaler(images, report, options.size, **(values | how_begun))
+            progress, planned = library.watched(teller.progress, order), partial(announce, teller, upscaler)
             if segments is not None:
                 stretch = make_stretch(order, upscaler, segments, mixed=allow_mixed, progress=progress, planned=planned)
                 teller.stretched(stretch)
@@ -196,6 +197,13 @@ def upscale(
         library.tell()
     if failed:
         raise SystemExit(1)
+
+
+def announce(teller: "Teller", upscaler: "Upscaler", plan: "VideoPlan") -> None:
+    """Say what will be made, and with which model."""
+    from osediff_video.job.begun import model_for
+
+    teller.planned(plan, model_for(plan, upscaler))
 
 
 def refused(error: "OseDiffError", teller: "Teller", is_all: bool) -> int:

@@ -8,7 +8,7 @@ import click
 from cli.help import OUTPUT, command, option
 from cli.jobs.library import pop_library
 from cli.jobs.sources import named_in_full
-from cli.model_options import build_upscaler, image_options, model_options, size_options
+from cli.model_options import build_upscaler, image_options, model_options, say_model, size_options
 from cli.printing import say
 from cli.video_options import (
     check_named_files,
@@ -81,7 +81,7 @@ def watch(
 
     check_watched(folder, output)
     output.mkdir(exist_ok=True)
-    loaded: Upscaler | None = build_upscaler(images, **values)
+    loaded: Upscaler | None = build_upscaler(images, say_model, options.size, **values)
 
     def handle(source: Path, teller: "Teller", upscaler: "Upscaler") -> bool:
         """Upscale one file; return whether it is whole. Raises OseDiffError."""
@@ -113,7 +113,7 @@ def watch(
             if shares_name(source, lambda path: result_name(path, label)) and not is_made_of(target, source):
                 target = target_of(is_taken=True)
             if begun := begun_otherwise(Order(source, target, images.scale), upscaler, values):
-                upscaler = build_upscaler(images, **(values | begun))
+                upscaler = build_upscaler(images, say_model, options.size, **(values | begun))
             progress, planned = library.watched(teller.progress), teller.planned
             result = upscale_video(source, target, upscaler, how, options, progress=progress, planned=planned)
             is_well = is_well_done(teller, result, options.allow_damaged, on_done)
@@ -130,7 +130,7 @@ def watch(
             if not library.may_work():
                 loaded = None  # others have the memory meanwhile
                 library.wait()
-            loaded = loaded or build_upscaler(images, **values)
+            loaded = loaded or build_upscaler(images, say_model, options.size, **values)
             try:
                 return handle(source, teller, loaded)
             except TimeIsUpError:

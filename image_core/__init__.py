@@ -6,6 +6,7 @@ from image_core.storage.former import OF_0_1_0, keep_module
 
 os.environ.setdefault("THP_MEM_ALLOC_ENABLE", "1")  # torch, imported later, asks Linux for large pages: a tenth faster
 
+keep_module("image_core.tiling", dict.fromkeys(["run_tiled", "even_tile", "starts"], "image_core.device.tiling"))
 keep_module(
     "image_core.catalogue",
     {"find_model": "image_core.models.catalogue", "load_upscaler": "image_core.models.load"},

@@ -49,6 +49,11 @@ def to_eight_bit(plane: NDArray[Any]) -> NDArray[np.uint8]:
     return ((plane.astype(np.uint32) + 128) // 257).astype(np.uint8)
 
 
+def factor_between(source: Sequence[int], output: Sequence[int]) -> float:
+    """Return the upscale factor between two shapes; the geometric mean where width and height differ in it."""
+    return (output[0] * output[1] / (source[0] * source[1])) ** 0.5
+
+
 def scaled_size(height: int, width: int, scale: float) -> tuple[int, int]:
     """Return height and width of an image enlarged by `scale`, rounded to whole pixels, at least 1."""
     return max(1, round(height * scale)), max(1, round(width * scale))

@@ -149,6 +149,16 @@ PUBLISHED_SETTINGS = ("scale", "prompt", "prompt_mode", "color_fix")
 """What the authors' test code can be told."""
 
 
+OF_DIFFUSION = ("prompt", "prompt_mode", "negative_prompt", "guidance", "lora_scale", "fast", "tiny_decoder", "compile")
+"""Settings that only a one-step model has."""
+
+
+def diffusion_settings(options: UpscaleOptions) -> list[str]:
+    """Return the flags of the settings that are given and that only a one-step model has."""
+    given = [field.name for field in fields(options) if getattr(options, field.name) != field.default]
+    return [f"--{name.replace('_', '-')}" for name in given if name in OF_DIFFUSION]
+
+
 def check_range(name: str, value: float, least: float, most: float) -> None:
     """Check that a number lies within its range. Raises ValueError for what is not a number from `least` to `most`."""
     if not (math.isfinite(value) and least <= value <= most):

@@ -25,6 +25,7 @@ from image_core.generator import Generator
 from image_core.images import (
     ImageArray,
     crop,
+    factor_between,
     from_levels,
     pad_to_multiple,
     peak,
@@ -147,7 +148,7 @@ class Upscaler(Attempts):
         Returns one array for each image, `options.scale` times as large, of the same type.
         Raises OutOfMemoryError when not even the smallest tile fits.
         """
-        factor = math.sqrt(math.prod(size) / math.prod(images[0].shape[:2])) if size and images else self.options.scale
+        factor = factor_between(images[0].shape, size) if size and images else self.options.scale
         landings = [Landing(draft.image) for draft in self.for_factor(factor).drafts(images, size)]
         return [landing.array() for landing in landings]
 

@@ -15,14 +15,17 @@ from image_core.models.catalogue import advised_scale
 from image_core.options import AsPublished, Engine, Precision, UpscaleOptions, checked
 from image_core.upscaler import Upscaler
 from osediff_video.encoding import Encoding
+from osediff_video.images.grey import keep_grey
 from osediff_video.images.image_file import read_image, write_image
 from osediff_video.images.restore import check_size_fits, restore_file
 from osediff_video.job.begin import plan_run
 from osediff_video.job.begun import begun_otherwise, model_for
+from osediff_video.media.writing.samples import rgb_of
 from osediff_video.options import Order, VideoOptions, exact_rate
 from osediff_video.plan import VideoPlan, output_size, plan_pipe
 from osediff_video.run import Progress, Result, pipeline_for, upscale_planned
 from osediff_video.sources.arrays import ArraySource
+from osediff_video.sources.folder import is_sequence
 from osediff_video.suffixes import PIPE
 from osediff_video.target import check_image_target, default_image_target, default_target
 
@@ -79,7 +82,9 @@ def upscale(
     place = default_target(origin, label) if target is None else as_path(target, "target")
     order = Order(origin, place, settings.scale, encoding, video, overwrite, restart)
     plan, finished = plan_run(order)
-    upscaler = _upscaler(model, settings, device, precision, report, engine)
+    upscaler = _upscaler(model, settings, device, precision, report, engine, video.size)
+    if report and video.fps != VideoOptions.fps and not is_sequence(origin):
+        report("note: fps: without effect, it is the rate of an image sequence; a video keeps its timestamps")
     asked = {"precision": precision, "engine": engine}
     if not isinstance(model, Upscaler) and (how := begun_otherwise(order, upscaler, asked)):
         upscaler = load_upscaler(model, settings, device=device, report=report, **(asked | how))  # type: ignore[arg-type]
@@ -168,7 +173,7 @@ def upscale_image(
             upscaler = _upscaler(model, settings, device, precision, report, engine)
             return upscale_as_published(upscaler, image, as_published)
         shape = output_size(image.shape[0], image.shape[1], settings.scale, size)
-        return _upscaler(model, settings, device, precision, report, engine)([image], shape)[0]
+        return keep_grey(image, _upscaler(model, settings, device, precision, report, engine, size)([image], shape)[0])
     origin = as_path(source, "source")
     place = (
         default_image_target(origin, size or f"x{settings.scale:g}") if target is None else as_path(target, "target")
@@ -177,7 +182,7 @@ def upscale_image(
     file = read_image(origin)
     shape = output_size(file.image.shape[0], file.image.shape[1], settings.scale, size)
     check_size_fits(place, shape)
-    upscaler = _upscaler(model, settings, device, precision, report, engine)
+    upscaler = _upscaler(model, settings, device, precision, report, engine, size)
     made, notes = restore_file(upscaler, file, str(origin), shape, as_published, record)
     result, lost = made.fitted(place.suffix)
     for note in (*file.notes, *notes, *lost) if report else ():
@@ -222,7 +227,7 @@ def upscale_frames(
     if video.realtime:
         raise ValueError("video: realtime is for videos written to standard output; frames in memory can wait")
     source = ArraySource(frames, exact_rate(Fraction(fps)))
-    upscaler = _upscaler(model, settings, device, precision, report, engine)
+    upscaler = _upscaler(model, settings, device, precision, report, engine, video.size)
     height, width = output_size(source.info.height, source.info.width, upscaler.options.scale, video.size)
     # planned as a pipe, which comes once too; what it would encode is not used
     order = Order(PIPE, PIPE, upscaler.options.scale, options=replace(video, pipe_format="y4m"))
@@ -234,7 +239,7 @@ def upscale_frames(
         workers = upscaler.workers.engaged(upscaler.crew_for(height, width))
         with workers, closing(pipeline.frames()) as numbered:
             for _, frame in numbered:
-                yield frame.image
+                yield rgb_of(frame)
 
     return results()
 
@@ -271,7 +276,10 @@ def _upscaler(
     precision: Precision,
     report: Callable[[str], None] | None,
     engine: Engine,
+    size: str | None = None,
 ) -> Upscaler:
     if isinstance(model, Upscaler):
         return model if settings == model.options else model.steered(settings)
-    return load_upscaler(model, settings, device=device, precision=precision, report=report, engine=engine)
+    return load_upscaler(
+        model, settings, device=device, precision=precision, report=report, engine=engine, any_factor=bool(size)
+    )

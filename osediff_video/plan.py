@@ -1,5 +1,6 @@
 """Decide and check what will be done with one video, before the long work."""
 
+import math
 import shutil
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
@@ -7,7 +8,7 @@ from fractions import Fraction
 from pathlib import Path
 
 from image_core.errors import OutputError
-from image_core.images import scaled_size
+from image_core.images import factor_between, scaled_size
 from image_core.options import MAX_SCALE, MIN_SCALE
 from osediff_video.encoding import Encoding
 from osediff_video.media.stream_plan import StreamPlan, plan_streams
@@ -80,6 +81,13 @@ class VideoPlan:
     def segment_frames(self) -> int:
         """Return the number of frames between two points of resumption: about four seconds."""
         return max(24, min(240, round(4 * self.info.frame_rate)))
+
+
+def deciding_factor(plan: VideoPlan) -> float:
+    """Return the upscale factor by which a model is chosen; infinite where only a one-step model will do."""
+    if plan.options.temporal == "latent" or plan.options.uncertainty:
+        return math.inf
+    return factor_between((plan.info.height, plan.info.width), (plan.height, plan.width))
 
 
 def plan_video(order: Order, *, room: bool = True) -> VideoPlan:

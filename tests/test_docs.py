@@ -41,6 +41,7 @@ FOREIGN_OPTIONS = {
     "--each",
     "--kodak",
     "--vgg",
+    "--cpu-time",
 }
 """Options that pages name of other programs: pip, accelerate, benchmarks."""
 

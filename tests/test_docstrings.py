@@ -19,6 +19,8 @@ raise rank read record refuse relate remember remove rename reorder repeat repla
 restore return round run sample save say scale score serve set sharpen shift ship shorten show solve split stack start
 state stop store strip sum super-resolve switch take teach tell time train turn undo update upscale use verify wait walk
 watch weigh work wrap write yield correct enlarge
+animate compress create darken divide double film halve implement minimize mirror optimize pick place redraw resample
+smooth warp
 """
 """Verbs that open a docstring, in the imperative. Add one when a sentence needs it; a noun or adjective is none."""
 

@@ -29,7 +29,9 @@ class Muon(torch.optim.AdamW):
         for weight in group["params"]:
             if weight.grad is None:
                 continue
-            momentum = self.state[weight].setdefault("momentum", torch.zeros_like(weight))
+            if not self.state[weight]:  # AdamW expects a step in every state that it loads
+                self.state[weight] = {"momentum": torch.zeros_like(weight), "step": torch.zeros(())}
+            momentum = self.state[weight]["momentum"]
             momentum.lerp_(weight.grad, 1 - MOMENTUM)
             update = orthogonalized(weight.grad.lerp(momentum, MOMENTUM).flatten(1))
             weight.mul_(1 - group["lr"] * group["weight_decay"])

@@ -8,19 +8,19 @@ FEATURES = 32
 
 @dataclass(frozen=True)
 class CompactShape:
-    """Count channels and residual blocks: on half the source's grid, and on a quarter of it.
+    """Count channels and layers: on half the source's grid, and on a quarter of it.
 
-    The coarse blocks run between the first `blocks // 2` fine blocks and the others.
+    The coarse layers run between the first `layers // 2` fine layers and the others.
     """
 
     width: int = 48
-    blocks: int = 2
+    layers: int = 4
     coarse_width: int = 96
-    coarse_blocks: int = 2
+    coarse_layers: int = 4
 
     @property
     def multiply_adds(self) -> float:
         """Return the multiply-adds of all convolutions for one source pixel."""
-        fine = 18 * self.width * (FEATURES + self.blocks * self.width)
-        coarse = self.coarse_width * (8 * self.width + 18 * self.coarse_blocks * self.coarse_width)
-        return fine / 4 + (coarse / 16 if self.coarse_blocks else 0)
+        fine = 9 * self.width * (2 * FEATURES + self.layers * self.width)
+        coarse = self.coarse_width * (8 * self.width + 9 * self.coarse_layers * self.coarse_width)
+        return fine / 4 + (coarse / 16 if self.coarse_layers else 0)

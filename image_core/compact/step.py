@@ -20,12 +20,18 @@ Double = Callable[[Tensor, Tensor, Tensor | None, Tensor | None], tuple[Tensor, 
 
 
 def double(
-    network: Network, luma: Tensor, chroma: Tensor, previous: Tensor | None = None, following: Tensor | None = None
+    network: Network,
+    luma: Tensor,
+    chroma: Tensor,
+    previous: Tensor | None = None,
+    following: Tensor | None = None,
+    steadier: float = 0.0,
 ) -> tuple[Tensor, Tensor]:
     """Return luma and chroma at twice the size.
 
     previous: the luma that was returned for the previous frame. following: the source luma of the next frame. Both
     are warped onto this frame; None where there is none.
+    steadier: from -1 to 1, moves the result away from `previous` or towards it, as far as the gate trusts it.
     """
     base = bicubic(luma)
     carried = F.pixel_unshuffle(torch.zeros_like(base) if previous is None else previous - base, 4)
@@ -35,8 +41,11 @@ def double(
     detail, colour, gate, _ = outputs.contiguous().split([16, 8, 4, 4], 1)  # the kernel writes multiples of 16
     # one gate for each source pixel, that is for 2 x 2 of the 4 x 4 output pixels
     gate = (0.5 + 0.5 * F.softsign(gate - 1)).unflatten(1, (2, 1, 2, 1))
-    kept = (carried.unflatten(1, (2, 2, 2, 2)) * gate).flatten(1, 4)
-    luma = base + F.pixel_shuffle(LUMA_GAIN * detail + kept, 4)
+    carried = carried.unflatten(1, (2, 2, 2, 2))
+    change = LUMA_GAIN * detail.unflatten(1, (2, 2, 2, 2)) + carried * gate
+    if steadier and previous is not None:
+        change = change + steadier * gate * (carried - change)
+    luma = base + F.pixel_shuffle(change.flatten(1, 4), 4)
     return luma, bicubic(chroma) + F.pixel_shuffle(CHROMA_GAIN * colour, 2)
 
 

@@ -8,8 +8,7 @@ import torch
 from image_core.bundle import Bundle
 from image_core.device.estimate import seconds_per_megapixel
 from image_core.models import load
-from image_core.models.auto import automatic_models, compact_suits
-from image_core.models.choice import choose_model
+from image_core.models.choice import automatic_models, choose_model, compact_suits
 from image_core.options import Engine, Precision, UpscaleOptions, checked
 from image_core.upscaler import Upscaler
 
@@ -22,7 +21,7 @@ def load_upscaler(
     precision: Precision = "auto",
     engine: Engine = "auto",
     report: Callable[[str], None] | None = None,
-    factor: float | None = None,
+    any_factor: bool = False,
 ) -> Upscaler:
     """Load a model once, for many calls.
 
@@ -34,7 +33,7 @@ def load_upscaler(
     precision: as in `upscale`.
     engine: as in `upscale`.
     report: called with sentences: which model runs, and what memory forces.
-    factor: expected output size / input size, where that is not the scale; lets "auto" load the right model at once.
+    any_factor: a size will be given in place of the scale, so an automatic name reports its model at the first use.
 
     Returns an upscaler: `upscaler([image, ...])` upscales arrays, `upscale(source, model=upscaler)` a video.
     Raises ModelNotFoundError for a model or device that is not here, CheckpointError for damaged weights, TypeError or
@@ -45,19 +44,23 @@ def load_upscaler(
     if given.compile and engine == "auto":
         engine = "torch"
     if (pair := automatic_models(str(model), device)) is None:
-        return load_named(model, options, device, precision, engine, report)
+        return load_named(model, options, device, precision, engine, report, report)
     loaded: dict[bool, Upscaler] = {}
+    unreported: dict[bool, list[str]] = {True: [], False: []}
 
-    def automatic(settings: UpscaleOptions, factor: float) -> Upscaler:
-        """Return a copy of the model for a factor; each of the two is loaded once."""
+    def automatic(settings: UpscaleOptions, factor: float, quiet: bool = False) -> Upscaler:
+        """Return a copy of the model for a factor; each of the two is loaded and reported once."""
         compact = compact_suits(factor, settings, precision, engine)
         if compact not in loaded:
-            loaded[compact] = load_named(pair[1] if compact else model, settings, device, precision, engine, report)
+            name, tell = pair[1] if compact else model, unreported[compact].append if quiet else report
+            loaded[compact] = load_named(name, settings, device, precision, engine, report, tell)
+        while unreported[compact] and not quiet:
+            report(unreported[compact].pop())
         chosen = loaded[compact].steered(settings)
         chosen.automatic = automatic
         return chosen
 
-    return automatic(given, factor or given.scale)
+    return automatic(given, 1.0 if any_factor else given.scale, quiet=any_factor)  # the compact one loads at once
 
 
 def load_named(
@@ -67,8 +70,9 @@ def load_named(
     precision: Precision,
     engine: Engine,
     report: Callable[[str], None],
+    announce: Callable[[str], None],
 ) -> Upscaler:
-    """Load one model, and report which. options: None is the defaults at the scale that it advises."""
+    """Load one model, and announce which. options: None is the defaults at the scale that it advises."""
     choice = choose_model(model, device, precision, report, engine, bool(options and options.fast))
     bundle, place, dtype = choice.bundle, torch.device(choice.device), load.DTYPES[choice.precision]
     other, given = load.AUTOENCODER_DTYPES[choice.precision], options or UpscaleOptions(bundle.config.scale)
@@ -79,7 +83,7 @@ def load_named(
     )
     if choice.engine == "kernel" and upscaler.kernel == Upscaler.kernel:  # it could not be used, which was reported
         choice = replace(choice, engine="torch")
-    report(f"model: {choice}")
+    announce(f"model: {choice}")
     return upscaler
 
 

@@ -19,7 +19,7 @@ BEST_FIRST = ("sd21", "lite")
 """What `--model auto` tries, in this order."""
 
 AUTOMATIC = {"auto-crisp": "lite", "auto-faithful": "lite-faithful"}
-"""Names for a look whatever the factor, and their models for large factors; see auto.py."""
+"""Names for a look whatever the factor, and their models for large factors; see choice.py."""
 
 SUCCESSORS = {"lite-vivid": "lite"}
 """Models that are no longer shipped."""

@@ -32,7 +32,7 @@ from image_core.storage.json_rules import check, whole
 from image_core.storage.tensors import TensorFile, fill
 from image_core.upscaler import Upscaler
 
-SHAPE = {"width": whole(1, 1024), "blocks": whole(0, 64), "coarse_width": whole(1, 1024), "coarse_blocks": whole(0, 64)}
+SHAPE = {"width": whole(1, 1024), "layers": whole(0, 64), "coarse_width": whole(1, 1024), "coarse_layers": whole(0, 64)}
 BYTES_PER_PIXEL = 120
 """Peak memory for each pixel that the network writes."""
 
@@ -64,7 +64,13 @@ class CompactUpscaler(DirectUpscaler):
         return self.descriptor.warp(plane, flow)
 
     def double(
-        self, luma: Tensor, chroma: Tensor, previous: Tensor | None, following: Tensor | None, load: Workload
+        self,
+        luma: Tensor,
+        chroma: Tensor,
+        previous: Tensor | None,
+        following: Tensor | None,
+        load: Workload,
+        steadier: float = 0.0,
     ) -> tuple[Tensor, Tensor]:
         """Do as `double` of image_core/compact/step.py, with the convolutions in tiles if the workload says so."""
         overlap = self.options.tile_overlap_px // CELL_PX
@@ -74,7 +80,7 @@ class CompactUpscaler(DirectUpscaler):
             tile = even_tile([side // 2 for side in features.shape[-2:]], most, overlap)
             return run_tiled(self.descriptor.network, [(features, 2)], 2, max(tile, 2 * overlap), overlap)
 
-        return self.descriptor.double(tiled, luma, chroma, previous, following)
+        return self.descriptor.double(tiled, luma, chroma, previous, following, steadier)
 
 
 def read_compact(bundle: Bundle) -> CompactNetwork:

@@ -6,7 +6,7 @@ It sees images as they came. What it makes is resized to what was asked for; all
 import math
 from collections.abc import Callable, Sequence
 from contextlib import suppress
-from dataclasses import fields, replace
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 import torch
@@ -29,7 +29,7 @@ from image_core.errors import CheckpointError
 from image_core.generator import dtype_of
 from image_core.images import ImageArray, crop, from_levels, peak, to_levels, to_tensor
 from image_core.models.community import read_network
-from image_core.options import Engine, UpscaleOptions
+from image_core.options import Engine, UpscaleOptions, diffusion_settings
 from image_core.upscaler import Upscaler
 
 if TYPE_CHECKING:
@@ -37,9 +37,6 @@ if TYPE_CHECKING:
 
 BYTES_PER_PIXEL = {"convolutions": 850, "attention": 3000}
 """Peak memory for each pixel that a network makes, in float32: of ESRGAN, and of HAT, which takes most."""
-
-WITHOUT = ("prompt", "prompt_mode", "negative_prompt", "guidance", "lora_scale", "fast", "tiny_decoder", "compile")
-"""Settings that steer what such a network has not."""
 
 PROBE_PX, PROBE_TOLERANCE = 64, 1e-3
 
@@ -106,7 +103,7 @@ class DirectUpscaler(Upscaler):
 
     def steered(self, options: UpscaleOptions) -> Upscaler:
         """Return the same model under other options. Raises CheckpointError for those that it does not have."""
-        if self.automatic and unused_settings(options):
+        if self.automatic and diffusion_settings(options):
             return self.automatic(options, math.inf)
         check_settings(options, self.name)
         return super().steered(options)
@@ -168,15 +165,9 @@ def resized(images: Tensor, size: Size) -> Tensor:
     return F.interpolate(images, size, mode="bicubic", antialias=True).clamp(-1, 1)
 
 
-def unused_settings(options: UpscaleOptions) -> list[str]:
-    """Return the flags of the settings that are given and steer what such a network has not."""
-    given = [field.name for field in fields(options) if getattr(options, field.name) != field.default]
-    return [f"--{name.replace('_', '-')}" for name in given if name in WITHOUT]
-
-
 def check_settings(options: UpscaleOptions, name: str) -> None:
     """Refuse settings that steer what such a network has not. Raises CheckpointError."""
-    for word in unused_settings(options):
+    for word in diffusion_settings(options):
         raise CheckpointError(f"{name} enlarges by itself and has nothing that {word} steers; leave it out")
 
 

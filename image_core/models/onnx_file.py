@@ -81,7 +81,7 @@ class Compact(nn.Module):
 def read_plain(bundle: Bundle) -> nn.Module:
     """Return the network that is exported. Raises CheckpointError for models of other kinds."""
     if bundle.config.autoencoder == COMPACT:
-        return Compact(read_compact(bundle).to(memory_format=torch.contiguous_format)).eval()  # type: ignore[call-overload]
+        return Compact(read_compact(bundle).to(memory_format=torch.contiguous_format)).eval()
     if bundle.config.autoencoder != "lite":
         raise CheckpointError(f"{bundle.config.name}: only small models such as lite and lite-x2 become ONNX")
     return Plain(load_generator(bundle, light=True), TensorFile(bundle.file("prompts.safetensors"))["0"].float()).eval()

@@ -6,7 +6,7 @@ from pathlib import Path
 from image_core.device.free_memory import free_ram
 from image_core.draws.as_published import upscale_as_published
 from image_core.errors import NotFiniteError, OutputError
-from image_core.images import scaled_size
+from image_core.images import factor_between, scaled_size
 from image_core.options import AsPublished
 from image_core.upscaler import Size, Upscaler
 from osediff_video.images.grey import keep_grey
@@ -55,6 +55,7 @@ def restore_file(
     try:
         if wish is not None:
             return published_file(upscaler, file, wish)
+        upscaler = upscaler.for_factor(factor_between(file.image.shape, size))
         result = file.enlarged(enlarged_in_parts(upscaler, file.model_input, size))
         if not file.is_grey:  # which is written with one channel
             result = replace(result, image=keep_grey(file.model_input, result.image))

@@ -9,7 +9,7 @@ from fractions import Fraction
 from pathlib import Path
 from typing import Any
 
-from image_core.models.auto import COMPACT_OF
+from image_core.models.choice import COMPACT_OF
 from image_core.options import UpscaleOptions
 from image_core.storage.sealed import read_sealed
 from image_core.upscaler import Upscaler
@@ -19,7 +19,7 @@ from osediff_video.job.finished import Finished
 from osediff_video.job.folder import MANIFEST
 from osediff_video.job.manifest import DEFAULTS, Manifest, value_before
 from osediff_video.options import Order, VideoOptions
-from osediff_video.plan import VideoPlan
+from osediff_video.plan import VideoPlan, deciding_factor
 from osediff_video.suffixes import PIPE, split_pattern
 from osediff_video.types import ColorTags
 
@@ -118,16 +118,9 @@ def model_for(
         return upscaler
     if before is None:
         before = {} if plan.restart or PIPE in (plan.path, plan.target) else recorded(plan.target, finished)
-    return upscaler.for_factor(deciding_factor(plan, before))
-
-
-def deciding_factor(plan: VideoPlan, before: Mapping[str, str]) -> float:
-    """Return the upscale factor by which a model is chosen; infinite where only the one-step model will do."""
     if before:
-        return 1.0 if before["model"] in COMPACT_OF.values() else math.inf
-    if plan.options.temporal == "latent" or plan.options.uncertainty:
-        return math.inf
-    return math.sqrt(plan.height * plan.width / (plan.info.height * plan.info.width))
+        return upscaler.for_factor(1.0 if before["model"] in COMPACT_OF.values() else math.inf)
+    return upscaler.for_factor(deciding_factor(plan))
 
 
 def otherwise(before: Mapping[str, str], upscaler: Upscaler, asked: Mapping[str, str]) -> dict[str, str]:

@@ -16,12 +16,14 @@ from image_core.device.precision import check_result
 from image_core.errors import NotFiniteError
 from image_core.models.compact import CompactUpscaler
 from osediff_video.ahead import in_threads
+from osediff_video.options import VideoOptions
 from osediff_video.plan import VideoPlan
 from osediff_video.restorers.doubled_planes import Floats, network_input, output_frame, planes_of
 from osediff_video.restorers.framewise import flow_estimator
 from osediff_video.restorers.queues import overlapped, watch
 from osediff_video.shots.scenes import Scenes
 from osediff_video.shots.treatment import Treatments
+from osediff_video.temporal.blend import Blend, PixelBlend
 from osediff_video.temporal.coarse_flow import coarse_flow, flow_image
 from osediff_video.temporal.flow import dis_flow, flow_threads, in_pixels
 from osediff_video.types import Frame, Planes
@@ -111,7 +113,7 @@ class RecurrentRestorer:
         """Double one frame. A repeated frame repeats the result, so that a still picture cannot drift."""
         if last is not None and current.repeated:
             return last
-        model = self.upscaler
+        model, steadier = self.upscaler, steadier_by(self.treatments.at(current.frame).blend)
 
         def there(array: Floats) -> Tensor:
             return torch.from_numpy(array)[None].to(model.device)
@@ -122,7 +124,7 @@ class RecurrentRestorer:
                 previous = model.warp(last[0], there(current.flow))
             if following is not None and following.flow is not None:  # its negative is close to the forward flow
                 ahead = model.warp(there(following.luma[None]), there(-following.flow))
-            result = model.double(there(current.luma[None]), there(current.chroma), previous, ahead, load)
+            result = model.double(there(current.luma[None]), there(current.chroma), previous, ahead, load, steadier)
             check_result(result[0])
             return result
 
@@ -137,6 +139,13 @@ class RecurrentRestorer:
         for source, luma, chroma in doubled:
             model = self.treatments.at(source.frame).upscaler
             yield output_frame(source.frame, source.planes, luma, chroma, self.plan, model)
+
+
+def steadier_by(blend: Blend | None) -> float:
+    """Map the temporal strength, 0 to 1, to -1 to 1. Its default leaves the network as it was trained."""
+    usual = VideoOptions.temporal_strength
+    more = blend.low - usual if isinstance(blend, PixelBlend) else 0.0
+    return more / (1 - usual if more > 0 else usual)
 
 
 def prepared(frame: Frame) -> Input:

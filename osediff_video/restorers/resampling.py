@@ -10,9 +10,9 @@ from PIL import Image
 
 
 class Axis(NamedTuple):
-    """Place `count` samples along the width or height of a picture, which runs from 0 to 1."""
+    """Place `samples` along the width or height of a picture, which runs from 0 to 1."""
 
-    count: int
+    samples: int
     edge: float
     pitch: float
 
@@ -40,19 +40,17 @@ def resampled(plane: NDArray[Any], source: Layout, target: Layout) -> NDArray[np
     spans = []
     for axis, (old, new) in enumerate(zip(source, target, strict=True)):
         begin = round((new.edge - old.edge) / old.pitch, 6)
-        end = round(begin + new.count * new.pitch / old.pitch, 6)
-        before, after = max(0, math.ceil(-begin)), max(0, math.ceil(end) - old.count)
+        end = round(begin + new.samples * new.pitch / old.pitch, 6)
+        before, after = max(0, math.ceil(-begin)), max(0, math.ceil(end) - old.samples)
         if before or after:
             plane = np.pad(plane, [(before, after) if other == axis else (0, 0) for other in (0, 1)], "edge")
-        if begin.is_integer() and end - begin == new.count:
-            plane = (
-                plane.take(range(int(begin) + before, int(end) + before), axis) if begin or end != old.count else plane
-            )
-            spans.append((0.0, float(new.count)))
+        if begin.is_integer() and end - begin == new.samples:
+            plane = plane[(slice(None),) * axis + (slice(int(begin) + before, int(end) + before),)]
+            spans.append((0.0, float(new.samples)))
         else:
             spans.append((begin + before, end + before))
     (top, bottom), (left, right) = spans
-    shape, values = (target[0].count, target[1].count), np.ascontiguousarray(plane, np.float32)
+    shape, values = (target[0].samples, target[1].samples), np.ascontiguousarray(plane, np.float32)
     if (top, left, bottom, right) == (0, 0, *shape) and values.shape == shape:
         return values
     return np.array(Image.fromarray(values).resize(shape[::-1], Image.Resampling.LANCZOS, (left, top, right, bottom)))

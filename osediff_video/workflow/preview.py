@@ -12,6 +12,7 @@ from image_core.options import Precision, UpscaleOptions
 from image_core.upscaler import Upscaler
 from osediff_video.api import AnyPath, as_path, load_upscaler
 from osediff_video.encoding import Encoding
+from osediff_video.images.grey import keep_grey
 from osediff_video.images.image_file import ImageFile, read_image, write_image
 from osediff_video.options import Order, VideoOptions
 from osediff_video.plain_resize import PlainResize
@@ -194,7 +195,7 @@ def preview_image(source: Path, folder: Path, upscaler: Upscaler, size: str | No
     crop = file.model_input[top : top + LARGEST_CROP_PX, left : left + LARGEST_CROP_PX]
     shape = round(crop.shape[0] * whole[0] / height), round(crop.shape[1] * whole[1] / width)
     started = time.monotonic()
-    after = upscaler([crop], shape)[0]
+    after = keep_grey(crop, upscaler([crop], shape)[0])
     elapsed_s = time.monotonic() - started
     for name, image in (("before.png", enlarge(crop, *shape)), ("after.png", after)):
         write_image(folder / name, ImageFile(image, icc=file.icc).fitted(".png")[0], overwrite=True)

@@ -14,13 +14,13 @@ from PIL import Image
 from image_core.autoencoder import LiteAutoencoder, LiteAutoencoderConfig
 from image_core.bundle import read_bundle, write_config
 from image_core.device import tuned
+from image_core.device.int8_ranges import measure_ranges
 from image_core.device.tuned import Tuned, read_tuned, write_tuned
 from image_core.device.workers import Crew
 from image_core.errors import CheckpointError, ModelNotFoundError
 from image_core.generator import Generator, set_precision
 from image_core.models.catalogue import find_model
 from image_core.models.choice import choose_model
-from image_core.models.int8_ranges import measure_ranges
 from image_core.options import UpscaleOptions
 from image_core.small_unet import SmallUNet, SmallUNetConfig
 from image_core.upscaler import Upscaler

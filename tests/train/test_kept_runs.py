@@ -15,9 +15,9 @@ from tests.support.training_runs import learnt, quiet, same
 from train import runs
 from train import stage as stages
 from train.export import export_run
-from train.generator_stage import GeneratorStage
 from train.light_checkpoint import read_thin, save_thin
 from train.loop import run
+from train.stages.generator import GeneratorStage
 from train.start import build_lite
 from train.state import read_run
 

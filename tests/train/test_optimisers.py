@@ -8,7 +8,6 @@ from tests.support.train_recipes import tiny
 from tests.support.training_runs import learnt, quiet, same
 from train import loop as training_loop
 from train.data.samples import draw_kind, open_samples
-from train.generator_stage import GeneratorStage
 from train.item_random import ItemRandom
 from train.loop import run
 from train.schedule import learning_rate_share
@@ -16,6 +15,7 @@ from train.settings.data import DataConfig
 from train.settings.loop import LoopConfig
 from train.settings.losses import NEGATIVE_PROMPT, LossConfig, VsdConfig
 from train.stage import build_stage
+from train.stages.generator import GeneratorStage
 from train.state import read_run
 from train.validation import Validation
 

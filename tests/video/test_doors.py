@@ -243,8 +243,8 @@ def test_the_time_left_counts_new_frames_alone():
 @pytest.mark.parametrize(
     ("name", "model", "scale", "deinterlace"),
     [
-        ("vhs", "lite", 2, "auto"), ("dvd", "lite", 2, "auto"), ("film-scan", "lite-faithful", 2, "off"),
-        ("web", "lite", 4, "off"), ("animation", "lite", 4, "off"),
+        ("vhs", "auto-crisp", 2, "auto"), ("dvd", "auto-crisp", 2, "auto"), ("film-scan", "auto-faithful", 2, "off"),
+        ("web", "auto-crisp", 4, "off"), ("animation", "auto-crisp", 4, "auto"),
     ],
 )  # fmt: skip
 def test_presets_fit_their_material(name, model, scale, deinterlace):

@@ -281,7 +281,7 @@ def test_what_is_deep_stays_deep(page):
 
 
 def test_neighbours_help_unasked_where_that_was_measured():
-    lite = SimpleNamespace(device=torch.device("cpu"), does_without_unet=True)
+    lite = SimpleNamespace(device=torch.device("cpu"), does_without_unet=True, is_recurrent=False)
     card, other = (SimpleNamespace(**vars(lite) | change) for change in ({"device": torch.device("cuda")},
                                                                         {"does_without_unet": False}))  # fmt: skip
     assert fuses(VideoOptions(), lite) and not fuses(VideoOptions(fuse=False), lite)

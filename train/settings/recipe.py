@@ -76,7 +76,7 @@ class Recipe:
         if self.loop.precision != "float32":
             raise RecipeError("the compact model computes in code values, which need loop.precision = 'float32'")
         if min(self.compact.width, self.compact.coarse_width) < 1 or min(astuple(self.compact)) < 0:
-            raise RecipeError(f"[compact]: widths must be at least 1 and blocks at least 0, got {self.compact}")
+            raise RecipeError(f"[compact]: widths must be at least 1 and layers at least 0, got {self.compact}")
 
     def _check_model(self) -> None:
         if self.model == "sd21" and self.stage != "generator":

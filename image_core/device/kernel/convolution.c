@@ -81,7 +81,7 @@ INLINE void ask_ahead(const float *image, int height, int width, int channels, i
     }
 }
 
-// Turn sums, [position][padded outputs], into rows x columns results, add bias and `added`, and apply SiLU.
+// Turn sums, [position][padded outputs], into rows x columns results, add the bias, apply SiLU, and add `added`.
 INLINE void finish(const float *sums, int outputs, const float *bias, int with_silu, const float *added, float *output,
                    ptrdiff_t row, int rows, int columns) {
     for (int k = 0; k < outputs; k += LANES) {
@@ -95,14 +95,17 @@ INLINE void finish(const float *sums, int outputs, const float *bias, int with_s
             for (int j = 0; j < RESULTS; j++) line[j] += offset;
             for (int j = 0; j < RESULTS; j++) {
                 ptrdiff_t place = i * row + j * outputs + k;
-                if (j < columns) store(output + place, added ? line[j] + load(added + place) : line[j]);
+                if (j < columns) store(output + place, added && !with_silu ? line[j] + load(added + place) : line[j]);
             }
         }
     }
     // by itself: the registers do not hold its constants beside those of `to_results`
-    for (int i = 0; with_silu && i < rows; i++, output += row)
+    for (int i = 0; with_silu && i < rows; i++)
 #pragma unroll 4
-        for (int k = 0; k < columns * outputs; k += LANES) store(output + k, silu(load(output + k)));
+        for (ptrdiff_t k = i * row; k < i * row + columns * outputs; k += LANES) {
+            lanes result = silu(load(output + k));
+            store(output + k, added ? result + load(added + k) : result);
+        }
 }
 
 INLINE void in_groups(const float *image, int height, int width, int inputs, int outputs, const float *weights,
@@ -140,7 +143,8 @@ INLINE void in_groups(const float *image, int height, int width, int inputs, int
 
 // Compute the rows of tiles from `first` to before `last`. Past the end of an image they go on in the next of a batch.
 //
-// inputs, outputs: channels, multiples of 16. weights: at each position as product.h has them. added: like output, or NULL; may be the output.
+// inputs, outputs: channels, multiples of 16. weights: at each position as product.h has them. added: like output, or NULL;
+// without SiLU it may be the output.
 void convolve(const float *image, int height, int width, int inputs, int outputs, const float *weights,
               const float *bias, int with_silu, const float *added, float *output, int first, int last, float *scratch) {
     if (inputs == USUAL && outputs == USUAL)

@@ -81,8 +81,8 @@ void local_features(const float *summary, int rows, int columns, float *features
 }
 
 // Add the network's detail, and what its gates keep of the previous output, to the bicubic luma and chroma.
-void add_detail(const float *outputs, const float *previous, int rows, int columns, float *luma, float *chroma, int first,
-                int last) {
+void add_detail(const float *outputs, const float *previous, float steadier, int rows, int columns, float *luma,
+                float *chroma, int first, int last) {
     for (int row = first; row < last; row++)
         for (int column = 0; column < columns; column++) {
             const float *own = outputs + ((ptrdiff_t)row * columns + column) * FEATURES;
@@ -90,7 +90,8 @@ void add_detail(const float *outputs, const float *previous, int rows, int colum
             for (int i = 0; i < 4; i++) {
                 ptrdiff_t place = (((ptrdiff_t)4 * row + i) * columns + column) * 4;
                 four base = load_four(luma + place), carried = previous ? load_four(previous + place) - base : 0;
-                store_four(luma + place, base + (8 * load_four(own + 4 * i) + carried * (i < 2 ? gates.xxyy : gates.zzww)));
+                four gate = i < 2 ? gates.xxyy : gates.zzww, change = 8 * load_four(own + 4 * i) + carried * gate;
+                store_four(luma + place, base + (previous ? change + steadier * gate * (carried - change) : change));
             }
             for (int k = 0; k < 8; k++)
                 chroma[((((ptrdiff_t)(k / 4) * rows + row) * 2 + k / 2 % 2) * columns + column) * 2 + k % 2] += 4 * own[16 + k];

@@ -50,7 +50,7 @@ class Library:
     def convolve(
         self, image: Tensor, weights: Tensor, bias: Tensor, silu: bool, added: Tensor | None, output: Tensor
     ) -> None:
-        """Write the sum of a 3x3 convolution and `added`, or its SiLU, to `output`, which may be `added`.
+        """Write a 3x3 convolution, or its SiLU, plus `added` to `output`. Without SiLU these two may be the same.
 
         weights: see convolution.c. bias: (B or 1, outputs).
         """

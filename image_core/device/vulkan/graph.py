@@ -150,11 +150,16 @@ class GraphWriter:
         x = self.conv(self.given(0), first)
         for layer in body:
             if isinstance(layer, CoarseLevel):
-                coarse = self.blocks(self.conv(self.to_blocks(x, 2), layer.down), list(layer.blocks))
+                coarse = self.activated_layers(self.conv(self.to_blocks(x, 2), layer.down), list(layer.layers))
                 x = self.add(self.from_blocks(self.conv(coarse, layer.up), 2), x)
             else:
-                x = self.blocks(x, [layer])
+                x = self.activated_layers(x, [layer])
         self.conv(x, last)
+
+    def activated_layers(self, x: str, layers: Sequence[nn.Module]) -> str:
+        for layer in layers:
+            x = self.add(self.silu(self.conv(x, layer.get_submodule("conv"))), x)
+        return x
 
     # ---- UNet
     def unet(self, unet: SmallUNet, timestep: int) -> None:

@@ -52,7 +52,7 @@ def degraded(high: Yuv420, rng: Generator) -> Yuv420:
 def halved(high: Yuv420, interpolation: str) -> Yuv420:
     size = {"width": high.shape[2] // 2, "height": high.shape[1] // 3}
     frames = (VideoFrame.from_ndarray(frame, "yuv420p") for frame in high)
-    return np.stack([frame.to_ndarray(**size, interpolation=interpolation) for frame in frames])  # type: ignore[arg-type]
+    return np.stack([frame.to_ndarray(**size, interpolation=interpolation) for frame in frames])
 
 
 def pick(chances: dict[str, float], rng: Generator) -> str:
@@ -88,4 +88,4 @@ def transcoded(shot: Yuv420, codec: str, options: dict[str, str]) -> Yuv420:
         packets += encoder.encode(frame)
     frames = decode("libdav1d" if codec == AV1 else DECODERS[codec], packets + encoder.encode(None))
     assert len(frames) == len(shot)
-    return np.stack([frame.to_ndarray() for frame in frames])  # type: ignore[return-value]
+    return np.stack([frame.to_ndarray() for frame in frames])

@@ -99,5 +99,5 @@ def words(rng: Generator) -> str:
 
 def draw_font(fonts: Sequence[Path], size: float, rng: Generator) -> ImageFont.FreeTypeFont | ImageFont.ImageFont:
     """Pick one of the given fonts or Pillow's own."""
-    number = rng.integers(len(fonts) + 1)
+    number = int(rng.integers(len(fonts) + 1))
     return ImageFont.truetype(fonts[number], size) if number < len(fonts) else ImageFont.load_default(size)

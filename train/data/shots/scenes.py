@@ -79,8 +79,8 @@ def with_events(frames: Frames, fonts: Sequence[Path], rng: Generator) -> Frames
         frames[:, :bar] = frames[:, -bar:] = BLACK
     if rng.random() < 0.12:
         layer = subtitle(HEIGHT, WIDTH, fonts, rng)
-        text, cover = to_yuv(layer[..., :3].copy()), layer[..., 3] / np.float32(255)
-        for number in range(max(0, rng.integers(-FRAMES, FRAMES)), FRAMES):
+        text, cover = to_yuv(layer[..., :3].copy()), layer[..., 3].astype(np.float32) / 255
+        for number in range(max(0, int(rng.integers(-FRAMES, FRAMES))), FRAMES):
             frames[number] = mixed(frames[number], text, cover)
     if rng.random() < 0.05:
         frames[..., 1:] = 128

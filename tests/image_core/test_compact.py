@@ -1,0 +1,128 @@
+"""The compact network: every backend computes the same, and its bundles are checked."""
+
+import json
+from functools import partial
+
+import numpy as np
+import pytest
+import torch
+from torch.utils.flop_counter import FlopCounterMode
+
+from image_core.bundle import read_bundle, write_config
+from image_core.compact import step
+from image_core.compact.network import CompactNetwork
+from image_core.compact.shape import CompactShape
+from image_core.device.kernel.compact import KernelDoubler
+from image_core.device.kernel.usable import usable_library
+from image_core.device.memory import Workload
+from image_core.device.vulkan.cards import find_card
+from image_core.errors import CheckpointError
+from image_core.models.by_name import load_upscaler
+from image_core.models.catalogue import find_model
+from image_core.models.compact import read_compact
+from image_core.models.mixing import mix_models
+from image_core.options import UpscaleOptions
+from tests.support.tiny_compact import pan, random_network, write_model
+
+
+def planes(height=28, width=44):
+    """Luma, chroma, the previous output and the next luma."""
+    draw = partial(torch.rand, generator=torch.Generator().manual_seed(0))
+    shapes = (1, height, width), (2, height // 2, width // 2), (1, 2 * height, 2 * width), (1, height, width)
+    return [100 + 40 * draw(1, *shape) for shape in shapes]
+
+
+@pytest.fixture(scope="module")
+def model(tmp_path_factory):
+    return write_model(tmp_path_factory.mktemp("compact"))
+
+
+@pytest.mark.parametrize("neighbours", [True, False])
+@pytest.mark.parametrize("size", [(4, 4), (28, 44)])
+def test_the_kernel_computes_what_torch_does_on_any_number_of_threads(neighbours, size):
+    network, library = random_network(), usable_library(pytest.fail)
+    doubler, given = KernelDoubler(network, library), planes(*size)
+    given = [*given, 0.4] if neighbours else [*given[:2], None, None, 0.4]
+    results = []
+    for library.threads in (lambda: 1, lambda: 3):
+        results.append(doubler.double(doubler.network, *given))
+    for expected, one, three in zip(step.double(network, *given), *results, strict=True):
+        assert torch.equal(one, three) and (one - expected).abs().max() < 1e-3
+
+
+def test_the_kernel_warps_as_torch_does_and_along_the_flow():
+    plane, library = planes()[2], usable_library(pytest.fail)
+    flow = 3 * torch.randn(1, 2, 14, 22, generator=torch.Generator().manual_seed(0))
+    assert (library.warp(plane, flow) - step.warp(plane, flow)).abs().max() < 0.01
+    right = torch.tensor([1.0, 0.0]).view(1, 2, 1, 1).expand_as(flow)
+    assert torch.allclose(library.warp(plane, right)[..., :-4], plane[..., 4:], atol=1e-3)
+
+
+@pytest.mark.parametrize("name", ["lite-x2", "lite-x2-faithful"])
+def test_the_shipped_networks_keep_their_budget(name):
+    network = read_compact(find_model(name))
+    with FlopCounterMode(display=False) as counter:
+        network(torch.zeros(1, 32, 8, 8))
+    assert counter.get_total_flops() / 2 / 16**2 == network.shape.multiply_adds < 52_000
+
+
+def test_an_untrained_network_is_bicubic():
+    luma, chroma, *_ = planes()
+    made = step.double(CompactNetwork(CompactShape(16, 1, 16, 1)), luma, chroma)
+    assert torch.equal(made[0], step.bicubic(luma)) and torch.equal(made[1], step.bicubic(chroma))
+
+
+@pytest.mark.parametrize("size", [(1, 1), (17, 23)])
+@pytest.mark.parametrize("engine", ["kernel", "vulkan"])
+def test_engines_give_the_images_of_torch(model, engine, size):
+    if engine == "vulkan" and find_card() is None:
+        pytest.skip("no Vulkan driver")
+    said, image = [], pan(1, *size)
+    made = load_upscaler(model, engine=engine, report=said.append)(image)[0]
+    expected = load_upscaler(model, engine="torch")(image)[0]
+    assert made.shape == (2 * size[0], 2 * size[1], 3) and np.abs(made.astype(int) - expected).max() <= 1
+    assert len(said) == 1, "the backend was not given up"
+
+
+def test_tiles_leave_no_seam(model):
+    upscaler, given = load_upscaler(model), planes(96, 160)
+    with torch.inference_mode():
+        whole, tiled = (upscaler.double(*given, Workload(1, tile_px))[0] for tile_px in (4096, 128))
+    assert (whole - tiled).abs().max() < 0.01
+
+
+def test_what_the_network_does_not_have_is_refused(model):
+    with pytest.raises(CheckpointError, match="--guidance"):
+        load_upscaler(model, UpscaleOptions(guidance=2))
+    with pytest.raises(CheckpointError, match="--precision mixed"):
+        load_upscaler(model, precision="mixed")
+
+
+@pytest.mark.parametrize("change", [{"width": 10**9}, {"layers": "2"}, {"layers": 3}, {"more": 1}], ids=str)
+def test_a_wrong_shape_is_named(tmp_path, change):
+    bundle = find_model(write_model(tmp_path))
+    file = bundle.path / "network.json"
+    file.write_text(json.dumps(json.loads(file.read_text()) | change))
+    write_config(bundle.path, bundle.config)
+    with pytest.raises(CheckpointError, match="network"):
+        read_compact(read_bundle(bundle.path))
+
+
+def test_the_two_looks_can_be_mixed(tmp_path):
+    first, second = find_model("lite-x2-faithful"), find_model("lite-x2")
+    mixed = mix_models(first, second, 0.5, tmp_path / "between")
+    a, b, between = (read_compact(bundle)[0].weight for bundle in (first, second, mixed))
+    assert torch.allclose(between, (a + b) / 2, atol=1e-3) and not torch.equal(a, b)
+
+
+@pytest.mark.slow
+def test_the_onnx_file_gives_the_same_images(tmp_path):
+    runtime = pytest.importorskip("onnxruntime")
+    pytest.importorskip("onnxscript")
+    from image_core.models.onnx_file import export
+
+    export(find_model("lite-x2"), tmp_path / "x2.onnx")
+    (image,) = pan(1, 37, 50)
+    given = {"input": image.transpose(2, 0, 1)[None] / np.float32(255)}
+    made = runtime.InferenceSession(tmp_path / "x2.onnx").run(None, given)[0][0].transpose(1, 2, 0)
+    assert np.abs(255 * made - load_upscaler("lite-x2")([image])[0]).max() < 1

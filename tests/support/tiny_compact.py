@@ -1,0 +1,43 @@
+"""A tiny random compact model, and clips in any pixel format for it."""
+
+import av
+import cv2
+import numpy as np
+import torch
+
+from image_core.compact.network import CompactNetwork
+from image_core.compact.shape import CompactShape
+from image_core.models.compact import write_compact
+
+TINY = CompactShape(width=16, layers=2, coarse_width=16, coarse_layers=1)
+
+
+def random_network(std=0.02):
+    torch.manual_seed(0)
+    network = CompactNetwork(TINY).requires_grad_(False)
+    for parameter in network.parameters():
+        parameter.normal_(std=std)
+    return network
+
+
+def write_model(folder, std=0.02):
+    """With `std` 0 the model is a bicubic resize, mixed with its previous output."""
+    return str(write_compact(folder / "tiny", random_network(std), "tiny", "none", {}).path)
+
+
+def pan(count, height, width, step=1):
+    """RGB frames of coloured blobs that move left by `step` pixels a frame."""
+    noise = np.random.default_rng(0).uniform(20, 235, (height // 4 + 2, (width + count * step) // 4 + 2, 3))
+    scene = cv2.resize(noise, None, fx=4, fy=4, interpolation=cv2.INTER_CUBIC).clip(0, 255).astype(np.uint8)
+    return [np.ascontiguousarray(scene[:height, n * step : n * step + width]) for n in range(count)]
+
+
+def write_clip(path, frames, pix_fmt="yuv420p", codec="ffv1", rate=6, options=None):
+    """frames: RGB arrays, or frames of PyAV. At 6 fps a segment has 24 frames."""
+    frames = [av.VideoFrame.from_ndarray(f, "rgb24") if isinstance(f, np.ndarray) else f for f in frames]
+    with av.open(str(path), "w") as container:
+        stream = container.add_stream(codec, rate, options=options or {})
+        stream.width, stream.height, stream.pix_fmt = frames[0].width, frames[0].height, pix_fmt
+        for frame in (*frames, None):
+            container.mux(stream.encode(frame))
+    return path

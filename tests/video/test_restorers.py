@@ -1,0 +1,153 @@
+"""The contract of `Restorer`, for every kind of model; and what the recurrent one does with formats and options."""
+
+import subprocess
+import sys
+from fractions import Fraction
+
+import av
+import numpy as np
+import pytest
+
+from osediff_video import Encoding, UpscaleOptions, VideoOptions, load_upscaler, upscale
+from osediff_video.options import Order
+from osediff_video.plain_resize import PlainResize
+from osediff_video.plan import plan_video
+from osediff_video.restorers.resampling import layout, resampled
+from osediff_video.run import pipeline_for
+from osediff_video.types.planes import CENTER, LEFT
+from tests.support.media_files import read
+from tests.support.tiny_compact import pan, write_clip, write_model
+from tests.support.tiny_lite import upscaler as one_step
+
+LOSSLESS = Encoding("ffv1")
+
+
+@pytest.fixture(scope="module")
+def tiny(tmp_path_factory):
+    return write_model(tmp_path_factory.mktemp("random"))
+
+
+@pytest.fixture(scope="module")
+def bicubic(tmp_path_factory):
+    return write_model(tmp_path_factory.mktemp("zero"), std=0)
+
+
+def pipeline(clip, model, scale=2, options=None, **video):
+    model = load_upscaler(model, UpscaleOptions(scale, **options or {})) if isinstance(model, str) else model
+    order = Order(clip, clip.with_name("out.mkv"), scale, LOSSLESS, VideoOptions(**video))
+    return pipeline_for(plan_video(order), model)
+
+
+def restored(*given, **named):
+    return [frame for _, frame in pipeline(*given, **named).frames()]
+
+
+def test_the_pipeline_imports_no_torch():
+    code = "import sys, osediff_video.pipeline; sys.exit('torch' in sys.modules)"
+    assert subprocess.run([sys.executable, "-c", code], check=False).returncode == 0
+
+
+@pytest.mark.parametrize("kind", ["resize", "one step", "recurrent", "recurrent, single frames"])
+def test_a_segment_is_the_same_alone_as_in_the_whole(tmp_path, generator, tiny, kind):
+    images = pan(51, 16, 24)
+    images[21:26] = [images[21]] * 5  # repeats across the start of a segment
+    clip = write_clip(tmp_path / "in.mkv", images)
+    model = {"resize": PlainResize(2), "one step": one_step(generator, scale=2)}.get(kind, tiny)
+    made = pipeline(clip, model, temporal="off" if "single" in kind else "pixel")
+    whole, alone = list(made.frames()), list(made.frames(24, 48))
+    assert [(segment, frame.pts) for segment, frame in whole] == [(n // 24, f.pts) for n, f in enumerate(read(clip))]
+    assert len(alone) == 24 and whole[0][1].image.shape == (32, 48, 3)
+    assert all(np.array_equal(a.image, b.image) for (_, a), (_, b) in zip(whole[24:], alone, strict=False))
+
+
+def test_neighbours_count_within_a_scene_only(tmp_path, tiny):
+    images, cuts = pan(6, 32, 48), tmp_path / "cuts.txt"
+    cuts.write_text("0.5")
+    both = restored(write_clip(tmp_path / "a.mkv", images), tiny, cuts=str(cuts))
+    apart = [frame for n in (0, 3) for frame in restored(write_clip(tmp_path / f"{n}.mkv", images[n : n + 3]), tiny)]
+    single = restored(tmp_path / "a.mkv", tiny, temporal="off")
+    assert all(np.array_equal(a.planes.y, b.planes.y) for a, b in zip(both, apart, strict=True))
+    assert not any(np.array_equal(a.planes.y, b.planes.y) for a, b in zip(both, single, strict=True))
+
+
+@pytest.mark.parametrize("scale", [1, 1.5, 2, 3])
+@pytest.mark.parametrize("pix_fmt", ["yuv420p", "yuv420p10le", "yuv422p", "yuv444p12le", "yuv411p", "bgr0", "gbrp16le"])
+def test_every_format_keeps_its_picture_in_place(tmp_path, bicubic, pix_fmt, scale):
+    clip = write_clip(tmp_path / "in.mkv", pan(2, 27, 38 if pix_fmt != "yuv411p" else 40), pix_fmt)
+    (source, _), (made, _) = read(clip), restored(clip, bicubic, scale)
+    plain = restored(clip, PlainResize(scale), scale, temporal="off")[0].image
+    assert made.image.dtype == source.image.dtype and made.image.shape == plain.shape
+    assert (made.planes is None) == (source.planes is None)
+    assert np.abs(made.image.astype(int) - plain).mean() < 0.012 * np.iinfo(plain.dtype).max
+
+
+@pytest.mark.parametrize("siting", [LEFT, CENTER, (1.0, 0.0)])
+@pytest.mark.parametrize("size", [(40, 40), (60, 100)])
+def test_resampling_keeps_chroma_where_it_is_sited(siting, size):
+    """A ramp whose value is its position in the picture."""
+
+    def ramp(grid):
+        rows, columns = (axis.edge + (np.arange(axis.samples) + 0.5) * axis.pitch for axis in grid)
+        return (100 * rows[:, None] + 200 * columns).astype(np.float32)
+
+    source, target = layout((20, 20), (40, 40), (2, 2), siting), layout([n // 2 for n in size], size, (2, 2), LEFT)
+    assert source[1].edge + source[1].pitch / 2 == pytest.approx((siting[0] + 0.5) / 40)
+    assert np.abs(resampled(ramp(source), source, target) - ramp(target))[8:-8, 8:-8].max() < 0.3
+
+
+def test_values_beyond_white_and_black_survive_and_grey_stays_grey(tmp_path, tiny):
+    planes = np.full((48, 48), 128, np.uint8)
+    planes[:16], planes[16:32] = 250, 4
+    clip = write_clip(tmp_path / "in.mkv", [av.VideoFrame.from_ndarray(planes, "yuv420p")])
+    (made,) = read(upscale(clip, tmp_path / "out.mkv", model=tiny, encoding=LOSSLESS).target)
+    assert abs(made.planes.y[:24].mean() - 250) < 1.5 and abs(made.planes.y[40:].mean() - 4) < 1.5
+    assert (made.planes.u == 128).all() and (made.planes.v == 128).all()
+
+
+def test_transparency_is_kept(tmp_path, tiny):
+    rgba = np.dstack([pan(1, 16, 24)[0], np.repeat([[0, 255]], 12, 1).repeat(16, 0).astype(np.uint8)])
+    clip = write_clip(tmp_path / "in.mkv", [av.VideoFrame.from_ndarray(rgba, "rgba")], "yuva420p")
+    (made,) = read(upscale(clip, tmp_path / "out.mkv", model=tiny).target)
+    assert made.alpha.shape == (32, 48) and not made.alpha[:, :18].any() and made.alpha[:, 30:].min() == 255
+
+
+def test_strength_leads_from_lanczos_to_the_model(tmp_path):
+    clip, model = write_clip(tmp_path / "in.mkv", pan(1, 32, 48)), write_model(tmp_path, std=0.08)
+    none, half, full = (restored(clip, model, options={"strength": s})[0].planes.y.astype(int) for s in (0, 0.5, 1))
+    lanczos = resampled(read(clip)[0].planes.y, layout((32, 48), (32, 48)), layout((64, 96), (64, 96)))
+    assert (
+        np.abs(none - lanczos).max() < 0.51 and np.abs(half - (none + full) / 2).max() <= 1 < np.abs(full - none).mean()
+    )
+
+
+def test_a_list_of_shots_sets_the_strength(tmp_path, tiny):
+    (shots := tmp_path / "shots.toml").write_text("[[shot]]\nstart = 0.3\nstrength = 0.0\n")
+    clip = write_clip(tmp_path / "in.mkv", pan(4, 16, 24))
+    listed, plain = restored(clip, tiny, shots=str(shots)), restored(clip, tiny, options={"strength": 0})
+    assert [np.array_equal(a.image, b.image) for a, b in zip(listed, plain, strict=True)] == [False] * 2 + [True] * 2
+
+
+@pytest.mark.parametrize("option", [{"keep_tones": True}, {"color_fix": "wavelet"}, {"color_fix": "adain"}], ids=str)
+def test_colour_fixes_undo_a_shift(tmp_path, option):
+    clip, model = write_clip(tmp_path / "in.mkv", pan(1, 32, 48)), write_model(tmp_path, std=0.1)
+    source, plain, fixed = read(clip)[0], restored(clip, model)[0], restored(clip, model, options=option)[0]
+    before, after = (
+        max(abs(getattr(frame.planes, name).mean() - getattr(source.planes, name).mean()) for name in "yuv")
+        for frame in (plain, fixed)
+    )
+    assert after < before / 3 and before > 0.5
+
+
+def test_an_interrupted_job_gives_the_file_of_one_run(tmp_path, tiny):
+    clip = write_clip(tmp_path / "in.mkv", pan(30, 16, 24))
+    options = {"model": tiny, "encoding": LOSSLESS, "video": VideoOptions(end_s=Fraction(9))}
+
+    def interrupt(progress):
+        if progress.frames == 26:
+            raise KeyboardInterrupt
+
+    with pytest.raises(KeyboardInterrupt):
+        upscale(clip, tmp_path / "a.mkv", progress=interrupt, **options)
+    resumed, whole = (upscale(clip, tmp_path / name, **options) for name in ("a.mkv", "b.mkv"))
+    assert resumed.resumed == 24 and resumed.verification.ok
+    assert all(np.array_equal(a.image, b.image) for a, b in zip(read(resumed.target), read(whole.target), strict=True))
