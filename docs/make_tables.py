@@ -32,7 +32,7 @@ CLIPS = {
     "skvideo_bigbuckbunny": "bunny",
 }
 PRESET_SCORES = {"vgg": ".2f", "flicker": ".1f", "kilobytes": ".0f"}
-FIGURES = (("two cores with bfloat16", "bfloat16"), ("two cores without", "AVX2"))
+FIGURES = (("two AVX2 cores", "AVX2"),)
 """Of speed, for the README: title, and the processor."""
 
 Row = dict[str, Any]
@@ -61,13 +61,13 @@ def headline() -> str:
     """What a newcomer asks first: how near, and how fast."""
     sets, shown = by_set(), ("bicubic", "realesr-animevideov3", "lite")
     body = [
-        [f"distance to the original, {title}", *(f"{sets[name][one]['vgg']:.2f}" for one in shown)]
+        [f"LPIPS, {title}", *(f"{sets[name][one]['vgg']:.2f}" for one in shown)]
         for name, title in (("H.264 CRF 28", "compressed video"), ("real pairs", "photographs"))
     ]
     measured = {(row["what"], row["machine"]): f"{row['value']:.1f}" for row in rows("speed")}
     ours, other = "`lite`, from 320x180 to 1280x720", "realesr-animevideov3 in ncnn, the same"
     for title, machine in FIGURES:
-        body.append([f"frames a second, {title}", "", measured[other, machine], measured[ours, machine]])
+        body.append([f"fps, {title}", "", measured[other, machine], measured[ours, machine]])
     return table(["", *(METHODS[one] for one in shown)], body)
 
 
@@ -85,13 +85,13 @@ def distances() -> str:
 
 def guards() -> str:
     """Coloured rims and regular patterns by method."""
-    found, titles = by_set()[GUARDED], {**METHODS, "truth": "the originals"}
+    found, titles = by_set()[GUARDED], {**METHODS, "truth": "ground truth"}
     body = [
         [title, f"{100 * found[one]['rims']:.2f}", f"{found[one]['hatch']:.2f}"]
         for one, title in titles.items()
         if one in found
     ]
-    return table(["method", "rims, %", "hatch"], body)
+    return table(["method", "colour fringes, %", "periodic artifacts"], body)
 
 
 def speed() -> str:
@@ -131,13 +131,13 @@ def presets() -> str:
         if row["preset"] != "none":
             pairs = ((f"{one[key]:{form}}" for one in (plain[row["kind"]], row)) for key, form in PRESET_SCORES.items())
             body.append([row["kind"], f"`{row['preset']}`", *map(" → ".join, pairs)])
-    return table(["clip", "preset", "distance", "flicker", "kB"], body, text_columns=2)
+    return table(["clip", "preset", "LPIPS", "flicker", "kB"], body, text_columns=2)
 
 
 def text() -> str:
     """How much of ten pages of text is still read, by method and by how they were taken."""
     found = {(row["method"], row["filmed"]): f"{100 * row['text']:.0f} %" for row in rows("text_kept")}
-    ways = {None: "image", "tripod": "filmed from a tripod", "hand": "filmed by hand"}
+    ways = {None: "image", "tripod": "tripod video", "hand": "handheld video"}
     body = [
         [title, *(found.get((one, way), "") for way in ways)] for one, title in METHODS.items() if (one, None) in found
     ]
@@ -147,7 +147,7 @@ def text() -> str:
 def neighbours() -> str:
     """Learned distance and PSNR without and with the neighbours, by coding."""
     found = {(row["coding"], row["method"]): f"{row['vgg']:.2f} ({row['psnr_y']:.1f})" for row in rows("neighbours")}
-    codings = {"small": "not compressed", "crf 22": "H.264 CRF 22", "crf 26": "H.264 CRF 26"}
+    codings = {"small": "uncompressed", "crf 22": "H.264 CRF 22", "crf 26": "H.264 CRF 26"}
     methods = dict.fromkeys(method for _, method in found)
     body = [[METHODS.get(one, f"`{one}`"), *(found[coding, one] for coding in codings)] for one in methods]
     return table(["video, x4", *codings.values()], body)
@@ -157,7 +157,7 @@ def farm() -> str:
     """What limits a farm, in simulation."""
     keys = ("efficiency", "driver_load", "storage_load")
     body = [[row["case"], *(f"{100 * row[key]:.0f} %" for key in keys)] for row in rows("farm_simulation")]
-    return table(["", "efficiency", "the command is busy", "the storage is busy"], body)
+    return table(["", "efficiency", "driver load", "storage load"], body)
 
 
 TABLES = {
