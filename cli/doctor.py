@@ -54,7 +54,7 @@ def doctor() -> None:
     for name, folder in installed().items():
         try:
             verify_bundle(read_bundle(folder))
-            write(f"{'model ' + name:24} whole, {folder}")
+            write(f"{'model ' + name:24} OK, {folder}")
         except OseDiffError as error:
             problems.append(str(error))
     write(f"{'--model auto':24} {choose_model('auto')}")
@@ -118,8 +118,8 @@ def card_advice(drivers: Sequence[str], build: str | None, system: str) -> str:
     if build is not None and build in drivers:
         variable = {"CUDA": "CUDA_VISIBLE_DEVICES", "ROCm": "HIP_VISIBLE_DEVICES"}[build]
         return (
-            f"torch is built for {build} but cannot use the card: is the driver older than this torch, the card left "
-            f"out by {variable}, or the container without access to it?"
+            f"torch is built for {build} but cannot use the GPU: is the driver older than this torch, the GPU hidden "
+            f"by {variable}, or the container without access to it?"
         )
     usual = ", as pip installs it on Windows" if build is None and system == "win32" else ""
     made = f"for {build}" if build else "for CPUs alone"

@@ -1,4 +1,4 @@
-"""Define the commands `osediff models ...`."""
+"""Define the commands `osediff-video models ...`."""
 
 from collections.abc import Iterator, Mapping
 from pathlib import Path
@@ -46,8 +46,8 @@ def list_models() -> None:
         if name not in here:
             plain, tagged = known.gigabytes
             write(
-                f"{name}: not installed; osediff models pull {name} downloads {plain:g} GB, {tagged:g} with --tagger. "
-                f"{known.licence}. {known.summary}"
+                f"{name}: not installed; osediff-video models pull {name} downloads {plain:g} GB, {tagged:g} with "
+                f"--tagger. {known.licence}. {known.summary}"
             )
     say(f"models are kept in {models_folder()}")
 
@@ -182,7 +182,7 @@ def mix(first: str, second: str, share: float, card: Path | None, output: Path) 
 def export(name: str, output: Path) -> None:
     """Write the model NAME, lite or one like it, as ONNX: for VapourSynth, mpv, chaiNNer and browsers.
 
-    The file enlarges four times, and is checked against the model before it appears.
+    The file upscales at the model's native scale, and is checked against the model first.
     """
     from image_core.models.catalogue import find_model
     from image_core.models.onnx_file import export as export_model

@@ -31,6 +31,11 @@ if TYPE_CHECKING:
     from osediff_video.plan import VideoPlan
     from osediff_video.workflow.probe import ImagePlan
 
+# The common code points of ITU-T H.273; others are printed as numbers.
+MATRICES = {0: "RGB", 1: "BT.709", 2: "unspecified", 5: "BT.601", 6: "BT.601", 9: "BT.2020"}
+PRIMARIES = {1: "BT.709", 2: "unspecified", 5: "BT.601 PAL", 6: "BT.601 NTSC", 9: "BT.2020", 11: "DCI-P3", 12: "P3-D65"}
+TRANSFERS = {1: "BT.709", 2: "unspecified", 6: "BT.601", 13: "sRGB", 14: "BT.2020", 16: "PQ", 18: "HLG"}
+
 
 @command(former=dict.fromkeys(["--pipe-format", "--draws", "--seed", "--uncertainty"]))
 @click.argument("source", type=click.Path(path_type=Path))
@@ -144,15 +149,20 @@ def tell_image(plan: "ImagePlan", estimate: dict[str, Any], as_json: bool) -> No
 def rows(plan: "VideoPlan") -> dict[str, str]:
     """Return the facts of the plan in words."""
     info, color = plan.info, plan.info.color
+    rate = f"{info.frame_rate} fps"
+    if weave := getattr(plan.source, "deinterlace", None):  # `info` describes the deinterlaced frames
+        rate = f"{info.frame_rate / weave.rate} fps, {rate} after deinterlacing"
+    matrix = MATRICES.get(color.matrix, color.matrix)
+    primaries, transfer = PRIMARIES.get(color.primaries, color.primaries), TRANSFERS.get(color.transfer, color.transfer)
     return {
         "size": f"{info.width} x {info.height}, pixel aspect {info.sample_aspect_ratio}",
         "frames": f"about {info.frame_count_estimate}" if info.frame_count_estimate else "unknown before decoding",
         "duration": f"{info.duration_s:.3f} s" if info.duration_s else "unknown",
         "begins": f"at {float(info.begins_s):.3f} s of the file's clock; --start and --end count from there",
-        "rate": f"{info.frame_rate} per second (a hint; timestamps are kept as they are)",
+        "rate": f"{rate} (nominal; timestamps are preserved)",
         "time base": f"{info.time_base} s",
         "samples": f"{info.codec} {info.pix_fmt}, {info.bit_depth} bit{', with transparency' if info.alpha else ''}",
-        "colour": f"matrix {color.matrix}{' (guessed from the size)' if color.guessed else ''}, primaries "
-        f"{color.primaries}, transfer {color.transfer}, {'full' if color.full_range else 'limited'} range",
+        "colour": f"matrix {matrix}{' (guessed from the resolution)' if color.guessed else ''}, primaries "
+        f"{primaries}, transfer {transfer}, {'full' if color.full_range else 'limited'} range",
         "output": f"{plan.target} {plan.width} x {plan.height}, {plan.encoder.codec} {plan.encoder.pix_fmt}",
     }

@@ -141,7 +141,9 @@ class Bundle:
     def file(self, name: str) -> Path:
         """Return the path of a file that is listed. Raises CheckpointError for any other."""
         if self.config.autoencoder == "none" or (self.config.autoencoder == COMPACT and name not in COMPACT_FILES):
-            raise CheckpointError(f"{self.path / self.names[-1]}: enlarges by itself; this needs a model such as lite")
+            raise CheckpointError(
+                f"{self.path / self.names[-1]}: is not a diffusion model; this needs a model such as lite"
+            )
         if not self.holds(name):
             raise CheckpointError(f"{self.path / 'bundle.json'}: does not list {name}; only files with a hash are used")
         return self.path / name
@@ -198,7 +200,7 @@ def read_bundle(path: Path) -> Bundle:
     """Read and check `bundle.json`; the weights are read later. Raises CheckpointError."""
     file = path / "bundle.json"
     if not file.is_file():
-        raise CheckpointError(f"{path}: not a bundle, it holds no bundle.json (see osediff models import)")
+        raise CheckpointError(f"{path}: not a bundle, it holds no bundle.json (see osediff-video models import)")
     values = read_object(file, "an object")
     if values.get("format_version") != FORMAT_VERSION:
         raise CheckpointError(

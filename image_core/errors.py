@@ -38,7 +38,7 @@ class ImageError(OseDiffError):
 
 
 class MediaError(OseDiffError):
-    """Report a video, a folder of frames or a list of shots or cuts that cannot be read or written."""
+    """Report a video, an image sequence or a scene list that cannot be read or written."""
 
 
 class OutputError(OseDiffError):
@@ -67,6 +67,7 @@ class NotFiniteError(OseDiffError):
     def __init__(self, index: int, where: str = "") -> None:
         super().__init__(
             f"{where or f'image {index + 1}'}: the model's result is not a finite number (NaN or infinity), in float32 "
-            "too; the weights are damaged or do not belong together: osediff models verify, or choose another --model"
+            "too; the weights are damaged or do not belong together: osediff-video models verify, or choose "
+            "another --model"
         )
         self.index = index

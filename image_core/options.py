@@ -31,13 +31,13 @@ class UpscaleOptions:
 
     scale: output size / input size, 1 to 8.
     prompt: text for models that read one; None is the model's own default.
-    color_fix: how colours are held to the input's: "adain", "wavelet", "none", or "auto", which the model recommends.
+    color_fix: colour correction: "adain", "wavelet", "none", or "auto", which the model recommends.
     negative_prompt: what the image should not show, used with guidance above 1; None is the empty prompt.
-    guidance: how far the result moves away from the negative prompt, 1 to 20; above 1 the model runs twice.
-    strength: blend between the enlarged input (0) and the model's result (1).
+    guidance: classifier-free guidance scale, 1 to 20; above 1 the model runs twice.
+    strength: blend between the upscaled input (0) and the model's result (1).
     adaptive: restore less where the input is already sharp and clean.
     lora_scale: scale of unmerged LoRA adapters, 0 to 2; 1 is as trained.
-    keep_tones: keep the means over 16 x 16 pixels exactly those of the enlarged input.
+    keep_tones: preserve the mean of every 16x16 block exactly.
     batch: images per model call; None is what fits in memory.
     tile_px: edge of a tile in output pixels, a multiple of 8; None is no tiles while the image fits in memory.
     tile_overlap_px: pixels that neighbouring tiles share, a multiple of 8.
@@ -45,7 +45,7 @@ class UpscaleOptions:
         for that one; None is what the model names, else its own.
     compile: compile the model for the size of the images with torch.compile; needs a C++ compiler, on CUDA triton, and
         a minute or so for each new size, then kept for later runs. Where it fails, the model runs as it is.
-    fast: leave out the UNet of a model that does without, such as lite-faithful: faster, and noise stays.
+    fast: skip the UNet of a model such as lite-faithful: faster, without denoising.
     prompt_mode: "tags" is a description of the image followed by the prompt, "tags+text" adds what is written in the
         image (extra ocr), "fixed" is the prompt alone, "none" the empty prompt; "auto" is "tags" where the model has a
         tagger.
@@ -118,8 +118,8 @@ class Draws:
 class AsPublished:
     """Ask for an image as the authors' test code makes it, to compare with their paper.
 
-    seed: of the draw from the encoder's distribution; the same draw every time. Theirs differs from run to run.
-    process_px: short side of the output that smaller images are enlarged to, 64 to 4096.
+    seed: seed for sampling the encoder's posterior; the published code is unseeded.
+    process_px: short side of the output that smaller images are upscaled to, 64 to 4096.
     """
 
     seed: int = 0

@@ -140,7 +140,7 @@ class Upscaler(Attempts):
         return self.generator.autoencoder.decoder_sees_image
 
     def __call__(self, images: Sequence[ImageArray], size: Size | None = None) -> list[ImageArray]:
-        """Upscale images; each is taken alone, so nothing keeps them steady in time.
+        """Upscale images; each is processed independently, without temporal filtering.
 
         images: (H, W, 3) RGB of uint8 or uint16, all of one size and type.
         size: height and width of the results, in place of the scale.

@@ -51,26 +51,25 @@ def upscale(
     planned: Callable[[VideoPlan], None] | None = None,
     report: Callable[[str], None] | None = None,
 ) -> Result:
-    """Upscale a video or a folder of frames and keep every frame, timestamp and stream.
+    """Upscale a video or an image sequence and keep every frame, timestamp and stream.
 
-    source: a video, a folder of frames, or "-" for standard input; never changed.
-    target: a video, a folder for frames, or "-" for standard output; None is beside the source, such as in_x4.mp4.
-    model: a name, the folder of a bundle, a file of weights from elsewhere (extra models), or an `Upscaler` that is
-        loaded already and brings its own options.
+    source: a video, an image sequence, or "-" for standard input; never changed.
+    target: a video, an image sequence, or "-" for standard output; None is beside the source, such as in_x4.mp4.
+    model: a name, a bundle folder, a community weights file (extra models), or a loaded `Upscaler` with its options.
     scale: output size / input size, 1 to 8; None is that of `options`, or what the model advises: 4, for sd21-face 1.
     overwrite: replace an existing target.
     progress: called after every frame.
     options: settings for each image.
-    video: settings for reading the video and keeping it steady.
+    video: input and temporal settings.
     encoding: settings of the encoder.
     device: "auto", "cpu", "cuda", "cuda:1" or "mps".
     precision: "auto", "fp32", "fp16", "bf16", or "mixed": the autoencoder in bf16, the UNet in fp32.
-    engine: what multiplies where the device is a CPU: "torch", "kernel" (lite in fp32), "vulkan" (lite on a graphics
-        card that torch does not know), "openvino" (lite), "openvino-int8" (the same in 8 bits), or "auto", which is
-        what `bench --tune` found fastest here, else "vulkan" or "kernel" where they can be used.
+    engine: backend when the device is the CPU: "torch", "kernel" (lite in fp32), "vulkan" (lite on a GPU that torch
+        does not support), "openvino" (lite), "openvino-int8" (quantized), or "auto": what `bench --tune` found
+        fastest, else "vulkan" or "kernel" where they can be used.
     restart: discard the unfinished work of an earlier call.
     planned: called with the plan (size, encoder, streams, notes) before the work begins.
-    report: called with sentences about the model and about what memory forces.
+    report: called with messages about the model and memory fallbacks.
 
     Returns what was written and how it compares with the source. Interrupted at any moment, the same call resumes.
     Raises TypeError or ValueError for a wrong argument, and an `OseDiffError` for everything that the command refuses.
@@ -151,13 +150,12 @@ def upscale_image(
     device: as in `upscale`.
     precision: as in `upscale`.
     engine: as in `upscale`.
-    as_published: make it as the authors' test code of OSEDiff does, to compare with their paper, with a model of the
-        kind sd21 that has a tagger; other settings than theirs are refused.
-    record: the result says in its XMP what was done with it.
-    report: called with sentences about the model, about what memory forces, and about what the target cannot hold.
+    as_published: follow OSEDiff's published test code; needs sd21 with a tagger, and refuses other settings.
+    record: write provenance metadata to the XMP.
+    report: called with messages about the model, memory fallbacks and lost metadata.
 
     Returns an array of the same type, (H * scale, W * scale, 3) or of `size`, or the path of the file that was written.
-    Transparency, colour profile, EXIF and 16 bits are kept where the target can hold them.
+    Alpha, ICC profile, EXIF and 16 bits are kept where the target can hold them.
     Raises TypeError or ValueError for a wrong argument, and an `OseDiffError` for everything that the command refuses.
     """
     settings = _settings(model, scale, options)
@@ -204,14 +202,14 @@ def upscale_frames(
     engine: Engine = "auto",
     report: Callable[[str], None] | None = None,
 ) -> Iterator[ImageArray]:
-    """Upscale frames as they arrive, kept steady in time like a video; memory does not depend on their number.
+    """Upscale frames as they arrive, with temporal consistency; memory does not depend on their number.
 
     frames: (H, W, 3) RGB of uint8 or uint16, all of one size and type.
     model: as in `upscale`.
     scale: as in `upscale`.
-    fps: rate of the frames, for settings in seconds.
+    fps: frame rate, for settings in seconds.
     options: settings for each image.
-    video: settings for keeping the frames steady.
+    video: temporal settings.
     device: as in `upscale`.
     precision: as in `upscale`.
     engine: as in `upscale`.

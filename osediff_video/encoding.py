@@ -29,12 +29,12 @@ class Encoding:
 
     codec: encoder by its common name (x264, x265, av1, vp9, prores, ffv1) or FFmpeg's; None is x264, or x265 for HDR
         and more than 8 bits; in WebM VP9, or AV1 for more than 8 bits; and one with alpha where the source has
-        transparency and the container can hold it.
+        alpha and the container can hold it.
     crf: quality, lower is better; None is visually lossless.
     preset: encoder preset, such as "slow"; None is the encoder's own.
-    pix_fmt: pixel format; None is as deep as the source.
+    pix_fmt: pixel format; None keeps the source's bit depth.
     options: extra encoder options, by the encoder's own names.
-    frames: names of frames in a folder, such as "%06d.tif"; None is frame_%08d.png.
+    frames: file name pattern of an image sequence, such as "%06d.tif"; None is frame_%08d.png.
     """
 
     codec: str | None = None

@@ -42,35 +42,32 @@ NTSC_RATES, ROUNDED_RATE = (24, 30, 48, 60, 120), Fraction(1, 200)
 @accepts_positions_of_0_3_0
 @dataclass(frozen=True)
 class VideoOptions:
-    """Hold the settings for reading a video and keeping it steady. Raises ValueError for a value out of range.
+    """Hold the input and temporal settings of a video. Raises ValueError for a value out of range.
 
     size: "1080p", "4k", a short side in pixels, WIDTHxHEIGHT, or "auto": 1080p for SD and 720p, 4k for 1080p. None is
         the scale of `UpscaleOptions`.
     start_s: beginning of the part to keep, in seconds from the first frame; None is its beginning.
     end_s: end of the part to keep, in seconds from the first frame; None is its end.
-    deinterlace: what to make of fields: "fields" an image of each, which keeps all motion, "film" the images of film
-        that was telecined, "on" one image for each frame, "off" nothing; "auto" looks at several places of the video.
-    keep_rotation: keep images as coded and write the rotation tag, instead of turning them upright.
-    temporal: "pixel" blends each output with the previous one along the motion, "latent" does so inside the model,
-        "off" leaves frames as the model made them.
+    deinterlace: "fields" is double-rate (bob), "on" single-rate, "film" inverse telecine, "off" none; "auto"
+        detects which is needed.
+    keep_rotation: keep the rotation as metadata instead of rotating the frames.
+    temporal: "pixel" blends each output with the previous one along the optical flow, "latent" does so inside the
+        model, "off" leaves frames as the model made them.
     temporal_strength: weight of the previous output in the temporal blend, between 0 and 1.
-    shots: TOML file with settings for individual shots.
+    shots: TOML file with per-scene settings.
     uncertainty: folder for an uncertainty map of each frame.
     draws: number of results that an uncertainty map compares, 2 to 256.
     seed: random seed for the draws.
-    flow: estimator of the motion: "dis", or a file with weights of RAFT.
-    cuts: where shots begin: "auto" detects them, "off" is one single shot, else a file with one time per line.
-    fps: frame rate of a folder of frames.
+    flow: optical flow method: "dis", or a file with weights of RAFT.
+    cuts: scene changes: "auto" detects them, "off" assumes none, else a file with one time per line.
+    fps: frame rate of an image sequence.
     pipe_format: format of standard output: "matroska", "nut" or "y4m".
-    realtime: write to standard output as fast as frames come: what is too slow for that is made without the UNet, or
-        plainly resized.
+    realtime: keep up with live input on standard output: late frames skip the UNet, or are only resized.
     latency_s: with `realtime`, how long after it is due a frame may be written, 0.05 to 60 seconds.
     strict: fail up front if anything would be lost.
-    allow_damaged: accept a video that ends early (read by the commands, for their exit code), and a folder
-        with frames that cannot be read.
-    fuse: enlarge each frame from those before it too, before the model sees it; None does so with models such as lite,
-        where it was measured to help.
-    record: the result says in its comment what was done with it: version, model and scale.
+    allow_damaged: accept a truncated video (affects only the exit code), and unreadable frames in an image sequence.
+    fuse: multi-frame super-resolution before the model; None enables it for lite and lite-faithful.
+    record: write provenance metadata to the comment tag: version, model and scale.
     """
 
     size: str | None = None
@@ -101,7 +98,7 @@ class VideoOptions:
         if self.temporal not in TEMPORALS:
             raise ValueError(f"temporal must be one of {', '.join(TEMPORALS)}, got {self.temporal!r}")
         if self.fuse and (self.temporal == "off" or self.realtime):
-            raise ValueError("fuse needs the motion of the temporal blend, and more time than realtime has")
+            raise ValueError("fuse needs the optical flow of the temporal blend, and more time than realtime has")
         if not 0 < self.fps <= 1000:
             raise ValueError(f"fps must be above 0, up to 1000, got {float(self.fps):g}")
         if not 0 < self.temporal_strength < 1:

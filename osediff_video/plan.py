@@ -37,7 +37,7 @@ class VideoPlan:
     path: what the user named, whose other streams are carried over.
     target: path of the result; its suffix selects the container.
     height, width: size of the output in pixels.
-    encoder: how the images are encoded.
+    encoder: the encoder settings.
     streams: every stream of the video and what happens to it.
     notes: what the user should know before and after.
     sources: paths that must not be written to.

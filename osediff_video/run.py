@@ -66,7 +66,7 @@ class Progress:
 
     @property
     def fps(self) -> float:
-        """Return the frames per second of this run."""
+        """Return the speed of this run in fps."""
         if self.startup_s and not self.is_starting:
             return (self.frames - self.resumed - 1) / (self.elapsed_s - self.startup_s)
         return (self.frames - self.resumed) / self.elapsed_s if self.elapsed_s else 0.0
@@ -88,10 +88,10 @@ class Result:
     resumed: frames of it that earlier runs had finished.
     elapsed_s: seconds that this run took.
     notes: sentences about what differs from the source.
-    faults: damage in the source that was survived.
-    verification: comparison of the written timestamps with the source's; None for a folder of frames or a GIF.
+    faults: recoverable errors in the source.
+    verification: comparison of the written timestamps with the source's; None for an image sequence or a GIF.
     already_finished: an earlier run made this result, so that nothing was done.
-    in_time: how a live video was kept up with; None without `realtime`.
+    in_time: counts of late frames in live video; None without `realtime`.
     """
 
     target: Path

@@ -53,7 +53,9 @@ def check_target(sources: Path | Sequence[Path], target: Path, overwrite: bool, 
     if names is None and not ending(target) and not any(source.is_dir() or is_pattern(source) for source in sources):
         raise OutputError(f"{target}: has no file extension; expected one of {' '.join(CONTAINERS)}{OR_FOLDER}")
     if names is not None and ending(target):
-        raise OutputError(f"{target}: a folder of frames has no ending such as {target.suffix}; choose another name")
+        raise OutputError(
+            f"{target}: an image sequence folder has no extension such as {target.suffix}; choose another name"
+        )
     if ending(target) and ending(target) not in CONTAINERS:
         raise OutputError(f"{target}: cannot write {target.suffix}; expected one of {' '.join(CONTAINERS)}")
     if target.is_dir() != (not ending(target)) and target.exists():

@@ -55,7 +55,7 @@ def obstacle_of(error: BaseException) -> str:
     """Return why a device does not compute, in a line."""
     words = str(error).splitlines()[0]
     if "no kernel image" in words:
-        return "this build of torch is not made for a card of its age; install one for an older CUDA (docs/install.md)"
+        return "this build of torch is not made for a GPU of its age; install one for an older CUDA (docs/install.md)"
     return words
 
 
@@ -148,15 +148,15 @@ def engine_obstacle(engine: Engine, device: str, precision: Precision, covered: 
     if not covered:
         return "it runs models of the embedded kind only: lite, lite-faithful and (not in OpenVINO) lite-x2"
     if device != "cpu":
-        place = "on cards that torch does not know" if engine == "vulkan" else "on a CPU"
+        place = "on GPUs that torch does not support" if engine == "vulkan" else "on a CPU"
         return f"it runs {place}, not on {device}; add --device cpu"
     if engine in ("kernel", "vulkan") and precision != "fp32":
         return "it computes in fp32; leave --precision at auto"
     if engine == "vulkan":
-        missing = "no driver for Vulkan finds a graphics card; use --engine kernel"
+        missing = "no Vulkan driver finds a GPU; use --engine kernel"
         return None if find_card() else complaint("vulkan") or missing
     if engine == "kernel":
-        return None if find_kernel() else "no library was built for this processor; use --engine torch"
+        return None if find_kernel() else "no library was built for this CPU; use --engine torch"
     if precision in ("fp16", "mixed"):
         return "it computes in fp32 or bf16; leave --precision at auto"
     if importlib.util.find_spec("openvino") is None:

@@ -86,12 +86,12 @@ def check_model(upscaler: Upscaler, embedding: Tensor | None = None) -> None:
     if not isinstance(upscaler.generator.autoencoder, Unsure):
         raise CheckpointError(
             f"the model {name} is not the published one: its encoder has nothing to draw from; use a model of the kind "
-            "sd21 (osediff models pull sd21 --tagger), or leave --as-published out"
+            "sd21 (osediff-video models pull sd21 --tagger), or leave --as-published out"
         )
     if embedding is None and upscaler.prompter is None:
         raise CheckpointError(
             f"the model {name} has no tagger, by which the published code describes every image; make a model that has "
-            "one: osediff models pull sd21 --tagger, or import with --tagger"
+            "one: osediff-video models pull sd21 --tagger, or import with --tagger"
         )
 
 

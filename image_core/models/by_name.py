@@ -25,14 +25,14 @@ def load_upscaler(
 ) -> Upscaler:
     """Load a model once, for many calls.
 
-    model: a name, the folder of a bundle, or a file of weights from elsewhere; "auto" is sd21 where it is
+    model: a name, a bundle folder, or a community weights file; "auto" is sd21 where it is
         installed and has a GPU, else lite-x2 up to a factor of 3 and lite above. "auto-crisp" never takes sd21, and
         "auto-faithful" takes the faithful models.
     options: settings for each image, the scale among them.
     device: as in `upscale`.
     precision: as in `upscale`.
     engine: as in `upscale`.
-    report: called with sentences: which model runs, and what memory forces.
+    report: called with messages about the model and memory fallbacks.
     any_factor: a size will be given in place of the scale, so an automatic name reports its model at the first use.
 
     Returns an upscaler: `upscaler([image, ...])` upscales arrays, `upscale(source, model=upscaler)` a video.

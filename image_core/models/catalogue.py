@@ -62,12 +62,13 @@ def find_model(name: str, report: Callable[[str], None] = lambda _: None, device
 
     if name.lower() in KNOWN:
         raise ModelNotFoundError(
-            f"{name}: is not on this machine; osediff models pull {name.lower()} downloads it "
+            f"{name}: is not on this machine; osediff-video models pull {name.lower()} downloads it "
             f"({KNOWN[name.lower()].gigabytes[0]:g} GB)"
         )
     raise ModelNotFoundError(
         f"there is no model {name!r} here: expected one of {', '.join(['auto', *known])}, the folder of a bundle, "
-        "or a file of weights (osediff models list shows what is here and what osediff models pull can download)"
+        "or a file of weights (osediff-video models list shows what is here and what osediff-video models pull "
+        "can download)"
     )
 
 

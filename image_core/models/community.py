@@ -41,8 +41,8 @@ def _described(path: Path, _size: int, _modified: int) -> Bundle:
         latent_scale=1.0,
         color_fix="none",
         prompts=("",),
-        licence="not said by its file; ask where it came from",
-        card={"summary": f"{network.architecture.name}, enlarges {network.scale} times."},
+        licence="not stated in the file; check its source",
+        card={"summary": f"{network.architecture.name}, upscales {network.scale} times."},
         files={path.name: sha256(path)},
         scale=float(min(network.scale, MAX_SCALE)),
     )
@@ -67,8 +67,8 @@ def read_network(path: Path) -> "ImageModelDescriptor[nn.Module]":
             found = spandrel.MAIN_REGISTRY.load(tensors)
     except spandrel.UnsupportedModelError as error:
         raise CheckpointError(
-            f"{path}: of no architecture that spandrel knows; expected a model that enlarges images, such as those of "
-            "openmodeldb.info (osediff models import reads osediff.pkl)"
+            f"{path}: of no architecture that spandrel knows; expected a model that upscales images, such as those of "
+            "openmodeldb.info (osediff-video models import reads osediff.pkl)"
         ) from error
     except Exception as error:  # whatever a layer makes of a shape that is not its own
         raise CheckpointError(f"{path}: damaged, or not the model that it looks like: {first_line(error)}") from error
@@ -76,7 +76,7 @@ def read_network(path: Path) -> "ImageModelDescriptor[nn.Module]":
     if not isinstance(found, spandrel.ImageModelDescriptor) or found.purpose != "SR" or channels != {3}:
         raise CheckpointError(
             f"{path}: {found.architecture.name}, a model for {found.purpose} with {found.input_channels} channels; "
-            "expected one that enlarges colour images (SR, 3 channels)"
+            "expected one that upscales colour images (SR, 3 channels)"
         )
     if not all(is_finite(parameter) for parameter in found.model.parameters()):
         raise CheckpointError(f"{path}: holds values that are no finite numbers: damaged; get the model again")

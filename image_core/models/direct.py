@@ -168,7 +168,7 @@ def resized(images: Tensor, size: Size) -> Tensor:
 def check_settings(options: UpscaleOptions, name: str) -> None:
     """Refuse settings that steer what such a network has not. Raises CheckpointError."""
     for word in diffusion_settings(options):
-        raise CheckpointError(f"{name} enlarges by itself and has nothing that {word} steers; leave it out")
+        raise CheckpointError(f"{name} is not a diffusion model and has nothing that {word} steers; leave it out")
 
 
 def load_direct(

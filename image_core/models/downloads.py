@@ -38,7 +38,7 @@ SD21_BASE = Download(
     },
     by_hand="get Stable Diffusion 2.1-base from anyone who still has it. Put the missing files into {folder} and run "
     "the same command again; or give what you have, a diffusers folder or v2-1_512-ema-pruned.safetensors, to "
-    "osediff models import --base.",
+    "osediff-video models import --base.",
 )
 
 OSEDIFF_FILES = {

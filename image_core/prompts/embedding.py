@@ -79,7 +79,7 @@ class Prompts:
             raise CheckpointError(
                 f"the model {self.bundle.config.name} accepts only its stored prompts: "
                 + ", ".join(repr(known) for known in self.bundle.config.prompts)
-                + "; leave the prompt out, or choose a model that reads text (osediff models list)"
+                + "; leave the prompt out, or choose a model that reads text (osediff-video models list)"
             )
         encoder = {name: digest for name, digest in files.items() if name.startswith(("text_encoder/", "tokenizer/"))}
         key = hashlib.sha256(json.dumps([encoder, prompt], sort_keys=True).encode()).hexdigest()

@@ -105,7 +105,7 @@ def load_prompter(
     if not bundle.has_tagger:
         raise CheckpointError(
             f"the model {bundle.config.name} has no tagger, so it cannot tell what an image shows; use --prompt-mode "
-            "fixed, or make a model that has one: osediff models pull sd21 --tagger, or import with --tagger"
+            "fixed, or make a model that has one: osediff-video models pull sd21 --tagger, or import with --tagger"
         )
     reader = load_reader() if mode == "tags+text" else None
     # float32 whatever the model runs in: tags must not depend on it

@@ -73,7 +73,7 @@ def published_file(upscaler: Upscaler, file: ImageFile, wish: AsPublished) -> tu
     notes = []
     if (height, width) != plain:
         notes.append(
-            f"{width} x {height} and not {plain[1]} x {plain[0]}: the published code enlarges small images to "
+            f"{width} x {height} and not {plain[1]} x {plain[0]}: the published code upscales small images to "
             f"{wish.process_px} px and cuts sides to multiples of 8"
         )
     if file.alpha is not None or file.icc or file.exif or file.image.dtype != result.dtype:

@@ -145,7 +145,7 @@ def scene_embeddings(plan: VideoPlan, upscaler: Upscaler, scenes: Scenes, job: J
         return None
     shots = read_shots(job.folder) if job else None
     if shots is None:
-        upscaler.report("reading the video once to find the sharpest frame of each shot, which its prompt is made from")
+        upscaler.report("reading the video once to find the sharpest frame of each scene, for its prompt")
         frames = scenes.with_cuts(prefetched(plan.source.frames(), plan), plan.info)
         shots = say_shots(frames, prompter, plan.height, plan.width)
         upscaler.report(f"shots: {len(shots)}; the first shows {shots[0].prompt}")

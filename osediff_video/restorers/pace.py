@@ -33,7 +33,7 @@ Now = Callable[[], float]
 class InTime:
     """Report how a live video was kept up with.
 
-    asked, fast, resized: frames made as asked, without the UNet, and plainly resized. changes: from one to another.
+    asked, fast, resized: frames made as asked, without the UNet, and only resized. changes: from one to another.
     latest_s: the longest time that a frame was written after it was due.
     """
 
@@ -46,7 +46,7 @@ class InTime:
     def __str__(self) -> str:
         made = [f"{self.asked} frames as asked"]
         made += [f"{self.fast} without the UNet"] if self.fast else []
-        made += [f"{self.resized} plainly resized"] if self.resized else []
+        made += [f"{self.resized} only resized"] if self.resized else []
         return f"real time: {', '.join(made)}; {self.changes} changes, at most {self.latest_s:.2f} s late"
 
 

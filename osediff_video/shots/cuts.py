@@ -84,9 +84,9 @@ def read_cut_list(path: Path) -> list[Fraction]:
                 except ValueError as error:
                     raise ValueError(f"line {number}: {error}") from error
     except FileNotFoundError as error:
-        raise MediaError(f"{path}: no such file; expected a list of cuts, one time a line") from error
+        raise MediaError(f"{path}: no such file; expected a list of scene changes, one per line") from error
     except (OSError, ValueError) as error:
-        raise MediaError(f"{path}: not a list of cuts, one time a line ({error})") from error
+        raise MediaError(f"{path}: not a list of scene changes, one per line ({error})") from error
     if not times:
-        raise MediaError(f"{path}: lists no cuts; write one time a line, or use --cuts off for a single shot")
+        raise MediaError(f"{path}: lists no scene changes; write one time per line, or use --cuts off")
     return sorted(times)

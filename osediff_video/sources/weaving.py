@@ -46,18 +46,18 @@ def as_found(info: VideoInfo, fields: Fields) -> tuple[Weave | None, list[str]]:
     if others * ENOUGH <= places or is_alone:  # one place alone deceives: text that moves up combs too
         return None, []
     weave = Weave("film", fields.first, repeats=bool(kinds["film"]) and info.frame_rate > TELECINED_RATE)
-    what = "telecined film" if weave.repeats else "video whose frames mix fields of two images"
+    what = "telecined film" if weave.repeats else "field-shifted video"
     if kinds["video"] * 2 >= places:
         weave, what = Weave("fields", fields.first), "interlaced video"
     elif film_notes(info):
         weave, what = Weave("fields", fields.first), f"{what} of more than 8 bits"
     largest = kinds.most_common(1)[0][1]
     share = f" in {largest} of {places} places" if largest < places else ""
-    rate = f"{float(info.frame_rate * weave.rate):.4g} a second"
+    rate = f"{float(info.frame_rate * weave.rate):.4g} fps"
     done = (
-        f"its own images are restored, {rate}"
+        f"{'inverse telecine' if weave.repeats else 'field matching'} to {rate}"
         if weave.kind == "film"
-        else f"an image of each field, {rate}, takes twice the time; --deinterlace on makes one of each frame"
+        else f"double-rate deinterlacing to {rate}, which takes twice as long; --deinterlace on is single-rate"
     )
     return weave, [f"{what}{share}{FIRST[fields.first]}: {done}"]
 

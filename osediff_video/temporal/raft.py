@@ -64,7 +64,7 @@ class Raft:
             if flow is not None:
                 return flow
             give_back_cache(next(self.network.parameters()).device)
-            self.report("out of memory: motion is estimated by DIS instead of RAFT from here on")
+            self.report("out of memory: optical flow uses DIS instead of RAFT from here on")
         return dis_flow(source, target)
 
     @torch.inference_mode()

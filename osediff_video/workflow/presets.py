@@ -47,7 +47,7 @@ class Preset:
     summary: what it is for, in a sentence.
     model: name or folder of the model; "auto" is the best one installed that is quick here.
     image: settings for each image.
-    video: settings for reading a video and keeping it steady.
+    video: input and temporal settings.
     encoding: settings of the encoder.
     given: what the file itself says, by the names of those settings; everything else is a default.
     """

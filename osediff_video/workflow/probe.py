@@ -65,7 +65,7 @@ def probe(
     video: VideoOptions | None = None,
     encoding: Encoding | None = None,
 ) -> VideoPlan | ImagePlan:
-    """Inspect a video, a folder of frames or an image, and return what upscaling would do with it.
+    """Inspect a video, an image sequence or an image, and return what upscaling would do with it.
 
     source: what to look at; nothing is written.
     target: path of the result, or a folder that would hold it; None is beside the source.
@@ -123,7 +123,7 @@ def plan_image(source: Path, target: Path, scale: float, size: str | None, overw
 def read_frame(source: AnyPath, at_s: float = 0.0) -> ImageArray:
     """Return an image, or the first frame of a video from a time on, upright and in 8 bits.
 
-    source: a video, a folder of frames or an image.
+    source: a video, an image sequence or an image.
     at_s: seconds from the first frame.
 
     Returns (H, W, 3) RGB of uint8; a frame has square pixels, and HDR is tone-mapped. Within the last frame that is

@@ -36,7 +36,7 @@ CROP = re.compile(r"(\d{1,6})[x×](\d{1,6})\+(\d{1,6})\+(\d{1,6})", re.ASCII)
 
 @dataclass(frozen=True)
 class Still:
-    """Describe an image that was made of a moment.
+    """Describe a multi-frame still.
 
     target, width, height: of the image.
     frames: how many it is made of.
@@ -61,9 +61,9 @@ def still(
     overwrite: bool = False,
     report: Callable[[str], None] = lambda _: None,
 ) -> Still:
-    """Write one moment of a video as an image in which the frames around it have helped.
+    """Write a still from a video, by multi-frame super-resolution.
 
-    source: a video or a folder of frames.
+    source: a video or an image sequence.
     target: an image.
     at_s: the moment, in seconds from the first frame.
     crop: part of the frame, in its pixels: "300x120+640+200" is 300 wide and 120 high, 640 from the left, 200 from the
@@ -81,7 +81,7 @@ def still(
     part = None if crop is None else parse_crop(crop)
     check_image_target(origin, place, overwrite)
     if is_single_image(origin):
-        raise MediaError(f"{origin}: is an image, which has no neighbours; use osediff image")
+        raise MediaError(f"{origin}: is an image, not a video; use osediff-video image")
     frames, at, time_s, info = around(origin, Fraction(at_s).limit_denominator(1_000_000))
     height, width = frames[at].shape[:2]
     left, top, wide, high = part or (0, 0, width, height)

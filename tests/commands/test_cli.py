@@ -277,7 +277,7 @@ def test_doctor_finds_this_installation_well():
         (["CUDA"], None, "linux", "NVIDIA is here, but this torch is built for CPUs alone; install torch for CUDA"),
         (["ROCm"], None, "linux", "AMD is here, but this torch is built for CPUs alone; install torch for ROCm"),
         (["ROCm"], "CUDA", "linux", "AMD is here, but this torch is built for CUDA; install torch for ROCm"),
-        (["CUDA"], "CUDA", "linux", "cannot use the card: is the driver older than this torch"),
+        (["CUDA"], "CUDA", "linux", "cannot use the GPU: is the driver older than this torch"),
         (["ROCm"], "ROCm", "linux", "HIP_VISIBLE_DEVICES"),
     ],
 )
@@ -429,7 +429,7 @@ def test_one_result_goes_into_a_folder_that_is_there(video, tmp_path):
 
 def test_a_model_that_can_be_pulled_is_said_to_be(video, monkeypatch):
     monkeypatch.setattr("image_core.models.catalogue.installed", dict)
-    assert "osediff models pull sd21 downloads it (2.6 GB)" in run("probe", video, "--model", "sd21", code=1)
+    assert "osediff-video models pull sd21 downloads it (2.6 GB)" in run("probe", video, "--model", "sd21", code=1)
 
 
 def test_results_among_the_videos_that_are_named_are_no_sources(video):

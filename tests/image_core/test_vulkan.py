@@ -104,7 +104,7 @@ def test_a_card_that_computes_wrong_is_left_after_the_first_result(part):
     calls, image = [], torch.rand(1, 3, 8, 8)
     wrong = made(lambda x: calls.append(x) or x * x + 0.01)
     assert torch.equal(wrong(image), image * image) and torch.equal(wrong(image), image * image)
-    assert len(calls) == 1 and len(said) == 1 and "wrong results; the processor goes on" in said[0]
+    assert len(calls) == 1 and len(said) == 1 and "wrong results; continuing on the CPU" in said[0]
     assert torch.equal(made(pytest.fail)(image), image * image)  # so do the other parts
 
 
@@ -119,7 +119,7 @@ def test_a_card_that_is_lost_costs_no_image(part):
 
     lost = made(dying)
     assert all(torch.equal(lost(image), image * image) for _ in range(4))
-    assert said == ["card: it stopped computing; the processor goes on without it"]
+    assert said == ["card: it stopped computing; continuing on the CPU"]
 
 
 def test_a_full_card_gets_less_at_once_until_nothing_fits(part):
@@ -152,10 +152,10 @@ def test_auto_takes_a_card_of_its_own_where_torch_has_no_device(monkeypatch, tmp
     assert choose_model("lite").engine == "kernel"
     write_tuned(Tuned("vulkan", 1))
     assert choose_model("lite").engine == "vulkan" != choose_model("lite", "cpu").engine
-    for device, precision, reason in (("cuda:0", "fp16", "cards that torch does not"), ("cpu", "bf16", "in fp32")):
+    for device, precision, reason in (("cuda:0", "fp16", "GPUs that torch does not"), ("cpu", "bf16", "in fp32")):
         with pytest.raises(ModelNotFoundError, match=reason):
             engine_for("vulkan", device, precision, True)
     monkeypatch.setattr(choice, "find_card", lambda: None)
     assert choose_model("lite").engine == "kernel"  # the card that was measured is gone
-    with pytest.raises(ModelNotFoundError, match=r"no driver for Vulkan|not installed"):
+    with pytest.raises(ModelNotFoundError, match=r"no Vulkan driver|not installed"):
         engine_for("vulkan", "cpu", "fp32", True)

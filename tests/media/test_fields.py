@@ -7,8 +7,10 @@ from itertools import pairwise
 import av
 import numpy as np
 import pytest
+from click.testing import CliRunner
 from PIL import Image, ImageDraw, ImageFont
 
+from cli.main import cli
 from osediff_video.encoding import Encoding
 from osediff_video.media.file_tags import timecode_at
 from osediff_video.media.reading.fields import Fields
@@ -49,7 +51,7 @@ def test_each_field_becomes_an_image_at_its_time(tmp_path, first, flag):
     assert read_times(result.target) == [number * PAL / 2 for number in range(80)]
     assert psnr([frame.image for frame in read(result.target)], truth) > 35  # 17 with the fields in the wrong order
     words = (
-        f"interlaced video, {'top' if first == 'tff' else 'bottom'} field first: an image of each field, 50 a second"
+        f"interlaced video, {'top' if first == 'tff' else 'bottom'} field first: double-rate deinterlacing to 50 fps"
     )
     assert any(words in note for note in result.notes)
 
@@ -89,7 +91,7 @@ def test_fields_that_lie_in_different_frames_come_together(tmp_path):
     truth = moments(61, step=5)
     source = write_woven(tmp_path / "in.mkv", [woven(b, a) for a, b in pairwise(truth)], PAL)
     images, _, notes = images_of(source)
-    assert "mix fields of two images" in notes[0]
+    assert "field-shifted video" in notes[0]
     assert psnr(images[-58:], truth[-59:-1]) > 35  # the first frame has a field of its own
 
 
@@ -191,3 +193,9 @@ def test_the_shortest_videos_come_out_whole(tmp_path, count):
     source = write_woven(tmp_path / "in.mkv", moments(6)[:count])
     found = {kind: len(images_of(source, deinterlace=kind)[0]) for kind in ("auto", "on", "fields", "film")}
     assert found == {"auto": count, "on": count, "fields": 2 * count, "film": count - count // 5}
+
+
+def test_probe_tells_the_source_rate_from_the_deinterlaced_one(tmp_path):
+    source = write_woven(tmp_path / "in.mkv", as_video(moments(8), "tff"), PAL, "tff")
+    output = CliRunner().invoke(cli, ["probe", str(source), "--deinterlace", "fields"]).output
+    assert "25 fps, 50 fps after deinterlacing" in output and "matrix BT." in output

@@ -104,7 +104,7 @@ def test_mistakes_are_named_with_their_line(tmp_path):
     with pytest.raises(MediaError, match=r"line 2: expected a time"):
         read_cut_list(path)
     path.write_text("# none\n")
-    with pytest.raises(MediaError, match="lists no cuts"):
+    with pytest.raises(MediaError, match="lists no scene changes"):
         read_cut_list(path)
     with pytest.raises(ValueError, match="line 2: a number of"):
         parse_toml("a = 1\nb = " + "9" * 5000)

@@ -132,9 +132,9 @@ def images_of(outcome, path):
     return [frame.image for frame in read(path)], read_times(path)
 
 
-@pytest.mark.parametrize("way", ["as asked", "without the UNet", "plainly resized"])
+@pytest.mark.parametrize("way", ["as asked", "without the UNet", "only resized"])
 def test_frames_keep_place_and_time_and_are_made_as_is_said(way, source, tmp_path, monkeypatch):
-    slow = {"as asked": (), "without the UNet": ("asked",), "plainly resized": ("asked", "fast")}[way]
+    slow = {"as asked": (), "without the UNet": ("asked",), "only resized": ("asked", "fast")}[way]
 
     def cost_of(upscaler, *_):
         return 99.0 if ("fast" if upscaler.options.fast else "asked") in slow else 0.0
@@ -146,7 +146,7 @@ def test_frames_keep_place_and_time_and_are_made_as_is_said(way, source, tmp_pat
     assert times == read_times(source)
     counts = f"0 frames as asked, {len(TIMES)} {way}" if slow else f"{len(TIMES)} frames as asked"
     assert f"real time: {counts}; 0 changes, at most " in outcome.stderr
-    if way == "plainly resized":  # but for the colours of the encoder
+    if way == "only resized":  # but for the colours of the encoder
         expected = [cv2.resize(frame.image, (64, 48), interpolation=cv2.INTER_CUBIC) for frame in read(source)]
         assert all(np.abs(a.astype(int) - b).mean() < 1.5 for a, b in zip(images, expected, strict=True))
         return
@@ -168,7 +168,7 @@ def test_a_frame_that_is_not_ready_when_it_must_be_is_resized(source, tmp_path, 
     outcome = piped(source, "--model", "lite", "--scale", "2", "--realtime", "--latency", "0.1")
     images, times = images_of(outcome, tmp_path / "out.mkv")
     assert times == read_times(source)
-    assert f"0 frames as asked, {len(TIMES)} plainly resized; 1 changes" in outcome.stderr
+    assert f"0 frames as asked, {len(TIMES)} only resized; 1 changes" in outcome.stderr
     expected = [cv2.resize(frame.image, (64, 48), interpolation=cv2.INTER_CUBIC) for frame in read(source)]
     assert all(np.abs(a.astype(int) - b).mean() < 1.5 for a, b in zip(images, expected, strict=True))
     assert float(outcome.stderr.split("at most ")[1].split(" s late")[0]) < 1.4
@@ -199,7 +199,7 @@ def test_a_machine_that_is_too_slow_says_so_and_still_gives_every_frame(source, 
 
 def test_what_is_said():
     summary = InTime(3, 0, 2, 1, 0.256)
-    assert str(summary) == "real time: 3 frames as asked, 2 plainly resized; 1 changes, at most 0.26 s late"
+    assert str(summary) == "real time: 3 frames as asked, 2 only resized; 1 changes, at most 0.26 s late"
     assert "4 without the UNet" in str(replace(summary, fast=4))
 
 

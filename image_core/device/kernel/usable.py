@@ -16,13 +16,11 @@ def usable_library(report: Callable[[str], None]) -> Library | None:
     kernel = find_kernel()
     try:
         if kernel is None:
-            raise OSError("none was built for this processor")
+            raise OSError("none was built for this CPU")
         library = Library(kernel)
         check(library)
     except (OSError, AttributeError, ArithmeticError) as error:
-        report(
-            f"the kernel's library cannot be used ({error}), so torch computes, more slowly; install again to mend it"
-        )
+        report(f"the kernel's library cannot be used ({error}), so torch computes, more slowly; reinstall to fix it")
         return None
     return library
 

@@ -72,7 +72,7 @@ class Graph:
             extractor.input(f"in{number}", ncnn.Mat(array).clone())  # a copy: each channel begins where ncnn has it
         failure, result = extractor.extract(self.result)
         if failure == NO_MEMORY:
-            raise MemoryError("the graphics card is out of memory")
+            raise MemoryError("the GPU is out of memory")
         if failure or result.empty():
             raise CardError(f"it stopped computing (error {failure})")
         return torch.from_numpy(np.array(result))
@@ -108,7 +108,7 @@ class Trust:
         """Leave the card."""
         if not self.is_lost:
             self.is_lost = True
-            self.report(f"{self.card.name}: {why}; the processor goes on without it")
+            self.report(f"{self.card.name}: {why}; continuing on the CPU")
 
 
 class Part:
@@ -187,7 +187,7 @@ def with_vulkan(generator: Generator, report: Callable[[str], None]) -> tuple[Ge
     """
     card, autoencoder, unet, timestep = find_card(), generator.autoencoder, generator.unet, generator.timestep
     if card is None or not isinstance(autoencoder, LiteAutoencoder) or not isinstance(unet, SmallUNet | LightUNet):
-        report("this model has another shape than what is written for graphics cards; the processor computes")
+        report("the Vulkan backend does not support this architecture; using the CPU")
         return with_kernel(generator, report)
     trust = Trust(card, report)
 

@@ -103,7 +103,7 @@ def plan_encoder(info: VideoInfo, width: int, height: int, encoding: Encoding, s
     losses += extras_losses(info, codec, suffix)
     notes += playback_notes(encoding, codec, pix_fmt, width, height)
     if suffix == ".gif" and info.frame_rate > MOST_GIF_RATE:
-        notes.append(f"a GIF shows at most {MOST_GIF_RATE} images a second: those between are left out")
+        notes.append(f"a GIF shows at most {MOST_GIF_RATE} fps: extra frames are dropped")
     if info.color.guessed:
         notes.append(f"the file does not say its colour matrix: taken as {matrix_name(info.color.matrix)} for its size")
     if info.blank_alpha:

@@ -35,11 +35,11 @@ def tune(model: str = "lite", report: Callable[[str], None] = lambda _: None, fa
         if engine == "torch":
             allowed = max(allowed, off)
         elif off > allowed:
-            report(f"{engine}: its images are {off} levels from those of torch in float32, so it is not chosen")
+            report(f"{engine}: its images are {off} code values from those of torch in float32, so it is not chosen")
             continue
         for workers in range(1, cores() + 1):
             rates[engine, workers] = rate_of(upscaler, workers)
-            report(f"{engine}, {workers} at once: {rates[engine, workers]:.2f} frames a second")
+            report(f"{engine}, {workers} at once: {rates[engine, workers]:.2f} fps")
     engine, workers = max(rates, key=lambda key: rates[key])
     file = write_tuned(Tuned(engine, workers), fast)
     runs = "later runs with --fast" if fast else "later runs"
