@@ -26,6 +26,7 @@ from osediff_video.plan import VideoPlan, output_size, plan_pipe
 from osediff_video.run import Progress, Result, pipeline_for, upscale_planned
 from osediff_video.sources.arrays import ArraySource
 from osediff_video.sources.folder import is_sequence
+from osediff_video.sources.names import resolved_label
 from osediff_video.suffixes import PIPE
 from osediff_video.target import check_image_target, default_image_target, default_target
 
@@ -78,7 +79,7 @@ def upscale(
     settings = _settings(model, scale, options)
     origin = as_path(source, "source")
     label = video.size or f"x{settings.scale:g}"
-    place = default_target(origin, label) if target is None else as_path(target, "target")
+    place = default_target(origin, resolved_label(origin, label)) if target is None else as_path(target, "target")
     order = Order(origin, place, settings.scale, encoding, video, overwrite, restart)
     plan, finished = plan_run(order)
     upscaler = _upscaler(model, settings, device, precision, report, engine, video.size)
@@ -174,7 +175,9 @@ def upscale_image(
         return keep_grey(image, _upscaler(model, settings, device, precision, report, engine, size)([image], shape)[0])
     origin = as_path(source, "source")
     place = (
-        default_image_target(origin, size or f"x{settings.scale:g}") if target is None else as_path(target, "target")
+        default_image_target(origin, resolved_label(origin, size or f"x{settings.scale:g}"))
+        if target is None
+        else as_path(target, "target")
     )
     check_image_target(origin, place, overwrite)
     file = read_image(origin)

@@ -1,5 +1,6 @@
 """Estimates of time and file size, and the standard size of `--size auto`."""
 
+from dataclasses import replace
 from fractions import Fraction
 
 import pytest
@@ -36,6 +37,11 @@ AS_IT_IS = VideoOptions(temporal="off", cuts="off")
 def test_auto_is_the_next_standard_size_with_square_pixels(source, aspect, wanted):
     assert output_size(*source[::-1], 4, "auto", aspect) == wanted[::-1]
     assert parse_size(" Auto", *source[::-1], aspect) == wanted[::-1]
+
+
+def test_a_result_of_auto_is_named_by_its_size(tmp_path):
+    source = write_video(tmp_path / "in.mkv", [0], size=(16, 24))
+    assert upscale(source, model=PlainResize(), video=replace(AS_IT_IS, size="auto")).target.name == "in_96x64.mkv"
 
 
 def test_the_rate_leaves_out_the_start_and_waits_for_bursts_to_even_out():
