@@ -6,7 +6,7 @@ from pathlib import Path
 from typing import Any
 
 from osediff_video import ImagePlan, Preset, Preview, VideoPlan, model_names, preset_names, read_preset, summarize
-from page.folders import Folders
+from page.folders import AUTOMATIC, Folders
 from page.queue import Entry
 from page.request import NO_PRESET
 from page.units import clock, size_of
@@ -29,7 +29,7 @@ def setup_facts(folders: Folders, largest_upload: int) -> dict[str, Any]:
         "presets": [
             {"name": one.name, "label": one.summary.partition(":")[0], "settings": settings_of(one)} for one in presets
         ],
-        "models": [("Auto", "auto"), *((name, name) for name in model_names()), *folders.model_files()],
+        "models": [*AUTOMATIC.items(), *((name, name) for name in model_names()), *folders.model_files()],
         "folder": str(folders.roots[0]),
         "files": folders.names(),
         "output": str(folders.output),

@@ -9,6 +9,9 @@ from osediff_video import MediaError, OutputError, model_names
 MODEL_FILES = (".safetensors", ".pth")
 """Endings of models that others trained."""
 
+AUTOMATIC = {"Auto": "auto", "Auto, crisp": "auto-crisp", "Auto, faithful": "auto-faithful"}
+"""Labels and names that choose a model by the upscale factor."""
+
 MOST_NAMES = 500
 
 
@@ -60,7 +63,7 @@ class Folders:
 
     def model(self, words: str) -> str:
         """Return the model that a user chose: a known name, or the path of a file. Raises MediaError."""
-        if words in ("auto", *model_names()):
+        if words in (*AUTOMATIC.values(), *model_names()):
             return words
         if Path(words).suffix.lower() not in MODEL_FILES:
             raise MediaError(

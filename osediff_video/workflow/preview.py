@@ -7,6 +7,7 @@ from dataclasses import dataclass, replace
 from fractions import Fraction
 from pathlib import Path
 
+from image_core.errors import MediaError
 from image_core.images import enlarge
 from image_core.options import Precision, UpscaleOptions
 from image_core.upscaler import Upscaler
@@ -20,8 +21,10 @@ from osediff_video.plan import VideoPlan, output_size
 from osediff_video.run import Progress, Result, upscale_video
 from osediff_video.sources.open import open_source
 from osediff_video.suffixes import ending
+from osediff_video.types import MILLISECOND
 from osediff_video.workflow.estimate import whole_bytes
 from osediff_video.workflow.probe import is_single_image
+from osediff_video.workflow.still import around
 
 VIEW = Encoding("x264", crf=14, preset="veryfast", pix_fmt="yuv420p")
 """What every browser plays."""
@@ -73,10 +76,21 @@ def make_sample(
     begins_s, ends_s = options.start_s or Fraction(0), options.end_s or Fraction(info.duration_s or 0)
     start_s = at_s if at_s is not None else begins_s + (ends_s - begins_s) / 3
     part = replace(options, start_s=start_s, end_s=start_s + seconds)
+    if not holds_frame(source, part):  # a still part of a screen recording: begin with the frame that is shown there
+        start_s = max(Fraction(0), Fraction(around(source, start_s)[2]) - MILLISECOND)
+        part = replace(options, start_s=start_s, end_s=start_s + seconds)
     plans: list[VideoPlan] = []
     result = upscale_video(source, target, upscaler, encoding, part, progress=progress, planned=plans.append)
     frames = info.frame_count_estimate
     return Sample(result, part, frames, whole_bytes(plans[0], result, options, frames) if frames and plans else None)
+
+
+def holds_frame(source: Path, part: VideoOptions) -> bool:
+    """Return whether a frame begins in the selected range."""
+    try:
+        return next(open_source(source, part)[0].frames(), None) is not None
+    except MediaError:
+        return False
 
 
 @dataclass(frozen=True)

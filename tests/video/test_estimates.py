@@ -5,7 +5,7 @@ from fractions import Fraction
 
 import pytest
 
-from osediff_video import Progress, VideoOptions, upscale
+from osediff_video import Progress, VideoOptions, preview, upscale
 from osediff_video.options import parse_size
 from osediff_video.plain_resize import PlainResize
 from osediff_video.plan import output_size
@@ -57,3 +57,9 @@ def test_a_running_job_predicts_its_file_size_from_the_first_segment(tmp_path):
     result = upscale(source, tmp_path / "out.mkv", model=PlainResize(2), video=AS_IT_IS, progress=seen.append)
     assert seen[99].estimated_bytes is None and seen[0].startup_s == seen[0].elapsed_s == seen[-1].startup_s
     assert seen[100].estimated_bytes == pytest.approx(result.target.stat().st_size, rel=0.25)
+
+
+def test_a_sample_in_a_still_part_begins_with_the_frame_that_is_shown(tmp_path):
+    video = write_video(tmp_path / "screen.mkv", [0, 512, 1024, 12 * 12800, 12 * 12800 + 512])
+    made = preview(video, tmp_path, model=PlainResize(2), at_s=Fraction(5), seconds=1)
+    assert made.frames == 1
