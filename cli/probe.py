@@ -89,12 +89,12 @@ def probe(
     from osediff_video.plan import deciding_factor, plan_video
     from osediff_video.workflow.summary import summarize
 
+    choice = choose_model(model, device, precision, report=say, engine=engine, fast=images.fast)
     order = Order(source, target, images.scale, how, options, overwrite=True)  # which `upscale` has to be told
     plan = plan_video(order)
     pair = automatic_models(model, device)
     if pair and compact_suits(deciding_factor(plan), images, precision, engine):
-        model = pair[1]
-    choice = choose_model(model, device, precision, report=say, engine=engine, fast=images.fast)
+        choice = choose_model(pair[1], device, precision, engine=engine)
     if new_folder:
         plan = replace(plan, target=new_folder / target.name)
     elif target.exists():

@@ -125,7 +125,7 @@ def model_for(
 
 def otherwise(before: Mapping[str, str], upscaler: Upscaler, asked: Mapping[str, str]) -> dict[str, str]:
     """Return what `begun_otherwise` does. before: as `begun_with` returns it."""
-    if before.get("device") != upscaler.device.type:
+    if "device" not in before or before["device"] != upscaler.device.type:
         return {}
     now = computed_by(upscaler.identity)
     return {name: before[name] for name in now if asked[name] == "auto" and before.get(name, now[name]) != now[name]}

@@ -20,6 +20,10 @@ def test_every_option_of_image_reaches_the_library(monkeypatch):
 
             def need_latent(self, user):
                 calls["need_latent"] = user
+                return self
+
+            def for_factor(self, _):
+                return self
 
             def __call__(self, _, shape):
                 calls["size"] = shape

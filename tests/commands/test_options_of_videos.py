@@ -58,6 +58,7 @@ def test_every_shared_option_reaches_the_library(command, monkeypatch):
         if command == "probe":  # loads no model: of its options only the scale and which one decide the plan
             changes = {"run.scale" if key == f"{MODEL_CALL}.scale" else key: value for key, value in changes.items()}
             changes = {key: value for key, value in changes.items() if not key.startswith(MODEL_CALL)}
+            changes.pop("load.any_factor", None)
             if option == "--fast":  # which has an engine of its own, as it was measured
                 changes["load.fast"] = True
         changed = difference(before, after)

@@ -28,7 +28,7 @@ def write(folder, text):
 @pytest.mark.parametrize("name", preset_names())
 def test_each_preset_is_sound_and_explains_itself(name):
     preset = read_preset(name)
-    assert preset.summary and preset.model in ("lite", "lite-faithful")
+    assert preset.summary and preset.model in ("auto-crisp", "auto-faithful")
     assert (preset.image, preset.video, preset.encoding) != (UpscaleOptions(), VideoOptions(), Encoding())
     lines = preset_text(name).splitlines()
     for setting in set(preset.given) - {"crf"}:  # a reason stands above the setting, or above the one before it

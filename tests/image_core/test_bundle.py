@@ -102,7 +102,7 @@ def test_the_embedded_models_keep_their_promises(name):
     verify_bundle(bundle)
     assert bundle.config.name == name
     weights = *EMBEDDED.rglob("*"), small_faces.WEIGHTS, small_print.WEIGHTS, fusion_network.WEIGHTS
-    assert sum(path.stat().st_size for path in weights if path.is_file()) < 20e6
+    assert sum(path.stat().st_size for path in weights if path.is_file()) < 25e6
     card = bundle.config.card
     assert {"summary", "data", "recipe", "seed", "commit", "samples_seen", "measured", "limits"} <= card.keys()
     assert not card["recipe"]["data"]["folder"].startswith(("/", ".."))
@@ -126,7 +126,10 @@ def test_models_are_found_by_name_folder_and_auto(tiny_bundle, tmp_path, monkeyp
     if models_folder().is_relative_to(tmp_path):  # where the platform's convention follows XDG
         models_folder().mkdir(parents=True)
         shutil.copytree(tiny_bundle.path, models_folder() / "sd21")
-        assert set(installed()) == {"lite", "lite-faithful", "sd21"} and find_model("auto").path.name == "sd21"
+        assert (
+            set(installed()) == {"lite", "lite-faithful", "lite-x2", "lite-x2-faithful", "sd21"}
+            and find_model("auto").path.name == "sd21"
+        )
 
 
 def test_a_device_that_is_not_here_is_an_error():

@@ -52,7 +52,9 @@ def test_videos_that_decord_miscounts_are_read_with_pyav(shared):
     index = index_video(path)
     assert read_with_decord(index, 0, 3) is None
     through = np.stack([frame.image for frame in VideoSource(probe(path)).frames()])
-    assert np.array_equal(read_frames(path, 4, 3), through[4:7])
+    # training converts to RGB with swscale, whose chroma differs a little from the reader's
+    errors = [np.abs(through.astype(np.int16) - frame).mean((1, 2, 3)) for frame in read_frames(path, 4, 3)]
+    assert np.argmin(errors, 1).tolist() == [4, 5, 6] and np.min(errors, 1).max() < 1
 
 
 def test_a_phone_video_names_its_metadata_tracks_and_dynamic_hdr(shared, tmp_path):

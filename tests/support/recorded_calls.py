@@ -103,7 +103,7 @@ SHARED = {
     "--device": Row(["--device", "cuda:1"], {"load.device": "cuda:1"}),
     "--engine": Row(["--engine", "openvino"], {"load.engine": "openvino"}),
     "--precision": Row(["--precision", "bf16"], {"load.precision": "bf16"}),
-    "--size": Row(["--size", "300x100"], video("size", "300x100")),
+    "--size": Row(["--size", "300x100"], video("size", "300x100") | {"load.any_factor": True}),
     "--start": Row(["--start", "1:02.5"], video("start_s", Fraction(125, 2))),
     "--end": Row(["--end", "2:00"], video("end_s", Fraction(120))),
     "--fps": Row(["--fps", "30000/1001"], video("fps", Fraction(30000, 1001))),

@@ -22,9 +22,8 @@ def test_the_command_trains_exports_and_upscale_takes_it(images, tmp_path):
     used = CliRunner().invoke(cli, ["image", str(tmp_path / "in.png"), "--model", str(tmp_path / "model")])
     assert used.exit_code == 0, used.output
     assert Image.open(tmp_path / "in_x4.png").size == (96, 80)
-    assert "For tests." in used.output
     shown = CliRunner().invoke(cli, ["models", "show", str(tmp_path / "model")])
-    assert {"limits: Knows nothing.", "commit: 0123abc"} <= set(shown.output.splitlines())
+    assert {"summary: For tests.", "limits: Knows nothing.", "commit: 0123abc"} <= set(shown.output.splitlines())
     assert "  data:" in shown.output and "samples_seen: " in shown.output
     (tmp_path / "card.json").write_text("[]")
     refused = CliRunner().invoke(cli, ["train", *words, *exported])

@@ -5,7 +5,7 @@ import dataclasses
 import numpy as np
 import pytest
 import torch
-from PIL import Image
+from PIL import Image, ImageFont
 
 from image_core.compact.step import bicubic, warp
 from image_core.errors import RecipeError
@@ -14,12 +14,13 @@ from tests.support.tiny_compact import pan, random_network, write_clip
 from tests.support.train_recipes import ROOT
 from train.data.shots import compression, graphics
 from train.data.shots.pool import Shot, ShotPool
-from train.data.shots.samples import augmented, draw_times, tracked_crop
+from train.data.shots.samples import ShotSamples, augmented, draw_times, tracked_crop
 from train.export import export_run
 from train.loop import run
 from train.muon import orthogonalized
 from train.networks.on_kernel import on_kernel
 from train.settings.read import load_recipe
+from train.stage import build_stage
 from train.state import read_run
 
 RECIPE = ROOT / "train" / "recipes" / "lite-x2-faithful.toml"
@@ -62,6 +63,24 @@ def test_a_shot_depends_on_its_number_alone_and_held_out_sources_stay_out(small,
     for held_out, names in ((False, ["a.png", "kept.mkv"]), (True, ["b.png", "bee.mkv"])):
         sources = ShotPool(data, held_out).sources
         assert [path.name for path in (*sources.images, *sources.videos)] == names
+
+
+def test_count_seed_and_fonts_decide_the_shots(small, tmp_path):
+    def data(*overrides):
+        return load_recipe(RECIPE, (*small, f"data.shots.folder='{tmp_path}'", *overrides)).data
+
+    samples = ShotSamples(data("data.shots.count=1"), 0, 5)
+    assert len([samples[number] for number in range(5)]) > len(list(samples.pool.folder.iterdir())) == 1
+    assert not np.array_equal(ShotPool(data("data.shots.seed=1"))[0].high, samples.pool[0].high)
+    (font := tmp_path / "own.ttf").write_bytes(ImageFont.load_default(12).path.getvalue())
+    assert ShotPool(data(f"data.shots.fonts='{tmp_path}'")).fonts == [font]
+    assert font in {graphics.draw_font([font], 12, np.random.default_rng(seed)).path for seed in range(8)}
+
+
+def test_the_shape_is_the_recipes(small):
+    recipe = load_recipe(RECIPE, (*small, "compact.coarse_width=32", "compact.layers=2"))
+    weights = build_stage(recipe, torch.device("cpu")).modules["network"].parameters()
+    assert [len(weight) for weight in weights if weight.ndim == 4] == [16, 16, 32, 32, 64, 16, 32]
 
 
 @pytest.mark.parametrize("seed", range(8))

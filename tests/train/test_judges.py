@@ -5,7 +5,6 @@ import torch
 from torch.nn import functional as F
 
 from tests.support.train_recipes import tiny
-from train import generator_stage
 from train import stage as stages
 from train.batch import Batch
 from train.item_random import ItemRandom
@@ -15,6 +14,7 @@ from train.losses.spared import relative_errors
 from train.schedule import alpha_bars
 from train.settings.losses import LossConfig
 from train.stage import build_stage
+from train.stages import generator as generator_stage
 
 CPU = torch.device("cpu")
 

@@ -14,6 +14,7 @@ import numpy as np
 import pytest
 import torch
 
+from image_core.compact.shape import CompactShape
 from tests.support.media_files import write_video
 from tests.support.train_recipes import tiny, tiny_sd21, write_images
 from tests.support.training_runs import learnt, learnt_parts, quiet, same
@@ -75,6 +76,7 @@ LEARNT = {
     "loop.ema": ((), "loop.ema=0.9"),
     "loop.precision": ((), "loop.precision=bf16"),
     "loop.seed": ((), "loop.seed=1"),
+    "loop.optimizer": ((), "loop.optimizer=muon"),
 }  # fmt: skip
 
 ELSEWHERE = {
@@ -101,6 +103,10 @@ ELSEWHERE = {
     "data.pool.folder": "test_a_pool_is_the_same_on_every_run_and_an_interrupted_one_is_completed",
     "data.pool.shards": "test_more_shards_take_part_as_a_run_goes_on",
     "data.pool.growth": "test_more_shards_take_part_as_a_run_goes_on",
+    **{f"compact.{name}": "test_the_shape_is_the_recipes" for name in vars(CompactShape())},
+    **{f"data.shots.{name}": "test_count_seed_and_fonts_decide_the_shots" for name in ("count", "seed", "fonts")},
+    "data.shots.folder": "test_a_shot_depends_on_its_number_alone_and_held_out_sources_stay_out",
+    "data.shots.holdout": "test_a_shot_depends_on_its_number_alone_and_held_out_sources_stay_out",
 }  # fmt: skip
 """Fields that decide no weight, or need more than a run of the smallest lite model: the test that would notice."""
 
