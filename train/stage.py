@@ -55,7 +55,8 @@ def build_stage(recipe: Recipe, device: torch.device) -> Stage:
     Raises CheckpointError for unusable weights, RecipeError for unusable images or runs, before any work is done.
     """
     if recipe.model == "compact":
-        return CompactStage(recipe, device, load_perceptual(recipe.loss).to(device) if recipe.loss.lpips else None)
+        lpips = load_perceptual(recipe.loss) if recipe.loss.lpips else None
+        return CompactStage(recipe, device, lpips and lpips.to(device, memory_format=torch.channels_last))  # type: ignore[call-overload]
     if recipe.model == "sd21":
         return GeneratorStage(recipe, _sd21_parts(recipe, device))
     if recipe.stage == "prior":

@@ -24,7 +24,7 @@ from train.validation import SHOWN, Validation
 ERROR_FLOOR = 2.0
 """Squared code values that are added to an error before its logarithm, so that flat crops do not prevail."""
 
-CHROMA_WEIGHT, MARGIN_PX = 0.25, 2
+CHROMA_WEIGHT = 0.5
 
 
 class Unrolled(nn.Module):
@@ -116,8 +116,7 @@ def as_image(luma: Tensor) -> Tensor:
 
 
 def log_power(errors: Tensor) -> Tensor:
-    inner = errors[..., MARGIN_PX:-MARGIN_PX, MARGIN_PX:-MARGIN_PX]
-    return (inner.square().flatten(1).mean(1) + ERROR_FLOOR).log().mean()
+    return (errors.square().flatten(1).mean(1) + ERROR_FLOOR).log().mean()
 
 
 def gain_db(output: Tensor, baseline: Tensor, truth: Tensor) -> float:

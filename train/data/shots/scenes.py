@@ -79,7 +79,7 @@ def with_events(frames: Frames, fonts: Sequence[Path], rng: Generator) -> Frames
         frames[:, :bar] = frames[:, -bar:] = BLACK
     if rng.random() < 0.12:
         layer = subtitle(HEIGHT, WIDTH, fonts, rng)
-        text, cover = to_yuv(layer[..., :3].copy()), layer[..., 3].astype(np.float32) / 255
+        text, cover = to_yuv(layer[..., :3].copy()), np.divide(layer[..., 3], 255, dtype=np.float32)
         for number in range(max(0, int(rng.integers(-FRAMES, FRAMES))), FRAMES):
             frames[number] = mixed(frames[number], text, cover)
     if rng.random() < 0.05:
