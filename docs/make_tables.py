@@ -71,6 +71,32 @@ def headline() -> str:
     return table(["", *(METHODS[one] for one in shown)], body)
 
 
+def small_factors() -> str:
+    """Gains over Lanczos at factors up to 3, by case and method."""
+    body = [
+        [
+            row["case"], method_title(row["method"]), f"{row['psnr_db']:+.2f}", f"{row['chroma_db']:+.2f}",
+            f"{row['lpips_percent']:+.0f} %", f"{row['vmaf']:+.1f}", f"{row['flicker']:.2f}",
+            f"{min(row['psnr_db_by_clip'].values()):+.2f}",
+        ]
+        for row in rows("small_factors")
+    ]  # fmt: skip
+    return table(["source", "method", "luma, dB", "chroma, dB", "LPIPS", "VMAF", "flicker", "worst clip, dB"], body, 2)
+
+
+def x2_headline() -> str:
+    """The most usual of those cases."""
+    found = [row for row in rows("small_factors") if row["case"] == "x2 H.264 CRF 23" and ":" not in row["method"]]
+    scores = {"PSNR": "{psnr_db:+.1f} dB", "LPIPS": "{lpips_percent:+.0f} %", "VMAF": "{vmaf:+.1f}"}
+    body = [[method_title(row["method"]), *(form.format(**row) for form in scores.values())] for row in found]
+    return table(["x2 from H.264 CRF 23, against Lanczos", *scores], body)
+
+
+def method_title(name: str) -> str:
+    peers = {"span": "2xLiveActionV1_SPAN", "animevideov3": "realesr-animevideov3"}
+    return peers.get(name, f"`{name.replace(':', ' --temporal ')}`")
+
+
 def distances() -> str:
     """Learned distance and PSNR by set and method."""
     body = []
@@ -161,6 +187,8 @@ def farm() -> str:
 
 
 TABLES = {
+    "small_factors": small_factors,
+    "x2_headline": x2_headline,
     "neighbours": neighbours,
     "headline": headline,
     "distances": distances,

@@ -107,7 +107,7 @@ def test_the_fastest_that_is_exact_is_written_for_later_runs(monkeypatch):
     said = []
     assert tune.tune(report=said.append)["tried_fps"] == {"torch 1": 3.0, "torch 2": 5.0}
     assert read_tuned() == Tuned("torch", 2) != read_tuned(fast=True) and any(
-        "2 levels" in sentence for sentence in said
+        "2 code values" in sentence for sentence in said
     )
 
 

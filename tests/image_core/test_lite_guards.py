@@ -105,14 +105,13 @@ def test_flat_colours_stay_flat(model, colour):
     assert difference.max() <= 8
 
 
-def test_noise_is_not_amplified(model, request):
+def test_noise_is_not_amplified(model):
     rng = np.random.default_rng(0)
     weak = np.clip(np.rint(128 + rng.normal(0, 8, (64, 64, 3))), 0, 255).astype(np.uint8)
     wild = rng.integers(0, 256, (64, 64, 3), dtype=np.uint8)
-    keeps_grain = "x2" in request.node.name  # at the source's strength, of which bicubic loses a fifth
     for low, most in ((weak, 1), (wild, 1.25)):
         result = model(low)
-        assert result.std() < (low.std() if keeps_grain else most * plain(low).std())
+        assert result.std() < most * plain(low).std()
         assert np.abs(result.mean((0, 1)) - plain(low).mean((0, 1))).max() < 6
         assert grid(luma(result)) < grid(luma(plain(low)))
 

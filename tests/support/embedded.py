@@ -6,12 +6,13 @@ import cv2
 import torch
 
 from image_core.images import ImageArray, enlarge
-from image_core.models.catalogue import EMBEDDED, find_model
+from image_core.models.catalogue import find_model
 from image_core.models.load import load_upscaler
 from image_core.options import UpscaleOptions
 
 SCALE = 4
-MODELS = sorted(path.name for path in EMBEDDED.iterdir() if path.is_dir())
+MODELS = ["lite", "lite-faithful"]
+"""Those for x4; tests/video/test_lite_x2.py has the others."""
 
 
 def embedded(name: str) -> Callable[[ImageArray], ImageArray]:
