@@ -27,7 +27,7 @@ def doctor() -> None:
     from image_core.bundle import read_bundle, verify_bundle
     from image_core.device.choice import may_have_gpu, processor_features
     from image_core.device.free_memory import free_ram
-    from image_core.device.tuned import cores
+    from image_core.device.processor import cores
     from image_core.device.vulkan.cards import find_card, free_on_card
     from image_core.errors import OseDiffError
     from image_core.models.catalogue import installed

@@ -26,6 +26,8 @@ from osediff_video.pipeline import Numbered, Pipeline
 from osediff_video.plan import VideoPlan
 from osediff_video.restorers.choice import restorer_for
 from osediff_video.restorers.framewise import FramewiseRestorer
+from osediff_video.restorers.live import LiveWork
+from osediff_video.restorers.live_recurrent import LiveRecurrentRestorer
 from osediff_video.restorers.pace import InTime
 from osediff_video.shots.scenes import Scenes
 from osediff_video.sources.bookmarks import Bookmarks
@@ -240,7 +242,9 @@ def make_segments(plan: VideoPlan, upscaler: Upscaler, job: Job, report: Callabl
 def pipe_through(plan: VideoPlan, upscaler: Upscaler, progress: Callable[[Progress], None]) -> Result:
     """Write straight to standard output: nothing to resume, nothing to verify."""
     pipeline = pipeline_for(plan, upscaler)
-    live = pipeline.restorer.live if isinstance(pipeline.restorer, FramewiseRestorer) else None
+    restorer = pipeline.restorer
+    live: LiveRecurrentRestorer | LiveWork | None = restorer if isinstance(restorer, LiveRecurrentRestorer) else None
+    live = restorer.live if isinstance(restorer, FramewiseRestorer) else live
     if live is not None:
         pipeline = replace(pipeline, on_decoded=lambda frames: live.clock.arriving(frames, plan.info.time_base))
     started, results = time.monotonic(), pipeline.frames()

@@ -1,18 +1,20 @@
 """Run the compact network on single RGB images."""
 
+from collections.abc import Callable
+
 import torch
 from torch import Tensor
 from torch.nn import functional as F
 
-from image_core.compact.step import Double, bicubic
+from image_core.compact.step import bicubic
 
 TO_YUV = ((46.559, 156.629, 15.812), (-25.664, -86.336, 112.0), (112.0, -101.73, -10.27))
 BLACK = (16.0, 128.0, 128.0)
 """From RGB in [0, 1] to 8-bit BT.709 of limited range, as most of the training data is."""
 
 
-def double_rgb(double: Double, image: Tensor) -> Tensor:
-    """Double (B, 3, H, W) in [0, 1], of any size.
+def double_rgb(double: Callable[[Tensor, Tensor], Tensor], image: Tensor) -> Tensor:
+    """Double (B, 3, H, W) in [0, 1], of any size. double: returns the doubled luma of luma and chroma.
 
     The network restores luma. Chroma is bicubic: the network reads 4:2:0, which has less of it than the image.
     """
@@ -20,5 +22,5 @@ def double_rgb(double: Double, image: Tensor) -> Tensor:
     padded = F.pad(image, (0, 3, 0, 3), mode="replicate")[..., : (height + 3) // 4 * 4, : (width + 3) // 4 * 4]
     planes = F.conv2d(padded, image.new_tensor(TO_YUV)[..., None, None], image.new_tensor(BLACK))
     luma = planes[:, :1]
-    detail = double(luma, F.avg_pool2d(planes[:, 1:], 2), None, None)[0] - bicubic(luma)
+    detail = double(luma, F.avg_pool2d(planes[:, 1:], 2)) - bicubic(luma)
     return torch.clamp(bicubic(padded) + detail / sum(TO_YUV[0]), 0, 1)[..., : 2 * height, : 2 * width]

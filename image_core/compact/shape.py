@@ -19,6 +19,22 @@ class CompactShape:
     coarse_layers: int = 4
 
     @property
+    def weights(self) -> dict[str, tuple[int, int, int, int]]:
+        """Return the shape of each convolution's weights by its name in `CompactNetwork`, in the order of use."""
+        fine, coarse = self.width, self.coarse_width
+        body = [{"conv": (fine, fine, 3, 3)}] * self.layers
+        if self.coarse_layers:
+            layers = {f"layers.{number}.conv": (coarse, coarse, 3, 3) for number in range(self.coarse_layers)}
+            body.insert(self.layers // 2, {"down": (coarse, 4 * fine, 1, 1), **layers, "up": (4 * fine, coarse, 1, 1)})
+        inner = {f"{number}.{name}": shape for number, part in enumerate(body, 1) for name, shape in part.items()}
+        return {"0": (fine, FEATURES, 3, 3), **inner, str(len(body) + 1): (FEATURES, fine, 3, 3)}
+
+    @property
+    def reach(self) -> int:
+        """Return how many cells away an input can change an output, rounded up to an even number."""
+        return (self.layers + 2 * self.coarse_layers + 4) // 2 * 2
+
+    @property
     def multiply_adds(self) -> float:
         """Return the multiply-adds of all convolutions for one source pixel."""
         fine = 9 * self.width * (2 * FEATURES + self.layers * self.width)

@@ -15,8 +15,6 @@ LUMA_GAIN, CHROMA_GAIN = 8, 4
 """Code values for one unit of the network's output."""
 
 Network = Callable[[Tensor], Tensor]
-Double = Callable[[Tensor, Tensor, Tensor | None, Tensor | None], tuple[Tensor, Tensor]]
-"""`double` with its network."""
 
 
 def double(
@@ -78,9 +76,9 @@ def bicubic(planes: Tensor) -> Tensor:
 
 
 def warp(plane: Tensor, flow: Tensor) -> Tensor:
-    """Sample a plane, (B, 1, H, W), bicubically along a flow, (B, 2, h, w), that is given on a coarser grid."""
+    """Sample a plane, (B, 1, H, W), bicubically along a flow, (B, 2, h, w), with one vector for each cell."""
     height, width = plane.shape[2:]
-    right, down = F.interpolate(flow, (height, width), mode="bilinear").unbind(1)
+    right, down = F.interpolate(flow, (height, width), mode="nearest-exact").unbind(1)
     columns, rows = (torch.arange(size, device=plane.device) + 0.5 for size in (width, height))
     places = columns / width + right / flow.shape[3], rows[:, None] / height + down / flow.shape[2]
     return F.grid_sample(plane, 2 * torch.stack(places, -1) - 1, "bicubic", "border", align_corners=False)

@@ -1,5 +1,6 @@
 """Say what the processor can do."""
 
+import os
 import re
 from pathlib import Path
 
@@ -28,3 +29,14 @@ def denied_vectors() -> tuple[str, ...]:
     except ImportError:
         return ()
     return tuple(flag for flag, name in VECTORS.items() if not able.get(name, True))
+
+
+def cores() -> int:
+    """Return how many cores this process may use."""
+    return len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
+
+
+def default_threads() -> int:
+    """Return how many threads share a frame: one for each core, unless OMP_NUM_THREADS says fewer, as for torch."""
+    wanted = os.environ.get("OMP_NUM_THREADS", "")
+    return min(cores(), int(wanted) or cores()) if wanted.isdecimal() else cores()

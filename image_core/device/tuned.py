@@ -3,7 +3,6 @@
 No choice changes a result by more than one level of 255: workers change no bit, engines round apart.
 """
 
-import os
 import platform
 from contextlib import suppress
 from dataclasses import asdict, dataclass
@@ -13,6 +12,7 @@ from pathlib import Path
 import platformdirs
 
 from image_core.device.kernel.choice import find_kernel
+from image_core.device.processor import cores
 from image_core.options import ENGINES, Engine
 from image_core.storage.sealed import read_sealed, write_sealed
 
@@ -47,11 +47,6 @@ def processor() -> str:
             if line.startswith("model name"):
                 return line.partition(":")[2].strip()
     return platform.processor() or platform.machine()
-
-
-def cores() -> int:
-    """Return how many cores this process may use."""
-    return len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
 
 
 def read_tuned(fast: bool = False) -> Tuned | None:

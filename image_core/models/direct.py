@@ -18,7 +18,7 @@ from image_core.bundle import Bundle
 from image_core.color import ColorStats, fix_colors
 from image_core.device.attempts import Attempts
 from image_core.device.bicubic import enlarged
-from image_core.device.kernel.engine import replace_layers, version_of
+from image_core.device.kernel.engine import replace_layers
 from image_core.device.kernel.usable import usable_library
 from image_core.device.memory import SMALLEST_TILE_PX, Planner, Size, Workload
 from image_core.device.precision import check_result
@@ -45,7 +45,12 @@ class OwnPixels(Planner):
     """Plan by the pixels that the network makes: they may be many more than those of the output.
 
     So there are tiles always, and an image that fits in memory is one of them.
+    one_at_a_time: all cores share one image, so that their number does not decide the tiles.
     """
+
+    def __init__(self, device: torch.device, bytes_per_pixel: int, one_at_a_time: bool = False) -> None:
+        super().__init__(device, bytes_per_pixel)
+        self.one_at_a_time = one_at_a_time
 
     def plan(
         self,
@@ -59,7 +64,7 @@ class OwnPixels(Planner):
         load = super().plan(size, options, passes, report, workers)
         if load.tile_px is not None:
             return load
-        at_once = THREADS.cores() if self.device.type == "cpu" else 1
+        at_once = THREADS.cores() if self.device.type == "cpu" and not self.one_at_a_time else 1
         side = int((self.room_bytes / self.bytes_per_pixel / at_once) ** 0.5) // LATENT_PX * LATENT_PX
         return replace(load, tile_px=max(SMALLEST_TILE_PX, side))
 
@@ -218,6 +223,6 @@ def _with_kernel(
     # an architecture may reach into its layers for their weights
     with suppress(AttributeError, RuntimeError, TypeError):
         if torch.allclose(network(image), expected, atol=PROBE_TOLERANCE):
-            return network, version_of(library)
+            return network, library.version
     report(f"{bundle.config.name} is written so that the kernel cannot stand for its layers: torch computes")
     return read_network(bundle.path / next(iter(bundle.config.files))), Upscaler.kernel

@@ -4,7 +4,6 @@ One input and one output, (1, 3, H, W) of RGB from 0 to 1, as those programs exp
 """
 
 import warnings
-from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -75,7 +74,7 @@ class Compact(nn.Module):
         self.network = network
 
     def forward(self, image: Tensor) -> Tensor:
-        return double_rgb(partial(double, self.network), image)
+        return double_rgb(lambda luma, chroma: double(self.network, luma, chroma)[0], image)
 
 
 def read_plain(bundle: Bundle) -> nn.Module:

@@ -6,7 +6,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from image_core.device.installation import import_complaint
-from image_core.device.tuned import cores
+from image_core.device.processor import cores
 from image_core.errors import OseDiffError, OutputError
 from osediff_video.farm.driver import Driver, Tell
 from osediff_video.farm.film import plan_film

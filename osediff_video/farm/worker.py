@@ -114,6 +114,7 @@ class Worker:
         """
         if self.choice.cores:
             torch.set_num_threads(self.choice.cores)
+            os.environ["OMP_NUM_THREADS"] = str(self.choice.cores)  # for the kernel
         if bundle is not None:
             folder = self.shelf.folder_of(bundle)
             self.model = str(folder if "bundle.json" in bundle else folder / next(iter(bundle)))

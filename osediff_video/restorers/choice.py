@@ -6,6 +6,7 @@ from osediff_video.job.folder import Job
 from osediff_video.plan import VideoPlan
 from osediff_video.restorers import Restorer
 from osediff_video.restorers.framewise import FramewiseRestorer
+from osediff_video.restorers.live_recurrent import LiveRecurrentRestorer
 from osediff_video.restorers.recurrent import RecurrentRestorer
 from osediff_video.shots.scenes import Scenes
 
@@ -13,7 +14,7 @@ from osediff_video.shots.scenes import Scenes
 def restorer_for(plan: VideoPlan, upscaler: Upscaler, scenes: Scenes, job: Job | None = None) -> Restorer:
     """Return what runs `upscaler` on the planned video. Raises MediaError or CheckpointError for unusable options."""
     options = plan.options
-    single_frames = options.realtime or (options.fuse is False and options.temporal != "off")
+    single_frames = options.fuse is False and options.temporal != "off"
     if isinstance(upscaler, CompactUpscaler) and not single_frames:
-        return RecurrentRestorer(plan, upscaler, scenes)
+        return (LiveRecurrentRestorer if options.realtime else RecurrentRestorer)(plan, upscaler, scenes)
     return FramewiseRestorer(plan, upscaler, scenes, job)

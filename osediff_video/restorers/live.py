@@ -120,8 +120,7 @@ class LiveWork:
 
     def report(self) -> InTime:
         """Return what was done."""
-        made = self.pace.made
-        return InTime(made[ASKED], made[FAST], made[RESIZED], self.pace.changes, self.clock.latest_s)
+        return self.pace.report(self.clock)
 
 
 def faster(upscaler: Upscaler) -> Upscaler | None:

@@ -128,6 +128,9 @@ class Pace:
                 self.costs[other] *= FORGETTING if other < way else 1
         return way
 
+    def report(self, clock: Clock) -> InTime:
+        return InTime(self.made[ASKED], self.made[FAST], self.made[RESIZED], self.changes, clock.latest_s)
+
     def fits(self, way: int, left_s: float, waiting: int) -> bool:
         """Tell whether a frame would be ready in time; a plain resize always is as good as any other."""
         return way == RESIZED or (waiting < self.room and self.costs[way] * self.turns(waiting) <= left_s)

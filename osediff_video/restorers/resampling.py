@@ -2,11 +2,15 @@
 
 import math
 from collections.abc import Sequence
+from functools import lru_cache
 from typing import Any, NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
-from PIL import Image
+
+from image_core.device.kernel.resampling import Filter, filtered
+
+LOBES = 3
 
 
 class Axis(NamedTuple):
@@ -35,22 +39,23 @@ def layout(
     return rows, columns
 
 
-def resampled(plane: NDArray[Any], source: Layout, target: Layout) -> NDArray[np.float32]:
-    """Return a plane on another grid. Past its edges it repeats; where the grids coincide nothing is filtered."""
-    spans = []
-    for axis, (old, new) in enumerate(zip(source, target, strict=True)):
-        begin = round((new.edge - old.edge) / old.pitch, 6)
-        end = round(begin + new.samples * new.pitch / old.pitch, 6)
-        before, after = max(0, math.ceil(-begin)), max(0, math.ceil(end) - old.samples)
-        if before or after:
-            plane = np.pad(plane, [(before, after) if other == axis else (0, 0) for other in (0, 1)], "edge")
-        if begin.is_integer() and end - begin == new.samples:
-            plane = plane[(slice(None),) * axis + (slice(int(begin) + before, int(end) + before),)]
-            spans.append((0.0, float(new.samples)))
-        else:
-            spans.append((begin + before, end + before))
-    (top, bottom), (left, right) = spans
-    shape, values = (target[0].samples, target[1].samples), np.ascontiguousarray(plane, np.float32)
-    if (top, left, bottom, right) == (0, 0, *shape) and values.shape == shape:
-        return values
-    return np.array(Image.fromarray(values).resize(shape[::-1], Image.Resampling.LANCZOS, (left, top, right, bottom)))
+def resampled(
+    plane: NDArray[Any], source: Layout, target: Layout, gain: float = 1.0, bit_depth: int | None = None
+) -> NDArray[Any]:
+    """Return a plane on another grid, times `gain`: float32, or rounded to a bit depth. Past its edges it repeats."""
+    down, across = map(lanczos_filter, source, target)
+    return filtered(plane, down, across, gain, bit_depth)
+
+
+@lru_cache(64)
+def lanczos_filter(old: Axis, new: Axis) -> Filter:
+    """Return the weights from one grid to another; where the two coincide nothing is filtered."""
+    step = round(new.pitch / old.pitch, 9)
+    centres = round((new.edge - old.edge) / old.pitch + step / 2 - 0.5, 6) + step * np.arange(new.samples)
+    if step == 1 and centres[0].is_integer():
+        return Filter(centres.astype(np.int32), np.ones((new.samples, 1), np.float32), is_shift=True)
+    width = max(1.0, step)
+    starts, taps = np.floor(centres - LOBES * width) + 1, math.ceil(2 * LOBES * width)
+    distances = ((starts - centres)[:, None] + np.arange(taps if step == 1 else taps + -taps % 4)) / width
+    weights = np.sinc(distances) * np.sinc(distances / LOBES) * (np.abs(distances) < LOBES)
+    return Filter(starts.astype(np.int32), (weights / weights.sum(1, keepdims=True)).astype(np.float32), step == 1)

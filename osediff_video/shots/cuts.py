@@ -5,6 +5,7 @@ from collections import deque
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from fractions import Fraction
+from itertools import chain, islice
 from pathlib import Path
 
 import cv2
@@ -14,7 +15,7 @@ from image_core.errors import MediaError
 from image_core.images import to_eight_bit
 from image_core.storage.text import read_text
 from osediff_video.options import parse_time
-from osediff_video.types import Frame, ImageArray, VideoInfo
+from osediff_video.types import Frame, VideoInfo
 
 LOOKAHEAD = 2
 """A frame is judged against so many on either side."""
@@ -32,28 +33,37 @@ def mark_cuts(frames: Iterable[Frame]) -> Iterator[Frame]:
     motion nor a flash of one frame is a cut. A frame's judgement depends on its neighbours alone, so reading may begin
     anywhere.
     """
+    frames, first = iter(frames), []
+    for frame in islice(frames, LOOKAHEAD):  # too early to be judged, so they need not wait for the slow import
+        yield replace(frame, cut=not first)
+        first.append(frame)
+
     from scenedetect import FrameTimecode
     from scenedetect.detectors import AdaptiveDetector
 
     detector = AdaptiveDetector(min_scene_len=0, window_width=LOOKAHEAD)
     held: deque[tuple[int, Frame]] = deque()
-    for number, frame in enumerate(frames):
-        held.append((number, frame))
-        cuts = {cut.frame_num for cut in detector.process_frame(FrameTimecode(number, 25.0), thumbnail(frame.image))}
+    for number, frame in enumerate(chain(first, frames)):
+        cuts = {cut.frame_num for cut in detector.process_frame(FrameTimecode(number, 25.0), thumbnail(frame))}
         if number >= LOOKAHEAD:
+            held.append((number, frame))
+        if len(held) > LOOKAHEAD:
             judged, oldest = held.popleft()
-            yield replace(oldest, cut=judged in cuts or judged == 0)
-    for number, frame in held:
-        yield replace(frame, cut=number == 0)
+            yield replace(oldest, cut=judged in cuts)
+    for _, frame in held:
+        yield replace(frame, cut=False)
 
 
-def thumbnail(image: ImageArray) -> np.ndarray:
-    """Return the image as (h, w, 3) BGR uint8 with no side over 256."""
-    image = to_eight_bit(image)
-    factor = min(1.0, SMALL_PX / max(image.shape[:2]))
-    if factor < 1:
-        size = (max(1, round(image.shape[1] * factor)), max(1, round(image.shape[0] * factor)))
-        image = cv2.resize(image, size, interpolation=cv2.INTER_AREA)
+def thumbnail(frame: Frame) -> np.ndarray:
+    """Return the frame as (h, w, 3) BGR uint8 with no side over 256. Planes are reduced before they are converted."""
+    height, width = (frame.planes.y if frame.planes else frame.image).shape[:2]
+    factor = min(1.0, SMALL_PX / max(height, width))
+    size = max(1, round(width * factor)), max(1, round(height * factor))
+    if (planes := frame.planes) is None or factor > 0.5:
+        image = cv2.resize(to_eight_bit(frame.image), size, interpolation=cv2.INTER_AREA)
+    else:
+        y, u, v = (cv2.resize(plane, size, interpolation=cv2.INTER_AREA) for plane in (planes.y, planes.u, planes.v))
+        image = to_eight_bit(replace(planes, y=y, u=u, v=v, subsampling=(1, 1), siting=(0.0, 0.0)).rgb)
     return np.ascontiguousarray(image[..., ::-1])
 
 

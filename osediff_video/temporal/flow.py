@@ -11,7 +11,7 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
-from image_core.device.tuned import cores
+from image_core.device.processor import cores
 from image_core.images import to_eight_bit
 from osediff_video.types import ImageArray
 

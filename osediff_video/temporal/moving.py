@@ -7,7 +7,6 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
-from image_core.device.kernel.engine import version_of
 from image_core.device.kernel.usable import kernel
 from osediff_video.temporal.flow import Motion, in_pixels, warp_rows
 
@@ -46,4 +45,4 @@ class Course:
 def way() -> str:
     """Return what decides how a mixture rounds."""
     library = kernel()
-    return "opencv" if library is None else version_of(library)
+    return "opencv" if library is None else library.version

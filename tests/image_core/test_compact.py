@@ -10,11 +10,14 @@ from torch.utils.flop_counter import FlopCounterMode
 
 from image_core.bundle import read_bundle, write_config
 from image_core.compact import step
+from image_core.compact.doubler import FrameInput, Neighbour
 from image_core.compact.network import CompactNetwork
+from image_core.compact.on_torch import TorchDoubler
 from image_core.compact.shape import CompactShape
+from image_core.compact.weights import CompactWeights
+from image_core.device.kernel.binding import Binding
 from image_core.device.kernel.compact import KernelDoubler
-from image_core.device.kernel.usable import usable_library
-from image_core.device.memory import Workload
+from image_core.device.kernel.usable import usable, usable_library
 from image_core.device.vulkan.cards import find_card
 from image_core.errors import CheckpointError
 from image_core.models.by_name import load_upscaler
@@ -22,7 +25,7 @@ from image_core.models.catalogue import find_model
 from image_core.models.compact import read_compact
 from image_core.models.mixing import mix_models
 from image_core.options import UpscaleOptions
-from tests.support.tiny_compact import pan, random_network, write_model
+from tests.support.tiny_compact import TINY, pan, random_network, write_model
 
 
 def planes(height=28, width=44):
@@ -37,23 +40,32 @@ def model(tmp_path_factory):
     return write_model(tmp_path_factory.mktemp("compact"))
 
 
+def frame_input(height, width, neighbours=True):
+    luma, chroma, previous, following = (plane.squeeze(0).squeeze(0).numpy() for plane in planes(height, width))
+    flows = np.random.default_rng(0).normal(0, 2, (2, 2, height // 2, width // 2)).astype(np.float32)
+    flows[:, :, 0, 0] = 1e6
+    beside = map(Neighbour, (previous, following), flows) if neighbours else (None, None)
+    return FrameInput(luma, chroma, *beside, steadier=0.4)
+
+
 @pytest.mark.parametrize("neighbours", [True, False])
 @pytest.mark.parametrize("size", [(4, 4), (28, 44)])
-def test_the_kernel_computes_what_torch_does_on_any_number_of_threads(neighbours, size):
-    network, library = random_network(), usable_library(pytest.fail)
-    doubler, given = KernelDoubler(network, library), planes(*size)
-    given = [*given, 0.4] if neighbours else [*given[:2], None, None, 0.4]
+@pytest.mark.parametrize("shape", [TINY, CompactShape(48, 1, 96, 2), CompactShape(32, 1, 16, 0)], ids=str)
+def test_the_kernel_computes_what_torch_does_on_any_number_of_threads(neighbours, size, shape):
+    network, binding, frame = random_network(shape=shape), usable(Binding, pytest.fail), frame_input(*size, neighbours)
+    doubler = KernelDoubler(CompactWeights(shape, {k: v.numpy() for k, v in network.state_dict().items()}), binding)
     results = []
-    for library.threads in (lambda: 1, lambda: 3):
-        results.append(doubler.double(doubler.network, *given))
-    for expected, one, three in zip(step.double(network, *given), *results, strict=True):
-        assert torch.equal(one, three) and (one - expected).abs().max() < 1e-3
+    for binding.threads in (lambda: 1, lambda: 3):
+        results.append(doubler(frame))
+    for expected, one, three in zip(TorchDoubler(network)(frame), *results, strict=True):
+        assert np.array_equal(one, three) and np.abs(one - expected).max() < 2e-3
 
 
 def test_the_kernel_warps_as_torch_does_and_along_the_flow():
     plane, library = planes()[2], usable_library(pytest.fail)
     flow = 3 * torch.randn(1, 2, 14, 22, generator=torch.Generator().manual_seed(0))
     assert (library.warp(plane, flow) - step.warp(plane, flow)).abs().max() < 0.01
+    assert (library.warp(planes()[0], flow) - step.warp(planes()[0], flow)).abs().max() < 0.01
     right = torch.tensor([1.0, 0.0]).view(1, 2, 1, 1).expand_as(flow)
     assert torch.allclose(library.warp(plane, right)[..., :-4], plane[..., 4:], atol=1e-3)
 
@@ -84,11 +96,10 @@ def test_engines_give_the_images_of_torch(model, engine, size):
     assert len(said) == 1, "the backend was not given up"
 
 
-def test_tiles_leave_no_seam(model):
-    upscaler, given = load_upscaler(model), planes(96, 160)
-    with torch.inference_mode():
-        whole, tiled = (upscaler.double(*given, Workload(1, tile_px))[0] for tile_px in (4096, 128))
-    assert (whole - tiled).abs().max() < 0.01
+@pytest.mark.parametrize("engine", ["kernel", "torch"])
+def test_tiles_leave_no_seam(model, engine):
+    doubler, frame = load_upscaler(model, engine=engine).descriptor.doubler, frame_input(96, 160)
+    assert np.abs(doubler(frame)[0] - doubler(frame, 128)[0]).max() < 1e-3
 
 
 def test_what_the_network_does_not_have_is_refused(model):

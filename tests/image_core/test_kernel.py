@@ -217,7 +217,7 @@ def test_a_library_that_cannot_be_used_is_said_and_torch_goes_on(generators, tmp
 
 
 def test_a_library_that_computes_wrong_is_not_used(generators, monkeypatch):
-    monkeypatch.setattr(Library, "convolve", lambda *arguments: arguments[-1].zero_())
+    monkeypatch.setattr(Library, "convolve_array", lambda *_, **__: None)
     said = []
     assert engine.with_kernel(generators[0], said.append)[0] is generators[0]
     assert "wrong" in said[0]

@@ -12,9 +12,9 @@ from image_core.models.compact import write_compact
 TINY = CompactShape(width=16, layers=2, coarse_width=16, coarse_layers=1)
 
 
-def random_network(std=0.02):
+def random_network(std=0.02, shape=TINY):
     torch.manual_seed(0)
-    network = CompactNetwork(TINY).requires_grad_(False)
+    network = CompactNetwork(shape).requires_grad_(False)
     for parameter in network.parameters():
         parameter.normal_(std=std)
     return network

@@ -9,11 +9,12 @@ from torch import Tensor, nn
 from torch.nn import functional as F
 
 from image_core.compact.step import warp
-from image_core.device.kernel.layers import ALL_TO_PRODUCTS, fits, packed, pixel_by_pixel
+from image_core.device.kernel.binding import ALL_TO_PRODUCTS
+from image_core.device.kernel.layers import fits, pixel_by_pixel
 from image_core.device.kernel.library import Library, new_image
 from image_core.device.kernel.usable import kernel
 
-TO_PRODUCTS = ALL_TO_PRODUCTS.float()
+TO_PRODUCTS = torch.from_numpy(ALL_TO_PRODUCTS).float()
 
 
 def on_kernel(network: nn.Module) -> Callable[[Tensor, Tensor], Tensor]:
@@ -42,7 +43,7 @@ class KernelForward:
         return Convolve.apply(self, pixel_by_pixel(image.float()), weight, self.layer.bias)
 
     def transformed(self, weight: Tensor) -> Tensor:
-        return TO_PRODUCTS @ packed(weight, self.library.panel).flatten(1)
+        return TO_PRODUCTS @ torch.from_numpy(self.library.packed(weight.numpy())).flatten(1)
 
     def convolve(self, image: Tensor, weights: Tensor, bias: Tensor) -> Tensor:
         output = new_image(len(image), len(bias), *image.shape[2:])

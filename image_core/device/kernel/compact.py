@@ -1,93 +1,92 @@
 """Compute the compact network, and the step around it, with the kernel. The number of threads changes no bit."""
 
-from ctypes import c_float
-from typing import cast
+from collections.abc import Callable
+from ctypes import Structure, byref, c_float, c_int, c_void_p
+from functools import partial
+from math import prod
 
 import numpy as np
-import torch
-from torch import Tensor, nn
 
-from image_core.compact.network import CoarseLevel, Layer
-from image_core.compact.shape import FEATURES
-from image_core.compact.step import Network
-from image_core.device.kernel.layers import Convolution, fits, pixel_by_pixel
-from image_core.device.kernel.library import Library, address, new_image, place
-from image_core.device.kernel.lite import by_pixel, from_blocks, to_blocks
+from image_core.compact.doubler import Doubled, Floats, FrameInput, in_tiles
+from image_core.compact.shape import FEATURES, CompactShape
+from image_core.compact.weights import CompactWeights
+from image_core.device.kernel.binding import CHANNELS, Binding, aligned, place
+from image_core.errors import NotFiniteError
 
-
-def is_covered(network: nn.Module) -> bool:
-    return all(fits(layer) for layer in network.modules() if isinstance(layer, nn.Conv2d))
+MOST_ROWS = 8
+"""The largest ROWS of product.h."""
 
 
-class KernelResidual(nn.Module):
-    """Do as a `Layer`."""
+class FramePointers(Structure):
+    """Lay out `frame` of doubling.c."""
 
-    def __init__(self, like: Layer, library: Library) -> None:
-        super().__init__()
-        self.library, self.conv = library, Convolution(like.conv, library)
-
-    def forward(self, features: Tensor) -> Tensor:
-        output = new_image(*features.shape)
-        self.library.convolve(features, self.conv.weights, self.conv.bias, True, features, output)
-        return output
+    _fields_ = (("planes", c_void_p * 6), ("rows", c_int), ("columns", c_int))
 
 
-class KernelCoarseLevel(nn.Module):
-    """Do as a `CoarseLevel`."""
-
-    def __init__(self, like: CoarseLevel, library: Library) -> None:
-        super().__init__()
-        self.library = library
-        self.layers = nn.Sequential(*(KernelResidual(cast(Layer, layer), library) for layer in like.layers))
-        self.down = Convolution(by_pixel(like.down, 2, 1, 1), library)
-        self.up = Convolution(by_pixel(like.up, 1, 2, 1), library)
-
-    def forward(self, features: Tensor) -> Tensor:
-        cells = to_blocks(features, 2, self.library)
-        return from_blocks(self.up(self.layers(self.down(cells)), into=cells), 2, self.library)
+def is_covered(shape: CompactShape) -> bool:
+    return not (shape.width % CHANNELS or shape.coarse_width % CHANNELS)
 
 
 class KernelDoubler:
-    """Hold a `CompactNetwork` as the kernel computes it."""
+    """Implement `Doubler`. elsewhere: computes the convolutions in the kernel's place."""
 
-    def __init__(self, like: nn.Module, library: Library) -> None:
-        self.library = library
-        kinds = {nn.Conv2d: Convolution, Layer: KernelResidual, CoarseLevel: KernelCoarseLevel}
-        self.network = nn.Sequential(*(kinds[type(layer)](layer, library) for layer in like.children()))
+    def __init__(self, weights: CompactWeights, binding: Binding) -> None:
+        self.shape, self.binding = weights.shape, binding
+        self.elsewhere: Callable[[Floats], Floats] | None = None
+        self.layers: list[tuple[str, Floats, Floats]] = []
+        by_pixel = np.arange(4 * self.shape.width).reshape(-1, 4).T.ravel()  # `pixel_unshuffle` orders by channel
+        for name in self.shape.weights:
+            kind, weight, bias = name.split(".")[-1], weights.arrays[f"{name}.weight"], weights.arrays[f"{name}.bias"]
+            if kind == "down":
+                weight = weight[:, by_pixel]
+            if kind == "up":
+                weight, bias = weight[by_pixel], bias[by_pixel]
+            self.layers.append((kind, binding.prepared(weight), bias))
 
-    def double(
-        self,
-        network: Network,
-        luma: Tensor,
-        chroma: Tensor,
-        previous: Tensor | None,
-        following: Tensor | None,
-        steadier: float = 0.0,
-    ) -> tuple[Tensor, Tensor]:
-        """Do as `double` of image_core/compact/step.py, for a batch of one."""
-        assert len(luma) == 1
-        luma, chroma, (rows, columns) = luma.contiguous(), chroma.contiguous(), chroma.shape[2:]
-        base, colour = self.bicubic(luma), self.bicubic(chroma)
-        features, summary = new_image(1, FEATURES, rows, columns), new_image(1, 8, rows, columns)
-        self.by_rows("cell_features", rows, luma, chroma, base, previous, following, rows, columns, features, summary)
-        self.by_rows("local_features", rows, summary, rows, columns, features)
-        outputs = pixel_by_pixel(network(features))
-        self.by_rows("add_detail", rows, outputs, previous, c_float(steadier), rows, columns, base, colour)
-        return base, colour
+    def __call__(self, frame: FrameInput, tile_px: int | None = None) -> Doubled:
+        rows, columns = frame.chroma.shape[1:]
+        planes = frame.luma, frame.chroma, *(frame.previous or (None, None)), *(frame.following or (None, None))
+        pointers = FramePointers(tuple(None if plane is None else place(plane) for plane in planes), rows, columns)
+        luma, chroma = np.empty((4 * rows, 4 * columns), np.float32), np.empty((2, 2 * rows, 2 * columns), np.float32)
+        features = buffer(frame.buffers, "features", rows, columns, FEATURES)
+        self.binding.by_rows("write_features", rows, 96 * columns, byref(pointers), features, luma)
+        network = self.elsewhere or partial(self.convolutions, buffers=frame.buffers)
+        outputs = in_tiles(network, features.transpose(2, 0, 1)[None], np.empty_like, tile_px, self.shape.reach)
+        arguments = byref(pointers), channels_last(outputs), c_float(frame.steadier), luma, chroma
+        self.binding.by_rows("add_detail", rows, 24 * columns, *arguments)
+        if not np.isfinite(luma[::4].sum()):  # a row of every cell
+            raise NotFiniteError(0)
+        return luma, chroma
 
-    def bicubic(self, planes: Tensor) -> Tensor:
-        _, count, height, width = planes.shape
-        result = torch.from_numpy(np.empty((1, count, 2 * height, 2 * width), np.float32))
+    def convolutions(self, features: Floats, buffers: dict[str, Floats] | None = None) -> Floats:
+        """Do as `CompactNetwork`. The result lies in `buffers`, which each layer writes in turn."""
+        buffers, image = {} if buffers is None else buffers, channels_last(features)
+        fine, names, width = image, ["even", "odd"], self.shape.width
+        for kind, weights, bias in self.layers:
+            rows, columns, inputs = image.shape
+            if kind == "down":
+                fine, fine_names, names = image, names, ["coarse even", "coarse odd"]
+                image = buffer(buffers, names[1], rows // 2, columns // 2, len(bias))
+                arguments = fine, columns // 2, width, len(bias), weights, bias, image
+                self.binding.by_rows("project_blocks", rows // 2, MOST_ROWS * 4 * width, *arguments)
+            elif kind == "up":
+                arguments = image, columns, inputs, width, weights, bias, fine
+                self.binding.by_rows("add_to_blocks", rows, MOST_ROWS * 4 * width, *arguments)
+                image, names = fine, fine_names
+            else:
+                output = buffer(buffers, names[0], rows, columns, len(bias))
+                self.binding.convolve_array(image, weights, bias, output, residual=kind == "conv")
+                image, names = output, names[::-1]
+        return image.transpose(2, 0, 1)[None]
 
-        def rows(number: int, first: int, last: int) -> None:
-            line, source, target = np.empty(width + 4, np.float32), planes[0, number], result[0, number]
-            self.library.functions.bicubic(address(source), height, width, address(target), first, last, place(line))
 
-        self.library.in_parts(rows, count, 2 * height)
-        return result
+def buffer(buffers: dict[str, Floats], name: str, *shape: int) -> Floats:
+    """Return an array in the memory kept under `name`: fresh memory costs a page fault and clearing."""
+    size = prod(shape)
+    if len(buffers.get(name, ())) < size:
+        buffers[name] = aligned(size)
+    return buffers[name][:size].reshape(shape)
 
-    def by_rows(self, name: str, rows: int, *arguments: Tensor | int | c_float | None) -> None:
-        """Call a function of doubling.c on all rows."""
-        function = getattr(self.library.functions, name)
-        values = [argument if isinstance(argument, int | c_float) else address(argument) for argument in arguments]
-        self.library.in_parts(lambda _, first, last: function(*values, first, last), 1, rows)
+
+def channels_last(features: Floats) -> Floats:
+    return np.ascontiguousarray(features[0].transpose(1, 2, 0))

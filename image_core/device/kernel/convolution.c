@@ -6,7 +6,6 @@
 #include "product.h"
 #include "winograd.h"
 
-#define USUAL 64    // channels of most layers, for which the compiler works out all places beforehand
 #define LINE 16     // floats that memory sends at once
 #define APART LINE  // floats between tiles, or all would share few places of the cache
 
@@ -84,6 +83,7 @@ INLINE void ask_ahead(const float *image, int height, int width, int channels, i
 // Turn sums, [position][padded outputs], into rows x columns results, add the bias, apply SiLU, and add `added`.
 INLINE void finish(const float *sums, int outputs, const float *bias, int with_silu, const float *added, float *output,
                    ptrdiff_t row, int rows, int columns) {
+    int later = with_silu && LANES < 16;  // only AVX-512's registers hold its constants beside those of `to_results`
     for (int k = 0; k < outputs; k += LANES) {
         lanes half[VALUES * RESULTS], line[VALUES], offset = load(bias + k);
         for (int j = 0; j < VALUES; j++) {
@@ -93,14 +93,14 @@ INLINE void finish(const float *sums, int outputs, const float *bias, int with_s
         for (int i = 0; i < rows; i++) {
             to_results(half + i * VALUES, line, 1);
             for (int j = 0; j < RESULTS; j++) line[j] += offset;
+            for (int j = 0; with_silu && !later && j < RESULTS; j++) line[j] = silu(line[j]);
             for (int j = 0; j < RESULTS; j++) {
                 ptrdiff_t place = i * row + j * outputs + k;
-                if (j < columns) store(output + place, added && !with_silu ? line[j] + load(added + place) : line[j]);
+                if (j < columns) store(output + place, added && !later ? line[j] + load(added + place) : line[j]);
             }
         }
     }
-    // by itself: the registers do not hold its constants beside those of `to_results`
-    for (int i = 0; with_silu && i < rows; i++)
+    for (int i = 0; later && i < rows; i++)
 #pragma unroll 4
         for (ptrdiff_t k = i * row; k < i * row + columns * outputs; k += LANES) {
             lanes result = silu(load(output + k));
@@ -124,11 +124,11 @@ INLINE void in_groups(const float *image, int height, int width, int inputs, int
             // a little at each position: what the next group gathers and this one has not, and where this one ends
             int i = position / VALUES, j = position % VALUES;
             if (j < RESULTS) ask_ahead(image, height, width, inputs, y + i - 1, x + most * RESULTS + j + 1, most);
-            if (j < RESULTS && i >= 2) ask_ahead(output, height, width, outputs, y + i - 2, x + j, count);
-            for (int k = 0; k < wide; k += PANEL)
+            if (LANES < 16 && j < RESULTS && i >= 2) ask_ahead(output, height, width, outputs, y + i - 2, x + j, count);
+            for (int k = 0; k < wide; k += panel_for(outputs))
                 for (int t = 0; t < count; t += ROWS)
                     multiply(tiles + t * apart + position * inputs, apart, weights + ((ptrdiff_t)position * wide + k) * inputs,
-                             inputs, outputs - k, sums + t * apart + position * wide + k, apart);
+                             inputs, outputs, k, sums + t * apart + position * wide + k, apart);
         }
         for (int t = 0; t < count; t++) {
             tile at = tile_at(start + t, height, width);
@@ -146,11 +146,15 @@ INLINE void in_groups(const float *image, int height, int width, int inputs, int
 // inputs, outputs: channels, multiples of 16. weights: at each position as product.h has them. added: like output, or NULL;
 // without SiLU it may be the output.
 void convolve(const float *image, int height, int width, int inputs, int outputs, const float *weights,
-              const float *bias, int with_silu, const float *added, float *output, int first, int last, float *scratch) {
-    if (inputs == USUAL && outputs == USUAL)
-        in_groups(image, height, width, USUAL, USUAL, weights, bias, with_silu, added, output, first, last, scratch);
-    else
-        in_groups(image, height, width, inputs, outputs, weights, bias, with_silu, added, output, first, last, scratch);
+              const float *bias, int with_silu, const float *added, float *output, float *scratch, int first, int last) {
+#define AS(in, out) in_groups(image, height, width, in, out, weights, bias, with_silu, added, output, first, last, scratch)
+    // for the layers of the shipped models the compiler works out all places beforehand
+    if (inputs == 48 && outputs == 48) AS(48, 48);
+    else if (inputs == 64 && outputs == 64) AS(64, 64);
+    else if (inputs == 96 && outputs == 96) AS(96, 96);
+    else if (inputs == 32 && outputs == 48) AS(32, 48);
+    else if (inputs == 48 && outputs == 32) AS(48, 32);
+    else AS(inputs, outputs);
 }
 
 // For training: transform `count` tiles of an input and of the gradient of its output, from tile `first` on, each to

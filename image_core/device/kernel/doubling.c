@@ -1,14 +1,32 @@
 // What image_core/compact/step.py computes around its convolutions, in one pass before them and one after.
 //
 // A cell is 2 x 2 source pixels, 4 x 4 output pixels, or one sample of source chroma. rows, columns: of cells.
-#include "lanes.h"
+#include "cubic.h"
 
 #define FEATURES 32
+
+// The planes of a frame, and those of its neighbours with the optical flow to them; a neighbour may be NULL.
+typedef struct {
+    const float *luma, *chroma, *previous, *to_previous, *following, *to_following;
+    int rows, columns;
+} frame;
+
+typedef float eight __attribute__((ext_vector_type(8)));
+typedef eight unaligned_eight __attribute__((aligned(4), may_alias));
 
 INLINE int within(int number, int count) { return number < 0 ? 0 : number < count ? number : count - 1; }
 INLINE float total(four x) { return (x.x + x.y) + (x.z + x.w); }
 INLINE four softsign(four x) { return x / (1 + __builtin_elementwise_abs(x)); }
 INLINE four squashed(four difference) { return 4 * softsign(difference / 16); }
+
+// Round a distance down, and keep the rest. One that leaves the image by far, or is no number, ends beside it.
+INLINE int split(float *distance, int size) {
+    float most = size + 4, value = *distance > -most ? *distance : -most;
+    value = value < most ? value : most;
+    int down = (int)value - ((int)value > value);
+    *distance = value - down;
+    return down;
+}
 
 INLINE four cell_of(const float *plane, int row, int column, int columns) {
     const float *top = plane + ((ptrdiff_t)4 * row * columns + 2 * column), *bottom = top + 2 * columns;
@@ -20,15 +38,14 @@ INLINE float quarter(float before, float near, float far, float beyond) {
     return (-0.10546875f * before + 0.87890625f * near) + (0.26171875f * far - 0.03515625f * beyond);
 }
 
-// Write the output rows from `first` to before `last` of a plane at twice its size. line: room for width + 4 floats.
-void bicubic(const float *plane, int height, int width, float *restrict result, int first, int last, float *restrict line) {
-    for (int y = first; y < last; y++) {
+// Write only the rows from `first` to before `last` of a plane at twice its size. line: room for width + 4 floats.
+static void bicubic(const float *plane, int height, int width, float *restrict row, int first, int last, float *restrict line) {
+    for (int y = first; y < last; y++, row += 2 * width) {
         const float *taps[4];
         for (int i = 0; i < 4; i++) taps[i] = plane + (ptrdiff_t)within(y / 2 + (y % 2 ? i - 1 : 1 - i), height) * width;
         for (int x = 0; x < width; x++) line[x + 2] = quarter(taps[0][x], taps[1][x], taps[2][x], taps[3][x]);
         line[0] = line[1] = line[2];
         line[width + 3] = line[width + 2] = line[width + 1];
-        float *row = result + (ptrdiff_t)y * 2 * width;
         for (ptrdiff_t x = 0; x < width; x++) {
             row[2 * x] = quarter(line[x + 3], line[x + 2], line[x + 1], line[x]);
             row[2 * x + 1] = quarter(line[x + 1], line[x + 2], line[x + 3], line[x + 4]);
@@ -36,64 +53,126 @@ void bicubic(const float *plane, int height, int width, float *restrict result, 
     }
 }
 
-// Write the features that depend on one cell alone, and in `summary` what the others are local means of:
-// luma, U, V, and how much the previous output and the next frame differ. previous, following: may be NULL.
-void cell_features(const float *luma, const float *chroma, const float *base, const float *previous, const float *following,
-                   int rows, int columns, float *features, float *summary, int first, int last) {
+// Write a cell of `side` x `side` pixels, 2 or 4, as the plane has it one flow vector away. flow: (2, rows, columns).
+INLINE void warp_cell(const float *plane, const float *flow, int rows, int columns, int side, int row, int column, four *cell) {
+    int height = side * rows, width = side * columns;
+    ptrdiff_t place = (ptrdiff_t)row * columns + column;
+    float right = side * flow[place], down = side * flow[place + (ptrdiff_t)rows * columns];
+    int left = side * column + split(&right, width) - 1, top = side * row + split(&down, height) - 1;
+    eight near[7];
+    if (left >= 0 && left + 8 <= width)
+        for (int i = 0; i < side + 3; i++)
+            near[i] = *(const unaligned_eight *)(plane + (ptrdiff_t)within(top + i, height) * width + left);
+    else
+        for (int i = 0; i < side + 3; i++)
+            for (int j = 0; j < 8; j++) near[i][j] = plane[(ptrdiff_t)within(top + i, height) * width + within(left + j, width)];
+    four x = cubic(right), y = cubic(down);
+    for (int i = 0; i < side; i++) {
+        eight line = (near[i] * y.x + near[i + 1] * y.y) + (near[i + 2] * y.z + near[i + 3] * y.w);
+        cell[i] = (line.s0123 * x.x + line.s1234 * x.y) + (line.s2345 * x.z + line.s3456 * x.w);
+    }
+}
+
+// For training: write rows of cells of a warped plane.
+void warp(const float *plane, const float *flow, int rows, int columns, int side, float *result, int first, int last) {
     for (int row = first; row < last; row++)
         for (int column = 0; column < columns; column++) {
-            ptrdiff_t cell = (ptrdiff_t)row * columns + column;
-            float *own = features + cell * FEATURES, *means = summary + cell * 8;
-            four cells = cell_of(luma, row, column, columns), amount = 0;
-            for (int i = 0; i < 4; i++) {
-                ptrdiff_t place = (((ptrdiff_t)4 * row + i) * columns + column) * 4;
-                four carried = previous ? squashed(load_four(previous + place) - load_four(base + place)) : 0;
-                store_four(own + 9 + 4 * i, carried);
-                amount += __builtin_elementwise_abs(carried);
+            four cell[4];
+            float *corner = result + ((ptrdiff_t)side * row * columns + column) * side;
+            if (side == 4) {
+                warp_cell(plane, flow, rows, columns, 4, row, column, cell);
+                for (int i = 0; i < 4; i++) store_four(corner + i * 4 * columns, cell[i]);
+            } else {
+                warp_cell(plane, flow, rows, columns, 2, row, column, cell);
+                for (int i = 0; i < 4; i++) corner[i / 2 * 2 * columns + i % 2] = cell[i / 2][i % 2];
             }
-            four ahead = following ? squashed(cell_of(following, row, column, columns) - cells) : 0;
-            store_four(own, cells);
-            store_four(own + 25, ahead);
-            store_four(means, (four){total(cells) / 4, chroma[cell], chroma[cell + (ptrdiff_t)rows * columns], 0});
-            store_four(means + 4, (four){total(amount) / 16, total(__builtin_elementwise_abs(ahead)) / 4, 0, 0});
         }
 }
 
-// Complete the features with the means over 3 x 3 cells.
-void local_features(const float *summary, int rows, int columns, float *features, int first, int last) {
-    for (int row = first; row < last; row++)
-        for (int column = 0; column < columns; column++) {
-            four mean = 0, amounts = 0;
-            for (int i = -1; i <= 1; i++)
-                for (int j = -1; j <= 1; j++) {
-                    const float *near = summary + ((ptrdiff_t)within(row + i, rows) * columns + within(column + j, columns)) * 8;
-                    mean += load_four(near), amounts += load_four(near + 4);
-                }
-            mean /= 9, amounts /= 9;
-            ptrdiff_t cell = (ptrdiff_t)row * columns + column;
-            float *own = features + cell * FEATURES;
-            const float *here = summary + cell * 8;
-            store_four(own, (load_four(own) - mean.x) / 16);
-            for (int c = 0; c < 2; c++) own[4 + c] = (here[1 + c] - mean[1 + c]) / 4;
-            for (int c = 0; c < 3; c++) own[6 + c] = (mean[c] - 128) / 128;
-            own[29] = here[4], own[30] = amounts.x, own[31] = amounts.y;
+// Write the features of a row that depend on one cell alone, and in `summary` what the others are local means of: luma,
+// U, V, and how much the previous output and the next frame differ. carried: gets the warped previous output less bicubic.
+static void cell_features(const frame *in, int row, float *features, float *carried, float *summary, float *base) {
+    int rows = in->rows, columns = in->columns;
+    if (in->previous) bicubic(in->luma, 2 * rows, 2 * columns, base, 4 * row, 4 * row + 4, base + 16 * columns);
+    for (int column = 0; column < columns; column++, features += FEATURES, summary += 8) {
+        ptrdiff_t cell = (ptrdiff_t)row * columns + column;
+        four own = cell_of(in->luma, row, column, columns), amount = 0, ahead = 0, warped[4];
+        if (in->previous) warp_cell(in->previous, in->to_previous, rows, columns, 4, row, column, warped);
+        for (int i = 0; i < 4; i++) {
+            int place = (i * columns + column) * 4;
+            four difference = in->previous ? warped[i] - load_four(base + place) : 0, feature = squashed(difference);
+            store_four(carried + place, difference);
+            store_four(features + 9 + 4 * i, feature);
+            amount += __builtin_elementwise_abs(feature);
         }
+        if (in->following) {
+            warp_cell(in->following, in->to_following, rows, columns, 2, row, column, warped);
+            ahead = squashed(__builtin_shufflevector(warped[0], warped[1], 0, 1, 4, 5) - own);
+        }
+        store_four(features, own);
+        store_four(features + 25, ahead);
+        store_four(summary, (four){total(own) / 4, in->chroma[cell], in->chroma[cell + (ptrdiff_t)rows * columns], 0});
+        store_four(summary + 4, (four){total(amount) / 16, total(__builtin_elementwise_abs(ahead)) / 4, 0, 0});
+    }
 }
 
-// Add the network's detail, and what its gates keep of the previous output, to the bicubic luma and chroma.
-void add_detail(const float *outputs, const float *previous, float steadier, int rows, int columns, float *luma,
-                float *chroma, int first, int last) {
-    for (int row = first; row < last; row++)
+// Complete the features of a row with the means over 3 x 3 cells, from the summaries of three rows.
+static void local_features(const float *above, const float *here, const float *below, int columns, float *features) {
+    for (int column = 0; column < columns; column++, features += FEATURES) {
+        four mean = 0, amounts = 0;
+        for (int j = -1; j <= 1; j++) {
+            int near = within(column + j, columns) * 8;
+            mean += load_four(above + near) + load_four(here + near) + load_four(below + near);
+            amounts += load_four(above + near + 4) + load_four(here + near + 4) + load_four(below + near + 4);
+        }
+        mean /= 9, amounts /= 9;
+        const float *own = here + column * 8;
+        store_four(features, (load_four(features) - mean.x) / 16);
+        for (int c = 0; c < 2; c++) features[4 + c] = (own[1 + c] - mean[1 + c]) / 4;
+        for (int c = 0; c < 3; c++) features[6 + c] = (mean[c] - 128) / 128;
+        features[29] = own[4], features[30] = amounts.x, features[31] = amounts.y;
+    }
+}
+
+// Write rows of the network's input, and of `carried`, which has the output's size. scratch: 96 floats for each column.
+void write_features(const frame *in, float *features, float *carried, float *scratch, int first, int last) {
+    ptrdiff_t columns = in->columns;
+    float *summaries = scratch, *unused = scratch + 24 * columns, *base = scratch + 72 * columns;
+#define SUMMARY(row) (summaries + ((row) + 3) % 3 * 8 * columns)
+    for (int row = first - 1; row <= last; row++) {
+        int is_own = row >= first && row < last;  // the rows beside them are needed for the means
+        cell_features(in, within(row, in->rows), is_own ? features + row * columns * FEATURES : unused,
+                      is_own ? carried + row * columns * 16 : unused + columns * FEATURES, SUMMARY(row), base);
+        if (row > first)
+            local_features(SUMMARY(row - 2), SUMMARY(row - 1), SUMMARY(row), columns, features + (row - 1) * columns * FEATURES);
+    }
+}
+
+// Write rows of the result: bicubic, the network's detail, and what its gates keep of `carried`, which `luma` holds.
+void add_detail(const frame *in, const float *outputs, float steadier, float *luma, float *chroma, float *scratch,
+                int first, int last) {
+    int rows = in->rows, columns = in->columns;
+    ptrdiff_t cells = (ptrdiff_t)rows * columns;
+    float *base = scratch, *line = scratch + 16 * columns;
+    for (int row = first; row < last; row++) {
+        float *y = luma + (ptrdiff_t)16 * row * columns, *u = chroma + (ptrdiff_t)4 * row * columns, *v = u + 4 * cells;
+        bicubic(in->luma, 2 * rows, 2 * columns, base, 4 * row, 4 * row + 4, line);
+        bicubic(in->chroma, rows, columns, u, 2 * row, 2 * row + 2, line);
+        bicubic(in->chroma + cells, rows, columns, v, 2 * row, 2 * row + 2, line);
         for (int column = 0; column < columns; column++) {
             const float *own = outputs + ((ptrdiff_t)row * columns + column) * FEATURES;
             four gates = 0.5f + 0.5f * softsign(load_four(own + 24) - 1);
             for (int i = 0; i < 4; i++) {
-                ptrdiff_t place = (((ptrdiff_t)4 * row + i) * columns + column) * 4;
-                four base = load_four(luma + place), carried = previous ? load_four(previous + place) - base : 0;
-                four gate = i < 2 ? gates.xxyy : gates.zzww, change = 8 * load_four(own + 4 * i) + carried * gate;
-                store_four(luma + place, base + (previous ? change + steadier * gate * (carried - change) : change));
+                int place = (i * columns + column) * 4;
+                four carried = load_four(y + place), gate = i < 2 ? gates.xxyy : gates.zzww;
+                four change = 8 * load_four(own + 4 * i) + carried * gate;
+                if (in->previous) change += steadier * gate * (carried - change);
+                store_four(y + place, load_four(base + place) + change);
             }
-            for (int k = 0; k < 8; k++)
-                chroma[((((ptrdiff_t)(k / 4) * rows + row) * 2 + k / 2 % 2) * columns + column) * 2 + k % 2] += 4 * own[16 + k];
+            for (int k = 0; k < 4; k++) {
+                int place = (k / 2 * columns + column) * 2 + k % 2;
+                u[place] += 4 * own[16 + k], v[place] += 4 * own[20 + k];
+            }
         }
+    }
 }

@@ -14,9 +14,6 @@ from image_core.generator import Generator, KLAutoencoder
 from image_core.small_unet import ResidualLayer
 from image_core.upscaler import Upscaler
 
-VERSION = 2
-"""Counts up with every change of a bit of the results."""
-
 GROWTH = 64 / 9
 """How much more the weights of a 3x3 convolution take as the kernel wants them."""
 
@@ -42,7 +39,7 @@ def with_kernel(generator: Generator, report: Callable[[str], None]) -> tuple[Ge
     elif isinstance(autoencoder, nn.Module):
         replace_layers(autoencoder, library)
     made = Generator(autoencoder, generator.unet, generator.alpha_bar, generator.timestep)
-    return made, version_of(library)
+    return made, library.version
 
 
 def bytes_for(network: nn.Module) -> float:
@@ -50,11 +47,6 @@ def bytes_for(network: nn.Module) -> float:
     return sum(
         GROWTH * layer.weight.nbytes for layer in network.modules() if isinstance(layer, nn.Conv2d) and fits(layer)
     )
-
-
-def version_of(library: Library) -> str:
-    """Return what decides how the kernel rounds."""
-    return f"{VERSION} plain" if library.kind == "plain" else str(VERSION)
 
 
 def replace_layers(parent: nn.Module, library: Library) -> None:

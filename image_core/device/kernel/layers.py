@@ -5,27 +5,9 @@ What a model computes around them stays torch's, so that batches, prompts, tiles
 
 import torch
 from torch import Tensor, nn
-from torch.nn import functional as F
 
-from image_core.device.kernel.library import CHANNELS, Library, new_image
-
-WEIGHTS_TO_PRODUCTS = torch.tensor(
-    [
-        [1, 0, 0],
-        [-2 / 9, -2 / 9, -2 / 9],
-        [-2 / 9, 2 / 9, -2 / 9],
-        [1 / 90, 1 / 45, 2 / 45],
-        [1 / 90, -1 / 45, 2 / 45],
-        [32 / 45, 16 / 45, 8 / 45],
-        [32 / 45, -16 / 45, 8 / 45],
-        [0, 0, 1],
-    ],
-    dtype=torch.float64,
-)
-"""The matrix G of winograd.h."""
-
-ALL_TO_PRODUCTS = torch.kron(WEIGHTS_TO_PRODUCTS, WEIGHTS_TO_PRODUCTS)
-"""G on both sides of 3x3 weights, as one matrix for all nine."""
+from image_core.device.kernel.binding import CHANNELS
+from image_core.device.kernel.library import Library, new_image
 
 
 def fits(layer: nn.Module) -> bool:
@@ -53,10 +35,7 @@ class Convolution(nn.Module):
     def __init__(self, layer: nn.Conv2d, library: Library) -> None:
         super().__init__()
         self.library, self.outputs = library, layer.out_channels
-        weights = packed(layer.weight.detach(), library.panel)
-        if layer.kernel_size == (3, 3):
-            products = ALL_TO_PRODUCTS @ weights.flatten(1).double()
-            weights = products.float().view(-1, *weights.shape[1:])
+        weights = torch.from_numpy(library.prepared(layer.weight.detach().numpy()))
         bias = torch.zeros(self.outputs) if layer.bias is None else layer.bias.detach()
         self.weights, self.bias = weights, bias[None].clone()
 
@@ -84,12 +63,6 @@ class Projection(nn.Module):
     def forward(self, tokens: Tensor) -> Tensor:
         pixels = tokens.reshape(1, -1, 1, tokens.shape[-1]).permute(0, 3, 1, 2)
         return self.convolution(pixels).permute(0, 2, 3, 1).view(*tokens.shape[:-1], -1)
-
-
-def packed(weights: Tensor, panel: int) -> Tensor:
-    """Lay out matrices, (outputs, inputs, rows, columns), as product.h reads them, one for each row and column."""
-    padded = F.pad(weights, (0, 0, 0, 0, 0, 0, 0, -len(weights) % panel)).flatten(2).permute(2, 0, 1)
-    return padded.unflatten(1, (-1, panel)).transpose(2, 3).contiguous()
 
 
 class Normalization(nn.Module):

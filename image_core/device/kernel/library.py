@@ -1,51 +1,29 @@
-"""Find the library that was built for this processor, and hand it torch's tensors.
+"""Hand the kernel torch's tensors.
 
 An image is (B, C, H, W) in float32 and channels last, its channels a multiple of 16, as all results are.
 """
 
 import ctypes
-from collections.abc import Callable
-from concurrent.futures import ThreadPoolExecutor
-from functools import cache, partial
 from typing import Any
 
 import numpy as np
 import torch
 from numpy.typing import NDArray
 from torch import Tensor
-from torch.nn import functional as F
 
+from image_core.device.kernel.binding import CHANNELS, RESULTS, Binding, aligned, place
 from image_core.device.kernel.choice import Kernel
-
-CHANNELS = 16
-"""Channels come in multiples of it: as many as the widest vector holds."""
-
-RESULTS = 6
-"""Rows of pixels that are computed at once."""
 
 POSITIONS, CORRELATED_TILES = 64, 112
 """Products of one tile, and tiles whose weight gradients are summed at once."""
 
 
-class Library:
-    """Call one library. Raises OSError for a file that is none. threads: returns how many share one call."""
+class Library(Binding):
+    """Call one library on tensors, in as many threads as torch has."""
 
     def __init__(self, kernel: Kernel) -> None:
-        self.kind, self.functions = kernel.kind, ctypes.CDLL(str(kernel.path))
-        self.functions.scratch.restype = ctypes.c_ssize_t
-        self._scratch = cache(self.functions.scratch)
-        self.threads: Callable[[], int] = torch.get_num_threads
-        self.panel: int = self.functions.panel()
-
-    def in_parts(self, work: Callable[[int, int, int], None], images: int, count: int) -> None:
-        """Do `work(number, first, last)` for each image on what it has, `count`, spread over the threads."""
-        threads = min(self.threads(), count)
-        ends = [count * part // threads for part in range(threads + 1)]
-        for number in range(images):
-            if threads == 1:
-                work(number, 0, count)
-            else:
-                list(_pool().map(partial(work, number), ends[:-1], ends[1:]))
+        super().__init__(kernel)
+        self.threads = torch.get_num_threads
 
     def convolve(
         self, image: Tensor, weights: Tensor, bias: Tensor, silu: bool, added: Tensor | None, output: Tensor
@@ -58,10 +36,10 @@ class Library:
         outputs = output.shape[1]
 
         def rows(number: int, first: int, last: int) -> None:
-            scratch = aligned(self._scratch(inputs, outputs))
+            scratch = aligned(self.scratch(inputs, outputs))
             self.functions.convolve(
                 address(image, number), height, width, inputs, outputs, address(weights), address(bias, number), silu,
-                address(added, number), address(output, number), first, last, place(scratch),
+                address(added, number), address(output, number), place(scratch), first, last,
             )  # fmt: skip
 
         tile_rows = -(-height // RESULTS)
@@ -87,18 +65,16 @@ class Library:
 
     def warp(self, plane: Tensor, flow: Tensor) -> Tensor:
         """Do as `warp` of image_core/compact/step.py."""
-        (batch, _, height, width), (rows, columns) = plane.shape, flow.shape[2:]
-        motion, result = torch.ones(batch, 3, rows, width), torch.zeros(batch, 1, height, width)
-        motion[:, :2] = F.interpolate(flow * (width / columns), (rows, width), mode="bilinear")
-        plane = plane.contiguous()
+        rows, columns = flow.shape[2:]
+        plane, flow, result = plane.contiguous(), flow.contiguous(), torch.empty(plane.shape)
 
         def part(number: int, first: int, last: int) -> None:
-            here = address(result, number, first * width)
-            self.functions.carry(
-                address(plane, number), height, width, 1, address(motion, number), rows, here, here, first, last
-            )
+            self.functions.warp(
+                address(plane, number), address(flow, number), rows, columns, plane.shape[3] // columns,
+                address(result, number), first, last,
+            )  # fmt: skip
 
-        self.in_parts(part, batch, height)
+        self.in_parts(part, len(plane), rows)
         return result
 
     def project(
@@ -206,27 +182,10 @@ class Library:
         return result
 
 
-def aligned(count: int) -> NDArray[np.float32]:
-    """Return room for floats that begins with a line of the cache.
-
-    Not torch's: up to 2.37 glibc does not find what was freed again when it is asked to align as much, so the heap
-    fills with holes.
-    """
-    room = np.empty(count + CHANNELS, np.float32)
-    first = -room.ctypes.data // room.itemsize % CHANNELS
-    return room[first : first + count]
-
-
 def new_image(batch: int, channels: int, height: int, width: int) -> Tensor:
     """Return an image for the kernel to write."""
     pixels = aligned(batch * channels * height * width).reshape(batch, height, width, channels)
     return torch.from_numpy(pixels.transpose(0, 3, 1, 2))
-
-
-def place(array: NDArray[Any], kind: type = np.float32) -> ctypes.c_void_p:
-    """Return where the numbers of an array begin, which must follow each other."""
-    assert array.flags.c_contiguous and array.dtype == kind
-    return ctypes.c_void_p(array.ctypes.data)
 
 
 def address(tensor: Tensor | None, number: int = 0, offset: int = 0) -> ctypes.c_void_p:
@@ -236,8 +195,3 @@ def address(tensor: Tensor | None, number: int = 0, offset: int = 0) -> ctypes.c
     if number and len(tensor) > 1:
         offset += number * tensor.stride(0)
     return ctypes.c_void_p(tensor.data_ptr() + 4 * offset)
-
-
-@cache
-def _pool() -> ThreadPoolExecutor:
-    return ThreadPoolExecutor(thread_name_prefix="kernel")

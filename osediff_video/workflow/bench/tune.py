@@ -8,7 +8,8 @@ from typing import Any
 import numpy as np
 
 from image_core.device.kernel.choice import find_kernel
-from image_core.device.tuned import Tuned, cores, machine, write_tuned
+from image_core.device.processor import cores
+from image_core.device.tuned import Tuned, machine, write_tuned
 from image_core.device.vulkan.cards import find_card
 from image_core.device.workers import Crew
 from image_core.images import ImageArray

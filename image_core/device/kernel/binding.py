@@ -1,0 +1,133 @@
+"""Load a library of the kernel, and call it on NumPy arrays. Needs no torch."""
+
+import ctypes
+import os
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
+from functools import cache, partial
+from typing import Any
+
+import numpy as np
+from numpy.typing import NDArray
+
+from image_core.device.kernel.choice import Kernel
+from image_core.device.processor import default_threads
+
+Floats = NDArray[np.float32]
+
+VERSION = 2
+"""Counts up with every change of a bit of the results."""
+
+CHANNELS = 16
+"""Channels come in multiples of it: as many as the widest vector holds."""
+
+RESULTS = 6
+"""Rows of pixels that are computed at once."""
+
+WEIGHTS_TO_PRODUCTS = np.array(
+    [
+        [1, 0, 0],
+        [-2 / 9, -2 / 9, -2 / 9],
+        [-2 / 9, 2 / 9, -2 / 9],
+        [1 / 90, 1 / 45, 2 / 45],
+        [1 / 90, -1 / 45, 2 / 45],
+        [32 / 45, 16 / 45, 8 / 45],
+        [32 / 45, -16 / 45, 8 / 45],
+        [0, 0, 1],
+    ]
+)
+"""The matrix G of winograd.h."""
+
+ALL_TO_PRODUCTS = np.kron(WEIGHTS_TO_PRODUCTS, WEIGHTS_TO_PRODUCTS)
+"""G on both sides of 3x3 weights, as one matrix for all nine."""
+
+
+class Binding:
+    """Call one library. Raises OSError for a file that is none. threads: returns how many share one call."""
+
+    def __init__(self, kernel: Kernel) -> None:
+        self.kind, self.functions = kernel.kind, ctypes.CDLL(str(kernel.path))
+        self.functions.scratch.restype = ctypes.c_ssize_t
+        self.scratch = cache(self.functions.scratch)
+        self.threads: Callable[[], int] = default_threads
+
+    @property
+    def version(self) -> str:
+        """Return what decides how it rounds."""
+        return f"{VERSION} plain" if self.kind == "plain" else str(VERSION)
+
+    def in_parts(self, work: Callable[[int, int, int], None], images: int, count: int) -> None:
+        """Do `work(number, first, last)` for each image on what it has, `count`, spread over the threads."""
+        threads = min(self.threads(), count)
+        ends = [count * part // threads for part in range(threads + 1)]
+        for number in range(images):
+            others = _pool().map(partial(work, number), ends[1:-1], ends[2:])
+            try:
+                work(number, 0, ends[1])
+            finally:
+                list(others)  # they write into arrays that the caller may free
+
+    def by_rows(self, name: str, rows: int, scratch: int, *arguments: Any) -> None:
+        """Call a function whose last arguments are a thread's own floats, its first row and the one after its last."""
+        function = getattr(self.functions, name)
+        values = [place(value) if isinstance(value, np.ndarray) else value for value in arguments]
+
+        def part(_: int, first: int, last: int) -> None:
+            room = aligned(scratch)
+            function(*values, place(room), first, last)
+
+        self.in_parts(part, 1, rows)
+
+    def packed(self, weights: Floats) -> Floats:
+        """Lay out matrices, (outputs, inputs, rows, columns), as product.h reads them, one for each row and column."""
+        panel, inputs = self.functions.panel(len(weights)), weights.shape[1]
+        padded = np.pad(weights, ((0, -len(weights) % panel), (0, 0), (0, 0), (0, 0)))
+        return np.ascontiguousarray(padded.reshape(len(padded) // panel, panel, inputs, -1).transpose(3, 0, 2, 1))
+
+    def prepared(self, weights: Floats) -> Floats:
+        """Return the weights of a 1x1 or 3x3 convolution as the kernel reads them."""
+        packed = self.packed(weights)
+        values = packed.reshape(len(packed), -1)
+        values = values if len(packed) == 1 else ALL_TO_PRODUCTS @ values
+        result = aligned(values.size).reshape(values.shape)
+        result[:] = values
+        return result
+
+    def convolve_array(self, image: Floats, weights: Floats, bias: Floats, output: Floats, residual: bool) -> None:
+        """Write a 3x3 convolution of (H, W, C) to `output`; with `residual` its SiLU plus the image."""
+        (height, width, inputs), outputs = image.shape, len(bias)
+        arguments = image, height, width, inputs, outputs, weights, bias, residual, image if residual else None, output
+        self.by_rows("convolve", -(-height // RESULTS), self.scratch(inputs, outputs), *arguments)
+
+    def check(self) -> None:
+        """Compute one layer and compare it with NumPy's. Raises ArithmeticError for a library that computes wrong."""
+        values = np.sin(np.arange(9 * CHANNELS**2, dtype=np.float32))
+        weights, bias = values.reshape(CHANNELS, CHANNELS, 3, 3) / 8, values[:CHANNELS]
+        image = np.cos(values[: 80 * CHANNELS] * 9).reshape(8, 10, CHANNELS)
+        windows = np.lib.stride_tricks.sliding_window_view(np.pad(image, ((1, 1), (1, 1), (0, 0))), (3, 3), (0, 1))
+        output = np.zeros_like(image)
+        self.convolve_array(image, self.prepared(weights), bias, output, residual=False)
+        if not np.allclose(output, np.einsum("yxcij,kcij->yxk", windows, weights) + bias, atol=1e-3):
+            raise ArithmeticError("it computes wrong results")
+
+
+def aligned(count: int) -> NDArray[np.float32]:
+    """Return room for floats that begins with a line of the cache.
+
+    Not torch's: up to 2.37 glibc does not find what was freed again when it is asked to align as much, so the heap
+    fills with holes.
+    """
+    room = np.empty(count + CHANNELS, np.float32)
+    first = -room.ctypes.data // room.itemsize % CHANNELS
+    return room[first : first + count]
+
+
+def place(array: NDArray[Any], kind: type = np.float32) -> ctypes.c_void_p:
+    """Return where the numbers of an array begin, which must follow each other."""
+    assert array.flags.c_contiguous and array.dtype == kind
+    return ctypes.c_void_p(array.ctypes.data)
+
+
+@cache
+def _pool() -> ThreadPoolExecutor:
+    return ThreadPoolExecutor(2 * (os.cpu_count() or 1), "kernel")

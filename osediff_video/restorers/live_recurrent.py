@@ -1,0 +1,50 @@
+"""Keep up with live video with the compact network: frames for which there is no time are resized with Lanczos."""
+
+from collections.abc import Iterable, Iterator
+from itertools import chain, pairwise
+
+import numpy as np
+
+from image_core.compact.doubler import Doubled, FrameInput
+from image_core.models.compact import CompactUpscaler
+from osediff_video.plan import VideoPlan
+from osediff_video.restorers.pace import ASKED, RESIZED, Clock, InTime, Pace
+from osediff_video.restorers.recurrent import Input, RecurrentRestorer
+from osediff_video.shots.scenes import Scenes
+
+
+class LiveRecurrentRestorer(RecurrentRestorer):
+    """Implement `Restorer` for a pipe, which has no segments. Measures first what a frame takes here."""
+
+    flow_threads = 1  # a frame would wait for the others in flight
+
+    def __init__(self, plan: VideoPlan, upscaler: CompactUpscaler, scenes: Scenes) -> None:
+        super().__init__(plan, upscaler, scenes)
+        self.clock = Clock()
+        costs = {ASKED: min(self.trial_s(), self.trial_s()), RESIZED: 0.0}
+        self.pace = Pace(plan.options.latency_s, 1, costs, float(1 / plan.info.frame_rate))
+
+    def trial_s(self) -> float:
+        rows, columns = (-(-side // 4) * 2 for side in (self.plan.info.height, self.plan.info.width))
+        luma, chroma = np.zeros((2 * rows, 2 * columns), np.float32), np.zeros((2, rows, columns), np.float32)
+        began = self.clock.now()
+        self.upscaler.double(FrameInput(luma, chroma, buffers=self.buffers), (self.plan.height, self.plan.width))
+        return self.clock.now() - began
+
+    def with_flow(self, pair: tuple[Input | None, Input | None]) -> Input:
+        return super().with_flow((None if self.pace.way == RESIZED else pair[0], pair[1]))
+
+    def doubled(self, inputs: Iterable[Input], start: int) -> Iterator[tuple[Input, Doubled | None]]:  # noqa: ARG002
+        clock, pace, last = self.clock, self.pace, None
+        for current, following in pairwise(chain(inputs, [None])):
+            assert current is not None
+            began = clock.now()
+            left_s = clock.due(current.position) + pace.latency_s - clock.behind_s - began
+            last = self.step(current, following, last) if pace.choose(began, left_s, 0) == ASKED else None
+            if last is not None and not current.repeated:
+                pace.took(ASKED, clock.now() - began, 0)
+            clock.drafted(current.position)
+            yield current, last
+
+    def report(self) -> InTime:
+        return self.pace.report(self.clock)
