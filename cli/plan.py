@@ -58,7 +58,7 @@ def plan(
     from cli.jobs.progress import JsonTeller, Teller
     from image_core.errors import OseDiffError
     from osediff_video.farm.planning import plan_job
-    from osediff_video.job.begun import begun_otherwise
+    from osediff_video.job.resume import resumed_backend
     from osediff_video.target import check_target
 
     make_folders(pairs, sources, output)
@@ -69,7 +69,7 @@ def plan(
         teller = (JsonTeller if as_json else Teller)(source)
         try:
             order = Order(source, target, images.scale, how, options, overwrite, restart)
-            begun = begun_otherwise(order, upscaler, values)
+            begun = resumed_backend(order, upscaler, values)
             chosen = build_upscaler(images, say_model, options.size, **(values | begun)) if begun else upscaler
             teller.surveyed(plan_job(order, chosen, planned=teller.planned))
         except OseDiffError as error:

@@ -161,19 +161,19 @@ def upscale(
         if upscaler is None or how_begun:  # of the job before, and of no other
             upscaler = build_upscaler(images, report, options.size, **values)
 
-        from osediff_video.farm.stretch import make_stretch  # with torch, for which a refusal must not wait
-        from osediff_video.job.begun import begun_otherwise
+        from osediff_video.farm.segment_range import make_range  # with torch, for which a refusal must not wait
+        from osediff_video.job.resume import resumed_backend
         from osediff_video.run import upscale_planned
         from osediff_video.workflow.hours import TimeIsUpError
 
-        how_begun = begun_otherwise(order, upscaler, values)
+        how_begun = resumed_backend(order, upscaler, values)
         try:
             if how_begun:  # with an engine that may be gone
                 upscaler = build_upscaler(images, report, options.size, **(values | how_begun))
             progress, planned = library.watched(teller.progress, order), partial(announce, teller, upscaler)
             if segments is not None:
-                stretch = make_stretch(order, upscaler, segments, mixed=allow_mixed, progress=progress, planned=planned)
-                teller.stretched(stretch)
+                made = make_range(order, upscaler, segments, mixed=allow_mixed, progress=progress, planned=planned)
+                teller.range_done(made)
                 continue
             assert job is not None
             plan, finished = job
@@ -201,7 +201,7 @@ def upscale(
 
 def announce(teller: "Teller", upscaler: "Upscaler", plan: "VideoPlan") -> None:
     """Say what will be made, and with which model."""
-    from osediff_video.job.begun import model_for
+    from osediff_video.job.resume import model_for
 
     teller.planned(plan, model_for(plan, upscaler))
 

@@ -69,8 +69,8 @@ def watch(
     from cli.jobs.progress import Teller, is_well_done
     from image_core.errors import OseDiffError
     from osediff_video.api import upscale_image
-    from osediff_video.job.begun import begun_otherwise
     from osediff_video.job.finished import is_made_of
+    from osediff_video.job.resume import resumed_backend
     from osediff_video.run import upscale_video
     from osediff_video.sources.names import resolved_label
     from osediff_video.target import default_image_target, result_name
@@ -112,7 +112,7 @@ def watch(
             target = target_of()
             if shares_name(source, lambda path: result_name(path, label)) and not is_made_of(target, source):
                 target = target_of(is_taken=True)
-            if begun := begun_otherwise(Order(source, target, images.scale), upscaler, values):
+            if begun := resumed_backend(Order(source, target, images.scale), upscaler, values):
                 upscaler = build_upscaler(images, say_model, options.size, **(values | begun))
             progress, planned = library.watched(teller.progress), teller.planned
             result = upscale_video(source, target, upscaler, how, options, progress=progress, planned=planned)

@@ -19,7 +19,7 @@ from osediff_video.images.grey import keep_grey
 from osediff_video.images.image_file import read_image, write_image
 from osediff_video.images.restore import check_size_fits, restore_file
 from osediff_video.job.begin import plan_run
-from osediff_video.job.begun import begun_otherwise, model_for
+from osediff_video.job.resume import model_for, resumed_backend
 from osediff_video.media.writing.samples import rgb_of
 from osediff_video.options import Order, VideoOptions, exact_rate
 from osediff_video.plan import VideoPlan, output_size, plan_pipe
@@ -86,7 +86,7 @@ def upscale(
     if report and video.fps != VideoOptions.fps and not is_sequence(origin):
         report("note: fps: without effect, it is the rate of an image sequence; a video keeps its timestamps")
     asked = {"precision": precision, "engine": engine}
-    if not isinstance(model, Upscaler) and (how := begun_otherwise(order, upscaler, asked)):
+    if not isinstance(model, Upscaler) and (how := resumed_backend(order, upscaler, asked)):
         upscaler = load_upscaler(model, settings, device=device, report=report, **(asked | how))  # type: ignore[arg-type]
     return upscale_planned(
         plan,

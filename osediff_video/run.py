@@ -12,12 +12,12 @@ from image_core.upscaler import Upscaler
 from osediff_video.encoding import Encoding
 from osediff_video.finish import count, finish_job
 from osediff_video.job.begin import plan_run
-from osediff_video.job.begun import as_begun, model_for
-from osediff_video.job.elsewhere import take_over
 from osediff_video.job.finished import Finished
 from osediff_video.job.folder import Job
 from osediff_video.job.forecast import SizeForecast
 from osediff_video.job.manifest import Manifest, manifest_of
+from osediff_video.job.other_container import take_over
+from osediff_video.job.resume import model_for, resumed_with
 from osediff_video.media.verify import Verification
 from osediff_video.media.writing.segment import SegmentWriter
 from osediff_video.media.writing.stdout import write_pipe
@@ -182,7 +182,7 @@ def run_job(plan: VideoPlan, upscaler: Upscaler, progress: Callable[[Progress], 
         Job(plan.target, plan.sources, manifest, restart=restart) as job,
         engaged(upscaler, plan, job),
     ):
-        plan, upscaler = as_begun(plan, upscaler, job.manifest)
+        plan, upscaler = resumed_with(plan, upscaler, job.manifest)
         for upgrade in job.notes:
             upscaler.report(f"note: {upgrade}: frames may differ from the finished ones in the last bit")
         workload = Workload(**job.manifest.computation["workload"])

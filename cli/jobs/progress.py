@@ -14,7 +14,7 @@ from cli.printing import printable, say
 if TYPE_CHECKING:
     from image_core.upscaler import Upscaler
     from osediff_video.farm.planning import Planned
-    from osediff_video.farm.stretch import Stretch
+    from osediff_video.farm.segment_range import SegmentRange
     from osediff_video.plan import VideoPlan
     from osediff_video.run import Progress, Result
 
@@ -123,13 +123,11 @@ class Teller:
         finished = f", {job.finished} of them finished" if job.finished else ""
         self.line(f"{job.target}: {job.frames} frames in {job.segments} segments, 0-{job.segments - 1}{finished}")
 
-    def stretched(self, stretch: "Stretch") -> None:
+    def range_done(self, made: "SegmentRange") -> None:
         self.end()
-        first, last = stretch.segments[0], stretch.segments[-1]
-        before = f" ({stretch.resumed} from an earlier run)" if stretch.resumed else ""
-        self.line(
-            f"{stretch.folder}: segments {first}-{last}, {stretch.frames} frames{before} in {stretch.elapsed_s:.1f} s"
-        )
+        first, last = made.segments[0], made.segments[-1]
+        before = f" ({made.resumed} from an earlier run)" if made.resumed else ""
+        self.line(f"{made.folder}: segments {first}-{last}, {made.frames} frames{before} in {made.elapsed_s:.1f} s")
 
     def failed(self, message: str) -> None:
         self.end()
@@ -202,8 +200,8 @@ class JsonTeller(Teller):
     def surveyed(self, job: "Planned") -> None:
         self.event("planned", **asdict(job))
 
-    def stretched(self, stretch: "Stretch") -> None:
-        facts = asdict(stretch)
+    def range_done(self, made: "SegmentRange") -> None:
+        facts = asdict(made)
         numbers = facts.pop("segments")
         self.event("segments", first=numbers[0], last=numbers[-1], **facts)
 

@@ -9,8 +9,8 @@ from image_core.device.installation import import_complaint
 from image_core.device.processor import cores
 from image_core.errors import OseDiffError, OutputError
 from osediff_video.farm.driver import Driver, Tell
-from osediff_video.farm.film import plan_film
 from osediff_video.farm.options import CORES_EACH, FarmOptions
+from osediff_video.farm.video_job import plan_video_job
 from osediff_video.farm.worker import ModelChoice
 from osediff_video.options import Order
 
@@ -39,15 +39,15 @@ def upscale_batch(
         choice = replace(choice, cores=settings.cores or CORES_EACH)
     if any(order.options.uncertainty for order in orders):
         raise OutputError("maps of uncertainty are written where a segment is made; use --segments instead of workers")
-    films = []
+    videos = []
     for order in orders:
         try:
-            films.append(plan_film(order, settings))
+            videos.append(plan_video_job(order, settings))
         except (OseDiffError, OSError) as error:
             tell.failed(order.source, str(error))
-    if films:
+    if videos:
         with ExitStack() as held:
-            driver = Driver(films, settings, tell, held)
+            driver = Driver(videos, settings, tell, held)
             driver.run(held.enter_context(open_crew(choice, settings, place)))
 
 

@@ -12,10 +12,10 @@ import torch
 
 from image_core.errors import OseDiffError, OutputError
 from osediff_video.farm.board import Board, Piece
-from osediff_video.farm.film import Film
 from osediff_video.farm.incoming import Incoming, expect
 from osediff_video.farm.machines import Machines
 from osediff_video.farm.options import CORES_EACH, FarmOptions
+from osediff_video.farm.video_job import VideoJob
 from osediff_video.job.manifest import Manifest
 from osediff_video.plan import VideoPlan
 from osediff_video.run import Progress, Result
@@ -40,12 +40,12 @@ class Tell:
 
 
 class Driver:
-    """Hold the films of a batch, what is to be done, and who does it. held: ends what was begun, whatever happens."""
+    """Hold the videos of a batch, what is to be done, and who does it. held: ends what was begun, whatever happens."""
 
     crew: "Crew"
 
-    def __init__(self, films: list[Film], settings: FarmOptions, tell: Tell, held: ExitStack) -> None:
-        self.films, self.settings, self.tell, self.held = films, settings, tell, held
+    def __init__(self, videos: list[VideoJob], settings: FarmOptions, tell: Tell, held: ExitStack) -> None:
+        self.videos, self.settings, self.tell, self.held = videos, settings, tell, held
         self.board, self.machines = Board(), Machines(settings.mixed, torch.__version__)
         self.incoming: dict[str, Incoming] = {}
         held.callback(self.forget_all)
@@ -55,14 +55,14 @@ class Driver:
         self.told: set[str] = set()
         self.lonely_since: float | None = None
         self.started = 0.0  # when the first segment was there to be made: what comes before is no measure of speed
-        for video, film in enumerate(films):
-            self.board.add(Piece(video, "manifest"))
-            self.machines.follow(film.began_with())
+        for number, video in enumerate(videos):
+            self.board.add(Piece(number, "manifest"))
+            self.machines.follow(video.began_with())
 
     def run(self, crew: "Crew") -> None:
-        """Work until every film is over. Raises OutputError when no worker is left that could."""
+        """Work until every video is over. Raises OutputError when no worker is left that could."""
         self.crew, grown = crew, 0.0
-        while not all(film.is_over for film in self.films):
+        while not all(video.is_over for video in self.videos):
             if not crew.members or time.monotonic() - grown > GROW_S:
                 crew.grow(self.closed)
                 grown = time.monotonic()
@@ -85,19 +85,19 @@ class Driver:
         piece = None if member.node in self.closed else self.board.begin(member.name, member.node)
         if piece is None:
             return
-        film = self.films[piece.video]
+        video = self.videos[piece.video]
         try:
-            if film.shipped:
-                self.crew.supply(member, film.shipped)
+            if video.shipped:
+                self.crew.supply(member, video.shipped)
         except OutputError as error:
             self.crew.dismiss(member)
             self.on_failure(member, str(error))
             return
         if piece.kind == "segment":
-            self.incoming[member.name] = expect(film.job.folder)
-            self.crew.make(member, film.task, film.files, piece.index)
+            self.incoming[member.name] = expect(video.job.folder)
+            self.crew.make(member, video.task, video.files, piece.index)
         else:
-            self.crew.call(member, piece.kind, film.task)
+            self.crew.call(member, piece.kind, video.task)
 
     def on_event(self, event: "Event") -> None:
         """Take notice of what a worker did."""
@@ -109,7 +109,7 @@ class Driver:
         elif event.kind == "lost":
             self.on_loss(member, event.value)
         elif name not in self.board.running:
-            self.forget(name)  # of a film that is over
+            self.forget(name)  # of a video that is over
         elif event.kind == "failed":
             self.on_failure(member, event.value)
         elif event.kind == "news":
@@ -148,7 +148,7 @@ class Driver:
             self.end(piece.video, f"{piece}: lost with {self.board.losses[piece]} workers, the last time: {why}")
 
     def on_failure(self, member: "Member", error: Any) -> None:
-        """Let what failed be tried again, or give up its film."""
+        """Let what failed be tried again, or give up its video."""
         self.forget(member.name)
         piece, given_up = self.board.failed(member.name, member.node)
         self.errors[piece] = str(error)
@@ -163,12 +163,12 @@ class Driver:
         piece, overtaken = self.board.done(member.name, member.node)
         for name in overtaken:
             self.forget(name)
-        film = self.films[piece.video]
+        video = self.videos[piece.video]
         try:
             if piece.kind == "manifest":
                 self.begin(piece.video, value)
             elif piece.kind == "survey":
-                film.take_survey(value)
+                video.take_survey(value)
                 self.hand_out(piece.video)
             else:
                 self.adopt(piece, self.incoming.pop(member.name))
@@ -177,74 +177,74 @@ class Driver:
         except OSError as error:
             self.disk_fails(piece, error)
 
-    def begin(self, video: int, manifest: Manifest) -> None:
-        """Take hold of the job of a film, since it is known what decides its bits. Raises OSError or OseDiffError."""
-        film = self.films[video]
-        if (result := film.earlier(manifest)) is not None:
-            self.tell.done(film.source, result)
-            self.end(video)
+    def begin(self, number: int, manifest: Manifest) -> None:
+        """Take hold of the job of a video, since it is known what decides its bits. Raises OSError or OseDiffError."""
+        video = self.videos[number]
+        if (result := video.earlier(manifest)) is not None:
+            self.tell.done(video.source, result)
+            self.end(number)
             return
-        self.tell.planned(film.source, film.plan)
-        if self.held.enter_context(film.open(manifest)).survey is None:
-            self.board.add(Piece(video, "survey"))
+        self.tell.planned(video.source, video.plan)
+        if self.held.enter_context(video.open(manifest)).survey is None:
+            self.board.add(Piece(number, "survey"))
         else:
-            self.hand_out(video)
+            self.hand_out(number)
 
-    def hand_out(self, video: int) -> None:
-        """Put the missing segments of a film on the board, or finish it. Raises OutputError."""
-        film = self.films[video]
-        film.resumed = film.done
-        film.files = self.crew.shared(film.plan_files())
+    def hand_out(self, number: int) -> None:
+        """Put the missing segments of a video on the board, or finish it. Raises OutputError."""
+        video = self.videos[number]
+        video.resumed = video.done
+        video.files = self.crew.shared(video.plan_files())
         self.started = self.started or time.monotonic()
-        for index, cost in film.missing():
-            self.board.add(Piece(video, "segment", index, cost))
-        self.finish_if_whole(video)
+        for index, cost in video.missing():
+            self.board.add(Piece(number, "segment", index, cost))
+        self.finish_if_whole(number)
 
     def adopt(self, piece: Piece, came: Incoming) -> None:
         """Let a segment that came join its job; one that is damaged is made again. Raises OSError or OseDiffError."""
-        film = self.films[piece.video]
-        if film.adopt(piece.index, came):
+        video = self.videos[piece.video]
+        if video.adopt(piece.index, came):
             self.finish_if_whole(piece.video)
         else:
-            self.tell.note(f"segment {piece.index} of {film.source} arrived damaged: it is made again")
+            self.tell.note(f"segment {piece.index} of {video.source} arrived damaged: it is made again")
             self.board.add(piece)
 
-    def finish_if_whole(self, video: int) -> None:
-        """Put a film together in a thread of its own when its last segment is there."""
-        film = self.films[video]
-        if video not in self.finishing and not film.job.gaps():
-            for name in self.board.drop(video):  # slow ones, whose files must not arrive in a folder that goes
+    def finish_if_whole(self, number: int) -> None:
+        """Put a video together in a thread of its own when its last segment is there."""
+        video = self.videos[number]
+        if number not in self.finishing and not video.job.gaps():
+            for name in self.board.drop(number):  # slow ones, whose files must not arrive in a folder that goes
                 self.forget(name)
-            self.finishing[video] = self.hand.submit(film.put_together)
+            self.finishing[number] = self.hand.submit(video.put_together)
 
     def gather_finished(self) -> None:
-        """Tell the results of films that were put together."""
-        for video, future in list(self.finishing.items()):
+        """Tell the results of videos that were put together."""
+        for number, future in list(self.finishing.items()):
             if not future.done():
                 continue
-            del self.finishing[video]
+            del self.finishing[number]
             try:
-                self.tell.done(self.films[video].source, future.result())
+                self.tell.done(self.videos[number].source, future.result())
             except (OseDiffError, OSError) as error:
-                self.end(video, str(error))
+                self.end(number, str(error))
             else:
-                self.end(video)
+                self.end(number)
 
-    def end(self, video: int, error: str | None = None) -> None:
-        """End the work on a film, for good or for ill."""
-        film = self.films[video]
-        for name in self.board.drop(video):
+    def end(self, number: int, error: str | None = None) -> None:
+        """End the work on a video, for good or for ill."""
+        video = self.videos[number]
+        for name in self.board.drop(number):
             self.forget(name)
-        film.is_over, film.files = True, None
+        video.is_over, video.files = True, None
         if error is not None:
-            self.tell.failed(film.source, error)
-        if film.opened is not None:
-            film.opened.leave()
+            self.tell.failed(video.source, error)
+        if video.opened is not None:
+            video.opened.leave()
 
     def disk_fails(self, piece: Piece, error: OSError) -> None:
-        """End a film whose folder cannot be written."""
-        film = self.films[piece.video]
-        self.end(piece.video, f"{film.plan.target}: {error}; finished segments are kept: make room and run again")
+        """End a video whose folder cannot be written."""
+        video = self.videos[piece.video]
+        self.end(piece.video, f"{video.plan.target}: {error}; finished segments are kept: make room and run again")
 
     def forget(self, name: str) -> None:
         """Discard what a worker was sending."""
@@ -265,7 +265,7 @@ class Driver:
             return
         if any(member.node not in self.closed for member in members):
             for piece in list(self.board.waiting):
-                if not self.films[piece.video].is_over:
+                if not self.videos[piece.video].is_over:
                     self.end(
                         piece.video, f"{piece} fails on every machine: {self.errors.get(piece, 'nobody may do it')}"
                     )
@@ -288,11 +288,11 @@ class Driver:
             )
 
     def say_progress(self) -> None:
-        """Tell how far all films are together."""
-        films = [film for film in self.films if not film.is_over or film.opened]
-        totals = [film.total for film in films]
-        done = sum(film.done for film in films) + sum(came.frames for came in self.incoming.values())
-        resumed = sum(film.resumed for film in films)
-        if done > resumed and not all(film.is_over for film in films):
+        """Tell how far all videos are together."""
+        videos = [video for video in self.videos if not video.is_over or video.opened]
+        totals = [video.total for video in videos]
+        done = sum(video.done for video in videos) + sum(came.frames for came in self.incoming.values())
+        resumed = sum(video.resumed for video in videos)
+        if done > resumed and not all(video.is_over for video in videos):
             total = None if None in totals else sum(total or 0 for total in totals)
             self.tell.progress(Progress(done, total, time.monotonic() - self.started, resumed))

@@ -6,9 +6,9 @@ from pathlib import Path
 
 from image_core.errors import OutputError
 from osediff_video.finish import count, finish_job
-from osediff_video.job.begun import encoded_as_begun
 from osediff_video.job.folder import Job, job_folder
 from osediff_video.job.former_auto import as_released
+from osediff_video.job.resume import with_job_encoder
 from osediff_video.job.survey import read_survey
 from osediff_video.plan import plan_video
 from osediff_video.run import Result
@@ -33,7 +33,7 @@ def assemble_job(target: Path, *, source: Path | None = None, overwrite: bool = 
         assert job.survey is not None
         check_all_there(job.folder, job.gaps(), job.survey.count)
         resumed = count(job.segments)
-        check, notes, faults = finish_job(encoded_as_begun(plan, job.manifest), job)
+        check, notes, faults = finish_job(with_job_encoder(plan, job.manifest), job)
     elapsed_s = time.monotonic() - started
     return Result(plan.target, resumed, resumed, elapsed_s, (*plan.notes, *notes), faults, check)
 

@@ -7,18 +7,18 @@ from pathlib import Path
 from image_core.color import ColorStats
 from image_core.errors import OutputError
 from image_core.upscaler import Upscaler
-from osediff_video.job.begun import as_begun, model_for
-from osediff_video.job.elsewhere import take_over
 from osediff_video.job.folder import Job
 from osediff_video.job.former_auto import as_released
 from osediff_video.job.manifest import manifest_of
+from osediff_video.job.other_container import take_over
+from osediff_video.job.resume import model_for, resumed_with
 from osediff_video.job.survey import Survey, tones_of, write_survey
 from osediff_video.options import Order
 from osediff_video.pipeline import Pipeline, with_extended_colors
 from osediff_video.plan import VideoPlan, plan_video
 from osediff_video.restorers.queues import prefetched
 from osediff_video.run import engaged, pipeline_for
-from osediff_video.shots.treatment import Treatments
+from osediff_video.shots.overrides import SceneOverrides
 from osediff_video.sources.bookmarks import Bookmarks
 from osediff_video.suffixes import PIPE
 from osediff_video.temporal.steady_colors import steady_colors
@@ -42,7 +42,9 @@ def survey_video(pipeline: Pipeline, upscaler: Upscaler, order: Order) -> Survey
     frames = prefetched(with_extended_colors(bookmarks.placed(plan.source, 0, None)), plan)
     marked = scenes.with_treatments(noted(scenes.with_cuts(frames, plan.info)), plan.info)
     known: Iterable[Step] = steps(marked, 0, None)
-    for step in steady_colors(known) if Treatments(scenes.shots, plan.options, upscaler).fix_by_statistics else known:
+    for step in (
+        steady_colors(known) if SceneOverrides(scenes.shots, plan.options, upscaler).fix_by_statistics else known
+    ):
         tones.append(step.tone)
     starts = range(0, len(tones), length)
     marks = tuple(bookmarks.take(first) for first in starts)
@@ -82,7 +84,7 @@ def plan_job(
         Job(plan.target, plan.sources, manifest, restart=plan.restart) as job,
         engaged(upscaler, plan, job),
     ):
-        plan, upscaler = as_begun(plan, upscaler, job.manifest)
+        plan, upscaler = resumed_with(plan, upscaler, job.manifest)
         order = replace(order, source=order.source.absolute(), target=plan.target, encoding=plan.encoding)
         survey = survey_job(plan, upscaler, order, job)
         return Planned(plan.target, job.folder, survey.frames, survey.count, len(job.segments))

@@ -25,11 +25,11 @@ from image_core.storage.files import sha256
 from image_core.storage.sealed import read_sealed
 from osediff_video.api import load_upscaler
 from osediff_video.farm.planning import plan_job
+from osediff_video.farm.segment_range import make_planned
 from osediff_video.farm.shipping import Shelf
-from osediff_video.farm.stretch import make_planned
-from osediff_video.job.begun import model_for, otherwise
 from osediff_video.job.folder import job_folder
 from osediff_video.job.manifest import Manifest, computation_of, manifest_of
+from osediff_video.job.resume import backend_changes, model_for
 from osediff_video.media.writing.segment import segment_file
 from osediff_video.options import Order
 from osediff_video.plan import VideoPlan, plan_video
@@ -64,7 +64,7 @@ class Task:
 
     order: its source lies where the order says, or was shipped; of its target only the name counts. shipped: digests of
     the files that do not lie on the worker's machine, by their paths in the order. mixed: see `Job`. begun: how an
-    earlier run computed it, see `begun_with`.
+    earlier run computed it, see `recorded_backend`.
     """
 
     order: Order
@@ -128,7 +128,7 @@ class Worker:
 
     def upscaler_for(self, task: Task) -> Any:
         """Return the model as it computed what there is of a video. Raises OseDiffError."""
-        how = otherwise(task.begun, self.upscaler, self.asked)
+        how = backend_changes(task.begun, self.upscaler, self.asked)
         if how and str(how) not in self.others:
             self.others[str(how)] = self.loaded(how)
         return model_for(self.plan(task), self.others[str(how)] if how else self.upscaler, before=task.begun)

@@ -14,7 +14,7 @@ from typing import Self
 from image_core.errors import MediaError, OutputError
 from osediff_video.job.first_release import carry_over
 from osediff_video.job.identity import Identity, identify_beside, is_unchanged
-from osediff_video.job.locks import LOCK, Hold, StretchOfJob, WholeJob
+from osediff_video.job.locks import LOCK, Hold, RangeOfJob, WholeJob
 from osediff_video.job.manifest import Manifest
 from osediff_video.job.record import Record, read_record, write_record
 from osediff_video.job.survey import Survey, read_survey
@@ -65,10 +65,10 @@ class Job:
     """Hold the job's folder while it is in use, as a context. Raises OutputError when it is not available.
 
     sources: everything the result is made from. manifest: with what; None takes that of the job.
-    stretch: the segments that are to be made here, of a job that was planned before; other processes may make others.
+    indices: of the segments to make here, in a job that was planned before; other processes may make others.
     mixed: what computes may differ from what the job began with.
     survey: what was found by reading the source once; None where nobody planned the job.
-    segments: what was finished before, whole as it was written; of a stretch those in it. Everything else in the folder
+    segments: what was finished before, whole as it was written; only those of `indices`. Everything else
     is of an interrupted segment and is made again. Without a manifest nothing counts as finished.
     notes: versions that were upgraded since the job began.
     """
@@ -80,12 +80,12 @@ class Job:
         manifest: Manifest | None,
         *,
         restart: bool = False,
-        stretch: range | None = None,
+        indices: range | None = None,
         mixed: bool = False,
     ) -> None:
         self.folder, self.sources = job_folder(target), sources
-        self.stretch, self.restart, self.mixed = stretch, restart, mixed
-        self.lock: Hold = WholeJob(self.folder) if stretch is None else StretchOfJob(self.folder, stretch)
+        self.indices, self.restart, self.mixed = indices, restart, mixed
+        self.lock: Hold = WholeJob(self.folder) if indices is None else RangeOfJob(self.folder, indices)
         self.segments: list[Segment] = []
         self.survey: Survey | None = None
         self.notes: list[str] = []
@@ -121,7 +121,7 @@ class Job:
     @property
     def _is_of_others(self) -> bool:
         """Return whether the job must have been planned by another process."""
-        return self.stretch is not None or self._wanted is None
+        return self.indices is not None or self._wanted is None
 
     def __exit__(
         self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
@@ -173,7 +173,7 @@ class Job:
     def _check_settings(self, record: Record, wanted: Manifest) -> None:
         """Refuse to go on with what would make other frames, or from another source. Raises OutputError."""
         # segments that several processes make at once are to be the same whoever makes them
-        changes = record.manifest.changes(wanted, self.mixed, upgraded=self.stretch is None)
+        changes = record.manifest.changes(wanted, self.mixed, upgraded=self.indices is None)
         if not is_unchanged(self.sources, record.source):
             changes.insert(0, "the input file changed")
         if not changes:
@@ -196,13 +196,13 @@ class Job:
 
     def _range(self, survey: Survey) -> range:
         """Return the numbers of the segments that are made here. Raises OutputError for some that there are not."""
-        if self.stretch is None:
+        if self.indices is None:
             return range(survey.count)
-        if self.stretch[-1] >= survey.count:
+        if self.indices[-1] >= survey.count:
             raise OutputError(
-                f"{self.folder}: has segments 0-{survey.count - 1}, got {self.stretch[0]}-{self.stretch[-1]}"
+                f"{self.folder}: has segments 0-{survey.count - 1}, got {self.indices[0]}-{self.indices[-1]}"
             )
-        return self.stretch
+        return self.indices
 
     def gaps(self) -> list[tuple[int, int | None]]:
         """Return the segments to make, as numbers of the first and of the one after the last.
@@ -214,8 +214,8 @@ class Job:
         here = {segment.index for segment in self.segments}
         missing = [index for index in self._range(self.survey) if index not in here]
         runs = itertools.groupby(enumerate(missing), lambda pair: pair[1] - pair[0])
-        stretches = [[index for _, index in run] for _, run in runs]
-        return [(run[0], run[-1] + 1) for run in stretches]
+        ranges = [[index for _, index in run] for _, run in runs]
+        return [(run[0], run[-1] + 1) for run in ranges]
 
     def add(self, segment: Segment) -> None:
         """Count a segment that is safely on the disk among the finished ones. Raises OutputError or MediaError."""
@@ -255,7 +255,7 @@ class Job:
         here = {segment.index for segment in self.segments}
         for path in self.folder.iterdir():
             index = int(match[1]) if (match := re.match(r"(\d{5,})\.", path.name)) else None
-            if index is not None and index not in here and (self.stretch is None or index in self.stretch):
+            if index is not None and index not in here and (self.indices is None or index in self.indices):
                 path.unlink(missing_ok=True)
 
     def _clear(self) -> None:

@@ -4,10 +4,10 @@ from dataclasses import replace
 from typing import Any
 
 from image_core.storage.sealed import read_sealed
-from osediff_video.job.elsewhere import work_for
 from osediff_video.job.finished import Finished
 from osediff_video.job.first_release import read_manifest
 from osediff_video.job.folder import MANIFEST
+from osediff_video.job.other_container import resumable_folder
 from osediff_video.options import FORMER_AUTO, Order
 from osediff_video.suffixes import split_pattern
 
@@ -34,7 +34,7 @@ def as_released(order: Order, finished: Finished | None = None) -> Order:
         if not isinstance(finished.manifest, str):
             values = {"settings": finished.manifest.settings}
     else:
-        manifest = work_for(split_pattern(order.target)[0]) / MANIFEST
+        manifest = resumable_folder(split_pattern(order.target)[0]) / MANIFEST
         values = read_sealed(manifest) or read_manifest(manifest) or {}
     settings = values.get("settings", {})
     before = settings.get("deinterlace")

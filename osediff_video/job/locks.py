@@ -1,4 +1,4 @@
-"""Keep two runs from making the same segments: a job is held as a whole, or in stretches by several processes."""
+"""Keep two runs from making the same segments: a job is held as a whole, or in ranges by several processes."""
 
 import re
 from contextlib import suppress
@@ -10,7 +10,7 @@ from filelock import FileLock, Timeout
 from image_core.errors import OutputError
 
 LOCK = "lock"
-STRETCH_LOCK = re.compile(r"(\d+)-(\d+)\.lock")
+RANGE_LOCK = re.compile(r"(\d+)-(\d+)\.lock")
 PATIENCE_S = 10.0
 """How long a process waits for others that enter a job at the same moment."""
 
@@ -38,7 +38,7 @@ class WholeJob:
             self.lock.acquire()
         except Timeout:
             raise OutputError(f"{self.folder}: another run is working on this result; wait for it") from None
-        held = held_stretches(self.folder)
+        held = held_ranges(self.folder)
         if held:
             self.lock.release()
             raise busy(self.folder, held[0])
@@ -47,7 +47,7 @@ class WholeJob:
         self.lock.release()
 
 
-class StretchOfJob:
+class RangeOfJob:
     """Hold some segments, while other processes may hold others."""
 
     def __init__(self, folder: Path, segments: range) -> None:
@@ -57,7 +57,7 @@ class StretchOfJob:
     def acquire(self) -> None:
         try:
             with FileLock(self.folder / LOCK, timeout=PATIENCE_S):  # who holds the whole holds this all the time
-                for held in held_stretches(self.folder):
+                for held in held_ranges(self.folder):
                     if held[0] <= self.segments[-1] and self.segments[0] <= held[-1]:
                         raise busy(self.folder, held)
                 self.lock.acquire()
@@ -71,11 +71,11 @@ class StretchOfJob:
                 Path(self.lock.lock_file).unlink(missing_ok=True)
 
 
-def held_stretches(folder: Path) -> list[range]:
-    """Return the stretches that processes hold, and remove the files of those that none does any more."""
+def held_ranges(folder: Path) -> list[range]:
+    """Return the ranges that processes hold, and remove the files of those that none does any more."""
     held = []
     for path in sorted(folder.iterdir()):
-        match = STRETCH_LOCK.fullmatch(path.name)
+        match = RANGE_LOCK.fullmatch(path.name)
         if match is None:
             continue
         lock = FileLock(path, timeout=0)

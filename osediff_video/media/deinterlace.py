@@ -1,4 +1,4 @@
-"""Make whole images of fields: one for each frame, one for each field, or those of the film that was telecined."""
+"""Deinterlace at single or double rate, or apply inverse telecine."""
 
 import itertools
 from collections import deque
@@ -12,8 +12,8 @@ import numpy as np
 from av.filter import Graph
 from av.video.frame import VideoFrame
 
-from osediff_video.media.extras import captions_of
 from osediff_video.media.reading.luma import LumaReader
+from osediff_video.media.side_data import captions_of
 from osediff_video.types import VideoInfo
 
 Timed = tuple[VideoFrame, int | None]
@@ -34,7 +34,7 @@ FILTERS = {
 
 
 @dataclass(frozen=True)
-class Weave:
+class Deinterlacer:
     """Say how fields become images.
 
     kind: "frames" makes one image of each frame, "fields" one of each field; "film" puts fields of one moment together
@@ -69,12 +69,12 @@ class Moment:
     images: list[VideoFrame] = field(default_factory=list)
 
 
-def deinterlaced(frames: Iterator[Timed], weave: Weave, info: VideoInfo) -> Iterator[Timed]:
-    """Yield the images that `weave` makes of frames, each with its time. info: of these images."""
-    usual = round(weave.rate / (info.frame_rate * info.time_base))
+def deinterlaced(frames: Iterator[Timed], method: Deinterlacer, info: VideoInfo) -> Iterator[Timed]:
+    """Yield the images that `method` makes of frames, each with its time. info: of these images."""
+    usual = round(method.rate / (info.frame_rate * info.time_base))
     runs = itertools.groupby(frames, lambda timed: buffer_arguments(timed[0]))
-    moments = itertools.chain.from_iterable(woven(run, chain(weave, buffer), usual) for buffer, run in runs)
-    for stretch in without_repeats(moments, info, weave.rate) if weave.repeats else ([one] for one in moments):
+    moments = itertools.chain.from_iterable(woven(run, chain(method, buffer), usual) for buffer, run in runs)
+    for stretch in without_repeats(moments, info, method.rate) if method.repeats else ([one] for one in moments):
         yield from timed([image for moment in stretch for image in moment.images], stretch, usual)
 
 
@@ -153,11 +153,11 @@ def buffer_arguments(frame: VideoFrame) -> str:
     )
 
 
-def chain(weave: Weave, buffer: str) -> Graph:
+def chain(method: Deinterlacer, buffer: str) -> Graph:
     """Return the filters for frames of one description: a graph does not survive a change of it."""
     graph = Graph()
     source = graph.add("buffer", buffer)
-    nodes = [graph.add(name, arguments.format(first=weave.first)) for name, arguments in FILTERS[weave.kind]]
+    nodes = [graph.add(name, arguments.format(first=method.first)) for name, arguments in FILTERS[method.kind]]
     graph.link_nodes(source, *nodes, graph.add("buffersink")).configure()
     return graph
 

@@ -13,7 +13,7 @@ from av.stream import Stream
 from av.subtitles.stream import SubtitleStream
 from av.video.stream import VideoStream
 
-from osediff_video.media.carriers import ConvertedText, Copied, JoinedText
+from osediff_video.media.audio import AudioTranscoder
 from osediff_video.media.chapters import carried_chapters
 from osediff_video.media.container import UnreadableError, open_container, readable_packets, video_stream
 from osediff_video.media.cut import Cut
@@ -21,7 +21,7 @@ from osediff_video.media.file_tags import carried_tags, timecode_at
 from osediff_video.media.payload import PayloadDigest, Payloads, is_content, numbered
 from osediff_video.media.reading.edits import Edits
 from osediff_video.media.reading.timeline import Timeline, frame_rate
-from osediff_video.media.sound import ConvertedSound
+from osediff_video.media.remux import StreamCopy, SubtitleConverter, SubtitleMerger
 from osediff_video.media.stream_plan import StreamPlan, add_copy
 from osediff_video.types import Jump, number_of
 
@@ -49,7 +49,7 @@ class OtherStreams:
         read: Reader = readable_packets,
     ) -> None:
         self.output, self.cut, self.read, self.files = output, cut, read, ExitStack()
-        self.carriers: dict[int, Copied] = {}
+        self.remuxers: dict[int, StreamCopy] = {}
         self.last_dts: dict[int, int] = {}
         self.filled: set[int] = set()
         self.digests: dict[int, PayloadDigest] = {}
@@ -61,7 +61,7 @@ class OtherStreams:
         for plan in plans:
             if plan.index >= 0:
                 self.add(plan, self.container.streams[plan.index])
-        self.packets: Iterator[Packet] = self.demux([self.container.streams[index] for index in self.carriers])
+        self.packets: Iterator[Packet] = self.demux([self.container.streams[index] for index in self.remuxers])
         output.metadata.update(carried_tags(self.container.metadata, output.format.name))
         output.set_chapters(carried_chapters(self.container, cut, output.format.name))
 
@@ -69,17 +69,17 @@ class OtherStreams:
         if plan.action == "copy" and stream.type == "attachment":
             added = add_copy(self.output, stream)
         elif plan.action == "copy":
-            self.carriers[plan.index] = Copied(stream, self.output, self.cut)
-            added = self.carriers[plan.index].stream
+            self.remuxers[plan.index] = StreamCopy(stream, self.output, self.cut)
+            added = self.remuxers[plan.index].stream
             self.digests[added.index] = PayloadDigest(stream)
         elif plan.action == "convert":
             if isinstance(stream, SubtitleStream):
-                kind = JoinedText if plan.to in ONE_AT_A_TIME else ConvertedText
-                self.carriers[plan.index] = kind(stream, self.output, self.cut, plan.to)
+                kind = SubtitleMerger if plan.to in ONE_AT_A_TIME else SubtitleConverter
+                self.remuxers[plan.index] = kind(stream, self.output, self.cut, plan.to)
             else:
                 assert isinstance(stream, AudioStream)
-                self.carriers[plan.index] = ConvertedSound(stream, self.output, self.cut, plan.to)
-            added = self.carriers[plan.index].stream
+                self.remuxers[plan.index] = AudioTranscoder(stream, self.output, self.cut, plan.to)
+            added = self.remuxers[plan.index].stream
         elif plan.action == "attach":
             image = next((packet for packet in self.container.demux(stream) if packet.size), None)
             self.container.seek(0)
@@ -117,16 +117,16 @@ class OtherStreams:
                     if packet.stream.index in self.timelines:
                         self.timelines[packet.stream.index].adjust(packet)
                     time_s = None if packet.dts is None else packet.dts * Fraction(packet.time_base)
-                    carrier = self.carriers[packet.stream.index]
+                    remuxer = self.remuxers[packet.stream.index]
                     # images are predicted from others, which must stay
                     shown = [packet] if packet.stream.type == "video" else edits[packet.stream.index].kept(packet)
                     for one in shown:
-                        yield from carrier.convert(one)
+                        yield from remuxer.convert(one)
                     if time_s is not None:
-                        for carrier in self.carriers.values():
-                            yield from carrier.advance(time_s)
-        for carrier in self.carriers.values():
-            yield from carrier.flush()
+                        for remuxer in self.remuxers.values():
+                            yield from remuxer.advance(time_s)
+        for remuxer in self.remuxers.values():
+            yield from remuxer.flush()
 
     def mux_until(self, time: Fraction | None) -> None:
         """Write every packet whose decoding time is at most `time` seconds; None writes all that is left."""
@@ -176,7 +176,7 @@ class OtherStreams:
             losses.append(f"{self.moved} packets of other streams had times out of order and were moved")
         if self.lost:
             losses.append(f"{self.lost} damaged packets of other streams could not be written")
-        if unreadable := sum(carrier.unreadable for carrier in self.carriers.values()):
+        if unreadable := sum(remuxer.unreadable for remuxer in self.remuxers.values()):
             losses.append(f"{number_of('line', unreadable)} of subtitles could not be read: left out")
         return losses
 

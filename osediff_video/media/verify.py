@@ -5,9 +5,9 @@ from dataclasses import dataclass
 from fractions import Fraction
 from pathlib import Path
 
+from osediff_video.media.audio_offset import audio_offset, audio_stream
 from osediff_video.media.container import open_container, readable_packets, ticks, video_stream
 from osediff_video.media.cut import WHOLE, Cut
-from osediff_video.media.hearing import heard_later, sound_stream
 from osediff_video.media.payload import PayloadDigest, Payloads, is_content, numbered
 from osediff_video.media.reading.edits import Edits
 from osediff_video.media.stream_plan import StreamPlan
@@ -126,7 +126,7 @@ def verify(
 def sound_moved(source: Path, target: Path, sound: StreamPlan, moved_s: Fraction) -> Fraction | None:
     """Return by how many seconds the sound came to lie later against the images, which moved by `moved_s`."""
     if sound.action == "convert":
-        return heard_later(source, sound.index, target, moved_s, SOUND_TOLERANCE_S)
+        return audio_offset(source, sound.index, target, moved_s, SOUND_TOLERANCE_S)
     before, after = copied_sound(source, sound.index), copied_sound(target, None)
     return None if before is None or after is None else after - before - moved_s
 
@@ -135,7 +135,7 @@ def copied_sound(path: Path, index: int | None) -> Fraction | None:
     """Return the time of the first packet in seconds: the same in source and copy, whatever players skip of it."""
     edits = Edits()
     with open_container(path) as container:
-        stream = sound_stream(container, index)
+        stream = audio_stream(container, index)
         for packet in () if stream is None else readable_packets(container, [stream]):
             for first in edits.kept(packet) if packet.size and packet.pts is not None else ():
                 return None if first.pts is None else first.pts * Fraction(first.time_base)

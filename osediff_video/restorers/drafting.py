@@ -7,10 +7,10 @@ from dataclasses import replace
 
 from image_core.drafts import Draft, Pending
 from image_core.errors import NotFiniteError
-from osediff_video.ahead import early
 from osediff_video.plan import VideoPlan
+from osediff_video.prefetch import buffered
 from osediff_video.restorers.queues import QUEUE_BYTES
-from osediff_video.shots.treatment import Treatments
+from osediff_video.shots.overrides import SceneOverrides
 from osediff_video.temporal.blend import WARMUP_FRAMES
 from osediff_video.temporal.steps import Step
 
@@ -18,17 +18,19 @@ BLEND_BYTES = 200
 """What the blend takes on a device for a pixel of the output: sixteen images of three float32, and some planes."""
 
 
-def upscale_steps(related: Iterable[Step], plan: VideoPlan, treatments: Treatments, revisable: bool) -> Iterator[Step]:
-    """Put the model's draft into every step, in order; a frame equal to the previous one is not computed again."""
-    several = treatments.usual.upscaler.workers.count > 1
-    return (by_workers if several else by_batches)(related, plan, treatments, revisable)
+def upscale_steps(
+    related: Iterable[Step], plan: VideoPlan, overrides: SceneOverrides, revisable: bool
+) -> Iterator[Step]:
+    """Put the model's draft into every step, in order; duplicate frames are not recomputed."""
+    several = overrides.usual.upscaler.workers.count > 1
+    return (by_workers if several else by_batches)(related, plan, overrides, revisable)
 
 
-def by_workers(related: Iterable[Step], plan: VideoPlan, treatments: Treatments, revisable: bool) -> Iterator[Step]:
+def by_workers(related: Iterable[Step], plan: VideoPlan, overrides: SceneOverrides, revisable: bool) -> Iterator[Step]:
     """Let each worker take the next frame when it is done with one, while finished ones are read in order."""
     size, held, last = (plan.height, plan.width), deque[tuple[Step, Pending]](), None
     for step in related:
-        upscaler = treatments.at(step.frame).upscaler
+        upscaler = overrides.at(step.frame).upscaler
         if last is None or not step.same or computes_anew(step, plan):
             embedding = None if upscaler.prompter is None else step.embedding
             last = upscaler.begin(step.frame.image, size, step.tone, revisable, embedding, step.start)
@@ -59,13 +61,13 @@ def computes_anew(step: Step, plan: VideoPlan) -> bool:
     return step.position % plan.segment_frames in (0, plan.segment_frames - WARMUP_FRAMES)
 
 
-def by_batches(related: Iterable[Step], plan: VideoPlan, treatments: Treatments, revisable: bool) -> Iterator[Step]:
+def by_batches(related: Iterable[Step], plan: VideoPlan, overrides: SceneOverrides, revisable: bool) -> Iterator[Step]:
     """Give frames to the model in batches; on a device one begins before the last is waited for."""
-    upscaler = treatments.usual.upscaler
+    upscaler = overrides.usual.upscaler
     in_flight = 0 if upscaler.device.type == "cpu" else 1
     stays = in_flight and upscaler.planner.has_beside(plan.height * plan.width * BLEND_BYTES)
     last: Draft | None = None
-    for batch, is_fresh, wait in early(begun(related, plan, treatments, revisable), in_flight):
+    for batch, is_fresh, wait in buffered(begun(related, plan, overrides, revisable), in_flight):
         try:
             drafts = iter(wait())
         except NotFiniteError as error:
@@ -77,12 +79,12 @@ def by_batches(related: Iterable[Step], plan: VideoPlan, treatments: Treatments,
 
 
 def begun(
-    related: Iterable[Step], plan: VideoPlan, treatments: Treatments, revisable: bool
+    related: Iterable[Step], plan: VideoPlan, overrides: SceneOverrides, revisable: bool
 ) -> Iterator[tuple[list[Step], list[bool], Callable[[], list[Draft]]]]:
     """Yield batches as the model begins them: the steps, which of them it computes, and what waits for their drafts."""
     size, is_first = (plan.height, plan.width), True
-    for batch in batches(related, treatments, plan.segment_frames, size):
-        upscaler = treatments.at(batch[0].frame).upscaler
+    for batch in batches(related, overrides, plan.segment_frames, size):
+        upscaler = overrides.at(batch[0].frame).upscaler
         anew, is_first = is_first or computes_anew(batch[0], plan), False
         is_fresh = [not step.same or (anew and number == 0) for number, step in enumerate(batch)]
         fresh = list(itertools.compress(batch, is_fresh))
@@ -94,7 +96,7 @@ def begun(
 
 
 def batches(
-    related: Iterable[Step], treatments: Treatments, segment_frames: int, size: tuple[int, int]
+    related: Iterable[Step], overrides: SceneOverrides, segment_frames: int, size: tuple[int, int]
 ) -> Iterator[list[Step]]:
     """Group steps as the upscaler's workload for outputs of `size` has it. All of a group are treated alike.
 
@@ -103,7 +105,7 @@ def batches(
     held: list[Step] = []
     for step in related:
         place = step.position % segment_frames
-        most = treatments.at(step.frame).upscaler.workload_for(*size).batch
+        most = overrides.at(step.frame).upscaler.workload_for(*size).batch
         full = len(held) >= most or (held and held[0].frame.treatment != step.frame.treatment)
         if held and (full or place in (0, segment_frames - WARMUP_FRAMES)):
             yield held

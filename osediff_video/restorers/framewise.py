@@ -21,6 +21,7 @@ from osediff_video.restorers.drafting import upscale_steps
 from osediff_video.restorers.live import LiveWork
 from osediff_video.restorers.maps import with_maps
 from osediff_video.restorers.queues import overlapped, prefetched, step_bytes, watch
+from osediff_video.shots.overrides import BlendByScene, SceneOverrides
 from osediff_video.shots.prompts import (
     ShotEmbeddings,
     read_shots,
@@ -30,7 +31,6 @@ from osediff_video.shots.prompts import (
     write_shots,
 )
 from osediff_video.shots.scenes import Scenes
-from osediff_video.shots.treatment import BlendByShot, Treatments
 from osediff_video.suffixes import PIPE
 from osediff_video.temporal.blend import WARMUP_FRAMES, steadied
 from osediff_video.temporal.flow import Estimator, dis_flow, flow_threads
@@ -57,27 +57,27 @@ class FramewiseRestorer:
             if getattr(options, name):
                 upscaler.need_latent(f"--{name}")
         self.plan, self.upscaler, self.survey = plan, upscaler, job.survey if job else None
-        self.treatments = Treatments(scenes.shots, options, upscaler)
-        usual = self.treatments.usual.blend
-        self.blend = BlendByShot(self.treatments) if usual and scenes.shots else usual
+        self.overrides = SceneOverrides(scenes.shots, options, upscaler)
+        usual = self.overrides.usual.blend
+        self.blend = BlendByScene(self.overrides) if usual and scenes.shots else usual
         self.fuse = fuses(options, upscaler) and min(plan.height / info.height, plan.width / info.width) >= LEAST_SCALE
         self.estimate = flow_estimator(plan, upscaler)
         self.embeddings = scene_embeddings(plan, upscaler, scenes, job)
         self.live: LiveWork | None = None
         if options.realtime:
             size, shape = (plan.height, plan.width), (info.height, info.width, 3)
-            self.live = LiveWork(self.treatments, size, shape, info.frame_rate, options.latency_s)
+            self.live = LiveWork(self.overrides, size, shape, info.frame_rate, options.latency_s)
 
     @property
     def context_frames(self) -> int:
         if self.blend is None:
             return 0
         # without an earlier pass, the statistics for the colour fix are smoothed on the way
-        smoothing = STATS_SPAN if self.survey is None and self.treatments.fix_by_statistics else 0
+        smoothing = STATS_SPAN if self.survey is None and self.overrides.fix_by_statistics else 0
         return max(WARMUP_FRAMES + smoothing, LEAD_FRAMES if self.fuse else 0)
 
     def restore(self, frames: Iterator[Frame], first: int, start: int) -> Iterator[Frame]:
-        plan, upscaler, treatments, options = self.plan, self.upscaler, self.treatments, self.plan.options
+        plan, upscaler, overrides, options = self.plan, self.upscaler, self.overrides, self.plan.options
         length, sizes = plan.segment_frames, step_bytes(plan, self.blend is not None, self.fuse)
         related = self.with_prompts(self.analyzed(frames, first))
         if self.fuse:
@@ -88,17 +88,17 @@ class FramewiseRestorer:
             related = overlapped(related, sizes.related, partial(watch, plan))
         needed = (step for step in related if step.position >= start - WARMUP_FRAMES)
         revisable = options.temporal == "latent"
-        upscaled = self.live(needed) if self.live else upscale_steps(needed, plan, treatments, revisable)
+        upscaled = self.live(needed) if self.live else upscale_steps(needed, plan, overrides, revisable)
         if self.fuse:
             upscaled = (held_to_known(step) for step in upscaled)
         if options.uncertainty:
             draws = Draws(options.draws, options.seed)
-            upscaled = with_maps(upscaled, Path(options.uncertainty), draws, treatments, start, length)
+            upscaled = with_maps(upscaled, Path(options.uncertainty), draws, overrides, start, length)
         if self.blend:
             upscaled = steadied(upscaled if one_thread else overlapped(upscaled, sizes.upscaled), self.blend, length)
         wanted = (step for step in upscaled if step.position >= start)
         between = max(GIVEN_BACK_FRAMES, GIVEN_BACK_BYTES // sizes.result)
-        for number, step in enumerate(overlapped(downloading(wanted, treatments), sizes.result), 1):
+        for number, step in enumerate(overlapped(downloading(wanted, overrides), sizes.result), 1):
             assert step.landing is not None
             yield replace(step.frame, image=step.landing.array())
             if number % between == 0:
@@ -112,7 +112,7 @@ class FramewiseRestorer:
         threads = 1 if self.estimate is not dis_flow or live is not None else flow_threads(info.height, info.width)
         wanted = live.wants_motion if live else lambda: True
         related = steps(frames, first, self.estimate if self.blend else None, wanted, threads, rough=self.fuse)
-        if not self.treatments.fix_by_statistics:
+        if not self.overrides.fix_by_statistics:
             return related
         if survey is None:
             return steady_colors(related)
@@ -155,11 +155,11 @@ def scene_embeddings(plan: VideoPlan, upscaler: Upscaler, scenes: Scenes, job: J
     return ShotEmbeddings(shots, prompter)
 
 
-def downloading(upscaled: Iterable[Step], treatments: Treatments) -> Iterator[Step]:
+def downloading(upscaled: Iterable[Step], overrides: SceneOverrides) -> Iterator[Step]:
     """Start copying each result from its device, and drop everything else of the step."""
-    treatments.usual.upscaler.workers.set_threads()  # for tones
+    overrides.usual.upscaler.workers.set_threads()  # for tones
     for step in upscaled:
-        landing = Landing(last_image(step, treatments.at(step.frame).upscaler))
+        landing = Landing(last_image(step, overrides.at(step.frame).upscaler))
         yield replace(step, landing=landing, draft=None, output=None)
 
 

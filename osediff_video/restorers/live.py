@@ -13,9 +13,9 @@ from image_core.device.transfer import upload
 from image_core.drafts import Draft, Pending
 from image_core.images import ImageArray
 from image_core.upscaler import Size, Upscaler
-from osediff_video.ahead import ahead
+from osediff_video.prefetch import prefetch
 from osediff_video.restorers.pace import ASKED, FAST, RESIZED, Clock, InTime, Pace
-from osediff_video.shots.treatment import Treatments
+from osediff_video.shots.overrides import SceneOverrides
 from osediff_video.temporal.steps import Step
 
 ROUNDS = 3
@@ -42,11 +42,11 @@ class LiveWork:
     """Make the frames of a live video in time."""
 
     def __init__(
-        self, treatments: Treatments, size: Size, shape: tuple[int, ...], rate: Fraction, latency_s: float
+        self, overrides: SceneOverrides, size: Size, shape: tuple[int, ...], rate: Fraction, latency_s: float
     ) -> None:
         """Measure first what each way takes here. shape: of the input's images. rate: of its frames, per second."""
-        self.treatments, self.size, self.clock = treatments, size, Clock()
-        usual = treatments.usual.upscaler
+        self.overrides, self.size, self.clock = overrides, size, Clock()
+        usual = overrides.usual.upscaler
         ways = {ASKED: usual} | ({FAST: fast} if (fast := faster(usual)) else {})
         costs = {way: cost_of(upscaler, size, shape) for way, upscaler in ways.items()}
         if costs.get(FAST, 0) > WORTHWHILE * costs[ASKED]:
@@ -60,12 +60,12 @@ class LiveWork:
         One that is not ready when it must be is resized after all.
         """
         was_soft = False
-        for step, pending, way in ahead(self.begun(related), self.pace.workers + 1):
+        for step, pending, way in prefetch(self.begun(related), self.pace.workers + 1):
             draft = self.ready(step, pending)
             is_soft = draft is None or isinstance(pending, Made)
             if draft is None:
                 self.pace.missed(way)
-                draft = resized(step.frame.image, self.size, self.treatments.at(step.frame).upscaler)
+                draft = resized(step.frame.image, self.size, self.overrides.at(step.frame).upscaler)
             self.clock.drafted(step.position)
             # nothing of a softer frame is blended into a restored one, or stays in its place where both are equal
             same, motion = step.same and (is_soft or not was_soft), None if is_soft or was_soft else step.motion
@@ -107,7 +107,7 @@ class LiveWork:
         return self.pace.way != RESIZED
 
     def begin(self, step: Step, way: int, waiting: int) -> Pending | Made:
-        upscaler = self.treatments.at(step.frame).upscaler
+        upscaler = self.overrides.at(step.frame).upscaler
         if way == RESIZED:
             return Made(resized(step.frame.image, self.size, upscaler))
         if way == FAST:

@@ -5,8 +5,8 @@ from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
 from typing import TypeVar
 
-from osediff_video.ahead import StageHangsError, ahead
 from osediff_video.plan import VideoPlan
+from osediff_video.prefetch import StageHangsError, prefetch
 from osediff_video.types import Frame
 
 T = TypeVar("T")
@@ -53,12 +53,12 @@ def depth(item_bytes: int) -> int:
 def overlapped(items: Iterator[T], item_bytes: int, watch: Callable[[], None] = lambda: None) -> Iterator[T]:
     """Let a stage run ahead of its reader, unless there is room for one of its items only."""
     held = depth(item_bytes)
-    return ahead(items, held, watch) if held else items
+    return prefetch(items, held, watch) if held else items
 
 
 def prefetched(frames: Iterable[Frame], plan: VideoPlan) -> Iterator[Frame]:
     """Decode frames in a thread of their own. Raises StageHangsError."""
-    return ahead(frames, max(1, depth(step_bytes(plan, False).frame)), lambda: watch(plan))
+    return prefetch(frames, max(1, depth(step_bytes(plan, False).frame)), lambda: watch(plan))
 
 
 def watch(plan: VideoPlan) -> None:

@@ -13,14 +13,14 @@ from numpy.typing import NDArray
 from image_core.compact.doubler import Doubled, Floats, FrameInput, Neighbour
 from image_core.errors import NotFiniteError
 from image_core.models.compact import CompactUpscaler
-from osediff_video.ahead import in_threads
 from osediff_video.options import VideoOptions
 from osediff_video.plan import VideoPlan
+from osediff_video.prefetch import parallel_map
 from osediff_video.restorers.doubled_planes import network_input, output_frame, planes_of
 from osediff_video.restorers.framewise import flow_estimator
 from osediff_video.restorers.queues import overlapped, watch
+from osediff_video.shots.overrides import SceneOverrides
 from osediff_video.shots.scenes import Scenes
-from osediff_video.shots.treatment import Treatments
 from osediff_video.temporal.blend import Blend, PixelBlend
 from osediff_video.temporal.coarse_flow import coarse_flow, flow_image
 from osediff_video.temporal.flow import dis_flow, flow_threads, in_pixels
@@ -57,7 +57,7 @@ class RecurrentRestorer:
         if plan.options.uncertainty:
             upscaler.need_latent("--uncertainty")
         self.plan, self.upscaler, self.temporal = plan, upscaler, plan.options.temporal != "off"
-        self.treatments = Treatments(scenes.shots, plan.options, upscaler)
+        self.overrides = SceneOverrides(scenes.shots, plan.options, upscaler)
         self.estimate = flow_estimator(plan, upscaler)
         self.context_frames, self.lookahead_frames = (WARMUP_FRAMES, 1) if self.temporal else (0, 0)
         self.buffers: dict[str, Floats] = {}
@@ -66,7 +66,7 @@ class RecurrentRestorer:
         plan, begin = self.plan, max(first, start - self.context_frames)
         item_bytes = QUEUED_BYTES * plan.info.height * plan.info.width
         needed = (self.prepared(frame, position) for position, frame in enumerate(frames, first) if position >= begin)
-        inputs: Iterator[Input] = in_threads(pairwise(chain([None], needed)), self.with_flow, self.flow_threads)
+        inputs: Iterator[Input] = parallel_map(pairwise(chain([None], needed)), self.with_flow, self.flow_threads)
         if self.estimate is dis_flow or self.upscaler.device.type != "mps":  # torch 2.14 bears one thread there
             inputs = overlapped(inputs, item_bytes, partial(watch, plan))
         return overlapped(self.finished(overlapped(self.doubled(inputs, start), item_bytes)), item_bytes // 4)
@@ -123,7 +123,7 @@ class RecurrentRestorer:
         previous = None if last is None or current.flow is None else Neighbour(last[0], current.flow)
         # the negative of its flow is close to the forward flow
         ahead = None if following is None or following.flow is None else Neighbour(following.luma, -following.flow)
-        steadier = steadier_by(self.treatments.at(current.frame).blend)
+        steadier = steadier_by(self.overrides.at(current.frame).blend)
         frame = FrameInput(current.luma, current.chroma, previous, ahead, steadier, self.buffers)
         try:
             return self.upscaler.double(frame, (self.plan.height, self.plan.width))
@@ -134,7 +134,7 @@ class RecurrentRestorer:
     def finished(self, results: Iterable[tuple[Input, Doubled | None]]) -> Iterator[Frame]:
         self.upscaler.workers.set_threads()
         for source, doubled in results:
-            model = self.treatments.at(source.frame).upscaler
+            model = self.overrides.at(source.frame).upscaler
             yield output_frame(source.frame, source.planes, doubled, self.plan, model)
 
 

@@ -5,15 +5,15 @@ from dataclasses import replace
 from pathlib import Path
 
 from image_core.errors import MediaError
-from osediff_video.media.extras import DOLBY_VISION, find_extras
 from osediff_video.media.file_tags import find_made, timecode_at
 from osediff_video.media.probe import as_coded, probe
 from osediff_video.media.reading.reader import VideoSource
+from osediff_video.media.side_data import DOLBY_VISION, find_side_data
 from osediff_video.options import VideoOptions
 from osediff_video.sources.animation import AnimationSource, is_animation
 from osediff_video.sources.folder import FolderSource, gaps, is_sequence
+from osediff_video.sources.interlacing import choose_deinterlacer, deinterlaced_info
 from osediff_video.sources.no_effect import without_effect
-from osediff_video.sources.weaving import choose_weave, woven
 from osediff_video.suffixes import PIPE, is_photo
 from osediff_video.types import Source, VideoInfo
 from osediff_video.types.color import UNSAID
@@ -41,23 +41,23 @@ def open_source(path: Path, options: VideoOptions) -> tuple[Source, list[str]]:
         raise MediaError("standard input: --start needs a file")
     if path != PIPE and (made := find_made(path)):
         notes.append(f"the file says: {made}")
-    weave, found = choose_weave(info, options)
+    deinterlacer, found = choose_deinterlacer(info, options)
     notes += [*found, *without_effect(info, options)]
     info = as_coded(info) if options.keep_rotation else info
-    info = woven(info, weave) if weave else info
+    info = deinterlaced_info(info, deinterlacer) if deinterlacer else info
     info = replace(info, frame_count_estimate=frames_within(info, options))
     if path != PIPE:
-        extras, timecode = find_extras(path)
+        extras, timecode = find_side_data(path)
         if DOLBY_VISION in extras and info.color.transfer == UNSAID:  # profile 5: what it holds is no YCbCr
             raise MediaError(
                 f"{path}: its colours are those of Dolby Vision alone and would come out green and violet; convert it "
                 "first, for example with FFmpeg's filter libplacebo"
             )
-        if timecode and weave:
-            timecode = timecode_at(timecode, info.frame_rate / weave.rate, info.frame_rate)
+        if timecode and deinterlacer:
+            timecode = timecode_at(timecode, info.frame_rate / deinterlacer.rate, info.frame_rate)
         info = replace(info, extras=extras, timecode=None if options.start_s else timecode)
     start_s, end_s = (None if time_s is None else time_s + info.begins_s for time_s in (options.start_s, options.end_s))
-    return VideoSource(info, start_s=start_s, end_s=end_s, deinterlace=weave, strict=options.strict), notes
+    return VideoSource(info, start_s=start_s, end_s=end_s, deinterlace=deinterlacer, strict=options.strict), notes
 
 
 def part_of_film(path: Path) -> str | None:

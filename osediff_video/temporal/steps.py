@@ -9,7 +9,7 @@ from torch import Tensor
 from image_core.color import ColorStats
 from image_core.device.transfer import Landing
 from image_core.drafts import AnyImage, Draft
-from osediff_video.ahead import in_threads
+from osediff_video.prefetch import parallel_map
 from osediff_video.temporal.flow import Estimator, Motion, motion
 from osediff_video.types import Frame, ImageArray
 
@@ -74,7 +74,7 @@ def steps(
             moved = motion(pair.before, pair.frame.image, estimate, rough)
         return Step(pair.position, pair.frame, moved, same)
 
-    return in_threads(pairs(frames, first, wanted), related, threads)
+    return parallel_map(pairs(frames, first, wanted), related, threads)
 
 
 def pairs(frames: Iterable[Frame], first: int, wanted: Callable[[], bool]) -> Iterator[Pair]:

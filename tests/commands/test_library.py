@@ -140,7 +140,7 @@ def test_what_one_job_was_begun_with_is_not_for_the_next(shelf, tmp_path, monkey
     built = []
     monkeypatch.setattr("cli.upscale.build_upscaler", lambda *_, **how: built.append(how["engine"]) or PlainResize())
     monkeypatch.setattr(
-        "osediff_video.job.begun.begun_otherwise",
+        "osediff_video.job.resume.resumed_backend",
         lambda target, *_: {"engine": "torch"} if "Large" in str(target) else {},
     )
     run("upscale", shelf, "-o", tmp_path / "out", *QUICK)

@@ -30,7 +30,7 @@ def record(monkeypatch, *words):
     monkeypatch.setattr("osediff_video.job.begin.plan_run", planned)
     of_run = recorder(calls, "run", ("plan", "upscaler", "finished"), ends=True)
     monkeypatch.setattr("osediff_video.run.upscale_planned", of_run)
-    for farm in ("planning.plan_job", "stretch.make_stretch"):
+    for farm in ("planning.plan_job", "segment_range.make_range"):
         of_farm = recorder(calls, "run", ("order", "upscaler", "segments"), ends=True)
         monkeypatch.setattr(f"osediff_video.farm.{farm}", of_farm)
     sample = ("source", "file", "upscaler", "encoding", "options", "at_s", "seconds", "progress")

@@ -16,9 +16,9 @@ from image_core.storage.sealed import read_sealed, write_sealed
 from osediff_video.encoding import Encoding
 from osediff_video.farm.joining import assemble_job
 from osediff_video.farm.planning import plan_job
-from osediff_video.farm.stretch import make_stretch
+from osediff_video.farm.segment_range import make_range
 from osediff_video.job.folder import Job, job_folder
-from osediff_video.job.locks import StretchOfJob
+from osediff_video.job.locks import RangeOfJob
 from osediff_video.options import Order, VideoOptions, parse_segments
 from osediff_video.plain_resize import PlainResize
 from osediff_video.run import upscale_video
@@ -79,7 +79,7 @@ def by_stretches(source, target, model, stretches, options, encoding=EXACT):
     planned = plan_job(Order(source, target, 2, encoding, options), model())
     assert (planned.frames, planned.segments) == (FRAMES, 4)
     for words in stretches:
-        make_stretch(Order(source, target, 2, encoding, options), model(), parse_segments(words))
+        make_range(Order(source, target, 2, encoding, options), model(), parse_segments(words))
     return assemble_job(target)
 
 
@@ -111,7 +111,7 @@ def test_a_stretch_reads_no_more_than_its_warm_up(video, plain, tmp_path, monkey
     plan_job(Order(video, target, 2, EXACT), plain())
     seen, convert = [], FrameConverter.__call__
     monkeypatch.setattr(FrameConverter, "__call__", lambda self, *rest: seen.append(1) or convert(self, *rest))
-    made = make_stretch(Order(video, target, 2, EXACT), plain(), range(2, 3))
+    made = make_range(Order(video, target, 2, EXACT), plain(), range(2, 3))
     assert made.frames == SEGMENT
     # its frames, the warm-up, the bookmarked one, what a queue runs ahead
     assert len(seen) <= SEGMENT + LEAD_FRAMES + 1 + 10
@@ -122,7 +122,7 @@ def test_one_run_finishes_what_stretches_left(video, model, tmp_path):
     options, target = VideoOptions(), tmp_path / "out.mkv"
     whole = upscale_video(video, tmp_path / "whole.mkv", model(), EXACT, options)
     plan_job(Order(video, target, 2, EXACT, options), model())
-    make_stretch(Order(video, target, 2, EXACT, options), model(), range(2, 3))
+    make_range(Order(video, target, 2, EXACT, options), model(), range(2, 3))
     result = upscale_video(video, target, model(), EXACT, options)
     assert result.resumed == SEGMENT and everything(target) == everything(whole.target)
 
@@ -130,26 +130,26 @@ def test_one_run_finishes_what_stretches_left(video, model, tmp_path):
 def test_what_is_missing_or_damaged_is_named(video, plain, tmp_path):
     target = tmp_path / "out.mkv"
     with pytest.raises(OutputError, match="holds no plan of this result; run osediff-video plan"):
-        make_stretch(Order(video, target, 2, EXACT), plain(), range(1))
+        make_range(Order(video, target, 2, EXACT), plain(), range(1))
     with pytest.raises(OutputError, match="holds no planned job"):
         assemble_job(target)
     assert list(tmp_path.iterdir()) == []
     plan_job(Order(video, target, 2, EXACT), plain())
     with pytest.raises(OutputError, match="has segments 0-3, got 3-4"):
-        make_stretch(Order(video, target, 2, EXACT), plain(), range(3, 5))
-    make_stretch(Order(video, target, 2, EXACT), plain(), range(0, 3))
+        make_range(Order(video, target, 2, EXACT), plain(), range(3, 5))
+    make_range(Order(video, target, 2, EXACT), plain(), range(0, 3))
     file = job_folder(target) / "00001.mkv"
     file.write_bytes(file.read_bytes()[:-1] + b"x")
     with pytest.raises(OutputError, match="of 4 segments these are missing or damaged: 1, 3; make them"):
         assemble_job(target)
-    make_stretch(Order(video, target, 2, EXACT), plain(), range(0, 4))
+    make_range(Order(video, target, 2, EXACT), plain(), range(0, 4))
     assert assemble_job(target).frames == FRAMES
 
 
 def test_a_segment_of_another_length_is_none_of_this_job(video, plain, tmp_path):
     target = tmp_path / "out.mkv"
     plan_job(Order(video, target, 2, EXACT), plain())
-    make_stretch(Order(video, target, 2, EXACT), plain(), range(4))
+    make_range(Order(video, target, 2, EXACT), plain(), range(4))
     record = job_folder(target) / "00002.json"
     values = read_sealed(record)
     write_sealed(record, {**values, "order": values["order"][:-1]})
@@ -162,11 +162,11 @@ def test_a_plan_of_another_input_or_other_settings_is_refused(video, plain, tmp_
     shutil.copy(video, source)
     plan_job(Order(source, target, 2, EXACT), plain())
     with pytest.raises(OutputError, match="other settings: temporal was pixel, is off"):
-        make_stretch(Order(source, target, 2, EXACT, VideoOptions(temporal="off")), plain(), range(1))
-    make_stretch(Order(video, target, 2, EXACT), plain(), range(4))  # a copy elsewhere is the same input
+        make_range(Order(source, target, 2, EXACT, VideoOptions(temporal="off")), plain(), range(1))
+    make_range(Order(video, target, 2, EXACT), plain(), range(4))  # a copy elsewhere is the same input
     write_video(source, [2048 * number for number in range(FRAMES)])
     for work in (
-        lambda: make_stretch(Order(source, target, 2, EXACT), plain(), range(1)),
+        lambda: make_range(Order(source, target, 2, EXACT), plain(), range(1)),
         lambda: assemble_job(target),
     ):
         with pytest.raises(OutputError, match="the input file changed"):
@@ -177,15 +177,15 @@ def test_a_plan_of_another_input_or_other_settings_is_refused(video, plain, tmp_
 def test_two_runs_never_make_the_same_segments(video, plain, tmp_path):
     target = tmp_path / "out.mkv"
     plan_job(Order(video, target, 2, EXACT), plain())
-    other = StretchOfJob(job_folder(target), range(1, 3))
+    other = RangeOfJob(job_folder(target), range(1, 3))
     other.acquire()
     with pytest.raises(OutputError, match="another run is making segments 1-2; wait for it"):
-        make_stretch(Order(video, target, 2, EXACT), plain(), range(2, 4))
+        make_range(Order(video, target, 2, EXACT), plain(), range(2, 4))
     with pytest.raises(OutputError, match="another run is making segments 1-2; wait for it"):
         upscale_video(video, target, plain(), EXACT)
-    make_stretch(Order(video, target, 2, EXACT), plain(), range(3, 4))
+    make_range(Order(video, target, 2, EXACT), plain(), range(3, 4))
     other.release()
-    make_stretch(Order(video, target, 2, EXACT), plain(), range(2, 4))
+    make_range(Order(video, target, 2, EXACT), plain(), range(2, 4))
 
 
 def test_no_stretch_begins_while_a_run_holds_the_job(video, plain, tmp_path, monkeypatch):
@@ -193,7 +193,7 @@ def test_no_stretch_begins_while_a_run_holds_the_job(video, plain, tmp_path, mon
     plan_job(Order(video, target, 2, EXACT), plain())
     monkeypatch.setattr("osediff_video.job.locks.PATIENCE_S", 0.1)
     with Job(target, [video], None), pytest.raises(OutputError, match="another run is working on this result"):
-        make_stretch(Order(video, target, 2, EXACT), plain(), range(1))
+        make_range(Order(video, target, 2, EXACT), plain(), range(1))
 
 
 def test_another_torch_is_refused_unless_bits_may_differ(video, plain, tmp_path, monkeypatch):
@@ -201,8 +201,8 @@ def test_another_torch_is_refused_unless_bits_may_differ(video, plain, tmp_path,
     plan_job(Order(video, target, 2, EXACT), plain())
     monkeypatch.setattr("torch.__version__", "1.0")
     with pytest.raises(OutputError, match=r"torch was .*, is 1\.0"):
-        make_stretch(Order(video, target, 2, EXACT), plain(), range(1))
-    assert make_stretch(Order(video, target, 2, EXACT), plain(), range(1), mixed=True).frames == SEGMENT
+        make_range(Order(video, target, 2, EXACT), plain(), range(1))
+    assert make_range(Order(video, target, 2, EXACT), plain(), range(1), mixed=True).frames == SEGMENT
 
 
 def test_a_damaged_survey_is_no_plan(video, model, tmp_path):
@@ -211,7 +211,7 @@ def test_a_damaged_survey_is_no_plan(video, model, tmp_path):
     tones = job_folder(target) / "tones.npy"
     tones.write_bytes(tones.read_bytes()[:-1] + b"x")
     with pytest.raises(OutputError, match="holds no plan"):
-        make_stretch(Order(video, target, 2, EXACT), model(), range(1))
+        make_range(Order(video, target, 2, EXACT), model(), range(1))
 
 
 @pytest.mark.parametrize("words", ["", "a", "3-", "-3", "4-2", "1-2-3", "1,2"])

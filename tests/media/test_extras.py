@@ -10,14 +10,14 @@ from PIL import Image
 
 from image_core.errors import MediaError, OutputError
 from osediff_video.encoding import Encoding
-from osediff_video.media.extras import (
+from osediff_video.media.side_data import (
     CAPTIONS,
     DOLBY_VISION,
     SECOND_LAYER,
     UNNAMED,
     captions_of,
-    extras_in,
-    find_extras,
+    find_side_data,
+    packet_side_data,
 )
 from osediff_video.media.stream_plan import plan_streams
 from osediff_video.media.writing.captions import sei_unit, t35_message, with_captions
@@ -100,7 +100,7 @@ def test_packets_show_what_decoders_hide():
         sei_unit(t35_message(b"\xfc\x94\x2c"), "hevc"): {CAPTIONS},
     }
     for data, extras in units.items():
-        assert extras_in(av.Packet(data), "hevc", b"") == extras
+        assert packet_side_data(av.Packet(data), "hevc", b"") == extras
 
 
 @pytest.mark.parametrize("tags", [None, (9, 1, 9, 16)])
@@ -122,7 +122,7 @@ def test_what_pyav_has_no_name_for_is_said(tmp_path):
         packet = av.Packet(jpeg.getvalue())
         packet.stream, packet.time_base, packet.pts, packet.dts = stream, Fraction(1, 25), 0, 0
         container.mux(packet)
-    assert find_extras(source)[0] == (UNNAMED,)
+    assert find_side_data(source)[0] == (UNNAMED,)
 
 
 def test_stereo_is_kept_by_matroska_and_named_elsewhere(tmp_path):
@@ -135,7 +135,7 @@ def test_stereo_is_kept_by_matroska_and_named_elsewhere(tmp_path):
             container.mux(stream.encode(av.VideoFrame.from_ndarray(sample_image(number), "rgb24")))
         container.mux(stream.encode())
     copy(source, tmp_path / "out.mkv", strict=True)
-    assert find_extras(tmp_path / "out.mkv") == find_extras(source)
+    assert find_side_data(tmp_path / "out.mkv") == find_side_data(source)
     with pytest.raises(OutputError, match="stereo"):
         copy(source, tmp_path / "out.mp4", strict=True)
 

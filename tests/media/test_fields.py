@@ -16,8 +16,8 @@ from osediff_video.media.file_tags import timecode_at
 from osediff_video.media.reading.fields import Fields
 from osediff_video.media.reading.flagged_fields import is_flagged_and_combed
 from osediff_video.options import FORMER_AUTO, VideoOptions
+from osediff_video.sources.interlacing import as_found
 from osediff_video.sources.open import open_source
-from osediff_video.sources.weaving import as_found
 from osediff_video.types import Bookmark, checksum_of
 from tests.support.media_files import copy, read, read_times, write_video
 from tests.support.woven import NTSC, PAL, as_film, as_video, moments, woven, write_woven

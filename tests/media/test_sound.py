@@ -10,8 +10,8 @@ from av import AudioLayout
 
 from image_core.errors import OutputError
 from osediff_video.encoding import Encoding
-from osediff_video.media.hearing import heard_later
-from osediff_video.media.sound import LAYOUTS, encodable_layout, encodable_rate, places
+from osediff_video.media.audio import LAYOUTS, encodable_layout, encodable_rate, places
+from osediff_video.media.audio_offset import audio_offset
 from osediff_video.media.stream_plan import plan_streams
 from osediff_video.suffixes import CONTAINERS
 from tests.support.media_files import FAST, copy, packets, sample_image, write_video
@@ -134,9 +134,9 @@ def test_sound_of_an_ogg_goes_into_mp4(tmp_path):
 def test_sound_that_moved_is_noticed(tmp_path):
     source, zero = write_sound(tmp_path / "a.mkv", "flac", "mono", 48000), Fraction(0)
     late = write_sound(tmp_path / "late.mkv", "aac", "mono", 48000, Fraction(1, 50))
-    shift = heard_later(source, 1, late, zero, Fraction(3, 2000))
+    shift = audio_offset(source, 1, late, zero, Fraction(3, 2000))
     assert shift is not None and abs(shift - Fraction(1, 50)) < Fraction(1, 500)
-    assert heard_later(source, 1, late, Fraction(1, 50), Fraction(3, 2000)) <= Fraction(3, 2000)
+    assert audio_offset(source, 1, late, Fraction(1, 50), Fraction(3, 2000)) <= Fraction(3, 2000)
 
 
 def encoded(codec: str, layout: str) -> list[bytes]:

@@ -7,7 +7,7 @@ from fractions import Fraction
 import av
 import pytest
 
-from osediff_video.media.carriers import ASS_HEADER
+from osediff_video.media.remux import ASS_HEADER
 from osediff_video.media.subtitle_lines import Line, LineSplitter, joined
 from tests.support.media_files import copy, sample_image
 

@@ -5,7 +5,7 @@ from fractions import Fraction
 import numpy as np
 import pytest
 
-from osediff_video.media.deinterlace import Weave
+from osediff_video.media.deinterlace import Deinterlacer
 from osediff_video.media.probe import probe
 from osediff_video.media.reading.reader import VideoSource
 from tests.support import odd_clocks
@@ -104,7 +104,7 @@ def test_a_woven_image_lasts_as_long_as_its_own(tmp_path):
     fields = {"flags": "+ildct+ilme", "bf": "0"}
     path = write_video(tmp_path / "a.mkv", list(range(6)), time_base=TICK, codec="mpeg2video", options=fields,
                        last_duration=1)  # fmt: skip
-    frames = list(VideoSource(probe(path), deinterlace=Weave("frames")).frames())
+    frames = list(VideoSource(probe(path), deinterlace=Deinterlacer("frames")).frames())
     assert [frame.duration for frame in frames] == [40] * 6
 
 

@@ -13,10 +13,10 @@ from PIL import Image
 from image_core.errors import MediaError, OutputError
 from osediff_video.encoding import Encoding
 from osediff_video.media.cut import WHOLE
-from osediff_video.media.extras import captions_of
 from osediff_video.media.gif_tags import gif_tags
 from osediff_video.media.probe import probe
 from osediff_video.media.reading.reader import VideoSource
+from osediff_video.media.side_data import captions_of
 from osediff_video.media.streams import OtherStreams
 from osediff_video.media.verify import verify
 from osediff_video.media.writing import encoder

@@ -8,9 +8,9 @@ import pytest
 
 from image_core.errors import OutputError
 from osediff_video.images.image_file import read_image
-from osediff_video.media.extras import DOLBY_VISION, find_extras
 from osediff_video.media.probe import probe
 from osediff_video.media.reading.reader import VideoSource
+from osediff_video.media.side_data import DOLBY_VISION, find_side_data
 from osediff_video.media.stream_plan import plan_streams
 from osediff_video.metrics.image import grid, image_scores, luma, psnr, ssim
 from tests.image_core.test_lite_guards import model, overshoot, plain, small  # noqa: F401 - model is a fixture
@@ -60,6 +60,6 @@ def test_videos_that_decord_miscounts_are_read_with_pyav(shared):
 def test_a_phone_video_names_its_metadata_tracks_and_dynamic_hdr(shared, tmp_path):
     source = next((shared / "cases" / "ordinary").glob("iphone_mebx*.mov"))
     assert [plan.action for plan in plan_streams(source, "mov")] == ["upscale", "copy", "drop", "drop", "drop"]
-    assert DOLBY_VISION in find_extras(source)[0]
+    assert DOLBY_VISION in find_side_data(source)[0]
     with pytest.raises(OutputError, match="Dolby Vision"):
         copy(source, tmp_path / "out.mov", strict=True)

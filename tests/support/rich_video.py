@@ -8,7 +8,7 @@ import av
 import numpy as np
 from PIL import Image
 
-from osediff_video.media.carriers import ASS_HEADER
+from osediff_video.media.remux import ASS_HEADER
 from tests.support.media_files import sample_image
 
 FONT = b"\x00\x01\x00\x00 not really a font" * 20

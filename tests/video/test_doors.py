@@ -21,7 +21,7 @@ from osediff_video.plain_resize import PlainResize
 from osediff_video.plan import VideoPlan, plan_video
 from osediff_video.restorers import framewise
 from osediff_video.run import Progress, carry_out, pipeline_for, upscale_video
-from osediff_video.shots.treatment import Treatments
+from osediff_video.shots.overrides import SceneOverrides
 from osediff_video.sources.animation import AnimationSource
 from osediff_video.sources.comparison import compose
 from osediff_video.sources.folder import list_frames
@@ -95,7 +95,7 @@ def test_what_is_given_to_upscale_reaches_the_job(video, tmp_path, monkeypatch):
     loaded, asked, done = [], [], []
     monkeypatch.setattr(api, "load_upscaler", lambda *words, **named: loaded.append((words, named)) or "the model")
     monkeypatch.setattr(api, "plan_run", lambda order: asked.append(order) or ("the plan", None))
-    monkeypatch.setattr(api, "begun_otherwise", lambda *_: {})
+    monkeypatch.setattr(api, "resumed_backend", lambda *_: {})
     monkeypatch.setattr(api, "upscale_planned", lambda *words, **named: done.append((words, named)) or "the result")
     images, how, options = UpscaleOptions(strength=0.4), Encoding("x265"), VideoOptions(temporal="off")
 
@@ -269,7 +269,7 @@ def test_what_waits_for_the_encoder_is_one_image(generator):
     blended = image + np.uint8(20)
     step = Step(0, Frame(image, 0), None, draft=Draft(image), output=blended)
     model = upscaler(generator, scale=1)
-    (left,) = framewise.downloading([step], Treatments((), VideoOptions(), model))
+    (left,) = framewise.downloading([step], SceneOverrides((), VideoOptions(), model))
     assert left.draft is None and left.output is None
     assert left.landing.array() is blended
 

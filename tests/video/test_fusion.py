@@ -11,8 +11,8 @@ import torch
 from image_core.drafts import Draft
 from image_core.images import enlarge
 from osediff_video import load_upscaler, upscale_frames
-from osediff_video.job.begun import taken_over
 from osediff_video.job.manifest import Manifest
+from osediff_video.job.resume import job_defaults
 from osediff_video.metrics.image import luma, psnr
 from osediff_video.options import VideoOptions
 from osediff_video.temporal import fusion, fusion_network, moving, planes
@@ -291,4 +291,4 @@ def test_neighbours_help_unasked_where_that_was_measured():
 
 
 def test_a_job_begun_before_goes_on_without_neighbours():
-    assert taken_over(VideoOptions(), Manifest({}, {}))["fuse"] is False
+    assert job_defaults(VideoOptions(), Manifest({}, {}))["fuse"] is False

@@ -14,7 +14,7 @@ from image_core.upscaler import Upscaler
 from osediff_video import OutputError, VideoOptions, upscale, upscale_frames
 from osediff_video.restorers.live import LiveWork
 from osediff_video.restorers.pace import ASKED, FAST, RESIZED, Clock, InTime, Pace
-from osediff_video.shots.treatment import Treatments
+from osediff_video.shots.overrides import SceneOverrides
 from osediff_video.temporal.blend import PixelBlend, steadied
 from osediff_video.temporal.steps import steps
 from osediff_video.types import Frame
@@ -180,7 +180,7 @@ def test_what_stands_still_is_restored_once_there_is_time(monkeypatch):
     monkeypatch.setattr("osediff_video.restorers.live.cost_of", lambda *_: 0.0)
     monkeypatch.setattr(Pace, "choose", lambda *_: next(ways))
     model = upscaler(random_generator(), scale=2)
-    live = LiveWork(Treatments((), VideoOptions(), model), (48, 64), image.shape, Fraction(25), 60)
+    live = LiveWork(SceneOverrides((), VideoOptions(), model), (48, 64), image.shape, Fraction(25), 60)
     frames = live.clock.arriving((Frame(image, n) for n in range(3)), Fraction(1, 25))
     soft, *others = steadied(live(steps(frames, 0, None)), PixelBlend(0.7, 0.7), 96)
     expected = model([image])[0]

@@ -18,9 +18,9 @@ from osediff_video.plan import plan_video
 from osediff_video.restorers.drafting import batches
 from osediff_video.run import pipeline_for
 from osediff_video.shots.cuts import read_cut_list
+from osediff_video.shots.overrides import SceneOverrides
 from osediff_video.shots.scenes import Scenes
 from osediff_video.shots.shot_list import KINDS, read_shot_list
-from osediff_video.shots.treatment import Treatments
 from osediff_video.temporal.steps import Step
 from osediff_video.types import Frame
 from tests.support.media_files import FAST, sample_image
@@ -53,7 +53,7 @@ def frames(video, model, skip=0, **options):
 
 
 def treatments_of(options, model):
-    return Treatments(Scenes(options).shots, options, model)
+    return SceneOverrides(Scenes(options).shots, options, model)
 
 
 def equal(a, b):

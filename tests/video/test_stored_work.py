@@ -18,10 +18,10 @@ from osediff_video import run, upscale
 from osediff_video.encoding import Encoding
 from osediff_video.farm.planning import plan_job
 from osediff_video.job import manifest
-from osediff_video.job.begun import begun_otherwise
 from osediff_video.job.finished import record_file
 from osediff_video.job.identity import stamp_of
 from osediff_video.job.order import order_from, order_values
+from osediff_video.job.resume import resumed_backend
 from osediff_video.media.writing.encoder import EncoderPlan
 from osediff_video.options import FORMER_AUTO, Order, VideoOptions
 from osediff_video.plain_resize import PlainResize
@@ -255,8 +255,8 @@ def test_the_engine_of_numbered_frames_is_found_too(tmp_path):
     model.identity = "lite 0123456789abcdef float32 kernel 2.0"
     asked = {"engine": "auto", "precision": "auto"}
     order = Order(tmp_path / "in.mkv", tmp_path / "out" / "%06d.png", 4)
-    assert begun_otherwise(order, model, asked) == {"engine": "torch"}
-    assert begun_otherwise(dataclasses.replace(order, restart=True), model, asked) == {}
+    assert resumed_backend(order, model, asked) == {"engine": "torch"}
+    assert resumed_backend(dataclasses.replace(order, restart=True), model, asked) == {}
 
 
 @pytest.mark.slow

@@ -9,9 +9,9 @@ from av.video.frame import VideoFrame
 
 from image_core.errors import MediaError
 from osediff_video.media.color import ColorConverter
-from osediff_video.media.extras import CAPTIONS, captions_of, extras_of
 from osediff_video.media.probe import color_tags, is_transparent
 from osediff_video.media.reading.aspects import Aspects
+from osediff_video.media.side_data import CAPTIONS, captions_of, frame_side_data
 from osediff_video.media.yuv import Repacker
 from osediff_video.types import ColorTags, Faults, Frame, ImageArray, Plane, Planes, VideoInfo
 from osediff_video.types.color import RGB, SMPTE170M
@@ -89,7 +89,7 @@ class FrameConverter:
 
     def watch_extras(self, frame: VideoFrame, pts: int) -> None:
         """Note what begins after the frames that the plan was made of; captions are carried or were looked for."""
-        for name in sorted(extras_of(frame) - {CAPTIONS, *self.info.extras} - self.changed):
+        for name in sorted(frame_side_data(frame) - {CAPTIONS, *self.info.extras} - self.changed):
             self.changed.add(name)
             self.note(f"{name} begins, which is left out", pts)
 

@@ -22,12 +22,12 @@ from osediff_video.media.container import (
     ticks,
     video_stream,
 )
-from osediff_video.media.deinterlace import Timed, Weave, deinterlaced
+from osediff_video.media.deinterlace import Deinterlacer, Timed, deinterlaced
 from osediff_video.media.probe import ALPHA_DECODER
 from osediff_video.media.reading.aspects import Aspects
 from osediff_video.media.reading.file_end import FileEnd
 from osediff_video.media.reading.frame_converter import FrameConverter
-from osediff_video.media.reading.shown import is_shown, says_nothing_new
+from osediff_video.media.reading.hidden_frames import is_shown, is_skipped_frame
 from osediff_video.media.reading.timeline import Presentation, Shown, Timeline
 from osediff_video.types import Bookmark, Faults, Frame, Jump, VideoInfo, checksum_of
 
@@ -49,7 +49,7 @@ class VideoSource:
         *,
         start_s: Fraction | None = None,
         end_s: Fraction | None = None,
-        deinterlace: Weave | None = None,
+        deinterlace: Deinterlacer | None = None,
         strict: bool = False,
     ) -> None:
         self.info, self.faults = info, Faults()
@@ -173,7 +173,7 @@ class VideoSource:
         in_a_row = 0
         for packet in self.packets(container, stream, sought):
             if not packet.is_discard and is_shown(codec, packet):
-                order.send(packet, says_nothing_new(codec, packet))
+                order.send(packet, is_skipped_frame(codec, packet))
             if not packet.size and packet.pts is not None:
                 continue  # decoders would take it for the end
             try:

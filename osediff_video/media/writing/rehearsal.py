@@ -48,7 +48,7 @@ def rehearse(source: Path, streams: list[StreamPlan], container_format: str, inf
                 others.mux_until(None)
                 # by number they change places: attachments come last when read
                 names = numbered(output.streams, others.filled)
-                places = {index: names.get(carrier.stream.index) for index, carrier in others.carriers.items()}
+                places = {index: names.get(remuxer.stream.index) for index, remuxer in others.remuxers.items()}
                 made = set(names.values())
         written.seek(0)
         with av.open(written, "r", metadata_errors=AS_WINDOWS) as result:

@@ -1,4 +1,4 @@
-"""Let a stage run ahead of its reader in threads of its own, bounded in what it holds."""
+"""Prefetch from iterators in background threads, with bounded queues."""
 
 import queue
 import threading
@@ -24,7 +24,7 @@ class _End:
         self.error = error
 
 
-def ahead(items: Iterable[T], depth: int, watch: Callable[[], None] = lambda: None) -> Generator[T, None, None]:
+def prefetch(items: Iterable[T], depth: int, watch: Callable[[], None] = lambda: None) -> Generator[T, None, None]:
     """Yield `items` in order while a thread computes up to `depth` of them in advance.
 
     An exception of the stage is raised here, after the items before it. When the reader stops early, the thread ends
@@ -72,24 +72,24 @@ def ahead(items: Iterable[T], depth: int, watch: Callable[[], None] = lambda: No
         thread.join(patience_s)
 
 
-def in_threads(items: Iterable[S], work: Callable[[S], T], count: int) -> Generator[T, None, None]:
+def parallel_map(items: Iterable[S], work: Callable[[S], T], count: int) -> Generator[T, None, None]:
     """Yield `work` of every item, in order, while `count` threads do it for those that follow.
 
-    With 1 the reader does it himself. An exception of an item or its work is raised here, after those before it.
+    With 1 no thread is started. An exception of an item or its work is raised here, after those before it.
     """
     if count == 1:
         yield from map(work, items)
         return
     pool = ThreadPoolExecutor(count)
     try:
-        for future in early(submitted(items, work, pool), count):
+        for future in buffered(submitted(items, work, pool), count):
             yield future.result()
     finally:
         pool.shutdown(cancel_futures=True)
 
 
 def submitted(items: Iterable[S], work: Callable[[S], T], pool: Executor) -> Iterator[Future[T]]:
-    """Yield what becomes of every item; of one that could not be read, its exception, which is the last."""
+    """Yield a future for every item; an exception of the iterator becomes the last future."""
     try:
         for item in items:
             yield pool.submit(work, item)
@@ -99,8 +99,8 @@ def submitted(items: Iterable[S], work: Callable[[S], T], pool: Executor) -> Ite
         yield failed
 
 
-def early(items: Iterable[T], count: int) -> Iterator[T]:
-    """Yield items once `count` more were made."""
+def buffered(items: Iterable[T], count: int) -> Iterator[T]:
+    """Yield each item once `count` later ones have been produced."""
     held: deque[T] = deque()
     for item in items:
         held.append(item)

@@ -1,4 +1,4 @@
-"""Keep to what a job was begun with, where the program or its defaults are others now."""
+"""Resume a job with the model, backend and defaults that it started with, even where they have changed since."""
 
 import copy
 import math
@@ -14,10 +14,10 @@ from image_core.options import UpscaleOptions
 from image_core.storage.sealed import read_sealed
 from image_core.upscaler import Upscaler
 from osediff_video.job.begin import find_earlier
-from osediff_video.job.elsewhere import work_for
 from osediff_video.job.finished import Finished
 from osediff_video.job.folder import MANIFEST
 from osediff_video.job.manifest import DEFAULTS, Manifest, value_before
+from osediff_video.job.other_container import resumable_folder
 from osediff_video.options import Order, VideoOptions
 from osediff_video.plan import VideoPlan, deciding_factor
 from osediff_video.suffixes import PIPE, split_pattern
@@ -26,26 +26,26 @@ from osediff_video.types import ColorTags
 PRECISIONS = {"float32": "fp32", "float16": "fp16", "bfloat16": "bf16", "float32 bfloat16": "mixed"}
 
 
-def as_begun(plan: VideoPlan, upscaler: Upscaler, begun: Manifest) -> tuple[VideoPlan, Upscaler]:
+def resumed_with(plan: VideoPlan, upscaler: Upscaler, manifest: Manifest) -> tuple[VideoPlan, Upscaler]:
     """Return the plan and the model with what the job began with, where the user leaves it to the program.
 
-    begun: that of the job, which `Manifest.changes` found to be the same but for such settings.
+    manifest: that of the job, which `Manifest.changes` found to be the same but for such settings.
     """
-    images, video = taken_over(upscaler.options, begun), taken_over(plan.options, begun)
-    plan = replace(encoded_as_begun(plan, begun), options=replace(plan.options, **video))
+    images, video = job_defaults(upscaler.options, manifest), job_defaults(plan.options, manifest)
+    plan = replace(with_job_encoder(plan, manifest), options=replace(plan.options, **video))
     upscaler = upscaler.steered(replace(upscaler.options, **images)) if images else upscaler
-    if (before := upscaler.before_light_unet) and not begun.computation["light_unet"]:
+    if (before := upscaler.before_light_unet) and not manifest.computation["light_unet"]:
         upscaler = copy.copy(upscaler)
         upscaler.generator, upscaler.before_light_unet = before().generator, None
-    if upscaler.spares_print != begun.computation["spares_print"]:
+    if upscaler.spares_print != manifest.computation["spares_print"]:
         upscaler = copy.copy(upscaler)
-        upscaler.spares_print = begun.computation["spares_print"]
+        upscaler.spares_print = manifest.computation["spares_print"]
     return plan, upscaler
 
 
-def encoded_as_begun(plan: VideoPlan, begun: Manifest) -> VideoPlan:
+def with_job_encoder(plan: VideoPlan, manifest: Manifest) -> VideoPlan:
     """Return the plan with the size and the encoder of the job's finished segments."""
-    settings = asdict(plan.encoder) | begun.settings
+    settings = asdict(plan.encoder) | manifest.settings
     encoder = replace(
         plan.encoder,
         options=tuple((name, value) for name, value in settings["options"]),
@@ -56,18 +56,18 @@ def encoded_as_begun(plan: VideoPlan, begun: Manifest) -> VideoPlan:
     return replace(plan, encoder=encoder, width=encoder.width, height=encoder.height)
 
 
-def taken_over(options: UpscaleOptions | VideoOptions, begun: Manifest) -> dict[str, Any]:
+def job_defaults(options: UpscaleOptions | VideoOptions, manifest: Manifest) -> dict[str, Any]:
     """Return the settings that are at their default here and were something else when the job began."""
     found: dict[str, Any] = {}
     for field in fields(options):
-        value = begun.settings.get(field.name, value_before(field.name))
-        is_left = field.name in begun.usual or field.name not in begun.settings
+        value = manifest.settings.get(field.name, value_before(field.name))
+        is_left = field.name in manifest.usual or field.name not in manifest.settings
         if is_left and getattr(options, field.name) == field.default and value != DEFAULTS[field.name]:
             found[field.name] = Fraction(value) if isinstance(field.default, Fraction) else value
     return found
 
 
-def computed_by(model: str) -> dict[str, str]:
+def backend_in(model: str) -> dict[str, str]:
     """Return the precision and the engine in `Upscaler.identity`; nothing for what is no such model."""
     match = re.search(r" [0-9a-f]{16} ([a-z]+\d+(?: bfloat16)?)\b(?:.* ([a-z][\w-]*) \d+(?:\.\d+)+)?$", model)
     if match is None:
@@ -75,15 +75,15 @@ def computed_by(model: str) -> dict[str, str]:
     return {"precision": PRECISIONS.get(match[1], "auto"), "engine": match[2] or "torch"}
 
 
-def begun_otherwise(order: Order, upscaler: Upscaler, asked: Mapping[str, str]) -> dict[str, str]:
-    """Return the precision and the engine that an order was begun or finished with, as far as they differ.
+def resumed_backend(order: Order, upscaler: Upscaler, asked: Mapping[str, str]) -> dict[str, str]:
+    """Return the precision and the engine that an order was started or finished with, as far as they differ.
 
     asked: what the user says of them; only "auto" gives way, so that a release may choose otherwise for new work.
     """
-    return otherwise(begun_with(order), upscaler, asked)
+    return backend_changes(recorded_backend(order), upscaler, asked)
 
 
-def begun_with(order: Order) -> dict[str, str]:
+def recorded_backend(order: Order) -> dict[str, str]:
     """Return what `recorded` does of the work that an order goes on with."""
     if order.restart or order.source == PIPE:
         return {}
@@ -97,14 +97,14 @@ def recorded(target: Path, finished: Finished | None) -> dict[str, str]:
     """
     if finished is not None:
         values = {} if isinstance(finished.manifest, str) else asdict(finished.manifest)
-    elif (manifest := work_for(target) / MANIFEST).is_file():
+    elif (manifest := resumable_folder(target) / MANIFEST).is_file():
         values = read_sealed(manifest) or {}
     else:
         return {}
     if not (device := values.get("computation", {}).get("device")):
         return {"model": ""}
     model = values["settings"]["model"]
-    return {"model": model.partition(" ")[0], "device": device, **computed_by(model)}
+    return {"model": model.partition(" ")[0], "device": device, **backend_in(model)}
 
 
 def model_for(
@@ -123,9 +123,9 @@ def model_for(
     return upscaler.for_factor(deciding_factor(plan))
 
 
-def otherwise(before: Mapping[str, str], upscaler: Upscaler, asked: Mapping[str, str]) -> dict[str, str]:
-    """Return what `begun_otherwise` does. before: as `begun_with` returns it."""
+def backend_changes(before: Mapping[str, str], upscaler: Upscaler, asked: Mapping[str, str]) -> dict[str, str]:
+    """Return what `resumed_backend` does. before: as `recorded_backend` returns it."""
     if "device" not in before or before["device"] != upscaler.device.type:
         return {}
-    now = computed_by(upscaler.identity)
+    now = backend_in(upscaler.identity)
     return {name: before[name] for name in now if asked[name] == "auto" and before.get(name, now[name]) != now[name]}

@@ -1,16 +1,16 @@
-"""Tell packets for which a decoder gives nothing though nothing is lost: no image, or the last one once more."""
+"""Detect packets that decode to no frame without being damaged: hidden reference frames and skipped frames."""
 
 from av.packet import Packet
 
 VOP = b"\0\0\1\xb6"
-"""Begins an image of MPEG-4 part 2."""
+"""Start code of a frame of MPEG-4 part 2."""
 
 
 def is_shown(codec: str, packet: Packet) -> bool:
-    """Return whether a packet holds an image that is shown; VP8 and VP9 know others, to predict from.
+    """Return whether a packet holds a displayed frame; VP8 and VP9 also have hidden alt-ref frames.
 
     VP8: RFC 6386, section 9.1, the bit show_frame. VP9: bitstream specification, uncompressed_header; in a superframe
-    (annex B) the last image is shown.
+    (annex B) the last frame is shown.
     """
     if codec not in ("vp8", "vp9") or not packet.size:
         return True
@@ -25,9 +25,9 @@ def is_shown(codec: str, packet: Packet) -> bool:
     return shows_existing or shows
 
 
-def says_nothing_new(codec: str, packet: Packet) -> bool:
-    """Return whether a packet may only say that the last image stays: an empty one, or a VOP that is not coded.
+def is_skipped_frame(codec: str, packet: Packet) -> bool:
+    """Return whether a packet may only repeat the last frame: an empty one, or a VOP that is not coded.
 
-    Its header ends there, within four bytes (MPEG-4 part 2, 6.2.5, vop_coded); the smallest image takes more.
+    Its header ends there, within four bytes (MPEG-4 part 2, 6.2.5, vop_coded); the smallest coded frame takes more.
     """
     return not packet.size or (codec == "mpeg4" and len(bytes(packet).rpartition(VOP)[2]) <= 4)

@@ -1,4 +1,4 @@
-"""Look for what travels inside a video stream beside its images: captions, dynamic HDR, a second view."""
+"""Detect the side data of a video stream: closed captions, dynamic HDR metadata, stereo 3D."""
 
 from collections.abc import Iterator
 from contextlib import suppress
@@ -14,7 +14,7 @@ from osediff_video.media.payload import START_CODE, split_lengths
 from osediff_video.media.probe import side_data
 
 CAPTIONS = "closed captions (CEA-608/708)"
-TIME_CODE = "a time code in the images (SMPTE 12M)"
+TIME_CODE = "a timecode in the frames (SMPTE 12M)"
 DOLBY_VISION = "Dolby Vision metadata"
 SECOND_LAYER = "a second view or layer (MV-HEVC, SHVC)"
 STEREO = "the description of stereo 3D"
@@ -48,8 +48,8 @@ HEVC_RPU, HEVC_ENHANCEMENT = 62, 63
 """NAL unit types in which HEVC carries Dolby Vision."""
 
 
-def extras_of(frame: VideoFrame) -> set[str]:
-    """Return the names of what one decoded frame carries."""
+def frame_side_data(frame: VideoFrame) -> set[str]:
+    """Return the names of the side data of a decoded frame."""
     try:
         # iteration gives the kinds since PyAV 18.1.1, and the data before
         kinds = {item if isinstance(item, SideData) else item.type for item in frame.side_data}
@@ -62,13 +62,13 @@ def extras_of(frame: VideoFrame) -> set[str]:
 def captions_of(frame: VideoFrame) -> bytes:
     """Return the closed captions of a frame, three bytes for each pair of characters (CTA-708, cc_data).
 
-    One that was made of fields has those that are its own in `opaque`, since filters copy side data to every image.
+    A deinterlaced frame has its own in `opaque`, since filters copy side data to every output frame.
     """
     return frame.opaque if isinstance(frame.opaque, bytes) else side_data(frame, SideData.A53_CC) or b""
 
 
-def find_extras(path: Path) -> tuple[tuple[str, ...], str | None]:
-    """Return what the first frames carry, sorted, and the time code of the first; captions are looked for further on.
+def find_side_data(path: Path) -> tuple[tuple[str, ...], str | None]:
+    """Return the side data of the first frames, sorted, and the start timecode; captions are looked for further on.
 
     Raises MediaError.
     """
@@ -80,10 +80,10 @@ def find_extras(path: Path) -> tuple[tuple[str, ...], str | None]:
         decoded = 0
         with suppress(av.FFmpegError, UnreadableError):  # damage is reported by the reader
             for number, packet in enumerate(readable_packets(container, [stream])):
-                extras |= extras_in(packet, codec, stream.codec_context.extradata or b"")
+                extras |= packet_side_data(packet, codec, stream.codec_context.extradata or b"")
                 if decoded < SAMPLE_FRAMES:
                     for frame in stream.decode(packet):
-                        extras |= extras_of(frame)
+                        extras |= frame_side_data(frame)
                         timecode = frame.metadata.get("timecode") if decoded == 0 else timecode
                         decoded += 1
                 if number == SAMPLE_PACKETS:
@@ -93,8 +93,8 @@ def find_extras(path: Path) -> tuple[tuple[str, ...], str | None]:
     return tuple(sorted(extras)), timecode
 
 
-def extras_in(packet: Packet, codec: str, extradata: bytes) -> set[str]:
-    """Return what can be seen in a packet that is not decoded, or that decoders do not show."""
+def packet_side_data(packet: Packet, codec: str, extradata: bytes) -> set[str]:
+    """Return the side data that is found by parsing a packet, some of which decoders do not export."""
     data = bytes(packet)
     extras = {CAPTIONS} if any(mark in data for mark in CAPTION_MARKS) else set()
     if codec == "hevc":

@@ -12,43 +12,43 @@ from osediff_video.types import Frame
 
 
 @dataclass(frozen=True)
-class Treatment:
+class Settings:
     """Hold the model and the blend for a stretch. blend: None leaves frames as the model made them."""
 
     upscaler: Upscaler
     blend: Blend | None
 
 
-class Treatments:
+class SceneOverrides:
     """Look up the treatment of every frame, by its number. Raises MediaError for invalid tables."""
 
     def __init__(self, shots: tuple[ShotSettings, ...], options: VideoOptions, upscaler: Upscaler) -> None:
-        self.usual = Treatment(upscaler, choose_blend(options, upscaler))
+        self.usual = Settings(upscaler, choose_blend(options, upscaler))
         self.own = [self.of_shot(shot, options, upscaler) for shot in shots]
 
     @staticmethod
-    def of_shot(shot: ShotSettings, options: VideoOptions, upscaler: Upscaler) -> Treatment:
+    def of_shot(shot: ShotSettings, options: VideoOptions, upscaler: Upscaler) -> Settings:
         try:
             steered, video = upscaler.steered(shot.images(upscaler.options)), shot.video(options)
         except ValueError as error:
             place = f"number {shot.number}" if shot.number else f"start {float(shot.start_s or 0):g} s"
             raise MediaError(f"the list of shots, {place}: {error}") from error
-        return Treatment(steered, choose_blend(video, steered))
+        return Settings(steered, choose_blend(video, steered))
 
     @property
     def fix_by_statistics(self) -> bool:
         """Return whether some frame's colours are held to the input's means and deviations, smoothed over time."""
         return any(part.blend and part.upscaler.color_fix == "adain" for part in (self.usual, *self.own))
 
-    def at(self, frame: Frame) -> Treatment:
+    def at(self, frame: Frame) -> Settings:
         return self.usual if frame.treatment is None else self.own[frame.treatment]
 
 
 @dataclass(frozen=True)
-class BlendByShot:
+class BlendByScene:
     """Blend each frame as its treatment says. Either every treatment has a blend, or none has."""
 
-    treatments: Treatments
+    overrides: SceneOverrides
 
     def begin(self, step: Step) -> State:
         return self.blend_of(step).begin(step)
@@ -57,6 +57,6 @@ class BlendByShot:
         return self.blend_of(step).carry(state, step)
 
     def blend_of(self, step: Step) -> Blend:
-        blend = self.treatments.at(step.frame).blend
+        blend = self.overrides.at(step.frame).blend
         assert blend is not None
         return blend

@@ -1,4 +1,4 @@
-"""Find the frames of the same result in another container: what could not be joined as out.mp4 becomes out.mkv."""
+"""Resume a job under another container: segments that could not be muxed as out.mp4 become out.mkv."""
 
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
@@ -13,7 +13,7 @@ from osediff_video.job.record import read_record
 from osediff_video.suffixes import CONTAINERS, ending
 
 
-def work_elsewhere(target: Path) -> Iterator[tuple[Path, Path]]:
+def jobs_of_other_containers(target: Path) -> Iterator[tuple[Path, Path]]:
     """Yield each result that differs from `target` by its container, and the folder of its unfinished work.
 
     There are none where `target` has work of its own.
@@ -21,14 +21,14 @@ def work_elsewhere(target: Path) -> Iterator[tuple[Path, Path]]:
     if job_folder(target).exists() or not ending(target):
         return
     for other in (target.with_suffix(suffix) for suffix in CONTAINERS):
-        former = job_folder(other)
-        if not former.is_symlink() and (former / MANIFEST).is_file():
-            yield other, former
+        folder = job_folder(other)
+        if not folder.is_symlink() and (folder / MANIFEST).is_file():
+            yield other, folder
 
 
-def work_for(target: Path) -> Path:
+def resumable_folder(target: Path) -> Path:
     """Return the folder of the work that a result goes on with: its own, or what was begun for another container."""
-    return next((former for _, former in work_elsewhere(target)), job_folder(target))
+    return next((folder for _, folder in jobs_of_other_containers(target)), job_folder(target))
 
 
 def take_over(target: Path, sources: Sequence[Path], manifest: Manifest, upgraded: bool = True) -> Path | None:
@@ -37,16 +37,16 @@ def take_over(target: Path, sources: Sequence[Path], manifest: Manifest, upgrade
     Work that another run is at, or that was begun from or with something else, stays where it is. upgraded: as in
     `Manifest.changes`.
     """
-    for other, former in work_elsewhere(target):
+    for other, folder in jobs_of_other_containers(target):
         with suppress(OseDiffError, OSError):  # then it is no work for this result
-            record = read_record(former / MANIFEST, sources)
+            record = read_record(folder / MANIFEST, sources)
             if record is None or record.manifest.changes(manifest, upgraded=upgraded):
                 continue
             if not is_unchanged(sources, record.source):
                 continue
-            lock = WholeJob(former)
+            lock = WholeJob(folder)
             lock.acquire()
             lock.release()
-            former.rename(job_folder(target))
+            folder.rename(job_folder(target))
             return other
     return None

@@ -1,4 +1,4 @@
-"""Carry the packets of one stream into the output: copied as they are, or converted where they must be."""
+"""Remux one stream into the output: by stream copy, or by converting text subtitles."""
 
 from fractions import Fraction
 
@@ -16,13 +16,13 @@ from osediff_video.media.subtitle_lines import UNSAID_MS, Line, LineSplitter, in
 from osediff_video.types import MILLISECOND
 
 LATE_S = 5
-"""By how much a file may hold subtitles later than the sound of their time."""
+"""By how much a file may hold subtitles later than the audio of their time."""
 
 MOST_TICKS = 2**31 - 1
 """How long a packet can last in MP4."""
 
 
-class Copied:
+class StreamCopy:
     """Copy packets unchanged except for their times."""
 
     stream: Stream
@@ -45,9 +45,9 @@ class Copied:
         return [packet]
 
     def give_duration(self, packet: Packet) -> None:
-        """Let sound or an image of unknown duration last as long as the one before: MP4 would end before the last.
+        """Give a packet without a duration that of the one before, or MP4 would drop the last.
 
-        Ogg says nonsense of its last packet after a seek.
+        Ogg reports a wrong duration for its last packet after a seek.
         """
         is_known = 0 < (packet.duration or 0) <= MOST_TICKS
         if packet.stream.type in ("audio", "video") and not is_known and packet.dts is not None:
@@ -85,7 +85,7 @@ class Copied:
         return []
 
 
-class ConvertedText(Copied):
+class SubtitleConverter(StreamCopy):
     """Convert subtitles from one text format to another."""
 
     def __init__(self, stream: SubtitleStream, output: OutputContainer, cut: Cut, codec: str) -> None:
@@ -147,7 +147,7 @@ def in_utf8(packet: Packet, codec: str) -> Packet:
     return readable
 
 
-class JoinedText(ConvertedText):
+class SubtitleMerger(SubtitleConverter):
     """Convert subtitles for a container that shows one text at a time: lines that overlap are shown together."""
 
     def __init__(self, stream: SubtitleStream, output: OutputContainer, cut: Cut, codec: str) -> None:

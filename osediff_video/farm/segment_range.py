@@ -1,4 +1,4 @@
-"""Make some of the segments of a job that was planned before, while other processes make others."""
+"""Encode a range of the segments of a planned job, while other processes encode the rest."""
 
 import time
 from collections.abc import Callable
@@ -8,17 +8,17 @@ from pathlib import Path
 from image_core.device.memory import Workload
 from image_core.upscaler import Upscaler
 from osediff_video.finish import count
-from osediff_video.job.begun import as_begun, model_for
 from osediff_video.job.folder import Job
 from osediff_video.job.former_auto import as_released
 from osediff_video.job.manifest import manifest_of
+from osediff_video.job.resume import model_for, resumed_with
 from osediff_video.options import Order
 from osediff_video.plan import VideoPlan, plan_video
 from osediff_video.run import Progress, engaged, make_segments
 
 
 @dataclass(frozen=True)
-class Stretch:
+class SegmentRange:
     """Report the segments that were made. frames: in them. resumed: of those, by earlier runs."""
 
     folder: Path
@@ -28,7 +28,7 @@ class Stretch:
     elapsed_s: float
 
 
-def make_stretch(
+def make_range(
     order: Order,
     upscaler: Upscaler,
     segments: range,
@@ -36,7 +36,7 @@ def make_stretch(
     mixed: bool = False,
     progress: Callable[[Progress], None] = lambda _: None,
     planned: Callable[[VideoPlan], None] = lambda _: None,
-) -> Stretch:
+) -> SegmentRange:
     """Make those of `segments` that are missing. The job must have been planned by `plan_job` with the same settings.
 
     mixed: what computes may differ from what planned it, and bits with it. Raises as `upscale_video`.
@@ -53,15 +53,15 @@ def make_planned(
     *,
     mixed: bool = False,
     progress: Callable[[Progress], None] = lambda _: None,
-) -> Stretch:
-    """Make segments as `make_stretch` does. Raises as `upscale_video`."""
+) -> SegmentRange:
+    """Make segments as `make_range` does. Raises as `upscale_video`."""
     started, upscaler = time.monotonic(), model_for(plan, upscaler)
     with (
-        Job(plan.target, plan.sources, manifest_of(plan, upscaler), stretch=segments, mixed=mixed) as job,
+        Job(plan.target, plan.sources, manifest_of(plan, upscaler), indices=segments, mixed=mixed) as job,
         engaged(upscaler, plan, job),
     ):
         assert job.survey is not None
-        plan, upscaler = as_begun(plan, upscaler, job.manifest)
+        plan, upscaler = resumed_with(plan, upscaler, job.manifest)
         upscaler.use_workload(plan.height, plan.width, Workload(**job.manifest.computation["workload"]))
         total, resumed = sum(map(job.survey.length, segments)), count(job.segments)
 
@@ -70,4 +70,4 @@ def make_planned(
 
         make_segments(plan, upscaler, job, report)
         job.check_sources()
-        return Stretch(job.folder, segments, count(job.segments), resumed, time.monotonic() - started)
+        return SegmentRange(job.folder, segments, count(job.segments), resumed, time.monotonic() - started)

@@ -1,4 +1,4 @@
-"""Follow one video of a batch from its plan to its result, whoever makes its segments."""
+"""Track one video of a distributed batch from its plan to its output file, on the driver."""
 
 import time
 from collections.abc import Iterator, Mapping
@@ -13,12 +13,12 @@ from osediff_video.farm.options import FarmOptions
 from osediff_video.farm.worker import Files, Task, files_in
 from osediff_video.finish import count, finish_job
 from osediff_video.job.begin import plan_run
-from osediff_video.job.begun import begun_with
-from osediff_video.job.elsewhere import take_over
 from osediff_video.job.finished import Finished
 from osediff_video.job.folder import MANIFEST, Job, job_folder
 from osediff_video.job.manifest import Manifest
+from osediff_video.job.other_container import take_over
 from osediff_video.job.record import read_record
+from osediff_video.job.resume import recorded_backend
 from osediff_video.job.survey import Survey, read_survey
 from osediff_video.media.writing.segment import adopt_segment
 from osediff_video.options import Order, VideoOptions
@@ -28,7 +28,7 @@ from osediff_video.suffixes import PIPE
 
 
 @dataclass
-class Film:
+class VideoJob:
     """Hold one video. task: it as workers see it. shipped: files that they are sent, by digest. files: of its plan."""
 
     source: Path
@@ -122,7 +122,7 @@ class Film:
         return Result(self.plan.target, self.done, self.resumed, elapsed_s, (*self.plan.notes, *notes), faults, check)
 
 
-def plan_film(order: Order, settings: FarmOptions) -> Film:
+def plan_video_job(order: Order, settings: FarmOptions) -> VideoJob:
     """Plan a video before anything is started. Raises OSError, MediaError or OutputError where it cannot be made."""
     if PIPE in (order.source, order.target):
         raise OutputError("several workers need a file as input and as output, not a pipe")
@@ -131,7 +131,9 @@ def plan_film(order: Order, settings: FarmOptions) -> Film:
     known = replace(order, source=order.source.absolute(), target=plan.target, encoding=plan.encoding, options=options)
     shipped = files_to_ship(known, settings)
     digests = {str(path): digest for digest, path in shipped.items()}
-    return Film(order.source, plan, Task(known, digests, settings.mixed, begun_with(order)), finished, shipped)
+    return VideoJob(
+        order.source, plan, Task(known, digests, settings.mixed, recorded_backend(order)), finished, shipped
+    )
 
 
 def named_files(options: VideoOptions) -> dict[str, Any]:

@@ -1,4 +1,4 @@
-"""Convert sound for a container that does not take it as it is, in a layout and at a rate that the encoder takes."""
+"""Transcode audio that the container cannot hold, to a channel layout and sample rate that the encoder supports."""
 
 from fractions import Fraction
 
@@ -11,8 +11,8 @@ from av.audio.stream import AudioStream
 from av.container import OutputContainer
 from av.packet import Packet
 
-from osediff_video.media.carriers import Copied
 from osediff_video.media.cut import Cut
+from osediff_video.media.remux import StreamCopy
 
 LAYOUTS = {
     "aac": ("mono", "stereo", "3.0", "4.0", "5.0", "5.1", "7.1"),
@@ -49,13 +49,13 @@ def encodable_rate(rate: int, codec: str) -> int:
 
 
 def is_deep(decoder: AudioCodecContext) -> bool:
-    """Return whether sound was stored in more than 16 bits; what is lossy is decoded to floats, which say nothing."""
+    """Return whether audio has a bit depth above 16; lossy codecs decode to floats, which do not count."""
     sample = decoder.format.name if decoder.format else ""
     return sample.startswith("s32") or (decoder.name.startswith("pcm_f") and sample != "")
 
 
-class ConvertedSound(Copied):
-    """Decode sound and encode it again, at a bit rate whose loss nobody hears."""
+class AudioTranscoder(StreamCopy):
+    """Decode audio and encode it again at a high bitrate."""
 
     def __init__(self, stream: AudioStream, output: OutputContainer, cut: Cut, codec: str) -> None:
         self.decoder, self.cut = stream.codec_context, cut
