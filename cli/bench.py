@@ -18,8 +18,31 @@ BENCH = "Measurement"
 @option(
     BENCH,
     "--against",
-    type=click.Choice(["plain", "peer"]),
-    help="Program to alternate with: plain is the same model in a plain loop, peer realesr-animevideov3 in ncnn.",
+    type=click.Choice(["lanczos", "span", "peer", "plain"]),
+    multiple=True,
+    help="Program to run in turns with upscale; repeatable. lanczos is FFmpeg's scaler, span the model of --span in "
+    "onnxruntime, peer realesr-animevideov3 in ncnn, plain the same model in a plain loop. With lanczos or span the "
+    "default model is lite-x2.",
+)
+@option(
+    BENCH,
+    "--span",
+    "span_file",
+    type=click.Path(path_type=Path),
+    metavar="FILE",
+    help="ONNX file for --against span, such as 2xLiveActionV1_SPAN.onnx.",
+)
+@option(
+    BENCH,
+    "--frames",
+    type=click.IntRange(1),
+    help="Number of frames to upscale.  [default: all of SOURCE; else 96 for x2, 72 for x4]",
+)
+@option(
+    BENCH,
+    "--peer-frames",
+    type=click.IntRange(2),
+    help="Stop span, peer and plain after this many frames, and extrapolate their time.",
 )
 @option(
     BENCH,
@@ -38,10 +61,17 @@ BENCH = "Measurement"
 @choice_options
 @fast_option
 @option(OUTPUT, "--json", "as_json", is_flag=True, help="Print one JSON object on standard output.")
-def bench(source: Path | None, against: str | None, rounds: int, tune: bool, as_json: bool, **values: Any) -> None:
-    """Measure a model here: its size, its parts, and whole runs on the video SOURCE, or on a clip that is made."""
-    if tune and (source is not None or against is not None):
-        raise click.UsageError("--tune measures by itself; leave SOURCE and --against out")
+def bench(source: Path | None, against: tuple[str, ...], rounds: int, tune: bool, as_json: bool, **values: Any) -> None:
+    """Measure a model here: its size, and whole runs on the video SOURCE or on a synthetic clip.
+
+    That is 960x540 to 1080p for the x2 models, else 320x180 to 720p. Every program encodes with x264 medium, CRF 16.
+    """
+    if tune and (source is not None or against or values["frames"]):
+        raise click.UsageError("--tune measures by itself; leave SOURCE, --against and --frames out")
+    if values["span_file"] and "span" not in against:
+        raise click.UsageError("--span names the model of --against span; add that")
+    if values["peer_frames"] and not set(against) - {"lanczos"}:
+        raise click.UsageError("--peer-frames needs --against span, peer or plain")
 
     from osediff_video.workflow.bench import measure
     from osediff_video.workflow.bench import tune as tuning
@@ -55,7 +85,7 @@ def bench(source: Path | None, against: str | None, rounds: int, tune: bool, as_
         click.echo(json.dumps(row))
         return
     for name, value in lines(row, ""):
-        write(f"{name:28} {value}")
+        write(f"{name:32} {value}")
 
 
 def lines(row: dict[str, Any], before: str) -> list[tuple[str, object]]:

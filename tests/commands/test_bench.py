@@ -1,6 +1,8 @@
 """`bench` counts what a model is, times whole processes beside others, and leaves what is fastest to later runs."""
 
 import json
+import shutil
+import sys
 
 import numpy as np
 import pytest
@@ -11,7 +13,7 @@ from image_core.device.tuned import Tuned, read_tuned
 from image_core.errors import MediaError, ModelNotFoundError
 from image_core.models.catalogue import find_model
 from image_core.models.load import load_generator
-from osediff_video.workflow.bench import measure, parts, peers, size, tune, whole_runs
+from osediff_video.workflow.bench import measure, parts, peers, programs, size, tune, whole_runs
 from tests.commands.test_cli import run
 from tests.support.media_files import sample_image, write_video
 
@@ -61,28 +63,53 @@ def test_a_plain_loop_keeps_every_frame(video, tmp_path):
     assert count == 5 and whole_runs.content(tmp_path / "out.mp4") == (5, 5 * 32 * 48 / 1e6)
 
 
+def python(code):
+    return programs.Program([sys.executable, "-c", code])
+
+
 def test_a_run_is_a_whole_process_and_its_failure_one_line():
-    done = whole_runs.whole_process("work = bytearray(60_000_000)")
-    assert done.cpu_s is None or 0 < done.cpu_s <= 10
-    assert done.peak_mb is None or 60 < done.peak_mb < 200
+    done = whole_runs.whole_process(python("work = b'x' * 60_000_000; print('first frame')"))
+    assert done.peak_mb is None or 60 < done.peak_mb < 100  # without the memory of this process
+    assert done.first_frame_s < done.seconds and whole_runs.whole_process(python("print(1)")).first_frame_s is None
     with pytest.raises(MediaError, match=r"exit code 1: no such thing$"):
-        whole_runs.whole_process("raise SystemExit('no such thing')")
+        whole_runs.whole_process(python("raise SystemExit('no such thing')"))
 
 
-def test_programs_alternate_and_medians_are_kept(video, monkeypatch, tmp_path):
-    seen, times = [], iter([4.0, 8.0, 2.0, 9.0, 3.0, 3.0])
+def test_programs_run_in_turns_and_are_compared_by_round(monkeypatch, tmp_path):
+    seen, times = [], iter([4.0, 2.0, 7.0, 2.0, 2.0, 5.0, 3.0, 1.0, 6.0])
 
-    def whole_process(code):
-        peer = "bench.peers import plain" in code
-        seen.append("plain" if peer else "upscale")
-        write_video(tmp_path / "result.mp4", [0, 512], size=(32, 48))
-        return whole_runs.Run(next(times), 1.0, None)
+    def whole_process(name):
+        seen.append(name)
+        write_video(tmp_path / "result.mp4", [512 * n for n in range(2 if name == "span" else 5)], size=(32, 48))
+        return whole_runs.Run(next(times), 1.0, None, 4.0)
 
     monkeypatch.setattr(whole_runs, "whole_process", whole_process)
-    row = whole_runs.runs_of(video, tmp_path, "lite", "torch", "plain", 3, lambda _: None)
-    assert seen == ["upscale", "plain"] * 3
-    assert row["upscale"] == {"fps": 0.67, "mp_per_s": 0.0, "seconds": 3.0, "cpu_s": 1.0, "peak_mb": None}
-    assert row["plain"]["seconds"] == 8.0 and row["times_as_fast"] == 2.0 and row["by_round"] == [2, 4.5, 1]
+    names = ["upscale", "lanczos", "span"]
+    row = whole_runs.runs_of({name: name for name in names}, tmp_path / "result.mp4", 3, lambda _: None)
+    assert seen == names * 3
+    assert row["upscale"] == {
+        "frames": 5, "fps": 1.67, "mp_per_s": 0.0, "seconds": 3.0, "cpu_s": 1.0, "peak_mb": None, "first_frame_s": 4.0
+    }  # fmt: skip
+    assert row["lanczos"]["upscale_takes_by_round"] == [2, 1, 3] and row["lanczos"]["upscale_takes"] == 2
+    assert row["times_as_fast"] == 0.5 and row["by_round"] == [0.5, 1, 0.33]
+    assert row["span"]["extrapolated_seconds"] == 4 + 4 * 2  # its start counts once
+    assert row["span"]["upscale_speedup_by_round"] == [4, 4, 4]
+
+
+@pytest.mark.skipif(not shutil.which("ffmpeg"), reason="needs ffmpeg")
+def test_lite_x2_runs_beside_lanczos_on_the_first_frames_of_a_video(video):
+    row = measure.bench(source=video, against=["lanczos"], rounds=1, frames=3)
+    assert (row["model"], row["size"]) == ("lite-x2", "24x16 to 48x32") and row["parameters_m"] > 0
+    assert row["upscale"]["frames"] == row["lanczos"]["frames"] == 3 and row["upscale"]["first_frame_s"] is not None
+
+
+def test_what_cannot_run_is_refused_before_the_work(video, monkeypatch):
+    monkeypatch.setattr(programs.shutil, "which", lambda _: None)
+    assert "ffmpeg, which is not on PATH" in run("bench", "--against", "lanczos", code=1)
+    assert "with --span" in run("bench", "--against", "span", code=1)
+    assert "onnxruntime" in run("bench", "--against", "span", "--span", video, code=1)
+    assert "add that" in run("bench", "--span", video, code=2)
+    assert "--peer-frames needs" in run("bench", "--against", "lanczos", "--peer-frames", 2, code=2)
 
 
 def test_the_fastest_that_is_exact_is_written_for_later_runs(monkeypatch):
@@ -139,8 +166,8 @@ def test_the_command_hands_on_what_was_asked(video, monkeypatch):
     (named,), given = calls[0]
     assert named == "lite-faithful" and given.pop("report")
     assert given == {
-        "source": video, "against": "plain", "rounds": 2, "device": "cpu", "precision": "bf16", "engine": "torch",
-        "fast": True,
+        "source": video, "against": ("plain",), "rounds": 2, "device": "cpu", "precision": "bf16", "engine": "torch",
+        "fast": True, "frames": None, "peer_frames": None, "span_file": None,
     }  # fmt: skip
     assert run("bench").split() == ["a", "b", "1"]
     assert run("bench", "--tune").split() == ["engine", "torch"] and calls[-1] == ("lite", False)

@@ -1,14 +1,19 @@
-"""Make the clip that is measured where none is named."""
+"""Make the clip that is measured: a synthetic one, or the beginning of a video."""
 
 from fractions import Fraction
+from itertools import islice
 from pathlib import Path
 
 import av
 import numpy as np
 
+from image_core.errors import MediaError
 from image_core.images import ImageArray
+from osediff_video.media.container import reason
 
 FRAMES, HEIGHT, WIDTH, SCALE = 72, 180, 320, 4
+COMPACT_CLIP = 96, 540, 960
+"""Frames, height and width for the x2 models: four seconds, to 1080p."""
 
 
 def picture(number: int, height: int = HEIGHT, width: int = WIDTH) -> ImageArray:
@@ -28,4 +33,17 @@ def write_clip(target: Path, frames: int = FRAMES, height: int = HEIGHT, width: 
         for number in range(frames):
             writer.mux(stream.encode(av.VideoFrame.from_ndarray(picture(number, height, width), "rgb24")))
         writer.mux(stream.encode())
+    return target
+
+
+def first_frames(source: Path, frames: int, target: Path) -> Path:
+    """Copy the first frames of a video without re-encoding them, and no other stream. Raises MediaError."""
+    try:
+        with av.open(str(source)) as reader, av.open(str(target), "w") as writer:
+            stream = writer.add_stream_from_template(reader.streams.video[0], opaque=True)
+            for packet in islice((packet for packet in reader.demux(video=0) if packet.size), frames):
+                packet.stream = stream
+                writer.mux(packet)
+    except (av.FFmpegError, ValueError) as error:
+        raise MediaError(f"{source}: cannot be cut to {frames} frames ({reason(error)}); give a short video") from error
     return target

@@ -1,18 +1,21 @@
-"""Measure a model on this machine: its size, its parts, and whole runs beside those of another program."""
+"""Measure a model on this machine: its size, its parts, and whole runs beside those of other programs."""
 
 import tempfile
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import Any
 
+from image_core.bundle import COMPACT
 from image_core.device.tuned import machine
-from image_core.models.choice import choose_model
+from image_core.models.choice import Choice, choose_model
 from image_core.models.load import AUTOENCODER_DTYPES, DTYPES
 from image_core.options import Engine, Precision, UpscaleOptions
 from osediff_video.api import load_upscaler
-from osediff_video.workflow.bench.clip import HEIGHT, SCALE, WIDTH, write_clip
+from osediff_video.options import VideoOptions
+from osediff_video.sources.open import open_source
+from osediff_video.workflow.bench.clip import COMPACT_CLIP, FRAMES, HEIGHT, SCALE, WIDTH, first_frames, write_clip
 from osediff_video.workflow.bench.parts import parts_of
-from osediff_video.workflow.bench.peers import peer_network
+from osediff_video.workflow.bench.programs import check_installed, lanczos_command, loop_command, upscale_command
 from osediff_video.workflow.bench.size import COUNTED_PX, size_of
 from osediff_video.workflow.bench.whole_runs import runs_of
 
@@ -23,25 +26,57 @@ def bench(
     model: str = "auto",
     *,
     source: Path | None = None,
-    against: str | None = None,
+    against: str | Sequence[str] | None = None,
     rounds: int = 3,
     device: str = "auto",
     precision: Precision = "auto",
     engine: Engine = "auto",
     fast: bool = False,
     report: Report = lambda _: None,
+    frames: int | None = None,
+    peer_frames: int | None = None,
+    span_file: Path | None = None,
 ) -> dict[str, Any]:
-    """Measure a model, and whole runs of `upscale` on a video in alternation with another program.
+    """Measure a model, and whole runs of `upscale` on a video in turns with other programs.
 
-    source: a video; None makes a clip. against: "plain", the same model in a plain loop, or "peer",
-    realesr-animevideov3 in ncnn. fast: without the UNet. Raises ModelNotFoundError, CheckpointError, or MediaError for
-    a run that fails.
+    source: a video; None makes a clip. frames: how many of its frames are used. fast: without the UNet.
+    against: "lanczos" is FFmpeg's, "span" the model `span_file` in onnxruntime, "peer" realesr-animevideov3 in ncnn,
+    "plain" the same model in a plain loop. With one of the first two, "auto" is lite-x2.
+    peer_frames: the last three stop after so many frames, and their time is extrapolated.
+    Raises ModelNotFoundError, CheckpointError, or MediaError for a run that fails.
     """
-    if against == "peer":
-        peer_network()  # refused now, not after the first run
-    choice = choose_model(model, device, precision, report, engine)
-    options = UpscaleOptions(fast=fast)
-    upscaler = load_upscaler(model, options, device=choice.device, precision=choice.precision, engine=choice.engine)
+    others = [against] if isinstance(against, str) else list(against or ())
+    check_installed(others, span_file)
+    if source is not None:
+        open_source(source, VideoOptions())  # refused now, not after the parts
+    model = "lite-x2" if model == "auto" and {"lanczos", "span"} & set(others) else model
+    choice = choose_model(model, device, precision, report, engine, fast)
+    path, is_compact = str(choice.bundle.path), choice.bundle.config.autoencoder == COMPACT
+    scale, (length, *shape) = (2, COMPACT_CLIP) if is_compact else (SCALE, (FRAMES, HEIGHT, WIDTH))
+    row = model_facts(choice, fast, report)
+    with tempfile.TemporaryDirectory() as name:
+        folder = Path(name)
+        video = source.absolute() if source else write_clip(folder / "clip.mp4", frames or length, *shape)
+        row["video"], target = video.name, folder / "result.mkv"
+        if source and frames:
+            video = first_frames(video, frames, folder / f"cut{video.suffix}")
+        short = first_frames(video, peer_frames, folder / f"short{video.suffix}") if peer_frames else video
+        info = open_source(video, VideoOptions())[0].info
+        size = scale * info.height, scale * info.width
+        flags = [f"--model={path}", f"--scale={scale}", f"--device={device}", f"--precision={precision}"]
+        known = {
+            "upscale": upscale_command(video, target, [*flags, f"--engine={engine}", *["--fast"] * fast]),
+            "lanczos": lanczos_command(video, target, size),
+            "span": loop_command("span", short, target, size, str(span_file)),
+            "peer": loop_command("peer", short, target, size),
+            "plain": loop_command("plain", short, target, path, fast, scale),
+        }
+        row["size"] = f"{info.width}x{info.height} to {size[1]}x{size[0]}"
+        return row | runs_of({name: known[name] for name in ("upscale", *others)}, target, rounds, report)
+
+
+def model_facts(choice: Choice, fast: bool, report: Report) -> dict[str, Any]:
+    """Return what runs and where, its size, and for a one-step model the time of each part."""
     row: dict[str, Any] = {
         "machine": machine(),
         "model": choice.bundle.config.name,
@@ -51,11 +86,11 @@ def bench(
         "fast": fast,
         **size_of(choice.bundle, fast),
     }
+    if choice.bundle.config.autoencoder == COMPACT:
+        return row
     report(f"measuring the parts of {row['model']} at {SCALE * WIDTH} x {SCALE * HEIGHT}")
+    path, options = str(choice.bundle.path), UpscaleOptions(fast=fast)
+    upscaler = load_upscaler(path, options, device=choice.device, precision=choice.precision, engine=choice.engine)
     dtypes = DTYPES[choice.precision], AUTOENCODER_DTYPES[choice.precision]
     counted = choice.engine in ("torch", "openvino")
-    row["parts"] = parts_of(upscaler, *dtypes, row[f"gmac_{COUNTED_PX}_of"], counted=counted)
-    with tempfile.TemporaryDirectory() as folder:
-        video = source or write_clip(Path(folder) / "clip.mp4")
-        row |= runs_of(video, Path(folder), str(choice.bundle.path), choice.engine, against, rounds, report, fast)
-    return row
+    return row | {"parts": parts_of(upscaler, *dtypes, row[f"gmac_{COUNTED_PX}_of"], counted=counted)}

@@ -1,11 +1,12 @@
 """Upscale a video in a plain loop, as the others do that we are measured against.
 
-Times, colours and sound are not looked after.
+Colour tags and audio are ignored.
 
 Each function is one whole process: `python -c "from osediff_video.workflow.bench.peers import ...; ..."`.
 """
 
 import importlib.util
+import sys
 from collections.abc import Callable
 from pathlib import Path
 from typing import cast
@@ -13,17 +14,22 @@ from typing import cast
 import av
 import numpy as np
 
+from image_core.device.processor import cores
 from image_core.errors import ModelNotFoundError
 from image_core.options import UpscaleOptions
 from osediff_video.types import ImageArray
 
 CRF, PRESET = 16, "medium"
+FIRST_FRAME = "first frame"
 PEER = "realesr-animevideov3-x4"
 Enlarge = Callable[[ImageArray], ImageArray]
 
 
-def loop(source: Path, target: Path, enlarge: Enlarge) -> int:
-    """Decode, enlarge and encode one frame after another, and return how many there were."""
+def loop(source: Path, target: Path, enlarge: Enlarge, size: tuple[int, int] | None = None) -> int:
+    """Decode, upscale and encode one frame after another, and return how many there were.
+
+    size: height and width of the result, where the network has another factor.
+    """
     count = 0
     with av.open(str(source)) as reader, av.open(str(target), "w") as writer:
         video = reader.streams.video[0]
@@ -33,8 +39,10 @@ def loop(source: Path, target: Path, enlarge: Enlarge) -> int:
             if stream is None:
                 stream = writer.add_stream("libx264", rate=video.average_rate)
                 stream.options = {"crf": str(CRF), "preset": PRESET}
-                stream.height, stream.width, stream.pix_fmt = *large.shape[:2], "yuv420p"
+                stream.height, stream.width, stream.pix_fmt = *(size or large.shape[:2]), "yuv420p"
                 stream.codec_context.time_base = video.time_base  # type: ignore[assignment]
+                sys.stdout.write(f"{FIRST_FRAME}\n")
+                sys.stdout.flush()
             result = av.VideoFrame.from_ndarray(large, "rgb24")
             result.pts, result.time_base = frame.pts, frame.time_base
             writer.mux(stream.encode(result))
@@ -44,17 +52,46 @@ def loop(source: Path, target: Path, enlarge: Enlarge) -> int:
     return count
 
 
-def plain(source: str, target: str, model: str = "lite", fast: bool = False) -> int:
+def plain(source: str, target: str, model: str = "lite", fast: bool = False, scale: float = 4) -> int:
     """Upscale with a model of ours in torch, one frame after another on all cores, without blend or workers."""
     from osediff_video.api import load_upscaler
 
-    upscaler = load_upscaler(model, UpscaleOptions(fast=fast), engine="torch")
+    upscaler = load_upscaler(model, UpscaleOptions(scale, fast=fast), engine="torch")
     return loop(Path(source), Path(target), lambda image: upscaler([image])[0])
 
 
-def peer(source: str, target: str) -> int:
+def peer(source: str, target: str, size: tuple[int, int] | None = None) -> int:
     """Upscale with realesr-animevideov3 (BSD-3-Clause) through ncnn. Raises ModelNotFoundError."""
-    return loop(Path(source), Path(target), peer_network())
+    return loop(Path(source), Path(target), peer_network(), size)
+
+
+def span(source: str, target: str, size: tuple[int, int], file: str) -> int:
+    """Upscale with a SPAN model through onnxruntime. Raises ModelNotFoundError."""
+    return loop(Path(source), Path(target), onnx_network(Path(file)), size)
+
+
+def onnx_network(file: Path | None) -> Enlarge:
+    """Return the network in an ONNX file, from RGB to RGB in 0 to 1, on all cores. Raises ModelNotFoundError."""
+    if file is None or not file.is_file():
+        raise ModelNotFoundError(
+            "--against span needs its model: name a file such as 2xLiveActionV1_SPAN.onnx with --span"
+        )
+    if importlib.util.find_spec("onnxruntime") is None:
+        raise ModelNotFoundError("--against span needs onnxruntime: pip install onnxruntime, or leave it out")
+    import onnxruntime
+
+    options = onnxruntime.SessionOptions()
+    options.intra_op_num_threads = cores()  # by default it pins threads to all cores, also those that we may not use
+    try:
+        session = onnxruntime.InferenceSession(file, options, providers=["CPUExecutionProvider"])
+    except Exception as error:  # its errors have no common base
+        raise ModelNotFoundError(f"{file}: not a model that onnxruntime can load; expected an ONNX file") from error
+
+    def enlarge(image: ImageArray) -> ImageArray:
+        values = session.run(None, {session.get_inputs()[0].name: image.transpose(2, 0, 1)[None] / np.float32(255)})
+        return np.ascontiguousarray(np.rint(255 * values[0][0].transpose(1, 2, 0).clip(0, 1)), np.uint8)
+
+    return enlarge
 
 
 def peer_network() -> Enlarge:

@@ -6,7 +6,8 @@ import numpy as np
 import torch
 from torch.utils.flop_counter import FlopCounterMode
 
-from image_core.bundle import Bundle
+from image_core.bundle import COMPACT, Bundle
+from image_core.compact.weights import read_weights
 from image_core.generator import Generator
 from image_core.models.load import load_generator
 from image_core.storage.tensors import TensorFile
@@ -20,6 +21,8 @@ def size_of(bundle: Bundle, fast: bool = False) -> dict[str, Any]:
 
     fast: the multiplications are counted without the UNet.
     """
+    if bundle.config.autoencoder == COMPACT:
+        return compact_size(bundle)
     generator = load_generator(bundle, light=True)
     counted = gmac(generator)
     if fast:
@@ -36,6 +39,14 @@ def size_of(bundle: Bundle, fast: bool = False) -> dict[str, Any]:
         f"gmac_{COUNTED_PX}": round(sum(counted.values()), 1),
         f"gmac_{COUNTED_PX}_of": {name: round(value, 2) for name, value in counted.items()},
     }
+
+
+def compact_size(bundle: Bundle) -> dict[str, Any]:
+    """Return the same columns for a compact model, which makes four pixels of each."""
+    weights = read_weights(bundle)
+    parameters_m = round(sum(array.size for array in weights.arrays.values()) / 1e6, 2)
+    counted = round(weights.shape.multiply_adds * COUNTED_PX**2 / 4 / 1e9, 1)
+    return {"parameters_m": parameters_m, "trained_m": parameters_m, "steps": 1, f"gmac_{COUNTED_PX}": counted}
 
 
 def gmac(generator: Generator) -> dict[str, float]:
