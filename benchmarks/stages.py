@@ -24,9 +24,9 @@ import cv2
 import torch
 from torch import Tensor, nn
 
+from image_core.backends.tuned import machine
 from image_core.color import adain
 from image_core.device.memory import Workload
-from image_core.device.tuned import machine
 from image_core.generator import Generator
 from image_core.images import enlarge, to_levels, to_tensor
 from image_core.options import UpscaleOptions

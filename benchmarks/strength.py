@@ -64,9 +64,11 @@ def main() -> None:
     device, bundle = choose_device("auto"), find_model(arguments.model)
     dtype = choose_dtype("auto", device, bundle.config.alpha_bar)
     upscaler = load_upscaler(bundle, UpscaleOptions(), device=device, dtype=dtype)
-    curve = {s: upscaler.steered(UpscaleOptions(strength=s))(low) for s in STRENGTHS}
+    curve = {s: upscaler.with_options(UpscaleOptions(strength=s))(low) for s in STRENGTHS}
     remaining, adapted = (
-        upscaler.steered(options)(low) for options in (UpscaleOptions(keep_tones=True), UpscaleOptions(adaptive=True))
+        upscaler.with_options(each)(low)
+        for each in (UpscaleOptions(keep_tones=True), UpscaleOptions(adaptive=True))
+        for options in (UpscaleOptions(keep_tones=True), UpscaleOptions(adaptive=True))
     )
     line = {
         "benchmark": "strength",

@@ -24,11 +24,11 @@ def doctor() -> None:
     import av  # only now: what is said above may be why it fails
     import psutil
 
+    from image_core.backends.vulkan.gpus import find_gpu, free_vram
     from image_core.bundle import read_bundle, verify_bundle
     from image_core.device.choice import may_have_gpu, processor_features
     from image_core.device.free_memory import free_ram
     from image_core.device.processor import cores
-    from image_core.device.vulkan.cards import find_card, free_on_card
     from image_core.errors import OseDiffError
     from image_core.models.catalogue import installed
     from image_core.models.choice import automatic_models, choose_model
@@ -45,8 +45,8 @@ def doctor() -> None:
         write(f"{name:24} {facts}")
     if may_have_gpu() and not any(name.startswith("cuda") for name in found) and (advice := unused_card()):
         write(f"{'advice':24} {advice}")
-    if card := find_card():
-        write(f"{'vulkan':24} {card.name}, {card.kind}, {free_on_card(card) / 1e9:.1f} GB free")
+    if card := find_gpu():
+        write(f"{'vulkan':24} {card.name}, {card.kind}, {free_vram(card) / 1e9:.1f} GB free")
     encoders = [name for name in ENCODERS if is_encoder(name)]
     write(f"{'encoders':24} {' '.join(encoders)}")
     if "libx264" not in encoders:

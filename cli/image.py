@@ -122,9 +122,9 @@ def image(
 
     upscaler = build_upscaler(options, say_model, size, **values)
     if uncertainty is not None:
-        upscaler = upscaler.need_latent("--uncertainty")
+        upscaler = upscaler.require_latent("--uncertainty")
     if published:
-        from image_core.draws.as_published import check_model
+        from image_core.upscalers.as_published import check_model
 
         check_model(upscaler)
     report = report_json if as_json else report_line
@@ -259,7 +259,7 @@ def check_outputs(jobs: Sequence[tuple[Path, Path, Path | None]], overwrite: boo
 
 def tell_uncertainty(upscaler: "Upscaler", image: "ImageArray", result: "ImageArray", path: Path, draws: Draws) -> None:
     """Draw, write the map and its overlay, and say what they show. Raises OutputError or OutOfMemoryError."""
-    from image_core.draws.uncertainty import spread
+    from image_core.upscalers.uncertainty import spread
     from osediff_video.images.uncertainty_maps import overlay_path, write_map
 
     measured = spread(upscaler, image, draws)

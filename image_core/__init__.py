@@ -2,7 +2,7 @@
 
 import os
 
-from image_core.storage.former import OF_0_1_0, keep_module
+from image_core.compat.former import OF_0_1_0, keep_module
 
 os.environ.setdefault("THP_MEM_ALLOC_ENABLE", "1")  # torch, imported later, asks Linux for large pages: a tenth faster
 

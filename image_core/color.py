@@ -12,7 +12,7 @@ import torch
 from torch import Tensor
 from torch.nn import functional as F
 
-from image_core.device.bicubic import enlarged
+from image_core.backends.bicubic import enlarged
 from image_core.device.transfer import upload
 from image_core.drafts import AnyImage
 from image_core.images import ImageArray, from_levels, to_images, to_levels, to_tensor, white_of

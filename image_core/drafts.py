@@ -7,7 +7,7 @@ from itertools import repeat
 
 from torch import Tensor
 
-from image_core.device.transfer import Landing
+from image_core.device.transfer import Download
 from image_core.errors import NotFiniteError
 from image_core.images import ImageArray, Values
 
@@ -35,7 +35,7 @@ class Draft:
 
     def landed(self) -> "Draft":
         """Return the same with its image on the CPU, and blended there."""
-        return replace(self, image=Landing(self.image).array(), source=None)
+        return replace(self, image=Download(self.image).array(), source=None)
 
 
 def drafts_of(levels: Tensor, sources: Sequence[ImageArray] | Tensor) -> list[Draft]:

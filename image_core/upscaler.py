@@ -12,13 +12,13 @@ import torch
 from torch import Tensor
 
 from image_core.autoencoder import LATENT_PX
+from image_core.backends.bicubic import enlarged
+from image_core.backends.kernel.levels import to_levels_quickly
 from image_core.color import ColorStats, fix_colors
 from image_core.device.attempts import Attempts
-from image_core.device.bicubic import enlarged
-from image_core.device.kernel.levels import to_levels_quickly
 from image_core.device.memory import Size, Workload
 from image_core.device.precision import check_result
-from image_core.device.transfer import Landing, upload
+from image_core.device.transfer import Download, upload
 from image_core.drafts import AnyImage, AnyValues, Draft, Pending, drafts_of
 from image_core.errors import NotFiniteError
 from image_core.generator import Generator
@@ -34,12 +34,12 @@ from image_core.images import (
     values_to_tensor,
     white_of,
 )
-from image_core.network_pass import NetworkPass
+from image_core.local_strength.degradation import shares
+from image_core.local_strength.spared import left_of_model, with_less_of_model
 from image_core.options import UpscaleOptions
-from image_core.places.degradation import shares
-from image_core.places.spared import left_of_model, with_less_of_model
 from image_core.prompts.embedding import Prompts
 from image_core.prompts.prompter import Prompter, negative_embedding
+from image_core.upscalers.network_pass import NetworkPass
 
 SMALLEST_IMAGE_PX = 64  # less is padded: a network that halves its grid thrice needs 8 positions a side
 
@@ -60,7 +60,7 @@ class Upscaler(Attempts):
     negative: embedding that guidance moves away from, like `embedding`.
     report: called with a sentence when memory forces a smaller workload, or half precision runs over.
 
-    kernel: version of the kernel that computes in torch's place; see image_core/device/kernel. spares_print: small
+    kernel: version of the kernel that computes in torch's place; see image_core/backends/kernel. spares_print: small
         print and faces are left nearly as they came; work that earlier releases began goes on without.
         before_light_unet: reads the model again, with the UNet that its light one stands for, since such work was
         begun with that; None where it has no other. name: of its bundle.
@@ -109,7 +109,7 @@ class Upscaler(Attempts):
         self.prompts, self.negative = prompts, negative
         self.progress: Callable[[float], None] = lambda _: None
 
-    def steered(self, options: UpscaleOptions) -> "Upscaler":
+    def with_options(self, options: UpscaleOptions) -> "Upscaler":
         """Return the same model, its weights shared, under other options. Raises CheckpointError for unreadable texts.
 
         Another prompt is all that it is told: nobody looks at the images for tags.
@@ -149,7 +149,7 @@ class Upscaler(Attempts):
         Raises OutOfMemoryError when not even the smallest tile fits.
         """
         factor = factor_between(images[0].shape, size) if size and images else self.options.scale
-        landings = [Landing(draft.image) for draft in self.for_factor(factor).drafts(images, size)]
+        landings = [Download(draft.image) for draft in self.for_factor(factor).drafts(images, size)]
         return [landing.array() for landing in landings]
 
     def drafts(
@@ -282,7 +282,7 @@ class Upscaler(Attempts):
         result = self.within_memory(work, (height, width))
         return result if isinstance(draft.image, Tensor) else result.cpu().numpy()
 
-    def need_latent(self, user: str) -> "Upscaler":  # noqa: ARG002
+    def require_latent(self, user: str) -> "Upscaler":  # noqa: ARG002
         """Return a model with a latent, or refuse where there is none. user: what was asked for."""
         return self.for_factor(math.inf)
 

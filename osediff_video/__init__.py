@@ -9,7 +9,7 @@ The names below are the public API. They are imported when they are first used: 
 from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
-from image_core.storage.former import OF_0_1_0, keep_module
+from image_core.compat.former import OF_0_1_0, keep_module
 
 if TYPE_CHECKING:
     from image_core.errors import (

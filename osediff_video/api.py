@@ -8,12 +8,12 @@ from os import PathLike
 from pathlib import Path
 from typing import overload
 
-from image_core.draws.as_published import upscale_as_published
 from image_core.images import ImageArray
-from image_core.models.by_name import load_upscaler
 from image_core.models.catalogue import advised_scale
 from image_core.options import AsPublished, Engine, Precision, UpscaleOptions, checked
 from image_core.upscaler import Upscaler
+from image_core.upscalers.as_published import upscale_as_published
+from image_core.upscalers.by_name import load_upscaler
 from osediff_video.encoding import Encoding
 from osediff_video.images.grey import keep_grey
 from osediff_video.images.image_file import read_image, write_image
@@ -237,7 +237,7 @@ def upscale_frames(
     pipeline = pipeline_for(plan, upscaler)
 
     def results() -> Iterator[ImageArray]:
-        workers = upscaler.workers.engaged(upscaler.crew_for(height, width))
+        workers = upscaler.workers.engaged(upscaler.layout_for(height, width))
         with workers, closing(pipeline.frames()) as numbered:
             for _, frame in numbered:
                 yield rgb_of(frame)
@@ -280,7 +280,7 @@ def _upscaler(
     size: str | None = None,
 ) -> Upscaler:
     if isinstance(model, Upscaler):
-        return model if settings == model.options else model.steered(settings)
+        return model if settings == model.options else model.with_options(settings)
     return load_upscaler(
         model, settings, device=device, precision=precision, report=report, engine=engine, any_factor=bool(size)
     )

@@ -8,8 +8,8 @@ from fractions import Fraction
 from pathlib import Path
 from typing import Literal, cast, get_args
 
+from image_core.compat.former import accepts_positions_of_0_3_0
 from image_core.options import Draws, check_range
-from image_core.storage.former import accepts_positions_of_0_3_0
 from osediff_video.encoding import Encoding
 
 Temporal = Literal["pixel", "latent", "off"]

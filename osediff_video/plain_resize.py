@@ -14,7 +14,7 @@ from image_core.color import ColorStats
 from image_core.device.attempts import Attempts
 from image_core.device.memory import Size, Workload
 from image_core.device.precision import check_result
-from image_core.device.workers import Crew
+from image_core.device.workers import WorkerLayout
 from image_core.drafts import AnyImage, Draft
 from image_core.images import ImageArray
 from image_core.options import UpscaleOptions
@@ -35,9 +35,9 @@ class PlainResize(Upscaler):
         """Return no networks."""
         return ()
 
-    def crew_for(self, height: int, width: int, threads: int | None = None) -> Crew:  # noqa: ARG002
+    def layout_for(self, height: int, width: int, threads: int | None = None) -> WorkerLayout:  # noqa: ARG002
         """Return one worker, which resizes."""
-        return Crew(1, threads or 1)
+        return WorkerLayout(1, threads or 1)
 
     def workload_for(self, height: int, width: int) -> Workload:  # noqa: ARG002 - the same at every size
         """Return the workload of one frame at a time."""

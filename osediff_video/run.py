@@ -167,7 +167,7 @@ def earlier_result(plan: VideoPlan, finished: Finished, manifest: Manifest) -> R
 def carry_out(plan: VideoPlan, upscaler: Upscaler, progress: Callable[[Progress], None] = lambda _: None) -> Result:
     """Execute a plan. Raises as `upscale_video`."""
     if plan.is_piped:
-        with upscaler.workers.engaged(upscaler.crew_for(plan.height, plan.width)):
+        with upscaler.workers.engaged(upscaler.layout_for(plan.height, plan.width)):
             return pipe_through(plan, upscaler, progress)
     return run_job(plan, upscaler, progress)
 
@@ -205,7 +205,7 @@ def run_job(plan: VideoPlan, upscaler: Upscaler, progress: Callable[[Progress], 
 
 def engaged(upscaler: Upscaler, plan: VideoPlan, job: Job) -> AbstractContextManager[None]:
     """Let workers compute in as many threads as the job began with, since their number decides how sums are rounded."""
-    crew = upscaler.crew_for(plan.height, plan.width, job.manifest.computation["threads"])
+    crew = upscaler.layout_for(plan.height, plan.width, job.manifest.computation["threads"])
     return upscaler.workers.engaged(crew)
 
 

@@ -9,8 +9,8 @@ from pathlib import Path
 
 import pytest
 
+from image_core.backends.kernel.choice import find_kernel
 from image_core.device.installation import complaint, import_complaint, pip_install, record
-from image_core.device.kernel.choice import find_kernel
 
 CLIP = Path(__file__).parent.parent / "samples" / "clip.mp4"
 

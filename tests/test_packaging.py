@@ -34,7 +34,7 @@ def sources():
     files = {path for package in PACKAGES for path in (ROOT / package).rglob("*.py")}
     files |= {path for package in ("image_core", "osediff_video") for path in (ROOT / package).rglob("*.safetensors")}
     files |= {path for path in (ROOT / "image_core" / "weights").rglob("*") if path.is_file()}
-    kernel = ROOT / "image_core" / "device" / "kernel"
+    kernel = ROOT / "image_core" / "backends" / "kernel"
     files |= {*kernel.glob("*.[ch]"), *(kernel / "built").iterdir()}
     files |= set((ROOT / "train" / "recipes").glob("*.toml"))
     files |= set((ROOT / "osediff_video" / "workflow" / "preset_files").glob("*.toml"))

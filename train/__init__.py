@@ -1,6 +1,6 @@
 """Train the generator: data, losses, networks and the loop."""
 
-from image_core.storage.former import keep_module
+from image_core.compat.former import keep_module
 
 keep_module(
     "train.config",

@@ -18,8 +18,8 @@ import numpy as np
 from torch import Tensor
 
 from image_core.autoencoder import LiteAutoencoder
+from image_core.backends.int8_ranges import measure_ranges, write_ranges
 from image_core.bundle import Bundle, read_bundle, write_config
-from image_core.device.int8_ranges import measure_ranges, write_ranges
 from image_core.errors import OseDiffError, RecipeError
 from image_core.images import enlarge, to_tensor
 from image_core.models.load import load_generator

@@ -1,1 +1,1 @@
-"""Plan memory, choose a precision and estimate times for the device at hand."""
+"""Manage the hardware: device and precision, memory, worker threads, transfers."""

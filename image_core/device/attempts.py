@@ -8,10 +8,10 @@ from typing import TypeVar
 import torch
 from torch import Tensor
 
-from image_core.device.memory import Planner, Size, Workload, attempt, give_back_cache
+from image_core.device.memory import Planner, Size, Workload, attempt, empty_cache
 from image_core.device.precision import is_finite, with_more_precision
-from image_core.device.transfer import Landing
-from image_core.device.workers import Crew, Workers
+from image_core.device.transfer import Download
+from image_core.device.workers import WorkerLayout, Workers
 from image_core.drafts import Draft, Pending
 from image_core.errors import NotFiniteError
 from image_core.options import UpscaleOptions
@@ -50,7 +50,7 @@ class Attempts:
         """Return how much goes through the model at once for outputs of this size; known before the first batch."""
         return self.planner.plan((height, width), self.options, self.passes, self.report, self.workers.count)
 
-    def crew_for(self, height: int, width: int, threads: int | None = None) -> Crew:
+    def layout_for(self, height: int, width: int, threads: int | None = None) -> WorkerLayout:
         """Return how many workers make outputs of this size. threads: of each, where a job began so."""
         return self.planner.crew((height, width), self.options, self.passes, threads)
 
@@ -94,10 +94,10 @@ class Attempts:
         work: given the workload and what to call with the result in place of `check_result`, which would wait for it.
         again: makes the same with less at once, or in more precision.
         """
-        finite: list[Landing] = []
+        finite: list[Download] = []
 
         def look_later(result: Tensor) -> None:
-            finite.append(Landing(is_finite(result)))
+            finite.append(Download(is_finite(result)))
 
         load = self.workload_for(*size)
         with self.planner.gate.alone():
@@ -130,7 +130,7 @@ class Attempts:
 
     def lower(self, size: Size, failed: Workload) -> Workload:
         """Return what to try after a shortage, and say so. Raises OutOfMemoryError."""
-        give_back_cache(self.device)
+        empty_cache(self.device)
         workload = self.planner.lower(size, failed)
         self.report(f"out of memory: going on with batches of {workload.batch}, tiles {workload.tile_px} px")
         return workload

@@ -12,7 +12,7 @@ import torch
 from image_core.autoencoder import LATENT_PX
 from image_core.device.free_memory import free_bytes
 from image_core.device.gate import Gate
-from image_core.device.workers import THREADS, Crew, crew_for
+from image_core.device.workers import THREADS, WorkerLayout, layout_for
 from image_core.errors import OutOfMemoryError
 from image_core.options import UpscaleOptions
 
@@ -113,14 +113,14 @@ class Planner:
                     self.reported.add(size)
             return self._within_most(workload, size)
 
-    def crew(self, size: Size, options: UpscaleOptions, passes: int = 1, threads: int | None = None) -> Crew:
+    def crew(self, size: Size, options: UpscaleOptions, passes: int = 1, threads: int | None = None) -> WorkerLayout:
         """Return how many workers a CPU and its memory hold for this size. threads: of each, where a job began so."""
         cores = THREADS.cores()
         if self.device.type != "cpu":
-            return Crew(1, threads or cores)
+            return WorkerLayout(1, threads or cores)
         with self.lock:
             one = replace(self.plan(size, options, passes), batch=1)
-            crew = crew_for(cores, self.room_bytes // (self.bytes_per_pixel * passes * one.pixels(*size)), threads)
+            crew = layout_for(cores, self.room_bytes // (self.bytes_per_pixel * passes * one.pixels(*size)), threads)
             return replace(crew, workers=min(crew.workers, self.most_workers or crew.workers))
 
     def fix(self, size: Size, workload: Workload) -> None:
@@ -159,7 +159,7 @@ def is_out_of_memory(error: BaseException) -> bool:
     return isinstance(error, RuntimeError) and any(words in str(error).lower() for words in SAYS_NO_MEMORY)
 
 
-def give_back_cache(device: torch.device) -> None:
+def empty_cache(device: torch.device) -> None:
     """Return what torch keeps for later to the device. After an `except`, when nothing holds tensors of the failure."""
     if device.type == "cuda":
         torch.cuda.empty_cache()
@@ -167,7 +167,7 @@ def give_back_cache(device: torch.device) -> None:
         torch.mps.empty_cache()
 
 
-def give_back_heap() -> None:
+def trim_heap() -> None:
     """Return what this process has freed to the system, where the C library keeps it, which glibc does.
 
     Buffers that live long lie between those that come and go, so that holes of much memory stay in its heaps.

@@ -22,7 +22,7 @@ def upload(arrays: Sequence[NDArray[Any]], device: torch.device) -> Tensor:
     return stacked.to(device, non_blocking=on_cuda)
 
 
-class Landing:
+class Download:
     """Bring an image from a device, if it is there: on CUDA beside what the device computes meanwhile, else at once.
 
     levels: (H, W, 3) of uint8 or uint16, computed by the calling thread's stream or one that it waited for.

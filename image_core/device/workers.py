@@ -16,14 +16,14 @@ T = TypeVar("T")
 
 
 @dataclass(frozen=True)
-class Crew:
+class WorkerLayout:
     """Hold how many calls run at once, and how many threads each has, which decides how it rounds."""
 
     workers: int
     threads: int
 
 
-def crew_for(cores: int, fitting: int, threads: int | None = None) -> Crew:
+def layout_for(cores: int, fitting: int, threads: int | None = None) -> WorkerLayout:
     """Return one worker a core with one thread, or as many as memory holds.
 
     fitting: how many that are. threads: of each, where a job began so. Where memory leaves half of the cores idle,
@@ -31,7 +31,7 @@ def crew_for(cores: int, fitting: int, threads: int | None = None) -> Crew:
     """
     workers = max(1, min(cores, fitting))
     each = threads or (1 if 2 * workers > cores else cores // workers)
-    return Crew(max(1, min(workers, cores // each)), each)
+    return WorkerLayout(max(1, min(workers, cores // each)), each)
 
 
 class _Threads:
@@ -79,7 +79,7 @@ class Workers:
         return self._pool is not None
 
     @contextmanager
-    def engaged(self, crew: Crew) -> Iterator[None]:
+    def engaged(self, crew: WorkerLayout) -> Iterator[None]:
         """Give the cores of a CPU to the workers of a crew for a while. Of several at once, the first decides."""
         with self._lock:
             self._users += 1

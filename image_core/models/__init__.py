@@ -1,1 +1,1 @@
-"""Get, make, mix and load a model. Nothing below this folder imports it."""
+"""Download, convert, mix and read model weights."""

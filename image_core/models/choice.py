@@ -3,17 +3,11 @@
 from collections.abc import Callable
 from dataclasses import dataclass
 
+from image_core.backends.choice import choose_engine, preferred_engine
+from image_core.backends.kernel.choice import find_kernel
+from image_core.backends.vulkan.gpus import find_gpu
 from image_core.bundle import COMPACT, Bundle
-from image_core.device.choice import (
-    AUTOENCODER_NAMES,
-    DTYPE_NAMES,
-    choose_device_name,
-    choose_engine,
-    choose_precision,
-    preferred_engine,
-)
-from image_core.device.kernel.choice import find_kernel
-from image_core.device.vulkan.cards import find_card
+from image_core.device.choice import AUTOENCODER_NAMES, DTYPE_NAMES, choose_device_name, choose_precision
 from image_core.models.catalogue import AUTOMATIC, find_model, installed
 from image_core.options import INT8_FILE, Engine, Precision, UpscaleOptions, diffusion_settings
 
@@ -41,7 +35,7 @@ class Choice:
         engine = " through OpenVINO" if self.engine.startswith("openvino") else ""
         if self.engine == "kernel" and (kernel := find_kernel()):
             engine = f" with the kernel for {kernel.kind} processors"
-        if self.engine == "vulkan" and (card := find_card()):
+        if self.engine == "vulkan" and (card := find_gpu()):
             engine = f" through Vulkan on {card.name} ({card.kind})"
         numbers = "int8" if self.engine == "openvino-int8" else DTYPE_NAMES[self.precision]
         if self.precision == "mixed":

@@ -10,15 +10,15 @@ import torch
 from safetensors.torch import save_file
 from torch import Tensor
 
+from image_core.backends.kernel.binding import Binding
+from image_core.backends.kernel.compact import KernelDoubler, is_covered
+from image_core.backends.kernel.usable import usable
 from image_core.bundle import COMPACT, WITHOUT_DIFFUSION, Bundle, BundleConfig, new_bundle, write_config
 from image_core.compact.doubler import Doubled, Doubler, FrameInput
 from image_core.compact.network import CompactNetwork
 from image_core.compact.on_torch import TorchDoubler, build_network, luma_doubler, on_arrays
 from image_core.compact.rgb import double_rgb
 from image_core.compact.weights import read_weights
-from image_core.device.kernel.binding import Binding
-from image_core.device.kernel.compact import KernelDoubler, is_covered
-from image_core.device.kernel.usable import usable
 from image_core.device.memory import Size
 from image_core.errors import CheckpointError
 from image_core.models.direct import DirectUpscaler, OwnPixels
@@ -107,9 +107,9 @@ def convolve_on_vulkan(
     doubler: KernelDoubler | TorchDoubler, network: CompactNetwork, report: Callable[[str], None]
 ) -> str:
     """Move the convolutions of a doubler to the GPU. Returns what decides how they round."""
-    from image_core.device.vulkan.engine import compact_on_card
+    from image_core.backends.vulkan.engine import compact_on_gpu
 
-    on_gpu, version = compact_on_card(network, network, report)
+    on_gpu, version = compact_on_gpu(network, network, report)
     if isinstance(doubler, TorchDoubler):
         doubler.convolutions = on_gpu
     else:

@@ -14,12 +14,12 @@ from torch import Tensor, nn
 from torch.nn import functional as F
 
 from image_core.autoencoder import LATENT_PX
+from image_core.backends.bicubic import enlarged
+from image_core.backends.kernel.engine import replace_layers
+from image_core.backends.kernel.usable import usable_library
 from image_core.bundle import Bundle
 from image_core.color import ColorStats, fix_colors
 from image_core.device.attempts import Attempts
-from image_core.device.bicubic import enlarged
-from image_core.device.kernel.engine import replace_layers
-from image_core.device.kernel.usable import usable_library
 from image_core.device.memory import SMALLEST_TILE_PX, Planner, Size, Workload
 from image_core.device.precision import check_result
 from image_core.device.tiling import even_tile, run_tiled
@@ -106,14 +106,14 @@ class DirectUpscaler(Upscaler):
         """Return the network."""
         return (("model", self.descriptor.model),)
 
-    def steered(self, options: UpscaleOptions) -> Upscaler:
+    def with_options(self, options: UpscaleOptions) -> Upscaler:
         """Return the same model under other options. Raises CheckpointError for those that it does not have."""
         if self.automatic and diffusion_settings(options):
             return self.automatic(options, math.inf)
         check_settings(options, self.name)
-        return super().steered(options)
+        return super().with_options(options)
 
-    def need_latent(self, user: str) -> Upscaler:
+    def require_latent(self, user: str) -> Upscaler:
         """Return the one-step model if this one was chosen automatically. Raises CheckpointError otherwise."""
         if self.automatic:
             return self.for_factor(math.inf)
@@ -132,7 +132,7 @@ class DirectUpscaler(Upscaler):
         check: Callable[[Tensor], None] = check_result,
     ) -> list[Draft]:
         """Upscale images, one at a time, under one workload. tones, check: see `Upscaler.finished`."""
-        assert not revisable and not starts, "see need_latent"
+        assert not revisable and not starts, "see require_latent"
         sources = self.arrived(images)
         small = from_levels(sources) if isinstance(sources, Tensor) else to_tensor(sources)
         result = resized(torch.cat([self.in_tiles(image, load) for image in small.split(1)]), size)

@@ -4,8 +4,8 @@ from collections.abc import Callable
 
 import torch
 
+from image_core.backends.int8_ranges import read_ranges
 from image_core.bundle import Bundle
-from image_core.device.int8_ranges import read_ranges
 from image_core.errors import ModelNotFoundError
 from image_core.generator import Generator
 from image_core.light_unet import LightUNet
@@ -28,14 +28,14 @@ def run_by(
     if engine == "torch":
         return generator, Upscaler.kernel, ""
     if engine == "kernel":
-        from image_core.device.kernel.engine import with_kernel
+        from image_core.backends.kernel.engine import with_kernel
 
         return *with_kernel(generator, report), ""
     if engine == "vulkan":
-        from image_core.device.vulkan.engine import with_vulkan
+        from image_core.backends.vulkan.engine import with_vulkan
 
         return *with_vulkan(generator, report), ""
-    from image_core.device.openvino_engine import VERSION, is_runnable, with_openvino
+    from image_core.backends.openvino_engine import VERSION, is_runnable, with_openvino
 
     if not is_runnable(generator):
         raise ModelNotFoundError(
@@ -43,7 +43,7 @@ def run_by(
         )
     quantize = None
     if engine == "openvino-int8":
-        from image_core.device.openvino_graph import quantizer
+        from image_core.backends.openvino_graph import quantizer
 
         quantize = quantizer(read_ranges(bundle.path, generator))
     return with_openvino(generator, dtype, quantize), Upscaler.kernel, f" {engine} {VERSION}"

@@ -11,12 +11,12 @@ from torch import nn
 
 from image_core.architecture import build_light_unet, build_lite, build_small_unet, build_unet, build_vae, first_line
 from image_core.autoencoder import LiteAutoencoder
+from image_core.backends.tuned import read_tuned
+from image_core.backends.vulkan.gpus import find_gpu, free_vram
 from image_core.bundle import COMPACT, LIGHT_UNET, Bundle, verify_bundle
 from image_core.device.choice import AUTOENCODER_NAMES, DTYPE_NAMES, choose_device_name, choose_precision
 from image_core.device.free_memory import free_bytes
-from image_core.device.memory import attempt, give_back_cache
-from image_core.device.tuned import read_tuned
-from image_core.device.vulkan.cards import find_card, free_on_card
+from image_core.device.memory import attempt, empty_cache
 from image_core.errors import CheckpointError, ModelNotFoundError, OutOfMemoryError
 from image_core.generator import Generator, KLAutoencoder, set_precision
 from image_core.light_unet import SEEN, LightUNet
@@ -223,7 +223,7 @@ def load_upscaler(
     other = autoencoder_dtype or dtype
     upscaler, _ = attempt(lambda: read(bundle, options, device, dtype, other, report, engine))
     if upscaler is None:
-        give_back_cache(device)
+        empty_cache(device)
         lighter = "--model lite" if device.type == "cpu" else "--precision fp16, --device cpu or --model lite"
         raise OutOfMemoryError(
             f"the model {bundle.config.name} does not fit in the memory of {device} ({free_bytes(device) / 1e9:.1f} GB "
@@ -269,7 +269,7 @@ def _read_upscaler(
     generator, kernel, version = run_by(engine, generator, bundle, dtype, report)
     identity += version
     if options.compile:
-        from image_core.device.compiled import compile_networks
+        from image_core.backends.compiled import compile_networks
 
         compile_networks(generator, report)
     upscaler = Upscaler(
@@ -290,8 +290,8 @@ def _read_upscaler(
     if isinstance(generator.unet, LightUNet):
         given = bundle, options, device, dtype, autoencoder_dtype, report, engine
         upscaler.before_light_unet = cache(partial(_read_upscaler, *given, light=False))
-    if engine == "vulkan" and (card := find_card()):
-        upscaler.planner.most_bytes = free_on_card(card)
+    if engine == "vulkan" and (card := find_gpu()):
+        upscaler.planner.most_bytes = free_vram(card)
     if (tuned := read_tuned(options.fast)) is not None and bundle.config.autoencoder == "lite":
         upscaler.planner.most_workers = tuned.workers
     return upscaler

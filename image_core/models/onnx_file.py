@@ -12,10 +12,10 @@ import torch
 from torch import Tensor, nn
 from torch.nn import functional as F
 
+from image_core.backends.bicubic import cubic
 from image_core.bundle import COMPACT, Bundle
 from image_core.compact.rgb import double_rgb
 from image_core.compact.step import double
-from image_core.device.bicubic import cubic
 from image_core.device.installation import import_complaint
 from image_core.errors import CheckpointError, ModelNotFoundError, OutputError
 from image_core.generator import Generator

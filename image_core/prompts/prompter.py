@@ -7,7 +7,7 @@ import torch
 from torch import Tensor
 
 from image_core.bundle import Bundle
-from image_core.device.memory import attempt, give_back_cache
+from image_core.device.memory import attempt, empty_cache
 from image_core.errors import CheckpointError, OutOfMemoryError
 from image_core.images import to_images
 from image_core.options import UpscaleOptions
@@ -60,7 +60,7 @@ class Prompter:
         tags, enough = attempt(lambda: tagger.tags(image))
         if not enough and (device := tagger.label_embed.device).type != "cpu":
             tagger.to("cpu")
-            give_back_cache(device)
+            empty_cache(device)
             self.prompts.report("out of memory: the tagger runs on the CPU from here on")
             tags, enough = attempt(lambda: tagger.tags(image.cpu()))
         if tags is None:

@@ -15,7 +15,7 @@ from osediff_video.farm.worker import ModelChoice
 from osediff_video.options import Order
 
 if TYPE_CHECKING:
-    from osediff_video.farm.cluster import Crew
+    from osediff_video.farm.cluster import WorkerLayout
 
 SILENT = Tell()
 
@@ -51,10 +51,10 @@ def upscale_batch(
             driver.run(held.enter_context(open_crew(choice, settings, place)))
 
 
-def open_crew(choice: ModelChoice, settings: FarmOptions, place: str | None) -> "Crew":
+def open_crew(choice: ModelChoice, settings: FarmOptions, place: str | None) -> "WorkerLayout":
     """Return the crew, for which Ray is needed. Raises OutputError where it is not installed."""
     try:
-        from osediff_video.farm.cluster import Crew
+        from osediff_video.farm.cluster import WorkerLayout
     except ImportError as error:
         raise OutputError(f"several workers: {import_complaint(error, 'cluster')}") from error
-    return Crew(choice, settings, place)
+    return WorkerLayout(choice, settings, place)

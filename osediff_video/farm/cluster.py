@@ -19,7 +19,7 @@ import ray
 from ray.exceptions import RayActorError, RayError, RayTaskError
 from ray.util.scheduling_strategies import NodeAffinitySchedulingStrategy
 
-from image_core.device.silence import silence
+from image_core.backends.silence import silence
 from image_core.errors import OutputError
 from image_core.models.catalogue import EMBEDDED, find_model
 from image_core.storage.files import sha256
@@ -63,7 +63,7 @@ class Event:
     value: Any = None
 
 
-class Crew:
+class WorkerLayout:
     """Hold workers as a context; they end with it. Raises OutputError when there is no cluster.
 
     place: folder for scratch on every machine; None is the system's.

@@ -21,7 +21,7 @@ from osediff_video.plan import VideoPlan
 from osediff_video.run import Progress, Result
 
 if TYPE_CHECKING:
-    from osediff_video.farm.cluster import Crew, Event, Member
+    from osediff_video.farm.cluster import Event, Member, WorkerLayout
 
 PATIENCE_S, GROW_S = 0.5, 3.0
 WAIT_S = 60.0
@@ -42,7 +42,7 @@ class Tell:
 class Driver:
     """Hold the videos of a batch, what is to be done, and who does it. held: ends what was begun, whatever happens."""
 
-    crew: "Crew"
+    crew: "WorkerLayout"
 
     def __init__(self, videos: list[VideoJob], settings: FarmOptions, tell: Tell, held: ExitStack) -> None:
         self.videos, self.settings, self.tell, self.held = videos, settings, tell, held
@@ -59,7 +59,7 @@ class Driver:
             self.board.add(Piece(number, "manifest"))
             self.machines.follow(video.began_with())
 
-    def run(self, crew: "Crew") -> None:
+    def run(self, crew: "WorkerLayout") -> None:
         """Work until every video is over. Raises OutputError when no worker is left that could."""
         self.crew, grown = crew, 0.0
         while not all(video.is_over for video in self.videos):

@@ -8,11 +8,11 @@ from numpy.typing import NDArray
 from PIL import Image
 from PIL.PngImagePlugin import PngInfo
 
-from image_core.draws.uncertainty import Spread
 from image_core.errors import OutputError
 from image_core.images import to_eight_bit
 from image_core.options import Draws
 from image_core.storage.files import replacing
+from image_core.upscalers.uncertainty import Spread
 from osediff_video.types import ImageArray
 
 UNITS_PER_LEVEL = 256

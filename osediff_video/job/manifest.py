@@ -181,7 +181,7 @@ def manifest_of(plan: VideoPlan, upscaler: "Upscaler") -> Manifest:
     settings = json.loads(json.dumps(decisive, default=str))
     computation = {
         **computation_of(upscaler),
-        "threads": upscaler.crew_for(plan.height, plan.width).threads,
+        "threads": upscaler.layout_for(plan.height, plan.width).threads,
         "workload": asdict(upscaler.workload_for(plan.height, plan.width)),
         "spares_print": upscaler.spares_print,
         "light_unet": upscaler.before_light_unet is not None,

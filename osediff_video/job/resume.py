@@ -33,7 +33,7 @@ def resumed_with(plan: VideoPlan, upscaler: Upscaler, manifest: Manifest) -> tup
     """
     images, video = job_defaults(upscaler.options, manifest), job_defaults(plan.options, manifest)
     plan = replace(with_job_encoder(plan, manifest), options=replace(plan.options, **video))
-    upscaler = upscaler.steered(replace(upscaler.options, **images)) if images else upscaler
+    upscaler = upscaler.with_options(replace(upscaler.options, **images)) if images else upscaler
     if (before := upscaler.before_light_unet) and not manifest.computation["light_unet"]:
         upscaler = copy.copy(upscaler)
         upscaler.generator, upscaler.before_light_unet = before().generator, None

@@ -9,8 +9,8 @@ from functools import partial
 from pathlib import Path
 
 from image_core.color import with_tones_of
-from image_core.device.memory import give_back_heap
-from image_core.device.transfer import Landing
+from image_core.device.memory import trim_heap
+from image_core.device.transfer import Download
 from image_core.drafts import AnyImage
 from image_core.images import LEAST_SCALE
 from image_core.options import Draws
@@ -55,7 +55,7 @@ class FramewiseRestorer:
         options, info = plan.options, plan.info
         for name in ("fuse", "uncertainty"):
             if getattr(options, name):
-                upscaler.need_latent(f"--{name}")
+                upscaler.require_latent(f"--{name}")
         self.plan, self.upscaler, self.survey = plan, upscaler, job.survey if job else None
         self.overrides = SceneOverrides(scenes.shots, options, upscaler)
         usual = self.overrides.usual.blend
@@ -102,7 +102,7 @@ class FramewiseRestorer:
             assert step.landing is not None
             yield replace(step.frame, image=step.landing.array())
             if number % between == 0:
-                give_back_heap()
+                trim_heap()
 
     def analyzed(self, frames: Iterable[Frame], first: int) -> Iterator[Step]:
         """Yield the frames from number `first` on with their optical flow and the statistics for the colour fix."""
@@ -159,7 +159,7 @@ def downloading(upscaled: Iterable[Step], overrides: SceneOverrides) -> Iterator
     """Start copying each result from its device, and drop everything else of the step."""
     overrides.usual.upscaler.workers.set_threads()  # for tones
     for step in upscaled:
-        landing = Landing(last_image(step, overrides.at(step.frame).upscaler))
+        landing = Download(last_image(step, overrides.at(step.frame).upscaler))
         yield replace(step, landing=landing, draft=None, output=None)
 
 

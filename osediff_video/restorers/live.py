@@ -128,7 +128,7 @@ def faster(upscaler: Upscaler) -> Upscaler | None:
     options = upscaler.options
     if not upscaler.does_without_unet or not options.runs_unet or options.guidance != 1:
         return None
-    return upscaler.steered(replace(options, fast=True, strength=1.0, adaptive=False))
+    return upscaler.with_options(replace(options, fast=True, strength=1.0, adaptive=False))
 
 
 def cost_of(upscaler: Upscaler, size: Size, shape: tuple[int, ...]) -> float:

@@ -3,9 +3,9 @@
 from collections.abc import Iterable, Iterator
 from pathlib import Path
 
-from image_core.device.transfer import Landing
-from image_core.draws.uncertainty import Spread, spread
+from image_core.device.transfer import Download
 from image_core.options import Draws
+from image_core.upscalers.uncertainty import Spread, spread
 from osediff_video.images.uncertainty_maps import write_map
 from osediff_video.shots.overrides import SceneOverrides
 from osediff_video.temporal.steps import Step
@@ -23,7 +23,7 @@ def with_maps(
     for step in upscaled:
         if step.position >= first:
             assert step.draft is not None
-            upscaler, image = overrides.at(step.frame).upscaler, Landing(step.draft.image).array()
+            upscaler, image = overrides.at(step.frame).upscaler, Download(step.draft.image).array()
             if measured is None or not step.same or step.position % segment_frames == 0:
                 text = step.embedding if upscaler.prompter is not None else None
                 start = None if step.start is None else step.source

@@ -7,8 +7,8 @@ from torch.nn import functional as F
 
 from image_core.color import fix_colors
 from image_core.compact.doubler import Floats
+from image_core.local_strength.degradation import degradation
 from image_core.options import UpscaleOptions
-from image_core.places.degradation import degradation
 from image_core.upscaler import Upscaler
 
 

@@ -55,7 +55,7 @@ class RecurrentRestorer:
 
     def __init__(self, plan: VideoPlan, upscaler: CompactUpscaler, scenes: Scenes) -> None:
         if plan.options.uncertainty:
-            upscaler.need_latent("--uncertainty")
+            upscaler.require_latent("--uncertainty")
         self.plan, self.upscaler, self.temporal = plan, upscaler, plan.options.temporal != "off"
         self.overrides = SceneOverrides(scenes.shots, plan.options, upscaler)
         self.estimate = flow_estimator(plan, upscaler)

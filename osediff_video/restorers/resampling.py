@@ -8,7 +8,7 @@ from typing import Any, NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
-from image_core.device.kernel.resampling import Filter, filtered
+from image_core.backends.kernel.resampling import Filter, filtered
 
 LOBES = 3
 

@@ -29,7 +29,7 @@ class SceneOverrides:
     @staticmethod
     def of_shot(shot: ShotSettings, options: VideoOptions, upscaler: Upscaler) -> Settings:
         try:
-            steered, video = upscaler.steered(shot.images(upscaler.options)), shot.video(options)
+            steered, video = upscaler.with_options(shot.images(upscaler.options)), shot.video(options)
         except ValueError as error:
             place = f"number {shot.number}" if shot.number else f"start {float(shot.start_s or 0):g} s"
             raise MediaError(f"the list of shots, {place}: {error}") from error

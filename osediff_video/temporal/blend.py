@@ -8,7 +8,7 @@ import cv2
 import numpy as np
 from torch import Tensor
 
-from image_core.device.bicubic import enlarge_levels
+from image_core.backends.bicubic import enlarge_levels
 from image_core.drafts import AnyImage, AnyValues
 from image_core.images import enlarge, strips
 from image_core.upscaler import Upscaler
@@ -127,7 +127,7 @@ def choose_blend(options: VideoOptions, upscaler: Upscaler) -> Blend | None:
     if options.temporal == "off":
         return None
     if options.temporal == "latent":
-        upscaler.need_latent("--temporal latent")
+        upscaler.require_latent("--temporal latent")
     pixel = PixelBlend.of(options.temporal_strength, upscaler.generative)
     return LatentBlend(pixel, upscaler) if options.temporal == "latent" else pixel
 

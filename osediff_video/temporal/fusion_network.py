@@ -15,9 +15,9 @@ from torch import Tensor, nn
 from torch.nn import functional as F
 
 from image_core.autoencoder import ResidualBlock
-from image_core.device.kernel.engine import replace_layers
-from image_core.device.kernel.lite import KernelSequence
-from image_core.device.kernel.usable import kernel
+from image_core.backends.kernel.engine import replace_layers
+from image_core.backends.kernel.lite import KernelSequence
+from image_core.backends.kernel.usable import kernel
 from image_core.storage.tensors import read_safetensors
 from osediff_video.temporal.clues import SIGNS
 from osediff_video.temporal.planes import from_blocks, loudness, resized, side_by_side, to_blocks, weighed

@@ -9,7 +9,7 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
-from image_core.device.kernel.usable import kernel
+from image_core.backends.kernel.usable import kernel
 from image_core.images import ImageArray, peak, strips
 
 Luma = NDArray[np.float32]

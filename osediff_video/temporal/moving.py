@@ -7,7 +7,7 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
-from image_core.device.kernel.usable import kernel
+from image_core.backends.kernel.usable import kernel
 from osediff_video.temporal.flow import Motion, in_pixels, warp_rows
 
 Fields = NDArray[np.float32]

@@ -10,7 +10,7 @@ import numpy as np
 import torch
 from torch import Tensor
 
-from image_core.device.bicubic import enlarge_levels, enlarge_quickly
+from image_core.backends.bicubic import enlarge_levels, enlarge_quickly
 from image_core.device.transfer import upload
 from image_core.drafts import AnyImage
 from image_core.images import ImageArray, white_of

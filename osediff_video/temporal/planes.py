@@ -14,10 +14,10 @@ from numpy.typing import NDArray
 from torch import Tensor
 from torch.nn import functional as F
 
-from image_core.device.kernel import lite
-from image_core.device.kernel.layers import pixel_by_pixel
-from image_core.device.kernel.library import new_image
-from image_core.device.kernel.usable import kernel
+from image_core.backends.kernel import lite
+from image_core.backends.kernel.layers import pixel_by_pixel
+from image_core.backends.kernel.library import new_image
+from image_core.backends.kernel.usable import kernel
 from image_core.device.transfer import upload
 from osediff_video.temporal.flow import Motion
 from osediff_video.temporal.moving import Course

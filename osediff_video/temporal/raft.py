@@ -10,7 +10,7 @@ import torch
 from torch import Tensor
 from torchvision.models.optical_flow import RAFT, raft_large, raft_small
 
-from image_core.device.memory import attempt, give_back_cache
+from image_core.device.memory import attempt, empty_cache
 from image_core.errors import CheckpointError
 from image_core.images import pad_to_multiple, to_tensor
 from image_core.storage.tensors import fill, read_checkpoint
@@ -63,7 +63,7 @@ class Raft:
             flow, self.has_room = attempt(lambda: self.flow(source, target))
             if flow is not None:
                 return flow
-            give_back_cache(next(self.network.parameters()).device)
+            empty_cache(next(self.network.parameters()).device)
             self.report("out of memory: optical flow uses DIS instead of RAFT from here on")
         return dis_flow(source, target)
 

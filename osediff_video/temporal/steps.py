@@ -7,7 +7,7 @@ import numpy as np
 from torch import Tensor
 
 from image_core.color import ColorStats
-from image_core.device.transfer import Landing
+from image_core.device.transfer import Download
 from image_core.drafts import AnyImage, Draft
 from osediff_video.prefetch import parallel_map
 from osediff_video.temporal.flow import Estimator, Motion, motion
@@ -35,12 +35,12 @@ class Step:
     embedding: Tensor | None = None
     draft: Draft | None = None
     output: AnyImage | None = None
-    landing: Landing | None = None
+    landing: Download | None = None
 
     @property
     def source(self) -> ImageArray:
         """Return what the model's image is compared with, once it is as large: its start, or the image as it came."""
-        return self.frame.image if self.start is None else Landing(self.start).array()
+        return self.frame.image if self.start is None else Download(self.start).array()
 
 
 @dataclass(frozen=True)

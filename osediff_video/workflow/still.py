@@ -95,7 +95,7 @@ def still(
     report(f"the moment at {time_s:.3f} s, and {len(frames) - 1} frames around it")
     upscaler = load_upscaler(model, UpscaleOptions(scale), report=report) if isinstance(model, str) else model
     if upscaler is not None:
-        upscaler = upscaler.need_latent("a still")
+        upscaler = upscaler.require_latent("a still")
     # what moves over the edge of the crop is seen too
     y, x = max(0, top - MARGIN_PX), max(0, left - MARGIN_PX)
     seen = [cut(frame, y, x, top + high + MARGIN_PX, left + wide + MARGIN_PX) for frame in frames]

@@ -8,8 +8,8 @@ import numpy as np
 import pytest
 import torch
 
-from image_core.device import tuned
-from image_core.device.tuned import Tuned, read_tuned
+from image_core.backends import tuned
+from image_core.backends.tuned import Tuned, read_tuned
 from image_core.errors import MediaError, ModelNotFoundError
 from image_core.models.catalogue import find_model
 from image_core.models.load import load_generator

@@ -18,8 +18,8 @@ def test_every_option_of_image_reaches_the_library(monkeypatch):
         class Upscaler:
             identity, progress, generative, options = "lite 0123456789abcdef", None, False, UpscaleOptions()
 
-            def need_latent(self, user):
-                calls["need_latent"] = user
+            def require_latent(self, user):
+                calls["require_latent"] = user
                 return self
 
             def for_factor(self, _):
@@ -32,7 +32,7 @@ def test_every_option_of_image_reaches_the_library(monkeypatch):
         load = recorder(calls, "load", ("model", "options"), result=Upscaler())
         monkeypatch.setattr("osediff_video.api.load_upscaler", load)
         spread = recorder(calls, "spread", ("upscaler", "image", "draws"))
-        monkeypatch.setattr("image_core.draws.uncertainty.spread", spread)
+        monkeypatch.setattr("image_core.upscalers.uncertainty.spread", spread)
         write_map = recorder(calls, "map", ("path", "result"))
         monkeypatch.setattr("osediff_video.images.uncertainty_maps.write_map", write_map)
         write = recorder(calls, "write", ("target", "image"))
@@ -67,5 +67,5 @@ def test_every_option_of_image_reaches_the_library(monkeypatch):
     assert "2x" in before["write.image.record.text"] and "write.image.record.text" not in call("--no-record")
     assert call("--size", "30x20")["size"] == (20, 30)
     drawn = call("--uncertainty", "map.png", "--draws", "3", "--seed", "9")
-    assert drawn["map.path"] == Path("map.png") and drawn["need_latent"] == "--uncertainty"
+    assert drawn["map.path"] == Path("map.png") and drawn["require_latent"] == "--uncertainty"
     assert (drawn["spread.draws.count"], drawn["spread.draws.seed"]) == (3, 9)

@@ -5,9 +5,9 @@ import pytest
 import torch
 from PIL import Image
 
-from image_core.draws.as_published import OVERLAP, TILE, noise_in_tiles, prepare, round_down, upscale_as_published
 from image_core.errors import CheckpointError
 from image_core.options import AsPublished, UpscaleOptions
+from image_core.upscalers.as_published import OVERLAP, TILE, noise_in_tiles, prepare, round_down, upscale_as_published
 from osediff_video import load_upscaler, upscale_image
 from osediff_video.images.image_file import read_image
 from tests.commands.test_cli import run
@@ -87,7 +87,7 @@ def test_large_images_go_through_the_unet_in_tiles(published, monkeypatch):
     )
     image = sample_image(0, 64, 120)
     whole = upscale_as_published(published, image, AsPublished(process_px=64))
-    monkeypatch.setattr("image_core.draws.as_published.TILE", 8)
+    monkeypatch.setattr("image_core.upscalers.as_published.TILE", 8)
     tiled = upscale_as_published(published, image, AsPublished(process_px=64))
     assert sizes == [(8, 15), (8, 8), (8, 8), (8, 8)] and not np.array_equal(whole, tiled)
 

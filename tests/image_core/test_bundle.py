@@ -9,9 +9,9 @@ from safetensors.torch import load_file, save_file
 
 from image_core.bundle import read_bundle, verify_bundle
 from image_core.errors import CheckpointError, ModelNotFoundError
+from image_core.local_strength import small_faces, small_print
 from image_core.models.catalogue import EMBEDDED, find_model, installed, models_folder
 from image_core.models.load import choose_device, load_generator
-from image_core.places import small_faces, small_print
 from image_core.prompts.embedding import Prompts
 from image_core.storage.files import sha256
 from osediff_video.temporal import fusion_network

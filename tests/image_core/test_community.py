@@ -10,7 +10,7 @@ from PIL import Image
 from safetensors.torch import save_file
 
 from cli.main import cli
-from image_core.device.kernel.choice import find_kernel
+from image_core.backends.kernel.choice import find_kernel
 from image_core.device.tiling import even_tile, starts
 from image_core.errors import CheckpointError, ModelNotFoundError
 from image_core.images import enlarge, to_images, to_tensor

@@ -8,6 +8,10 @@ import pytest
 import torch
 from torch.utils.flop_counter import FlopCounterMode
 
+from image_core.backends.kernel.binding import Binding
+from image_core.backends.kernel.compact import KernelDoubler
+from image_core.backends.kernel.usable import usable, usable_library
+from image_core.backends.vulkan.gpus import find_gpu
 from image_core.bundle import read_bundle, write_config
 from image_core.compact import step
 from image_core.compact.doubler import FrameInput, Neighbour
@@ -15,16 +19,12 @@ from image_core.compact.network import CompactNetwork
 from image_core.compact.on_torch import TorchDoubler
 from image_core.compact.shape import CompactShape
 from image_core.compact.weights import CompactWeights
-from image_core.device.kernel.binding import Binding
-from image_core.device.kernel.compact import KernelDoubler
-from image_core.device.kernel.usable import usable, usable_library
-from image_core.device.vulkan.cards import find_card
 from image_core.errors import CheckpointError
-from image_core.models.by_name import load_upscaler
 from image_core.models.catalogue import find_model
 from image_core.models.compact import read_compact
 from image_core.models.mixing import mix_models
 from image_core.options import UpscaleOptions
+from image_core.upscalers.by_name import load_upscaler
 from tests.support.tiny_compact import TINY, pan, random_network, write_model
 
 
@@ -87,7 +87,7 @@ def test_an_untrained_network_is_bicubic():
 @pytest.mark.parametrize("size", [(1, 1), (17, 23)])
 @pytest.mark.parametrize("engine", ["kernel", "vulkan"])
 def test_engines_give_the_images_of_torch(model, engine, size):
-    if engine == "vulkan" and find_card() is None:
+    if engine == "vulkan" and find_gpu() is None:
         pytest.skip("no Vulkan driver")
     said, image = [], pan(1, *size)
     made = load_upscaler(model, engine=engine, report=said.append)(image)[0]

@@ -8,7 +8,7 @@ import numpy as np
 import pytest
 import torch
 
-from image_core.device.compiled import Compilation, CompiledPart, compile_networks, filled_up
+from image_core.backends.compiled import Compilation, CompiledPart, compile_networks, filled_up
 from image_core.errors import ModelNotFoundError
 from image_core.options import UpscaleOptions
 from osediff_video.api import load_upscaler
@@ -17,7 +17,7 @@ from tests.support.tiny_lite import random_generator, sample_images, upscaler
 PROGRAM = """
 import numpy as np
 from torch._dynamo.utils import counters
-from image_core.device.compiled import compile_networks
+from image_core.backends.compiled import compile_networks
 from tests.support.tiny_lite import random_generator, sample_images, upscaler
 said = []
 images = sample_images(3, 20, 24)
@@ -107,7 +107,7 @@ def test_a_failure_is_said_once_and_memory_is_left_to_the_planner(monkeypatch):
 
 
 def test_other_engines_are_not_compiled(monkeypatch):
-    monkeypatch.setattr("image_core.device.choice.importlib.util.find_spec", lambda _: True)
+    monkeypatch.setattr("image_core.backends.choice.importlib.util.find_spec", lambda _: True)
     with pytest.raises(ModelNotFoundError, match="is not compiled by torch; leave out --compile"):
         load_upscaler("lite", UpscaleOptions(compile=True), device="cpu", precision="fp32", engine="openvino")
 

@@ -10,10 +10,10 @@ from image_core.device.memory import Planner
 from image_core.errors import CheckpointError
 from image_core.generator import predict_clean
 from image_core.images import enlarge, to_images, to_tensor
+from image_core.local_strength.degradation import degradation, shares
 from image_core.models.load import load_generator, load_upscaler
 from image_core.models.official import import_official
 from image_core.options import UpscaleOptions
-from image_core.places.degradation import degradation, shares
 from image_core.prompts.embedding import Prompts
 from tests.support.tiny_lite import sample_images, upscaler
 
@@ -84,7 +84,7 @@ def test_guidance_halves_what_fits_and_is_said(tiny_bundle, monkeypatch):
     for model in (plain, guided):
         model.planner = Planner(model.device, 600)  # room for a million pixels
     assert plain.workload_for(900, 1000).tile_px is None and guided.workload_for(900, 1000).tile_px == 704
-    same = plain.steered(UpscaleOptions(prompt="a cat", guidance=2.0, negative_prompt="sharp"))
+    same = plain.with_options(UpscaleOptions(prompt="a cat", guidance=2.0, negative_prompt="sharp"))
     assert np.array_equal(same(image)[0], guided(image)[0]) and same.generator is plain.generator
 
 

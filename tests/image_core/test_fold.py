@@ -8,8 +8,8 @@ import torch
 from diffusers import UNet2DConditionModel
 from torch import nn
 
-from image_core.device.kernel import engine
-from image_core.device.kernel.layers import Convolution
+from image_core.backends.kernel import engine
+from image_core.backends.kernel.layers import Convolution
 from image_core.generator import Generator, set_precision
 from image_core.models.choice import choose_model
 from image_core.models.fold import FoldedAttention, PackedLinear, fold, fold_attention, fold_timestep, pack_linear

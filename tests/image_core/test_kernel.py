@@ -12,15 +12,15 @@ from torch import nn
 from torch.nn import functional as F
 
 from image_core.autoencoder import LiteAutoencoder, LiteAutoencoderConfig, clamped
-from image_core.device import bicubic, tuned
+from image_core.backends import bicubic, tuned
+from image_core.backends.kernel import choice, engine, levels, usable
+from image_core.backends.kernel.build import SYSTEMS, build
+from image_core.backends.kernel.choice import BUILT, NEEDED, Kernel, find_kernel
+from image_core.backends.kernel.layers import Convolution, Normalization, Projection
+from image_core.backends.kernel.library import Library
+from image_core.backends.tuned import Tuned, write_tuned
 from image_core.device import choice as device_choice
-from image_core.device.kernel import choice, engine, levels, usable
-from image_core.device.kernel.build import SYSTEMS, build
-from image_core.device.kernel.choice import BUILT, NEEDED, Kernel, find_kernel
-from image_core.device.kernel.layers import Convolution, Normalization, Projection
-from image_core.device.kernel.library import Library
 from image_core.device.processor import processor_features
-from image_core.device.tuned import Tuned, write_tuned
 from image_core.errors import ModelNotFoundError
 from image_core.generator import Generator
 from image_core.images import enlarge, to_levels, to_tensor
@@ -241,7 +241,7 @@ def test_a_processor_gets_the_best_kind_that_it_can_run(monkeypatch):
 @pytest.mark.skipif("avx2" not in HERE or not shutil.which("qemu-x86_64"), reason="needs AVX2 and qemu-user")
 @pytest.mark.parametrize(("processor", "kind"), [("Nehalem", "plain"), ("Haswell", "avx2")])
 def test_an_emulated_processor_is_not_taken_for_its_host(processor, kind):
-    code = "from image_core.device.kernel.choice import find_kernel; print(find_kernel().kind)"
+    code = "from image_core.backends.kernel.choice import find_kernel; print(find_kernel().kind)"
     said = subprocess.check_output(["qemu-x86_64", "-cpu", processor, sys.executable, "-c", code], text=True)
     assert said.strip() == kind
 

@@ -10,7 +10,7 @@ import pytest
 import torch
 
 from image_core.device.free_memory import free_ram, group_limits
-from image_core.device.memory import Planner, Workload, give_back_heap, is_out_of_memory
+from image_core.device.memory import Planner, Workload, is_out_of_memory, trim_heap
 from image_core.options import UpscaleOptions
 from tests.image_core.test_upscale import Greedy
 from tests.support.tiny_lite import sample_images, upscaler
@@ -249,6 +249,6 @@ def test_holes_between_what_lives_long_go_back_to_the_system():
     blocks = [np.ones(100_000, np.uint8) for _ in range(1000)]
     del blocks[::2]
     before = psutil.Process().memory_info().rss
-    give_back_heap()
+    trim_heap()
     assert before - psutil.Process().memory_info().rss > 35_000_000
     assert all(block.all() for block in blocks)

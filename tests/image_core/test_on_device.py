@@ -5,7 +5,7 @@ import pytest
 import torch
 from PIL import Image
 
-from image_core.device.bicubic import enlarge_levels
+from image_core.backends.bicubic import enlarge_levels
 from image_core.device.transfer import upload
 from image_core.images import enlarge
 

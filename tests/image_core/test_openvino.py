@@ -12,11 +12,11 @@ import torch
 from PIL import Image
 
 from image_core.autoencoder import LiteAutoencoder, LiteAutoencoderConfig
+from image_core.backends import tuned
+from image_core.backends.int8_ranges import measure_ranges
+from image_core.backends.tuned import Tuned, read_tuned, write_tuned
 from image_core.bundle import read_bundle, write_config
-from image_core.device import tuned
-from image_core.device.int8_ranges import measure_ranges
-from image_core.device.tuned import Tuned, read_tuned, write_tuned
-from image_core.device.workers import Crew
+from image_core.device.workers import WorkerLayout
 from image_core.errors import CheckpointError, ModelNotFoundError
 from image_core.generator import Generator, set_precision
 from image_core.models.catalogue import find_model
@@ -30,8 +30,8 @@ from tests.support.tiny_lite import sample_images
 from tests.support.train_recipes import write_images
 from train import int8
 
-engine = pytest.importorskip("image_core.device.openvino_engine", reason="the extra openvino is not installed")
-quantizer = pytest.importorskip("image_core.device.openvino_graph").quantizer
+engine = pytest.importorskip("image_core.backends.openvino_engine", reason="the extra openvino is not installed")
+quantizer = pytest.importorskip("image_core.backends.openvino_graph").quantizer
 
 SHAPE = LiteAutoencoderConfig(latent_channels=8, encoder_width=16, encoder_blocks=1, decoder_width=16, decoder_blocks=2)
 UNET = SmallUNetConfig(
@@ -183,7 +183,7 @@ def test_bits_depend_on_no_number_of_workers(generator):
     for workers in (1, 3):
         upscaler = model(engine.with_openvino(generator, torch.float32), scale=2)
         upscaler.embedding = torch.ones(1, 5, 12)
-        with upscaler.workers.engaged(Crew(workers, 1)):
+        with upscaler.workers.engaged(WorkerLayout(workers, 1)):
             results.append(upscaler(sample_images(4, 36, 52)))
     assert all(np.array_equal(*pair) for pair in zip(*results, strict=True))
 

@@ -5,8 +5,8 @@ import numpy as np
 import pytest
 
 from image_core.images import enlarge, to_tensor
-from image_core.places import spared
-from image_core.places.small_faces import small_faces
+from image_core.local_strength import spared
+from image_core.local_strength.small_faces import small_faces
 from osediff_video import load_upscaler
 from osediff_video.images.image_file import read_image
 

@@ -7,9 +7,9 @@ import torch
 from PIL import Image, ImageDraw, ImageFont
 
 from image_core.images import enlarge, to_tensor
-from image_core.places.small_faces import small_faces
-from image_core.places.small_print import small_print
-from image_core.places.spared import LEFT_ON_PRINT, left_of_model, with_less_of_model
+from image_core.local_strength.small_faces import small_faces
+from image_core.local_strength.small_print import small_print
+from image_core.local_strength.spared import LEFT_ON_PRINT, left_of_model, with_less_of_model
 from osediff_video import load_upscaler
 
 WORDS = "Total: 4,827.50 EUR (19 %) Ingredients: water"

@@ -14,12 +14,12 @@ from torch.nn import functional as F
 from cli.main import cli
 from image_core.autoencoder import LATENT_PX
 from image_core.drafts import Draft
-from image_core.draws.uncertainty import noise_level, spread
 from image_core.generator import Generator
 from image_core.images import enlarge
 from image_core.models.load import load_upscaler
 from image_core.options import Draws, UpscaleOptions
 from image_core.upscaler import Upscaler
+from image_core.upscalers.uncertainty import noise_level, spread
 from osediff_video.images.uncertainty_maps import UNITS_PER_LEVEL, overlay, overlay_path, top_level
 from osediff_video.options import VideoOptions
 from osediff_video.restorers.maps import with_maps

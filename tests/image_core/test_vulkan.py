@@ -11,13 +11,15 @@ import pytest
 import torch
 from torch import nn
 
+from image_core import backends
 from image_core.autoencoder import LiteAutoencoder, LiteAutoencoderConfig
-from image_core.device import choice, tuned
-from image_core.device.choice import choose_engine, preferred_engine
-from image_core.device.silence import silence
-from image_core.device.tuned import Tuned, write_tuned
-from image_core.device.vulkan.cards import KINDS, Card, find_card
-from image_core.device.workers import Crew
+from image_core.backends import tuned
+from image_core.backends.choice import choose_engine, preferred_engine
+from image_core.backends.silence import silence
+from image_core.backends.tuned import Tuned, write_tuned
+from image_core.backends.vulkan.gpus import KINDS, Card, find_gpu
+from image_core.device import choice
+from image_core.device.workers import WorkerLayout
 from image_core.errors import ModelNotFoundError
 from image_core.generator import Generator
 from image_core.models.choice import choose_model
@@ -49,11 +51,11 @@ def made():
 @pytest.fixture(scope="module")
 def on_card():
     """Return the model on a card, which says nothing."""
-    engine = pytest.importorskip("image_core.device.vulkan.engine", reason="the extra vulkan is not installed")
-    if find_card() is None:
+    engine = pytest.importorskip("image_core.backends.vulkan.engine", reason="the extra vulkan is not installed")
+    if find_gpu() is None:
         pytest.skip("no driver for Vulkan")
     generator, version = engine.with_vulkan(made(), pytest.fail)
-    assert find_card().name in version
+    assert find_gpu().name in version
     return generator
 
 
@@ -74,7 +76,7 @@ def test_images_are_within_a_level_of_torchs_by_workers_and_tiles(on_card):
     images, results = list(np.random.default_rng(0).integers(0, 256, (3, 40, 48, 3), np.uint8)), []
     for generator in (made(), on_card):
         upscaler = Upscaler(generator, torch.ones(1, 5, 12), UpscaleOptions(tile_px=128), bytes_per_pixel=600)
-        with upscaler.workers.engaged(Crew(2, 1)):
+        with upscaler.workers.engaged(WorkerLayout(2, 1)):
             results.append(upscaler(images))
     for one, other in zip(*results, strict=True):
         assert np.abs(one.astype(int) - other).max() <= 1 and one.std() > 20
@@ -93,7 +95,7 @@ def test_what_a_library_in_c_says_is_kept_from_the_terminal_if_there_is_one(capf
 @pytest.fixture
 def part():
     """Return what makes a part of a model of a function that stands for a card, and what was said."""
-    engine = pytest.importorskip("image_core.device.vulkan.engine", reason="the extra vulkan is not installed")
+    engine = pytest.importorskip("image_core.backends.vulkan.engine", reason="the extra vulkan is not installed")
     said = []
     trust = engine.Trust(Card(0, "card", KINDS[0]), said.append)
     return lambda by_card: engine.Part(by_card, torch.square, trust, 8), said, engine.CardError
@@ -139,11 +141,11 @@ def test_auto_takes_a_card_of_its_own_where_torch_has_no_device(monkeypatch, tmp
     monkeypatch.setattr(tuned, "tuned_file", lambda fast: tmp_path / f"{fast}.json")
     monkeypatch.setattr(choice, "may_have_gpu", lambda: False)
     for kind, engine in zip(KINDS, ("vulkan", "kernel", "kernel", "kernel"), strict=True):
-        monkeypatch.setattr(choice, "find_card", lambda kind=kind: Card(0, "card", kind))
+        monkeypatch.setattr(backends.choice, "find_gpu", lambda kind=kind: Card(0, "card", kind))
         assert choose_model("lite").engine == engine_for("auto", "cpu", "fp32", True) == engine
         assert choose_model("lite", "cpu", "fp32").engine == "kernel"  # as the user says
         assert engine_for("vulkan", "cpu", "fp32", True) == "vulkan"
-    monkeypatch.setattr(choice, "find_card", lambda: Card(0, "card", KINDS[0]))
+    monkeypatch.setattr(backends.choice, "find_gpu", lambda: Card(0, "card", KINDS[0]))
     monkeypatch.setattr(choice, "processor_features", lambda: {"avx512_bf16"})
     chosen = choose_model("lite")
     assert (chosen.engine, chosen.precision) == ("vulkan", "fp32")
@@ -155,7 +157,7 @@ def test_auto_takes_a_card_of_its_own_where_torch_has_no_device(monkeypatch, tmp
     for device, precision, reason in (("cuda:0", "fp16", "GPUs that torch does not"), ("cpu", "bf16", "in fp32")):
         with pytest.raises(ModelNotFoundError, match=reason):
             engine_for("vulkan", device, precision, True)
-    monkeypatch.setattr(choice, "find_card", lambda: None)
+    monkeypatch.setattr(backends.choice, "find_gpu", lambda: None)
     assert choose_model("lite").engine == "kernel"  # the card that was measured is gone
     with pytest.raises(ModelNotFoundError, match=r"no Vulkan driver|not installed"):
         engine_for("vulkan", "cpu", "fp32", True)

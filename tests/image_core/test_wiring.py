@@ -12,16 +12,16 @@ from safetensors.torch import load_file, save_file
 from image_core.bundle import read_bundle, write_config
 from image_core.color import ColorStats
 from image_core.device.memory import Workload
-from image_core.device.workers import Crew, Workers
+from image_core.device.workers import WorkerLayout, Workers
 from image_core.errors import CheckpointError, NotFiniteError
 from image_core.generator import KLAutoencoder, predict_clean
 from image_core.models import load
 from image_core.models.downloads import OSEDIFF
 from image_core.models.load import BYTES_PER_PIXEL, load_upscaler
-from image_core.network_pass import NetworkPass
 from image_core.options import Draws, UpscaleOptions
 from image_core.prompts.embedding import Prompts
 from image_core.upscaler import Upscaler
+from image_core.upscalers.network_pass import NetworkPass
 from tests.support.tiny_lite import sample_images, upscaler
 
 CPU = torch.device("cpu")
@@ -108,7 +108,7 @@ def test_steered_options_are_used(generator):
     """As shots.toml does it: the same weights under other options."""
     model, image = upscaler(generator), sample_images(1, 16, 24)
     for change in ({"color_fix": "adain"}, {"strength": 0.5}, {"keep_tones": True}):
-        other = model.steered(UpscaleOptions(**change))
+        other = model.with_options(UpscaleOptions(**change))
         assert same(other(image), upscaler(generator, **change)(image)) and not same(other(image), model(image))
 
 
@@ -228,7 +228,7 @@ def test_a_model_is_verified_before_it_runs(tiny_bundle, tmp_path):
 def test_every_worker_computes_in_as_many_threads_as_its_crew_has():
     """From its first convolution on: a thread that is not told takes all cores, and other bits come out."""
     workers = Workers(CPU)
-    with workers.engaged(Crew(2, 3)):
+    with workers.engaged(WorkerLayout(2, 3)):
         asked = [workers.submit(torch.get_num_threads) for _ in range(4)]
         assert [one.result() for one in asked] == [3] * 4
 

@@ -14,7 +14,6 @@ from PIL import Image
 
 from cli.main import cli
 from image_core.color import adain, wavelet
-from image_core.draws.as_published import prepare, round_down, upscale_as_published, with_colors_of
 from image_core.generator import predict_clean
 from image_core.images import enlarge, to_images, to_tensor
 from image_core.lora import add_lora, unet_targets, vae_targets
@@ -24,6 +23,7 @@ from image_core.models.single_file import SD21_SETTINGS
 from image_core.options import AsPublished, UpscaleOptions
 from image_core.prompts.embedding import Prompts
 from image_core.prompts.text_encoder import TextEncoder
+from image_core.upscalers.as_published import prepare, round_down, upscale_as_published, with_colors_of
 
 FORWARD = ["fwd_64x64_p0_mode", "fwd_64x64_p1_seed1234", "fwd_96x160_p1_mode"]
 

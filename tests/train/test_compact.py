@@ -9,7 +9,7 @@ from PIL import Image, ImageFont
 
 from image_core.compact.step import bicubic, warp
 from image_core.errors import RecipeError
-from image_core.models.by_name import load_upscaler
+from image_core.upscalers.by_name import load_upscaler
 from tests.support.tiny_compact import pan, random_network, write_clip
 from tests.support.train_recipes import ROOT
 from train.data.shots import compression, graphics

@@ -6,7 +6,7 @@ import pytest
 import torch
 from PIL import ImageFont
 
-from image_core.places.finder import Finder
+from image_core.local_strength.finder import Finder
 from image_core.storage.tensors import read_safetensors
 from osediff_video.temporal.fusion_network import WEIGHTS, networks
 from osediff_video.temporal.planes import moved

@@ -279,7 +279,7 @@ def test_freed_memory_is_given_back_now_and_then(video, monkeypatch, least_bytes
     calls = []
     monkeypatch.setattr(framewise, "GIVEN_BACK_FRAMES", 2)
     monkeypatch.setattr(framewise, "GIVEN_BACK_BYTES", least_bytes)
-    monkeypatch.setattr(framewise, "give_back_heap", lambda: calls.append(None))
+    monkeypatch.setattr(framewise, "trim_heap", lambda: calls.append(None))
     plan = plan_of(video, temporal="off")
     assert len(list(pipeline_for(plan, PlainResize(1)).frames())) == 6
     assert len(calls) == times

@@ -10,7 +10,7 @@ import pytest
 import torch
 
 from image_core.device.gate import Gate
-from image_core.device.workers import Crew, Workers, crew_for
+from image_core.device.workers import WorkerLayout, Workers, layout_for
 from image_core.errors import NotFiniteError
 from osediff_video import VideoOptions, load_upscaler, upscale_frames
 from osediff_video.encoding import Encoding
@@ -60,12 +60,12 @@ def test_workers_run_at_once_in_one_thread_each(threads):
         together.wait()  # passes only when three are here
         return number, torch.get_num_threads()
 
-    with workers.engaged(Crew(3, 1)), workers.engaged(Crew(1, 2)):
+    with workers.engaged(WorkerLayout(3, 1)), workers.engaged(WorkerLayout(1, 2)):
         calls = [workers.submit(partial(work, number)) for number in range(3)]
         assert [call.result() for call in calls] == [(0, 1), (1, 1), (2, 1)]
     assert not workers.is_active and torch.get_num_threads() == 3
     other = Workers(torch.device("meta"))
-    with other.engaged(Crew(1, 3)):
+    with other.engaged(WorkerLayout(1, 3)):
         assert not other.is_active and torch.get_num_threads() == 3
 
 
@@ -134,20 +134,20 @@ def test_a_worker_that_is_done_does_not_wait_for_another(threads):
 
 
 def test_workers_share_cores_that_memory_would_leave_idle():
-    assert crew_for(8, 100) == crew_for(8, 8) == Crew(8, 1) and crew_for(8, 5) == Crew(5, 1)
-    assert crew_for(8, 4) == Crew(4, 2) and crew_for(8, 1) == crew_for(8, 0) == Crew(1, 8)
-    assert crew_for(8, 100, threads=2) == Crew(4, 2) and crew_for(2, 100, threads=8) == Crew(1, 8)
+    assert layout_for(8, 100) == layout_for(8, 8) == WorkerLayout(8, 1) and layout_for(8, 5) == WorkerLayout(5, 1)
+    assert layout_for(8, 4) == WorkerLayout(4, 2) and layout_for(8, 1) == layout_for(8, 0) == WorkerLayout(1, 8)
+    assert layout_for(8, 100, threads=2) == WorkerLayout(4, 2) and layout_for(2, 100, threads=8) == WorkerLayout(1, 8)
 
 
 def test_memory_bounds_how_many_work_at_once(threads, monkeypatch):
     monkeypatch.setattr("image_core.device.memory.free_bytes", lambda _: 600 * 2.5 * 48 * 64 / 0.6)
     threads(4)
     model = upscaler(random_generator(), scale=2)
-    with model.workers.engaged(Crew(4, 1)):
+    with model.workers.engaged(WorkerLayout(4, 1)):
         assert model.workload_for(48, 64).batch == 2 and model.workload_for(24, 32).batch == 4
         assert model.workload_for(96, 128).batch == 1 and model.workload_for(96, 128).tile_px
     assert model.workload_for(48, 64).batch == 1
-    assert model.crew_for(24, 32) == Crew(4, 1) and model.crew_for(48, 64) == Crew(2, 2)
+    assert model.layout_for(24, 32) == WorkerLayout(4, 1) and model.layout_for(48, 64) == WorkerLayout(2, 2)
 
 
 def test_a_shortage_among_workers_steps_down(threads):
@@ -165,7 +165,7 @@ def test_one_image_that_is_no_number_changes_no_other(threads):
     threads(2)
     model = upscaler(random_generator(), scale=2)
     images = sample_images(4, 16, 24)
-    with model.workers.engaged(Crew(2, 1)):
+    with model.workers.engaged(WorkerLayout(2, 1)):
         expected = model(images)
     plain, tries = model.draft_batch, []
 
@@ -177,11 +177,11 @@ def test_one_image_that_is_no_number_changes_no_other(threads):
 
     bad = images[3]
     model.draft_batch = draft_batch
-    with model.workers.engaged(Crew(2, 1)), pytest.raises(NotFiniteError) as caught:
+    with model.workers.engaged(WorkerLayout(2, 1)), pytest.raises(NotFiniteError) as caught:
         model(images)
     assert caught.value.index == 3 and tries
     model.draft_batch = plain
-    with model.workers.engaged(Crew(2, 1)):
+    with model.workers.engaged(WorkerLayout(2, 1)):
         assert all(np.array_equal(*pair) for pair in zip(expected, model(images), strict=True))
 
 

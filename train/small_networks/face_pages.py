@@ -8,7 +8,7 @@ import cv2
 import numpy as np
 from numpy.random import Generator
 
-from image_core.places.finder import CELL_PX
+from image_core.local_strength.finder import CELL_PX
 from osediff_video.temporal.flow import positions
 from train.small_networks.print_pages import EITHER, FINER, NO, PAGE_PX, SIDE_PX, YES, Bytes, damaged, draw_ground
 from train.small_networks.shots import Values, draw_scene, in_levels

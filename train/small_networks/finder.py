@@ -10,7 +10,7 @@ from safetensors.torch import save
 from torch import Tensor
 from torch.nn import functional as F
 
-from image_core.places.finder import Finder, Shape
+from image_core.local_strength.finder import Finder, Shape
 from train.small_networks.print_pages import EITHER, YES, Bytes
 
 BATCH, LEARNING_RATE = 16, 6e-3

@@ -30,9 +30,9 @@ from torch import Tensor, nn
 from torch.nn import functional as F
 
 from image_core.autoencoder import LiteAutoencoder
+from image_core.backends.kernel.engine import with_kernel
 from image_core.bundle import LIGHT_UNET, Bundle, read_bundle, write_config
 from image_core.device.free_memory import free_ram
-from image_core.device.kernel.engine import with_kernel
 from image_core.errors import OseDiffError, RecipeError
 from image_core.generator import Generator
 from image_core.images import enlarge, to_tensor

@@ -5,7 +5,7 @@ python -m train.small_networks.small_faces IMAGES FACES.csv OUT.safetensors [--p
 FACES.csv has the columns file, x, y and width: the middle of each face in an image of that name and how wide it is, in
 pixels. Images that it does not name show what is no face. faces.csv beside this file is that of the images which the
 embedded models learnt from, model-labelled: by MediaPipe's BlazeFace, without its false alarms.
-The result takes the place of image_core/places/small_faces.safetensors.
+The result takes the place of image_core/local_strength/small_faces.safetensors.
 """
 
 import csv
@@ -18,8 +18,8 @@ import torch
 from torch import Tensor
 
 from image_core.errors import OseDiffError, RecipeError
-from image_core.places.finder import CELL_PX
-from image_core.places.small_faces import SHAPE, luma_and_tints
+from image_core.local_strength.finder import CELL_PX
+from image_core.local_strength.small_faces import SHAPE, luma_and_tints
 from image_core.storage.files import replacing
 from train.data.files import list_images, read_training_image
 from train.small_networks.face_pages import draw_crowd, head_at

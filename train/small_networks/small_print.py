@@ -3,7 +3,7 @@
 python -m train.small_networks.small_print IMAGES FONTS OUT.safetensors [--pages 12000] [--steps 20000]
 
 Words are written on paper and on the images, in every TrueType and OpenType font below the folder FONTS.
-The result takes the place of image_core/places/small_print.safetensors.
+The result takes the place of image_core/local_strength/small_print.safetensors.
 """
 
 import sys
@@ -13,7 +13,7 @@ import numpy as np
 from torch import Tensor
 
 from image_core.errors import OseDiffError
-from image_core.places.small_print import SHAPE
+from image_core.local_strength.small_print import SHAPE
 from image_core.storage.files import replacing
 from train.data.files import list_files, list_images
 from train.small_networks.finder import learn, read_arguments

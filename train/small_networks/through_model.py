@@ -4,9 +4,9 @@ import torch
 from torch import Tensor
 from torch.nn import functional as F
 
-from image_core.models.by_name import load_upscaler
-from image_core.places.degradation import luma_of, smooth
-from image_core.places.spared import left_of_model, with_less_of_model
+from image_core.local_strength.degradation import luma_of, smooth
+from image_core.local_strength.spared import left_of_model, with_less_of_model
+from image_core.upscalers.by_name import load_upscaler
 from osediff_video.temporal.fusion import Estimate, towards
 from train.losses.shift_tolerant import load_shift_tolerant
 from train.small_networks.shot_pool import Moment

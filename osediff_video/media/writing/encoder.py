@@ -12,7 +12,7 @@ from av.container import OutputContainer
 from av.packet import Packet
 from av.video.stream import VideoStream
 
-from image_core.device.choice import processor_features
+from image_core.device.processor import processor_features
 from image_core.errors import OutputError
 from osediff_video.encoding import Encoding
 from osediff_video.images.video_color import color_note

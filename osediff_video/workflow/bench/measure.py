@@ -5,8 +5,8 @@ from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import Any
 
+from image_core.backends.tuned import machine
 from image_core.bundle import COMPACT
-from image_core.device.tuned import machine
 from image_core.models.choice import Choice, choose_model
 from image_core.models.load import AUTOENCODER_DTYPES, DTYPES
 from image_core.options import Engine, Precision, UpscaleOptions

@@ -7,9 +7,9 @@ from typing import Any
 
 import torch
 
-from image_core.device.bicubic import enlarged
+from image_core.backends.bicubic import enlarged
 from image_core.device.estimate import gmac_per_second
-from image_core.device.workers import Crew
+from image_core.device.workers import WorkerLayout
 from image_core.images import enlarge, to_tensor
 from image_core.upscaler import Upscaler
 from osediff_video.workflow.bench.clip import HEIGHT, SCALE, WIDTH, picture
@@ -32,7 +32,7 @@ def parts_of(
     images = [picture(0)]
     large = [enlarge(images[0], HEIGHT * SCALE, WIDTH * SCALE)]
     generator, size = upscaler.generator, (HEIGHT * SCALE, WIDTH * SCALE)
-    with upscaler.workers.engaged(Crew(1, 1)), torch.inference_mode():
+    with upscaler.workers.engaged(WorkerLayout(1, 1)), torch.inference_mode():
         image = upscaler.padded(to_tensor(large))
         latent = generator.encode(image)
         clean = generator.as_clean(latent)

@@ -7,11 +7,11 @@ from typing import Any
 
 import numpy as np
 
-from image_core.device.kernel.choice import find_kernel
+from image_core.backends.kernel.choice import find_kernel
+from image_core.backends.tuned import Tuned, machine, write_tuned
+from image_core.backends.vulkan.gpus import find_gpu
 from image_core.device.processor import cores
-from image_core.device.tuned import Tuned, machine, write_tuned
-from image_core.device.vulkan.cards import find_card
-from image_core.device.workers import Crew
+from image_core.device.workers import WorkerLayout
 from image_core.images import ImageArray
 from image_core.options import Engine, UpscaleOptions
 from image_core.upscaler import Upscaler
@@ -58,7 +58,7 @@ def tune(model: str = "lite", report: Callable[[str], None] = lambda _: None, fa
 
 def engines() -> list[Engine]:
     """Return the engines that are here, torch first."""
-    card = find_card()
+    card = find_gpu()
     found: list[tuple[Engine, object]] = [
         ("kernel", find_kernel()),
         ("vulkan", card is not None and card.kind != "software"),
@@ -69,7 +69,7 @@ def engines() -> list[Engine]:
 
 def rate_of(upscaler: Upscaler, workers: int, each: int = 3) -> float:
     """Return the frames a second of so many workers, after one frame for each that prepares them."""
-    with upscaler.workers.engaged(Crew(workers, 1)):
+    with upscaler.workers.engaged(WorkerLayout(workers, 1)):
         upscaler([picture(number) for number in range(workers)])
         images = [picture(number) for number in range(each * workers)]
         started = time.perf_counter()

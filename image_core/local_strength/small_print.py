@@ -8,8 +8,8 @@ from pathlib import Path
 
 from torch import Tensor
 
-from image_core.places.degradation import luma_of
-from image_core.places.finder import Shape, finder
+from image_core.local_strength.degradation import luma_of
+from image_core.local_strength.finder import Shape, finder
 
 WEIGHTS, SHAPE = Path(__file__).with_suffix(".safetensors"), Shape(1, (1, 2, 1, 2))
 

@@ -26,9 +26,9 @@ from image_core.device.tiling import starts
 from image_core.errors import CheckpointError
 from image_core.generator import Unsure, predict_clean
 from image_core.images import ImageArray, to_eight_bit, to_tensor
-from image_core.network_pass import DECODING_BEGINS
 from image_core.options import AsPublished
 from image_core.upscaler import Upscaler
+from image_core.upscalers.network_pass import DECODING_BEGINS
 
 TILE, OVERLAP = 96, 32
 """Of the UNet, in latent positions."""
@@ -81,7 +81,7 @@ def upscale_as_published(
 
 def check_model(upscaler: Upscaler, embedding: Tensor | None = None) -> None:
     """Refuse a model that is not of the published kind. Raises CheckpointError."""
-    upscaler = upscaler.need_latent("--as-published")
+    upscaler = upscaler.require_latent("--as-published")
     name = upscaler.identity.split(" ")[0]
     if not isinstance(upscaler.generator.autoencoder, Unsure):
         raise CheckpointError(

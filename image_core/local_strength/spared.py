@@ -7,8 +7,8 @@ from torch import Tensor
 from torch.nn import functional as F
 
 from image_core.images import LEAST_SCALE, ImageArray, from_levels, strips, to_tensor
-from image_core.places.small_faces import small_faces
-from image_core.places.small_print import small_print
+from image_core.local_strength.small_faces import small_faces
+from image_core.local_strength.small_print import small_print
 
 LEFT_ON_PRINT, LEFT_ON_FACES = 0.1, 0.25
 """How much of the model's result remains there."""

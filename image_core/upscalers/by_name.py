@@ -56,7 +56,7 @@ def load_upscaler(
             loaded[compact] = load_named(name, settings, device, precision, engine, report, tell)
         while unreported[compact] and not quiet:
             report(unreported[compact].pop())
-        chosen = loaded[compact].steered(settings)
+        chosen = loaded[compact].with_options(settings)
         chosen.automatic = automatic
         return chosen
 

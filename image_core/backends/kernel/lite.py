@@ -8,8 +8,8 @@ from torch import Tensor, nn
 from torch.nn import functional as F
 
 from image_core.autoencoder import LATENT_PX, LiteAutoencoder, ResidualBlock
-from image_core.device.kernel.layers import Convolution, Normalization, fits, pixel_by_pixel
-from image_core.device.kernel.library import Library, new_image
+from image_core.backends.kernel.layers import Convolution, Normalization, fits, pixel_by_pixel
+from image_core.backends.kernel.library import Library, new_image
 from image_core.small_unet import ResidualLayer
 
 

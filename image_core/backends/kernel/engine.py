@@ -5,11 +5,11 @@ from collections.abc import Callable
 from torch import nn
 
 from image_core.autoencoder import LiteAutoencoder
+from image_core.backends.kernel.layers import Convolution, Projection, fits
+from image_core.backends.kernel.library import Library
+from image_core.backends.kernel.lite import KernelAutoencoder, KernelLayer, is_covered
+from image_core.backends.kernel.usable import usable_library
 from image_core.device.free_memory import free_ram
-from image_core.device.kernel.layers import Convolution, Projection, fits
-from image_core.device.kernel.library import Library
-from image_core.device.kernel.lite import KernelAutoencoder, KernelLayer, is_covered
-from image_core.device.kernel.usable import usable_library
 from image_core.generator import Generator, KLAutoencoder
 from image_core.small_unet import ResidualLayer
 from image_core.upscaler import Upscaler

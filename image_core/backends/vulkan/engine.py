@@ -12,11 +12,11 @@ import torch
 from torch import Tensor, nn
 
 from image_core.autoencoder import LATENT_PX, LiteAutoencoder, clamped
+from image_core.backends.kernel.engine import with_kernel
+from image_core.backends.vulkan.gpus import Card, find_gpu
+from image_core.backends.vulkan.graph import GraphWriter
 from image_core.compact.network import CompactNetwork
-from image_core.device.kernel.engine import with_kernel
 from image_core.device.memory import SMALLEST_TILE_PX
-from image_core.device.vulkan.cards import Card, find_card
-from image_core.device.vulkan.graph import GraphWriter
 from image_core.generator import Generator
 from image_core.light_unet import LightUNet
 from image_core.small_unet import Predicted, SmallUNet, SmallUNetConfig
@@ -185,7 +185,7 @@ def with_vulkan(generator: Generator, report: Callable[[str], None]) -> tuple[Ge
     The given one, in float32 on a CPU, is used up: it is what the processor computes with. Where there is no card for
     it, that is all that comes back, and `report` is told.
     """
-    card, autoencoder, unet, timestep = find_card(), generator.autoencoder, generator.unet, generator.timestep
+    card, autoencoder, unet, timestep = find_gpu(), generator.autoencoder, generator.unet, generator.timestep
     if card is None or not isinstance(autoencoder, LiteAutoencoder) or not isinstance(unet, SmallUNet | LightUNet):
         report("the Vulkan backend does not support this architecture; using the CPU")
         return with_kernel(generator, report)
@@ -211,11 +211,11 @@ def with_vulkan(generator: Generator, report: Callable[[str], None]) -> tuple[Ge
     return made, version_on(card)
 
 
-def compact_on_card(
+def compact_on_gpu(
     network: CompactNetwork, on_cpu: Callable[[Tensor], Tensor], report: Callable[[str], None]
 ) -> tuple[Part, str]:
     """Return the compact network on the GPU, with `on_cpu` as its fallback, and what decides how it rounds."""
-    card, writer = find_card(), GraphWriter()
+    card, writer = find_gpu(), GraphWriter()
     assert card is not None, "the engine was chosen with it"
     writer.compact(network)
     return Part(Graph(writer, card), on_cpu, Trust(card, report), unit_px=4), version_on(card)

@@ -4,7 +4,7 @@ import importlib.util
 from functools import cache
 from typing import NamedTuple
 
-from image_core.device.silence import silence
+from image_core.backends.silence import silence
 
 KINDS = ("graphics card", "graphics of the processor", "virtual card", "software")
 """What Vulkan tells apart, in its order."""
@@ -19,7 +19,7 @@ class Card(NamedTuple):
 
 
 @cache
-def find_card() -> Card | None:
+def find_gpu() -> Card | None:
     """Return the best card that a driver for Vulkan finds; None where there is none, or ncnn is not installed."""
     if importlib.util.find_spec("ncnn") is None:
         return None
@@ -36,7 +36,7 @@ def find_card() -> Card | None:
         return None
 
 
-def free_on_card(card: Card) -> int:
+def free_vram(card: Card) -> int:
     """Return how many bytes of its memory the driver says that a program may take."""
     import ncnn
 

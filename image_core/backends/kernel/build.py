@@ -1,4 +1,4 @@
-"""Build the libraries for all systems from the C files here: python -m image_core.device.kernel.build.
+"""Build the libraries for all systems from the C files here: python -m image_core.backends.kernel.build.
 
 Needs the package ziglang, of the extra `kernel`: a compiler for every system in one. The same version makes the same
 bytes. Who installs osediff-video gets them ready.
@@ -9,7 +9,7 @@ import sys
 from collections.abc import Mapping
 from pathlib import Path
 
-from image_core.device.kernel.choice import BUILT
+from image_core.backends.kernel.choice import BUILT
 
 HERE = Path(__file__).parent
 SOURCES = sorted(path.name for path in HERE.glob("*.c") if path.name != "windows.c")

@@ -9,8 +9,8 @@ import torch
 from torch import Tensor
 from torch.nn import functional as F
 
-from image_core.places.degradation import luma_of
-from image_core.places.finder import Shape, finder
+from image_core.local_strength.degradation import luma_of
+from image_core.local_strength.finder import Shape, finder
 
 WEIGHTS, SHAPE = Path(__file__).with_suffix(".safetensors"), Shape(3, (1, 1, 1))
 

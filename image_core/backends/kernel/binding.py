@@ -10,7 +10,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from image_core.device.kernel.choice import Kernel
+from image_core.backends.kernel.choice import Kernel
 from image_core.device.processor import default_threads
 
 Floats = NDArray[np.float32]

@@ -13,7 +13,7 @@ from openvino import CompiledModel, InferRequest, Model
 from torch import Tensor, nn
 
 from image_core.autoencoder import LiteAutoencoder, clamped
-from image_core.device.openvino_graph import Quantize, write_graphs
+from image_core.backends.openvino_graph import Quantize, write_graphs
 from image_core.device.workers import THREADS
 from image_core.generator import Generator
 from image_core.light_unet import LightUNet

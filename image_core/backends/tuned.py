@@ -11,7 +11,7 @@ from pathlib import Path
 
 import platformdirs
 
-from image_core.device.kernel.choice import find_kernel
+from image_core.backends.kernel.choice import find_kernel
 from image_core.device.processor import cores
 from image_core.options import ENGINES, Engine
 from image_core.storage.sealed import read_sealed, write_sealed

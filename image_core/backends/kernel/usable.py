@@ -4,11 +4,11 @@ import functools
 from collections.abc import Callable
 from typing import TYPE_CHECKING, TypeVar
 
-from image_core.device.kernel.binding import Binding
-from image_core.device.kernel.choice import find_kernel
+from image_core.backends.kernel.binding import Binding
+from image_core.backends.kernel.choice import find_kernel
 
 if TYPE_CHECKING:
-    from image_core.device.kernel.library import Library
+    from image_core.backends.kernel.library import Library
 
 B = TypeVar("B", bound=Binding)
 
@@ -29,7 +29,7 @@ def usable(kind: type[B], report: Callable[[str], None]) -> B | None:
 
 def usable_library(report: Callable[[str], None]) -> "Library | None":
     """Return what `usable` does, for tensors."""
-    from image_core.device.kernel.library import Library
+    from image_core.backends.kernel.library import Library
 
     return usable(Library, report)
 

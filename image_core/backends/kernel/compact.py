@@ -7,10 +7,10 @@ from math import prod
 
 import numpy as np
 
+from image_core.backends.kernel.binding import CHANNELS, Binding, aligned, place
 from image_core.compact.doubler import Doubled, Floats, FrameInput, in_tiles
 from image_core.compact.shape import FEATURES, CompactShape
 from image_core.compact.weights import CompactWeights
-from image_core.device.kernel.binding import CHANNELS, Binding, aligned, place
 from image_core.errors import NotFiniteError
 
 MOST_ROWS = 8

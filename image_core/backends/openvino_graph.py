@@ -226,7 +226,7 @@ def write_graphs(
 def quantizer(ranges: Mapping[str, float]) -> Quantize:
     """Return what puts the input and the weights of a convolution into 8 bits: signed, weights by output channel.
 
-    ranges: the largest absolute value that each convolution reads (image_core/device/int8_ranges.py).
+    ranges: the largest absolute value that each convolution reads (image_core/backends/int8_ranges.py).
     """
 
     # without VNNI two products are added in 16 bits: with 7 bits of weights they fit, with 8 the sum is cut off

@@ -14,8 +14,8 @@ import torch
 from numpy.typing import NDArray
 from torch import Tensor
 
-from image_core.device.kernel.levels import to_tensor_quickly
-from image_core.device.kernel.usable import kernel
+from image_core.backends.kernel.levels import to_tensor_quickly
+from image_core.backends.kernel.usable import kernel
 from image_core.images import ImageArray, enlarge, peak, white_of
 
 WEIGHT_BITS, FINE_BITS = 22, 12

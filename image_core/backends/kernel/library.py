@@ -11,8 +11,8 @@ import torch
 from numpy.typing import NDArray
 from torch import Tensor
 
-from image_core.device.kernel.binding import CHANNELS, RESULTS, Binding, aligned, place
-from image_core.device.kernel.choice import Kernel
+from image_core.backends.kernel.binding import CHANNELS, RESULTS, Binding, aligned, place
+from image_core.backends.kernel.choice import Kernel
 
 POSITIONS, CORRELATED_TILES = 64, 112
 """Products of one tile, and tiles whose weight gradients are summed at once."""

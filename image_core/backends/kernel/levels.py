@@ -6,7 +6,7 @@ import numpy as np
 import torch
 from torch import Tensor
 
-from image_core.device.kernel.usable import kernel
+from image_core.backends.kernel.usable import kernel
 from image_core.images import ImageArray, peak, to_levels, to_tensor
 
 

@@ -6,8 +6,8 @@ What a model computes around them stays torch's, so that batches, prompts, tiles
 import torch
 from torch import Tensor, nn
 
-from image_core.device.kernel.binding import CHANNELS
-from image_core.device.kernel.library import Library, new_image
+from image_core.backends.kernel.binding import CHANNELS
+from image_core.backends.kernel.library import Library, new_image
 
 
 def fits(layer: nn.Module) -> bool:

@@ -1,0 +1,1 @@
+"""Keep programs and unfinished jobs of earlier releases working. Imported only where those enter."""

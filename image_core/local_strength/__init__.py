@@ -1,0 +1,1 @@
+"""Estimate from an image alone how strongly each region should be restored."""

@@ -1,0 +1,1 @@
+"""Implement `Upscaler` for each kind of model, and load one by its name."""
