@@ -1,4 +1,4 @@
-"""Define the command `osediff image`."""
+"""Define the command `osediff-video image`."""
 
 import json
 import sys
@@ -88,7 +88,7 @@ def image(
     seed: int,
     **values: Any,
 ) -> None:  # fmt: skip
-    """Make every SOURCE, an image, a folder of images or a quoted pattern, sharper and larger."""
+    """Upscale each SOURCE: an image, a folder of images or a quoted pattern."""
     options = image_options(values)
     check_size(size)
     found = expand(sources, output)

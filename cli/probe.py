@@ -150,8 +150,8 @@ def rows(plan: "VideoPlan") -> dict[str, str]:
     """Return the facts of the plan in words."""
     info, color = plan.info, plan.info.color
     rate = f"{info.frame_rate} fps"
-    if weave := getattr(plan.source, "deinterlace", None):  # `info` describes the deinterlaced frames
-        rate = f"{info.frame_rate / weave.rate} fps, {rate} after deinterlacing"
+    if plan.source_frame_rate != info.frame_rate:
+        rate = f"{plan.source_frame_rate} fps, {rate} after deinterlacing"
     matrix = MATRICES.get(color.matrix, color.matrix)
     primaries, transfer = PRIMARIES.get(color.primaries, color.primaries), TRANSFERS.get(color.transfer, color.transfer)
     return {

@@ -1,4 +1,4 @@
-"""Define the command `osediff train`."""
+"""Define the command `osediff-video train`."""
 
 from pathlib import Path
 

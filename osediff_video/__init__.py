@@ -1,4 +1,4 @@
-"""Upscale videos and images with one diffusion step per frame; everything else in the file stays as it was.
+"""Upscale videos and images and keep everything else in the file: timestamps, audio, subtitles and metadata.
 
 >>> from osediff_video import upscale
 >>> upscale("in.mp4")  # -> in_x4.mp4
@@ -9,7 +9,7 @@ The names below are the public API. They are imported when they are first used: 
 from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
-from image_core.compat.former import OF_0_1_0, keep_module
+from osediff_video.compat.names import keep_former_modules
 
 if TYPE_CHECKING:
     from image_core.errors import (
@@ -131,6 +131,4 @@ def __dir__() -> list[str]:
     return sorted({*globals(), *__all__})
 
 
-keep_module(
-    "osediff_video.upscale", dict.fromkeys(["Progress", "Result", "upscale_video"], "osediff_video.run"), OF_0_1_0
-)
+keep_former_modules()

@@ -102,7 +102,7 @@ def verify_result(
     check = verify(plan.path, plan.info.time_base, part, times, plan.streams, cut, payloads)
     if not check.same_images:
         raise OutputError(
-            f"{part}: holds other images than were encoded; the disk or the memory of this machine may be faulty. All "
+            f"{part}: holds other frames than were encoded; the disk or the memory of this machine may be faulty. All "
             "finished segments are kept: run the same command again"
         )
     source, result = plan.source, probe(part)

@@ -2,14 +2,14 @@
 
 import math
 import re
-import warnings
 from dataclasses import dataclass, field
 from fractions import Fraction
 from pathlib import Path
-from typing import Literal, cast, get_args
+from typing import Literal, get_args
 
-from image_core.compat.former import accepts_positions_of_0_3_0
 from image_core.options import Draws, check_range
+from osediff_video.compat.deinterlace import FORMER_AUTO
+from osediff_video.compat.names import accepts_positions_of_0_3_0, with_film_options
 from osediff_video.encoding import Encoding
 
 Temporal = Literal["pixel", "latent", "off"]
@@ -20,8 +20,6 @@ Deinterlace = Literal["auto", "fields", "film", "on", "off"]
 PipeFormat = Literal["matroska", "nut", "y4m"]
 PIPE_FORMATS: tuple[str, ...] = get_args(PipeFormat)
 DEINTERLACE: tuple[str, ...] = get_args(Deinterlace)
-FORMER_AUTO = cast(Deinterlace, "flagged")
-"""Stands for what "auto" was up to 0.2.0, in work that was begun with it: see `osediff_video.job.former_auto`."""
 
 SHORT_SIDE = {"hd": 720, "fullhd": 1080, "fhd": 1080, "qhd": 1440, "uhd": 2160, "4k": 2160, "8k": 4320}
 """What people call sizes, beside 720p or 1080i."""
@@ -121,7 +119,7 @@ class VideoOptions:
 class Order:
     """Hold what is to be made of one video: it travels whole from the command to the plan, and on to other machines.
 
-    source: a video, a folder of frames, or a pipe.
+    source: a video, an image sequence, or a pipe.
     target: where the result goes; it may name the frames in its folder, as out/%06d.tif does.
     scale: output size / input size, where `options` name no size.
     overwrite: an existing target may be replaced.
@@ -230,9 +228,4 @@ def parse_number(words: str) -> Fraction:
     return Fraction(match[1]) / int(match[2] or 1)
 
 
-def __getattr__(name: str) -> type[VideoOptions]:
-    """Return `VideoOptions` by its name of 0.1.0. Raises AttributeError for others."""
-    if name != "FilmOptions":
-        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-    warnings.warn("FilmOptions is of version 0.1.0; use VideoOptions", DeprecationWarning, stacklevel=2)
-    return VideoOptions
+__getattr__ = with_film_options(VideoOptions)

@@ -65,6 +65,12 @@ class VideoPlan:
         return self.source.info
 
     @property
+    def source_frame_rate(self) -> Fraction:
+        """Return the frame rate of the file; `info` describes the frames after deinterlacing."""
+        deinterlacer = getattr(self.source, "deinterlace", None)
+        return self.info.frame_rate / (deinterlacer.rate if deinterlacer else 1)
+
+    @property
     def suffix(self) -> str:
         return ending(self.target)
 
@@ -128,7 +134,7 @@ def plan_opened(
     if suffix not in ("", ".gif"):
         notes += try_encoder(encoder, CONTAINERS[suffix], encoding)
         if source == PIPE:
-            notes.append("of a video from a pipe only the images are kept; give the file itself to keep everything")
+            notes.append("only the video stream is read from a pipe; give the file itself to keep audio and subtitles")
         elif is_video(source, opened):
             streams = [cut_timecode(stream, options) for stream in plan_streams(source, CONTAINERS[suffix])]
             streams = rehearse(source, streams, CONTAINERS[suffix], info)
@@ -160,7 +166,7 @@ def plan_opened(
 def cut_timecode(stream: StreamPlan, options: VideoOptions) -> StreamPlan:
     if stream.kind != "timecode" or not options.start_s:
         return stream
-    return replace(stream, action="drop", reason="the cut begins at another time code than the video")
+    return replace(stream, action="drop", reason="the cut begins at another timecode than the video")
 
 
 def is_video(path: Path, opened: Source) -> bool:
@@ -169,7 +175,7 @@ def is_video(path: Path, opened: Source) -> bool:
 
 
 def plan_pipe(source: Source, order: Order, height: int, width: int, notes: Sequence[str] = ()) -> VideoPlan:
-    """Plan output to standard output: lossless unless the user chose a codec, images only."""
+    """Plan output to standard output: lossless unless the user chose a codec, video only."""
     encoding, options, notes = order.encoding, order.options, list(notes)
     codec = "rawvideo" if options.pipe_format == "y4m" else encoding.codec or "ffv1"
     encoder = plan_encoder(source.info, width, height, replace(encoding, codec=codec), ".mkv")

@@ -124,7 +124,7 @@ def upscale_video(
     progress: Callable[[Progress], None] = lambda _: None,
     planned: Callable[[VideoPlan], None] = lambda _: None,
 ) -> Result:
-    """Upscale the video or folder of frames `source` and write `target`, a video or (no suffix) a folder of frames.
+    """Upscale the video or image sequence `source` and write `target`, a video or (no suffix) an image sequence.
 
     A target such as out/%06d.tif names the frames in the folder.
 

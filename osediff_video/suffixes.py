@@ -11,7 +11,7 @@ PIPE = Path("-")
 """Standard input as a source, standard output as a target."""
 
 WRITABLE_IMAGES = (".png", ".jpg", ".jpeg", ".webp", ".tif", ".tiff", ".bmp", ".avif")
-"""Images that `osediff image` writes."""
+"""Images that `osediff-video image` writes."""
 
 IMAGES = (*WRITABLE_IMAGES, ".jfif", ".jpe", ".tga", ".ppm", ".pgm", ".pbm", ".pnm", ".jp2")
 """What counts as an image when a folder is searched; more kinds are read when a file is named."""

@@ -78,10 +78,32 @@ def test_train_reaches_into_video_only_for_media_flow_and_metrics():
                 assert (node.module or "").split(".")[1:2] in (["media"], ["temporal"], ["metrics"], ["suffixes"])
 
 
-STORY = {"api", "pipeline", "finish", "run"}
-"""Rooms on top of osediff_video that tell how a video is made; nothing below them may know them. `workflow` stands
-around a whole job, above them, and only the public door knows it; `farm` tells the same story over many machines.
+VIDEO_LAYERS = [
+    "suffixes types encoding prefetch",
+    "target",
+    "images",
+    "media",
+    "compat",
+    "options",
+    "temporal",
+    "shots metrics",
+    "sources",
+    "plan",
+    "job",
+    "restorers finish plain_resize",
+    "pipeline",
+    "run",
+    "api",
+    "workflow farm",
+    "__init__ __main__",
+]
+"""The modules and folders of osediff_video from the bottom up. Each imports only from the layers below its own."""
+
+COMPAT_DOORS = """
+__init__ options job/begin job/finished job/folder job/manifest job/order job/record sources/comparison
+sources/interlacing
 """
+"""Where arguments, stored jobs and results of earlier releases come in."""
 
 
 def imported_modules(path):
@@ -95,18 +117,23 @@ def test_below_the_folder_of_models_nothing_imports_it():
             assert not upwards, f"{path.relative_to(ROOT)} imports {upwards}"
 
 
-def test_folders_of_osediff_video_do_not_know_the_story_on_top():
+def test_no_import_points_up_in_osediff_video():
+    layer = {name: number for number, names in enumerate(VIDEO_LAYERS) for name in names.split()}
     for path in sources("osediff_video"):
-        room = path.relative_to(ROOT).parts[1]
-        if not room.endswith(".py") and room not in ("workflow", "farm"):
-            upwards = {module for module in imported_modules(path) if module in {f"osediff_video.{n}" for n in STORY}}
-            assert not upwards, f"{path.relative_to(ROOT)} imports {upwards}"
+        own = path.relative_to(ROOT).parts[1].removesuffix(".py")
+        imported = {f"{m}.__init__".split(".")[1] for m in imported_modules(path) if m.startswith("osediff_video")}
+        upwards = {name for name in imported - {own} if layer[name] >= layer[own]}
+        assert not upwards, f"{path.relative_to(ROOT)} imports {upwards}"
 
 
-def test_only_the_door_knows_what_stands_around_a_job():
-    for path in sources("osediff_video"):
-        if "workflow" not in path.parts and path != ROOT / "osediff_video" / "__init__.py":
-            assert not {m for m in imported_modules(path) if (m or "").startswith("osediff_video.workflow")}, path
+def test_the_compat_package_of_osediff_video_is_imported_only_at_its_doors():
+    users = {
+        path.relative_to(ROOT).with_suffix("").as_posix()
+        for package in PACKAGES
+        for path in sources(package)
+        if "compat" not in path.parts and any(m.startswith("osediff_video.compat") for m in imported_modules(path))
+    }
+    assert users == {f"osediff_video/{name}" for name in COMPAT_DOORS.split()}
 
 
 FLOORS = {
@@ -130,12 +157,8 @@ FLOORS = {
 """What a folder may import of the project."""
 
 BESIDE = [
-    ("osediff_video/media", "osediff_video.job"),
-    ("osediff_video/media", "osediff_video.sources"),
     ("osediff_video/media/reading", "osediff_video.media.writing"),
     ("osediff_video/temporal", "osediff_video.media"),
-    ("osediff_video/shots", "osediff_video.job"),
-    ("osediff_video/metrics", "osediff_video.job"),
     ("image_core/storage", "image_core.device"),
 ]
 """Folders, and what beside them they must not know."""
@@ -162,7 +185,7 @@ def test_modules_import_each_other_in_no_circle(package):
     assert not in_circles({name: imported_modules(path) & modules.keys() for name, path in modules.items()})
 
 
-@pytest.mark.parametrize("package", ["osediff_video", "train", "page", "cli"])
+@pytest.mark.parametrize("package", ["train", "page", "cli"])
 def test_folders_import_each_other_in_no_circle(package):
     """A folder counts as one, with all that is in it: what it imports never comes back to it."""
     arrows: dict[str, set[str]] = {}

@@ -23,9 +23,7 @@ from train.networks.restorer import Restorer
 from train.settings.recipe import Recipe
 from train.state import averaged, load_partial, read_run
 
-LITE_SUMMARY = (
-    "Small, faithful and quick; runs anywhere and invents no texture. For the full model: osediff models pull sd21."
-)
+LITE_SUMMARY = "Small, faithful and quick; invents no texture. For the full model: osediff-video models pull sd21."
 COMPACT_SUMMARY = "A compact network for factors up to 3; one pass, not a diffusion step."
 SD21_SUMMARY = "OSEDiff, trained with this program: invents plausible detail; wants a GPU."
 PATHS = (

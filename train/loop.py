@@ -129,5 +129,5 @@ def keep_batch(out: Path, turn: str, batch: Batch, losses: Mapping[str, Tensor])
     text = ", ".join(f"{name} {value:.4g}" for name, value in values.items())
     return (
         f"step {batch.step}: the loss or gradient of the {turn} is not finite ({text}); the batch is in {path}. Lower "
-        "the learning rate, or set loop.precision = 'float32'; the last checkpoint is sound"
+        "the learning rate, or set loop.precision = 'float32'; the last checkpoint is intact"
     )

@@ -6,7 +6,7 @@ python -m train.slices unpack result.tar [--runs runs]
 
 pack and unpack where the images and the run folders are, run where the GPU is, or on any CPU, with this repository
 and no other file. run trains the recipes in order until the minutes are over; start and end come on top. After unpack
-the next pack goes on from there, and so does `osediff train` with the same recipes.
+the next pack goes on from there, and so does `osediff-video train` with the same recipes.
 
 A slice holds the recipes, light checkpoints (train/light_checkpoint.py), the images kept out, so that recipe and
 validation stay as they are, and of the others as many as there is room for. The next slice takes those that follow,
@@ -97,7 +97,7 @@ def carried(runs: Sequence[Run]) -> tuple[list[Entry], list[Entry]]:
             if start.startswith("runs/") or Path(start).exists():
                 raise RecipeError(f"{name}: starts from {start}; name its recipe too, finished or not")
     if all(step_of(one.folder) >= one.recipe.loop.steps for one in runs):
-        raise RecipeError("every recipe is finished; `osediff train RECIPE... --export OUT` writes the model")
+        raise RecipeError("every recipe is finished; `osediff-video train RECIPE... --export OUT` writes the model")
 
     def named(sources: Sources) -> list[Entry]:
         return [(path.relative_to(first.folder).as_posix(), path) for path in sources.images]

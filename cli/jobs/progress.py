@@ -226,7 +226,7 @@ def plan_facts(plan: "VideoPlan") -> dict[str, Any]:
             "frames_estimate": info.frame_count_estimate,
             "duration_s": info.duration_s,
             "begins_s": float(info.begins_s),
-            "frame_rate": str(info.frame_rate),
+            "frame_rate": str(plan.source_frame_rate),
             "time_base": str(info.time_base),
             "interlaced": info.interlaced,
             "alpha": info.alpha,
@@ -234,6 +234,7 @@ def plan_facts(plan: "VideoPlan") -> dict[str, Any]:
         "output": {
             "width": plan.width,
             "height": plan.height,
+            "frame_rate": str(info.frame_rate),
             "codec": encoder.codec,
             "pix_fmt": encoder.pix_fmt,
             "options": dict(encoder.options),

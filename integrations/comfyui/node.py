@@ -1,4 +1,4 @@
-"""Define the node: a video goes in as a file and comes out as one, with its sound, subtitles and chapters."""
+"""Define the node: a video goes in as a file and comes out as one, with its audio, subtitles and chapters."""
 
 import tempfile
 from pathlib import Path
@@ -30,7 +30,7 @@ class UpscaleVideoFile(io.ComfyNode):
             node_id="OsediffUpscaleVideoFile",
             display_name="Upscale Video File",
             category="video",
-            description="Makes a video larger and clearer. Sound, subtitles, chapters and exact times stay, memory "
+            description="Upscales and restores a video. Audio, subtitles, chapters and timestamps stay, memory "
             "does not grow with its length, and interrupted work goes on where it stopped.",
             inputs=[
                 io.Video.Input("video"),

@@ -7,8 +7,8 @@ from pathlib import Path
 from image_core.color import ColorStats
 from image_core.errors import OutputError
 from image_core.upscaler import Upscaler
+from osediff_video.job.begin import as_released
 from osediff_video.job.folder import Job
-from osediff_video.job.former_auto import as_released
 from osediff_video.job.manifest import manifest_of
 from osediff_video.job.other_container import take_over
 from osediff_video.job.resume import model_for, resumed_with

@@ -2,6 +2,7 @@
 
 import re
 from dataclasses import dataclass
+from importlib.metadata import version
 from xml.sax.saxutils import quoteattr
 
 SENTENCE = re.compile(r"(?:Upscaled [\d.]+x|Restored) with osediff-video [^\s,]+, model [^\n<\"]+")
@@ -44,13 +45,11 @@ def describe(identity: str, before: int, after: int) -> str | None:
 
     identity: as in `Upscaler`.
     """
-    from osediff_video import __version__
-
     model = MODEL.match(identity)
     if model is None:
         return None
     done = "Restored" if after == before else f"Upscaled {after / before:.3g}x"
-    return f"{done} with osediff-video {__version__}, model {model[1][:60]}"
+    return f"{done} with osediff-video {version('osediff-video')}, model {model[1][:60]}"
 
 
 def find_record(text: str) -> str | None:

@@ -16,7 +16,7 @@ from image_core.upscalers.uncertainty import Spread
 from osediff_video.types import ImageArray
 
 UNITS_PER_LEVEL = 256
-"""Of the 16-bit values: a standard deviation of one level of 255 is 256."""
+"""Of the 16-bit values: a standard deviation of one 8-bit code value is 256."""
 
 LEAST_TOP, TOP_QUANTILE = 0.25, 0.995
 LEGEND_PX = 160
@@ -30,10 +30,10 @@ def write_map(path: Path, image: ImageArray, measured: Spread, draws: Draws, ide
     top = top_level(measured.levels)
     facts = {
         "Title": "Uncertainty: standard deviation of each pixel over draws, root mean square of the channels",
-        "Scale": f"{UNITS_PER_LEVEL} units are one level of 255",
-        "Overlay": f"brightest colour is {top:g} levels",
+        "Scale": f"{UNITS_PER_LEVEL} units are one 8-bit code value",
+        "Overlay": f"brightest colour is {top:g} code values",
         "Draws": f"{draws.count} of {measured.kind}"
-        + (f", {measured.noise_levels:.3f} levels" if measured.noise_levels is not None else ""),
+        + (f", {measured.noise_levels:.3f} code values" if measured.noise_levels is not None else ""),
         "Seed": str(draws.seed),
         "Model": identity,
     }

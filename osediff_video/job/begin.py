@@ -2,8 +2,12 @@
 
 from dataclasses import replace
 
+from image_core.storage.sealed import read_sealed
+from osediff_video.compat.deinterlace import resumed_auto
+from osediff_video.compat.first_release import read_manifest
 from osediff_video.job.finished import Finished, find_finished
-from osediff_video.job.former_auto import as_released
+from osediff_video.job.folder import MANIFEST
+from osediff_video.job.other_container import resumable_folder
 from osediff_video.options import Order
 from osediff_video.plan import VideoPlan, plan_video
 from osediff_video.suffixes import split_pattern
@@ -24,6 +28,19 @@ def plan_run(order: Order) -> tuple[VideoPlan, Finished | None]:
     finished = find_earlier(order)
     replaceable = order.overwrite or finished is not None
     return plan_video(replace(as_released(order, finished), overwrite=replaceable)), finished
+
+
+def as_released(order: Order, finished: Finished | None = None) -> Order:
+    """Return the order with what `deinterlace="auto"` meant when its job was started. finished: an existing result."""
+    if order.restart or order.options.deinterlace != "auto":
+        return order
+    if finished is None:
+        path = resumable_folder(split_pattern(order.target)[0]) / MANIFEST
+        record = read_sealed(path) or read_manifest(path) or {}
+    else:
+        manifest = finished.manifest
+        record = {"settings": {"deinterlace": "auto"} if isinstance(manifest, str) else manifest.settings}
+    return replace(order, options=replace(order.options, deinterlace=resumed_auto(record)))
 
 
 def find_earlier(order: Order) -> Finished | None:

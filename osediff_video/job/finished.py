@@ -10,6 +10,7 @@ import platformdirs
 
 from image_core.errors import OseDiffError
 from image_core.storage.sealed import read_sealed, write_sealed
+from osediff_video.compat.settings import former_fingerprints
 from osediff_video.job.identity import Identity, is_unchanged, stamp_of
 from osediff_video.job.manifest import Manifest
 from osediff_video.plan import VideoPlan
@@ -33,7 +34,7 @@ class Finished:
     def is_of(self, plan: VideoPlan, manifest: Manifest) -> bool:
         """Return whether `plan` would make this very result again. Raises MediaError for a missing source."""
         if isinstance(self.manifest, str):
-            is_same = self.manifest in manifest.former_fingerprints
+            is_same = self.manifest in former_fingerprints(manifest.settings, manifest.usual, manifest.former_model)
         else:
             is_same = not self.manifest.changed_settings(manifest)
         return is_same and is_unchanged(plan.sources, self.source)

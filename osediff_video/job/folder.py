@@ -12,7 +12,7 @@ from types import TracebackType
 from typing import Self
 
 from image_core.errors import MediaError, OutputError
-from osediff_video.job.first_release import carry_over
+from osediff_video.compat.first_release import carry_over
 from osediff_video.job.identity import Identity, identify_beside, is_unchanged
 from osediff_video.job.locks import LOCK, Hold, RangeOfJob, WholeJob
 from osediff_video.job.manifest import Manifest

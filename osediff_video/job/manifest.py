@@ -1,6 +1,5 @@
 """Record what a job was begun with: everything that decides a bit of its result."""
 
-import hashlib
 import json
 import re
 from collections.abc import Iterable, Mapping
@@ -11,8 +10,10 @@ from typing import TYPE_CHECKING, Any
 from image_core.errors import OutputError
 from image_core.options import UpscaleOptions
 from image_core.storage.files import sha256
+from osediff_video.compat.deinterlace import RECORDED
+from osediff_video.compat.settings import BEFORE_IT_EXISTED, COMPUTED_BEFORE
 from osediff_video.encoding import Encoding
-from osediff_video.options import FORMER_AUTO, VideoOptions
+from osediff_video.options import VideoOptions
 from osediff_video.plan import VideoPlan
 
 if TYPE_CHECKING:
@@ -27,24 +28,11 @@ TAKEN_OVER = {"threads", "workload", "spares_print", "light_unet"}
 VERSIONS = {"torch", "opencv", "av", "kernel", "fusion", "moving"}
 """Parts of a computation that an upgrade changes. A job goes on with others, which is said; new ones go in here too."""
 
-RECORDED = {"auto": "found", FORMER_AUTO: "auto"}
-"""How `deinterlace` is stored: "auto" stays what it was up to 0.2.0, see `former_auto`."""
-
 ASKED = ("codec", "pix_fmt", "frames")
 """What can be asked of an encoder, besides its options."""
 
 DERIVED = ("width", "height", "sample_aspect_ratio", "color")
 """What follows from the source and other settings, by rules that a release may correct: a job keeps its own."""
-
-BEFORE_IT_EXISTED: Mapping[str, Any] = {"fuse": False}
-"""Settings younger than 0.2.0, each with the value that does what was done before: {"name": value}.
-
-Every new field of `UpscaleOptions`, `VideoOptions` and `EncoderPlan` has an entry, whatever its default is. With it,
-unfinished and finished work of before stays what it is.
-"""
-
-COMPUTED_BEFORE: Mapping[str, Any] = {"spares_print": False, "light_unet": False}
-"""The same for parts of a computation that are taken over."""
 
 DEFAULTS: dict[str, Any] = json.loads(
     json.dumps(asdict(UpscaleOptions()) | asdict(VideoOptions()), default=str)  # as settings are stored
@@ -109,31 +97,6 @@ class Manifest:
     def completed(self, now: "Manifest") -> "Manifest":
         """Return it with what was not recorded yet when it was written."""
         return replace(self, computation={**now.computation, **COMPUTED_BEFORE, **self.computation})
-
-    @property
-    def fingerprint(self) -> str:
-        """Return the SHA-256 of the settings."""
-        return fingerprint(self.settings)
-
-    @property
-    def former_fingerprints(self) -> set[str]:
-        """Return what 0.2.0 recorded of a finished result with these settings, by any engine.
-
-        Nothing where a user asks for what it did not have.
-        """
-        if any(self.settings[name] != value and name not in self.usual for name, value in BEFORE_IT_EXISTED.items()):
-            return set()
-        known = {name: value for name, value in self.settings.items() if name not in BEFORE_IT_EXISTED}
-        if "option level" in self.usual:
-            known["options"] = [option for option in known["options"] if option[0] != "level"]
-        models = {self.former_model, re.sub(r" \S+ \d+(\.\d+)+$", "", self.former_model)}
-        is_left = known["deinterlace"] in RECORDED.values()
-        presets = ("auto", "on") if is_left else (known["deinterlace"],)  # see `former_auto`
-        return {fingerprint(known | {"model": m, "deinterlace": d}) for m in models for d in presets}
-
-
-def fingerprint(settings: Mapping[str, Any]) -> str:
-    return hashlib.sha256(json.dumps(settings, sort_keys=True).encode()).hexdigest()
 
 
 def differences(before: Mapping[str, Any], now: Mapping[str, Any], free: set[str]) -> list[str]:

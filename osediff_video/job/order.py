@@ -5,8 +5,8 @@ from fractions import Fraction
 from pathlib import Path
 from typing import Any
 
+from osediff_video.compat.settings import BEFORE_IT_EXISTED
 from osediff_video.encoding import Encoding
-from osediff_video.job.manifest import BEFORE_IT_EXISTED
 from osediff_video.options import Order, VideoOptions
 
 FRACTIONS = ("start_s", "end_s", "fps")

@@ -116,7 +116,7 @@ def plan_stream(stream: Stream, target: str, has_chapters: bool) -> StreamPlan:
 
     remedy = "write to .mkv to keep it" if target != "matroska" and accepts("matroska", stream) else ""
     if target == "gif":
-        return planned("drop", reason="GIF holds images only", remedy="write to .mkv or .mp4")
+        return planned("drop", reason="GIF holds video only", remedy="write to .mkv or .mp4")
     if kind == "chapter titles" and has_chapters and target != "mpegts":
         return planned("rewrite", reason="rewritten from the chapters")
     if kind == "timecode" and target in ("mp4", "mov", "matroska"):

@@ -23,7 +23,7 @@ PYIQA = PAPER[3:]
 
 
 SIZE_LABEL = re.compile(r"_(x\d+(\.\d+)?|\d+p|[48]k|\d+x\d+)$", re.IGNORECASE)
-"""What `osediff image` adds to the names of its results."""
+"""What `osediff-video image` adds to the names of its results."""
 
 FID_DEFINITION = "fid of pyiqa: all images of one folder against all of the other, resized as in clean-fid"
 

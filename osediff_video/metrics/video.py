@@ -14,7 +14,7 @@ VIDEO_DEFINITIONS = {
     "mawe": "E*_warp as of StreamingT2V: the same on 0..255, by the mean motion x 9.5, per pair; rewards blur",
     "tof": "px, TecoGAN: mean distance between Farneback flows of result and reference",
     "tlp": "TecoGAN: 100 x |LPIPS from frame to frame - the reference's|",
-    "flicker": "levels of 255: mean change from frame to frame where the reference stands still",
+    "flicker": "8-bit code values: mean change from frame to frame where the reference stands still",
 }
 
 MAWE_MOTION = 9.5

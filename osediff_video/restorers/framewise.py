@@ -44,7 +44,7 @@ GIVEN_BACK_FRAMES, GIVEN_BACK_BYTES = 16, 24 << 20
 
 
 class FramewiseRestorer:
-    """Implement `Restorer`. Raises MediaError for the list of shots, CheckpointError for weights.
+    """Implement `Restorer`. Raises MediaError for --shots, CheckpointError for weights.
 
     job: stores the prompts of the scenes, and may hold what an earlier pass over the video found.
     """
@@ -148,7 +148,7 @@ def scene_embeddings(plan: VideoPlan, upscaler: Upscaler, scenes: Scenes, job: J
         upscaler.report("reading the video once to find the sharpest frame of each scene, for its prompt")
         frames = scenes.with_cuts(prefetched(plan.source.frames(), plan), plan.info)
         shots = say_shots(frames, prompter, plan.height, plan.width)
-        upscaler.report(f"shots: {len(shots)}; the first shows {shots[0].prompt}")
+        upscaler.report(f"scenes: {len(shots)}; prompt of the first: {shots[0].prompt}")
         if job:
             job.begin()
             write_shots(job.folder, shots)

@@ -51,7 +51,7 @@ class Input:
 
 
 class RecurrentRestorer:
-    """Implement `Restorer`. Raises MediaError for the list of shots, CheckpointError for options that need a latent."""
+    """Implement `Restorer`. Raises MediaError for --shots, CheckpointError for options that need a latent."""
 
     def __init__(self, plan: VideoPlan, upscaler: CompactUpscaler, scenes: Scenes) -> None:
         if plan.options.uncertainty:

@@ -32,7 +32,7 @@ class SceneOverrides:
             steered, video = upscaler.with_options(shot.images(upscaler.options)), shot.video(options)
         except ValueError as error:
             place = f"number {shot.number}" if shot.number else f"start {float(shot.start_s or 0):g} s"
-            raise MediaError(f"the list of shots, {place}: {error}") from error
+            raise MediaError(f"--shots, {place}: {error}") from error
         return Settings(steered, choose_blend(video, steered))
 
     @property

@@ -77,7 +77,7 @@ class Scenes:
         """Report the entries that lie past the last scene or frame: most likely a mistake."""
         for shot in self.shots:
             if shot.number is not None and shot.number > number:
-                self.report(f"note: the list of shots has number {shot.number}, but shot {number} is the last here")
+                self.report(f"note: --shots has number {shot.number}, but scene {number} is the last here")
             if shot.start_s is not None and shot.start_s > time_s:
                 start, last = float(shot.start_s), float(time_s)
-                self.report(f"note: the list of shots has start {start:g} s, but the last frame here is at {last:g} s")
+                self.report(f"note: --shots has start {start:g} s, but the last frame here is at {last:g} s")

@@ -90,7 +90,7 @@ def read_shot_list(path: Path) -> tuple[ShotSettings, ...]:
     try:
         values = parse_toml(read_text(path), Decimal)
     except FileNotFoundError as error:
-        raise MediaError(f"{path}: no such file; expected a list of shots in TOML") from error
+        raise MediaError(f"{path}: no such file; expected per-scene settings in TOML") from error
     except (OSError, ValueError) as error:
         raise MediaError(f"{path}: not readable as TOML: {error}") from error
     for key in values.keys() - {"shot"}:
@@ -123,7 +123,7 @@ def parsed(table: dict[str, Any], where: str) -> ShotSettings:
     if ("number" in table) == ("start" in table):
         raise ValueError(f"{where} must have either number or start, which say where it holds")
     if table.get("number", 1) < 1:
-        raise ValueError(f"{where}: shots are numbered from 1, got {table['number']}")
+        raise ValueError(f"{where}: scenes are numbered from 1, got {table['number']}")
     settings: dict[str, Any] = {
         name: float(v) if isinstance(v, Decimal) else v for name, v in table.items() if name != "start"
     }

@@ -11,7 +11,8 @@ import numpy as np
 
 from image_core.errors import MediaError
 from image_core.images import to_eight_bit
-from osediff_video.options import FORMER_AUTO, Layout, VideoOptions
+from osediff_video.compat.deinterlace import FORMER_AUTO
+from osediff_video.options import Layout, VideoOptions
 from osediff_video.sources.open import open_source
 from osediff_video.types import Bookmark, Faults, Frame, ImageArray, Jump, Source, VideoInfo
 

@@ -3,10 +3,11 @@
 from collections import Counter
 from dataclasses import replace
 
+from osediff_video.compat.deinterlace import FORMER_AUTO
+from osediff_video.compat.flagged_fields import is_flagged_and_combed
 from osediff_video.media.deinterlace import Deinterlacer
 from osediff_video.media.reading.fields import ENOUGH, Fields, find_fields
-from osediff_video.media.reading.flagged_fields import is_flagged_and_combed
-from osediff_video.options import FORMER_AUTO, VideoOptions
+from osediff_video.options import VideoOptions
 from osediff_video.suffixes import PIPE
 from osediff_video.types import VideoInfo
 

@@ -70,7 +70,7 @@ def part_of_film(path: Path) -> str | None:
     if len(parts) < 2:
         return None
     return (
-        f"{path.name} is one of {len(parts)} parts of a film, and images at their ends are lost: join them first "
+        f"{path.name} is one of {len(parts)} parts of a DVD title, and frames at their ends are lost: join them first "
         f"(cat {' '.join(parts)} > film.vob) and upscale film.vob"
     )
 

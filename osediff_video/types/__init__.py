@@ -49,17 +49,17 @@ class VideoInfo:
     bit_depth: bits per sample of the source.
     color: matrix, primaries, transfer and range.
     sample_aspect_ratio: width / height of one pixel, upright.
-    orientation: how the reader turns coded images upright.
+    orientation: how the reader turns coded frames upright.
     display_matrix: the file's own form of it.
     alpha: frames come with transparency.
     blank_alpha: the format has transparency, by which nothing would be seen: it is left out.
-    crop: what the container hides of the coded images.
+    crop: what the container hides of the coded frames.
     light: HDR10 static metadata.
     interlaced: frames are woven of two fields.
     begins_s: time of the first frame on the file's clock; what users name as a time counts from here.
     zero_s: time on the file's clock that is zero in a result: a broadcast begins anywhere on its own.
-    extras: what the first frames carry beside their images, in words.
-    timecode: SMPTE time code of the first frame, where the images carry one.
+    extras: names of the side data in the first frames.
+    timecode: SMPTE timecode of the first frame, if it has one.
     siting: position (x, y) of the first chroma sample of a coded frame, in luma pixels.
     view_aspect: display aspect ratio that Matroska states for one view of stereo 3D; None for other video.
     """
@@ -106,8 +106,8 @@ class VideoInfo:
 class Faults:
     """Record what was wrong with a source; filled while its frames are read.
 
-    repeated: times, in pts, of images that did not decode; the last good one stands in.
-    lost: times of images that did not decode and that nothing stands in for, since no good one came before.
+    repeated: times, in pts, of frames that did not decode; the last good one stands in.
+    lost: times of frames that did not decode and that nothing stands in for, since no good one came before.
     concealed: frames that the decoder marked as damaged.
     moved: frames whose time was not after that of the one before, and was moved behind it.
     joined: times, in pts, where the clock started again and was continued.
@@ -201,7 +201,7 @@ def checksum_of(image: ImageArray) -> int:
 
 
 class Source(Protocol):
-    """Provide frames from a video, a folder of frames, an animation or a pipe."""
+    """Provide frames from a video, an image sequence, an animation or a pipe."""
 
     info: VideoInfo
 

@@ -1,4 +1,4 @@
-"""Crop and rotate coded images as the container asks."""
+"""Crop and rotate coded frames as the container asks."""
 
 from dataclasses import dataclass
 from typing import Any, TypeVar, cast

@@ -37,10 +37,10 @@ STEADY_S, LONGEST_SAMPLE_S = 5.0, 30.0
 
 @dataclass(frozen=True)
 class Sample:
-    """Hold a stretch of a video that was upscaled, and what the whole would take as measured on it.
+    """Hold a sample of a video that was upscaled, and what the whole would take as measured on it.
 
     result: of the sample.
-    part: settings of the video with the stretch's begin and end.
+    part: settings of the video with the sample's start and end.
     whole_frames: estimated frames of all that is selected; None when the container does not say.
     whole_bytes: estimated size of the whole result; None when its length is unknown.
     """
@@ -71,7 +71,7 @@ def make_sample(
     seconds: Fraction,
     progress: Callable[[Progress], None] = lambda _: None,
 ) -> Sample:
-    """Upscale a stretch of a video. at_s: where it begins; None is after a third. Raises OseDiffError."""
+    """Upscale a sample of a video. at_s: where it begins; None is after a third. Raises OseDiffError."""
     info = open_source(source, options)[0].info
     begins_s, ends_s = options.start_s or Fraction(0), options.end_s or Fraction(info.duration_s or 0)
     start_s = at_s if at_s is not None else begins_s + (ends_s - begins_s) / 3
@@ -97,7 +97,7 @@ def holds_frame(source: Path, part: VideoOptions) -> bool:
 class Preview:
     """Hold two files of the same size and length that show a sample before and after, and what the whole would take.
 
-    before: the source, plainly enlarged: MP4 that browsers play, or for an image PNG.
+    before: the source, resized with bicubic: MP4 that browsers play, or for an image PNG.
     after: the result.
     frames: number of frames in the sample.
     elapsed_s: seconds that upscaling the sample took.
@@ -131,14 +131,14 @@ def preview(
 ) -> Preview:
     """Upscale a short sample of a video, or the middle of an image, and show it before and after.
 
-    source: a video, a folder of frames or an image; never changed.
+    source: a video, an image sequence or an image; never changed.
     folder: an existing, empty folder for the two files.
     model: as in `upscale`.
     at_s: where the sample begins, in seconds from the first frame; None is after a third.
     seconds: length of the sample.
     suffix: ending of the result that the disk space is estimated for.
     options: settings for each image, the scale among them.
-    video: settings for reading the video and keeping it steady; its begin and end say what the whole is.
+    video: input and temporal settings; its start and end define the whole job.
     encoding: settings of the encoder, for the estimate.
     device: as in `upscale`.
     precision: as in `upscale`.

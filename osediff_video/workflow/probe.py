@@ -50,7 +50,7 @@ class ImagePlan:
 
 
 def is_single_image(source: Path) -> bool:
-    """Return whether a path is one image, as `osediff image` takes it, and not an animation or numbered frames."""
+    """Return whether a path is one image, as the command `image` takes it, and not an animation or numbered frames."""
     return is_photo(source) and source.is_file() and not is_animation(source)
 
 

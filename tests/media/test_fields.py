@@ -1,5 +1,6 @@
 """Interlaced video keeps all of its motion, and telecined film is film again; flags may say what they like."""
 
+import json
 from collections import Counter
 from fractions import Fraction
 from itertools import pairwise
@@ -11,11 +12,12 @@ from click.testing import CliRunner
 from PIL import Image, ImageDraw, ImageFont
 
 from cli.main import cli
+from osediff_video.compat.deinterlace import FORMER_AUTO
+from osediff_video.compat.flagged_fields import is_flagged_and_combed
 from osediff_video.encoding import Encoding
 from osediff_video.media.file_tags import timecode_at
 from osediff_video.media.reading.fields import Fields
-from osediff_video.media.reading.flagged_fields import is_flagged_and_combed
-from osediff_video.options import FORMER_AUTO, VideoOptions
+from osediff_video.options import VideoOptions
 from osediff_video.sources.interlacing import as_found
 from osediff_video.sources.open import open_source
 from osediff_video.types import Bookmark, checksum_of
@@ -199,3 +201,5 @@ def test_probe_tells_the_source_rate_from_the_deinterlaced_one(tmp_path):
     source = write_woven(tmp_path / "in.mkv", as_video(moments(8), "tff"), PAL, "tff")
     output = CliRunner().invoke(cli, ["probe", str(source), "--deinterlace", "fields"]).output
     assert "25 fps, 50 fps after deinterlacing" in output and "matrix BT." in output
+    facts = json.loads(CliRunner().invoke(cli, ["probe", str(source), "--deinterlace", "fields", "--json"]).stdout)
+    assert (facts["input"]["frame_rate"], facts["output"]["frame_rate"]) == ("25", "50")

@@ -79,7 +79,7 @@ def test_an_image_lost_in_an_avi_moves_none_after_it(tmp_path):
 
 def test_a_recording_cut_within_a_fragment_is_not_complete(tmp_path):
     source = VideoSource(probe(odd_clocks.cut_fragment(tmp_path / "a.mp4")))
-    assert 75 <= len(list(source.frames())) < 100 and "the index lists 100 images" in str(source.faults)
+    assert 75 <= len(list(source.frames())) < 100 and "the index lists 100 frames" in str(source.faults)
 
 
 def test_tape_has_the_rate_of_its_images_not_of_its_clock(tmp_path):

@@ -158,7 +158,7 @@ def test_other_images_at_the_right_times_are_noticed(video, tmp_path, monkeypatc
 
     assemble = finish.assemble
     monkeypatch.setattr(finish, "assemble", change_one)
-    with pytest.raises(OutputError, match="other images than were encoded"):
+    with pytest.raises(OutputError, match="other frames than were encoded"):
         copy(video, tmp_path / "out.mkv")
     assert not (tmp_path / "out.mkv").exists() and list(job_folder(tmp_path / "out.mkv").glob("*.json"))
 

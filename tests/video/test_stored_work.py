@@ -15,6 +15,8 @@ from image_core.models.identity import RELEASED, weights_digest
 from image_core.options import UpscaleOptions
 from image_core.storage.sealed import read_sealed, write_sealed
 from osediff_video import run, upscale
+from osediff_video.compat.deinterlace import FORMER_AUTO
+from osediff_video.compat.settings import BEFORE_IT_EXISTED, fingerprint, former_fingerprints
 from osediff_video.encoding import Encoding
 from osediff_video.farm.planning import plan_job
 from osediff_video.job import manifest
@@ -23,7 +25,7 @@ from osediff_video.job.identity import stamp_of
 from osediff_video.job.order import order_from, order_values
 from osediff_video.job.resume import resumed_backend
 from osediff_video.media.writing.encoder import EncoderPlan
-from osediff_video.options import FORMER_AUTO, Order, VideoOptions
+from osediff_video.options import Order, VideoOptions
 from osediff_video.plain_resize import PlainResize
 from osediff_video.run import pipeline_for, upscale_video
 from tests.support.media_files import read, write_video
@@ -98,7 +100,7 @@ def test_a_job_goes_on_with_the_defaults_that_it_was_begun_with(work, monkeypatc
     values["settings"]["temporal_strength"] = 0.5
     values |= {"format": 4, "program": "0.3.0", "usual": "temporal_strength, codec, pix_fmt, frames, seed"}
     write_sealed(path, values)
-    monkeypatch.setattr(manifest, "BEFORE_IT_EXISTED", {"draws": 3})
+    monkeypatch.setitem(BEFORE_IT_EXISTED, "draws", 3)
     seen = []
     monkeypatch.setattr(run, "pipeline_for", lambda *given: seen.append(given[0].options) or pipeline_for(*given))
     assert go_on(folder, encoding=Encoding()).resumed == 48  # the encoder too: FFV1, which is not the usual one
@@ -167,7 +169,7 @@ def test_every_setting_younger_than_0_2_0_says_what_was_done_before():
     known = read_sealed(RELEASES / "0.2.0" / "out.mkv.osediff" / "manifest.json")["settings"].keys()
     kinds = (UpscaleOptions, VideoOptions, EncoderPlan)
     now = {field.name for kind in kinds for field in dataclasses.fields(kind)} - manifest.UNDECISIVE
-    assert now - known == set(manifest.BEFORE_IT_EXISTED)
+    assert now - known == set(BEFORE_IT_EXISTED)
 
 
 def test_a_finished_result_of_0_2_0_counts(work):
@@ -178,7 +180,7 @@ def test_a_finished_result_of_0_2_0_counts(work):
     path = record_file(target)
     values = read_sealed(path)
     assert values.pop("manifest")["settings"] == settings and values["stamp"] == stamp_of([target])
-    write_sealed(path, values | {"settings": manifest.fingerprint(settings)})
+    write_sealed(path, values | {"settings": fingerprint(settings)})
     assert go_on(folder).already_finished
     with pytest.raises(OutputError, match="other settings"):
         go_on(folder, temporal="off")
@@ -187,7 +189,7 @@ def test_a_finished_result_of_0_2_0_counts(work):
 def test_a_younger_option_that_is_asked_for_is_not_finished_by_0_2_0():
     """Left to the program it is: the result is there, and as good as it was."""
     for asked, usual, counts in ((True, ("fuse",), True), (True, (), False), (False, (), True)):
-        found = manifest.Manifest({"fuse": asked, "deinterlace": "found"}, {}, usual).former_fingerprints
+        found = former_fingerprints({"fuse": asked, "deinterlace": "found"}, usual, "")
         assert bool(found) == counts
 
 

@@ -58,7 +58,7 @@ class FileEnd:
         listed = len(self.stream.index_entries)  # of these FFmpeg reads what the edit list shows, fragments included
         if "mov" in name and not self.sought:
             if self.count < listed - COUNT_TOLERANCE:
-                return f"the index lists {listed} images, the file holds {self.count}"
+                return f"the index lists {listed} frames, the file holds {self.count}"
             if self.stream.frames:
                 return None
         file_size = self.container.size or 0  # that of a pipe is None, and negative before PyAV 18.1.1

@@ -18,7 +18,7 @@ def unused_settings(encoding: Encoding, suffix: str) -> list[str]:
     given += ["--encoder-option"] if encoding.options else []
     if suffix not in ("", ".gif") or not given:
         return []
-    return [f"{', '.join(given)}: without effect on {'a GIF' if suffix else 'a folder of images'}"]
+    return [f"{', '.join(given)}: without effect on {'a GIF' if suffix else 'an image sequence'}"]
 
 
 def extras_losses(info: VideoInfo, codec: str, suffix: str) -> list[str]:
@@ -27,7 +27,9 @@ def extras_losses(info: VideoInfo, codec: str, suffix: str) -> list[str]:
     for name in info.extras:
         if name == CAPTIONS:
             if suffix in ("", ".gif"):
-                sentences.append(f"{name} are left out: images hold none; write a video with x264, x265 or AV1")
+                sentences.append(
+                    f"{name} are left out: this format cannot hold them; write a video with x264, x265 or AV1"
+                )
             elif caption_codec(codec) is None:
                 sentences.append(f"{name} are left out: {codec} holds none; --codec x264, x265 or av1 keeps them")
         elif name == TIME_CODE and info.timecode and suffix in (".mov", ".mp4", ".mkv"):
@@ -36,7 +38,7 @@ def extras_losses(info: VideoInfo, codec: str, suffix: str) -> list[str]:
             if name == STEREO_TAG and suffix not in (".mkv", ".webm"):
                 sentences.append(f"{name} is left out; write to .mkv or .webm to keep it")
         elif name.startswith(DYNAMIC):
-            sentences.append(f"{name} is left out: players show the static HDR image")
+            sentences.append(f"{name} is left out: players use the static HDR metadata")
         elif name.startswith("a second view"):
             sentences.append(f"{name} is left out: only the first is decoded and upscaled")
         else:

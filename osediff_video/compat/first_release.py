@@ -1,4 +1,4 @@
-"""Read the unfinished work of 0.1.0, whose records have no hashes, and carry it over."""
+"""Read and migrate the unfinished jobs of 0.1.0, whose records have no hashes."""
 
 import hashlib
 import json
@@ -8,15 +8,9 @@ from typing import Any
 
 from image_core.storage.files import sha256
 from image_core.storage.sealed import write_sealed
-from osediff_video.job.identity import Identity, identify
-from osediff_video.sources.folder import list_frames
 
 HASHED_BYTES = 1 << 20
 PROMPTS = "prompts.json"
-"""As in shots/prompts.py, which would bring torch before a source is looked at."""
-
-UNKNOWN = Identity("", "")
-"""Of a source that is not the one the job was begun with."""
 
 
 def read_plain(path: Path) -> dict[str, Any] | None:
@@ -34,21 +28,18 @@ def read_manifest(path: Path) -> dict[str, Any] | None:
     return values if values is not None and values.get("format") == 1 else None
 
 
-def identity(before: dict[str, Any], sources: Sequence[Path]) -> Identity:
-    """Return the identity of the sources if they are those that 0.1.0 recorded. Raises MediaError."""
-    source = sources[0]
+def is_same_source(before: dict[str, Any], source: Path, files: Sequence[Path]) -> bool:
+    """Return whether a source is the one that 0.1.0 recorded. files: its frames, if it is a folder."""
     if source.is_dir():
-        frames = [(path.name, path.stat().st_size, path.stat().st_mtime_ns) for path in list_frames(source)]
-        is_same = before["sha256"] == hashlib.sha256(json.dumps(frames).encode()).hexdigest()
-    else:
-        with source.open("rb") as file:
-            size = file.seek(0, 2)
-            file.seek(0)
-            digest = hashlib.sha256(file.read(HASHED_BYTES))
-            file.seek(max(0, size - HASHED_BYTES))
-            digest.update(file.read(HASHED_BYTES))
-        is_same = (before["bytes"], before["sha256"]) == (size, digest.hexdigest())
-    return identify(sources) if is_same else UNKNOWN
+        frames = [(path.name, path.stat().st_size, path.stat().st_mtime_ns) for path in files]
+        return before["sha256"] == hashlib.sha256(json.dumps(frames).encode()).hexdigest()
+    with source.open("rb") as file:
+        size = file.seek(0, 2)
+        file.seek(0)
+        digest = hashlib.sha256(file.read(HASHED_BYTES))
+        file.seek(max(0, size - HASHED_BYTES))
+        digest.update(file.read(HASHED_BYTES))
+    return (before["bytes"], before["sha256"]) == (size, digest.hexdigest())
 
 
 def carry_over(folder: Path) -> None:

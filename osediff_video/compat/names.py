@@ -1,0 +1,55 @@
+"""Keep programs written for earlier releases running: renamed modules and classes, reordered arguments."""
+
+import warnings
+from collections.abc import Callable
+from functools import wraps
+from os import PathLike
+from typing import Any, TypeVar
+
+from image_core.compat.former import OF_0_1_0, keep_module
+
+T = TypeVar("T")
+POSITIONS_OF_0_3_0 = (
+    "size", "start_s", "end_s", "deinterlace", "keep_rotation", "temporal", "temporal_strength", "fuse", "shots",
+    "uncertainty", "draws", "seed", "flow", "cuts", "fps", "pipe_format", "realtime", "latency_s", "strict", "record",
+    "allow_damaged",
+)  # fmt: skip
+"""The fields of `VideoOptions` in the one release that had `fuse` and `record` in the middle."""
+
+
+def accepts_positions_of_0_3_0(options: type[T]) -> type[T]:
+    """Let `VideoOptions` take positional arguments in the order of 0.3.0 too; the types tell the two orders apart."""
+    init = options.__init__
+
+    @wraps(init)
+    def either_order(self: T, *values: Any, **named: Any) -> None:
+        match values[7:]:  # shots, uncertainty, draws; in 0.3.0 fuse, shots, uncertainty
+            case [None, shots]:
+                is_former = shots is None or str(shots).lower().endswith(".toml")
+            case [bool(), *_] | [None] | [None, _, str() | PathLike() | None, *_]:
+                is_former = len(values) <= len(POSITIONS_OF_0_3_0)
+            case _:
+                is_former = False
+        if is_former:
+            values, named = (), dict(zip(POSITIONS_OF_0_3_0, values, strict=False)) | named
+        init(self, *values, **named)
+
+    options.__init__ = either_order  # type: ignore[method-assign, assignment]
+    return options
+
+
+def with_film_options(options: type) -> Callable[[str], type]:
+    """Return a module's `__getattr__` that gives `VideoOptions` by its name of 0.1.0."""
+
+    def find(name: str) -> type:
+        if name != "FilmOptions":
+            raise AttributeError(f"module {options.__module__!r} has no attribute {name!r}")
+        warnings.warn("FilmOptions is of version 0.1.0; use VideoOptions", DeprecationWarning, stacklevel=2)
+        return options
+
+    return find
+
+
+def keep_former_modules() -> None:
+    names = dict.fromkeys(["Progress", "Result", "upscale_video"], "osediff_video.run")
+    keep_module("osediff_video.upscale", names, OF_0_1_0)
