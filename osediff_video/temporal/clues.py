@@ -1,4 +1,4 @@
-"""Find what two frames and the motion between them say of how far one can be trusted to tell of the other."""
+"""Compute per-pixel confidence features from two frames and their optical flow."""
 
 from typing import NamedTuple
 
@@ -16,7 +16,7 @@ first it is at rest, from the second on it moves."""
 SAME_MOTION_PX, SLOW_PX, FAST_PX = 0.15, 0.1, 2.0
 """Where a sign is half given: that one thing moves before another, that something moves at all, and quickly."""
 
-HOPELESS = 0.05
+MIN_CONFIDENCE = 0.05
 """Below this confidence in the motion less and less is carried along it, whatever else speaks for that."""
 
 AROUND_PX, TRUSTED = 4, (0.3, 0.7)
@@ -25,7 +25,7 @@ AROUND_PX, TRUSTED = 4, (0.3, 0.7)
 SAME_SCENE = 0.4, 0.6
 """The same of a whole frame: after a cut that nobody found, some places agree by chance."""
 
-STIRRED_PX = 0.015, 0.05
+ACTIVE_PX = 0.015, 0.05
 """From which motion on a frame sees anything new, and from which on in full."""
 
 SIGNS = 8
@@ -37,13 +37,13 @@ class Clues(NamedTuple):
     motion: pixels right and down to the frame before; how much is carried from there; how much the levels count.
     levels: its luma; the finest detail of that; how it differs from the frame before, along the motion and in place.
     signs: numbers of about 0 to 1 that speak for or against trust, `SIGNS` of them.
-    stir: 0 where all is at rest, 1 where it moves; (h, w).
+    activity: 0 where all is at rest, 1 where it moves; (h, w).
     """
 
     motion: NDArray[np.float32]
     levels: NDArray[np.float32]
     signs: NDArray[np.float32]
-    stir: NDArray[np.float32]
+    activity: NDArray[np.float32]
 
 
 def clues_of(before: Luma, now: Luma, motion: Motion, scale: float) -> Clues:
@@ -66,13 +66,15 @@ def clues_of(before: Luma, now: Luma, motion: Motion, scale: float) -> Clues:
         half_at(1, np.full_like(now, motion.noise)),
         np.full_like(now, 4 / scale - 1),
     ]
-    hope, trust = ramp(motion.confidence, 0, HOPELESS), ramp(smooth(motion.confidence, AROUND_PX), *TRUSTED)
+    validity, trust = ramp(motion.confidence, 0, MIN_CONFIDENCE), ramp(smooth(motion.confidence, AROUND_PX), *TRUSTED)
     trust *= same_scene(motion)
     return Clues(
-        cv2.merge([right, down, hope * trust, trust]),
-        cv2.merge([now, now - smooth(now, 1), hope * (in_place + moves * (along - in_place)), hope * in_place / 4]),
+        cv2.merge([right, down, validity * trust, trust]),
+        cv2.merge(
+            [now, now - smooth(now, 1), validity * (in_place + moves * (along - in_place)), validity * in_place / 4]
+        ),
         cv2.merge(signs),
-        ramp(np.sqrt(of_all), *STIRRED_PX),
+        ramp(np.sqrt(of_all), *ACTIVE_PX),
     )
 
 

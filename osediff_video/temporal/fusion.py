@@ -1,4 +1,4 @@
-"""Enlarge a frame from all frames before it: what one has lost between its pixels, others have seen.
+"""Compute a multi-frame super-resolution estimate of the luma, recursively over the frames of a scene.
 
 The estimate of a shot's luma is carried along the motion and corrected by what it lacks to explain the new frame when
 it is made small again: the back-projection of Irani and Peleg 1991, as a recursion, with filters that were learnt.
@@ -11,7 +11,7 @@ import torch
 from torch import Tensor
 
 from image_core.images import crop, pad_to_multiple
-from osediff_video.temporal.fusion_network import JUDGED_PX, REACH, REMEMBERED, FusionNetwork
+from osediff_video.temporal.fusion_network import GATE_PX, REACH, REMEMBERED, FusionNetwork
 from osediff_video.temporal.planes import by_area, moved, moved_into, resized
 
 VERSION = "5"
@@ -24,50 +24,56 @@ MOST_SCALE = 4
 """Frames tell of nothing finer than this part of their pixels."""
 
 SETTLING = 0.9
-"""What remains of a stir after a frame. Once it is below a half, the plain enlargement comes back by and by: frames at
-rest tell nothing new, and filters that go over the same detail again and again draw a pattern into it."""
+"""Decay of the motion activity per frame. Below 0.5 the estimate fades to bicubic: static frames add no information,
+and filtering the same detail again and again draws a pattern into it."""
 
 
 class Estimate(NamedTuple):
     """Hold what is known of a shot.
 
-    luma: (B, 1, H, W), 0 to 255. memory: the network's. stir: as in `Clues`, of late.
+    luma: (B, 1, H, W), 0 to 255. memory: the network's. activity: as in `Clues`, of late.
     shown: like luma; what is added to the plain enlargement for a model, which sharpens by itself. None is nothing.
     held: (B, 1, H/8, W/8), 0 to 1; how far the luma of that model's image gives way to this one. None is not at all.
     """
 
     luma: Tensor
     memory: Tensor
-    stir: Tensor
+    activity: Tensor
     shown: Tensor | None = None
     held: Tensor | None = None
 
 
-def begun(plain: Tensor) -> Estimate:
+def initial_estimate(plain: Tensor) -> Estimate:
     """Return the estimate where a shot begins. plain: the luma of the frame, enlarged by itself."""
     batch, _, height, width = plain.shape
-    memory = plain.new_zeros(batch, REMEMBERED, -(-height // JUDGED_PX), -(-width // JUDGED_PX))
+    memory = plain.new_zeros(batch, REMEMBERED, -(-height // GATE_PX), -(-width // GATE_PX))
     return Estimate(plain, memory, plain.new_zeros(()))
 
 
 def carried(
-    network: FusionNetwork, last: Estimate, plain: Tensor, motion: Tensor, levels: Tensor, signs: Tensor, stir: Tensor
+    network: FusionNetwork,
+    last: Estimate,
+    plain: Tensor,
+    motion: Tensor,
+    levels: Tensor,
+    signs: Tensor,
+    activity: Tensor,
 ) -> Estimate:
-    """Return the estimate after one more frame. motion, levels, signs, stir: its `Clues`, as planes."""
+    """Return the estimate after one more frame. motion, levels, signs, activity: its `Clues`, as planes."""
     height, width = plain.shape[2:]
-    stir, motion = torch.maximum(stir, SETTLING * last.stir), motion.clone()
-    motion[:, 2:] *= (2 * stir).clamp(max=1)
+    activity, motion = torch.maximum(activity, SETTLING * last.activity), motion.clone()
+    motion[:, 2:] *= (2 * activity).clamp(max=1)
     luma, levels = moved_into(plain, last.luma, motion), levels.clone()
     levels[:, :1] -= by_area(luma, levels.shape[2:])
     known, shown, held, memory = in_bands(
         network,
-        pad_to_multiple(luma - plain, JUDGED_PX),
-        pad_to_multiple(resized(levels * motion[:, 3:], (-(-height // 2), -(-width // 2))), JUDGED_PX // 2),
+        pad_to_multiple(luma - plain, GATE_PX),
+        pad_to_multiple(resized(levels * motion[:, 3:], (-(-height // 2), -(-width // 2))), GATE_PX // 2),
         by_area(signs, last.memory.shape[2:]),
         moved(last.memory, motion, "bilinear"),
     )
     luma, trust = crop(known, height, width).add_(plain).clamp_(0, 255), by_area(motion[:, 3:], held.shape[2:])
-    return Estimate(luma, memory, stir, crop(shown, height, width), held * trust)
+    return Estimate(luma, memory, activity, crop(shown, height, width), held * trust)
 
 
 def towards(known: Tensor, held: Tensor, made: Tensor) -> Tensor:
@@ -78,7 +84,7 @@ def towards(known: Tensor, held: Tensor, made: Tensor) -> Tensor:
 def in_bands(network: FusionNetwork, *given: Tensor) -> Sequence[Tensor]:
     """Return what the network makes of planes; of large ones some rows at a time, for their memory."""
     height, width = given[-1].shape[2:]
-    rows, bands = max(REACH, MOST_PX // (width * JUDGED_PX**2)), []
+    rows, bands = max(REACH, MOST_PX // (width * GATE_PX**2)), []
     if height <= rows:
         return network(*given)
 

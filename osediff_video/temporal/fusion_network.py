@@ -1,6 +1,6 @@
-"""Weigh what earlier frames told against what a new one says, by filters whose strengths a small network chooses.
+"""Merge the warped detail of earlier frames with a new frame, by linear filters that a small network gates.
 
-Detail passes through linear filters alone, so there is none where no frame holds any. The network, the *judge*, sees
+Detail passes through linear filters alone, so there is none where no frame holds any. The gating network sees
 how strongly each filter answers and the signs of trust, and remembers a little of each place: so it finds out how
 blurred, noisy or badly coded the source is there. From the same findings follows how much is left to the model.
 All learn in train/small_networks/fusion.py.
@@ -28,18 +28,18 @@ MODELS = ("lite", "lite-faithful")
 """Each sharpens in its own way, and is shown what suits that. Others are shown the same as the last, the gentler, and
 their images are held to nothing."""
 
-BLOCK_PX, JUDGED_PX = 4, 8
-"""Side of what a filter sees as one, and of what the judge does."""
+BLOCK_PX, GATE_PX = 4, 8
+"""Side of what a filter sees as one, and of what the gating network does."""
 
 REACH = 5
-"""How many of the judge's places around it a result depends on."""
+"""How many of the gating network's cells around it a result depends on."""
 
 FILTERS, REMEMBERED = 32, 8
 FAINT = 0.16
-"""In levels: answers of a filter below this are all alike to the judge."""
+"""In levels: answers of a filter below this are all alike to the gating network."""
 
 
-class Knowing(nn.Module):
+class DetailFusion(nn.Module):
     """Make the detail of a frame: what its luma has more than that of its plain enlargement, in levels of 255."""
 
     def __init__(self) -> None:
@@ -53,21 +53,21 @@ class Knowing(nn.Module):
         nn.init.zeros_(self.to_detail.weight)
 
     def forward(self, carried: Tensor, levels: Tensor, signs: Tensor, memory: Tensor) -> tuple[Tensor, Tensor, Tensor]:
-        """Return the detail that is known now, in blocks, all that the judge has found, and the next memory.
+        """Return the detail that is known now, in blocks, the gating features, and the next memory.
 
         carried: the detail known before, moved here, (B, 1, H, W). levels: of the new frame, (B, 4, H/2, W/2).
         signs, memory: (B, SIGNS or REMEMBERED, H/8, W/8).
         """
         blocks = to_blocks((carried, levels), carried.shape[2] // BLOCK_PX, carried.shape[3] // BLOCK_PX)
         answers = self.filters(blocks)
-        judged = self.judge(side_by_side(loudness(answers).add_(FAINT).log_().div_(2), signs, memory))
-        doubted, memory = self.verdict(judged).sigmoid().split([4, REMEMBERED], 1)
-        correction = self.to_detail(weighed(answers, 2 * self.strengths(judged).sigmoid_()))
+        features = self.judge(side_by_side(loudness(answers).add_(FAINT).log_().div_(2), signs, memory))
+        doubted, memory = self.verdict(features).sigmoid().split([4, REMEMBERED], 1)
+        correction = self.to_detail(weighed(answers, 2 * self.strengths(features).sigmoid_()))
         kept = F.pixel_shuffle(1 - doubted.contiguous() ** 2, 2)
-        return correction.addcmul_(blocks[:, : BLOCK_PX**2], kept), judged, 2 * memory - 1
+        return correction.addcmul_(blocks[:, : BLOCK_PX**2], kept), features, 2 * memory - 1
 
 
-class Showing(nn.Module):
+class ModelHead(nn.Module):
     """Split the work between what is known and one model, which sharpens by itself and would do it a second time."""
 
     def __init__(self) -> None:
@@ -76,9 +76,9 @@ class Showing(nn.Module):
         self.filter = nn.Conv2d(BLOCK_PX**2, BLOCK_PX**2, 3, padding=1, bias=False)
         nn.init.zeros_(self.filter.weight)
 
-    def forward(self, known: Tensor, judged: Tensor) -> tuple[Tensor, Tensor]:
+    def forward(self, known: Tensor, features: Tensor) -> tuple[Tensor, Tensor]:
         """Return the detail that the model is shown, in blocks, and how far its image is held to what is known."""
-        as_it_is, filtered, held = self.shares(judged).split(1, 1)
+        as_it_is, filtered, held = self.shares(features).split(1, 1)
         size = known.shape[2:]
         return self.filter(known).mul_(resized(filtered, size)).addcmul_(known, resized(as_it_is, size)), held
 
@@ -86,21 +86,21 @@ class Showing(nn.Module):
 class FusionNetwork(nn.Module):
     """Hold both for one model."""
 
-    def __init__(self, knowing: Knowing) -> None:
+    def __init__(self, fusion: DetailFusion) -> None:
         super().__init__()
-        self.knowing, self.showing = knowing, Showing()
+        self.knowing, self.showing = fusion, ModelHead()  # attribute names are the keys of the weights
 
     def forward(self, *given: Tensor) -> tuple[Tensor, Tensor, Tensor, Tensor]:
-        """Return the detail that is known and that which is shown, the hold, and the memory. given: see `Knowing`."""
-        known, judged, memory = self.knowing(*given)
-        shown, held = self.showing(known, judged)
+        """Return the detail that is known and that which is shown, the hold, and the memory. given: see `DetailFusion`."""
+        known, features, memory = self.knowing(*given)
+        shown, held = self.showing(known, features)
         return from_blocks(known, BLOCK_PX), from_blocks(shown, BLOCK_PX), held, memory
 
 
 def networks() -> nn.ModuleDict:
-    """Return a network for each of `MODELS`, with random weights. All know the same."""
-    knowing = Knowing()
-    return nn.ModuleDict({model: FusionNetwork(knowing) for model in MODELS})
+    """Return a network for each of `MODELS`, with random weights. They share the fusion."""
+    fusion = DetailFusion()
+    return nn.ModuleDict({model: FusionNetwork(fusion) for model in MODELS})
 
 
 @functools.cache

@@ -49,15 +49,15 @@ def fuse_moment(frames: Sequence[ImageArray], at: int, height: int, width: int) 
         # one that is equal knows nothing more
         look = None if np.array_equal(frame, frames[at]) else seen_by(frame, frames[at], moment)
         looks += [look] if look else []
-    begun = luma_of(plain)
-    estimate = begun.copy()
+    initial = luma_of(plain)
+    estimate = initial.copy()
     for _ in range(ROUNDS):
         lacking, weight = np.zeros_like(estimate), np.full_like(estimate, 1e-3)
         for look in looks:
             explain(estimate, look, lacking, weight)
         estimate += lacking / weight
         np.clip(estimate, 0, 255, out=estimate)
-    return with_change(plain, estimate - begun), len(looks)
+    return with_change(plain, estimate - initial), len(looks)
 
 
 def seen_by(frame: ImageArray, reference: ImageArray, moment: Luma) -> Look | None:

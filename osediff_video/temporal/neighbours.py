@@ -19,7 +19,7 @@ from osediff_video.options import VideoOptions
 from osediff_video.temporal.blend import WARMUP_FRAMES
 from osediff_video.temporal.clues import clues_of, same_scene
 from osediff_video.temporal.flow import Motion, dis_flow
-from osediff_video.temporal.fusion import MOST_SCALE, Estimate, begun, carried, towards
+from osediff_video.temporal.fusion import MOST_SCALE, Estimate, carried, initial_estimate, towards
 from osediff_video.temporal.fusion_network import MODELS, FusionNetwork, learnt
 from osediff_video.temporal.luma import luma_of, with_change
 from osediff_video.temporal.on_device import rounded
@@ -117,10 +117,10 @@ def follower(
     height, width = (min(plain.shape[axis], MOST_SCALE * image.shape[axis]) for axis in (0, 1))
     luma = resized(luma_there(plain), (height, width))
     if before is None or step.motion is None:
-        return lambda last: last if last and step.same else begun(luma)
+        return lambda last: last if last and step.same else initial_estimate(luma)
     scale = math.sqrt(height * width / math.prod(image.shape[:2]))
     clues = [as_planes(part, luma.device) for part in clues_of(luma_of(before), luma_of(image), step.motion, scale)]
-    return lambda last: carried(network, last, luma, *clues) if last else begun(luma)
+    return lambda last: carried(network, last, luma, *clues) if last else initial_estimate(luma)
 
 
 def enlarged(image: ImageArray, height: int, width: int, device: torch.device | None) -> AnyImage:

@@ -24,7 +24,7 @@ from torch import Tensor, nn
 from image_core.errors import OseDiffError
 from image_core.storage.files import replacing
 from image_core.storage.tensors import read_torch
-from osediff_video.temporal.fusion import Estimate, begun, carried
+from osediff_video.temporal.fusion import Estimate, carried, initial_estimate
 from osediff_video.temporal.fusion_network import MODELS, WEIGHTS, FusionNetwork, networks
 from train.data.files import list_images
 from train.small_networks.shot_pool import Moment, draw_batch, fill_pool
@@ -92,9 +92,9 @@ class Descent:
 @torch.no_grad()
 def after_laps(network: FusionNetwork, shots: list[Moment], laps: int) -> Estimate:
     """Return the estimate at the first frame of shots that were played there and back so often."""
-    estimate = begun(shots[0].plain)
+    estimate = initial_estimate(shots[0].plain)
     for now in laps * [*shots[1:], shots[0]]:
-        estimate = carried(network, estimate, now.plain, now.motion, now.levels, now.signs, now.stir)
+        estimate = carried(network, estimate, now.plain, now.motion, now.levels, now.signs, now.activity)
     return estimate
 
 
@@ -104,11 +104,14 @@ def learn_shots(
     """Follow a batch of shots to its end, with a step every few frames. Returns the dB gained at the last frame."""
     estimate, loss = after_laps(network, shots, laps), torch.zeros(())
     for number, now in enumerate(shots[1:SHOT_FRAMES], 1):
-        estimate = carried(network, estimate, now.plain, now.motion, now.levels, now.signs, now.stir)
+        estimate = carried(network, estimate, now.plain, now.motion, now.levels, now.signs, now.activity)
         loss = loss + pixel_error(estimate.luma, now.truth).mean() / FRAMES_A_STEP
         if number % FRAMES_A_STEP == 0:
             descent.step(model(estimate, now) if model else loss)
-            estimate, loss = Estimate(estimate.luma.detach(), estimate.memory.detach(), estimate.stir), torch.zeros(())
+            estimate, loss = (
+                Estimate(estimate.luma.detach(), estimate.memory.detach(), estimate.activity),
+                torch.zeros(()),
+            )
     return 10 / math.log(10) * float((pixel_error(now.plain, now.truth) - pixel_error(estimate.luma, now.truth)).mean())
 
 

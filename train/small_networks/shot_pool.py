@@ -28,7 +28,7 @@ STEP_PX = 12
 class Moment(NamedTuple):
     """Hold one frame of several shots, each (B, C, H, W) in levels.
 
-    truth, plain: lumas. source, enlarged: RGB. motion, levels, signs, stir: see `Clues`.
+    truth, plain: lumas. source, enlarged: RGB. motion, levels, signs, activity: see `Clues`.
     """
 
     truth: Tensor
@@ -38,7 +38,7 @@ class Moment(NamedTuple):
     motion: Tensor
     levels: Tensor
     signs: Tensor
-    stir: Tensor
+    activity: Tensor
 
 
 def fill_pool(folder: Path, images: Sequence[Path], count: int) -> list[Path]:
