@@ -34,9 +34,10 @@ def double(
     base = bicubic(luma)
     carried = F.pixel_unshuffle(torch.zeros_like(base) if previous is None else previous - base, 4)
     ahead = F.pixel_unshuffle(torch.zeros_like(luma) if following is None else following - luma, 2)
-    inputs = [*own_features(luma, chroma), *neighbour_features(squashed(carried), squashed(ahead))]
+    own = own_features(luma, chroma)
+    inputs = [*own, *neighbour_features(squashed(carried), squashed(ahead))]
     outputs = network(torch.cat(inputs, 1).contiguous(memory_format=torch.channels_last))
-    detail, colour, gate, _ = outputs.contiguous().split([16, 8, 4, 4], 1)  # the kernel writes multiples of 16
+    detail, colour, gate, guide = outputs.contiguous().split([16, 8, 4, 4], 1)
     # one gate for each source pixel, that is for 2 x 2 of the 4 x 4 output pixels
     gate = (0.5 + 0.5 * F.softsign(gate - 1)).unflatten(1, (2, 1, 2, 1))
     carried = carried.unflatten(1, (2, 2, 2, 2))
@@ -44,7 +45,18 @@ def double(
     if steadier and previous is not None:
         change = change + steadier * gate * (carried - change)
     luma = base + F.pixel_shuffle(change.flatten(1, 4), 4)
-    return luma, bicubic(chroma) + F.pixel_shuffle(CHROMA_GAIN * colour, 2)
+    guided = chroma_slope(16 * own[0].mean(1, keepdim=True), 4 * own[1])[:, :, None] * guide[:, None]
+    return luma, bicubic(chroma) + F.pixel_shuffle(CHROMA_GAIN * colour + LUMA_GAIN * guided.flatten(1, 2), 2)
+
+
+def chroma_slope(luma: Tensor, chroma: Tensor) -> Tensor:
+    """Return by how much U and V change with luma around each cell, from their local contrast; at most 2.
+
+    As in a guided filter (He et al. 2010), this turns detail of luma into detail of chroma. Convolutions alone hardly
+    learn such a product.
+    """
+    means = local_mean(luma * torch.cat([luma, chroma], 1))
+    return 2 * means[:, 1:] / (2 * (means[:, :1] + 8) + means[:, 1:].abs())
 
 
 def own_features(luma: Tensor, chroma: Tensor) -> list[Tensor]:

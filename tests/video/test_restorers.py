@@ -7,7 +7,9 @@ from fractions import Fraction
 import av
 import numpy as np
 import pytest
+from PIL import Image
 
+from image_core.backends.kernel import resampling
 from osediff_video import Encoding, UpscaleOptions, VideoOptions, load_upscaler, upscale
 from osediff_video.options import Order
 from osediff_video.plain_resize import PlainResize
@@ -151,3 +153,20 @@ def test_an_interrupted_job_gives_the_file_of_one_run(tmp_path, tiny):
     resumed, whole = (upscale(clip, tmp_path / name, **options) for name in ("a.mkv", "b.mkv"))
     assert resumed.resumed == 24 and resumed.verification.ok
     assert all(np.array_equal(a.image, b.image) for a, b in zip(read(resumed.target), read(whole.target), strict=True))
+
+
+@pytest.mark.parametrize("seed", range(12))
+def test_resampling_is_pillows_lanczos_with_and_without_the_kernel(seed, monkeypatch):
+    rng = np.random.default_rng(seed)
+    old, depth = rng.integers(24, 60, 2), (8, 10, None)[seed % 3]
+    new = old if seed < 3 else np.rint(old * rng.uniform(0.5, 2, 2)).astype(int)
+    plane = rng.uniform(0, 1 << (depth or 8), old).astype({8: np.uint8, 10: np.uint16, None: np.float32}[depth])[::-1]
+    arguments = plane, layout(old, old), layout(new, new), 1, depth
+    expected = np.array(Image.fromarray(plane.astype(np.float32)).resize(tuple(new[::-1]), Image.Resampling.LANCZOS))
+    made = resampled(*arguments)
+    monkeypatch.setattr(resampling, "_binding", lambda: None)
+    assert made.dtype == plane.dtype and np.abs(made.astype(float) - resampled(*arguments)).max() <= (
+        1 if depth else 1e-3
+    )
+    errors = made - (expected.clip(0, (1 << depth) - 1) if depth else expected)
+    assert np.abs(errors[7:-7, 7:-7]).max() < 0.51, "Pillow weighs edges otherwise"

@@ -49,10 +49,11 @@ class KernelDoubler:
         pointers = FramePointers(tuple(None if plane is None else place(plane) for plane in planes), rows, columns)
         luma, chroma = np.empty((4 * rows, 4 * columns), np.float32), np.empty((2, 2 * rows, 2 * columns), np.float32)
         features = buffer(frame.buffers, "features", rows, columns, FEATURES)
-        self.binding.by_rows("write_features", rows, 96 * columns, byref(pointers), features, luma)
+        products = buffer(frame.buffers, "products", rows, columns, 4)
+        self.binding.by_rows("write_features", rows, 96 * columns, byref(pointers), features, luma, products)
         network = self.elsewhere or partial(self.convolutions, buffers=frame.buffers)
         outputs = in_tiles(network, features.transpose(2, 0, 1)[None], np.empty_like, tile_px, self.shape.reach)
-        arguments = byref(pointers), channels_last(outputs), c_float(frame.steadier), luma, chroma
+        arguments = byref(pointers), channels_last(outputs), products, c_float(frame.steadier), luma, chroma
         self.binding.by_rows("add_detail", rows, 24 * columns, *arguments)
         if not np.isfinite(luma[::4].sum()):  # a row of every cell
             raise NotFiniteError(0)

@@ -17,7 +17,7 @@ typedef eight unaligned_eight __attribute__((aligned(4), may_alias));
 INLINE int within(int number, int count) { return number < 0 ? 0 : number < count ? number : count - 1; }
 INLINE float total(four x) { return (x.x + x.y) + (x.z + x.w); }
 INLINE four softsign(four x) { return x / (1 + __builtin_elementwise_abs(x)); }
-INLINE four squashed(four difference) { return 4 * softsign(difference / 16); }
+INLINE four squashed(four difference) { return 4 * difference / (16 + __builtin_elementwise_abs(difference)); }
 
 // Round a distance down, and keep the rest. One that leaves the image by far, or is no number, ends beside it.
 INLINE int split(float *distance, int size) {
@@ -117,7 +117,9 @@ static void cell_features(const frame *in, int row, float *features, float *carr
 }
 
 // Complete the features of a row with the means over 3 x 3 cells, from the summaries of three rows.
-static void local_features(const float *above, const float *here, const float *below, int columns, float *features) {
+// products: gets the local contrast of luma times itself and that of U and V.
+static void local_features(const float *above, const float *here, const float *below, int columns, float *features,
+                           float *products) {
     for (int column = 0; column < columns; column++, features += FEATURES) {
         four mean = 0, amounts = 0;
         for (int j = -1; j <= 1; j++) {
@@ -125,17 +127,20 @@ static void local_features(const float *above, const float *here, const float *b
             mean += load_four(above + near) + load_four(here + near) + load_four(below + near);
             amounts += load_four(above + near + 4) + load_four(here + near + 4) + load_four(below + near + 4);
         }
-        mean /= 9, amounts /= 9;
+        mean *= 1.0f / 9, amounts *= 1.0f / 9;
         const float *own = here + column * 8;
         store_four(features, (load_four(features) - mean.x) / 16);
-        for (int c = 0; c < 2; c++) features[4 + c] = (own[1 + c] - mean[1 + c]) / 4;
+        four contrast = load_four(own) - mean;
+        store_four(products + 4 * column, contrast.x * contrast);
+        for (int c = 0; c < 2; c++) features[4 + c] = contrast[1 + c] / 4;
         for (int c = 0; c < 3; c++) features[6 + c] = (mean[c] - 128) / 128;
         features[29] = own[4], features[30] = amounts.x, features[31] = amounts.y;
     }
 }
 
-// Write rows of the network's input, and of `carried`, which has the output's size. scratch: 96 floats for each column.
-void write_features(const frame *in, float *features, float *carried, float *scratch, int first, int last) {
+// Write rows of the network's input, of `carried`, which has the output's size, and of `products`, four for each cell.
+// scratch: 96 floats for each column.
+void write_features(const frame *in, float *features, float *carried, float *products, float *scratch, int first, int last) {
     ptrdiff_t columns = in->columns;
     float *summaries = scratch, *unused = scratch + 24 * columns, *base = scratch + 72 * columns;
 #define SUMMARY(row) (summaries + ((row) + 3) % 3 * 8 * columns)
@@ -143,14 +148,15 @@ void write_features(const frame *in, float *features, float *carried, float *scr
         int is_own = row >= first && row < last;  // the rows beside them are needed for the means
         cell_features(in, within(row, in->rows), is_own ? features + row * columns * FEATURES : unused,
                       is_own ? carried + row * columns * 16 : unused + columns * FEATURES, SUMMARY(row), base);
-        if (row > first)
-            local_features(SUMMARY(row - 2), SUMMARY(row - 1), SUMMARY(row), columns, features + (row - 1) * columns * FEATURES);
+        if (row <= first) continue;
+        ptrdiff_t start = (row - 1) * columns;
+        local_features(SUMMARY(row - 2), SUMMARY(row - 1), SUMMARY(row), columns, features + start * FEATURES, products + start * 4);
     }
 }
 
 // Write rows of the result: bicubic, the network's detail, and what its gates keep of `carried`, which `luma` holds.
-void add_detail(const frame *in, const float *outputs, float steadier, float *luma, float *chroma, float *scratch,
-                int first, int last) {
+void add_detail(const frame *in, const float *outputs, const float *products, float steadier, float *luma,
+                float *chroma, float *scratch, int first, int last) {
     int rows = in->rows, columns = in->columns;
     ptrdiff_t cells = (ptrdiff_t)rows * columns;
     float *base = scratch, *line = scratch + 16 * columns;
@@ -169,9 +175,17 @@ void add_detail(const frame *in, const float *outputs, float steadier, float *lu
                 if (in->previous) change += steadier * gate * (carried - change);
                 store_four(y + place, load_four(base + place) + change);
             }
+            four means = 0;
+            for (int i = -1; i <= 1; i++) {
+                const float *near = products + (ptrdiff_t)within(row + i, rows) * columns * 4;
+                for (int j = -1; j <= 1; j++) means += load_four(near + 4 * within(column + j, columns));
+            }
+            means *= 1.0f / 9;
+            four slope = 2 * means / (2 * (means.x + 8) + __builtin_elementwise_abs(means)), guide = 8 * load_four(own + 28);
+            four to_u = 4 * load_four(own + 16) + slope.y * guide, to_v = 4 * load_four(own + 20) + slope.z * guide;
             for (int k = 0; k < 4; k++) {
                 int place = (k / 2 * columns + column) * 2 + k % 2;
-                u[place] += 4 * own[16 + k], v[place] += 4 * own[20 + k];
+                u[place] += to_u[k], v[place] += to_v[k];
             }
         }
     }

@@ -1,4 +1,4 @@
-"""Hand the kernel torch's tensors.
+"""Call the kernel on tensors.
 
 An image is (B, C, H, W) in float32 and channels last, its channels a multiple of 16, as all results are.
 """

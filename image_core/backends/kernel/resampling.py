@@ -1,4 +1,4 @@
-"""Filter a plane onto another grid, with the kernel or, with the same weights, with NumPy."""
+"""Resample a plane onto another grid, with the kernel or, with the same weights, with NumPy."""
 
 from ctypes import Structure, byref, c_float, c_int, c_void_p
 from functools import cache
