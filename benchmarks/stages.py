@@ -118,8 +118,8 @@ def stages_ms(video: Path, scale: float, folder: Path) -> dict[str, float]:
     drafts = timed(
         "draft", lambda: [upscaler.draft_batch([image], size, None, False, None, load)[0] for image in images]
     )
-    related = [replace(step, draft=draft) for step, draft in zip(steps(frames, 0, known), drafts, strict=True)]
-    blended = timed("blend", lambda: [step.output for step in steadied(related, PixelBlend(STRENGTH, STRENGTH), 10**9)])
+    related = [step.with_draft(draft) for step, draft in zip(steps(frames, 0, known), drafts, strict=True)]
+    blended = timed("blend", lambda: [image for _, image in steadied(related, PixelBlend(STRENGTH, STRENGTH), 10**9)])
     plan = plan_encoder(info, size[1], size[0], Encoding(), ".mkv")
     with av.open(str(folder / "out.mkv"), "w") as container:
         encoder = Encoder(add_video(container, plan), plan)

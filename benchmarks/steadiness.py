@@ -15,7 +15,6 @@ import argparse
 import json
 import sys
 from collections.abc import Iterator
-from dataclasses import replace
 from pathlib import Path
 
 import cv2
@@ -30,23 +29,25 @@ from osediff_video.metrics.video import VideoScores, dense_flow, warping_error
 from osediff_video.options import Temporal, VideoOptions
 from osediff_video.temporal.blend import choose_blend, output_of, steadied
 from osediff_video.temporal.flow import dis_flow
-from osediff_video.temporal.steps import Step, steps
+from osediff_video.temporal.steps import Predicted, steps
 from osediff_video.types import Frame
 
 SEGMENT = 10
 SLICE_PX = 480
 
 
-def drafted(small: ImageArrays, upscaler: Upscaler, revisable: bool) -> list[Step]:
+def drafted(small: ImageArrays, upscaler: Upscaler, revisable: bool) -> list[Predicted]:
     """Every frame with its motion and the model's image."""
     related = steps([Frame(image, number) for number, image in enumerate(small)], 0, dis_flow)
-    return [replace(s, draft=upscaler.drafts([s.frame.image], revisable=revisable)[0]) for s in related]
+    return [s.with_draft(upscaler.drafts([s.frame.image], revisable=revisable)[0]) for s in related]
 
 
-def blended(done: list[Step], upscaler: Upscaler, temporal: Temporal, strength: float, segment: int) -> ImageArrays:
+def blended(
+    done: list[Predicted], upscaler: Upscaler, temporal: Temporal, strength: float, segment: int
+) -> ImageArrays:
     blend = choose_blend(VideoOptions(temporal=temporal, temporal_strength=strength), upscaler)
     assert blend is not None
-    return [step.output for step in steadied(done, blend, segment) if step.output is not None]
+    return [image for _, image in steadied(done, blend, segment)]
 
 
 def scores(outputs: ImageArrays, good: ImageArrays) -> dict[str, float]:

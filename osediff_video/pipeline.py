@@ -1,6 +1,6 @@
 """Run frames from the decoder through a restorer. Stages overlap, and memory does not depend on the video's length."""
 
-from collections.abc import Callable, Generator, Iterator
+from collections.abc import Generator, Iterator
 from contextlib import closing
 from dataclasses import dataclass, replace
 from itertools import islice
@@ -21,12 +21,11 @@ Numbered = tuple[int, Frame]
 
 @dataclass(frozen=True)
 class Pipeline:
-    """Decode, detect scene changes, restore. on_decoded: sees frames as they arrive, before any queue."""
+    """Decode, detect scene changes, restore."""
 
     plan: VideoPlan
     scenes: Scenes
     restorer: Restorer
-    on_decoded: Callable[[Generator[Frame, None, None]], Generator[Frame, None, None]] = lambda frames: frames
 
     @property
     def lead_frames(self) -> int:
@@ -46,7 +45,9 @@ class Pipeline:
         bookmark = None if self.scenes.needs_whole_video else bookmarks.at(start)
         begin = 0 if self.scenes.needs_whole_video else bookmark.position if bookmark else first
 
-        decoded = self.on_decoded(bookmarks.placed(plan.source, begin, bookmark))
+        decoded = bookmarks.placed(plan.source, begin, bookmark)
+        if restorer.pace:
+            decoded = restorer.pace.clock.arriving(decoded, plan.info.time_base)
         marked = self.scenes.marked(prefetched(with_extended_colors(decoded), plan), plan.info, begin)
         restored = restorer.restore(islice(marked, first - begin, None if last is None else last - begin), first, start)
         for position, frame in enumerate(restored, start):

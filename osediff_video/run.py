@@ -25,9 +25,6 @@ from osediff_video.options import Order, VideoOptions
 from osediff_video.pipeline import Numbered, Pipeline
 from osediff_video.plan import VideoPlan
 from osediff_video.restorers.choice import restorer_for
-from osediff_video.restorers.framewise import FramewiseRestorer
-from osediff_video.restorers.live import LiveWork
-from osediff_video.restorers.live_recurrent import LiveRecurrentRestorer
 from osediff_video.restorers.pace import InTime
 from osediff_video.shots.scenes import Scenes
 from osediff_video.sources.bookmarks import Bookmarks
@@ -242,23 +239,19 @@ def make_segments(plan: VideoPlan, upscaler: Upscaler, job: Job, report: Callabl
 def pipe_through(plan: VideoPlan, upscaler: Upscaler, progress: Callable[[Progress], None]) -> Result:
     """Write straight to standard output: nothing to resume, nothing to verify."""
     pipeline = pipeline_for(plan, upscaler)
-    restorer = pipeline.restorer
-    live: LiveRecurrentRestorer | LiveWork | None = restorer if isinstance(restorer, LiveRecurrentRestorer) else None
-    live = restorer.live if isinstance(restorer, FramewiseRestorer) else live
-    if live is not None:
-        pipeline = replace(pipeline, on_decoded=lambda frames: live.clock.arriving(frames, plan.info.time_base))
+    pace = pipeline.restorer.pace
     started, results = time.monotonic(), pipeline.frames()
 
     def reported(frames: Iterable[Numbered]) -> Iterator[Frame]:
         for done, (_, frame) in enumerate(frames, 1):
             yield replace(frame, pts=done - 1, duration=1) if plan.options.pipe_format == "y4m" else frame
-            if live is not None:
-                live.clock.written(done - 1)
+            if pace:
+                pace.clock.written(done - 1)
             progress(Progress(done, plan.info.frame_count_estimate, time.monotonic() - started))
 
     with closing(results):
         frames = write_pipe(reported(results), plan.encoder, plan.options.pipe_format)
-    elapsed_s, in_time = time.monotonic() - started, live.report() if live else None
+    elapsed_s, in_time = time.monotonic() - started, pace.report() if pace else None
     return Result(plan.target, frames, 0, elapsed_s, plan.notes, plan.source.faults, None, in_time=in_time)
 
 

@@ -21,7 +21,7 @@ state stop store strip sum super-resolve switch take teach tell time train turn 
 watch weigh work wrap write yield correct enlarge
 animate compress create darken divide double film halve implement minimize mirror optimize pick place redraw resample
 smooth warp
-deinterlace extrapolate prefetch remux resume schedule select submit track transcode translate
+attach deinterlace extrapolate merge prefetch remux resume schedule select submit track transcode translate
 """
 """Verbs that open a docstring, in the imperative. Add one when a sentence needs it; a noun or adjective is none."""
 

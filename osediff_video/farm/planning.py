@@ -4,7 +4,6 @@ from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, replace
 from pathlib import Path
 
-from image_core.color import ColorStats
 from image_core.errors import OutputError
 from image_core.upscaler import Upscaler
 from osediff_video.job.begin import as_released
@@ -22,7 +21,7 @@ from osediff_video.shots.overrides import SceneOverrides
 from osediff_video.sources.bookmarks import Bookmarks
 from osediff_video.suffixes import PIPE
 from osediff_video.temporal.steady_colors import steady_colors
-from osediff_video.temporal.steps import Step, steps
+from osediff_video.temporal.steps import steps
 from osediff_video.types import Frame
 
 
@@ -31,7 +30,6 @@ def survey_video(pipeline: Pipeline, upscaler: Upscaler, order: Order) -> Survey
     plan, scenes, length = pipeline.plan, pipeline.scenes, pipeline.plan.segment_frames
     bookmarks = Bookmarks(length, pipeline.restorer.context_frames)
     cuts: list[int] = []
-    tones: list[ColorStats | None] = []
 
     def noted(frames: Iterable[Frame]) -> Iterator[Frame]:
         for position, frame in enumerate(frames):
@@ -41,11 +39,8 @@ def survey_video(pipeline: Pipeline, upscaler: Upscaler, order: Order) -> Survey
 
     frames = prefetched(with_extended_colors(bookmarks.placed(plan.source, 0, None)), plan)
     marked = scenes.with_treatments(noted(scenes.with_cuts(frames, plan.info)), plan.info)
-    known: Iterable[Step] = steps(marked, 0, None)
-    for step in (
-        steady_colors(known) if SceneOverrides(scenes.shots, plan.options, upscaler).fix_by_statistics else known
-    ):
-        tones.append(step.tone)
+    tracked, smooths = steps(marked, 0, None), SceneOverrides(scenes.shots, plan.options, upscaler).fix_by_statistics
+    tones = [step.tone for step in steady_colors(tracked)] if smooths else [None for _ in tracked]
     starts = range(0, len(tones), length)
     marks = tuple(bookmarks.take(first) for first in starts)
     faults, jumps = plan.source.faults, tuple(plan.source.jumps)

@@ -3,6 +3,7 @@
 from collections.abc import Iterator
 from typing import Protocol
 
+from osediff_video.restorers.pace import Pace
 from osediff_video.types import Frame
 
 
@@ -18,6 +19,11 @@ class Restorer(Protocol):
 
     @property
     def lookahead_frames(self) -> int: ...
+
+    @property
+    def pace(self) -> Pace | None:
+        """Return the deadlines of live video, which the pipeline keeps informed; None where frames can wait."""
+        ...
 
     def restore(self, frames: Iterator[Frame], first: int, start: int) -> Iterator[Frame]:
         """Yield one frame of the output size for each input frame from number `start` on.

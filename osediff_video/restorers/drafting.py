@@ -3,7 +3,6 @@
 import itertools
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator
-from dataclasses import replace
 
 from image_core.drafts import Draft, Pending
 from image_core.errors import NotFiniteError
@@ -12,23 +11,25 @@ from osediff_video.prefetch import buffered
 from osediff_video.restorers.queues import QUEUE_BYTES
 from osediff_video.shots.overrides import SceneOverrides
 from osediff_video.temporal.blend import WARMUP_FRAMES
-from osediff_video.temporal.steps import Step
+from osediff_video.temporal.steps import ModelInput, Predicted
 
 BLEND_BYTES = 200
 """What the blend takes on a device for a pixel of the output: sixteen images of three float32, and some planes."""
 
 
 def upscale_steps(
-    related: Iterable[Step], plan: VideoPlan, overrides: SceneOverrides, revisable: bool
-) -> Iterator[Step]:
+    related: Iterable[ModelInput], plan: VideoPlan, overrides: SceneOverrides, revisable: bool
+) -> Iterator[Predicted]:
     """Put the model's draft into every step, in order; duplicate frames are not recomputed."""
     several = overrides.usual.upscaler.workers.count > 1
     return (by_workers if several else by_batches)(related, plan, overrides, revisable)
 
 
-def by_workers(related: Iterable[Step], plan: VideoPlan, overrides: SceneOverrides, revisable: bool) -> Iterator[Step]:
+def by_workers(
+    related: Iterable[ModelInput], plan: VideoPlan, overrides: SceneOverrides, revisable: bool
+) -> Iterator[Predicted]:
     """Let each worker take the next frame when it is done with one, while finished ones are read in order."""
-    size, held, last = (plan.height, plan.width), deque[tuple[Step, Pending]](), None
+    size, held, last = (plan.height, plan.width), deque[tuple[ModelInput, Pending]](), None
     for step in related:
         upscaler = overrides.at(step.frame).upscaler
         if last is None or not step.same or computes_anew(step, plan):
@@ -43,25 +44,27 @@ def by_workers(related: Iterable[Step], plan: VideoPlan, overrides: SceneOverrid
         yield with_draft(*held.popleft(), plan)
 
 
-def with_draft(step: Step, pending: Pending, plan: VideoPlan) -> Step:
+def with_draft(step: ModelInput, pending: Pending, plan: VideoPlan) -> Predicted:
     try:
-        return replace(step, draft=pending.result())
+        return step.with_draft(pending.result())
     except NotFiniteError as error:
         raise named(error, step, plan) from error
 
 
-def named(error: NotFiniteError, step: Step, plan: VideoPlan) -> NotFiniteError:
+def named(error: NotFiniteError, step: ModelInput, plan: VideoPlan) -> NotFiniteError:
     """Return the error with the frame that it is about."""
     time_s = float(step.frame.pts * plan.info.time_base)
     return NotFiniteError(error.index, f"frame {step.position + 1}, at {time_s:.3f} s")
 
 
-def computes_anew(step: Step, plan: VideoPlan) -> bool:
+def computes_anew(step: ModelInput, plan: VideoPlan) -> bool:
     """Tell whether a resumed job may begin here: then every job computes the frame, or they would differ."""
     return step.position % plan.segment_frames in (0, plan.segment_frames - WARMUP_FRAMES)
 
 
-def by_batches(related: Iterable[Step], plan: VideoPlan, overrides: SceneOverrides, revisable: bool) -> Iterator[Step]:
+def by_batches(
+    related: Iterable[ModelInput], plan: VideoPlan, overrides: SceneOverrides, revisable: bool
+) -> Iterator[Predicted]:
     """Give frames to the model in batches; on a device one begins before the last is waited for."""
     upscaler = overrides.usual.upscaler
     in_flight = 0 if upscaler.device.type == "cpu" else 1
@@ -75,12 +78,13 @@ def by_batches(related: Iterable[Step], plan: VideoPlan, overrides: SceneOverrid
         for step, computed in zip(batch, is_fresh, strict=True):
             if computed:
                 last = next(drafts) if stays else next(drafts).landed()
-            yield replace(step, draft=last)
+            assert last is not None
+            yield step.with_draft(last)
 
 
 def begun(
-    related: Iterable[Step], plan: VideoPlan, overrides: SceneOverrides, revisable: bool
-) -> Iterator[tuple[list[Step], list[bool], Callable[[], list[Draft]]]]:
+    related: Iterable[ModelInput], plan: VideoPlan, overrides: SceneOverrides, revisable: bool
+) -> Iterator[tuple[list[ModelInput], list[bool], Callable[[], list[Draft]]]]:
     """Yield batches as the model begins them: the steps, which of them it computes, and what waits for their drafts."""
     size, is_first = (plan.height, plan.width), True
     for batch in batches(related, overrides, plan.segment_frames, size):
@@ -96,13 +100,13 @@ def begun(
 
 
 def batches(
-    related: Iterable[Step], overrides: SceneOverrides, segment_frames: int, size: tuple[int, int]
-) -> Iterator[list[Step]]:
+    related: Iterable[ModelInput], overrides: SceneOverrides, segment_frames: int, size: tuple[int, int]
+) -> Iterator[list[ModelInput]]:
     """Group steps as the upscaler's workload for outputs of `size` has it. All of a group are treated alike.
 
     The same frames meet in a batch wherever reading began: none spans the start of a segment or of its warm-up.
     """
-    held: list[Step] = []
+    held: list[ModelInput] = []
     for step in related:
         place = step.position % segment_frames
         most = overrides.at(step.frame).upscaler.workload_for(*size).batch

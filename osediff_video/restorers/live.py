@@ -14,9 +14,9 @@ from image_core.drafts import Draft, Pending
 from image_core.images import ImageArray
 from image_core.upscaler import Size, Upscaler
 from osediff_video.prefetch import prefetch
-from osediff_video.restorers.pace import ASKED, FAST, RESIZED, Clock, InTime, Pace
+from osediff_video.restorers.pace import ASKED, FAST, RESIZED, Clock, Pace
 from osediff_video.shots.overrides import SceneOverrides
-from osediff_video.temporal.steps import Step
+from osediff_video.temporal.steps import ModelInput, Predicted
 
 ROUNDS = 3
 """How often each way is timed at the beginning."""
@@ -51,10 +51,12 @@ class LiveWork:
         costs = {way: cost_of(upscaler, size, shape) for way, upscaler in ways.items()}
         if costs.get(FAST, 0) > WORTHWHILE * costs[ASKED]:
             del costs[FAST]  # as with a light UNet, which takes next to no time
-        self.pace = Pace(latency_s, max(1, usual.workers.count), {**costs, RESIZED: 0.0}, float(1 / rate))
+        self.pace = Pace(
+            latency_s, max(1, usual.workers.count), {**costs, RESIZED: 0.0}, float(1 / rate), clock=self.clock
+        )
         self._faster: dict[int, Upscaler] = {}
 
-    def __call__(self, related: Iterable[Step]) -> Iterator[Step]:
+    def __call__(self, related: Iterable[ModelInput]) -> Iterator[Predicted]:
         """Put a draft into every step, in order. Frames are begun as they come, whether or not one is ready.
 
         One that is not ready when it must be is resized after all.
@@ -69,20 +71,20 @@ class LiveWork:
             self.clock.drafted(step.position)
             # nothing of a softer frame is blended into a restored one, or stays in its place where both are equal
             same, motion = step.same and (is_soft or not was_soft), None if is_soft or was_soft else step.motion
-            yield replace(step, draft=draft, same=same, motion=motion)
+            yield replace(step.with_draft(draft), same=same, motion=motion)
             was_soft = is_soft
 
-    def ready(self, step: Step, pending: "Pending | Made") -> Draft | None:
+    def ready(self, step: ModelInput, pending: "Pending | Made") -> Draft | None:
         """Wait for a draft for as long as there is time."""
         if isinstance(pending, Pending):
             wait([pending.future], max(0.0, self.left_s(step)))
         return pending.result() if pending.is_done() else None
 
-    def left_s(self, step: Step) -> float:
+    def left_s(self, step: ModelInput) -> float:
         """Return the seconds until the draft of a step must be ready."""
         return self.clock.due(step.position) + self.pace.latency_s - self.clock.behind_s - self.clock.now()
 
-    def begun(self, related: Iterable[Step]) -> Iterator[tuple[Step, Pending | Made, int]]:
+    def begun(self, related: Iterable[ModelInput]) -> Iterator[tuple[ModelInput, Pending | Made, int]]:
         """Start each frame in the way that its time allows.
 
         One that equals the last is not made again, unless that was resized and there is time now.
@@ -106,7 +108,7 @@ class LiveWork:
         """Tell whether frames are to be blended at present: a resized frame flickers no more than it did."""
         return self.pace.way != RESIZED
 
-    def begin(self, step: Step, way: int, waiting: int) -> Pending | Made:
+    def begin(self, step: ModelInput, way: int, waiting: int) -> Pending | Made:
         upscaler = self.overrides.at(step.frame).upscaler
         if way == RESIZED:
             return Made(resized(step.frame.image, self.size, upscaler))
@@ -117,10 +119,6 @@ class LiveWork:
         pending = upscaler.begin(step.frame.image, self.size, step.tone, False, embedding)
         pending.future.add_done_callback(lambda _: self.pace.took(way, self.clock.now() - began, waiting))
         return pending
-
-    def report(self) -> InTime:
-        """Return what was done."""
-        return self.pace.report(self.clock)
 
 
 def faster(upscaler: Upscaler) -> Upscaler | None:

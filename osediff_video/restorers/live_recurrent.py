@@ -8,7 +8,7 @@ import numpy as np
 from image_core.compact.doubler import Doubled, FrameInput
 from image_core.models.compact import CompactUpscaler
 from osediff_video.plan import VideoPlan
-from osediff_video.restorers.pace import ASKED, RESIZED, Clock, InTime, Pace
+from osediff_video.restorers.pace import ASKED, RESIZED, Clock, Pace
 from osediff_video.restorers.recurrent import Input, RecurrentRestorer
 from osediff_video.shots.scenes import Scenes
 
@@ -16,13 +16,14 @@ from osediff_video.shots.scenes import Scenes
 class LiveRecurrentRestorer(RecurrentRestorer):
     """Implement `Restorer` for a pipe, which has no segments. Measures first what a frame takes here."""
 
+    pace: Pace
     flow_threads = 1  # a frame would wait for the others in flight
 
     def __init__(self, plan: VideoPlan, upscaler: CompactUpscaler, scenes: Scenes) -> None:
         super().__init__(plan, upscaler, scenes)
         self.clock = Clock()
         costs = {ASKED: min(self.trial_s(), self.trial_s()), RESIZED: 0.0}
-        self.pace = Pace(plan.options.latency_s, 1, costs, float(1 / plan.info.frame_rate))
+        self.pace = Pace(plan.options.latency_s, 1, costs, float(1 / plan.info.frame_rate), clock=self.clock)
 
     def trial_s(self) -> float:
         rows, columns = (-(-side // 4) * 2 for side in (self.plan.info.height, self.plan.info.width))
@@ -45,6 +46,3 @@ class LiveRecurrentRestorer(RecurrentRestorer):
                 pace.took(ASKED, clock.now() - began, 0)
             clock.drafted(current.position)
             yield current, last
-
-    def report(self) -> InTime:
-        return self.pace.report(self.clock)

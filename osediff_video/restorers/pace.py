@@ -104,6 +104,7 @@ class Pace:
     made: dict[int, int] = field(default_factory=lambda: dict.fromkeys((ASKED, FAST, RESIZED), 0))
     changes: int = 0
     calm_since: float | None = None
+    clock: Clock = field(default_factory=Clock)
     lock: threading.Lock = field(default_factory=threading.Lock)
 
     def __post_init__(self) -> None:
@@ -128,8 +129,8 @@ class Pace:
                 self.costs[other] *= FORGETTING if other < way else 1
         return way
 
-    def report(self, clock: Clock) -> InTime:
-        return InTime(self.made[ASKED], self.made[FAST], self.made[RESIZED], self.changes, clock.latest_s)
+    def report(self) -> InTime:
+        return InTime(self.made[ASKED], self.made[FAST], self.made[RESIZED], self.changes, self.clock.latest_s)
 
     def fits(self, way: int, left_s: float, waiting: int) -> bool:
         """Tell whether a frame would be ready in time; a plain resize always is as good as any other."""

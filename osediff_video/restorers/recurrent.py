@@ -18,6 +18,7 @@ from osediff_video.plan import VideoPlan
 from osediff_video.prefetch import parallel_map
 from osediff_video.restorers.doubled_planes import network_input, output_frame, planes_of
 from osediff_video.restorers.framewise import flow_estimator
+from osediff_video.restorers.pace import Pace
 from osediff_video.restorers.queues import overlapped, watch
 from osediff_video.shots.overrides import SceneOverrides
 from osediff_video.shots.scenes import Scenes
@@ -52,6 +53,8 @@ class Input:
 
 class RecurrentRestorer:
     """Implement `Restorer`. Raises MediaError for --shots, CheckpointError for options that need a latent."""
+
+    pace: Pace | None = None
 
     def __init__(self, plan: VideoPlan, upscaler: CompactUpscaler, scenes: Scenes) -> None:
         if plan.options.uncertainty:

@@ -7,7 +7,7 @@ from image_core.upscaler import Upscaler
 from osediff_video.options import VideoOptions
 from osediff_video.shots.shot_list import ShotSettings
 from osediff_video.temporal.blend import Blend, State, choose_blend
-from osediff_video.temporal.steps import Step
+from osediff_video.temporal.steps import Predicted
 from osediff_video.types import Frame
 
 
@@ -50,13 +50,13 @@ class BlendByScene:
 
     overrides: SceneOverrides
 
-    def begin(self, step: Step) -> State:
+    def begin(self, step: Predicted) -> State:
         return self.blend_of(step).begin(step)
 
-    def carry(self, state: State, step: Step) -> State:
+    def carry(self, state: State, step: Predicted) -> State:
         return self.blend_of(step).carry(state, step)
 
-    def blend_of(self, step: Step) -> Blend:
+    def blend_of(self, step: Predicted) -> Blend:
         blend = self.overrides.at(step.frame).blend
         assert blend is not None
         return blend

@@ -2,7 +2,7 @@
 
 import bisect
 from collections.abc import Iterable, Iterator
-from dataclasses import asdict, dataclass, replace
+from dataclasses import asdict, dataclass
 from pathlib import Path
 
 import cv2
@@ -12,7 +12,7 @@ from torch import Tensor
 from image_core.images import enlarge, to_tensor
 from image_core.prompts.prompter import Prompter
 from image_core.storage.sealed import read_sealed, write_sealed
-from osediff_video.temporal.steps import Step
+from osediff_video.temporal.steps import ModelInput, Tracked
 from osediff_video.types import Frame, ImageArray
 
 FILE = "prompts.json"
@@ -84,19 +84,19 @@ def prompt_for(image: ImageArray, prompter: Prompter, height: int, width: int) -
     return prompter.describe(to_tensor([enlarge(image, height, width)]))[0]
 
 
-def with_embeddings(related: Iterable[Step], embeddings: ShotEmbeddings) -> Iterator[Step]:
+def with_embeddings(related: Iterable[Tracked], embeddings: ShotEmbeddings) -> Iterator[ModelInput]:
     """Yield every step with the embedding of its shot's prompt."""
     for step in related:
-        yield replace(step, embedding=embeddings.at(step.position))
+        yield step.with_inputs(embedding=embeddings.at(step.position))
 
 
-def with_first_texts(related: Iterable[Step], prompter: Prompter, height: int, width: int) -> Iterator[Step]:
+def with_first_texts(related: Iterable[Tracked], prompter: Prompter, height: int, width: int) -> Iterator[ModelInput]:
     """Yield every step with the embedding of its shot's first frame, for frames that come only once."""
     embedding: Tensor | None = None
     for step in related:
         if embedding is None or step.frame.cut:
             embedding = prompter.embedding(prompt_for(step.frame.image, prompter, height, width))
-        yield replace(step, embedding=embedding)
+        yield step.with_inputs(embedding=embedding)
 
 
 def write_shots(folder: Path, shots: list[ShotPrompt]) -> None:

@@ -1,7 +1,7 @@
 """Blend each output with the previous one, moved along the motion of the input."""
 
 from collections.abc import Iterable, Iterator
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from typing import Protocol, cast
 
 import cv2
@@ -16,7 +16,7 @@ from osediff_video.options import VideoOptions
 from osediff_video.temporal import on_device
 from osediff_video.temporal.flow import Motion, enlarged, warp
 from osediff_video.temporal.moving import Course
-from osediff_video.temporal.steps import Step
+from osediff_video.temporal.steps import Predicted
 from osediff_video.types import ImageArray
 
 WARMUP_FRAMES = 11
@@ -40,11 +40,11 @@ class State:
 class Blend(Protocol):
     """Carry the last image into the next, in one of several ways."""
 
-    def begin(self, step: Step) -> State:
+    def begin(self, step: Predicted) -> State:
         """Return the state at a frame that has nothing to do with the previous one."""
         ...
 
-    def carry(self, state: State, step: Step) -> State:
+    def carry(self, state: State, step: Predicted) -> State:
         """Return the state after `step`, whose motion is known."""
         ...
 
@@ -71,10 +71,10 @@ class PixelBlend:
             return PixelBlend(1 - (1 - strength) / 2, strength * 3 / 7)
         return PixelBlend(strength, strength)
 
-    def begin(self, step: Step) -> State:
+    def begin(self, step: Predicted) -> State:
         return State(values_of(step))
 
-    def carry(self, state: State, step: Step) -> State:
+    def carry(self, state: State, step: Predicted) -> State:
         image = output_of(step)
         current = values_of(step) if isinstance(image, Tensor) else image
         return State(self.mixed(current, state.image, motion_at(step)))
@@ -109,12 +109,12 @@ class LatentBlend:
     pixel: PixelBlend
     upscaler: Upscaler
 
-    def begin(self, step: Step) -> State:
+    def begin(self, step: Predicted) -> State:
         return State(values_of(step), guide_of(step))
 
-    def carry(self, state: State, step: Step) -> State:
+    def carry(self, state: State, step: Predicted) -> State:
         draft, motion = step.draft, motion_at(step)
-        assert draft is not None and state.guide is not None
+        assert state.guide is not None
         blended = self.pixel.mixed(values_of(step), state.image, motion)
         guide = guide_of(step)
         if self.upscaler.generator.autoencoder.decoder_sees_image:
@@ -132,17 +132,16 @@ def choose_blend(options: VideoOptions, upscaler: Upscaler) -> Blend | None:
     return LatentBlend(pixel, upscaler) if options.temporal == "latent" else pixel
 
 
-def output_of(step: Step) -> AnyImage:
-    assert step.draft is not None
+def output_of(step: Predicted) -> AnyImage:
     return step.draft.image
 
 
-def values_of(step: Step) -> AnyValues:
+def values_of(step: Predicted) -> AnyValues:
     image = output_of(step)
     return image.float() if isinstance(image, Tensor) else image.astype(np.float32)
 
 
-def motion_at(step: Step) -> Motion | Tensor:
+def motion_at(step: Predicted) -> Motion | Tensor:
     """Return the motion where the output is: for a tensor, and at its size, as `motion_there` does."""
     assert step.motion is not None
     image = output_of(step)
@@ -151,15 +150,14 @@ def motion_at(step: Step) -> Motion | Tensor:
     return step.motion
 
 
-def guide_of(step: Step) -> AnyValues:
-    assert step.draft is not None
+def guide_of(step: Predicted) -> AnyValues:
     height, width = output_of(step).shape[:2]
     if step.draft.source is not None:
         return enlarge_levels(step.draft.source[None], height, width)[0].permute(1, 2, 0)
     return enlarge(step.source, height, width).astype(np.float32)
 
 
-def steadied(upscaled: Iterable[Step], blend: Blend, segment_frames: int) -> Iterator[Step]:
+def steadied(upscaled: Iterable[Predicted], blend: Blend, segment_frames: int) -> Iterator[tuple[Predicted, AnyImage]]:
     """Blend the outputs in order; at every segment's start the blend begins anew, some frames before it.
 
     So a segment's images depend on nothing older than its warm-up, wherever reading began.
@@ -173,10 +171,10 @@ def steadied(upscaled: Iterable[Step], blend: Blend, segment_frames: int) -> Ite
         state = next_state(state, step, blend)
         if place >= segment_frames - WARMUP_FRAMES:
             warm = next_state(warm, step, blend)
-        yield replace(step, motion=None, output=rounded(state.image, output_of(step)))
+        yield step, rounded(state.image, output_of(step))
 
 
-def next_state(state: State | None, step: Step, blend: Blend) -> State:
+def next_state(state: State | None, step: Predicted, blend: Blend) -> State:
     """Return the next state. An equal input keeps it bit for bit; a cut begins anew."""
     if state is not None and step.same:
         return state

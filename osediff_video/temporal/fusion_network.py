@@ -91,7 +91,7 @@ class FusionNetwork(nn.Module):
         self.knowing, self.showing = fusion, ModelHead()  # attribute names are the keys of the weights
 
     def forward(self, *given: Tensor) -> tuple[Tensor, Tensor, Tensor, Tensor]:
-        """Return the detail that is known and that which is shown, the hold, and the memory. given: see `DetailFusion`."""
+        """Return the fused detail, the detail for the model, the hold and the memory. given: see `DetailFusion`."""
         known, features, memory = self.knowing(*given)
         shown, held = self.showing(known, features)
         return from_blocks(known, BLOCK_PX), from_blocks(shown, BLOCK_PX), held, memory

@@ -24,7 +24,7 @@ from osediff_video.temporal.fusion_network import MODELS, FusionNetwork, learnt
 from osediff_video.temporal.luma import luma_of, with_change
 from osediff_video.temporal.on_device import rounded
 from osediff_video.temporal.planes import as_array, as_planes, resized
-from osediff_video.temporal.steps import Step, steps
+from osediff_video.temporal.steps import ModelInput, Predicted, Tracked, steps
 from osediff_video.types import Frame
 
 LEAD_FRAMES = 2 * WARMUP_FRAMES
@@ -61,13 +61,13 @@ def for_blend(motion: Motion, earlier: Motion | None) -> Motion:
 
 
 def with_neighbours(
-    related: Iterable[Step],
+    related: Iterable[Tracked],
     height: int,
     width: int,
     segment_frames: int,
     device: torch.device | None = None,
     model: str = "",
-) -> Iterator[Step]:
+) -> Iterator[ModelInput]:
     """Give every step its start, (height, width, 3): an array, or a tensor on a device. model: the name of who gets it.
 
     Before every segment an estimate begins anew, some frames before it is used, so that a segment's images depend on
@@ -88,13 +88,13 @@ def with_neighbours(
                 warm = following(warm)
             start = with_detail(plain, estimate.shown)
         known = (estimate.luma, estimate.held) if estimate.held is not None and model in MODELS else None
-        yield replace(step, start=start, known=known, motion=step.motion and for_blend(step.motion, earlier))
+        yield step.with_inputs(start=start, known=known, motion=step.motion and for_blend(step.motion, earlier))
         before, earlier = step.frame.image, step.motion
 
 
-def held_to_known(step: Step) -> Step:
+def held_to_known(step: Predicted) -> Predicted:
     """Take the model's image back towards what the frames tell, where they are surer of it than the model can be."""
-    if step.known is None or step.draft is None:
+    if step.known is None:
         return step
     with torch.inference_mode():
         made = luma_there(step.draft.image)
@@ -110,7 +110,7 @@ def starts_of(shot: Iterable[ImageArray], height: int, width: int) -> list[Image
 
 
 def follower(
-    network: FusionNetwork, step: Step, before: ImageArray | None, plain: AnyImage
+    network: FusionNetwork, step: Tracked, before: ImageArray | None, plain: AnyImage
 ) -> Callable[[Estimate | None], Estimate]:
     """Return what takes an estimate on to a step. An equal input keeps it bit for bit; a cut begins anew."""
     image = step.frame.image

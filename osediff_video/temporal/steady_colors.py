@@ -2,13 +2,12 @@
 
 from collections import deque
 from collections.abc import Iterable, Iterator
-from dataclasses import replace
 
 import cv2
 import numpy as np
 
 from image_core.color import ColorStats
-from osediff_video.temporal.steps import Step
+from osediff_video.temporal.steps import ModelInput, Tracked
 
 STATS_FRAMES = 8
 STATS_SPAN = 24
@@ -18,7 +17,7 @@ SAME_STATS = 1 / 255
 """A difference in mean or deviation that is rather flicker than light, in parts of white."""
 
 
-def steady_colors(related: Iterable[Step]) -> Iterator[Step]:
+def steady_colors(related: Iterable[Tracked]) -> Iterator[ModelInput]:
     """Give every step its tone: the difference of its colours from the mean of its predecessors within the shot.
 
     A mean over the last eight images that differ, each weighing less the more it differs, exp(-(d / tau)^2 / 2): noise
@@ -39,10 +38,10 @@ def steady_colors(related: Iterable[Step]) -> Iterator[Step]:
         weight = np.exp(-((np.abs(known - current).max((1, 2)) / SAME_STATS) ** 2) / 2)
         mean, deviation = np.tensordot(weight / weight.sum(), known, 1)
         gain = np.where(current[1] > 0, deviation / np.maximum(current[1], 1e-6), 1)
-        yield replace(step, tone=ColorStats(tuple(mean - current[0]), tuple(gain)))
+        yield step.with_inputs(tone=ColorStats(tuple(mean - current[0]), tuple(gain)))
 
 
-def statistics(step: Step) -> np.ndarray:
+def statistics(step: Tracked) -> np.ndarray:
     """Return mean and standard deviation of each channel in parts of white, (2, 3)."""
     image = step.frame.image
     return np.stack(cv2.meanStdDev(image))[..., 0] / np.iinfo(image.dtype).max

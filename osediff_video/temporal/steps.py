@@ -1,7 +1,8 @@
-"""Relate each frame in the chain to the previous one."""
+"""Attach optical flow to frames, and define what the stages of a frame-by-frame restorer hand on."""
 
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
+from typing import Any
 
 import numpy as np
 from torch import Tensor
@@ -15,32 +16,45 @@ from osediff_video.types import Frame, ImageArray
 
 
 @dataclass(frozen=True)
-class Step:
-    """Carry an input frame through the chain with its relation to the previous one.
-
-    same: the input equals its predecessor, pixel for pixel. tone: how its colours differ from those of its neighbours,
-    None where nobody asks. start: what several frames tell of the image at the size of the output; None is the image,
-    enlarged by itself. known: the luma that they tell, and how far the model's image is held to it; see `Estimate`.
-    embedding: of its shot's prompt, (1, L, D), None where all have the same. draft: the model's image, None before the
-    model. output: the image as it is now. landing: the last image, on its way from a device.
-    """
+class Tracked:
+    """Hold a frame, its number and its optical flow to the previous frame. same: it duplicates that frame."""
 
     position: int
     frame: Frame
     motion: Motion | None
     same: bool = False
+
+    def with_inputs(self, **inputs: Any) -> "ModelInput":
+        return ModelInput(**vars(self) | inputs)
+
+    def with_draft(self, draft: Draft) -> "Predicted":
+        return Predicted(**vars(self) | {"draft": draft})
+
+
+@dataclass(frozen=True)
+class ModelInput(Tracked):
+    """Add what a model gets beside the frame; None is the model's default.
+
+    tone: smoothed statistics for the colour fix. start: the multi-frame upscale, in place of bicubic. known: its luma,
+    and how far the result is pulled towards that. embedding: of the scene's prompt, (1, L, D).
+    """
+
     tone: ColorStats | None = None
     start: AnyImage | None = None
     known: tuple[Tensor, Tensor] | None = None
     embedding: Tensor | None = None
-    draft: Draft | None = None
-    output: AnyImage | None = None
-    landing: Download | None = None
 
     @property
     def source(self) -> ImageArray:
         """Return what the model's image is compared with, once it is as large: its start, or the image as it came."""
         return self.frame.image if self.start is None else Download(self.start).array()
+
+
+@dataclass(frozen=True, kw_only=True)
+class Predicted(ModelInput):
+    """Add the model's result."""
+
+    draft: Draft
 
 
 @dataclass(frozen=True)
@@ -60,19 +74,19 @@ def steps(
     wanted: Callable[[], bool] = lambda: True,
     threads: int = 1,
     rough: bool = False,
-) -> Iterator[Step]:
+) -> Iterator[Tracked]:
     """Number frames from `first` on and relate each to its predecessor within the shot.
 
     estimate: None estimates no motion, nor is it while it is not `wanted`. threads: how many pairs are looked at at
     once; what is found does not depend on it. rough: see `motion`.
     """
 
-    def related(pair: Pair) -> Step:
+    def related(pair: Pair) -> Tracked:
         same = pair.before is not None and np.array_equal(pair.frame.image, pair.before)
         moved = None
         if estimate and pair.before is not None and pair.measured and not same:
             moved = motion(pair.before, pair.frame.image, estimate, rough)
-        return Step(pair.position, pair.frame, moved, same)
+        return Tracked(pair.position, pair.frame, moved, same)
 
     return parallel_map(pairs(frames, first, wanted), related, threads)
 

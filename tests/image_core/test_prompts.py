@@ -26,7 +26,7 @@ from osediff_video.job.folder import Job
 from osediff_video.job.manifest import manifest_of
 from osediff_video.options import Order, VideoOptions
 from osediff_video.plan import plan_video
-from osediff_video.restorers.framewise import scene_embeddings
+from osediff_video.restorers.one_step import scene_embeddings
 from osediff_video.run import upscale_video
 from osediff_video.shots.prompts import (
     ShotEmbeddings,

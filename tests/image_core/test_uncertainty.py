@@ -24,7 +24,7 @@ from osediff_video.images.uncertainty_maps import UNITS_PER_LEVEL, overlay, over
 from osediff_video.options import VideoOptions
 from osediff_video.restorers.maps import with_maps
 from osediff_video.run import upscale_video
-from osediff_video.temporal.steps import Step
+from osediff_video.temporal.steps import ModelInput, Predicted
 from osediff_video.types import Frame
 from tests.support.media_files import FAST, sample_image, write_video
 
@@ -176,8 +176,8 @@ def test_a_video_gets_a_map_for_every_frame(tmp_path):
 def test_a_map_tells_of_the_noise_as_it_came_where_frames_are_fused(tmp_path):
     """The start of a fused frame is as large as the output, and its noise lies between its pixels."""
     noisy = np.clip(120 + np.random.default_rng(0).normal(0, 6, (48, 64, 3)), 0, 255).round().astype(np.uint8)
-    model, step = created(Sure(), scale=2.0), Step(0, Frame(noisy, 0), None, start=enlarge(noisy, 96, 128))
-    step = dataclasses.replace(step, draft=Draft(step.start))
+    model, step = created(Sure(), scale=2.0), ModelInput(0, Frame(noisy, 0), None, start=enlarge(noisy, 96, 128))
+    step = dataclasses.step.with_draft(Draft(step.start))
     treatments = types.SimpleNamespace(at=lambda _: types.SimpleNamespace(upscaler=model))
     list(with_maps([step], tmp_path, Draws(8), treatments, 0, 96))
     with Image.open(tmp_path / "frame_00000001.png") as opened:
@@ -188,7 +188,7 @@ def test_a_map_tells_of_the_noise_as_it_came_where_frames_are_fused(tmp_path):
 def test_maps_of_a_segment_depend_on_nothing_before_it(tmp_path, monkeypatch):
     """A frame stands still over the start of a segment, before which the estimate that it starts from began anew."""
     starts = [np.full((16, 16, 3), level, np.uint8) for level in (100, 100, 110, 110)]
-    steps = [Step(n, Frame(starts[0], n), None, n > 0, start=s, draft=Draft(s)) for n, s in enumerate(starts)]
+    steps = [Predicted(n, Frame(starts[0], n), None, n > 0, start=s, draft=Draft(s)) for n, s in enumerate(starts)]
     treatments, seen = types.SimpleNamespace(at=lambda _: types.SimpleNamespace(upscaler=created(Sure()))), []
     monkeypatch.setattr("osediff_video.restorers.maps.spread", lambda *given: seen.append(given[-1].max()))
     monkeypatch.setattr("osediff_video.restorers.maps.write_map", lambda *_: None)

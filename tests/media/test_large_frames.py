@@ -13,7 +13,7 @@ from osediff_video.temporal import flow, raft
 from osediff_video.temporal.blend import WARMUP_FRAMES, PixelBlend, next_state, rounded, steadied
 from osediff_video.temporal.flow import dis_flow, motion, motion_of_part
 from osediff_video.temporal.raft import MOST_SIDE_PX, Raft, fitting_size
-from osediff_video.temporal.steps import Step, steps
+from osediff_video.temporal.steps import Predicted, steps
 from osediff_video.types import Frame
 
 
@@ -109,10 +109,12 @@ def test_the_warm_up_on_the_way_is_the_one_of_the_steps_before(first):
     images = [np.ascontiguousarray(page[n % 5 : n % 5 + 48, n % 7 : n % 7 + 64]) for n in range(60)]
     images[30] = images[29]
     related = steps([Frame(i, n, cut=n == 22) for n, i in enumerate(images)], 0, dis_flow)
-    ready = [Step(s.position, s.frame, s.motion, s.same, draft=SimpleNamespace(image=s.frame.image)) for s in related]
+    ready = [
+        Predicted(s.position, s.frame, s.motion, s.same, draft=SimpleNamespace(image=s.frame.image)) for s in related
+    ]
     tail, blend = ready[first:], PixelBlend(0.6, 0.6)
-    for result, expected in zip(steadied(tail, blend, 24), kept_steps(tail, blend, 24), strict=True):
-        assert np.array_equal(result.output, expected) and result.motion is None
+    for (_, result), expected in zip(steadied(tail, blend, 24), kept_steps(tail, blend, 24), strict=True):
+        assert np.array_equal(result, expected)
 
 
 @pytest.mark.parametrize(

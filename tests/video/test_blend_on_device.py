@@ -13,7 +13,7 @@ from image_core.drafts import Draft
 from osediff_video.restorers.drafting import upscale_steps
 from osediff_video.temporal.blend import PixelBlend, State, guide_of, next_state, rounded
 from osediff_video.temporal.flow import Motion
-from osediff_video.temporal.steps import Step
+from osediff_video.temporal.steps import ModelInput, Predicted
 from osediff_video.types import Frame
 
 GOALS = [((45, 80), (180, 320)), ((45, 33), (131, 97)), ((64, 48), (64, 48)), ((5, 3), (10, 6))]
@@ -30,12 +30,12 @@ def a_step(seed, size, goal, dtype):
     draw = np.random.default_rng(seed)
     flow = 8 * cv2.GaussianBlur(draw.normal(0, 4, (*size, 2)).astype(np.float32), (0, 0), 3)
     motion = Motion(flow, draw.uniform(0, 1, size).astype(np.float32))
-    return Step(1, Frame(image_of(draw, size, dtype), 1), motion, draft=Draft(image_of(draw, goal, dtype)))
+    return Predicted(1, Frame(image_of(draw, size, dtype), 1), motion, draft=Draft(image_of(draw, goal, dtype)))
 
 
 def there(step):
     source, image = (torch.from_numpy(image) for image in (step.frame.image, step.draft.image))
-    return replace(step, draft=Draft(image, source=source))
+    return step.with_draft(Draft(image, source=source))
 
 
 @pytest.mark.parametrize("dtype", [np.uint8, np.uint16])
@@ -78,7 +78,7 @@ def test_a_device_has_the_next_batch_before_the_last_is_waited_for(kind, order):
     )  # fmt: skip
     treatments = SimpleNamespace(usual=SimpleNamespace(upscaler=model), at=lambda _: SimpleNamespace(upscaler=model))
     images = [np.full((4, 6, 3), level, np.uint8) for level in (0, 1, 2, 2, 2, 5)]
-    steps = [Step(n, Frame(image, n), None, same=n in (3, 4)) for n, image in enumerate(images)]
+    steps = [ModelInput(n, Frame(image, n), None, same=n in (3, 4)) for n, image in enumerate(images)]
     plan = SimpleNamespace(height=4, width=6, segment_frames=96)
     results = list(upscale_steps(steps, plan, treatments, revisable=False))
     assert [step.draft.image.max() for step in results] == [0, 1, 2, 2, 2, 5]

@@ -19,14 +19,13 @@ from osediff_video.images.image_file import ImageFile, pixels_of, read_image, wr
 from osediff_video.options import Order
 from osediff_video.plain_resize import PlainResize
 from osediff_video.plan import VideoPlan, plan_video
-from osediff_video.restorers import framewise
+from osediff_video.restorers import framewise, one_step
 from osediff_video.run import Progress, carry_out, pipeline_for, upscale_video
-from osediff_video.shots.overrides import SceneOverrides
 from osediff_video.sources.animation import AnimationSource
 from osediff_video.sources.comparison import compose
 from osediff_video.sources.folder import list_frames
 from osediff_video.sources.open import open_source
-from osediff_video.temporal.steps import Step
+from osediff_video.temporal.steps import Predicted
 from osediff_video.types import Frame
 from tests.support.media_files import FAST, sample_image, write_video
 from tests.support.tiny_lite import upscaler
@@ -133,7 +132,7 @@ def plan_of(video, **options):
 
 def test_maps_of_a_video_are_asked_for_with_draws_and_seed(video, monkeypatch):
     seen = []
-    monkeypatch.setattr(framewise, "with_maps", lambda steps, folder, draws, *_: seen.append((folder, draws)) or steps)
+    monkeypatch.setattr(one_step, "with_maps", lambda steps, folder, draws, *_: seen.append((folder, draws)) or steps)
     plan = plan_of(video, uncertainty="maps", draws=3, seed=9, temporal="off")
     assert len(list(pipeline_for(plan, PlainResize()).frames())) == 6
     assert seen == [(Path("maps"), Draws(3, 9))]
@@ -145,7 +144,7 @@ def test_maps_of_a_video_are_asked_for_with_draws_and_seed(video, monkeypatch):
 def test_a_video_under_adain_has_steady_tones(video, generator, fix, temporal, expected):
     plan, model = plan_of(video, temporal=temporal, cuts="off"), upscaler(generator, scale=1, color_fix=fix)
     frames = [Frame(sample_image(n, 16, 24), n) for n in range(4)]
-    related = list(pipeline_for(plan, model).restorer.analyzed(frames, 0))
+    related = list(pipeline_for(plan, model).restorer.inputs(frames, 0))
     assert [step.tone is not None for step in related] == [expected] * 4
 
 
@@ -159,7 +158,7 @@ def test_a_live_frame_does_not_wait_for_those_that_are_looked_at_beside_it(video
         frames = (read.append(n) or Frame(sample_image(n, 16, 24), n) for n in range(6))
         restorer = pipeline_for(plan, model).restorer
         restorer.live = live
-        next(restorer.analyzed(frames, 0))
+        next(restorer.inputs(frames, 0))
         return len(read)
 
     assert read_before_the_first(SimpleNamespace(wants_motion=lambda: True)) == 1 < read_before_the_first(None)
@@ -259,19 +258,15 @@ def test_tones_that_came_from_other_frames_go(generator, kept, place):
     """By the blend, or by what the model started from. A tensor of the CPU stands in for one of a device."""
     image = sample_image(0, 32, 48)
     other = place(image + np.uint8(20))
-    step = Step(1, Frame(image, 1), None, start=other, draft=Draft(other), output=other)
-    result = framewise.last_image(step, upscaler(generator, scale=1, keep_tones=kept))
+    result = framewise.last_image(Frame(image, 1), other, upscaler(generator, scale=1, keep_tones=kept))
     assert abs(np.asarray(result).mean() - image.mean() - (0 if kept else 20)) < 0.5
 
 
-def test_what_waits_for_the_encoder_is_one_image(generator):
-    image = sample_image(0, 32, 48)
-    blended = image + np.uint8(20)
-    step = Step(0, Frame(image, 0), None, draft=Draft(image), output=blended)
-    model = upscaler(generator, scale=1)
-    (left,) = framewise.downloading([step], SceneOverrides((), VideoOptions(), model))
-    assert left.draft is None and left.output is None
-    assert left.landing.array() is blended
+def test_what_waits_for_the_encoder_is_one_image(video):
+    frame, blended = Frame(sample_image(0, 32, 48), 0), sample_image(1, 32, 48)
+    step = Predicted(0, frame, None, draft=Draft(frame.image))
+    ((source, download),) = pipeline_for(plan_of(video), PlainResize()).restorer.downloads([(step, blended)])
+    assert source is frame and download.array() is blended
 
 
 @pytest.mark.parametrize(("least_bytes", "times"), [(0, 3), (3 * 2 * 16 * 24 * 3, 2), (10**9, 0)])
@@ -290,9 +285,9 @@ def test_each_frame_is_finished_as_its_shot_asks(video, tmp_path, generator, mon
     plan, model = plan_of(video, shots=str(tmp_path / "shots.toml"), cuts="off"), upscaler(generator, scale=1)
     asked, real = [], framewise.last_image
 
-    def last_image(step, own):
+    def last_image(frame, image, own):
         asked.append(own.options.keep_tones)
-        return real(step, own)
+        return real(frame, image, own)
 
     monkeypatch.setattr(framewise, "last_image", last_image)
     list(pipeline_for(plan, model).frames())

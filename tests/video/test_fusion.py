@@ -1,6 +1,5 @@
 """Detail that a frame has lost comes from the frames before it, and nothing else does."""
 
-from dataclasses import replace
 from types import SimpleNamespace
 
 import cv2
@@ -53,7 +52,7 @@ def started(*given, **named):
 
 def held(step, image):
     """What becomes of the image that a model has made of a step."""
-    return held_to_known(replace(step, draft=Draft(image))).draft.image
+    return held_to_known(step.with_draft(Draft(image))).draft.image
 
 
 def gain(start, low, truth):

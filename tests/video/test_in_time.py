@@ -182,9 +182,10 @@ def test_what_stands_still_is_restored_once_there_is_time(monkeypatch):
     model = upscaler(random_generator(), scale=2)
     live = LiveWork(SceneOverrides((), VideoOptions(), model), (48, 64), image.shape, Fraction(25), 60)
     frames = live.clock.arriving((Frame(image, n) for n in range(3)), Fraction(1, 25))
-    soft, *others = steadied(live(steps(frames, 0, None)), PixelBlend(0.7, 0.7), 96)
+    inputs = (step.with_inputs() for step in steps(frames, 0, None))
+    soft, *others = (made for _, made in steadied(live(inputs), PixelBlend(0.7, 0.7), 96))
     expected = model([image])[0]
-    assert not np.array_equal(soft.output, expected) and all(np.array_equal(s.output, expected) for s in others)
+    assert not np.array_equal(soft, expected) and all(np.array_equal(s, expected) for s in others)
 
 
 def test_a_machine_that_is_too_slow_says_so_and_still_gives_every_frame(source, tmp_path, monkeypatch):

@@ -53,8 +53,8 @@ def test_a_image_revised_to_what_it_was_stays_as_it_was(name, tile, request):
 
 def blend_video(upscaler, images, blend, segment=1000, first=0):
     related = steps(frames(images), first, dis_flow)
-    drafted = (replace(s, draft=upscaler.drafts([s.frame.image], revisable=True)[0]) for s in related)
-    return [step.output for step in steadied(drafted, blend, segment)]
+    drafted = (s.with_draft(upscaler.drafts([s.frame.image], revisable=True)[0]) for s in related)
+    return [image for _, image in steadied(drafted, blend, segment)]
 
 
 def test_the_blend_in_the_latent_calms_what_each_frame_invents(lite):
@@ -72,8 +72,8 @@ def test_the_blend_in_the_latent_calms_what_each_frame_invents(lite):
 def test_the_blend_in_the_latent_begins_anew_at_a_cut_and_keeps_a_still(lite):
     first, second = pan(7, 3, noise=3)[1], pan(8, 3, noise=3)[1]
     related = [replace(f, cut=n in (0, 3)) for n, f in enumerate(frames(first + second))]
-    drafted = (replace(s, draft=lite.drafts([s.frame.image], revisable=True)[0]) for s in steps(related, 0, dis_flow))
-    together = [s.output for s in steadied(drafted, LatentBlend(PixelBlend.of(0.7, False), lite), 1000)]
+    drafted = (s.with_draft(lite.drafts([s.frame.image], revisable=True)[0]) for s in steps(related, 0, dis_flow))
+    together = [image for _, image in steadied(drafted, LatentBlend(PixelBlend.of(0.7, False), lite), 1000)]
     alone = blend_video(lite, second, LatentBlend(PixelBlend.of(0.7, False), lite))
     assert all(np.array_equal(a, b) for a, b in zip(together[3:], alone, strict=True))
     still = blend_video(lite, [*first, first[-1], first[-1]], LatentBlend(PixelBlend.of(0.7, False), lite))

@@ -17,6 +17,7 @@ from osediff_video.plan import plan_video
 from osediff_video.restorers.resampling import layout, resampled
 from osediff_video.run import pipeline_for
 from osediff_video.types.planes import CENTER, LEFT
+from tests.support import community_models
 from tests.support.media_files import read
 from tests.support.tiny_compact import pan, write_clip, write_model
 from tests.support.tiny_lite import upscaler as one_step
@@ -49,12 +50,14 @@ def test_the_pipeline_imports_no_torch():
     assert subprocess.run([sys.executable, "-c", code], check=False).returncode == 0
 
 
-@pytest.mark.parametrize("kind", ["resize", "one step", "recurrent", "recurrent, single frames"])
+@pytest.mark.parametrize("kind", ["resize", "community", "one step", "recurrent", "recurrent, single frames"])
 def test_a_segment_is_the_same_alone_as_in_the_whole(tmp_path, generator, tiny, kind):
     images = pan(51, 16, 24)
     images[21:26] = [images[21]] * 5  # repeats across the start of a segment
     clip = write_clip(tmp_path / "in.mkv", images)
     model = {"resize": PlainResize(2), "one step": one_step(generator, scale=2)}.get(kind, tiny)
+    if kind == "community":
+        model = str(community_models.write_model(tmp_path / "c.safetensors", community_models.compact(2)))
     made = pipeline(clip, model, temporal="off" if "single" in kind else "pixel")
     whole, alone = list(made.frames()), list(made.frames(24, 48))
     assert [(segment, frame.pts) for segment, frame in whole] == [(n // 24, f.pts) for n, f in enumerate(read(clip))]

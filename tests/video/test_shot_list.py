@@ -21,7 +21,7 @@ from osediff_video.shots.cuts import read_cut_list
 from osediff_video.shots.overrides import SceneOverrides
 from osediff_video.shots.scenes import Scenes
 from osediff_video.shots.shot_list import KINDS, read_shot_list
-from osediff_video.temporal.steps import Step
+from osediff_video.temporal.steps import ModelInput
 from osediff_video.types import Frame
 from tests.support.media_files import FAST, sample_image
 from tests.support.tiny_lite import upscaler
@@ -194,7 +194,7 @@ def test_a_batch_is_treated_alike(video, generator):
     for treatment in (treatments.usual, treatments.own[0]):
         treatment.upscaler.use_workload(64, 64, Workload(4, None))
     tables = [None, None, 0, 0, 0, 0, 0, None]
-    steps = [Step(n, Frame(sample_image(n), n, treatment=table), None) for n, table in enumerate(tables, 100)]
+    steps = [ModelInput(n, Frame(sample_image(n), n, treatment=table), None) for n, table in enumerate(tables, 100)]
     grouped = [[step.frame.treatment for step in batch] for batch in batches(steps, treatments, 10**6, (64, 64))]
     assert grouped == [[None, None], [0, 0, 0, 0], [0], [None]]
 

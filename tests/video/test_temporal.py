@@ -114,11 +114,11 @@ def spread(images, clean):
 
 def unchanged(marked, first=0):
     """Steps whose model is the identity."""
-    return (replace(step, draft=Draft(step.frame.image)) for step in steps(marked, first, dis_flow))
+    return (step.with_draft(Draft(step.frame.image)) for step in steps(marked, first, dis_flow))
 
 
 def run(images, blend=HALF, segment=1000, first=0):
-    return [step.output for step in steadied(unchanged(frames(images), first), blend, segment)]
+    return [image for _, image in steadied(unchanged(frames(images), first), blend, segment)]
 
 
 @pytest.mark.parametrize("generative", [False, True])
@@ -147,7 +147,7 @@ def test_a_hard_cut_bleeds_nothing():
     first, second = pan(7, 8)[0], pan(8, 8)[0]
     marked = list(mark_cuts(frames(first + second)))
     assert [n for n, frame in enumerate(marked) if frame.cut] == [0, 8]
-    together = [step.output for step in steadied(unchanged(marked), HALF, 1000)]
+    together = [image for _, image in steadied(unchanged(marked), HALF, 1000)]
     alone = run(second)
     assert all(np.array_equal(a, b) for a, b in zip(together[8:], alone, strict=True))
 

@@ -26,7 +26,7 @@ from osediff_video.temporal.blend import WARMUP_FRAMES, LatentBlend, PixelBlend,
 from osediff_video.temporal.flow import Motion, motion
 from osediff_video.temporal.raft import UPDATES, Raft
 from osediff_video.temporal.steady_colors import steady_colors
-from osediff_video.temporal.steps import Step, steps
+from osediff_video.temporal.steps import Predicted, steps
 from osediff_video.types import Frame
 from tests.support.media_files import copy, info, sample_image, write_video
 from tests.support.tiny_lite import upscaler
@@ -133,7 +133,7 @@ def test_tones_reach_a_revised_image():
 
     image = sample_image(0)
     still = Motion(np.zeros((*image.shape[:2], 2), np.float32), np.ones(image.shape[:2], np.float32))
-    step = Step(1, Frame(image, 1), still, tone="of this frame", draft=Draft(image))
+    step = Predicted(1, Frame(image, 1), still, tone="of this frame", draft=Draft(image))
     LatentBlend(PixelBlend(0.5, 0.5), Model()).carry(State(image.astype(np.float32), image.astype(np.float32)), step)
     assert asked == ["of this frame"]
 
