@@ -7,7 +7,7 @@ from typing import Any
 
 import click
 
-from cli.help import ENCODING, FARM, LIBRARY, OUTPUT, READING, SIZE, STEADINESS, UNCERTAINTY, option, together
+from cli.help import ENCODING, FARM, LIBRARY, OUTPUT, READING, SIZE, TEMPORAL, UNCERTAINTY, option, together
 from cli.jobs.value_types import EncoderOption, FrameRate, Segments, Time
 from cli.model_options import drawing_options
 from osediff_video.encoding import Encoding
@@ -39,28 +39,28 @@ reading_options = together([
         help="Exit with 0 even if the input is truncated; repeat frames over unreadable ones.",
     ),
     option(
-        STEADINESS, "--temporal", type=click.Choice(TEMPORALS), default=VideoOptions.temporal, show_default=True,
+        TEMPORAL, "--temporal", type=click.Choice(TEMPORALS), default=VideoOptions.temporal, show_default=True,
         help="Flicker reduction after the model: pixel blends each frame with the previous one along the optical "
         "flow, latent does so inside the model (slower).",
     ),
     option(
-        STEADINESS, "--fuse/--no-fuse", default=VideoOptions.fuse,
+        TEMPORAL, "--fuse/--no-fuse", default=VideoOptions.fuse,
         help="Multi-frame super-resolution before the model: recover detail from earlier frames where the camera "
         "moves. Needs --temporal.  [default: with lite and lite-faithful]",
     ),
     option(
-        STEADINESS, "--temporal-strength", type=float, default=VideoOptions.temporal_strength, show_default=True,
+        TEMPORAL, "--temporal-strength", type=float, default=VideoOptions.temporal_strength, show_default=True,
         help="Amount of flicker reduction: the weight of the previous frame in --temporal, between 0 and 1.",
     ),
     option(
-        STEADINESS, "--flow", default=VideoOptions.flow, show_default=True, metavar="dis|FILE",
+        TEMPORAL, "--flow", default=VideoOptions.flow, show_default=True, metavar="dis|FILE",
         help="Optical flow method for --temporal and --fuse: dis needs no weights, FILE holds RAFT weights.",
     ),
     option(
-        STEADINESS, "--cuts", default=VideoOptions.cuts, show_default=True, metavar="auto|off|FILE",
+        TEMPORAL, "--cuts", default=VideoOptions.cuts, show_default=True, metavar="auto|off|FILE",
         help="Scene changes: auto detects them, FILE lists their times, one per line.",
     ),
-    option(STEADINESS, "--shots", metavar="FILE", help="TOML file with settings for individual scenes."),
+    option(TEMPORAL, "--shots", metavar="FILE", help="TOML file with settings for individual scenes."),
 ])  # fmt: skip
 
 map_options = together([

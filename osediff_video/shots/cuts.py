@@ -33,7 +33,7 @@ def mark_cuts(frames: Iterable[Frame]) -> Iterator[Frame]:
     motion nor a flash of one frame is a cut. A frame's judgement depends on its neighbours alone, so reading may begin
     anywhere.
     """
-    frames, first = iter(frames), []
+    frames, first = iter(frames), list[Frame]()
     for frame in islice(frames, LOOKAHEAD):  # too early to be judged, so they need not wait for the slow import
         yield replace(frame, cut=not first)
         first.append(frame)

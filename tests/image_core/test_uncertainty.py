@@ -1,6 +1,5 @@
 """Maps of what is uncertain: against closed forms, the same for the same seed, and as files."""
 
-import dataclasses
 import types
 
 import numpy as np
@@ -177,7 +176,7 @@ def test_a_map_tells_of_the_noise_as_it_came_where_frames_are_fused(tmp_path):
     """The start of a fused frame is as large as the output, and its noise lies between its pixels."""
     noisy = np.clip(120 + np.random.default_rng(0).normal(0, 6, (48, 64, 3)), 0, 255).round().astype(np.uint8)
     model, step = created(Sure(), scale=2.0), ModelInput(0, Frame(noisy, 0), None, start=enlarge(noisy, 96, 128))
-    step = dataclasses.step.with_draft(Draft(step.start))
+    step = step.with_draft(Draft(step.start))
     treatments = types.SimpleNamespace(at=lambda _: types.SimpleNamespace(upscaler=model))
     list(with_maps([step], tmp_path, Draws(8), treatments, 0, 96))
     with Image.open(tmp_path / "frame_00000001.png") as opened:

@@ -107,7 +107,7 @@ def test_tables_that_the_video_does_not_reach_are_said(video, generator):
     frames(video, model, cuts=str(video.parent / "cuts.txt"), shots=shots)
     assert (
         len(output) == 2
-        and "number 9, but shot 2 is" in output[0]
+        and "number 9, but scene 2 is" in output[0]
         and "start 7 s" in output[1]
         and "1.16 s" in output[1]
     )

@@ -56,7 +56,7 @@ def test_every_setting_that_decides_bits_is_in_the_manifest(video, generator):
     assert apart == UNDECISIVE  # reported, recorded apart, or in no job
     assert set(manifest(video).settings) == decisive - UNDECISIVE
     plain, other = (manifest(video, upscaler(generator, strength=strength)) for strength in (1.0, 0.5))
-    assert plain.changes(other) == ["strength was 1.0, is 0.5"] and plain.fingerprint != other.fingerprint
+    assert plain.changes(other) == ["strength was 1.0, is 0.5"] and plain.settings != other.settings
 
 
 @pytest.mark.parametrize(("name", "contents"), [
@@ -66,10 +66,10 @@ def test_the_content_of_a_named_file_is_part_of_the_job(video, tmp_path, name, c
     file, prints = tmp_path / "named", []
     for content in contents:
         file.write_text(content)
-        prints.append(manifest(video, **{name: str(file)}).fingerprint)
+        prints.append(manifest(video, **{name: str(file)}).settings)
     copied = tmp_path / "elsewhere"
     copied.write_text(contents[1])
-    prints.append(manifest(video, **{name: str(copied)}).fingerprint)
+    prints.append(manifest(video, **{name: str(copied)}).settings)
     assert prints[0] != prints[1] == prints[2]
 
 
