@@ -9,9 +9,10 @@ import torch
 
 from image_core.images import ImageArray, enlarge
 from image_core.models.catalogue import find_model
-from image_core.models.load import choose_device, choose_dtype, load_upscaler
+from image_core.models.load import choose_device, choose_dtype
 from image_core.options import UpscaleOptions
 from image_core.upscaler import Upscaler
+from image_core.upscalers.load import load_upscaler
 from osediff_video.workflow.bench.peers import read_network
 from train.export import export_run
 from train.settings.read import build

@@ -30,7 +30,8 @@ from image_core.device.memory import Workload
 from image_core.generator import Generator
 from image_core.images import enlarge, to_levels, to_tensor
 from image_core.options import UpscaleOptions
-from image_core.upscaler import Upscaler
+from image_core.upscaler import Batch, Request
+from image_core.upscalers.one_step import OneStepUpscaler
 from osediff_video.encoding import Encoding
 from osediff_video.media.probe import probe
 from osediff_video.media.reading.reader import VideoSource
@@ -111,13 +112,11 @@ def stages_ms(video: Path, scale: float, folder: Path) -> dict[str, float]:
     timed("tensor", lambda: [to_tensor([large]) is None for _ in images])
     timed("levels", lambda: [to_levels(given, 255) is None for _ in images])
     timed("adain", lambda: [adain(given, given) is None for _ in images])
-    upscaler = Upscaler(
+    upscaler = OneStepUpscaler(
         cast(Generator, NoNetwork()), torch.zeros(1, 1, 1), UpscaleOptions(scale), bytes_per_pixel=1
     )  # fmt: skip
     load = Workload(1, None)
-    drafts = timed(
-        "draft", lambda: [upscaler.draft_batch([image], size, None, False, None, load)[0] for image in images]
-    )
+    drafts = timed("draft", lambda: [upscaler.forward(Batch([Request(image)], size, load))[0] for image in images])
     related = [step.with_draft(draft) for step, draft in zip(steps(frames, 0, known), drafts, strict=True)]
     blended = timed("blend", lambda: [image for _, image in steadied(related, PixelBlend(STRENGTH, STRENGTH), 10**9)])
     plan = plan_encoder(info, size[1], size[0], Encoding(), ".mkv")

@@ -22,9 +22,10 @@ import numpy as np
 
 from benchmarks.low_quality import NOISE, ImageArrays, good_frames, small_frames
 from image_core.models.catalogue import find_model
-from image_core.models.load import choose_device, choose_dtype, load_upscaler
+from image_core.models.load import choose_device, choose_dtype
 from image_core.options import UpscaleOptions
-from image_core.upscaler import Upscaler
+from image_core.upscaler import Request, Upscaler
+from image_core.upscalers.load import load_upscaler
 from osediff_video.metrics.video import VideoScores, dense_flow, warping_error
 from osediff_video.options import Temporal, VideoOptions
 from osediff_video.temporal.blend import choose_blend, output_of, steadied
@@ -39,7 +40,7 @@ SLICE_PX = 480
 def drafted(small: ImageArrays, upscaler: Upscaler, revisable: bool) -> list[Predicted]:
     """Every frame with its motion and the model's image."""
     related = steps([Frame(image, number) for number, image in enumerate(small)], 0, dis_flow)
-    return [s.with_draft(upscaler.drafts([s.frame.image], revisable=revisable)[0]) for s in related]
+    return [s.with_draft(upscaler.predict([Request(s.frame.image, keep_latent=revisable)])[0]) for s in related]
 
 
 def blended(

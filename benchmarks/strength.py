@@ -18,8 +18,9 @@ import numpy as np
 from image_core.color import tones
 from image_core.images import ImageArray, enlarge, to_tensor
 from image_core.models.catalogue import find_model
-from image_core.models.load import choose_device, choose_dtype, load_upscaler
+from image_core.models.load import choose_device, choose_dtype
 from image_core.options import UpscaleOptions
+from image_core.upscalers.load import load_upscaler
 from osediff_video.metrics.image import luma, psnr
 from train.data.degrade import PRESETS, degrade
 

@@ -8,10 +8,7 @@ from dataclasses import dataclass
 from torch import Tensor, nn
 from torch.nn import functional as F
 
-from image_core.images import strips
-
-LATENT_PX = 8
-"""Pixels along each side of one latent position."""
+from image_core.images import LATENT_PX, strips
 
 
 def clamped(image: Tensor) -> Tensor:

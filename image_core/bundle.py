@@ -45,13 +45,17 @@ LIGHT_UNET = "light_unet"
 
 NEEDED = ("unet.json", "unet.safetensors", "autoencoder.json", "autoencoder.safetensors", "prompts.safetensors")
 COMPACT, COMPACT_FILES = "compact", ("network.json", "network.safetensors")
+DIFFUSION = ("kl", "lite")
+KINDS = {"kl": "one_step", "lite": "one_step", COMPACT: "compact", "none": "community"}
+"""Kinds of model, each with its module in image_core/upscalers. "none" is a single file, without a bundle.json."""
+
 WITHOUT_DIFFUSION: Mapping[str, Any] = {"timestep": 0, "alpha_bar": 0.0, "latent_scale": 1.0, "prompts": ("",)}
 """What stands for the keys that the `bundle.json` of a compact model does not have."""
 
 RULES: Mapping[str, Rule] = {
     "format_version": one_of(FORMAT_VERSION),
     "name": Rule("a text of 1 to 200 characters", lambda value: isinstance(value, str) and 0 < len(value) <= 200),
-    "autoencoder": one_of("kl", "lite", COMPACT),
+    "autoencoder": one_of(*(kind for kind in KINDS if kind != "none")),
     "timestep": whole(0, 99_999),
     "alpha_bar": number(1e-6, 1 - 1e-6),  # 0 leaves no signal to scale up, 1 no noise to take away
     "latent_scale": number(1e-4, 1e4),
@@ -140,7 +144,9 @@ class Bundle:
 
     def file(self, name: str) -> Path:
         """Return the path of a file that is listed. Raises CheckpointError for any other."""
-        if self.config.autoencoder == "none" or (self.config.autoencoder == COMPACT and name not in COMPACT_FILES):
+        if self.config.autoencoder == "none" or (
+            self.config.autoencoder not in DIFFUSION and name not in COMPACT_FILES
+        ):
             raise CheckpointError(
                 f"{self.path / self.names[-1]}: is not a diffusion model; this needs a model such as lite"
             )
@@ -186,7 +192,7 @@ def save_config(folder: Path, config: BundleConfig) -> None:
     for name in OPTIONAL:
         if values[name] == BundleConfig.__dataclass_fields__[name].default:
             del values[name]
-    if config.autoencoder == COMPACT:
+    if config.autoencoder not in DIFFUSION:
         values = {name: value for name, value in values.items() if name not in WITHOUT_DIFFUSION}
     (folder / "bundle.json").write_text(json.dumps(values, indent=1) + "\n", encoding="utf-8")
 
@@ -207,7 +213,7 @@ def read_bundle(path: Path) -> Bundle:
             f"{file}: format version {shown(values.get('format_version'))}, this program reads {FORMAT_VERSION}; "
             "update osediff-video or import the model again"
         )
-    compact = values.get("autoencoder") == COMPACT
+    compact = values.get("autoencoder") not in (*DIFFUSION, None)
     implied = WITHOUT_DIFFUSION if compact else {}
     check(values, RULES, str(file), needed=[key for key in RULES if key not in (*OPTIONAL, *implied)])
     values = {**values, **implied}

@@ -14,8 +14,7 @@ from torch.nn import functional as F
 
 from image_core.backends.bicubic import enlarged
 from image_core.device.transfer import upload
-from image_core.drafts import AnyImage
-from image_core.images import ImageArray, from_levels, to_images, to_levels, to_tensor, white_of
+from image_core.images import AnyImage, ImageArray, from_levels, to_images, to_levels, to_tensor, white_of
 
 WAVELET_LEVELS = 5
 EPSILON = 4e-5

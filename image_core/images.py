@@ -5,7 +5,7 @@ torch is imported where a tensor is made: commands that only read images and siz
 """
 
 from collections.abc import Iterator, Sequence
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Union
 
 import numpy as np
 from numpy.typing import NDArray
@@ -13,6 +13,9 @@ from PIL import Image
 
 if TYPE_CHECKING:
     from torch import Tensor
+
+LATENT_PX = 8
+"""Pixels along each side of one latent position."""
 
 STRIP_PX = 1 << 16
 """Pixels of a large image that are worked on at once where steps follow each other: what lies between them stays in the
@@ -26,6 +29,10 @@ ImageArray = NDArray[np.uint8] | NDArray[np.uint16]
 
 Values = NDArray[np.float32]
 """An image between two roundings: (H, W, 3), in the levels of the depth it will have."""
+
+AnyImage = Union[ImageArray, "Tensor"]
+AnyValues = Union[Values, "Tensor"]
+"""Arrays where the model is on the CPU, else tensors on its device."""
 
 
 def peak(image: ImageArray) -> int:

@@ -4,6 +4,8 @@ import math
 from dataclasses import dataclass, fields
 from typing import Literal, TypeVar, get_args
 
+from image_core.errors import CheckpointError
+
 T = TypeVar("T")
 ColorFix = Literal["auto", "adain", "wavelet", "none"]
 PromptMode = Literal["auto", "tags", "tags+text", "fixed", "none"]
@@ -157,6 +159,12 @@ def diffusion_settings(options: UpscaleOptions) -> list[str]:
     """Return the flags of the settings that are given and that only a one-step model has."""
     given = [field.name for field in fields(options) if getattr(options, field.name) != field.default]
     return [f"--{name.replace('_', '-')}" for name in given if name in OF_DIFFUSION]
+
+
+def refuse_diffusion_settings(options: UpscaleOptions, model: str) -> None:
+    """Refuse the settings that only a one-step model has. Raises CheckpointError."""
+    for flag in diffusion_settings(options):
+        raise CheckpointError(f"{model} is not a diffusion model and has nothing that {flag} steers; leave it out")
 
 
 def check_range(name: str, value: float, least: float, most: float) -> None:

@@ -12,12 +12,8 @@ from image_core.images import ImageArray
 from image_core.models.catalogue import advised_scale
 from image_core.options import AsPublished, Engine, Precision, UpscaleOptions, checked
 from image_core.upscaler import Upscaler
-from image_core.upscalers.as_published import upscale_as_published
 from image_core.upscalers.by_name import load_upscaler
 from osediff_video.encoding import Encoding
-from osediff_video.images.grey import keep_grey
-from osediff_video.images.image_file import read_image, write_image
-from osediff_video.images.restore import check_size_fits, restore_file
 from osediff_video.job.begin import plan_run
 from osediff_video.job.resume import model_for, resumed_backend
 from osediff_video.media.writing.samples import rgb_of
@@ -159,6 +155,12 @@ def upscale_image(
     Alpha, ICC profile, EXIF and 16 bits are kept where the target can hold them.
     Raises TypeError or ValueError for a wrong argument, and an `OseDiffError` for everything that the command refuses.
     """
+    # not at the top: videos need neither torch nor the image formats
+    from image_core.upscalers.as_published import upscale_as_published
+    from osediff_video.images.grey import keep_grey
+    from osediff_video.images.image_file import read_image, write_image
+    from osediff_video.images.restore import check_size_fits, restore_file
+
     settings = _settings(model, scale, options)
     if as_published is not None:
         checked(as_published, AsPublished, "as_published").check(settings)
@@ -237,7 +239,7 @@ def upscale_frames(
     pipeline = pipeline_for(plan, upscaler)
 
     def results() -> Iterator[ImageArray]:
-        workers = upscaler.workers.engaged(upscaler.layout_for(height, width))
+        workers = upscaler.scheduler.running(height, width)
         with workers, closing(pipeline.frames()) as numbered:
             for _, frame in numbered:
                 yield rgb_of(frame)

@@ -164,7 +164,7 @@ def earlier_result(plan: VideoPlan, finished: Finished, manifest: Manifest) -> R
 def carry_out(plan: VideoPlan, upscaler: Upscaler, progress: Callable[[Progress], None] = lambda _: None) -> Result:
     """Execute a plan. Raises as `upscale_video`."""
     if plan.is_piped:
-        with upscaler.workers.engaged(upscaler.layout_for(plan.height, plan.width)):
+        with upscaler.scheduler.running(plan.height, plan.width):
             return pipe_through(plan, upscaler, progress)
     return run_job(plan, upscaler, progress)
 
@@ -183,7 +183,7 @@ def run_job(plan: VideoPlan, upscaler: Upscaler, progress: Callable[[Progress], 
         for upgrade in job.notes:
             upscaler.report(f"note: {upgrade}: frames may differ from the finished ones in the last bit")
         workload = Workload(**job.manifest.computation["workload"])
-        upscaler.use_workload(plan.height, plan.width, workload)  # that of the first run, whatever is free now
+        upscaler.scheduler.use_workload(plan.height, plan.width, workload)  # of the first run, whatever is free
         resumed = count(job.segments)
         forecast, startup_s = SizeForecast(plan), 0.0
 
@@ -202,8 +202,7 @@ def run_job(plan: VideoPlan, upscaler: Upscaler, progress: Callable[[Progress], 
 
 def engaged(upscaler: Upscaler, plan: VideoPlan, job: Job) -> AbstractContextManager[None]:
     """Let workers compute in as many threads as the job began with, since their number decides how sums are rounded."""
-    crew = upscaler.layout_for(plan.height, plan.width, job.manifest.computation["threads"])
-    return upscaler.workers.engaged(crew)
+    return upscaler.scheduler.running(plan.height, plan.width, job.manifest.computation["threads"])
 
 
 def pipeline_for(plan: VideoPlan, upscaler: Upscaler, job: Job | None = None) -> Pipeline:

@@ -119,3 +119,43 @@ def test_a_program_for_0_1_0_runs(tmp_path, monkeypatch, capsys):
         exec(PROGRAM, {"__name__": "program"})
     assert capsys.readouterr().out.split() == ["3", "3"]
     assert sum("0.1.0" in str(warning.message) for warning in warned) >= 3
+
+
+MODEL_OF_0_3_0 = """
+import numpy as np, torch
+from image_core.device.attempts import Attempts
+from image_core.device.memory import Workload
+from image_core.device.workers import Crew
+from image_core.drafts import AnyImage, Draft
+from image_core.options import UpscaleOptions
+from image_core.upscaler import Upscaler
+from osediff_video import load_upscaler, upscale
+
+class Nearest(Upscaler):
+    identity = former_identity = "nearest"
+    does_without_unet, parts = False, ()
+
+    def __init__(self):
+        Attempts.__init__(self, torch.device("cpu"), UpscaleOptions(2), bytes_per_pixel=1)
+
+    def crew_for(self, height, width, threads=None):
+        return Crew(1, 1)
+
+    def workload_for(self, height, width):
+        return Workload(1, None)
+
+    def draft_batch(self, images, size, tones, revisable, embeddings, load, starts=None, check=None):
+        return [Draft(image.repeat(2, 0).repeat(2, 1)) for image in images]
+
+assert upscale("in.mkv", "out.mkv", model=Nearest()).frames == 3
+lite, image = load_upscaler("lite", UpscaleOptions(2), device="cpu"), np.full((16, 16, 3), 99, np.uint8)
+built = Upscaler(lite.generator, lite.embedding, lite.options, bytes_per_pixel=600, former_identity="lite")
+assert isinstance(built, Upscaler) and np.array_equal(built([image])[0], lite([image])[0])
+"""
+
+
+def test_a_model_written_for_0_3_0_runs(tmp_path, monkeypatch):
+    write_video(tmp_path / "in.mkv", [512 * number for number in range(3)], size=(16, 16))
+    monkeypatch.chdir(tmp_path)
+    exec(MODEL_OF_0_3_0, {"__name__": "program"})
+    assert (tmp_path / "out.mkv").is_file()

@@ -79,6 +79,26 @@ def test_commands_that_run_no_model_start_without_torch():
     assert not modules_after_commands(*commands) & UNUSED
 
 
+def test_the_compact_model_upscales_videos_without_torch(tmp_path):
+    source = write_video(tmp_path / "in.mkv", [512 * n for n in range(6)], size=(48, 64))
+    usual = ["upscale", str(source), "--size", "128x96", "--device", "cpu", "-o"]
+    modules = modules_after(f"""
+import os, sys
+from cli.main import cli
+from osediff_video import upscale
+os.chdir({str(tmp_path)!r})
+kept = os.dup(1)
+os.dup2(os.open("piped", os.O_WRONLY | os.O_CREAT), 1)
+for words in (["a.mp4"], ["a.mp4"], ["b.mp4", "--temporal", "off", "--strength", "0.5"], ["-"], ["-", "--realtime"]):
+    cli({usual!r} + words, standalone_mode=False)
+    assert "torch" not in sys.modules, words
+sys.stdout.flush()
+os.dup2(kept, 1)
+assert upscale("in.mkv", "c.mkv", scale=2, device="cpu").verification.ok""")
+    assert "torch" not in modules and (tmp_path / "piped").stat().st_size
+    assert read_times(tmp_path / "c.mkv") == read_times(source) and probe(tmp_path / "b.mp4").width == 128
+
+
 def test_a_card_that_this_torch_has_no_code_for_is_passed_over(monkeypatch):
     def fail(*_, **__):
         raise RuntimeError("CUDA error: no kernel image is available for execution on the device\nmore")

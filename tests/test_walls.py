@@ -110,11 +110,26 @@ def imported_modules(path):
     return {node.module for node in ast.walk(ast.parse(path.read_text())) if isinstance(node, ast.ImportFrom)}
 
 
-def test_below_the_folder_of_models_nothing_imports_it():
+CORE_LAYERS = [
+    {"errors", "options", "images", "storage"},
+    {"device", "bundle", "architecture", "autoencoder", "generator", "light_unet", "small_unet", "lora", "perceptual"},
+    {"compact", "local_strength", "prompts"},
+    {"backends"},
+    {"color", "models"},
+    {"upscaler"},
+    {"upscalers"},
+    {"compat", "__init__"},
+]
+"""From the bottom up. compat/former.py, which the moved names go through, imports nothing of the project."""
+
+
+def test_no_import_points_up_in_image_core():
+    height = {name: number for number, layer in enumerate(CORE_LAYERS) for name in layer}
     for path in sources("image_core"):
-        if path.parent.name != "models":
-            upwards = {module for module in imported_modules(path) if (module or "").startswith("image_core.models")}
-            assert not upwards, f"{path.relative_to(ROOT)} imports {upwards}"
+        own = height[path.relative_to(ROOT).parts[1].removesuffix(".py")]
+        names = {name for name in imported_modules(path) if name.startswith("image_core.")}
+        upwards = {name for name in names - {"image_core.compat.former"} if height[name.split(".")[1]] > own}
+        assert not upwards, f"{path.relative_to(ROOT)} imports {upwards}"
 
 
 def test_no_import_points_up_in_osediff_video():

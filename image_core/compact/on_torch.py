@@ -12,13 +12,12 @@ from image_core.compact.weights import CompactWeights
 from image_core.device.precision import check_result
 
 
-def build_network(weights: CompactWeights) -> CompactNetwork:
-    """Return the network in float32 on the CPU."""
+def build_network(weights: CompactWeights, device: str = "cpu", dtype: str = "float32") -> CompactNetwork:
     with torch.device("meta"):
         network = CompactNetwork(weights.shape)
     network.load_state_dict({key: torch.tensor(value) for key, value in weights.arrays.items()}, assign=True)
     network.to(memory_format=torch.channels_last)  # type: ignore[call-overload]
-    return network.requires_grad_(False).eval()
+    return network.to(device, getattr(torch, dtype)).requires_grad_(False).eval()
 
 
 class TorchDoubler:

@@ -1,1 +1,1 @@
-"""Manage the hardware: device and precision, memory, worker threads, transfers."""
+"""Plan the use of the hardware: device and precision, memory, worker threads, transfers."""

@@ -1,6 +1,7 @@
 """Choose a device and a precision by name; torch, which takes a second to start, is asked only where a GPU may be."""
 
 import ctypes
+import importlib.util
 import re
 import sys
 from collections.abc import Callable, Mapping
@@ -55,8 +56,8 @@ def obstacle_of(error: BaseException) -> str:
 
 
 def may_have_gpu() -> bool:
-    """Return whether torch could find a GPU: False only on a Linux without the driver of NVIDIA's or AMD's."""
-    return sys.platform != "linux" or bool(graphics_drivers())
+    """Return whether torch could find a GPU: on macOS, with a driver for CUDA or ROCm, or with ROCm's packages."""
+    return sys.platform == "darwin" or bool(graphics_drivers() or importlib.util.find_spec("rocm_sdk"))
 
 
 def graphics_drivers() -> list[str]:

@@ -29,6 +29,11 @@ def seconds_per_megapixel(
     return UNET_GMAC / speed + (ENCODER_GMAC + decoder) / other
 
 
+def cpu_minutes_per_megapixel(dtype: str, autoencoder_dtype: str, tiny_decoder: bool) -> float:
+    dtypes = getattr(torch, dtype), getattr(torch, autoencoder_dtype)
+    return seconds_per_megapixel(torch.device("cpu"), *dtypes, tiny_decoder) / 60
+
+
 @torch.inference_mode()
 def gmac_per_second(device: torch.device, dtype: torch.dtype) -> float:
     """Time a convolution like the model's own, and return the multiplications a second of this machine, in 1e9."""

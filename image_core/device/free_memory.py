@@ -12,10 +12,13 @@ UNLIMITED = 1 << 60
 """Control groups write absurd numbers where nothing is limited."""
 
 
-def free_bytes(device: "torch.device") -> int:
+def free_bytes(device: "torch.device | str") -> int:
     """Return how many bytes new tensors on `device` may take."""
+    if str(device).startswith("cpu"):
+        return free_ram()
     import torch
 
+    device = torch.device(device)
     if device.type == "cuda":
         free, _ = torch.cuda.mem_get_info(device)
         # what torch keeps for later counts as taken there, but it is ours to use

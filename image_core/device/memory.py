@@ -7,13 +7,11 @@ from collections.abc import Callable
 from dataclasses import dataclass, replace
 from typing import TypeVar
 
-import torch
-
-from image_core.autoencoder import LATENT_PX
 from image_core.device.free_memory import free_bytes
 from image_core.device.gate import Gate
 from image_core.device.workers import THREADS, WorkerLayout, layout_for
 from image_core.errors import OutOfMemoryError
+from image_core.images import LATENT_PX
 from image_core.options import UpscaleOptions
 
 SMALLEST_TILE_PX = 256
@@ -61,8 +59,9 @@ class Planner:
     computes, if that is not the device of its tensors. reported: what has been said once.
     """
 
-    def __init__(self, device: torch.device, bytes_per_pixel: int) -> None:
-        self.device, self.bytes_per_pixel = device, bytes_per_pixel
+    def __init__(self, device: object, bytes_per_pixel: int) -> None:
+        self.device, self.bytes_per_pixel = str(device), bytes_per_pixel
+        self.device_type = self.device.partition(":")[0]
         self.lock, self.gate = threading.RLock(), Gate()
         self.most_workers: int | None = None
         self.most_bytes: int | None = None
@@ -80,6 +79,10 @@ class Planner:
                 self._room_bytes = int(min(free, self.most_bytes or free) * SHARE_OF_FREE)
             return self._room_bytes
 
+    def room_px(self, options: UpscaleOptions) -> int:
+        """Return how many output pixels fit at once; guidance runs the UNet on twice the batch."""
+        return self.room_bytes // (self.bytes_per_pixel * (1 if options.guidance == 1 else 2))
+
     def has_beside(self, needed_bytes: int) -> bool:
         """Return whether this fits into what plans leave free."""
         return needed_bytes <= self.room_bytes * (1 - SHARE_OF_FREE) / SHARE_OF_FREE
@@ -88,22 +91,21 @@ class Planner:
         self,
         size: Size,
         options: UpscaleOptions,
-        passes: int = 1,
         report: Callable[[str], None] = lambda _: None,
         workers: int = 1,
     ) -> Workload:
         """Return the workload for output images of this size.
 
-        passes: of the UNet for each image, in one batch. workers: how many images a CPU works on at once.
+        workers: how many images a CPU works on at once.
         """
         with self.lock:
             height, width = size
-            room_px = self.room_bytes // (self.bytes_per_pixel * passes)
+            room_px = self.room_px(options)
             fitting = room_px // (height * width)
             if size in self._fixed:
                 workload = self._fixed[size]
             elif options.tile_px or fitting:
-                most = workers if self.device.type == "cpu" else MAX_BATCH
+                most = workers if self.device_type == "cpu" else MAX_BATCH
                 workload = Workload(options.batch or min(most, max(1, fitting)), options.tile_px)
             else:
                 tile_px = max(SMALLEST_TILE_PX, int(room_px**0.5) // LATENT_PX * LATENT_PX)
@@ -113,15 +115,15 @@ class Planner:
                     self.reported.add(size)
             return self._within_most(workload, size)
 
-    def crew(self, size: Size, options: UpscaleOptions, passes: int = 1, threads: int | None = None) -> WorkerLayout:
+    def layout(self, size: Size, options: UpscaleOptions, threads: int | None = None) -> WorkerLayout:
         """Return how many workers a CPU and its memory hold for this size. threads: of each, where a job began so."""
         cores = THREADS.cores()
-        if self.device.type != "cpu":
+        if self.device_type != "cpu":
             return WorkerLayout(1, threads or cores)
         with self.lock:
-            one = replace(self.plan(size, options, passes), batch=1)
-            crew = layout_for(cores, self.room_bytes // (self.bytes_per_pixel * passes * one.pixels(*size)), threads)
-            return replace(crew, workers=min(crew.workers, self.most_workers or crew.workers))
+            one = replace(self.plan(size, options), batch=1)
+            layout = layout_for(cores, self.room_px(options) // one.pixels(*size), threads)
+            return replace(layout, workers=min(layout.workers, self.most_workers or layout.workers))
 
     def fix(self, size: Size, workload: Workload) -> None:
         """Use this workload for images of this size, such as one that an interrupted job began with."""
@@ -141,7 +143,7 @@ class Planner:
 
     @property
     def _other_device(self) -> str:
-        return "" if self.device.type == "cpu" else ", or --device cpu"
+        return "" if self.device_type == "cpu" else ", or --device cpu"
 
     def _within_most(self, workload: Workload, size: Size) -> Workload:
         while self._most_pixels is not None and workload.pixels(*size) > self._most_pixels:
@@ -152,19 +154,45 @@ class Planner:
         return workload
 
 
+class TilePlanner(Planner):
+    """Plan by the pixels that a network of a fixed scale writes, which may be more than the output's: always in tiles.
+
+    shares_cores: all cores work on one image, so their number decides neither the tiles nor torch's threads.
+    """
+
+    def __init__(self, device: str, bytes_per_pixel: int, shares_cores: bool = False) -> None:
+        super().__init__(device, bytes_per_pixel)
+        self.shares_cores = shares_cores
+
+    def plan(
+        self, size: Size, options: UpscaleOptions, report: Callable[[str], None] = lambda _: None, workers: int = 1
+    ) -> Workload:
+        workload = super().plan(size, options, report, workers)
+        at_once = THREADS.cores() if self.device_type == "cpu" and not self.shares_cores else 1
+        side = int((self.room_bytes / self.bytes_per_pixel / at_once) ** 0.5) // LATENT_PX * LATENT_PX
+        return replace(workload, tile_px=workload.tile_px or max(SMALLEST_TILE_PX, side))
+
+    def layout(self, size: Size, options: UpscaleOptions, threads: int | None = None) -> WorkerLayout:
+        return super().layout(size, options, threads or (1 if self.shares_cores else None))
+
+    def lower(self, size: Size, failed: Workload) -> Workload:
+        self.fix(size, lighter := super().lower(size, failed))
+        return lighter
+
+
 def is_out_of_memory(error: BaseException) -> bool:
     """Tell whether an error means that memory ran out, on any device."""
-    if isinstance(error, torch.OutOfMemoryError | MemoryError):
+    if isinstance(error, MemoryError) or type(error).__name__ == "OutOfMemoryError":  # torch's, without its import
         return True
     return isinstance(error, RuntimeError) and any(words in str(error).lower() for words in SAYS_NO_MEMORY)
 
 
-def empty_cache(device: torch.device) -> None:
+def empty_cache(device: object) -> None:
     """Return what torch keeps for later to the device. After an `except`, when nothing holds tensors of the failure."""
-    if device.type == "cuda":
-        torch.cuda.empty_cache()
-    elif device.type == "mps":
-        torch.mps.empty_cache()
+    if (kind := str(device).partition(":")[0]) in ("cuda", "mps"):
+        import torch
+
+        getattr(torch, kind).empty_cache()
 
 
 def trim_heap() -> None:

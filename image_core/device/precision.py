@@ -1,37 +1,37 @@
-"""Find results that are no numbers once a batch, and made again in float32 where half precision ran over."""
+"""Detect NaN in a batch, and compute it again in float32 where half precision overflowed."""
 
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
-from typing import TypeVar
-
-import torch
-from torch import Tensor, nn
+from typing import TYPE_CHECKING, Any, TypeVar
 
 from image_core.device.memory import attempt
 from image_core.errors import NotFiniteError
 
+if TYPE_CHECKING:
+    from torch import Tensor
+
 T = TypeVar("T")
-HALVES = (torch.float16, torch.bfloat16)
+Check = Callable[["Tensor"], None]
 
 
-def is_finite(images: Tensor) -> Tensor:
+def is_finite(images: "Tensor") -> "Tensor":
     """Return whether (B, 3, H, W) holds no NaN, where it is; infinity is NaN by then (`clamped`)."""
     return images.sum().isfinite()  # quicker than to look at each
 
 
-def check_result(images: Tensor) -> None:
+def check_result(images: "Tensor") -> None:
     """Raise NotFiniteError naming the first of (B, 3, H, W) that holds NaN."""
     if is_finite(images):
         return
-    finite = torch.isfinite(images)
+    finite = images.isfinite()
     if not finite.all():
         raise NotFiniteError(int((~finite.flatten(1).all(1)).nonzero()[0]))
 
 
 @contextmanager
-def in_float32(*modules: nn.Module) -> Iterator[None]:
+def in_float32(*modules: Any) -> Iterator[None]:
     """Compute in float32 for a while. The weights come back to their own precision bit for bit."""
-    halves = [(p, p.dtype) for module in modules for p in module.parameters() if p.dtype in HALVES]
+    halves = [(p, p.dtype) for module in modules for p in module.parameters() if p.element_size() == 2]
     try:
         for parameter, _ in halves:
             parameter.data = parameter.data.float()
@@ -54,9 +54,9 @@ def with_more_precision(
         return work()
     except NotFiniteError as error:
         failure = error
-    parts: list[nn.Module] = []
+    parts: list[object] = []
     for name, part in networks:
-        if not isinstance(part, nn.Module) or not any(p.dtype in HALVES for p in part.parameters()):
+        if not hasattr(part, "parameters") or not any(p.element_size() == 2 for p in part.parameters()):
             continue
         parts.append(part)
         report(f"half precision overflowed: such images are computed again with the {name} in float32")

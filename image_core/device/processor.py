@@ -1,34 +1,28 @@
-"""Say what the processor can do."""
+"""Report the CPU's instruction sets and cores."""
 
 import os
-import re
 from pathlib import Path
 
 VECTORS = {"fma": "FMA3", "avx2": "AVX2", "avx512": "AVX512F", "amx": "AVX512F"}
-"""How Linux's flags begin, and what NumPy, which asks the processor, calls what they need."""
+"""Prefixes of Linux's flags, and the NumPy feature that each needs."""
+
+LINUX_NAMES = {"FMA3": "fma", "AVX512VNNI": "avx512_vnni", "AVX512BF16": "avx512_bf16"}
+"""NumPy's features that Linux spells differently, case aside."""
 
 
 def processor_features() -> set[str]:
-    """Return what the processor can do, by the names that Linux has for it, such as avx2, fma and avx512f."""
+    """Return the CPU's features by their names on Linux, such as avx2, fma and avx512f."""
+    try:
+        from numpy._core._multiarray_umath import __cpu_features__ as cpuid  # type: ignore[import-not-found]
+    except ImportError:
+        cpuid = {}
     try:
         lines = Path("/proc/cpuinfo").read_text(encoding="utf-8", errors="replace").splitlines()
-    except OSError:  # no Linux
-        import torch
-
-        able = {name for name, has in torch.cpu.get_capabilities().items() if has is True}
-        return {re.sub(r"^avx512_(f|bw|cd|dq|vl)$", r"avx512\1", name).replace("fma3", "fma") for name in able}
+    except OSError:  # not Linux
+        return {LINUX_NAMES.get(name, name.lower()) for name, present in cpuid.items() if present}
     flags = next((line.partition(":")[2].split() for line in lines if line.startswith("flags")), [])
-    denied = denied_vectors()
+    denied = tuple(flag for flag, name in VECTORS.items() if not cpuid.get(name, True))  # an emulator lists its host's
     return {flag for flag in flags if not flag.startswith(denied)}
-
-
-def denied_vectors() -> tuple[str, ...]:
-    """Return how the flags begin that the processor itself denies: an emulator shows those of its host."""
-    try:
-        from numpy._core._multiarray_umath import __cpu_features__ as able  # type: ignore[import-not-found]
-    except ImportError:
-        return ()
-    return tuple(flag for flag, name in VECTORS.items() if not able.get(name, True))
 
 
 def cores() -> int:

@@ -3,14 +3,18 @@
 How torch rounds a sum depends on how many threads share it. One thread a call leaves nothing to share.
 """
 
+import sys
 import threading
 from collections.abc import Callable, Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import contextmanager
 from dataclasses import dataclass
+from functools import partial
+from importlib import import_module
 from typing import TypeVar
 
-import torch
+from image_core.compat.former import keep_names
+from image_core.device.processor import default_threads
 
 T = TypeVar("T")
 
@@ -34,43 +38,49 @@ def layout_for(cores: int, fitting: int, threads: int | None = None) -> WorkerLa
     return WorkerLayout(max(1, min(workers, cores // each)), each)
 
 
-class _Threads:
-    """Count who sets torch's number of threads, which is the process's; the last to leave restores it."""
+class _TorchThreads:
+    """Set torch's process-wide thread count, where torch is imported; the last user to leave restores it."""
 
     def __init__(self) -> None:
-        self.lock, self.users, self.before = threading.Lock(), 0, 1
+        self.lock, self.users, self.before = threading.Lock(), 0, 0
 
     def cores(self) -> int:
-        """Return torch's number of threads as it is while nobody sets it."""
+        """Return the thread count as it is while nobody sets it."""
         with self.lock:
-            return self.before if self.users else torch.get_num_threads()
+            return self.before or (_torch().get_num_threads() if "torch" in sys.modules else default_threads())
 
     def set(self, threads: int) -> None:
         with self.lock:
-            if not self.users:
-                self.before = torch.get_num_threads()
-            self.users += 1
-            torch.set_num_threads(threads)
+            if self.users and "torch" in sys.modules:
+                self.before = self.before or _torch().get_num_threads()
+                _torch().set_num_threads(threads)
 
-    def restore(self) -> None:
+    def enter(self, threads: int) -> None:
+        with self.lock:
+            self.users += 1
+        self.set(threads)
+
+    def leave(self) -> None:
         with self.lock:
             self.users -= 1
-            if not self.users:
-                torch.set_num_threads(self.before)
+            if self.before and not self.users:
+                _torch().set_num_threads(self.before)
+                self.before = 0
 
 
-THREADS = _Threads()
+_torch = partial(import_module, "torch")  # waits where another thread is still importing it
+THREADS = _TorchThreads()
 
 
 class Workers:
-    """Run calls beside each other on a CPU while engaged.
+    """Run calls beside each other on a CPU while `running`.
 
     Elsewhere, and on any other device, calls run one after another in the caller's thread: one image alone is ready
     sooner when all cores share it. count: how many calls run at once.
     """
 
-    def __init__(self, device: torch.device) -> None:
-        self.is_cpu, self.count, self.threads = device.type == "cpu", 1, 1
+    def __init__(self, device: object) -> None:
+        self.is_cpu, self.count, self.threads = str(device) == "cpu", 1, 1
         self._lock, self._users = threading.Lock(), 0
         self._pool: ThreadPoolExecutor | None = None
 
@@ -79,17 +89,17 @@ class Workers:
         return self._pool is not None
 
     @contextmanager
-    def engaged(self, crew: WorkerLayout) -> Iterator[None]:
-        """Give the cores of a CPU to the workers of a crew for a while. Of several at once, the first decides."""
+    def running(self, layout: WorkerLayout) -> Iterator[None]:
+        """Give the cores of a CPU to the workers for a while. Of several at once, the first decides."""
         with self._lock:
             self._users += 1
             if self._users == 1:
-                self.threads = crew.threads
+                self.threads = layout.threads
                 if self.is_cpu:
-                    self.count = crew.workers
+                    self.count = layout.workers
                     # set in each of them: a thread that was not told may take all cores for its first convolution
-                    self._pool = ThreadPoolExecutor(crew.workers, "model", torch.set_num_threads, (crew.threads,))
-            THREADS.set(self.threads)
+                    self._pool = ThreadPoolExecutor(layout.workers, "model", THREADS.set, (layout.threads,))
+            THREADS.enter(self.threads)
         try:
             yield
         finally:
@@ -100,12 +110,12 @@ class Workers:
                     self._pool, self.count = None, 1
             if pool is not None:
                 pool.shutdown()
-            THREADS.restore()
+            THREADS.leave()
 
     def set_threads(self) -> None:
         """Let the calling thread, which is none of the workers, compute as they do while they are active."""
         if self.is_active:
-            torch.set_num_threads(self.threads)
+            THREADS.set(self.threads)
 
     def submit(self, work: Callable[[], T]) -> "Future[T]":
         """Let a worker do `work`; where there is none, it is done when this returns."""
@@ -117,3 +127,6 @@ class Workers:
         except BaseException as error:  # raised by whoever asks for the result, as a worker's is
             done.set_exception(error)
         return done
+
+
+keep_names(__name__, {"Crew": f"{__name__}:WorkerLayout"})

@@ -23,6 +23,7 @@ from image_core.autoencoder import LATENT_PX
 from image_core.images import ImageArray, pad_to_multiple, to_tensor
 from image_core.options import UpscaleOptions
 
+MIN_IMAGE_PX = 64  # less is padded: a network that halves its grid thrice needs 8 positions a side
 WINDOW_PX = 17
 BLURRED_BELOW, BLURRED_OCTAVES = -0.25, 1.25
 NOISY_ABOVE, NOISY_OCTAVES = 1.5, 1.0
@@ -42,8 +43,8 @@ def degradation(image: Tensor) -> Tensor:
     return torch.maximum(blurred, noisy).clamp(0, 1)
 
 
-def shares(
-    images: Sequence[ImageArray], size: tuple[int, int], options: UpscaleOptions, least_px: int
+def strength_map(
+    images: Sequence[ImageArray], size: tuple[int, int], options: UpscaleOptions, least_px: int = MIN_IMAGE_PX
 ) -> Tensor | None:
     """Return how much of the model's work each latent position gets: the strength, times the degradation if adaptive.
 

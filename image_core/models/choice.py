@@ -34,7 +34,7 @@ class Choice:
         summary = config.card.get("summary", "")
         engine = " through OpenVINO" if self.engine.startswith("openvino") else ""
         if self.engine == "kernel" and (kernel := find_kernel()):
-            engine = f" with the kernel for {kernel.kind} processors"
+            engine = f" with the kernel for {kernel.kind} CPUs"
         if self.engine == "vulkan" and (card := find_gpu()):
             engine = f" through Vulkan on {card.name} ({card.kind})"
         numbers = "int8" if self.engine == "openvino-int8" else DTYPE_NAMES[self.precision]

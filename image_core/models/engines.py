@@ -5,13 +5,13 @@ from collections.abc import Callable
 import torch
 
 from image_core.backends.int8_ranges import read_ranges
+from image_core.backends.kernel.choice import NO_KERNEL
 from image_core.bundle import Bundle
 from image_core.errors import ModelNotFoundError
 from image_core.generator import Generator
 from image_core.light_unet import LightUNet
 from image_core.options import Engine
 from image_core.small_unet import SmallUNet
-from image_core.upscaler import Upscaler
 
 
 def run_by(
@@ -26,7 +26,7 @@ def run_by(
 
         fold(generator)
     if engine == "torch":
-        return generator, Upscaler.kernel, ""
+        return generator, NO_KERNEL, ""
     if engine == "kernel":
         from image_core.backends.kernel.engine import with_kernel
 
@@ -46,4 +46,4 @@ def run_by(
         from image_core.backends.openvino_graph import quantizer
 
         quantize = quantizer(read_ranges(bundle.path, generator))
-    return with_openvino(generator, dtype, quantize), Upscaler.kernel, f" {engine} {VERSION}"
+    return with_openvino(generator, dtype, quantize), NO_KERNEL, f" {engine} {VERSION}"

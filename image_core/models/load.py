@@ -1,8 +1,6 @@
-"""Build a model from a bundle: its generator, and an upscaler ready to run on a chosen device."""
+"""Build the one-step generator from a bundle."""
 
 import math
-from collections.abc import Callable
-from functools import cache, partial
 from pathlib import Path
 from typing import Any
 
@@ -11,28 +9,18 @@ from torch import nn
 
 from image_core.architecture import build_light_unet, build_lite, build_small_unet, build_unet, build_vae, first_line
 from image_core.autoencoder import LiteAutoencoder
-from image_core.backends.tuned import read_tuned
-from image_core.backends.vulkan.gpus import find_gpu, free_vram
-from image_core.bundle import COMPACT, LIGHT_UNET, Bundle, verify_bundle
+from image_core.bundle import LIGHT_UNET, Bundle, verify_bundle
+from image_core.compat.former import keep_names
 from image_core.device.choice import AUTOENCODER_NAMES, DTYPE_NAMES, choose_device_name, choose_precision
-from image_core.device.free_memory import free_bytes
-from image_core.device.memory import attempt, empty_cache
-from image_core.errors import CheckpointError, ModelNotFoundError, OutOfMemoryError
+from image_core.errors import CheckpointError
 from image_core.generator import Generator, KLAutoencoder, set_precision
 from image_core.light_unet import SEEN, LightUNet
 from image_core.lora import LoraWeights, check_weights, from_tensors, merged
-from image_core.models.compact import load_compact
-from image_core.models.direct import check_settings, load_direct
-from image_core.models.engines import run_by
-from image_core.models.identity import former_digest, weights_digest
-from image_core.models.tiny_decoder import identify_tiny, use_tiny_decoder
-from image_core.options import Engine, Precision, UpscaleOptions
-from image_core.prompts.prompter import load_prompter, negative_embedding
+from image_core.options import Precision
 from image_core.small_unet import SmallUNet, is_small
 from image_core.storage.json_file import read_object
 from image_core.storage.json_rules import shown
 from image_core.storage.tensors import Change, TensorFile, check_finite, fill
-from image_core.upscaler import Upscaler
 
 MAX_STORED_SCALE = 100.0
 """Of adapters in a file; as trained it is 2."""
@@ -163,14 +151,6 @@ def read_lora(path: Path) -> LoraWeights:
     return from_tensors(tensors, scale, str(path))
 
 
-# Peak memory for each output pixel in float32, estimated with room to spare; half precision needs half
-BYTES_PER_PIXEL = {"lite": 600, "kl": 7000, "tiny": 5300}
-"""By the autoencoder; tiny: with a tiny decoder, beside which the VAE's encoder takes most."""
-
-
-READERS = {"none": load_direct, COMPACT: load_compact}
-"""By the kind of a bundle, for models without a diffusion step."""
-
 DTYPES = {name: getattr(torch, dtype) for name, dtype in DTYPE_NAMES.items()}
 AUTOENCODER_DTYPES = {name: getattr(torch, dtype) for name, dtype in AUTOENCODER_NAMES.items()}
 
@@ -185,113 +165,4 @@ def choose_dtype(precision: Precision, device: torch.device, alpha_bar: float) -
     return DTYPES[choose_precision(precision, device.type, alpha_bar)]
 
 
-def load_upscaler(
-    bundle: Bundle,
-    options: UpscaleOptions,
-    *,
-    device: torch.device,
-    dtype: torch.dtype,
-    autoencoder_dtype: torch.dtype | None = None,
-    report: Callable[[str], None] = lambda _: None,
-    engine: Engine = "torch",
-) -> Upscaler:
-    """Read weights and prompt, ready to run. engine: any but auto, which must be usable.
-
-    autoencoder_dtype: that of the autoencoder, where it is another.
-
-    Raises CheckpointError for damaged files or a prompt it cannot read, OutOfMemoryError for too small a device.
-    """
-    read = READERS.get(bundle.config.autoencoder, _read_upscaler)
-    if read is not _read_upscaler:
-        check_settings(options, bundle.config.name)
-    if options.fast and bundle.config.autoencoder != "lite":
-        raise CheckpointError(
-            f"{bundle.path}: the model {bundle.config.name} restores in its UNet alone, without which --fast "
-            "runs; leave it out, or use --model lite"
-        )
-    if options.tiny_decoder is not None and bundle.config.autoencoder != "kl":
-        raise CheckpointError(
-            f"{bundle.path}: the model {bundle.config.name} has a small decoder of its own; leave out --tiny-decoder"
-        )
-    if options.compile and engine != "torch":
-        raise ModelNotFoundError(
-            f"engine {engine!r} is not compiled by torch; leave out --compile, or use --engine torch"
-        )
-    if device.type == "cuda":
-        # or float32 would round to ten bits, what is left of it beside fp16 too; some containers have both on
-        torch.backends.cudnn.allow_tf32 = torch.backends.cuda.matmul.allow_tf32 = False
-    other = autoencoder_dtype or dtype
-    upscaler, _ = attempt(lambda: read(bundle, options, device, dtype, other, report, engine))
-    if upscaler is None:
-        empty_cache(device)
-        lighter = "--model lite" if device.type == "cpu" else "--precision fp16, --device cpu or --model lite"
-        raise OutOfMemoryError(
-            f"the model {bundle.config.name} does not fit in the memory of {device} ({free_bytes(device) / 1e9:.1f} GB "
-            f"free); close other programs, or use {lighter}"
-        )
-    return upscaler
-
-
-def _read_upscaler(
-    bundle: Bundle,
-    options: UpscaleOptions,
-    device: torch.device,
-    dtype: torch.dtype,
-    autoencoder_dtype: torch.dtype,
-    report: Callable[[str], None],
-    engine: Engine,
-    light: bool = True,
-) -> Upscaler:
-    """Read a model whose parts are networks. light: with its light UNet, where it has one."""
-    verify_bundle(bundle)
-    stored = dtype if engine == "torch" else torch.float32  # the other engines take that, and round by themselves
-    prompter = load_prompter(bundle, options, device, stored, report)
-    # with a fixed prompt its embedding; else one that stands for the shape of all
-    text = prompter.embedding(None if prompter.tagger else prompter.fixed)
-    negative = negative_embedding(prompter.prompts, options)
-    if prompter.tagger is None:
-        prompter.prompts.release()
-    other = stored if autoencoder_dtype == dtype else autoencoder_dtype
-    generator = build_generator(bundle, device, stored, options.lora_scale, other, light)
-    for embedding in (text, negative):
-        if embedding is not None and embedding.shape[-1] != (width := generator.unet.config.cross_attention_dim):
-            raise CheckpointError(f"{bundle.path}: its prompts are {embedding.shape[-1]} wide, its UNet reads {width}")
-    digest = weights_digest(bundle, ranges=engine == "openvino-int8")
-    identity = f"{bundle.config.name} {digest} {str(dtype).removeprefix('torch.')}"
-    if autoencoder_dtype != dtype:
-        identity += f" {str(autoencoder_dtype).removeprefix('torch.')}"
-    kind = bundle.config.autoencoder
-    if folder := bundle.chosen_tiny_decoder(options.tiny_decoder):
-        use_tiny_decoder(generator, folder)
-        identity += f" {identify_tiny(folder)}"
-        report(f"decoder: the AutoencoderTiny in {folder}")
-        kind = "tiny"
-    generator, kernel, version = run_by(engine, generator, bundle, dtype, report)
-    identity += version
-    if options.compile:
-        from image_core.backends.compiled import compile_networks
-
-        compile_networks(generator, report)
-    upscaler = Upscaler(
-        generator,
-        text,
-        options,
-        bytes_per_pixel=BYTES_PER_PIXEL[kind] * dtype.itemsize // 4,
-        color_fix=bundle.config.color_fix,
-        identity=identity,
-        former_identity=identity.replace(digest, former_digest(bundle), 1),
-        generative=bundle.config.autoencoder == "kl",
-        prompter=prompter if prompter.tagger else None,
-        prompts=prompter.prompts,
-        negative=negative,
-        report=report,
-    )
-    upscaler.kernel, upscaler.name = kernel, bundle.config.name
-    if isinstance(generator.unet, LightUNet):
-        given = bundle, options, device, dtype, autoencoder_dtype, report, engine
-        upscaler.before_light_unet = cache(partial(_read_upscaler, *given, light=False))
-    if engine == "vulkan" and (card := find_gpu()):
-        upscaler.planner.most_bytes = free_vram(card)
-    if (tuned := read_tuned(options.fast)) is not None and bundle.config.autoencoder == "lite":
-        upscaler.planner.most_workers = tuned.workers
-    return upscaler
+keep_names(__name__, {"load_upscaler": "image_core.upscalers.load"})

@@ -29,6 +29,7 @@ from image_core.images import ImageArray, to_eight_bit, to_tensor
 from image_core.options import AsPublished
 from image_core.upscaler import Upscaler
 from image_core.upscalers.network_pass import DECODING_BEGINS
+from image_core.upscalers.one_step import OneStepUpscaler
 
 TILE, OVERLAP = 96, 32
 """Of the UNet, in latent positions."""
@@ -51,6 +52,7 @@ def upscale_as_published(
     not have, CheckpointError for a model of another kind, OutOfMemoryError.
     """
     wish.check(upscaler.options)
+    upscaler = OneStepUpscaler.of(upscaler, "--as-published")
     check_model(upscaler, embedding)
     enlarged = prepare(to_eight_bit(image), round(upscaler.options.scale), wish.process_px)
     guide = to_tensor([enlarged]).to(upscaler.device)
@@ -75,13 +77,13 @@ def upscale_as_published(
         check_result(result)
         return result.cpu()
 
-    result = upscaler.within_memory(work, (height, width))
+    result = upscaler.scheduler.run(work, (height, width))
     return with_colors_of(enlarged, round_down(result / 2 + 0.5), upscaler.options.color_fix)
 
 
 def check_model(upscaler: Upscaler, embedding: Tensor | None = None) -> None:
     """Refuse a model that is not of the published kind. Raises CheckpointError."""
-    upscaler = upscaler.require_latent("--as-published")
+    upscaler = OneStepUpscaler.of(upscaler, "--as-published")
     name = upscaler.identity.split(" ")[0]
     if not isinstance(upscaler.generator.autoencoder, Unsure):
         raise CheckpointError(

@@ -31,8 +31,10 @@ from image_core.images import (
     to_tensor,
     values_to_tensor,
 )
+from image_core.local_strength.degradation import strength_map
 from image_core.options import Draws
 from image_core.upscaler import Size, Upscaler
+from image_core.upscalers.one_step import OneStepUpscaler
 
 NOISE_BLOCK_PX = 8
 FLAT_SHARE = 0.1
@@ -76,6 +78,7 @@ def spread(
     size: of the output, instead of the upscaler's scale. embedding: (1, L, D), where the upscaler is not to choose.
     start: what the model starts from in place of the enlarged image, of the output's size. Raises OutOfMemoryError.
     """
+    upscaler = OneStepUpscaler.of(upscaler, "--uncertainty")
     size = size or scaled_size(image.shape[0], image.shape[1], upscaler.options.scale)
     enlarged = enlarge(image, *size) if start is None else start
     embedding = upscaler.embedding_for(to_tensor([enlarged])) if embedding is None else embedding
@@ -93,7 +96,7 @@ def spread(
 
 
 def one_draw(
-    upscaler: Upscaler,
+    upscaler: OneStepUpscaler,
     image: ImageArray,
     enlarged: ImageArray,
     embedding: Tensor,
@@ -116,12 +119,12 @@ def one_draw(
     @torch.inference_mode()
     def work(load: Workload) -> Tensor:
         padded = upscaler.padded(guide)
-        share = upscaler.shares_of([image], size)
+        share = strength_map([image], size, upscaler.options)
         latent = upscaler.network(load).clean_latent(padded, embedding, share, drawn)
-        left = upscaler.left_of([image], size)
-        return upscaler.finished(latent, padded, size, None, load, left=left).float().clamp(-1, 1).cpu()
+        mask = upscaler.mask_for([image], size)
+        return upscaler.decode(latent, padded, size, load, mask).float().clamp(-1, 1).cpu()
 
-    return upscaler.within_memory(work, size)
+    return upscaler.scheduler.run(work, size)
 
 
 def noise_level(image: ImageArray) -> float:

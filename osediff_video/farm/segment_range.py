@@ -62,7 +62,7 @@ def make_planned(
     ):
         assert job.survey is not None
         plan, upscaler = resumed_with(plan, upscaler, job.manifest)
-        upscaler.use_workload(plan.height, plan.width, Workload(**job.manifest.computation["workload"]))
+        upscaler.scheduler.use_workload(plan.height, plan.width, Workload(**job.manifest.computation["workload"]))
         total, resumed = sum(map(job.survey.length, segments)), count(job.segments)
 
         def report(frames: int) -> None:

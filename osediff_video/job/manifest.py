@@ -1,12 +1,14 @@
 """Record what a job was begun with: everything that decides a bit of its result."""
 
 import json
+import platform
 import re
 from collections.abc import Iterable, Mapping
 from dataclasses import asdict, dataclass, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from image_core.compat.jobs import former_identity, later_features
 from image_core.errors import OutputError
 from image_core.options import UpscaleOptions
 from image_core.storage.files import sha256
@@ -15,6 +17,7 @@ from osediff_video.compat.settings import BEFORE_IT_EXISTED, COMPUTED_BEFORE
 from osediff_video.encoding import Encoding
 from osediff_video.options import VideoOptions
 from osediff_video.plan import VideoPlan
+from osediff_video.shots.overrides import fuses
 
 if TYPE_CHECKING:
     from image_core.upscaler import Upscaler
@@ -128,8 +131,6 @@ def weights_of(model: str) -> str:
 
 def manifest_of(plan: VideoPlan, upscaler: "Upscaler") -> Manifest:
     """Return what decides the result of `plan`. Raises OutputError for a file of settings that cannot be read."""
-    from osediff_video.temporal.neighbours import fuses
-
     images, video, encoder = (asdict(part) for part in (upscaler.options, plan.options, plan.encoder))
     values = {**images, **video, **encoder, "model": upscaler.identity, "segment_frames": plan.segment_frames}
     for name in ("cuts", "flow", "shots"):  # what a file says counts, not its name
@@ -143,18 +144,17 @@ def manifest_of(plan: VideoPlan, upscaler: "Upscaler") -> Manifest:
     decisive = {name: value for name, value in values.items() if name not in UNDECISIVE}
     settings = json.loads(json.dumps(decisive, default=str))
     computation = {
-        **computation_of(upscaler),
-        "threads": upscaler.layout_for(plan.height, plan.width).threads,
-        "workload": asdict(upscaler.workload_for(plan.height, plan.width)),
-        "spares_print": upscaler.spares_print,
-        "light_unet": upscaler.before_light_unet is not None,
+        **computation_of(upscaler, upscaler.uses_torch or plan.options.fuse is False or plan.options.flow != "dis"),
+        "threads": upscaler.scheduler.layout_for(plan.height, plan.width).threads,
+        "workload": asdict(upscaler.scheduler.workload_for(plan.height, plan.width)),
+        **later_features(upscaler),
     }
     usual = [name for name, value in settings.items() if name in DEFAULTS and value == DEFAULTS[name]]
     usual += ["fuse"] if plan.options.fuse is None else []
     usual += unasked(plan.encoding, plan.encoder.options)
     # the source's own colour tags are no choice: read otherwise, they would change the colours in mid-video
     usual += [name for name in DERIVED if name != "color" or plan.encoder.color != plan.info.color]
-    return Manifest(settings, computation, tuple(usual), upscaler.former_identity)
+    return Manifest(settings, computation, tuple(usual), former_identity(upscaler))
 
 
 def unasked(encoding: Encoding, options: Iterable[tuple[str, str]]) -> list[str]:
@@ -164,22 +164,18 @@ def unasked(encoding: Encoding, options: Iterable[tuple[str, str]]) -> list[str]
     return chosen + [name for name in ASKED if getattr(encoding, name) is None]
 
 
-def computation_of(upscaler: "Upscaler") -> dict[str, str]:
+def computation_of(upscaler: "Upscaler", with_torch: bool = True) -> dict[str, str]:
     """Return what of a machine decides how sums are rounded, motion is found and images are encoded."""
     import av
     import cv2
+
+    facts = {"device": upscaler.device_type, "opencv": cv2.__version__, "av": av.__version__, "kernel": upscaler.kernel}
+    if not with_torch:
+        return facts | {"architecture": "arm" if platform.machine().lower() in ("arm64", "aarch64") else "x86"}
     import torch
 
     from osediff_video.temporal import moving
     from osediff_video.temporal.fusion import VERSION
 
-    return {
-        "device": upscaler.device.type,
-        "torch": torch.__version__,
-        "opencv": cv2.__version__,
-        "av": av.__version__,
-        "kernel": upscaler.kernel,
-        "fusion": VERSION,
-        "moving": moving.way(),
-        "processor": torch.backends.cpu.get_cpu_capability(),
-    }
+    capability = torch.backends.cpu.get_cpu_capability()
+    return facts | {"torch": torch.__version__, "fusion": VERSION, "moving": moving.way(), "processor": capability}

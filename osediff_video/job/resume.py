@@ -1,6 +1,5 @@
 """Resume a job with the model, backend and defaults that it started with, even where they have changed since."""
 
-import copy
 import math
 import re
 from collections.abc import Mapping
@@ -9,10 +8,12 @@ from fractions import Fraction
 from pathlib import Path
 from typing import Any
 
+from image_core.compat.jobs import as_recorded
 from image_core.models.choice import COMPACT_OF
 from image_core.options import UpscaleOptions
 from image_core.storage.sealed import read_sealed
 from image_core.upscaler import Upscaler
+from image_core.upscalers.auto import AutoUpscaler
 from osediff_video.job.begin import find_earlier
 from osediff_video.job.finished import Finished
 from osediff_video.job.folder import MANIFEST
@@ -34,13 +35,7 @@ def resumed_with(plan: VideoPlan, upscaler: Upscaler, manifest: Manifest) -> tup
     images, video = job_defaults(upscaler.options, manifest), job_defaults(plan.options, manifest)
     plan = replace(with_job_encoder(plan, manifest), options=replace(plan.options, **video))
     upscaler = upscaler.with_options(replace(upscaler.options, **images)) if images else upscaler
-    if (before := upscaler.before_light_unet) and not manifest.computation["light_unet"]:
-        upscaler = copy.copy(upscaler)
-        upscaler.generator, upscaler.before_light_unet = before().generator, None
-    if upscaler.spares_print != manifest.computation["spares_print"]:
-        upscaler = copy.copy(upscaler)
-        upscaler.spares_print = manifest.computation["spares_print"]
-    return plan, upscaler
+    return plan, as_recorded(upscaler, manifest.computation)
 
 
 def with_job_encoder(plan: VideoPlan, manifest: Manifest) -> VideoPlan:
@@ -114,7 +109,7 @@ def model_for(
 
     before: what `recorded` returns, where that work lies on another machine.
     """
-    if upscaler.automatic is None:
+    if not isinstance(upscaler, AutoUpscaler):
         return upscaler
     if before is None:
         before = {} if plan.restart or PIPE in (plan.path, plan.target) else recorded(plan.target, finished)
@@ -125,7 +120,7 @@ def model_for(
 
 def backend_changes(before: Mapping[str, str], upscaler: Upscaler, asked: Mapping[str, str]) -> dict[str, str]:
     """Return what `resumed_backend` does. before: as `recorded_backend` returns it."""
-    if "device" not in before or before["device"] != upscaler.device.type:
+    if "device" not in before or before["device"] != upscaler.device_type:
         return {}
     now = backend_in(upscaler.identity)
     return {name: before[name] for name in now if asked[name] == "auto" and before.get(name, now[name]) != now[name]}

@@ -1,15 +1,11 @@
 """Choose the restorer for a model."""
 
-from image_core.models.compact import CompactUpscaler
-from image_core.models.direct import DirectUpscaler
 from image_core.upscaler import Upscaler
+from image_core.upscalers.compact import CompactUpscaler
 from osediff_video.job.folder import Job
-from osediff_video.plain_resize import PlainResize
 from osediff_video.plan import VideoPlan
 from osediff_video.restorers import Restorer
-from osediff_video.restorers.framewise import FramewiseRestorer
 from osediff_video.restorers.live_recurrent import LiveRecurrentRestorer
-from osediff_video.restorers.one_step import OneStepRestorer
 from osediff_video.restorers.recurrent import RecurrentRestorer
 from osediff_video.shots.scenes import Scenes
 
@@ -20,6 +16,10 @@ def restorer_for(plan: VideoPlan, upscaler: Upscaler, scenes: Scenes, job: Job |
     single_frames = options.fuse is False and options.temporal != "off"
     if isinstance(upscaler, CompactUpscaler) and not single_frames:
         return (LiveRecurrentRestorer if options.realtime else RecurrentRestorer)(plan, upscaler, scenes)
-    if isinstance(upscaler, DirectUpscaler | PlainResize) and not (options.fuse or options.uncertainty):
+    # the others import torch
+    from osediff_video.restorers.framewise import FramewiseRestorer
+    from osediff_video.restorers.one_step import OneStepRestorer
+
+    if not (upscaler.has_latent or options.fuse or options.uncertainty):
         return FramewiseRestorer(plan, upscaler, scenes, job)
     return OneStepRestorer(plan, upscaler, scenes, job)  # which refuses those two options without a latent

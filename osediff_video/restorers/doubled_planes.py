@@ -81,5 +81,6 @@ def adjusted(
         return [plain + np.float32(model.options.strength) * (plane - plain) for plane, plain in pairs]
     from osediff_video.restorers.plane_fixes import fixed, share_of
 
+    model.workers.set_threads()  # torch may have been imported only now
     share = share_of(planes.y / np.float32(unit_of(planes)), model.options)
     return [fixed(*pair, share, subsampling if index else (1, 1), model) for index, pair in enumerate(pairs)]

@@ -4,8 +4,9 @@ import itertools
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator
 
-from image_core.drafts import Draft, Pending
+from image_core.device.scheduler import Pending
 from image_core.errors import NotFiniteError
+from image_core.upscaler import Prediction, Request, Upscaler
 from osediff_video.plan import VideoPlan
 from osediff_video.prefetch import buffered
 from osediff_video.restorers.queues import QUEUE_BYTES
@@ -25,16 +26,20 @@ def upscale_steps(
     return (by_workers if several else by_batches)(related, plan, overrides, revisable)
 
 
+def request_of(step: ModelInput, upscaler: Upscaler, keep_latent: bool = False) -> Request:
+    embedding = None if upscaler.prompter is None else step.embedding  # a scene's own prompt replaces its tags
+    return Request(step.frame.image, step.tone, embedding, step.start, keep_latent)
+
+
 def by_workers(
     related: Iterable[ModelInput], plan: VideoPlan, overrides: SceneOverrides, revisable: bool
 ) -> Iterator[Predicted]:
     """Let each worker take the next frame when it is done with one, while finished ones are read in order."""
-    size, held, last = (plan.height, plan.width), deque[tuple[ModelInput, Pending]](), None
+    size, held, last = (plan.height, plan.width), deque[tuple[ModelInput, Pending[Prediction]]](), None
     for step in related:
         upscaler = overrides.at(step.frame).upscaler
         if last is None or not step.same or computes_anew(step, plan):
-            embedding = None if upscaler.prompter is None else step.embedding
-            last = upscaler.begin(step.frame.image, size, step.tone, revisable, embedding, step.start)
+            last = upscaler.submit(request_of(step, upscaler, revisable), size)
         held.append((step, last))
         # a worker that is done has one more to begin with; more would only take memory
         most = upscaler.workers.count + min(upscaler.workers.count, QUEUE_BYTES // (3 * size[0] * size[1]))
@@ -44,7 +49,7 @@ def by_workers(
         yield with_draft(*held.popleft(), plan)
 
 
-def with_draft(step: ModelInput, pending: Pending, plan: VideoPlan) -> Predicted:
+def with_draft(step: ModelInput, pending: Pending[Prediction], plan: VideoPlan) -> Predicted:
     try:
         return step.with_draft(pending.result())
     except NotFiniteError as error:
@@ -67,9 +72,9 @@ def by_batches(
 ) -> Iterator[Predicted]:
     """Give frames to the model in batches; on a device one begins before the last is waited for."""
     upscaler = overrides.usual.upscaler
-    in_flight = 0 if upscaler.device.type == "cpu" else 1
+    in_flight = 0 if upscaler.device_type == "cpu" else 1
     stays = in_flight and upscaler.planner.has_beside(plan.height * plan.width * BLEND_BYTES)
-    last: Draft | None = None
+    last: Prediction | None = None
     for batch, is_fresh, wait in buffered(begun(related, plan, overrides, revisable), in_flight):
         try:
             drafts = iter(wait())
@@ -77,14 +82,14 @@ def by_batches(
             raise named(error, list(itertools.compress(batch, is_fresh))[error.index], plan) from error
         for step, computed in zip(batch, is_fresh, strict=True):
             if computed:
-                last = next(drafts) if stays else next(drafts).landed()
+                last = next(drafts) if stays else next(drafts).on_cpu()
             assert last is not None
             yield step.with_draft(last)
 
 
 def begun(
     related: Iterable[ModelInput], plan: VideoPlan, overrides: SceneOverrides, revisable: bool
-) -> Iterator[tuple[list[ModelInput], list[bool], Callable[[], list[Draft]]]]:
+) -> Iterator[tuple[list[ModelInput], list[bool], Callable[[], list[Prediction]]]]:
     """Yield batches as the model begins them: the steps, which of them it computes, and what waits for their drafts."""
     size, is_first = (plan.height, plan.width), True
     for batch in batches(related, overrides, plan.segment_frames, size):
@@ -92,11 +97,7 @@ def begun(
         anew, is_first = is_first or computes_anew(batch[0], plan), False
         is_fresh = [not step.same or (anew and number == 0) for number, step in enumerate(batch)]
         fresh = list(itertools.compress(batch, is_fresh))
-        images, tones = [step.frame.image for step in fresh], [step.tone for step in fresh if step.tone]
-        # a prompt of the shot's own stands in the place of what its images show
-        embeddings = [step.embedding for step in fresh if step.embedding is not None and upscaler.prompter is not None]
-        starts = [step.start for step in fresh if step.start is not None]
-        yield batch, is_fresh, upscaler.begin_batch(images, size, tones, revisable, embeddings, starts)
+        yield batch, is_fresh, upscaler.submit_batch([request_of(step, upscaler, revisable) for step in fresh], size)
 
 
 def batches(
@@ -109,7 +110,7 @@ def batches(
     held: list[ModelInput] = []
     for step in related:
         place = step.position % segment_frames
-        most = overrides.at(step.frame).upscaler.workload_for(*size).batch
+        most = overrides.at(step.frame).upscaler.scheduler.workload_for(*size).batch
         full = len(held) >= most or (held and held[0].frame.treatment != step.frame.treatment)
         if held and (full or place in (0, segment_frames - WARMUP_FRAMES)):
             yield held

@@ -3,22 +3,22 @@
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from functools import partial
-from pathlib import Path
 
 from image_core.color import with_tones_of
 from image_core.device.memory import trim_heap
 from image_core.device.transfer import Download
-from image_core.drafts import AnyImage
+from image_core.images import AnyImage
 from image_core.upscaler import Upscaler
 from osediff_video.job.folder import Job
 from osediff_video.plan import VideoPlan
 from osediff_video.restorers.drafting import upscale_steps
+from osediff_video.restorers.estimator import flow_estimator
 from osediff_video.restorers.live import LiveWork
 from osediff_video.restorers.queues import overlapped, step_bytes, watch
 from osediff_video.shots.overrides import BlendByScene, SceneOverrides
 from osediff_video.shots.scenes import Scenes
 from osediff_video.temporal.blend import WARMUP_FRAMES, steadied
-from osediff_video.temporal.flow import Estimator, dis_flow, flow_threads
+from osediff_video.temporal.flow import dis_flow, flow_threads
 from osediff_video.temporal.neighbours import LEAD_FRAMES
 from osediff_video.temporal.steady_colors import STATS_SPAN, steady_colors
 from osediff_video.temporal.steps import ModelInput, Predicted, steps
@@ -50,7 +50,7 @@ class FramewiseRestorer:
             LiveWork(self.overrides, size, shape, info.frame_rate, options.latency_s) if options.realtime else None
         )
         self.pace = self.live.pace if self.live else None
-        self.one_thread = upscaler.device.type == "mps"  # two in torch at once end the process there, in torch 2.14
+        self.one_thread = upscaler.device_type == "mps"  # two in torch at once end the process there, in torch 2.14
 
     @property
     def context_frames(self) -> int:
@@ -109,15 +109,6 @@ class FramewiseRestorer:
         for step, image in results:
             upscaler = self.overrides.at(step.frame).upscaler
             yield step.frame, Download(last_image(step.frame, image, upscaler) if self.blend else image)
-
-
-def flow_estimator(plan: VideoPlan, upscaler: Upscaler) -> Estimator:
-    """Return DIS, or RAFT with the weights that the options name. Raises CheckpointError."""
-    if plan.options.flow == "dis" or plan.options.temporal == "off":
-        return dis_flow
-    from osediff_video.temporal.raft import load_raft
-
-    return load_raft(Path(plan.options.flow), upscaler.device, upscaler.report)
 
 
 def last_image(frame: Frame, blended: AnyImage, upscaler: Upscaler) -> AnyImage:

@@ -9,11 +9,12 @@ from fractions import Fraction
 import cv2
 import numpy as np
 
+from image_core.device.scheduler import Pending
 from image_core.device.transfer import upload
-from image_core.drafts import Draft, Pending
 from image_core.images import ImageArray
-from image_core.upscaler import Size, Upscaler
+from image_core.upscaler import Prediction, Request, Size, Upscaler
 from osediff_video.prefetch import prefetch
+from osediff_video.restorers.drafting import request_of
 from osediff_video.restorers.pace import ASKED, FAST, RESIZED, Clock, Pace
 from osediff_video.shots.overrides import SceneOverrides
 from osediff_video.temporal.steps import ModelInput, Predicted
@@ -29,12 +30,12 @@ WORTHWHILE = 0.9
 class Made:
     """Hold a draft that needed no worker, as `Pending` does."""
 
-    draft: Draft
+    draft: Prediction
 
     def is_done(self) -> bool:
         return True
 
-    def result(self) -> Draft:
+    def result(self) -> Prediction:
         return self.draft
 
 
@@ -74,7 +75,7 @@ class LiveWork:
             yield replace(step.with_draft(draft), same=same, motion=motion)
             was_soft = is_soft
 
-    def ready(self, step: ModelInput, pending: "Pending | Made") -> Draft | None:
+    def ready(self, step: ModelInput, pending: "Pending[Prediction] | Made") -> Prediction | None:
         """Wait for a draft for as long as there is time."""
         if isinstance(pending, Pending):
             wait([pending.future], max(0.0, self.left_s(step)))
@@ -84,13 +85,13 @@ class LiveWork:
         """Return the seconds until the draft of a step must be ready."""
         return self.clock.due(step.position) + self.pace.latency_s - self.clock.behind_s - self.clock.now()
 
-    def begun(self, related: Iterable[ModelInput]) -> Iterator[tuple[ModelInput, Pending | Made, int]]:
+    def begun(self, related: Iterable[ModelInput]) -> Iterator[tuple[ModelInput, Pending[Prediction] | Made, int]]:
         """Start each frame in the way that its time allows.
 
         One that equals the last is not made again, unless that was resized and there is time now.
         """
-        held: list[Pending | Made] = []
-        last: Pending | Made | None = None
+        held: list[Pending[Prediction] | Made] = []
+        last: Pending[Prediction] | Made | None = None
         for step in related:
             held = [pending for pending in held if not pending.is_done()]
             if len(held) >= self.pace.room:  # one more would have to wait, for nobody knows how long
@@ -108,15 +109,14 @@ class LiveWork:
         """Tell whether frames are to be blended at present: a resized frame flickers no more than it did."""
         return self.pace.way != RESIZED
 
-    def begin(self, step: ModelInput, way: int, waiting: int) -> Pending | Made:
+    def begin(self, step: ModelInput, way: int, waiting: int) -> Pending[Prediction] | Made:
         upscaler = self.overrides.at(step.frame).upscaler
         if way == RESIZED:
             return Made(resized(step.frame.image, self.size, upscaler))
         if way == FAST:
             upscaler = self._faster.setdefault(id(upscaler), faster(upscaler) or upscaler)
         began = self.clock.now()
-        embedding = None if upscaler.prompter is None else step.embedding
-        pending = upscaler.begin(step.frame.image, self.size, step.tone, False, embedding)
+        pending = upscaler.submit(request_of(step, upscaler), self.size)
         pending.future.add_done_callback(lambda _: self.pace.took(way, self.clock.now() - began, waiting))
         return pending
 
@@ -137,7 +137,7 @@ def cost_of(upscaler: Upscaler, size: Size, shape: tuple[int, ...]) -> float:
     image, best = np.zeros(shape, np.uint8), float("inf")
     for turn in range(1 + ROUNDS):
         began = time.monotonic()
-        pending = [upscaler.begin(image, size) for _ in range(max(1, upscaler.workers.count))]
+        pending = [upscaler.submit(Request(image), size) for _ in range(max(1, upscaler.workers.count))]
         for one in pending:
             one.result()
         if turn:
@@ -145,9 +145,9 @@ def cost_of(upscaler: Upscaler, size: Size, shape: tuple[int, ...]) -> float:
     return best
 
 
-def resized(image: ImageArray, size: Size, upscaler: Upscaler) -> Draft:
+def resized(image: ImageArray, size: Size, upscaler: Upscaler) -> Prediction:
     """Return what stands in for the model's image, where the model's would lie."""
     large = cv2.resize(image, size[::-1], interpolation=cv2.INTER_CUBIC)
-    if upscaler.device.type == "cpu":
-        return Draft(large)
-    return Draft(upload([large], upscaler.device)[0], source=upload([image], upscaler.device)[0])
+    if upscaler.device_type == "cpu":
+        return Prediction(large)
+    return Prediction(upload([large], upscaler.device)[0], source=upload([image], upscaler.device)[0])

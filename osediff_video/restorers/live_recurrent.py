@@ -6,7 +6,7 @@ from itertools import chain, pairwise
 import numpy as np
 
 from image_core.compact.doubler import Doubled, FrameInput
-from image_core.models.compact import CompactUpscaler
+from image_core.upscalers.compact import CompactUpscaler
 from osediff_video.plan import VideoPlan
 from osediff_video.restorers.pace import ASKED, RESIZED, Clock, Pace
 from osediff_video.restorers.recurrent import Input, RecurrentRestorer

@@ -11,6 +11,7 @@ from osediff_video.plan import VideoPlan
 from osediff_video.restorers.framewise import FramewiseRestorer
 from osediff_video.restorers.maps import with_maps
 from osediff_video.restorers.queues import prefetched
+from osediff_video.shots.overrides import fuses
 from osediff_video.shots.prompts import (
     ShotEmbeddings,
     read_shots,
@@ -21,7 +22,7 @@ from osediff_video.shots.prompts import (
 )
 from osediff_video.shots.scenes import Scenes
 from osediff_video.suffixes import PIPE
-from osediff_video.temporal.neighbours import fuses, held_to_known, with_neighbours
+from osediff_video.temporal.neighbours import held_to_known, with_neighbours
 from osediff_video.temporal.steps import ModelInput, Predicted
 from osediff_video.types import Frame
 
@@ -46,7 +47,7 @@ class OneStepRestorer(FramewiseRestorer):
             inputs = with_first_texts(inputs, upscaler.prompter, plan.height, plan.width)
         if not self.fuse:
             return inputs
-        device = None if upscaler.device.type == "cpu" else upscaler.device
+        device = None if upscaler.device_type == "cpu" else upscaler.device
         return with_neighbours(inputs, plan.height, plan.width, plan.segment_frames, device, upscaler.name)
 
     def predicted(self, inputs: Iterable[ModelInput], start: int) -> Iterator[Predicted]:

@@ -12,17 +12,16 @@ from numpy.typing import NDArray
 
 from image_core.compact.doubler import Doubled, Floats, FrameInput, Neighbour
 from image_core.errors import NotFiniteError
-from image_core.models.compact import CompactUpscaler
+from image_core.upscalers.compact import CompactUpscaler
 from osediff_video.options import VideoOptions
 from osediff_video.plan import VideoPlan
 from osediff_video.prefetch import parallel_map
 from osediff_video.restorers.doubled_planes import network_input, output_frame, planes_of
-from osediff_video.restorers.framewise import flow_estimator
+from osediff_video.restorers.estimator import flow_estimator
 from osediff_video.restorers.pace import Pace
 from osediff_video.restorers.queues import overlapped, watch
 from osediff_video.shots.overrides import SceneOverrides
 from osediff_video.shots.scenes import Scenes
-from osediff_video.temporal.blend import Blend, PixelBlend
 from osediff_video.temporal.coarse_flow import coarse_flow, flow_image
 from osediff_video.temporal.flow import dis_flow, flow_threads, in_pixels
 from osediff_video.types import Frame, Planes
@@ -70,7 +69,7 @@ class RecurrentRestorer:
         item_bytes = QUEUED_BYTES * plan.info.height * plan.info.width
         needed = (self.prepared(frame, position) for position, frame in enumerate(frames, first) if position >= begin)
         inputs: Iterator[Input] = parallel_map(pairwise(chain([None], needed)), self.with_flow, self.flow_threads)
-        if self.estimate is dis_flow or self.upscaler.device.type != "mps":  # torch 2.14 bears one thread there
+        if self.estimate is dis_flow or self.upscaler.device_type != "mps":  # torch 2.14 bears one thread there
             inputs = overlapped(inputs, item_bytes, partial(watch, plan))
         return overlapped(self.finished(overlapped(self.doubled(inputs, start), item_bytes)), item_bytes // 4)
 
@@ -126,7 +125,7 @@ class RecurrentRestorer:
         previous = None if last is None or current.flow is None else Neighbour(last[0], current.flow)
         # the negative of its flow is close to the forward flow
         ahead = None if following is None or following.flow is None else Neighbour(following.luma, -following.flow)
-        steadier = steadier_by(self.overrides.at(current.frame).blend)
+        steadier = steadier_by(self.overrides.at(current.frame).options)
         frame = FrameInput(current.luma, current.chroma, previous, ahead, steadier, self.buffers)
         try:
             return self.upscaler.double(frame, (self.plan.height, self.plan.width))
@@ -135,14 +134,13 @@ class RecurrentRestorer:
             raise NotFiniteError(0, f"frame {current.position + 1}, at {time_s:.3f} s") from error
 
     def finished(self, results: Iterable[tuple[Input, Doubled | None]]) -> Iterator[Frame]:
-        self.upscaler.workers.set_threads()
         for source, doubled in results:
             model = self.overrides.at(source.frame).upscaler
             yield output_frame(source.frame, source.planes, doubled, self.plan, model)
 
 
-def steadier_by(blend: Blend | None) -> float:
+def steadier_by(options: VideoOptions) -> float:
     """Map the temporal strength, 0 to 1, to -1 to 1. Its default leaves the network as it was trained."""
     usual = VideoOptions.temporal_strength
-    more = blend.low - usual if isinstance(blend, PixelBlend) else 0.0
+    more = 0.0 if options.temporal == "off" else options.temporal_strength - usual
     return more / (1 - usual if more > 0 else usual)

@@ -1,29 +1,53 @@
 """Decide how each stretch of a video is treated, where a list of shots says so."""
 
 from dataclasses import dataclass
+from functools import cached_property
+from typing import TYPE_CHECKING
 
 from image_core.errors import MediaError
 from image_core.upscaler import Upscaler
 from osediff_video.options import VideoOptions
 from osediff_video.shots.shot_list import ShotSettings
-from osediff_video.temporal.blend import Blend, State, choose_blend
-from osediff_video.temporal.steps import Predicted
 from osediff_video.types import Frame
+
+if TYPE_CHECKING:  # these import torch, which the recurrent restorer does without
+    from osediff_video.temporal.blend import Blend, State
+    from osediff_video.temporal.steps import Predicted
+
+
+def fuses(options: VideoOptions, upscaler: Upscaler) -> bool:
+    """Return whether frames are enlarged from their neighbours, as the options say, or where it helps.
+
+    That is with models that look at the enlarged image to the end, such as lite, and with recurrent ones.
+    """
+    if options.fuse is not None:
+        return options.fuse
+    return options.temporal != "off" and not options.realtime and (upscaler.does_without_unet or upscaler.is_recurrent)
 
 
 @dataclass(frozen=True)
 class Settings:
-    """Hold the model and the blend for a stretch. blend: None leaves frames as the model made them."""
+    """Hold the model and the options of a scene. Raises CheckpointError for a blend that the model does not support."""
 
     upscaler: Upscaler
-    blend: Blend | None
+    options: VideoOptions
+
+    def __post_init__(self) -> None:
+        if self.options.temporal == "latent":
+            self.upscaler.require_latent("--temporal latent")
+
+    @cached_property
+    def blend(self) -> "Blend | None":
+        from osediff_video.temporal.blend import choose_blend
+
+        return choose_blend(self.options, self.upscaler)
 
 
 class SceneOverrides:
     """Look up the treatment of every frame, by its number. Raises MediaError for invalid tables."""
 
     def __init__(self, shots: tuple[ShotSettings, ...], options: VideoOptions, upscaler: Upscaler) -> None:
-        self.usual = Settings(upscaler, choose_blend(options, upscaler))
+        self.usual = Settings(upscaler, options)
         self.own = [self.of_shot(shot, options, upscaler) for shot in shots]
 
     @staticmethod
@@ -33,7 +57,7 @@ class SceneOverrides:
         except ValueError as error:
             place = f"number {shot.number}" if shot.number else f"start {float(shot.start_s or 0):g} s"
             raise MediaError(f"--shots, {place}: {error}") from error
-        return Settings(steered, choose_blend(video, steered))
+        return Settings(steered, video)
 
     @property
     def fix_by_statistics(self) -> bool:
@@ -50,13 +74,13 @@ class BlendByScene:
 
     overrides: SceneOverrides
 
-    def begin(self, step: Predicted) -> State:
+    def begin(self, step: "Predicted") -> "State":
         return self.blend_of(step).begin(step)
 
-    def carry(self, state: State, step: Predicted) -> State:
+    def carry(self, state: "State", step: "Predicted") -> "State":
         return self.blend_of(step).carry(state, step)
 
-    def blend_of(self, step: Predicted) -> Blend:
+    def blend_of(self, step: "Predicted") -> "Blend":
         blend = self.overrides.at(step.frame).blend
         assert blend is not None
         return blend

@@ -9,9 +9,9 @@ import numpy as np
 from torch import Tensor
 
 from image_core.backends.bicubic import enlarge_levels
-from image_core.drafts import AnyImage, AnyValues
-from image_core.images import enlarge, strips
+from image_core.images import AnyImage, AnyValues, enlarge, strips
 from image_core.upscaler import Upscaler
+from image_core.upscalers.one_step import OneStepUpscaler
 from osediff_video.options import VideoOptions
 from osediff_video.temporal import on_device
 from osediff_video.temporal.flow import Motion, enlarged, warp
@@ -107,7 +107,7 @@ class LatentBlend:
     """
 
     pixel: PixelBlend
-    upscaler: Upscaler
+    upscaler: OneStepUpscaler
 
     def begin(self, step: Predicted) -> State:
         return State(values_of(step), guide_of(step))
@@ -126,10 +126,10 @@ def choose_blend(options: VideoOptions, upscaler: Upscaler) -> Blend | None:
     """Return the blend that the options select; None leaves frames as the model made them."""
     if options.temporal == "off":
         return None
-    if options.temporal == "latent":
-        upscaler.require_latent("--temporal latent")
     pixel = PixelBlend.of(options.temporal_strength, upscaler.generative)
-    return LatentBlend(pixel, upscaler) if options.temporal == "latent" else pixel
+    if options.temporal == "latent":
+        return LatentBlend(pixel, OneStepUpscaler.of(upscaler, "--temporal latent"))
+    return pixel
 
 
 def output_of(step: Predicted) -> AnyImage:

@@ -12,10 +12,7 @@ from torch import Tensor
 
 from image_core.backends.bicubic import enlarge_levels, enlarge_quickly
 from image_core.device.transfer import upload
-from image_core.drafts import AnyImage
-from image_core.images import ImageArray, white_of
-from image_core.upscaler import Upscaler
-from osediff_video.options import VideoOptions
+from image_core.images import AnyImage, ImageArray, white_of
 from osediff_video.temporal.blend import WARMUP_FRAMES
 from osediff_video.temporal.clues import clues_of, same_scene
 from osediff_video.temporal.flow import Motion, dis_flow
@@ -35,16 +32,6 @@ LESS_BLEND = 1 / 3
 
 MOVED_PX, QUIET = 0.2, (1.3, 2.4)
 """From where on something has moved; up to which noise, as `Motion` has it, a video is quiet, and where it is noisy."""
-
-
-def fuses(options: VideoOptions, upscaler: Upscaler) -> bool:
-    """Return whether frames are enlarged from their neighbours, as the options say, or where it helps.
-
-    That is with models that look at the enlarged image to the end, such as lite, and with recurrent ones.
-    """
-    if options.fuse is not None:
-        return options.fuse
-    return options.temporal != "off" and not options.realtime and (upscaler.does_without_unet or upscaler.is_recurrent)
 
 
 def for_blend(motion: Motion, earlier: Motion | None) -> Motion:

@@ -9,7 +9,8 @@ from torch import Tensor
 
 from image_core.color import ColorStats
 from image_core.device.transfer import Download
-from image_core.drafts import AnyImage, Draft
+from image_core.images import AnyImage
+from image_core.upscaler import Prediction
 from osediff_video.prefetch import parallel_map
 from osediff_video.temporal.flow import Estimator, Motion, motion
 from osediff_video.types import Frame, ImageArray
@@ -27,7 +28,7 @@ class Tracked:
     def with_inputs(self, **inputs: Any) -> "ModelInput":
         return ModelInput(**vars(self) | inputs)
 
-    def with_draft(self, draft: Draft) -> "Predicted":
+    def with_draft(self, draft: Prediction) -> "Predicted":
         return Predicted(**vars(self) | {"draft": draft})
 
 
@@ -54,7 +55,7 @@ class ModelInput(Tracked):
 class Predicted(ModelInput):
     """Add the model's result."""
 
-    draft: Draft
+    draft: Prediction
 
 
 @dataclass(frozen=True)

@@ -13,7 +13,7 @@ import numpy as np
 from image_core.errors import MediaError
 from image_core.images import ImageArray
 from image_core.options import MAX_SCALE, UpscaleOptions, check_range
-from image_core.upscaler import Upscaler
+from image_core.upscaler import Request, Upscaler
 from osediff_video.api import AnyPath, as_path, load_upscaler
 from osediff_video.images.grey import keep_grey
 from osediff_video.images.image_file import write_image
@@ -104,7 +104,7 @@ def still(
     image, used = fuse_moment(seen, at, *larger)
     record = None
     if upscaler is not None:
-        image = cast(ImageArray, upscaler.drafts([seen[at]], larger, starts=[image])[0].landed().image)
+        image = upscaler.predict([Request(seen[at], start=image)], larger)[0].array()
         text = describe(upscaler.identity, high, size[0])
         record = Record(text, upscaler.generative) if text else None
     edges = zip((top - y, left - x), factors, larger, size, strict=True)

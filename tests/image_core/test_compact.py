@@ -98,7 +98,7 @@ def test_engines_give_the_images_of_torch(model, engine, size):
 
 @pytest.mark.parametrize("engine", ["kernel", "torch"])
 def test_tiles_leave_no_seam(model, engine):
-    doubler, frame = load_upscaler(model, engine=engine).descriptor.doubler, frame_input(96, 160)
+    doubler, frame = load_upscaler(model, engine=engine).doubler, frame_input(96, 160)
     assert np.abs(doubler(frame)[0] - doubler(frame, 128)[0]).max() < 1e-3
 
 

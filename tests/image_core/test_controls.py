@@ -10,11 +10,12 @@ from image_core.device.memory import Planner
 from image_core.errors import CheckpointError
 from image_core.generator import predict_clean
 from image_core.images import enlarge, to_images, to_tensor
-from image_core.local_strength.degradation import degradation, shares
-from image_core.models.load import load_generator, load_upscaler
+from image_core.local_strength.degradation import degradation, strength_map
+from image_core.models.load import load_generator
 from image_core.models.official import import_official
 from image_core.options import UpscaleOptions
 from image_core.prompts.embedding import Prompts
+from image_core.upscalers.load import load_upscaler
 from tests.support.tiny_lite import sample_images, upscaler
 
 CPU = {"device": torch.device("cpu"), "dtype": torch.float32}
@@ -83,7 +84,10 @@ def test_guidance_halves_what_fits_and_is_said(tiny_bundle, monkeypatch):
     monkeypatch.setattr("image_core.device.memory.free_bytes", lambda _: 10**9)
     for model in (plain, guided):
         model.planner = Planner(model.device, 600)  # room for a million pixels
-    assert plain.workload_for(900, 1000).tile_px is None and guided.workload_for(900, 1000).tile_px == 704
+    assert (
+        plain.scheduler.workload_for(900, 1000).tile_px is None
+        and guided.scheduler.workload_for(900, 1000).tile_px == 704
+    )
     same = plain.with_options(UpscaleOptions(prompt="a cat", guidance=2.0, negative_prompt="sharp"))
     assert np.array_equal(same(image)[0], guided(image)[0]) and same.generator is plain.generator
 
@@ -141,7 +145,7 @@ def test_what_steers_the_unet_does_not_go_with_fast(steering):
 def test_the_share_fits_any_size_and_tiles(generator):
     options = UpscaleOptions(strength=0.5)
     for size in ((5, 9), (13, 21), (40, 33)):
-        share = shares(sample_images(1, *size), (4 * size[0], 4 * size[1]), options, 64)
+        share = strength_map(sample_images(1, *size), (4 * size[0], 4 * size[1]), options, 64)
         assert share.shape == (1, 1, *(max(8, -(-side * 4 // 8)) for side in size)) and torch.all(share == 0.5)
         assert upscaler(generator, strength=0.5, adaptive=True)(sample_images(1, *size))[0].shape == (
             *(4 * s for s in size),
@@ -152,7 +156,7 @@ def test_the_share_fits_any_size_and_tiles(generator):
         upscaler(generator, tile_px=tile, tile_overlap_px=64, adaptive=True)(image)[0] for tile in (None, 256)
     )
     assert np.abs(whole.astype(int) - tiled.astype(int)).mean() < 1
-    assert shares(image, (288, 384), UpscaleOptions(), 64) is None
+    assert strength_map(image, (288, 384), UpscaleOptions(), 64) is None
 
 
 @pytest.mark.parametrize("harm", ["blur", "noise"])

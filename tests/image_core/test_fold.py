@@ -13,8 +13,9 @@ from image_core.backends.kernel.layers import Convolution
 from image_core.generator import Generator, set_precision
 from image_core.models.choice import choose_model
 from image_core.models.fold import FoldedAttention, PackedLinear, fold, fold_attention, fold_timestep, pack_linear
-from image_core.models.load import AUTOENCODER_DTYPES, DTYPES, load_generator, load_upscaler
+from image_core.models.load import AUTOENCODER_DTYPES, DTYPES, load_generator
 from image_core.options import UpscaleOptions
+from image_core.upscalers.load import load_upscaler
 from tests.support.media_files import sample_image
 
 ROUNDING = 2e-6

@@ -11,8 +11,8 @@ import torch
 
 from image_core.device.free_memory import free_bytes
 from image_core.models.catalogue import find_model
-from image_core.models.load import load_upscaler
 from image_core.options import UpscaleOptions
+from image_core.upscalers.load import load_upscaler
 from tests.support.media_files import sample_image
 
 pytestmark = pytest.mark.gpu

@@ -10,8 +10,8 @@ import torch
 
 from image_core.bundle import read_bundle
 from image_core.errors import OseDiffError
-from image_core.models.load import load_upscaler
 from image_core.options import UpscaleOptions
+from image_core.upscalers.load import load_upscaler
 from tests.support.hostile_bundles import HARMLESS, HOSTILE, sign
 from tests.support.tiny_lite import sample_images
 

@@ -27,7 +27,7 @@ from image_core.images import enlarge, to_levels, to_tensor
 from image_core.models.choice import choose_model
 from image_core.options import UpscaleOptions
 from image_core.small_unet import SmallUNet, SmallUNetConfig
-from image_core.upscaler import Upscaler
+from image_core.upscalers.one_step import OneStepUpscaler
 
 FILES = {
     path.stem.rpartition("-")[2]: path for path in BUILT.glob(f"{platform.system()}-{platform.machine()}-*".lower())
@@ -124,7 +124,7 @@ def test_a_model_makes_the_same_image_with_it(generators, size):
 
 def test_threads_and_batches_change_no_bit(generators):
     embedding, options = torch.randn(1, 5, 12), UpscaleOptions()
-    upscaler = Upscaler(generators[1], embedding, options, bytes_per_pixel=600)
+    upscaler = OneStepUpscaler(generators[1], embedding, options, bytes_per_pixel=600)
     images = list(np.random.default_rng(0).integers(0, 256, (3, 25, 38, 3), np.uint8))
     threads, results = torch.get_num_threads(), []
     try:

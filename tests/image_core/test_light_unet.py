@@ -11,11 +11,12 @@ import torch
 from PIL import Image
 
 from image_core.bundle import LIGHT_UNET, read_bundle, write_config
+from image_core.compat.jobs import as_recorded, former_digest
 from image_core.errors import CheckpointError
 from image_core.images import enlarge, to_tensor
 from image_core.light_unet import LightUNet, mean_and_deviation
 from image_core.models.catalogue import find_model
-from image_core.models.identity import former_digest, weights_digest
+from image_core.models.identity import weights_digest
 from image_core.models.load import load_generator
 from image_core.models.mixing import mix_models
 from osediff_video import load_upscaler
@@ -66,7 +67,7 @@ def test_every_engine_gives_torchs_image_with_it(module, settings):
     difference = np.abs(exact([low])[0].astype(int) - other([low])[0])
     assert difference.max() <= (1 if "precision" not in settings else 12) and difference.mean() < 1
     assert isinstance(other.generator.unet, LightUNet)
-    assert not isinstance(other.before_light_unet().generator.unet, LightUNet)
+    assert not isinstance(as_recorded(other, {"light_unet": False, "spares_print": True}).generator.unet, LightUNet)
 
 
 def test_a_mixture_has_the_unets_of_both_and_no_light_one(tmp_path):

@@ -63,7 +63,10 @@ def test_results_do_not_depend_on_the_order_of_files(generator, monkeypatch):
     for order in ([small, large], [large, small]):
         model = upscaler(generator)
         results.append({image.shape: model([image])[0] for image in order})
-        assert model.workload_for(400, 480).tile_px == 312 and model.workload_for(96, 96).tile_px is None
+        assert (
+            model.scheduler.workload_for(400, 480).tile_px == 312
+            and model.scheduler.workload_for(96, 96).tile_px is None
+        )
     assert all(np.array_equal(results[0][shape], results[1][shape]) for shape in results[0])
 
 
@@ -176,7 +179,7 @@ def test_the_limit_of_the_shell_counts(tmp_path):
 
 def test_a_model_too_large_for_the_device_is_one_line(tiny_bundle, monkeypatch):
     from image_core.errors import OutOfMemoryError
-    from image_core.models import load
+    from image_core.upscalers import one_step as load
 
     def short(*_, **__):
         raise torch.OutOfMemoryError("CUDA out of memory. Tried to allocate 20.00 MiB")
@@ -217,7 +220,7 @@ def test_a_tagger_without_room_is_said(tiny_bundle):
 
 
 def test_a_prompt_of_ones_own_does_not_keep_the_text_encoder(tiny_bundle, monkeypatch, tmp_path):
-    from image_core.models.load import load_upscaler
+    from image_core.upscalers.load import load_upscaler
 
     monkeypatch.setattr("platformdirs.user_cache_path", lambda *_, **__: tmp_path)
     model = load_upscaler(tiny_bundle, UpscaleOptions(prompt="a new prompt"), device=CPU, dtype=torch.float32)

@@ -23,7 +23,7 @@ from image_core.models.catalogue import find_model
 from image_core.models.choice import choose_model
 from image_core.options import UpscaleOptions
 from image_core.small_unet import SmallUNet, SmallUNetConfig
-from image_core.upscaler import Upscaler
+from image_core.upscalers.one_step import OneStepUpscaler
 from osediff_video import load_upscaler
 from tests.image_core.test_vulkan import engine_for
 from tests.support.tiny_lite import sample_images
@@ -54,7 +54,9 @@ def whole_generator():
 
 
 def model(generator, dtype=torch.float32, **options):
-    return Upscaler(generator, torch.randn(1, 5, 12, dtype=dtype), UpscaleOptions(**options), bytes_per_pixel=600)
+    return OneStepUpscaler(
+        generator, torch.randn(1, 5, 12, dtype=dtype), UpscaleOptions(**options), bytes_per_pixel=600
+    )
 
 
 @pytest.mark.parametrize("size", [(64, 64), (72, 104)])  # the second is odd on the lower levels
@@ -183,7 +185,7 @@ def test_bits_depend_on_no_number_of_workers(generator):
     for workers in (1, 3):
         upscaler = model(engine.with_openvino(generator, torch.float32), scale=2)
         upscaler.embedding = torch.ones(1, 5, 12)
-        with upscaler.workers.engaged(WorkerLayout(workers, 1)):
+        with upscaler.workers.running(WorkerLayout(workers, 1)):
             results.append(upscaler(sample_images(4, 36, 52)))
     assert all(np.array_equal(*pair) for pair in zip(*results, strict=True))
 

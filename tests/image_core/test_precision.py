@@ -12,7 +12,7 @@ from image_core.device.precision import in_float32
 from image_core.errors import NotFiniteError
 from image_core.generator import set_precision
 from image_core.options import UpscaleOptions
-from image_core.upscaler import Upscaler
+from image_core.upscalers.one_step import OneStepUpscaler
 from tests.support.tiny_lite import sample_images
 
 
@@ -20,7 +20,7 @@ def half(generator, messages=None, **options):
     model = set_precision(copy.deepcopy(generator), torch.float16)
     report = (lambda _: None) if messages is None else messages.append
     embedding = torch.zeros(1, 1, 8, dtype=torch.float16)
-    return Upscaler(model, embedding, UpscaleOptions(**options), bytes_per_pixel=600, report=report)
+    return OneStepUpscaler(model, embedding, UpscaleOptions(**options), bytes_per_pixel=600, report=report)
 
 
 def blow_up(module, factor):
@@ -47,9 +47,9 @@ def test_what_runs_over_in_half_precision_is_made_again_and_said_once(overflowin
     model = half(overflowing, messages, **options)
     image = sample_images(1, 80, 72)[0]
     results = [model([image])[0] for _ in range(2)]
-    exact = Upscaler(copy.deepcopy(model.generator).float(), torch.zeros(1, 1, 8), model.options, bytes_per_pixel=600)(
-        [image]
-    )[0]
+    exact = OneStepUpscaler(
+        copy.deepcopy(model.generator).float(), torch.zeros(1, 1, 8), model.options, bytes_per_pixel=600
+    )([image])[0]
     assert messages == ["half precision overflowed: such images are computed again with the autoencoder in float32"]
     assert np.array_equal(*results) and results[0].std() > 1
     assert np.abs(results[0].astype(int) - exact).mean() < 2
@@ -73,7 +73,7 @@ def test_what_no_precision_mends_is_an_error_that_names_the_image(generator, opt
         output[-1, 0, 0, 0] = float("nan")
 
     broken.autoencoder.to_patch.register_forward_hook(spoil)
-    model = Upscaler(broken, torch.zeros(1, 1, 8), UpscaleOptions(batch=2, **options), bytes_per_pixel=600)
+    model = OneStepUpscaler(broken, torch.zeros(1, 1, 8), UpscaleOptions(batch=2, **options), bytes_per_pixel=600)
     with pytest.raises(NotFiniteError, match=r"image 2: the model's result is not a finite number") as caught:
         model(sample_images(4, 80, 72))
     assert caught.value.index == 1
@@ -90,7 +90,7 @@ def test_a_video_names_the_frame_and_its_time(generator):
         return output * float("inf") if inputs[0].mean() > 0 else output
 
     broken.autoencoder.projection.register_forward_hook(spoil)
-    model = Upscaler(broken, torch.zeros(1, 1, 8), UpscaleOptions(), bytes_per_pixel=600)
+    model = OneStepUpscaler(broken, torch.zeros(1, 1, 8), UpscaleOptions(), bytes_per_pixel=600)
     black, white = np.zeros((16, 16, 3), np.uint8), np.full((16, 16, 3), 255, np.uint8)
     with pytest.raises(NotFiniteError, match=r"frame 3, at 0\.080 s: the model's result"):
         list(upscale_frames([black, black, white, black, black], model=model, fps=Fraction(25)))
@@ -120,7 +120,7 @@ def test_an_image_file_is_named(generator, tmp_path):
     Image.fromarray(sample_images(1, 16, 16)[0]).save(tmp_path / "a.png")
     broken = copy.deepcopy(generator)
     broken.autoencoder.to_patch.bias.data.fill_(float("nan"))
-    model = Upscaler(broken, torch.zeros(1, 1, 8), UpscaleOptions(), bytes_per_pixel=600)
+    model = OneStepUpscaler(broken, torch.zeros(1, 1, 8), UpscaleOptions(), bytes_per_pixel=600)
     with pytest.raises(NotFiniteError, match=r"a\.png: the model's result"):
         upscale_image(tmp_path / "a.png", tmp_path / "b.png", model=model)
     assert not (tmp_path / "b.png").exists()

@@ -16,11 +16,11 @@ from image_core.bundle import read_bundle
 from image_core.errors import CheckpointError
 from image_core.images import enlarge, to_tensor
 from image_core.models.catalogue import find_model
-from image_core.models.load import load_upscaler
 from image_core.options import UpscaleOptions
 from image_core.prompts import embedding as embeddings
 from image_core.prompts.embedding import Prompts
 from image_core.prompts.prompter import load_prompter, published_prompt
+from image_core.upscalers.load import load_upscaler
 from osediff_video.encoding import Encoding
 from osediff_video.job.folder import Job
 from osediff_video.job.manifest import manifest_of
@@ -143,7 +143,7 @@ for name in ("transformers", "peft", "timm"):
     sys.modules[name] = None
 import torch
 from image_core.bundle import read_bundle
-from image_core.models.load import load_upscaler
+from image_core.upscalers.load import load_upscaler
 from image_core.options import UpscaleOptions
 import numpy
 upscaler = load_upscaler(read_bundle(Path(sys.argv[1])), UpscaleOptions(prompt_mode="fixed", scale=1),

@@ -13,9 +13,10 @@ from image_core.device import memory
 from image_core.errors import CheckpointError
 from image_core.images import enlarge, to_images, to_tensor
 from image_core.models.catalogue import find_model
-from image_core.models.load import load_generator, load_upscaler
+from image_core.models.load import load_generator
 from image_core.models.tiny_decoder import copy_tiny
 from image_core.options import UpscaleOptions
+from image_core.upscalers.load import load_upscaler
 from tests.commands.test_cli import run
 from tests.support.media_files import write_video
 from tests.support.tiny_lite import sample_images
@@ -109,7 +110,7 @@ def test_more_goes_through_the_model_at_once(tiny_bundle, tiny_folder, monkeypat
     assert said == [f"decoder: the AutoencoderTiny in {tiny_folder}"]
     assert small.planner.bytes_per_pixel < 0.8 * large.planner.bytes_per_pixel
     size = (300, 350)
-    assert small.workload_for(*size).tile_px is None and large.workload_for(*size).tile_px
+    assert small.scheduler.workload_for(*size).tile_px is None and large.scheduler.workload_for(*size).tile_px
 
 
 def changed(folder, **settings):

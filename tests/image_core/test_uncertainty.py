@@ -12,12 +12,12 @@ from torch.nn import functional as F
 
 from cli.main import cli
 from image_core.autoencoder import LATENT_PX
-from image_core.drafts import Draft
 from image_core.generator import Generator
 from image_core.images import enlarge
-from image_core.models.load import load_upscaler
 from image_core.options import Draws, UpscaleOptions
-from image_core.upscaler import Upscaler
+from image_core.upscaler import Prediction
+from image_core.upscalers.load import load_upscaler
+from image_core.upscalers.one_step import OneStepUpscaler
 from image_core.upscalers.uncertainty import noise_level, spread
 from osediff_video.images.uncertainty_maps import UNITS_PER_LEVEL, overlay, overlay_path, top_level
 from osediff_video.options import VideoOptions
@@ -72,7 +72,7 @@ class Sure:
 
 def created(autoencoder, **options):
     generator = Generator(autoencoder, Silent(), alpha_bar=1.0)
-    return Upscaler(generator, torch.zeros(1, 1, 8), UpscaleOptions(**options), bytes_per_pixel=1)
+    return OneStepUpscaler(generator, torch.zeros(1, 1, 8), UpscaleOptions(**options), bytes_per_pixel=1)
 
 
 def test_the_spread_of_a_linear_model_is_known():
@@ -176,7 +176,7 @@ def test_a_map_tells_of_the_noise_as_it_came_where_frames_are_fused(tmp_path):
     """The start of a fused frame is as large as the output, and its noise lies between its pixels."""
     noisy = np.clip(120 + np.random.default_rng(0).normal(0, 6, (48, 64, 3)), 0, 255).round().astype(np.uint8)
     model, step = created(Sure(), scale=2.0), ModelInput(0, Frame(noisy, 0), None, start=enlarge(noisy, 96, 128))
-    step = step.with_draft(Draft(step.start))
+    step = step.with_draft(Prediction(step.start))
     treatments = types.SimpleNamespace(at=lambda _: types.SimpleNamespace(upscaler=model))
     list(with_maps([step], tmp_path, Draws(8), treatments, 0, 96))
     with Image.open(tmp_path / "frame_00000001.png") as opened:
@@ -187,7 +187,7 @@ def test_a_map_tells_of_the_noise_as_it_came_where_frames_are_fused(tmp_path):
 def test_maps_of_a_segment_depend_on_nothing_before_it(tmp_path, monkeypatch):
     """A frame stands still over the start of a segment, before which the estimate that it starts from began anew."""
     starts = [np.full((16, 16, 3), level, np.uint8) for level in (100, 100, 110, 110)]
-    steps = [Predicted(n, Frame(starts[0], n), None, n > 0, start=s, draft=Draft(s)) for n, s in enumerate(starts)]
+    steps = [Predicted(n, Frame(starts[0], n), None, n > 0, start=s, draft=Prediction(s)) for n, s in enumerate(starts)]
     treatments, seen = types.SimpleNamespace(at=lambda _: types.SimpleNamespace(upscaler=created(Sure()))), []
     monkeypatch.setattr("osediff_video.restorers.maps.spread", lambda *given: seen.append(given[-1].max()))
     monkeypatch.setattr("osediff_video.restorers.maps.write_map", lambda *_: None)

@@ -9,7 +9,7 @@ import torch
 from image_core.device.memory import Workload
 from image_core.errors import OutOfMemoryError
 from image_core.options import UpscaleOptions
-from image_core.upscaler import Upscaler
+from image_core.upscalers.one_step import OneStepUpscaler
 from tests.support.tiny_lite import sample_images, upscaler
 
 
@@ -74,7 +74,7 @@ class Greedy:
 
 def test_out_of_memory_goes_on_with_less_and_loses_no_image(generator):
     output = []
-    small = Upscaler(
+    small = OneStepUpscaler(
         Greedy(generator, 300 * 300),
         torch.zeros(1, 1, 8),
         UpscaleOptions(batch=4),
@@ -83,12 +83,12 @@ def test_out_of_memory_goes_on_with_less_and_loses_no_image(generator):
     )
     results = small(sample_images(5, 100, 120))
     assert len(results) == 5 and all(result.shape == (400, 480, 3) for result in results)
-    workload = small.workload_for(400, 480)
+    workload = small.scheduler.workload_for(400, 480)
     assert workload.batch == 1 and workload.tile_px and len(output) == 3
 
 
 def test_too_little_memory_for_anything_is_an_error(generator):
-    nothing = Upscaler(Greedy(generator, 0), torch.zeros(1, 1, 8), UpscaleOptions(), bytes_per_pixel=1)
+    nothing = OneStepUpscaler(Greedy(generator, 0), torch.zeros(1, 1, 8), UpscaleOptions(), bytes_per_pixel=1)
     with pytest.raises(OutOfMemoryError, match="does not fit"):
         nothing(sample_images(1, 100, 100))
 

@@ -25,7 +25,7 @@ from image_core.generator import Generator
 from image_core.models.choice import choose_model
 from image_core.options import UpscaleOptions
 from image_core.small_unet import SmallUNet, SmallUNetConfig
-from image_core.upscaler import Upscaler
+from image_core.upscalers.one_step import OneStepUpscaler
 
 SHAPE = LiteAutoencoderConfig(16, encoder_width=16, encoder_blocks=1, decoder_width=16, decoder_blocks=1)
 UNET = SmallUNetConfig(
@@ -75,8 +75,8 @@ def test_each_part_equals_torchs(on_card, size):
 def test_images_are_within_a_level_of_torchs_by_workers_and_tiles(on_card):
     images, results = list(np.random.default_rng(0).integers(0, 256, (3, 40, 48, 3), np.uint8)), []
     for generator in (made(), on_card):
-        upscaler = Upscaler(generator, torch.ones(1, 5, 12), UpscaleOptions(tile_px=128), bytes_per_pixel=600)
-        with upscaler.workers.engaged(WorkerLayout(2, 1)):
+        upscaler = OneStepUpscaler(generator, torch.ones(1, 5, 12), UpscaleOptions(tile_px=128), bytes_per_pixel=600)
+        with upscaler.workers.running(WorkerLayout(2, 1)):
             results.append(upscaler(images))
     for one, other in zip(*results, strict=True):
         assert np.abs(one.astype(int) - other).max() <= 1 and one.std() > 20

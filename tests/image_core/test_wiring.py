@@ -15,13 +15,14 @@ from image_core.device.memory import Workload
 from image_core.device.workers import WorkerLayout, Workers
 from image_core.errors import CheckpointError, NotFiniteError
 from image_core.generator import KLAutoencoder, predict_clean
-from image_core.models import load
 from image_core.models.downloads import OSEDIFF
-from image_core.models.load import BYTES_PER_PIXEL, load_upscaler
 from image_core.options import Draws, UpscaleOptions
 from image_core.prompts.embedding import Prompts
-from image_core.upscaler import Upscaler
+from image_core.upscaler import Request
+from image_core.upscalers import one_step
+from image_core.upscalers.load import load_upscaler
 from image_core.upscalers.network_pass import NetworkPass
+from image_core.upscalers.one_step import BYTES_PER_PIXEL, OneStepUpscaler
 from tests.support.tiny_lite import sample_images, upscaler
 
 CPU = torch.device("cpu")
@@ -63,10 +64,10 @@ def test_a_tile_is_at_least_twice_its_overlap():
 
 
 def test_the_advice_of_a_bundle_holds_unless_told_otherwise(plain, generator):
-    assert plain.color_fix == plain.advised_fix == "adain"
+    assert plain.color_fix == plain.default_color_fix == "adain"
     for asked, expected in (("auto", "adain"), ("none", "none"), ("wavelet", "wavelet")):
         options = UpscaleOptions(color_fix=asked)
-        model = Upscaler(generator, torch.zeros(1, 1, 8), options, bytes_per_pixel=600, color_fix="adain")
+        model = OneStepUpscaler(generator, torch.zeros(1, 1, 8), options, bytes_per_pixel=600, color_fix="adain")
         assert model.color_fix == expected
 
 
@@ -79,7 +80,7 @@ def built(plain, monkeypatch):
         asked.append(lora_scale)
         return plain.generator
 
-    monkeypatch.setattr(load, "build_generator", build)
+    monkeypatch.setattr(one_step, "build_generator", build)
     monkeypatch.setattr("image_core.models.fold.fold", lambda generator: generator)  # it is folded already
     return asked
 
@@ -120,8 +121,8 @@ def test_a_prompter_chooses_the_embedding_of_each_image(generator):
         return torch.ones(len(image), 1, 8)
 
     words, image = {"bytes_per_pixel": 600}, sample_images(1, 16, 24)
-    asked = Upscaler(generator, torch.zeros(1, 1, 8), UpscaleOptions(), prompter=prompter, **words)
-    assert same(asked(image), Upscaler(generator, torch.ones(1, 1, 8), UpscaleOptions(), **words)(image))
+    asked = OneStepUpscaler(generator, torch.zeros(1, 1, 8), UpscaleOptions(), prompter=prompter, **words)
+    assert same(asked(image), OneStepUpscaler(generator, torch.ones(1, 1, 8), UpscaleOptions(), **words)(image))
     assert seen == [(1, 3, 64, 96)] and not same(asked(image), upscaler(generator)(image))
 
 
@@ -149,7 +150,7 @@ def test_float32_on_a_gpu_is_float32(tiny_bundle, monkeypatch):
     """Not the ten bits of TF32, which convolutions have there unless told."""
     monkeypatch.setattr(torch.backends.cudnn, "allow_tf32", True)
     torch.backends.cuda.matmul.allow_tf32 = True  # loading restores the default
-    monkeypatch.setattr("image_core.models.load._read_upscaler", lambda *_: "loaded")
+    monkeypatch.setattr("image_core.upscalers.one_step.load", lambda *_: "loaded")
     load_upscaler(tiny_bundle, UpscaleOptions(), device=torch.device("cpu"), dtype=torch.float32)
     assert torch.backends.cudnn.allow_tf32
     load_upscaler(tiny_bundle, UpscaleOptions(), device=torch.device("cuda"), dtype=torch.float16)
@@ -190,8 +191,11 @@ def test_one_step_takes_away_all_of_the_noise():
 
 def test_a_job_s_workload_is_used_again(generator):
     model = upscaler(generator)
-    model.use_workload(400, 480, Workload(1, 256))
-    assert model.workload_for(400, 480) == Workload(1, 256) and model.workload_for(96, 96).tile_px is None
+    model.scheduler.use_workload(400, 480, Workload(1, 256))
+    assert (
+        model.scheduler.workload_for(400, 480) == Workload(1, 256)
+        and model.scheduler.workload_for(96, 96).tile_px is None
+    )
 
 
 def test_tones_of_a_video_reach_the_colour_fix(generator):
@@ -199,7 +203,7 @@ def test_tones_of_a_video_reach_the_colour_fix(generator):
     model, image = upscaler(generator, color_fix="adain"), [np.full((16, 24, 3), 90, np.uint8)]
     image[0][4:12] = 120
     plain, moved = (
-        model.drafts(image, tones=[ColorStats((shift,) * 3, (1.0,) * 3)])[0].image.mean() for shift in (0.0, 0.1)
+        model.predict([Request(image[0], ColorStats((by,) * 3, (1.0,) * 3))])[0].image.mean() for by in (0.0, 0.1)
     )
     assert moved - plain == pytest.approx(25.5, abs=0.5)
 
@@ -228,7 +232,7 @@ def test_a_model_is_verified_before_it_runs(tiny_bundle, tmp_path):
 def test_every_worker_computes_in_as_many_threads_as_its_crew_has():
     """From its first convolution on: a thread that is not told takes all cores, and other bits come out."""
     workers = Workers(CPU)
-    with workers.engaged(WorkerLayout(2, 3)):
+    with workers.running(WorkerLayout(2, 3)):
         asked = [workers.submit(torch.get_num_threads) for _ in range(4)]
         assert [one.result() for one in asked] == [3] * 4
 

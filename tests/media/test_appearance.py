@@ -98,8 +98,8 @@ def test_clipped_values_are_caught(tmp_path, monkeypatch):
 
 
 class Tinting(PlainResize):
-    def draft_batch(self, *given, **named):
-        drafts = super().draft_batch(*given, **named)
+    def forward(self, *given, **named):
+        drafts = super().forward(*given, **named)
         return [replace(draft, image=draft.image // np.uint8([1, 1, 2])) for draft in drafts]
 
 

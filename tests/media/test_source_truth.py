@@ -201,9 +201,9 @@ def test_slow_work_after_the_decoder_is_not_taken_for_a_dead_decoder(tmp_path, m
     pauses = [1.3, 1.3]  # longer than a second, after which whoever waits looks at the decoder
 
     class Slow(PlainResize):
-        def drafts(self, images, *rest):
+        def predict(self, images, *rest):
             time.sleep(pauses.pop() if pauses else 0)
-            return super().drafts(images, *rest)
+            return super().predict(images, *rest)
 
     monkeypatch.setattr(queues, "DECODER_PATIENCE_S", 0.3)
     source = write_video(tmp_path / "in.mp4", STEADY[:14])

@@ -17,13 +17,14 @@ from image_core.color import adain, wavelet
 from image_core.generator import predict_clean
 from image_core.images import enlarge, to_images, to_tensor
 from image_core.lora import add_lora, unet_targets, vae_targets
-from image_core.models.load import load_generator, load_upscaler
+from image_core.models.load import load_generator
 from image_core.models.official import import_official
 from image_core.models.single_file import SD21_SETTINGS
 from image_core.options import AsPublished, UpscaleOptions
 from image_core.prompts.embedding import Prompts
 from image_core.prompts.text_encoder import TextEncoder
 from image_core.upscalers.as_published import prepare, round_down, upscale_as_published, with_colors_of
+from image_core.upscalers.load import load_upscaler
 
 FORWARD = ["fwd_64x64_p0_mode", "fwd_64x64_p1_seed1234", "fwd_96x160_p1_mode"]
 

@@ -7,8 +7,8 @@ import torch
 
 from image_core.images import ImageArray, enlarge
 from image_core.models.catalogue import find_model
-from image_core.models.load import load_upscaler
 from image_core.options import UpscaleOptions
+from image_core.upscalers.load import load_upscaler
 
 SCALE = 4
 MODELS = ["lite", "lite-faithful"]

@@ -4,7 +4,7 @@ import numpy as np
 import torch
 
 from image_core.options import UpscaleOptions
-from image_core.upscaler import Upscaler
+from image_core.upscalers.one_step import OneStepUpscaler
 from train.networks.lite import build_generator
 from train.settings.model import LiteShape
 
@@ -28,7 +28,7 @@ def random_generator():
 
 
 def upscaler(generator, **options):
-    return Upscaler(generator, torch.zeros(1, 1, 8), UpscaleOptions(**options), bytes_per_pixel=600)
+    return OneStepUpscaler(generator, torch.zeros(1, 1, 8), UpscaleOptions(**options), bytes_per_pixel=600)
 
 
 def sample_images(count, height, width, dtype=np.uint8):

@@ -47,4 +47,4 @@ def test_a_model_learns_from_its_own_unet_by_one_command(tmp_path, monkeypatch, 
     light_unet.main([*words, "--steps", "3"])
     assert json.loads(capsys.readouterr().out)["step"] == 3
     assert read_bundle(folder).has_light_unet
-    assert load_upscaler(folder, device="cpu").before_light_unet is not None
+    assert load_upscaler(folder, device="cpu").spec.bundle.has_light_unet

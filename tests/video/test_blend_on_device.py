@@ -9,7 +9,7 @@ import pytest
 import torch
 
 from image_core.device.memory import Workload
-from image_core.drafts import Draft
+from image_core.upscaler import Prediction
 from osediff_video.restorers.drafting import upscale_steps
 from osediff_video.temporal.blend import PixelBlend, State, guide_of, next_state, rounded
 from osediff_video.temporal.flow import Motion
@@ -30,12 +30,12 @@ def a_step(seed, size, goal, dtype):
     draw = np.random.default_rng(seed)
     flow = 8 * cv2.GaussianBlur(draw.normal(0, 4, (*size, 2)).astype(np.float32), (0, 0), 3)
     motion = Motion(flow, draw.uniform(0, 1, size).astype(np.float32))
-    return Predicted(1, Frame(image_of(draw, size, dtype), 1), motion, draft=Draft(image_of(draw, goal, dtype)))
+    return Predicted(1, Frame(image_of(draw, size, dtype), 1), motion, draft=Prediction(image_of(draw, goal, dtype)))
 
 
 def there(step):
     source, image = (torch.from_numpy(image) for image in (step.frame.image, step.draft.image))
-    return step.with_draft(Draft(image, source=source))
+    return step.with_draft(Prediction(image, source=source))
 
 
 @pytest.mark.parametrize("dtype", [np.uint8, np.uint16])
@@ -63,18 +63,19 @@ def test_a_device_has_the_next_batch_before_the_last_is_waited_for(kind, order):
     seen = []
 
     class Model(SimpleNamespace):
-        def begin_batch(self, images, *_):
+        def submit_batch(self, requests, *_):
             seen.append("b")
 
             def wait():
                 seen.append("w")
-                return [Draft(image) for image in images]
+                return [Prediction(request.image) for request in requests]
 
             return wait
 
     model = Model(
-        device=torch.device(kind), workers=SimpleNamespace(count=1), prompter=None,
-        planner=SimpleNamespace(has_beside=lambda _: True), workload_for=lambda *_: Workload(2, None),
+        device_type=kind, workers=SimpleNamespace(count=1), prompter=None,
+        planner=SimpleNamespace(has_beside=lambda _: True),
+        scheduler=SimpleNamespace(workload_for=lambda *_: Workload(2, None)),
     )  # fmt: skip
     treatments = SimpleNamespace(usual=SimpleNamespace(upscaler=model), at=lambda _: SimpleNamespace(upscaler=model))
     images = [np.full((4, 6, 3), level, np.uint8) for level in (0, 1, 2, 2, 2, 5)]

@@ -13,7 +13,7 @@ import torch
 
 from image_core.errors import MediaError, OutputError
 from image_core.options import Draws, UpscaleOptions
-from image_core.upscaler import Draft
+from image_core.upscaler import Prediction
 from osediff_video import Encoding, VideoOptions, api, finish, read_preset, target, upscale, upscale_frames
 from osediff_video.images.image_file import ImageFile, pixels_of, read_image, write_image
 from osediff_video.options import Order
@@ -264,7 +264,7 @@ def test_tones_that_came_from_other_frames_go(generator, kept, place):
 
 def test_what_waits_for_the_encoder_is_one_image(video):
     frame, blended = Frame(sample_image(0, 32, 48), 0), sample_image(1, 32, 48)
-    step = Predicted(0, frame, None, draft=Draft(frame.image))
+    step = Predicted(0, frame, None, draft=Prediction(frame.image))
     ((source, download),) = pipeline_for(plan_of(video), PlainResize()).restorer.downloads([(step, blended)])
     assert source is frame and download.array() is blended
 

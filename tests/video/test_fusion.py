@@ -7,17 +7,18 @@ import numpy as np
 import pytest
 import torch
 
-from image_core.drafts import Draft
 from image_core.images import enlarge
+from image_core.upscaler import Prediction, Request
 from osediff_video import load_upscaler, upscale_frames
 from osediff_video.job.manifest import Manifest
 from osediff_video.job.resume import job_defaults
 from osediff_video.metrics.image import luma, psnr
 from osediff_video.options import VideoOptions
+from osediff_video.shots.overrides import fuses
 from osediff_video.temporal import fusion, fusion_network, moving, planes
 from osediff_video.temporal.blend import WARMUP_FRAMES
 from osediff_video.temporal.flow import dis_flow
-from osediff_video.temporal.neighbours import LEAD_FRAMES, fuses, held_to_known, with_neighbours
+from osediff_video.temporal.neighbours import LEAD_FRAMES, held_to_known, with_neighbours
 from osediff_video.temporal.steps import steps
 from osediff_video.types import Frame
 from train.data.encoders import encoder_options, transcode
@@ -52,7 +53,7 @@ def started(*given, **named):
 
 def held(step, image):
     """What becomes of the image that a model has made of a step."""
-    return held_to_known(step.with_draft(Draft(image))).draft.image
+    return held_to_known(step.with_draft(Prediction(image))).draft.image
 
 
 def gain(start, low, truth):
@@ -192,7 +193,7 @@ def test_a_video_is_fused_for_the_model_that_makes_it(page, model):
     lows = [small(truth) for truth in hand_held(page, 2)]
     *_, made = upscale_frames(lows, model=model, video=VideoOptions(temporal_strength=1e-4))
     _, step = fused_steps(lows, model=model.name)
-    (draft,) = model.drafts(lows[1:], starts=[step.start])
+    (draft,) = model.predict([Request(lows[1], start=step.start)])
     assert model.name in fusion_network.MODELS and np.abs(made.astype(int) - held(step, draft.image)).max() <= 1
 
 

@@ -10,7 +10,7 @@ import pytest
 from click.testing import CliRunner
 
 from cli.main import cli
-from image_core.upscaler import Upscaler
+from image_core.upscalers.one_step import OneStepUpscaler
 from osediff_video import OutputError, VideoOptions, upscale, upscale_frames
 from osediff_video.restorers.live import LiveWork
 from osediff_video.restorers.pace import ASKED, FAST, RESIZED, Clock, InTime, Pace
@@ -157,14 +157,14 @@ def test_frames_keep_place_and_time_and_are_made_as_is_said(way, source, tmp_pat
 
 def test_a_frame_that_is_not_ready_when_it_must_be_is_resized(source, tmp_path, monkeypatch):
     """The model turns out to be slow: nobody waits for it."""
-    slow = Upscaler.draft_batch
+    slow = OneStepUpscaler.forward
 
-    def draft_batch(*given):
+    def forward(*given):
         time.sleep(1.5)
         return slow(*given)
 
     monkeypatch.setattr("osediff_video.restorers.live.cost_of", lambda *_: 0.0)
-    monkeypatch.setattr(Upscaler, "draft_batch", draft_batch)
+    monkeypatch.setattr(OneStepUpscaler, "forward", forward)
     outcome = piped(source, "--model", "lite", "--scale", "2", "--realtime", "--latency", "0.1")
     images, times = images_of(outcome, tmp_path / "out.mkv")
     assert times == read_times(source)

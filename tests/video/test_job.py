@@ -32,9 +32,9 @@ from osediff_video.encoding import Encoding
 from osediff_video.run import upscale_video
 
 class Slow(PlainResize):
-    def drafts(self, images, *rest):
+    def predict(self, images, *rest):
         time.sleep(0.01)
-        return super().drafts(images, *rest)
+        return super().predict(images, *rest)
 
 for line in sys.stdin:
     source, target, kill_after_s = line.rstrip().split("|")

@@ -8,8 +8,9 @@ import torch
 
 from image_core.images import enlarge
 from image_core.models.catalogue import find_model
-from image_core.models.load import load_upscaler
 from image_core.options import UpscaleOptions
+from image_core.upscaler import Request
+from image_core.upscalers.load import load_upscaler
 from osediff_video.encoding import Encoding
 from osediff_video.options import VideoOptions
 from osediff_video.run import upscale_video
@@ -43,9 +44,9 @@ def test_a_image_revised_to_what_it_was_stays_as_it_was(name, tile, request):
         find_model("lite") if name == "lite" else request.getfixturevalue("tiny_bundle"), options, **CPU
     )
     image = pan(1, 1)[0][0][:75, :90]  # 150 x 180: neither side divides by 8
-    (draft,) = upscaler.drafts([image], revisable=True)
+    (draft,) = upscaler.predict([Request(image, keep_latent=True)])
     (plain,) = upscaler([image])
-    assert np.array_equal(draft.image, plain) and draft.latent.shape == draft.echo.shape
+    assert np.array_equal(draft.image, plain) and draft.latent.shape == draft.reencoded.shape
     guide = enlarge(image, *plain.shape[:2]).astype(np.float32)
     revised = upscaler.revise(draft, plain.astype(np.float32), guide)
     assert revised.shape == plain.shape and np.abs(revised - plain).max() <= 0.51  # the rounding of the image
@@ -53,7 +54,7 @@ def test_a_image_revised_to_what_it_was_stays_as_it_was(name, tile, request):
 
 def blend_video(upscaler, images, blend, segment=1000, first=0):
     related = steps(frames(images), first, dis_flow)
-    drafted = (s.with_draft(upscaler.drafts([s.frame.image], revisable=True)[0]) for s in related)
+    drafted = (s.with_draft(upscaler.predict([Request(s.frame.image, keep_latent=True)])[0]) for s in related)
     return [image for _, image in steadied(drafted, blend, segment)]
 
 
@@ -72,7 +73,9 @@ def test_the_blend_in_the_latent_calms_what_each_frame_invents(lite):
 def test_the_blend_in_the_latent_begins_anew_at_a_cut_and_keeps_a_still(lite):
     first, second = pan(7, 3, noise=3)[1], pan(8, 3, noise=3)[1]
     related = [replace(f, cut=n in (0, 3)) for n, f in enumerate(frames(first + second))]
-    drafted = (s.with_draft(lite.drafts([s.frame.image], revisable=True)[0]) for s in steps(related, 0, dis_flow))
+    drafted = (
+        s.with_draft(lite.predict([Request(s.frame.image, keep_latent=True)])[0]) for s in steps(related, 0, dis_flow)
+    )
     together = [image for _, image in steadied(drafted, LatentBlend(PixelBlend.of(0.7, False), lite), 1000)]
     alone = blend_video(lite, second, LatentBlend(PixelBlend.of(0.7, False), lite))
     assert all(np.array_equal(a, b) for a, b in zip(together[3:], alone, strict=True))

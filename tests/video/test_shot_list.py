@@ -8,9 +8,9 @@ import pytest
 import torch
 
 from image_core.errors import CheckpointError, MediaError
-from image_core.models.load import load_upscaler
 from image_core.options import UpscaleOptions
 from image_core.upscaler import Workload
+from image_core.upscalers.load import load_upscaler
 from osediff_video.images.image_file import ImageFile, write_image
 from osediff_video.job.manifest import manifest_of
 from osediff_video.options import Order, VideoOptions, parse_number, parse_time
@@ -192,7 +192,7 @@ def test_a_batch_is_treated_alike(video, generator):
     model = upscaler(generator)
     treatments = treatments_of(VideoOptions(shots=shots), model)
     for treatment in (treatments.usual, treatments.own[0]):
-        treatment.upscaler.use_workload(64, 64, Workload(4, None))
+        treatment.upscaler.scheduler.use_workload(64, 64, Workload(4, None))
     tables = [None, None, 0, 0, 0, 0, 0, None]
     steps = [ModelInput(n, Frame(sample_image(n), n, treatment=table), None) for n, table in enumerate(tables, 100)]
     grouped = [[step.frame.treatment for step in batch] for batch in batches(steps, treatments, 10**6, (64, 64))]

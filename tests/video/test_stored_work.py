@@ -5,13 +5,15 @@ import json
 import shutil
 from fractions import Fraction
 from pathlib import Path
+from types import SimpleNamespace
 
 import numpy as np
 import pytest
 
+from image_core.compat.jobs import RELEASED
 from image_core.errors import OutputError
 from image_core.models.catalogue import find_model
-from image_core.models.identity import RELEASED, weights_digest
+from image_core.models.identity import weights_digest
 from image_core.options import UpscaleOptions
 from image_core.storage.sealed import read_sealed, write_sealed
 from osediff_video import run, upscale
@@ -73,7 +75,7 @@ def test_other_settings_are_refused_and_the_work_stays_readable_for_its_release(
     with pytest.raises(OutputError, match=r"temporal was pixel, is off\. Run the first command again"):
         go_on(folder, temporal="off")
     other = PlainResize()
-    other.identity = other.former_identity = "plain 0123456789abcdef"
+    other.identity = "plain 0123456789abcdef"
     path = folder / "out.mkv.osediff" / "manifest.json"
     values = json.loads(path.read_text())
     values["settings"]["model"] = "plain fedcba9876543210"
@@ -124,33 +126,35 @@ def test_small_print_is_made_as_it_was_where_a_release_began_the_work(work):
     folder, seen = work("0.2.0"), []
 
     class Watched(PlainResize):
-        def draft_batch(self, *given):
-            seen.append(self.spares_print)
-            return super().draft_batch(*given)
+        protects_detail = True
+
+        def forward(self, *given):
+            seen.append(self.protects_detail)
+            return super().forward(*given)
 
     model = Watched()
     assert go_on(folder, model).resumed == 48
-    assert set(seen) == {False} and model.spares_print
+    assert set(seen) == {False} and model.protects_detail
     seen.clear()
     upscale_video(folder / "in.mkv", folder / "new.mkv", model, LOSSLESS)
     assert set(seen) == {True}
 
 
-def test_noise_is_predicted_as_it_was_where_a_release_began_the_work(work):
-    folder, own, seen = work("0.2.0"), PlainResize(), []
-    own.generator = "its own UNet"
+def test_noise_is_predicted_as_it_was_where_a_release_began_the_work(work, monkeypatch):
+    folder, seen = work("0.2.0"), []
+    monkeypatch.setattr("image_core.compat.jobs.full_generator", lambda _: "its own UNet")
 
     class Watched(PlainResize):
         generator = "its light UNet"
 
-        def draft_batch(self, *given):
+        def forward(self, *given):
             seen.append(self.generator)
-            return super().draft_batch(*given)
+            return super().forward(*given)
 
     model = Watched()
-    model.before_light_unet = lambda: own
+    model.spec = SimpleNamespace(bundle=find_model("lite"), engine="torch")
     assert go_on(folder, model).resumed == 48
-    assert set(seen) == {own.generator} and model.before_light_unet is not None
+    assert set(seen) == {"its own UNet"}
     seen.clear()
     upscale_video(folder / "in.mkv", folder / "new.mkv", model, LOSSLESS)
     assert set(seen) == {Watched.generator}

@@ -9,7 +9,7 @@ import numpy as np
 import pytest
 
 from image_core.errors import MediaError
-from image_core.upscaler import Draft
+from image_core.upscaler import Prediction
 from osediff_video.encoding import Encoding
 from osediff_video.options import VideoOptions
 from osediff_video.plain_resize import PlainResize
@@ -114,7 +114,7 @@ def spread(images, clean):
 
 def unchanged(marked, first=0):
     """Steps whose model is the identity."""
-    return (step.with_draft(Draft(step.frame.image)) for step in steps(marked, first, dis_flow))
+    return (step.with_draft(Prediction(step.frame.image)) for step in steps(marked, first, dis_flow))
 
 
 def run(images, blend=HALF, segment=1000, first=0):
@@ -207,9 +207,9 @@ class Counting(PlainResize):
         super().__init__(scale)
         self.seen = 0
 
-    def drafts(self, images, *rest):
+    def predict(self, images, *rest):
         self.seen += len(images)
-        return super().drafts(images, *rest)
+        return super().predict(images, *rest)
 
 
 def lossless_video(path, images):

@@ -10,10 +10,10 @@ from PIL import Image, ImageDraw, ImageFont
 
 from image_core.errors import CheckpointError, ModelNotFoundError
 from image_core.images import to_tensor
-from image_core.models.load import load_upscaler
 from image_core.options import UpscaleOptions
 from image_core.prompts.prompter import load_prompter
 from image_core.prompts.written import Line, load_reader, said_of
+from image_core.upscalers.load import load_upscaler
 from osediff_video.metrics.text import edit_distance, text_kept
 from tests.commands.test_cli import run
 

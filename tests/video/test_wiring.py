@@ -11,7 +11,7 @@ import torch
 from image_core.errors import OutputError
 from image_core.options import UpscaleOptions
 from image_core.storage.sealed import read_sealed, write_sealed
-from image_core.upscaler import Draft
+from image_core.upscaler import Prediction
 from osediff_video.job.folder import Job, job_folder
 from osediff_video.job.identity import identify, is_unchanged
 from osediff_video.job.manifest import UNDECISIVE, Manifest, manifest_of
@@ -133,7 +133,7 @@ def test_tones_reach_a_revised_image():
 
     image = sample_image(0)
     still = Motion(np.zeros((*image.shape[:2], 2), np.float32), np.ones(image.shape[:2], np.float32))
-    step = Predicted(1, Frame(image, 1), still, tone="of this frame", draft=Draft(image))
+    step = Predicted(1, Frame(image, 1), still, tone="of this frame", draft=Prediction(image))
     LatentBlend(PixelBlend(0.5, 0.5), Model()).carry(State(image.astype(np.float32), image.astype(np.float32)), step)
     assert asked == ["of this frame"]
 

@@ -60,12 +60,12 @@ def test_workers_run_at_once_in_one_thread_each(threads):
         together.wait()  # passes only when three are here
         return number, torch.get_num_threads()
 
-    with workers.engaged(WorkerLayout(3, 1)), workers.engaged(WorkerLayout(1, 2)):
+    with workers.running(WorkerLayout(3, 1)), workers.running(WorkerLayout(1, 2)):
         calls = [workers.submit(partial(work, number)) for number in range(3)]
         assert [call.result() for call in calls] == [(0, 1), (1, 1), (2, 1)]
     assert not workers.is_active and torch.get_num_threads() == 3
     other = Workers(torch.device("meta"))
-    with other.engaged(WorkerLayout(1, 3)):
+    with other.running(WorkerLayout(1, 3)):
         assert not other.is_active and torch.get_num_threads() == 3
 
 
@@ -115,17 +115,17 @@ def started(work):
 def test_a_worker_that_is_done_does_not_wait_for_another(threads):
     threads(2)
     model, running, most = upscaler(random_generator(), scale=2), [], []
-    plain = model.draft_batch
+    plain = model.forward
 
-    def draft_batch(images, *rest):
+    def forward(batch):
         running.append(1)
-        if images[0].mean() < 20:
+        if batch.images[0].mean() < 20:
             while len(most) < 3 and not time.sleep(0.01):  # one is slow until three others were made
                 pass
         most.append(sum(running))
-        return plain(images, *rest)
+        return plain(batch)
 
-    model.draft_batch = draft_batch
+    model.forward = forward
     frames = [np.full((16, 24, 3), level, np.uint8) for level in (0, 90, 110, 130, 150, 170, 190, 210)]
     results = list(upscale_frames(frames, model=model, video=VideoOptions(temporal="off", cuts="off")))
     assert len(results) == len(frames) and len(running) == len(frames)
@@ -143,11 +143,14 @@ def test_memory_bounds_how_many_work_at_once(threads, monkeypatch):
     monkeypatch.setattr("image_core.device.memory.free_bytes", lambda _: 600 * 2.5 * 48 * 64 / 0.6)
     threads(4)
     model = upscaler(random_generator(), scale=2)
-    with model.workers.engaged(WorkerLayout(4, 1)):
-        assert model.workload_for(48, 64).batch == 2 and model.workload_for(24, 32).batch == 4
-        assert model.workload_for(96, 128).batch == 1 and model.workload_for(96, 128).tile_px
-    assert model.workload_for(48, 64).batch == 1
-    assert model.layout_for(24, 32) == WorkerLayout(4, 1) and model.layout_for(48, 64) == WorkerLayout(2, 2)
+    with model.workers.running(WorkerLayout(4, 1)):
+        assert model.scheduler.workload_for(48, 64).batch == 2
+        assert model.scheduler.workload_for(24, 32).batch == 4
+        assert model.scheduler.workload_for(96, 128).batch == 1
+        assert model.scheduler.workload_for(96, 128).tile_px
+    assert model.scheduler.workload_for(48, 64).batch == 1
+    assert model.scheduler.layout_for(24, 32) == WorkerLayout(4, 1)
+    assert model.scheduler.layout_for(48, 64) == WorkerLayout(2, 2)
 
 
 def test_a_shortage_among_workers_steps_down(threads):
@@ -165,23 +168,23 @@ def test_one_image_that_is_no_number_changes_no_other(threads):
     threads(2)
     model = upscaler(random_generator(), scale=2)
     images = sample_images(4, 16, 24)
-    with model.workers.engaged(WorkerLayout(2, 1)):
+    with model.workers.running(WorkerLayout(2, 1)):
         expected = model(images)
-    plain, tries = model.draft_batch, []
+    plain, tries = model.forward, []
 
-    def draft_batch(images, *rest):
-        if np.array_equal(images[0], bad):
+    def forward(batch):
+        if np.array_equal(batch.images[0], bad):
             tries.append(1)
             raise NotFiniteError(0)
-        return plain(images, *rest)
+        return plain(batch)
 
     bad = images[3]
-    model.draft_batch = draft_batch
-    with model.workers.engaged(WorkerLayout(2, 1)), pytest.raises(NotFiniteError) as caught:
+    model.forward = forward
+    with model.workers.running(WorkerLayout(2, 1)), pytest.raises(NotFiniteError) as caught:
         model(images)
     assert caught.value.index == 3 and tries
-    model.draft_batch = plain
-    with model.workers.engaged(WorkerLayout(2, 1)):
+    model.forward = plain
+    with model.workers.running(WorkerLayout(2, 1)):
         assert all(np.array_equal(*pair) for pair in zip(expected, model(images), strict=True))
 
 

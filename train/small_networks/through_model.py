@@ -7,6 +7,7 @@ from torch.nn import functional as F
 from image_core.local_strength.degradation import luma_of, smooth
 from image_core.local_strength.spared import left_of_model, with_less_of_model
 from image_core.upscalers.by_name import load_upscaler
+from image_core.upscalers.one_step import OneStepUpscaler
 from osediff_video.temporal.fusion import Estimate, towards
 from train.losses.shift_tolerant import load_shift_tolerant
 from train.small_networks.shot_pool import Moment
@@ -49,7 +50,7 @@ class ThroughModel:
     """
 
     def __init__(self, model: str, looks: float) -> None:
-        upscaler = load_upscaler(model, device="cpu", precision="fp32", engine="torch")
+        upscaler = OneStepUpscaler.of(load_upscaler(model, device="cpu", precision="fp32", engine="torch"), "training")
         self.generator, self.embedding = upscaler.generator.requires_grad_(False), upscaler.embedding.clone()
         self.distance, self.looks = load_shift_tolerant("alex").to(memory_format=torch.channels_last), looks
 

@@ -1,4 +1,4 @@
-"""Choose the library that was built for this system and processor; torch is not needed for that on Linux."""
+"""Choose the library that was built for this system and CPU."""
 
 import platform
 import sysconfig
@@ -8,6 +8,9 @@ from pathlib import Path
 from typing import NamedTuple
 
 from image_core.device.processor import processor_features
+
+NO_KERNEL = "none"
+"""The kernel version of a model that runs without it."""
 
 BUILT = Path(__file__).parent / "built"
 NEEDED: Mapping[str, set[str]] = {

@@ -5,6 +5,7 @@ from collections.abc import Callable
 from torch import nn
 
 from image_core.autoencoder import LiteAutoencoder
+from image_core.backends.kernel.choice import NO_KERNEL
 from image_core.backends.kernel.layers import Convolution, Projection, fits
 from image_core.backends.kernel.library import Library
 from image_core.backends.kernel.lite import KernelAutoencoder, KernelLayer, is_covered
@@ -12,7 +13,6 @@ from image_core.backends.kernel.usable import usable_library
 from image_core.device.free_memory import free_ram
 from image_core.generator import Generator, KLAutoencoder
 from image_core.small_unet import ResidualLayer
-from image_core.upscaler import Upscaler
 
 GROWTH = 64 / 9
 """How much more the weights of a 3x3 convolution take as the kernel wants them."""
@@ -27,13 +27,13 @@ def with_kernel(generator: Generator, report: Callable[[str], None]) -> tuple[Ge
     """
     library = usable_library(report)
     if library is None:
-        return generator, Upscaler.kernel
+        return generator, NO_KERNEL
     autoencoder = generator.autoencoder
     if not isinstance(autoencoder, KLAutoencoder):
         replace_layers(generator.unet, library)
     elif (needed := bytes_for(autoencoder)) > free_ram() / 3:
         report(f"the kernel needs {needed / 1e9:.1f} GB, more than a third of the free memory, so torch computes")
-        return generator, Upscaler.kernel
+        return generator, NO_KERNEL
     if isinstance(autoencoder, LiteAutoencoder) and is_covered(autoencoder):
         autoencoder = KernelAutoencoder(autoencoder, library)
     elif isinstance(autoencoder, nn.Module):

@@ -12,10 +12,13 @@ import torch
 from torch import Tensor, nn
 
 from image_core.autoencoder import LATENT_PX, LiteAutoencoder, clamped
+from image_core.backends.kernel.compact import KernelDoubler
 from image_core.backends.kernel.engine import with_kernel
 from image_core.backends.vulkan.gpus import Card, find_gpu
 from image_core.backends.vulkan.graph import GraphWriter
-from image_core.compact.network import CompactNetwork
+from image_core.compact.doubler import Doubler
+from image_core.compact.on_torch import TorchDoubler, build_network, on_arrays
+from image_core.compact.weights import CompactWeights
 from image_core.device.memory import SMALLEST_TILE_PX
 from image_core.generator import Generator
 from image_core.light_unet import LightUNet
@@ -211,14 +214,18 @@ def with_vulkan(generator: Generator, report: Callable[[str], None]) -> tuple[Ge
     return made, version_on(card)
 
 
-def compact_on_gpu(
-    network: CompactNetwork, on_cpu: Callable[[Tensor], Tensor], report: Callable[[str], None]
-) -> tuple[Part, str]:
-    """Return the compact network on the GPU, with `on_cpu` as its fallback, and what decides how it rounds."""
+def convolve_on_gpu(doubler: Doubler, weights: CompactWeights, report: Callable[[str], None]) -> str:
+    """Move a doubler's convolutions to the GPU, with torch as the fallback. Returns what decides how they round."""
+    network = build_network(weights)
     card, writer = find_gpu(), GraphWriter()
     assert card is not None, "the engine was chosen with it"
     writer.compact(network)
-    return Part(Graph(writer, card), on_cpu, Trust(card, report), unit_px=4), version_on(card)
+    on_gpu = Part(Graph(writer, card), network, Trust(card, report), unit_px=4)
+    if isinstance(doubler, KernelDoubler):
+        doubler.elsewhere = on_arrays(on_gpu)
+    elif isinstance(doubler, TorchDoubler):
+        doubler.convolutions = on_gpu
+    return version_on(card)
 
 
 def version_on(card: Card) -> str:

@@ -11,7 +11,9 @@ from image_core.backends.bicubic import enlarged
 from image_core.device.estimate import gmac_per_second
 from image_core.device.workers import WorkerLayout
 from image_core.images import enlarge, to_tensor
-from image_core.upscaler import Upscaler
+from image_core.upscaler import Batch, Request, Upscaler
+from image_core.upscalers.one_step import OneStepUpscaler
+from image_core.upscalers.tensors import on_device
 from osediff_video.workflow.bench.clip import HEIGHT, SCALE, WIDTH, picture
 from osediff_video.workflow.bench.size import COUNTED_PX
 
@@ -31,17 +33,18 @@ def parts_of(
     """
     images = [picture(0)]
     large = [enlarge(images[0], HEIGHT * SCALE, WIDTH * SCALE)]
+    upscaler = OneStepUpscaler.of(upscaler, "timing its parts")
     generator, size = upscaler.generator, (HEIGHT * SCALE, WIDTH * SCALE)
-    with upscaler.workers.engaged(WorkerLayout(1, 1)), torch.inference_mode():
-        image = upscaler.padded(to_tensor(large))
+    with upscaler.workers.running(WorkerLayout(1, 1)), torch.inference_mode():
+        image, workload = upscaler.padded(to_tensor(large)), upscaler.scheduler.workload_for(*size)
         latent = generator.encode(image)
         clean = generator.as_clean(latent)
         work: dict[str, Callable[[], Any]] = {
-            "enlarge": lambda: enlarged(upscaler.arrived(images), size),
+            "enlarge": lambda: enlarged(on_device(images, upscaler.device), size),
             "encode": lambda: generator.encode(image),
             "denoise": lambda: generator.denoise(latent, upscaler.embedding),
             "decode": lambda: generator.decode(clean, image),
-            "whole": lambda: upscaler.draft_batch(images, size, None, False, None, upscaler.workload_for(*size)),
+            "whole": lambda: upscaler.forward(Batch([Request(images[0])], size, workload)),
         }
         if not upscaler.options.runs_unet:
             del work["denoise"]

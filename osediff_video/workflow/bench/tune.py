@@ -69,7 +69,7 @@ def engines() -> list[Engine]:
 
 def rate_of(upscaler: Upscaler, workers: int, each: int = 3) -> float:
     """Return the frames a second of so many workers, after one frame for each that prepares them."""
-    with upscaler.workers.engaged(WorkerLayout(workers, 1)):
+    with upscaler.workers.running(WorkerLayout(workers, 1)):
         upscaler([picture(number) for number in range(workers)])
         images = [picture(number) for number in range(each * workers)]
         started = time.perf_counter()

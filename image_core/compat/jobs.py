@@ -1,0 +1,61 @@
+"""Identify the model of a job that an earlier release began, and compute as that release did."""
+
+import copy
+from collections.abc import Mapping
+from functools import lru_cache
+from typing import Any
+
+from image_core.bundle import Bundle
+from image_core.models.identity import weights_digest
+from image_core.storage.files import sha256
+from image_core.upscaler import Upscaler
+from image_core.upscalers.load import LoadSpec
+
+RELEASED = {
+    "a8424e889b40a3c2": "cc54c2b1f0e3204b",  # lite of 0.1.0
+    "671326b5b9441537": "9b8a051ed671706a",  # lite-vivid of 0.1.0
+    "ddb3fa8b9f5b44a3": "b0def1c5aba1222d",  # lite of 0.2.0
+    "badf349da76ae01e": "b5dedfcb551b738d",  # lite-faithful of 0.2.0
+}
+"""Models that were shipped: `weights_digest` -> what 0.1.0 and 0.2.0 knew them by, the hash of their bundle.json."""
+
+
+def former_digest(bundle: Bundle) -> str:
+    """Return what 0.1.0 and 0.2.0 put in the place of `weights_digest`, or what it was before a light UNet joined.
+
+    Raises OSError.
+    """
+    before = weights_digest(bundle, light=False)
+    return RELEASED.get(before) or (before if bundle.has_light_unet else sha256(bundle.path / "bundle.json")[:16])
+
+
+def former_identity(upscaler: Upscaler) -> str:
+    """Return what releases up to 0.2.0 recorded as the model's identity."""
+    if (spec := getattr(upscaler, "spec", None)) is None:
+        return getattr(upscaler, "former_identity", upscaler.identity)
+    digest = weights_digest(spec.bundle, ranges=spec.engine == "openvino-int8")
+    return upscaler.identity.replace(digest, former_digest(spec.bundle), 1)
+
+
+def later_features(upscaler: Upscaler) -> dict[str, bool]:
+    """Return what a new job computes with and an old one without, by the keys of a manifest."""
+    spec = getattr(upscaler, "spec", None)
+    return {"spares_print": True, "light_unet": spec is not None and spec.bundle.has_light_unet}
+
+
+def as_recorded(upscaler: Upscaler, computation: Mapping[str, Any]) -> Upscaler:
+    """Return the model without those `later_features` that a job's manifest lacks."""
+    lacking = {name for name, used in later_features(upscaler).items() if used and not computation[name]}
+    model: Any = copy.copy(upscaler) if lacking else upscaler
+    if "light_unet" in lacking:
+        model.generator = full_generator(model.spec)
+    if "spares_print" in lacking:
+        model.protects_detail = False
+    return model
+
+
+@lru_cache(1)  # a farm worker asks for every segment
+def full_generator(spec: LoadSpec) -> object:
+    from image_core.upscalers.one_step import load
+
+    return load(spec, light=False).generator

@@ -1,0 +1,128 @@
+"""Run model calls on CPU workers or asynchronously on a GPU, and retry those that run out of memory or overflow."""
+
+from collections.abc import Callable, Sequence
+from concurrent.futures import Future
+from contextlib import AbstractContextManager
+from dataclasses import dataclass, replace
+from functools import partial
+from typing import Generic, TypeVar
+
+from image_core.device.memory import Planner, Size, Workload, attempt, empty_cache
+from image_core.device.precision import Check, is_finite, with_more_precision
+from image_core.device.workers import WorkerLayout, Workers
+from image_core.errors import NotFiniteError
+from image_core.options import UpscaleOptions
+
+T = TypeVar("T")
+
+
+class Pending(Generic[T]):
+    """Hold a call that a worker runs. future: its result, None if it failed, and whether memory sufficed."""
+
+    def __init__(self, future: "Future[tuple[T | None, bool]]", retry: Callable[[bool], T]) -> None:
+        self.future, self.retry = future, retry
+        self.value: T | None = None
+
+    def is_done(self) -> bool:
+        return self.future.done()
+
+    def result(self, index: int = 0) -> T:
+        """Wait for the result. index: of the image, for errors. Raises NotFiniteError or OutOfMemoryError."""
+        if self.value is None:
+            value, had_memory = self.future.result()
+            try:
+                self.value = self.retry(had_memory) if value is None else value
+            except NotFiniteError as error:
+                raise NotFiniteError(index) from error
+        return self.value
+
+
+@dataclass(frozen=True)
+class Scheduler:
+    """Schedule the calls of one model under one set of options. All state is in the planner and the workers.
+
+    A call is a function of the workload; size is that of its output. networks: see `with_more_precision`.
+    """
+
+    planner: Planner
+    workers: Workers
+    options: UpscaleOptions
+    report: Callable[[str], None]
+    networks: Sequence[tuple[str, object]]
+
+    def workload_for(self, height: int, width: int) -> Workload:
+        return self.planner.plan((height, width), self.options, self.report, self.workers.count)
+
+    def layout_for(self, height: int, width: int, threads: int | None = None) -> WorkerLayout:
+        """Return how many workers compute outputs of this size. threads: of each, for a resumed job."""
+        return self.planner.layout((height, width), self.options, threads)
+
+    def running(self, height: int, width: int, threads: int | None = None) -> AbstractContextManager[None]:
+        """Return a context in which the workers run, as `layout_for` arranges them."""
+        return self.workers.running(self.layout_for(height, width, threads))
+
+    def use_workload(self, height: int, width: int, workload: Workload) -> None:
+        """Use the workload of a resumed job, whatever memory is free; a shortage still lowers it."""
+        if self.workers.is_active:  # how many images they compute at once changes no bit
+            workload = replace(workload, batch=self.workload_for(height, width).batch)
+        self.planner.fix((height, width), workload)
+
+    def run(self, call: Callable[[Workload], T], size: Size) -> T:
+        """Run a call in this thread, with a smaller workload or in float32 as needed.
+
+        Raises OutOfMemoryError or NotFiniteError.
+        """
+
+        def within_memory() -> T:
+            workload = self.workload_for(*size)
+            while True:
+                result, had_memory = attempt(partial(call, workload))
+                if had_memory:
+                    return result  # type: ignore[return-value]
+                workload = self._lower(size, workload)
+
+        self.workers.set_threads()
+        with self.planner.gate.alone():
+            return with_more_precision(self.networks, within_memory, self._report_once)
+
+    def submit(self, call: Callable[[Workload], T], size: Size) -> Pending[T]:
+        """Queue a call for the workers; blocks while their queue is full."""
+        workload, gate, count = self.workload_for(*size), self.planner.gate, self.workers.count
+
+        def attempted() -> tuple[T | None, bool]:
+            try:
+                return attempt(partial(call, workload))
+            except NotFiniteError:
+                return None, True
+
+        def retry(had_memory: bool) -> T:
+            with gate.alone():  # a retry changes the workload or the precision of all calls
+                if not had_memory and self.workload_for(*size) == workload:
+                    self._lower(size, workload)
+                return self.run(call, size)
+
+        gate.enter(workload.batch if workload.batch < count else 2 * count)  # one running and one queued for each
+        future = self.workers.submit(attempted)
+        future.add_done_callback(lambda _: gate.leave())
+        return Pending(future, retry)
+
+    def launch(self, call: Callable[[Workload, Check], T], size: Size, retry: Callable[[], T]) -> Callable[[], T]:
+        """Start a call on a GPU, and return a function that waits for it. Its check does not synchronize."""
+        from image_core.device.transfer import Download
+
+        flags: list[Download] = []
+        workload = self.workload_for(*size)
+        with self.planner.gate.alone():
+            result, _ = attempt(partial(call, workload, lambda images: flags.append(Download(is_finite(images)))))
+        return lambda: result if result is not None and all(flag.array() for flag in flags) else retry()
+
+    def _lower(self, size: Size, failed: Workload) -> Workload:
+        empty_cache(self.planner.device_type)
+        workload = self.planner.lower(size, failed)
+        self.report(f"out of memory: going on with batches of {workload.batch}, tiles {workload.tile_px} px")
+        return workload
+
+    def _report_once(self, message: str) -> None:
+        if message not in self.planner.reported:
+            self.planner.reported.add(message)
+            self.report(message)

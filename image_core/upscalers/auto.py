@@ -1,0 +1,59 @@
+"""Choose between the one-step model and the compact model by the upscale factor: `--model auto`."""
+
+import math
+from collections.abc import Callable
+from dataclasses import dataclass, field
+
+from image_core.images import factor_between
+from image_core.models.choice import compact_suits
+from image_core.options import Engine, Precision, UpscaleOptions
+from image_core.upscaler import Batch, Prediction, Upscaler
+
+
+@dataclass
+class Candidates:
+    """Load each of two models when it is first chosen. load: returns a model by name, and its announcement."""
+
+    one_step: str
+    compact: str
+    precision: Precision
+    engine: Engine
+    load: Callable[[str, UpscaleOptions], tuple[Upscaler, str]]
+    loaded: dict[str, Upscaler] = field(default_factory=dict)
+    unannounced: dict[str, str] = field(default_factory=dict)
+
+    def choose(self, options: UpscaleOptions, factor: float, announce: bool) -> Upscaler:
+        name = self.compact if compact_suits(factor, options, self.precision, self.engine) else self.one_step
+        if name not in self.loaded:
+            self.loaded[name], self.unannounced[name] = self.load(name, options)
+        if announce and name in self.unannounced:
+            self.loaded[name].report(self.unannounced.pop(name))
+        return self.loaded[name].with_options(options)
+
+
+class AutoUpscaler(Upscaler):
+    """Pick the model that suits each factor. Name, identity, device and workers are those of the expected one.
+
+    any_factor: the scale says nothing, so the compact model is expected, which loads quickly, and is not announced.
+    """
+
+    def __init__(self, candidates: Candidates, options: UpscaleOptions, any_factor: bool) -> None:
+        expected = candidates.choose(options, 1.0 if any_factor else options.scale, announce=not any_factor)
+        super().__init__(options, expected.planner, expected.name, expected.identity, expected.report)
+        self.candidates, self.workers = candidates, expected.workers
+
+    def with_options(self, options: UpscaleOptions) -> Upscaler:
+        other = AutoUpscaler(self.candidates, options, any_factor=True)
+        other.progress = self.progress
+        return other
+
+    def for_factor(self, factor: float) -> Upscaler:
+        chosen = self.candidates.choose(self.options, factor, announce=True)
+        chosen.progress = self.progress
+        return chosen
+
+    def require_latent(self, feature: str) -> Upscaler:  # noqa: ARG002
+        return self.for_factor(math.inf)
+
+    def forward(self, batch: Batch) -> list[Prediction]:
+        return self.for_factor(factor_between(batch.images[0].shape, batch.size)).forward(batch)

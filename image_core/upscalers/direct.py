@@ -1,0 +1,45 @@
+"""Run an RGB network with a fixed scale of its own: tile, resize to the output, apply strength and colour fix."""
+
+from collections.abc import Callable
+
+import torch
+from torch import Tensor
+from torch.nn import functional as F
+
+from image_core.backends.bicubic import enlarged
+from image_core.color import fix_colors
+from image_core.device.memory import SMALLEST_TILE_PX
+from image_core.device.tiling import even_tile, run_tiled
+from image_core.images import LATENT_PX, crop, from_levels, peak, to_levels, to_tensor
+from image_core.local_strength.degradation import strength_map
+from image_core.upscaler import Batch, Prediction, Upscaler
+from image_core.upscalers.tensors import on_device, predictions_of
+
+
+@torch.inference_mode()
+def upscale_directly(
+    upscaler: Upscaler, batch: Batch, network: Callable[[Tensor], Tensor], scale: int
+) -> list[Prediction]:
+    """Implement `forward`. network: from (1, 3, H, W) in [0, 1] to the same, `scale` times as large, in float32."""
+    options, size, fix = upscaler.options, batch.size, upscaler.color_fix
+    sources = on_device(batch.images, upscaler.device)
+    small = from_levels(sources) if isinstance(sources, Tensor) else to_tensor(sources)
+    overlap = max(1, options.tile_overlap_px // scale)
+    largest = max(2 * overlap, (batch.workload.tile_px or SMALLEST_TILE_PX) // scale)
+    tile = max(even_tile(small.shape[-2:], largest, overlap), 2 * overlap)
+
+    def one_tile(image: Tensor) -> Tensor:
+        return network(image / 2 + 0.5) * 2 - 1
+
+    tiled = [run_tiled(one_tile, [(image, 1)], scale, tile, overlap, upscaler.progress) for image in small.split(1)]
+    result = torch.cat(tiled)
+    if result.shape[-2:] != size:
+        result = F.interpolate(result, size, mode="bicubic", antialias=True).clamp(-1, 1)
+    strength = strength_map(batch.images, size, options)
+    reference = result if strength is None and fix == "none" and not options.keep_tones else enlarged(sources, size)
+    if strength is not None:
+        weights = F.interpolate(strength.to(result.device), scale_factor=LATENT_PX, mode="bilinear")
+        result = torch.lerp(reference, result, crop(weights, *size))
+    batch.check(result)
+    result = fix_colors(result, reference, fix, batch.color_stats, options.keep_tones)
+    return predictions_of(to_levels(result, peak(batch.images[0])), sources)

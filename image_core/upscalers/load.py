@@ -1,0 +1,75 @@
+"""Load the upscaler of a bundle, whatever its kind."""
+
+from collections.abc import Callable
+from dataclasses import dataclass
+from importlib import import_module
+from typing import TYPE_CHECKING
+
+from image_core.bundle import DIFFUSION, KINDS, Bundle
+from image_core.device.free_memory import free_bytes
+from image_core.device.memory import attempt, empty_cache
+from image_core.errors import CheckpointError, ModelNotFoundError, OutOfMemoryError
+from image_core.options import Engine, UpscaleOptions, refuse_diffusion_settings
+from image_core.upscaler import Upscaler
+
+if TYPE_CHECKING:
+    import torch
+
+
+@dataclass(frozen=True, eq=False)
+class LoadSpec:
+    """Hold the argument of each kind's `load`. device and the dtypes are torch's names, such as cuda:0 and float16."""
+
+    bundle: Bundle
+    options: UpscaleOptions
+    device: str
+    dtype: str
+    autoencoder_dtype: str
+    engine: Engine
+    report: Callable[[str], None]
+
+    def identity(self, digest: str) -> str:
+        """Return the identity of the model with these weights."""
+        return " ".join((self.bundle.config.name, digest, *dict.fromkeys((self.dtype, self.autoencoder_dtype))))
+
+
+def load_upscaler(
+    bundle: Bundle,
+    options: UpscaleOptions,
+    *,
+    device: "torch.device | str",
+    dtype: "torch.dtype | str",
+    autoencoder_dtype: "torch.dtype | str | None" = None,
+    report: Callable[[str], None] = lambda _: None,
+    engine: Engine = "torch",
+) -> Upscaler:
+    """Read a model, ready to run. autoencoder_dtype: None is `dtype`. engine: a usable one, not auto.
+
+    Raises CheckpointError for damaged files or options that the model lacks, OutOfMemoryError for too small a device.
+    """
+    main, other = (str(one).removeprefix("torch.") for one in (dtype, autoencoder_dtype or dtype))
+    spec = LoadSpec(bundle, options, str(device), main, other, engine, report)
+    name, kind, device_type = bundle.config.name, bundle.config.autoencoder, spec.device.partition(":")[0]
+    if kind not in DIFFUSION:
+        refuse_diffusion_settings(options, name)
+        if other != main:
+            raise CheckpointError(f"{name} has no autoencoder to run in another precision; leave out --precision mixed")
+    if options.compile and engine != "torch":
+        raise ModelNotFoundError(
+            f"engine {engine!r} is not compiled by torch; leave out --compile, or use --engine torch"
+        )
+    if device_type == "cuda":
+        import torch
+
+        # TF32 has a mantissa of ten bits, as fp16 has; some containers turn it on for both
+        torch.backends.cudnn.allow_tf32 = torch.backends.cuda.matmul.allow_tf32 = False
+    load: Callable[[LoadSpec], Upscaler] = import_module(f"image_core.upscalers.{KINDS[kind]}").load
+    upscaler, _ = attempt(lambda: load(spec))
+    if upscaler is None:
+        empty_cache(device_type)
+        lighter = "--model lite" if device_type == "cpu" else "--precision fp16, --device cpu or --model lite"
+        raise OutOfMemoryError(
+            f"the model {name} does not fit in the memory of {device} ({free_bytes(spec.device) / 1e9:.1f} GB free); "
+            f"close other programs, or use {lighter}"
+        )
+    return upscaler
