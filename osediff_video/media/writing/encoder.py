@@ -18,6 +18,7 @@ from osediff_video.encoding import Encoding
 from osediff_video.images.video_color import color_note
 from osediff_video.media.color import ColorConverter
 from osediff_video.media.writing.captions import caption_codec, with_captions
+from osediff_video.media.writing.encoder_priority import keeping_priority
 from osediff_video.media.writing.losses import extras_losses, frames_losses, unused_settings
 from osediff_video.media.writing.pixel_formats import check_pix_fmt, choose_pix_fmt, format_losses
 from osediff_video.media.writing.playback import level_option, playback_notes
@@ -160,7 +161,7 @@ def check_codec(codec: str) -> None:
 
 
 def add_video(container: OutputContainer, plan: EncoderPlan) -> VideoStream:
-    """Add the planned video stream without opening it."""
+    """Add the planned video stream and open its encoder. Raises FFmpegError, ValueError or OverflowError."""
     # rate is a hint for rate control only; the frames' own times go into the file
     siting = {"chroma_sample_location": "topleft" if plan.siting == TOP_LEFT else "left"}
     stream = container.add_stream(plan.codec, rate=plan.rate, options=siting | dict(plan.options))
@@ -172,6 +173,8 @@ def add_video(container: OutputContainer, plan: EncoderPlan) -> VideoStream:
     context.flags |= Flags.frame_duration
     context.colorspace, context.color_range = plan.color.matrix, 2 if plan.color.full_range else 1
     context.color_primaries, context.color_trc = plan.color.primaries, plan.color.transfer
+    with keeping_priority():
+        context.open()
     return stream
 
 
