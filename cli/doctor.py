@@ -68,11 +68,12 @@ def doctor() -> None:
 ENCODERS = (
     "libx264", "libx265", "libsvtav1", "libvpx-vp9", "prores_ks", "ffv1", "qtrle", "png", "h264_nvenc", "hevc_nvenc",
     "av1_nvenc", "h264_qsv", "hevc_qsv", "av1_qsv", "h264_videotoolbox", "hevc_videotoolbox", "h264_vaapi",
+    "h264_amf", "hevc_amf",
 )  # fmt: skip
 FEATURES = ("avx2", "avx512f", "avx512_vnni", "avx512_bf16", "amx_bf16", "amx_int8")
 """Of a processor: what the speed of a model hangs on."""
 
-HARDWARE = ("nvenc", "qsv", "videotoolbox", "vaapi")
+HARDWARE = ("nvenc", "qsv", "amf", "videotoolbox", "vaapi")
 
 
 def gpus() -> dict[str, str]:

@@ -84,8 +84,8 @@ def encoder_preset(_: click.Context, __: click.Parameter, name: str | None) -> s
 writing_options = together([
     option(
         ENCODING, "--codec",
-        help="Video encoder: x264, x265, av1, vp9, prores, ffv1, or an FFmpeg name.  [default: x264; x265 for 10 bit; "
-        "one with alpha if needed]",
+        help="Video encoder: x264, x265, av1, vp9, prores, ffv1, an FFmpeg name, or on a GPU nvenc, qsv, amf, "
+        "videotoolbox or hardware (the first that opens).  [default: x264; x265 for 10 bit; one with alpha if needed]",
     ),
     option(
         ENCODING, "--crf", type=float,
@@ -109,7 +109,7 @@ pipe_option = together([
     ),
     option(
         OUTPUT, "--realtime", is_flag=True,
-        help="Keep up with a live SOURCE on --output -: late frames skip the UNet, or are only resized.",
+        help="Keep up with a live SOURCE on --output -: frames for which the model has no time are only resized.",
     ),
     option(
         OUTPUT, "--latency", "latency_s", type=click.FloatRange(0.05, 60), default=VideoOptions.latency_s,

@@ -7,7 +7,13 @@ from dataclasses import dataclass, field
 DEFAULT_CRF = {"libx264": 16, "libx265": 18, "libsvtav1": 20, "libvpx-vp9": 20}
 """Visually lossless, by codec."""
 
-OTHER_QUALITY = {"b", "qp", "cq", "crf"}
+HARDWARE = ("nvenc", "qsv", "amf", "videotoolbox")
+"""Short names of hardware encoders, in the order in which `ANY_HARDWARE` tries them."""
+
+ANY_HARDWARE = "hardware"
+HARDWARE_CRF = {f"{standard}_{api}": 18 for standard in ("h264", "hevc") for api in HARDWARE}
+
+OTHER_QUALITY = {"b", "qp", "cq", "crf", "global_quality", "qp_i", "rc"}
 """Encoder options that set the quality themselves: with one of them there is no default CRF."""
 
 SAME_ON_ANY_MACHINE = {"libx264": {"threads": "8"}}
@@ -29,7 +35,8 @@ class Encoding:
 
     codec: encoder by its common name (x264, x265, av1, vp9, prores, ffv1) or FFmpeg's; None is x264, or x265 for HDR
         and more than 8 bits; in WebM VP9, or AV1 for more than 8 bits; and one with alpha where the source has
-        alpha and the container can hold it.
+        alpha and the container can hold it. nvenc, qsv, amf and videotoolbox are hardware encoders of H.264, or of
+        HEVC for HDR and more than 8 bits; "hardware" is the first that opens, else the default.
     crf: quality, lower is better; None is visually lossless.
     preset: encoder preset, such as "slow"; None is the encoder's own.
     pix_fmt: pixel format; None keeps the source's bit depth.
@@ -44,10 +51,18 @@ class Encoding:
     options: Mapping[str, str] = field(default_factory=dict)
     frames: str | None = None
 
+    @property
+    def wants_any_hardware(self) -> bool:
+        """Return whether the encoder is the first hardware encoder that opens."""
+        return (self.codec or "").lower() == ANY_HARDWARE
+
     def codec_for(self, suffix: str, *, alpha: bool = False, hdr: bool = False, deep: bool = False) -> str:
         """Return the encoder for a file with this suffix."""
         suffix = suffix.lower()
-        if self.codec:
+        if self.codec and self.codec.lower() in HARDWARE:
+            is_deep = deep if self.pix_fmt is None else bool(re.search(r"p0?1[026]", self.pix_fmt))
+            return f"{'hevc' if hdr or is_deep else 'h264'}_{self.codec.lower()}"
+        if self.codec and not self.wants_any_hardware:
             return SHORT_NAMES.get(self.codec.lower(), self.codec)
         if suffix == ".gif":
             return "gif"
@@ -64,7 +79,7 @@ class Encoding:
         """Return the options passed to FFmpeg's encoder."""
         crf = self.crf
         if crf is None and not self.options.keys() & OTHER_QUALITY:
-            crf = DEFAULT_CRF.get(codec)
+            crf = (DEFAULT_CRF | HARDWARE_CRF).get(codec)
         chosen = {"crf": None if crf is None else f"{crf:g}", "preset": self.preset}
         given = {key: value for key, value in chosen.items() if value is not None}
         return {**SAME_ON_ANY_MACHINE.get(codec, {}), **given, **self.options}

@@ -12,8 +12,8 @@ from image_core.images import factor_between, scaled_size
 from image_core.options import MAX_SCALE, MIN_SCALE
 from osediff_video.encoding import Encoding
 from osediff_video.media.stream_plan import StreamPlan, plan_streams
-from osediff_video.media.writing.encoder import EncoderPlan, plan_encoder
-from osediff_video.media.writing.encoder_check import try_encoder
+from osediff_video.media.writing.encoder import EncoderPlan
+from osediff_video.media.writing.encoder_check import choose_encoder, try_encoder
 from osediff_video.media.writing.pixel_formats import is_subsampled
 from osediff_video.media.writing.rehearsal import rehearse
 from osediff_video.media.writing.stdout import MUXER
@@ -128,7 +128,7 @@ def plan_opened(
         return plan_pipe(opened, order, height, width, notes)
     if options.realtime:
         raise OutputError(f"{target}: a file can wait; --realtime is for standard output (--output -): leave it out")
-    encoder = plan_encoder(info, width, height, encoding, suffix)
+    encoder = choose_encoder(info, width, height, encoding, suffix, CONTAINERS.get(suffix))
     notes += encoder.notes
     streams: list[StreamPlan] = []
     if suffix not in ("", ".gif"):
@@ -178,7 +178,8 @@ def plan_pipe(source: Source, order: Order, height: int, width: int, notes: Sequ
     """Plan output to standard output: lossless unless the user chose a codec, video only."""
     encoding, options, notes = order.encoding, order.options, list(notes)
     codec = "rawvideo" if options.pipe_format == "y4m" else encoding.codec or "ffv1"
-    encoder = plan_encoder(source.info, width, height, replace(encoding, codec=codec), ".mkv")
+    muxer = MUXER[options.pipe_format]
+    encoder = choose_encoder(source.info, width, height, replace(encoding, codec=codec), ".mkv", muxer)
     if options.pipe_format == "y4m":
         encoder = replace(encoder, time_base=1 / encoder.rate)
         notes.append("y4m knows a frame rate but no times: a video of varying rate plays at its average")
@@ -186,7 +187,7 @@ def plan_pipe(source: Source, order: Order, height: int, width: int, notes: Sequ
         lost = f"the sample aspect ratio {encoder.sample_aspect_ratio} is lost in NUT; --pipe-format matroska keeps it"
         encoder = replace(encoder, notes=(*encoder.notes, lost), losses=(*encoder.losses, lost))
     notes += encoder.notes
-    notes += try_encoder(encoder, MUXER[options.pipe_format], encoding)
+    notes += try_encoder(encoder, muxer, encoding)
     if options.strict and encoder.losses:
         raise OutputError(f"standard output: with --strict nothing may be lost, but {'; '.join(encoder.losses)}")
     return VideoPlan(

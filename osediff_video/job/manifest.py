@@ -161,6 +161,7 @@ def unasked(encoding: Encoding, options: Iterable[tuple[str, str]]) -> list[str]
     """Return which settings of the encoder the user left to the program."""
     asked = {"crf": encoding.crf, "preset": encoding.preset, **encoding.options}
     chosen = [f"option {name}" for name, _ in options if asked.get(name) is None]
+    chosen += ["codec"] if encoding.wants_any_hardware else []
     return chosen + [name for name in ASKED if getattr(encoding, name) is None]
 
 

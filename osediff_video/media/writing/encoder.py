@@ -19,6 +19,7 @@ from osediff_video.images.video_color import color_note
 from osediff_video.media.color import ColorConverter
 from osediff_video.media.writing.captions import caption_codec, with_captions
 from osediff_video.media.writing.encoder_priority import keeping_priority
+from osediff_video.media.writing.hardware import native_options
 from osediff_video.media.writing.losses import extras_losses, frames_losses, unused_settings
 from osediff_video.media.writing.pixel_formats import check_pix_fmt, choose_pix_fmt, format_losses
 from osediff_video.media.writing.playback import level_option, playback_notes
@@ -164,7 +165,9 @@ def add_video(container: OutputContainer, plan: EncoderPlan) -> VideoStream:
     """Add the planned video stream and open its encoder. Raises FFmpegError, ValueError or OverflowError."""
     # rate is a hint for rate control only; the frames' own times go into the file
     siting = {"chroma_sample_location": "topleft" if plan.siting == TOP_LEFT else "left"}
-    stream = container.add_stream(plan.codec, rate=plan.rate, options=siting | dict(plan.options))
+    stream = container.add_stream(
+        plan.codec, rate=plan.rate, options=siting | native_options(plan.codec, dict(plan.options))
+    )
     assert isinstance(stream, VideoStream)
     context = stream.codec_context
     context.width, context.height, context.pix_fmt = plan.width, plan.height, plan.pix_fmt

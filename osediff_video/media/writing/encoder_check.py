@@ -1,22 +1,43 @@
 """Refuse before work what an encoder would ignore or cannot do: options of another name or range, and sizes."""
 
 import io
+from contextlib import suppress
+from dataclasses import replace
 
 import av
 
 from image_core.errors import OutputError
-from osediff_video.encoding import Encoding
-from osediff_video.media.writing.encoder import EXTENDED, EncoderPlan, add_video
+from osediff_video.encoding import HARDWARE, HARDWARE_CRF, Encoding
+from osediff_video.media.writing.encoder import EXTENDED, EncoderPlan, add_video, plan_encoder
 from osediff_video.media.writing.encoder_log import refusing_ignored, words_of
+from osediff_video.types import VideoInfo
 
 LARGEST_SIDE = {"libx264": 16384, "libsvtav1": 16384, "libvpx-vp9": 65535, "prores_ks": 65535, "prores": 65535}
 """In pixels."""
 
-HIGHEST_CRF = {"libx264": 51, "libx265": 51, "libsvtav1": 63, "libvpx-vp9": 63}
+HIGHEST_CRF = {"libx264": 51, "libx265": 51, "libsvtav1": 63, "libvpx-vp9": 63} | dict.fromkeys(HARDWARE_CRF, 51)
 """What the codecs have for the worst quality; some encoders take more and mean this. x264 has more above 8 bits."""
 
 DEEP_X264_CRF = 63
 OWN_SETTINGS = {"libx264": "x264-params", "libx265": "x265-params", "libsvtav1": "svtav1-params"}
+
+
+def choose_encoder(
+    info: VideoInfo, width: int, height: int, encoding: Encoding, suffix: str, container_format: str | None
+) -> EncoderPlan:
+    """Plan as `plan_encoder`, and for `--codec hardware` with the first hardware encoder that opens.
+
+    container_format: None for an image sequence or a GIF. Raises OutputError.
+    """
+    if not encoding.wants_any_hardware or container_format is None:
+        return plan_encoder(info, width, height, encoding, suffix)
+    for api in HARDWARE:
+        with suppress(OutputError):
+            plan = plan_encoder(info, width, height, replace(encoding, codec=api), suffix)
+            try_encoder(plan, container_format, encoding)
+            return plan
+    plan = plan_encoder(info, width, height, encoding, suffix)
+    return replace(plan, notes=(f"no hardware encoder opens here: using {plan.codec}", *plan.notes))
 
 
 def check_size(plan: EncoderPlan) -> None:
@@ -61,6 +82,11 @@ def try_encoder(plan: EncoderPlan, container_format: str, encoding: Encoding | N
             f"{plan.codec}: an option is out of its range ({words_of(error)}); choose another value"
         ) from error
     except (av.FFmpegError, ValueError, OSError) as error:
+        if plan.codec in HARDWARE_CRF:
+            raise OutputError(
+                f"{plan.codec} does not open here for {plan.pix_fmt} at {plan.width} x {plan.height} in "
+                f"{container_format} ({words_of(error)}); check the GPU's driver, or use --codec hardware or x264"
+            ) from error
         options = ", ".join(f"{name} {value}" for name, value in plan.options)
         raise OutputError(
             f"{plan.codec} with {plan.pix_fmt} at {plan.width} x {plan.height} ({options or 'no options'}) cannot be "

@@ -46,6 +46,7 @@ def choose_pix_fmt(info: VideoInfo, codec: str, alpha: bool, width: int, height:
     plain = f"yuv{'a' * alpha}{chroma}p"
     formats = formats_of(codec)
     candidates = [f"{plain}10le", "p010le"] if deep and not alpha else [f"{plain}10le"] if deep else []
+    candidates += [plain] if alpha else [plain, "nv12"]  # Quick Sync takes no planar format
     return next((name for name in candidates if not formats or name in formats), plain)
 
 

@@ -1,0 +1,43 @@
+"""Translate a CRF and x264's preset names into the options of hardware encoders."""
+
+PRESETS = ("ultrafast", "superfast", "veryfast", "faster", "fast", "medium", "slow", "slower", "veryslow", "placebo")
+QP2LAMBDA = 118
+"""FFmpeg's unit of `global_quality` under the flag `qscale`."""
+
+
+def native_options(codec: str, options: dict[str, str]) -> dict[str, str]:
+    """Return the options as this encoder names them. Its own names are passed on, and win."""
+    standard, _, api = codec.partition("_")
+    if standard not in ("h264", "hevc"):
+        return options
+    others, native = dict(options), {}
+    if "crf" in options and (quality := quality_options(standard, api, float(options["crf"]))):
+        native |= quality
+        del others["crf"]
+    if options.get("preset") in PRESETS and (speed := speed_options(api, options["preset"])):
+        native |= speed
+        del others["preset"]
+    return native | others
+
+
+def quality_options(standard: str, api: str, crf: float) -> dict[str, str]:
+    """Return the constant-quality mode of an API."""
+    level = str(max(1, round(crf)))  # 0 means unset
+    return {
+        "nvenc": {"rc": "vbr", "cq": level, "b": "0"},
+        "qsv": {"global_quality": level},  # ICQ
+        "amf": {"rc": "cqp", "qp_i": level, "qp_p": level} | ({"qp_b": level} if standard == "h264" else {}),
+        "videotoolbox": {"flags": "+qscale", "global_quality": str(QP2LAMBDA * min(100, round(110 - 2 * crf)))},
+    }.get(api, {})
+
+
+def speed_options(api: str, preset: str) -> dict[str, str]:
+    """Return the nearest preset of an API."""
+    rank, medium = PRESETS.index(preset), PRESETS.index("medium")
+    side = (rank >= medium) + (rank > medium)
+    return {
+        "nvenc": {"preset": ("p1", "p4", "p7")[side]},
+        "qsv": {"preset": PRESETS[min(max(rank, 2), 8)]},  # veryfast to veryslow
+        "amf": {"quality": ("speed", "balanced", "quality")[side]},
+        "videotoolbox": {"prio_speed": "0" if side else "1"},
+    }.get(api, {})
