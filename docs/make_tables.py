@@ -186,7 +186,18 @@ def farm() -> str:
     return table(["", "efficiency", "driver load", "storage load"], body)
 
 
+def encoders() -> str:
+    """Time, bitrate and quality by encoder, preset and CRF."""
+    forms = {"cpu_ms": ".0f", "mbit_per_s": ".1f", "vmaf": ".2f"}
+    body = [
+        [*(*row["setting"].split(":"), "", "")[:3], *(f"{row[key]:{form}}" for key, form in forms.items())]
+        for row in rows("encoders")
+    ]
+    return table(["encoder", "preset", "CRF", "CPU ms per frame", "Mbit/s", "VMAF"], body, text_columns=2)
+
+
 TABLES = {
+    "encoders": encoders,
     "small_factors": small_factors,
     "x2_headline": x2_headline,
     "neighbours": neighbours,

@@ -4,8 +4,11 @@ import re
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
-DEFAULT_CRF = {"libx264": 16, "libx265": 18, "libsvtav1": 20, "libvpx-vp9": 20}
+DEFAULT_CRF = {"libx264": 16, "libx265": 16, "libsvtav1": 20, "libvpx-vp9": 20}
 """Visually lossless, by codec."""
+
+DEFAULT_PRESET = {"libx264": "faster", "libx265": "superfast", "libsvtav1": "10"}
+"""The fastest that reach a VMAF of 99 without a much larger file; see docs/results.md."""
 
 HARDWARE = ("nvenc", "qsv", "amf", "videotoolbox")
 """Short names of hardware encoders, in the order in which `ANY_HARDWARE` tries them."""
@@ -38,7 +41,7 @@ class Encoding:
         alpha and the container can hold it. nvenc, qsv, amf and videotoolbox are hardware encoders of H.264, or of
         HEVC for HDR and more than 8 bits; "hardware" is the first that opens, else the default.
     crf: quality, lower is better; None is visually lossless.
-    preset: encoder preset, such as "slow"; None is the encoder's own.
+    preset: encoder preset, such as "slow"; None is a fast one for x264, x265 and AV1, else the encoder's own.
     pix_fmt: pixel format; None keeps the source's bit depth.
     options: extra encoder options, by the encoder's own names.
     frames: file name pattern of an image sequence, such as "%06d.tif"; None is frame_%08d.png.
@@ -80,6 +83,6 @@ class Encoding:
         crf = self.crf
         if crf is None and not self.options.keys() & OTHER_QUALITY:
             crf = (DEFAULT_CRF | HARDWARE_CRF).get(codec)
-        chosen = {"crf": None if crf is None else f"{crf:g}", "preset": self.preset}
+        chosen = {"crf": None if crf is None else f"{crf:g}", "preset": self.preset or DEFAULT_PRESET.get(codec)}
         given = {key: value for key, value in chosen.items() if value is not None}
         return {**SAME_ON_ANY_MACHINE.get(codec, {}), **given, **self.options}

@@ -7,7 +7,6 @@ from collections.abc import Collection, Mapping
 from typing import Any
 
 from osediff_video.compat.deinterlace import RECORDED
-from osediff_video.encoding import DEFAULT_CRF
 
 PROGRAMS = {1: "0.1.0", 3: "0.2.0"}
 """The releases that wrote the job formats without a version and without a list of defaulted settings."""
@@ -24,11 +23,14 @@ Every new field of `UpscaleOptions`, `VideoOptions` and `EncoderPlan` needs an e
 COMPUTED_BEFORE: Mapping[str, Any] = {"spares_print": False, "light_unet": False}
 """The same for the parts of a computation that a resumed job keeps."""
 
+FORMER_CRF = {"libx264": 16, "libx265": 18, "libsvtav1": 20, "libvpx-vp9": 20}
+"""The default CRF up to 0.3.0, by codec."""
+
 
 def defaulted(settings: Mapping[str, Any], defaults: Mapping[str, Any]) -> list[str]:
     """Guess from the values which settings and encoder options the user left at their defaults."""
     names = [name for name, value in (*defaults.items(), *FORMER_DEFAULTS.items()) if (name, value) in settings.items()]
-    crf = f"{DEFAULT_CRF.get(settings['codec'], '')}"
+    crf = f"{FORMER_CRF.get(settings['codec'], '')}"
     return names + [f"option {name}" for name, value in settings["options"] if name != "crf" or value == crf]
 
 
@@ -40,8 +42,9 @@ def former_fingerprints(settings: Mapping[str, Any], usual: Collection[str], mod
     if any(settings[name] != value and name not in usual for name, value in BEFORE_IT_EXISTED.items()):
         return set()
     known = {name: value for name, value in settings.items() if name not in BEFORE_IT_EXISTED}
-    if "option level" in usual:
-        known["options"] = [option for option in known["options"] if option[0] != "level"]
+    defaults = {"level": None, "preset": None, "crf": f"{FORMER_CRF.get(known['codec'], '')}"}
+    options = dict(known["options"]) | {name: value for name, value in defaults.items() if f"option {name}" in usual}
+    known["options"] = [[name, value] for name, value in options.items() if value is not None]
     models = {model, re.sub(r" \S+ \d+(\.\d+)+$", "", model)}
     presets = ("auto", "on") if known["deinterlace"] in RECORDED.values() else (known["deinterlace"],)
     return {fingerprint(known | {"model": m, "deinterlace": d}) for m in models for d in presets}

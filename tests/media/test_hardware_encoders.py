@@ -57,16 +57,34 @@ def test_a_named_encoder_that_does_not_open_is_one_line(monkeypatch):
         encoder_check.try_encoder(planned(Encoding("nvenc")), "matroska")
 
 
+def stop(progress):
+    if progress.kept:
+        raise KeyboardInterrupt
+
+
+def test_a_job_keeps_the_default_preset_and_crf_that_it_began_with(tmp_path, monkeypatch):
+    source = write_video(tmp_path / "in.mkv", [512 * n for n in range(125)], size=(16, 16))
+    with monkeypatch.context() as before:
+        before.setattr("osediff_video.encoding.DEFAULT_PRESET", {})
+        before.setattr("osediff_video.encoding.DEFAULT_CRF", {"libx264": 18})
+        expected = upscale(source, tmp_path / "whole.mkv", scale=2).target
+        with pytest.raises(KeyboardInterrupt):
+            upscale(source, scale=2, progress=stop)
+    result = upscale(source, scale=2)
+    assert result.resumed and packets(result.target) == packets(expected)
+
+
+def packets(path):
+    with av.open(str(path)) as container:
+        return [bytes(packet) for packet in container.demux(video=0)]
+
+
 def test_hardware_falls_back_and_a_resumed_job_keeps_its_encoder(tmp_path, monkeypatch):
     planned(Encoding("qsv"))
     opening, plans = {"libx264"}, []
 
     def opened(container, plan):
         return add_video(container, replace(plan, codec="libx264")) if plan.codec in opening else refuse()
-
-    def stop(progress):
-        if progress.kept:
-            raise KeyboardInterrupt
 
     monkeypatch.setattr(encoder_check, "add_video", opened)
     source = write_video(tmp_path / "in.mkv", [512 * n for n in range(125)], size=(16, 16))

@@ -36,12 +36,12 @@ def test_settings_of_the_encoder_arrive(monkeypatch):
     def options(suffix=".mkv", **settings):
         return dict(plan_encoder(info(), 64, 48, Encoding(**settings), suffix).options)
 
-    assert options() == {"crf": "16", "threads": "8"}
+    assert options() == {"crf": "16", "preset": "faster", "threads": "8"}
     assert options(crf=30, preset="slow", options={"g": "5"}) | {"threads": "8"} == {
         "crf": "30", "preset": "slow", "g": "5", "threads": "8", "level": "4.1",
     }  # fmt: skip
     assert "crf" not in options(options={"qp": "0"})
-    assert [options(codec=codec)["crf"] for codec in ("x264", "x265", "av1", "vp9")] == ["16", "18", "20", "20"]
+    assert [options(codec=codec)["crf"] for codec in ("x264", "x265", "av1", "vp9")] == ["16", "16", "20", "20"]
 
 
 @pytest.mark.parametrize(("transfer", "codec"), [(16, "libx265"), (18, "libx265"), (1, "libx264")])
@@ -154,7 +154,7 @@ def test_a_pipe_that_closes_early_is_an_error(monkeypatch):
 
     monkeypatch.setattr(sys, "stdout", SimpleNamespace(buffer=Closing()))
     frames = [Frame(sample_image(n), 512 * n, 512) for n in range(3)]
-    with pytest.raises(OutputError, match="after 3 frames"):
+    with pytest.raises(OutputError, match="the reader closed the pipe after 3 frames"):
         write_pipe(frames, plan_encoder(info(), 64, 48, Encoding("ffv1"), ".mkv"), "matroska")
 
 

@@ -58,7 +58,8 @@ def needs_full_chroma(codec: str, width: int, height: int) -> bool:
 def formats_of(codec: str) -> list[str]:
     """Return the pixel formats that an encoder of FFmpeg takes, none where it does not say."""
     try:
-        return [pixel_format.name for pixel_format in Codec(codec, "w").video_formats or ()]
+        # those without components, such as cuda, stand for memory of a GPU
+        return [one.name for one in Codec(codec, "w").video_formats or () if one.components]
     except UnknownCodecError:
         return []
 

@@ -19,9 +19,14 @@ class PipeOut:
 
     def __init__(self, plan: EncoderPlan, pipe_format: str) -> None:
         self.plan, self.pipe_format, self.is_header = plan, pipe_format, True
+        self.error: OSError | None = None
 
     def write(self, data: bytes) -> int:
-        sys.stdout.buffer.write(self.with_aspect(bytes(data)) if self.is_header else data)
+        try:
+            sys.stdout.buffer.write(self.with_aspect(bytes(data)) if self.is_header else data)
+        except OSError as error:
+            self.error = error  # PyAV raises one of its own in its place
+            raise
         self.is_header = False
         return len(data)
 
@@ -37,9 +42,8 @@ class PipeOut:
 
 def write_pipe(frames: Iterable[Frame], plan: EncoderPlan, pipe_format: str) -> int:
     """Encode frames to standard output; return their number. Raises OutputError when the reader goes away."""
-    count = 0
+    count, muxer, pipe = 0, MUXER[pipe_format], PipeOut(plan, pipe_format)
     try:
-        muxer, pipe = MUXER[pipe_format], PipeOut(plan, pipe_format)
         with av.open(pipe, "w", format=muxer, container_options=EXTENDED.get(muxer, {})) as container:
             stream = add_video(container, plan)
             if pipe_format == "matroska":
@@ -50,5 +54,9 @@ def write_pipe(frames: Iterable[Frame], plan: EncoderPlan, pipe_format: str) -> 
             container.mux(encoder.flush())
         sys.stdout.buffer.flush()
     except (av.FFmpegError, OSError, ValueError) as error:
-        raise OutputError(f"standard output: writing failed ({reason(error)}) after {count} frames") from error
+        cause = pipe.error or error
+        what = (
+            "the reader closed the pipe" if isinstance(cause, BrokenPipeError) else f"writing failed ({reason(cause)})"
+        )
+        raise OutputError(f"standard output: {what} after {count} frames") from error
     return count
