@@ -249,7 +249,9 @@ def pipe_through(plan: VideoPlan, upscaler: Upscaler, progress: Callable[[Progre
             progress(Progress(done, plan.info.frame_count_estimate, time.monotonic() - started))
 
     with closing(results):
-        frames = write_pipe(reported(results), plan.encoder, plan.options.pipe_format)
+        frames = write_pipe(
+            reported(results), plan.encoder, plan.options.pipe_format, pace.clock.waited if pace else None
+        )
     elapsed_s, in_time = time.monotonic() - started, pace.report() if pace else None
     return Result(plan.target, frames, 0, elapsed_s, plan.notes, plan.source.faults, None, in_time=in_time)
 

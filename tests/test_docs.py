@@ -80,7 +80,7 @@ def commands_of(text):
                 if start is None and "-m cli" in part:
                     start = words.index("cli")
                 if start is not None:
-                    end = words.index(">") if ">" in words else None
+                    end = next((n for n in range(start, len(words)) if words[n] in (">", "|")), None)
                     yield words[start + 1 : end]
 
 

@@ -108,7 +108,6 @@ def run(words):
 
 def small(words):
     """Return a command with small sizes, and free to replace what the one before it wrote."""
-    words = words[: words.index("|")] if "|" in words else words
     command = cli.get_command(click.Context(cli), words[0])
     replaces = any("--overwrite" in option.opts for option in command.params) and "-" not in words
     words = ["72p" if (before, word) == ("--size", "auto") else SMALLER.get(word, word) for before, word in

@@ -26,6 +26,9 @@ SPARE = 0.9
 FORGETTING = 0.995
 """What a way was last seen to take loses by so much with each frame made in another: the machine may be free again."""
 
+READER_BUSY_S = 0.01
+"""A write that takes longer than this was waiting for the reader, not copying."""
+
 Now = Callable[[], float]
 
 
@@ -55,6 +58,7 @@ class Clock:
 
     def __init__(self, now: Now = time.monotonic) -> None:
         self.now, self.latest_s, self.behind_s = now, 0.0, 0.0
+        self.held_s = 0.0  # by which the reader has put off all frames
         self._due: dict[int, float] = {}
         self._drafted: dict[int, float] = {}
 
@@ -63,10 +67,10 @@ class Clock:
         before: tuple[float, float] | None = None
         with closing(frames):
             for position in itertools.count():
-                asked, frame = self.now(), next(frames, None)
+                asked, frame = self.now() - self.held_s, next(frames, None)
                 if frame is None:
                     return
-                came, at = self.now(), float(frame.pts * time_base)
+                came, at = self.now() - self.held_s, float(frame.pts * time_base)
                 due = came if before is None else before[0] + max(0.0, at - before[1])
                 # who asked in time and waited had no frame to make; who asked too late is behind, however long it took
                 due = max(due, came) if asked <= due else due
@@ -74,15 +78,20 @@ class Clock:
                 yield frame
 
     def due(self, position: int) -> float:
-        return self._due[position]
+        return self._due[position] + self.held_s
+
+    def waited(self, position: int, seconds: float) -> None:
+        """Note how long the reader took to accept a frame. A player that starts late or pauses makes no frame late."""
+        if seconds > READER_BUSY_S:
+            self.held_s += min(seconds, max(0.0, self.now() - self.due(position)))
 
     def drafted(self, position: int) -> None:
         """Note that the model is done with a frame."""
-        self._drafted[position] = self.now()
+        self._drafted[position] = self.now() - self.held_s
 
     def written(self, position: int) -> None:
         """Note that a frame has left."""
-        now = self.now()
+        now = self.now() - self.held_s
         self.latest_s = max(self.latest_s, now - self._due.pop(position))
         after = now - self._drafted.pop(position)
         self.behind_s = after if not position else 0.8 * self.behind_s + 0.2 * after

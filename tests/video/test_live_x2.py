@@ -1,5 +1,6 @@
 """`--realtime` with the compact network, on a clock that only the network advances."""
 
+from fractions import Fraction
 from functools import partial
 
 import numpy as np
@@ -8,6 +9,7 @@ import pytest
 from osediff_video import Encoding, UpscaleOptions, VideoOptions, upscale
 from osediff_video.restorers import live_recurrent
 from osediff_video.restorers.pace import Clock
+from osediff_video.types import Frame
 from tests.support.tiny_compact import pan, write_clip
 
 FRAMES = 8
@@ -53,3 +55,17 @@ def test_after_a_stall_late_frames_are_resized_and_none_is_dropped(piped):
     frames, in_time = piped(trial_s=0, cost_s=10)
     assert (in_time.asked, in_time.resized, in_time.changes) == (1, FRAMES - 1, 1)
     assert np.array_equal(frames[0], piped()[0][0])
+
+
+@pytest.mark.parametrize(("waited_s", "late_s"), [(5.0, 0.0), (0.001, 5.0)])
+def test_a_player_that_pauses_makes_no_frame_late(waited_s, late_s):
+    now = [0.0]
+    clock = Clock(lambda: now[0])
+    frames = clock.arriving((Frame(np.zeros((2, 2, 3), np.uint8), pts, 1) for pts in range(2)), Fraction(1, 25))
+    next(frames)
+    clock.drafted(0)
+    now[0] = 5.0
+    clock.waited(0, waited_s)
+    clock.written(0)
+    next(frames)
+    assert clock.latest_s == clock.behind_s == late_s and clock.due(1) == pytest.approx(5.04 - late_s)

@@ -193,7 +193,7 @@ def test_a_finished_result_of_0_2_0_counts(work):
 def test_a_younger_option_that_is_asked_for_is_not_finished_by_0_2_0():
     """Left to the program it is: the result is there, and as good as it was."""
     for asked, usual, counts in ((True, ("fuse",), True), (True, (), False), (False, (), True)):
-        found = former_fingerprints({"fuse": asked, "deinterlace": "found"}, usual, "")
+        found = former_fingerprints({"fuse": asked, "deinterlace": "found", "codec": "ffv1", "options": []}, usual, "")
         assert bool(found) == counts
 
 

@@ -1,7 +1,8 @@
 """Write videos to standard output: `-` as the target."""
 
 import sys
-from collections.abc import Iterable
+import time
+from collections.abc import Callable, Iterable
 
 import av
 
@@ -20,13 +21,16 @@ class PipeOut:
     def __init__(self, plan: EncoderPlan, pipe_format: str) -> None:
         self.plan, self.pipe_format, self.is_header = plan, pipe_format, True
         self.error: OSError | None = None
+        self.waited_s = 0.0
 
     def write(self, data: bytes) -> int:
+        began = time.monotonic()
         try:
             sys.stdout.buffer.write(self.with_aspect(bytes(data)) if self.is_header else data)
         except OSError as error:
             self.error = error  # PyAV raises one of its own in its place
             raise
+        self.waited_s += time.monotonic() - began
         self.is_header = False
         return len(data)
 
@@ -40,8 +44,13 @@ class PipeOut:
         return header
 
 
-def write_pipe(frames: Iterable[Frame], plan: EncoderPlan, pipe_format: str) -> int:
-    """Encode frames to standard output; return their number. Raises OutputError when the reader goes away."""
+def write_pipe(
+    frames: Iterable[Frame], plan: EncoderPlan, pipe_format: str, waited: Callable[[int, float], None] | None = None
+) -> int:
+    """Encode frames to standard output; return their number. Raises OutputError when the reader goes away.
+
+    waited: called with the position of each frame and the seconds that the reader took to accept it.
+    """
     count, muxer, pipe = 0, MUXER[pipe_format], PipeOut(plan, pipe_format)
     try:
         with av.open(pipe, "w", format=muxer, container_options=EXTENDED.get(muxer, {})) as container:
@@ -49,8 +58,11 @@ def write_pipe(frames: Iterable[Frame], plan: EncoderPlan, pipe_format: str) -> 
             if pipe_format == "matroska":
                 reserve_display_size(stream)
             encoder = Encoder(stream, plan)
-            for count, frame in enumerate(frames, 1):  # noqa: B007 - the last count is the result
+            for count, frame in enumerate(frames, 1):
+                before_s = pipe.waited_s
                 container.mux(encoder.encode(frame))
+                if waited is not None:
+                    waited(count - 1, pipe.waited_s - before_s)
             container.mux(encoder.flush())
         sys.stdout.buffer.flush()
     except (av.FFmpegError, OSError, ValueError) as error:
