@@ -58,4 +58,6 @@ def lanczos_filter(old: Axis, new: Axis) -> Filter:
     starts, taps = np.floor(centres - LOBES * width) + 1, math.ceil(2 * LOBES * width)
     distances = ((starts - centres)[:, None] + np.arange(taps if step == 1 else taps + -taps % 4)) / width
     weights = np.sinc(distances) * np.sinc(distances / LOBES) * (np.abs(distances) < LOBES)
-    return Filter(starts.astype(np.int32), (weights / weights.sum(1, keepdims=True)).astype(np.float32), step == 1)
+    return Filter(
+        starts.astype(np.int32), (weights / weights.sum(1, keepdims=True)).astype(np.float32), bool(step == 1)
+    )

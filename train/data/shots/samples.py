@@ -15,6 +15,8 @@ from train.data.shots.scenes import FRAMES, HEIGHT, WIDTH
 from train.settings.data import DataConfig
 
 HELD_OUT_SHOTS = 64
+ALIASED_SHARE = 0.12
+"""Of samples that are halved by area and not compressed: there the neighbouring frames have most to add."""
 
 
 class ShotSamples(Dataset[Sample[str]]):
@@ -35,6 +37,8 @@ class ShotSamples(Dataset[Sample[str]]):
         shot = self.pool[int(rng.integers(self.data.shots.count))]
         times = draw_times(self.data.frames + 1, rng)
         low, high, flow = tracked_crop(shot, times, self.data.crop_px // 4, rng)
+        if rng.random() < ALIASED_SHARE:
+            low = [F.avg_pool2d(plane, 2).round() for plane in high]
         visible = rng.random(len(times)) > np.where(np.arange(len(times)) == 1, 0.45, 0.05)  # images have no next frame
         return Sample(*pack(*augmented(low, high, flow, rng), torch.from_numpy(visible)), "")
 
