@@ -10,7 +10,8 @@ def native_options(codec: str, options: dict[str, str]) -> dict[str, str]:
     standard, _, api = codec.partition("_")
     if standard not in ("h264", "hevc"):
         return options
-    others, native = dict(options), {}
+    others = dict(options)
+    native: dict[str, str] = {}
     if "crf" in options and (quality := quality_options(standard, api, float(options["crf"]))):
         native |= quality
         del others["crf"]
