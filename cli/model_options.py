@@ -192,6 +192,7 @@ def build_upscaler(
 
     with setting_up():
         from osediff_video.api import load_upscaler
-    return load_upscaler(
-        model, options, device=device, precision=precision, report=report, engine=engine, any_factor=bool(size)
-    )
+
+        return load_upscaler(
+            model, options, device=device, precision=precision, report=report, engine=engine, any_factor=bool(size)
+        )

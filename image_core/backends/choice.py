@@ -13,16 +13,16 @@ from image_core.options import ENGINES, INT8_FILE, Engine, Precision
 def preferred_engine(engine: Engine, device: str, covered: bool, fast: bool = False, cards: bool = True) -> Engine:
     """Return what "auto" stands for whatever the precision is; "auto" where that decides.
 
-    It is what was measured to be fastest here (`bench --tune`), else a graphics card that torch does not know. Graphics
-    in a processor are slower than its cores more often than not, so only a measurement chooses them. cards: False
-    where the user says that the processor is to compute.
+    It is what was measured to be fastest here (`bench --tune`), else a GPU that torch does not know. Graphics
+    in a CPU are slower than its cores more often than not, so only a measurement chooses them. cards: False
+    where the user says that the CPU is to compute.
     """
     if engine != "auto" or not covered or device != "cpu":
         return engine
     if (tuned := read_tuned(fast)) is not None and (cards or tuned.engine != "vulkan"):
         return tuned.engine
     card = find_gpu() if cards else None
-    return "vulkan" if card is not None and card.kind == "graphics card" else "auto"
+    return "vulkan" if card is not None and card.kind == "discrete GPU" else "auto"
 
 
 def choose_engine(
@@ -45,7 +45,7 @@ def choose_engine(
     wanted: Engine = "kernel" if preferred == "auto" else preferred
     covered = covered or (in_parts and wanted == "kernel")
     obstacle = engine_obstacle(wanted, device, precision, covered, has_ranges)
-    if obstacle and engine == "auto":  # such as a card that is gone since it was measured
+    if obstacle and engine == "auto":  # such as a GPU that is gone since it was measured
         wanted, obstacle = "kernel", engine_obstacle("kernel", device, precision, covered, has_ranges)
     if obstacle and engine != "auto":
         raise ModelNotFoundError(f"engine {engine!r} cannot be used here: {obstacle}")

@@ -1,7 +1,7 @@
 """Run networks as `torch.compile` makes them for one size of images, and as they are where that does not work.
 
 What was compiled once lies in a folder of the user's caches, where later runs find it. On CUDA the calls become CUDA
-graphs: never tried on a card.
+graphs: never tried on a GPU.
 """
 
 import logging

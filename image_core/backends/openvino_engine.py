@@ -1,8 +1,8 @@
 """Run the embedded model through OpenVINO on a CPU: the same weights and the same seams.
 
 With bfloat16 a model alone takes less time (lite-faithful, one core with AMX, 1280 x 720: 174 ms against 228),
-preparing graphs more: on 36 frames both engines took the same processor time, so short videos gain nothing. In float32
-results are within one level of 255 of torch's (tests/image_core/test_openvino.py).
+preparing graphs more: on 36 frames both engines took the same CPU time, so short videos gain nothing. In float32
+results are within one 8-bit code value of torch's (tests/image_core/test_openvino.py).
 """
 
 import threading

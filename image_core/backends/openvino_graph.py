@@ -157,7 +157,7 @@ class GraphWriter:
 
 
 def is_held_below_avx512() -> bool:
-    """Return whether the user keeps OpenVINO from instructions that the processor has.
+    """Return whether the user keeps OpenVINO from instructions that the CPU has.
 
     Its own normalisation (2026.4.1) then ends the process: it mixes the instructions allowed with AVX-512, by registers
     that nobody set.

@@ -1,4 +1,4 @@
-"""Keep from the terminal what libraries in C write there, such as a list of all that a card can do."""
+"""Keep from the terminal what libraries in C write there, such as a list of all that a GPU can do."""
 
 import os
 import sys

@@ -38,7 +38,7 @@ def choose_device_name(name: str, report: Callable[[str], None] = lambda _: None
     if not re.fullmatch(r"(cpu|cuda|mps|xpu|meta|privateuseone)(:\d+)?", name):
         raise ModelNotFoundError(f"device {name!r} is not known; expected auto, cpu, cuda, cuda:1 or mps")
     try:
-        return str(torch.ones(1, device=name).device)  # computed there: a card may be seen that this torch cannot use
+        return str(torch.ones(1, device=name).device)  # computed there: a GPU may be seen that this torch cannot use
     except (RuntimeError, AssertionError) as error:
         problem = f"device {name!r} cannot be used here: {obstacle_of(error)}"
         if wanted != "auto":
@@ -61,7 +61,7 @@ def may_have_gpu() -> bool:
 
 
 def graphics_drivers() -> list[str]:
-    """Return what the drivers of this machine's cards compute with: "CUDA", "ROCm"; of AMD's only on Linux."""
+    """Return what the drivers of this machine's GPUs compute with: "CUDA", "ROCm"; of AMD's only on Linux."""
     drivers = []
     try:
         ctypes.CDLL("nvcuda.dll" if sys.platform == "win32" else "libcuda.so.1")
@@ -89,7 +89,7 @@ def choose_precision(precision: Precision, device: str, alpha_bar: float) -> Pre
 
 
 def has_quick_half(device: str) -> bool:
-    """Return whether a card multiplies in fp16 quicker than in fp32: of NVIDIA's, those from Volta on."""
+    """Return whether a GPU multiplies in fp16 quicker than in fp32: of NVIDIA's, those from Volta on."""
     import torch
 
     return torch.version.cuda is None or torch.cuda.get_device_capability(device) >= (7, 0)

@@ -25,29 +25,29 @@ def upload(arrays: Sequence[NDArray[Any]], device: torch.device) -> Tensor:
 class Download:
     """Bring an image from a device, if it is there: on CUDA beside what the device computes meanwhile, else at once.
 
-    levels: (H, W, 3) of uint8 or uint16, computed by the calling thread's stream or one that it waited for.
+    image: (H, W, 3) of uint8 or uint16, computed by the calling thread's stream or one that it waited for.
     """
 
-    def __init__(self, levels: ImageArray | Tensor) -> None:
+    def __init__(self, image: ImageArray | Tensor) -> None:
         self.copied: torch.cuda.Event | None = None
-        if not (isinstance(levels, Tensor) and levels.device.type == "cuda"):
-            self.levels = levels.cpu() if isinstance(levels, Tensor) else levels
+        if not (isinstance(image, Tensor) and image.device.type == "cuda"):
+            self.image = image.cpu() if isinstance(image, Tensor) else image
             return
-        stream = side_stream(levels.device)
-        self.levels = torch.empty(levels.shape, dtype=levels.dtype, pin_memory=True)
+        stream = side_stream(image.device)
+        self.image = torch.empty(image.shape, dtype=image.dtype, pin_memory=True)
         self.copied = torch.cuda.Event()
         with STARTING:  # two threads' copies would mix
-            stream.wait_stream(torch.cuda.current_stream(levels.device))
+            stream.wait_stream(torch.cuda.current_stream(image.device))
             with torch.cuda.stream(stream):
-                self.levels.copy_(levels, non_blocking=True)
-                levels.record_stream(stream)  # its memory is not used anew before
+                self.image.copy_(image, non_blocking=True)
+                image.record_stream(stream)  # its memory is not used anew before
                 self.copied.record(stream)
 
     def array(self) -> ImageArray:
         """Return the image once it is here."""
         if self.copied is not None:
             self.copied.synchronize()
-        return self.levels.numpy() if isinstance(self.levels, Tensor) else self.levels
+        return self.image.numpy() if isinstance(self.image, Tensor) else self.image
 
 
 STARTING = threading.Lock()

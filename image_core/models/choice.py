@@ -55,7 +55,7 @@ def choose_model(
 
     fast: it will run without its UNet.
     report: called with a sentence for each better model that "auto" passes over because it is damaged, or
-    takes minutes for a frame on this device, and for a card that cannot be used.
+    takes minutes for a frame on this device, and for a GPU that cannot be used.
     Raises ModelNotFoundError or CheckpointError.
     """
     bundle, place = find_model(str(model), report, device), choose_device_name(device, report)

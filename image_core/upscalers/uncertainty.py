@@ -60,9 +60,9 @@ class Spread:
     def __str__(self) -> str:
         what = "of the model's posterior"
         if self.noise_levels is not None:
-            what = f"with noise of {self.noise_levels:.2f} levels, as the input has, added to it"
+            what = f"with noise of {self.noise_levels:.2f} code values, as the input has, added to it"
         middle, high = np.quantile(self.levels, (0.5, 0.99))
-        return f"spread over draws {what}: median {middle:.2f}, 99 % below {high:.2f} levels of 255"
+        return f"spread over draws {what}: median {middle:.2f}, 99 % below {high:.2f} (8-bit code values)"
 
 
 def spread(

@@ -146,7 +146,7 @@ def run(*words, code=0):
 def test_the_command_writes_map_and_overlay(tmp_path):
     Image.fromarray(sample_image(0, 24, 32)).save(tmp_path / "in.png")
     words = ("image", tmp_path / "in.png", "--uncertainty", tmp_path / "map.png", "--draws", 3, "--precision", "fp32")
-    assert "levels of 255" in run(*words)
+    assert "8-bit code values" in run(*words)
     with Image.open(tmp_path / "map.png") as opened:
         assert opened.mode == "I;16" and opened.size == (128, 96)
         assert opened.text["Scale"].startswith(str(UNITS_PER_LEVEL)) and opened.text["Draws"].startswith("3 of noise")

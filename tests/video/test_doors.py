@@ -134,6 +134,7 @@ def test_maps_of_a_video_are_asked_for_with_draws_and_seed(video, monkeypatch):
     seen = []
     monkeypatch.setattr(one_step, "with_maps", lambda steps, folder, draws, *_: seen.append((folder, draws)) or steps)
     plan = plan_of(video, uncertainty="maps", draws=3, seed=9, temporal="off")
+    monkeypatch.setattr(PlainResize, "has_latent", True)
     assert len(list(pipeline_for(plan, PlainResize()).frames())) == 6
     assert seen == [(Path("maps"), Draws(3, 9))]
 

@@ -1,1 +1,1 @@
-"""Convolve on a processor faster than torch does, in C of our own: see convolution.c."""
+"""Convolve on a CPU faster than torch does, in C of our own: see convolution.c."""

@@ -32,7 +32,7 @@ KINDS: Mapping[str, Mapping[str, tuple[str, ...]]] = {
     },
     "aarch64": {"neon": ("-DLANES=8", "-DROWS=6")},
 }
-"""For what a processor can do: lanes of a vector, and as many rows as its registers hold, with their addresses."""
+"""For what a CPU can do: lanes of a vector, and as many rows as its registers hold, with their addresses."""
 
 FLAGS = ("-std=c23", "-O3", "-ffp-contract=off", "-fno-math-errno", "-mprefer-vector-width=512")
 WARNINGS = ("-Wall", "-Wextra", "-Werror", "-Wno-unused-command-line-argument")

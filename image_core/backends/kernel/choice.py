@@ -19,7 +19,7 @@ NEEDED: Mapping[str, set[str]] = {
     "neon": set(),
     "plain": set(),
 }
-"""What a processor must be able to do for each kind of library, the best first."""
+"""What a CPU must be able to do for each kind of library, the best first."""
 
 
 class Kernel(NamedTuple):
@@ -33,7 +33,7 @@ class Kernel(NamedTuple):
 def find_kernel() -> Kernel | None:
     """Return the best library for this machine; None where none was built for it."""
     system, machine, features = platform.system().lower(), platform.machine().lower(), processor_features()
-    if system == "windows":  # there `machine` names the processor, also for an x64 Python that is emulated on ARM
+    if system == "windows":  # there `machine` names the CPU, also for an x64 Python that is emulated on ARM
         machine = sysconfig.get_platform().removeprefix("win-")
     kinds = [kind for kind, needed in NEEDED.items() if needed <= features]
     return next((Kernel(path, kind) for kind in kinds for path in BUILT.glob(f"{system}-{machine}-{kind}.*")), None)

@@ -1,4 +1,4 @@
-"""Let a model compute on a processor with the kernel, wherever it has what a layer needs."""
+"""Let a model compute on a CPU with the kernel, wherever it has what a layer needs."""
 
 from collections.abc import Callable
 

@@ -1,4 +1,4 @@
-"""Load the library of this processor, and try it before anything is trusted to it."""
+"""Load the library of this CPU, and try it before anything is trusted to it."""
 
 import functools
 from collections.abc import Callable
@@ -14,7 +14,7 @@ B = TypeVar("B", bound=Binding)
 
 
 def usable(kind: type[B], report: Callable[[str], None]) -> B | None:
-    """Return the library for this processor, tried; None where it cannot be used, of which `report` is told."""
+    """Return the library for this CPU, tried; None where it cannot be used, of which `report` is told."""
     kernel = find_kernel()
     try:
         if kernel is None:

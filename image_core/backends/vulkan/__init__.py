@@ -1,1 +1,1 @@
-"""Compute on a graphics card that torch does not know, through Vulkan, by the package ncnn."""
+"""Compute on a GPU that torch does not know, through Vulkan, by the package ncnn."""

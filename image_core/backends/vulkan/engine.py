@@ -1,4 +1,4 @@
-"""Run the embedded model on a graphics card through Vulkan, and on the processor from when the card fails."""
+"""Run the embedded model on a GPU through Vulkan, and on the CPU from when the GPU fails."""
 
 import ctypes
 import io
@@ -28,10 +28,10 @@ VERSION = 1
 """Counts up with every change of a bit of the results."""
 
 TOLERANCE = 0.004
-"""How far a card's first results may be from the processor's: half a level of 255. Latents are about as large."""
+"""How far a GPU's first results may be from the CPU's: half a level of 255. Latents are about as large."""
 
 NO_MEMORY = -100
-"""What ncnn returns where a card has none left."""
+"""What ncnn returns where a GPU has none left."""
 
 HALVES = ("use_fp16_packed", "use_fp16_storage", "use_fp16_arithmetic", "use_bf16_packed", "use_bf16_storage")
 
@@ -40,7 +40,7 @@ _address_of.restype, _address_of.argtypes = ctypes.c_void_p, (ctypes.py_object, 
 
 
 class CardError(RuntimeError):
-    """Report that a card has not computed."""
+    """Report that a GPU has not computed."""
 
 
 class Weights(ncnn.DataReader):
@@ -58,7 +58,7 @@ class Weights(ncnn.DataReader):
 
 
 class Graph:
-    """Run a network on a card, one image after another, from any thread. The card gets it when it is first run."""
+    """Run a network on a GPU, one image after another, from any thread. The GPU gets it when it is first run."""
 
     def __init__(self, written: GraphWriter, card: Card) -> None:
         self.written, self.card, self.result = written, card, written.layers[-1].output
@@ -88,7 +88,7 @@ class Graph:
 
 
 def loaded(written: GraphWriter, card: Card) -> "ncnn.Net":
-    """Give a network to a card. Raises CardError."""
+    """Give a network to a GPU. Raises CardError."""
     network = ncnn.Net()
     for name in HALVES:
         setattr(network.opt, name, False)
@@ -101,21 +101,21 @@ def loaded(written: GraphWriter, card: Card) -> "ncnn.Net":
 
 @dataclass
 class Trust:
-    """Hold whether a card has always computed as it should; says it once when not."""
+    """Hold whether a GPU has always computed as it should; says it once when not."""
 
     card: Card
     report: Callable[[str], None]
     is_lost: bool = False
 
     def lose(self, why: str) -> None:
-        """Leave the card."""
+        """Leave the GPU."""
         if not self.is_lost:
             self.is_lost = True
             self.report(f"{self.card.name}: {why}; continuing on the CPU")
 
 
 class Part:
-    """Compute a part of a model on a card, and on the processor from when the card has failed.
+    """Compute a part of a model on a GPU, and on the CPU from when the GPU has failed.
 
     by_card, by_processor: the same function. The first results are compared. unit_px: pixels along each side of one
     position of the first input.
@@ -183,9 +183,9 @@ class CardUNet(nn.Module):
 
 
 def with_vulkan(generator: Generator, report: Callable[[str], None]) -> tuple[Generator, str]:
-    """Return a generator that computes the same on the graphics card, and what decides how that rounds.
+    """Return a generator that computes the same on the GPU, and what decides how that rounds.
 
-    The given one, in float32 on a CPU, is used up: it is what the processor computes with. Where there is no card for
+    The given one, in float32 on a CPU, is used up: it is what the CPU computes with. Where there is no GPU for
     it, that is all that comes back, and `report` is told.
     """
     card, autoencoder, unet, timestep = find_gpu(), generator.autoencoder, generator.unet, generator.timestep
@@ -206,7 +206,7 @@ def with_vulkan(generator: Generator, report: Callable[[str], None]) -> tuple[Ge
         Part(encode, plain.autoencoder.encode, trust, 1),
         Part(lambda *inputs: clamped(decode(*inputs)), plain.autoencoder.decode, trust, LATENT_PX),
     )
-    noise = plain.unet  # a light one, which takes the processor less time than the way to the card and back is worth
+    noise = plain.unet  # a light one, which takes the CPU less time than the way to the GPU and back is worth
     if denoise is not None:
         part = Part(denoise, lambda latent, text: plain.unet(latent, timestep, text).sample, trust, LATENT_PX)
         noise = CardUNet(part, unet.config, timestep)

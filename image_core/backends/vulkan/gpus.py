@@ -1,4 +1,4 @@
-"""Find the graphics card that Vulkan would compute on; torch is not needed for that."""
+"""Find the GPU that Vulkan would compute on; torch is not needed for that."""
 
 import importlib.util
 from functools import cache
@@ -6,12 +6,12 @@ from typing import NamedTuple
 
 from image_core.backends.silence import silence
 
-KINDS = ("graphics card", "graphics of the processor", "virtual card", "software")
+KINDS = ("discrete GPU", "integrated GPU", "virtual GPU", "software")
 """What Vulkan tells apart, in its order."""
 
 
 class Card(NamedTuple):
-    """Name a card. number: the driver's. kind: see KINDS."""
+    """Name a GPU. number: the driver's. kind: see KINDS."""
 
     number: int
     name: str
@@ -20,7 +20,7 @@ class Card(NamedTuple):
 
 @cache
 def find_gpu() -> Card | None:
-    """Return the best card that a driver for Vulkan finds; None where there is none, or ncnn is not installed."""
+    """Return the best GPU that a driver for Vulkan finds; None where there is none, or ncnn is not installed."""
     if importlib.util.find_spec("ncnn") is None:
         return None
     try:
