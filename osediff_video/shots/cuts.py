@@ -5,7 +5,6 @@ from collections import deque
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from fractions import Fraction
-from itertools import chain, islice
 from pathlib import Path
 
 import cv2
@@ -24,33 +23,33 @@ SETTLED = 2 * LOOKAHEAD + 2
 """Frames after which the judgement no longer depends on where reading began."""
 
 SMALL_PX = 256
+MIN_CHANGE, MIN_RATIO = 15.0, 3.0
+"""At a cut: the mean difference in 8-bit HSV, and its ratio to that of the neighbouring frames."""
 
 
 def mark_cuts(frames: Iterable[Frame]) -> Iterator[Frame]:
     """Yield the frames with `cut` set on those that begin a shot; runs two frames behind its input.
 
-    PySceneDetect's adaptive detector: content change against that of the neighbouring frames, so that neither fast
-    motion nor a flash of one frame is a cut. A frame's judgement depends on its neighbours alone, so reading may begin
-    anywhere.
+    The method and defaults of PySceneDetect's adaptive detector, whose import runs ffmpeg and delays the start: content
+    change against that of the neighbouring frames, so that fast motion is no cut. A frame's judgement depends on its
+    neighbours alone, so reading may begin anywhere.
     """
-    frames, first = iter(frames), list[Frame]()
-    for frame in islice(frames, LOOKAHEAD):  # too early to be judged, so they need not wait for the slow import
-        yield replace(frame, cut=not first)
-        first.append(frame)
-
-    from scenedetect import FrameTimecode
-    from scenedetect.detectors import AdaptiveDetector
-
-    detector = AdaptiveDetector(min_scene_len=0, window_width=LOOKAHEAD)
-    held: deque[tuple[int, Frame]] = deque()
-    for number, frame in enumerate(chain(first, frames)):
-        cuts = {cut.frame_num for cut in detector.process_frame(FrameTimecode(number, 25.0), thumbnail(frame))}
-        if number >= LOOKAHEAD:
-            held.append((number, frame))
+    changes: deque[float] = deque(maxlen=2 * LOOKAHEAD + 1)
+    held: deque[Frame] = deque()
+    previous = None
+    for number, frame in enumerate(frames):
+        hsv = cv2.cvtColor(thumbnail(frame), cv2.COLOR_BGR2HSV)
+        changes.append(0.0 if previous is None else cv2.norm(hsv, previous, cv2.NORM_L1) / hsv.size)
+        previous = hsv
+        if number < LOOKAHEAD:  # too early to be judged
+            yield replace(frame, cut=number == 0)
+            continue
+        held.append(frame)
         if len(held) > LOOKAHEAD:
-            judged, oldest = held.popleft()
-            yield replace(oldest, cut=judged in cuts)
-    for _, frame in held:
+            own = changes[LOOKAHEAD]
+            usual = (sum(changes) - own) / (2 * LOOKAHEAD)
+            yield replace(held.popleft(), cut=own >= max(MIN_CHANGE, MIN_RATIO * usual))
+    for frame in held:
         yield replace(frame, cut=False)
 
 
