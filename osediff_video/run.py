@@ -10,8 +10,8 @@ from image_core.device.memory import Workload
 from image_core.errors import OutputError
 from image_core.upscaler import Upscaler
 from osediff_video.encoding import Encoding
-from osediff_video.finish import count, finish_job
 from osediff_video.job.begin import plan_run
+from osediff_video.job.finalize import count, finish_job
 from osediff_video.job.finished import Finished
 from osediff_video.job.folder import Job
 from osediff_video.job.forecast import SizeForecast

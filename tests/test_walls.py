@@ -90,7 +90,7 @@ VIDEO_LAYERS = [
     "sources plain_resize",
     "plan",
     "job",
-    "restorers finish",
+    "restorers",
     "pipeline",
     "run",
     "api",

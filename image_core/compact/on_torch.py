@@ -16,7 +16,7 @@ def build_network(weights: CompactWeights, device: str = "cpu", dtype: str = "fl
     with torch.device("meta"):
         network = CompactNetwork(weights.shape)
     network.load_state_dict({key: torch.tensor(value) for key, value in weights.arrays.items()}, assign=True)
-    network.to(memory_format=torch.channels_last)  # type: ignore[call-overload]
+    network.to(memory_format=torch.channels_last)
     return network.to(device, getattr(torch, dtype)).requires_grad_(False).eval()
 
 

@@ -5,8 +5,8 @@ from dataclasses import replace
 from pathlib import Path
 
 from image_core.errors import OutputError
-from osediff_video.finish import count, finish_job
 from osediff_video.job.begin import as_released
+from osediff_video.job.finalize import count, finish_job
 from osediff_video.job.folder import Job, job_folder
 from osediff_video.job.resume import with_job_encoder
 from osediff_video.job.survey import read_survey

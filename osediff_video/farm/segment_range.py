@@ -7,8 +7,8 @@ from pathlib import Path
 
 from image_core.device.memory import Workload
 from image_core.upscaler import Upscaler
-from osediff_video.finish import count
 from osediff_video.job.begin import as_released
+from osediff_video.job.finalize import count
 from osediff_video.job.folder import Job
 from osediff_video.job.manifest import manifest_of
 from osediff_video.job.resume import model_for, resumed_with

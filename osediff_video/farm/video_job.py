@@ -11,8 +11,8 @@ from image_core.storage.files import sha256
 from osediff_video.farm.incoming import Incoming
 from osediff_video.farm.options import FarmOptions
 from osediff_video.farm.worker import Files, Task, files_in
-from osediff_video.finish import count, finish_job
 from osediff_video.job.begin import plan_run
+from osediff_video.job.finalize import count, finish_job
 from osediff_video.job.finished import Finished
 from osediff_video.job.folder import MANIFEST, Job, job_folder
 from osediff_video.job.manifest import Manifest

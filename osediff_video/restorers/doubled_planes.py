@@ -82,5 +82,5 @@ def adjusted(
     from osediff_video.restorers.plane_fixes import fixed, share_of
 
     model.workers.set_threads()  # torch may have been imported only now
-    share = share_of(planes.y / np.float32(unit_of(planes)), model.options)
+    share = share_of(np.divide(planes.y, unit_of(planes), dtype=np.float32), model.options)
     return [fixed(*pair, share, subsampling if index else (1, 1), model) for index, pair in enumerate(pairs)]

@@ -29,7 +29,8 @@ class Tracked:
         return ModelInput(**vars(self) | inputs)
 
     def with_draft(self, draft: Prediction) -> "Predicted":
-        return Predicted(**vars(self) | {"draft": draft})
+        fields: dict[str, Any] = {**vars(self), "draft": draft}
+        return Predicted(**fields)
 
 
 @dataclass(frozen=True)

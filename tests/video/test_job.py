@@ -153,11 +153,11 @@ def test_frames_that_one_container_could_not_take_serve_another(video, tmp_path,
         raise OutputError("joining the segments failed")
 
     with monkeypatch.context() as patch:
-        patch.setattr("osediff_video.finish.assemble", fails)
+        patch.setattr("osediff_video.job.finalize.assemble", fails)
         with pytest.raises(OutputError, match="joining"):
             copy(video, tmp_path / "out.mp4")
     with pytest.raises(OutputError, match="joining"), monkeypatch.context() as patch:
-        patch.setattr("osediff_video.finish.assemble", fails)
+        patch.setattr("osediff_video.job.finalize.assemble", fails)
         copy(video, tmp_path / "out.mov", scale=2)  # other frames: what is there already stays
     assert job_folder(tmp_path / "out.mp4").is_dir()
     result = copy(video, tmp_path / "out.mkv")

@@ -102,7 +102,7 @@ class Binding:
     def check(self) -> None:
         """Compute one layer and compare it with NumPy's. Raises ArithmeticError for a library that computes wrong."""
         values = np.sin(np.arange(9 * CHANNELS**2, dtype=np.float32))
-        weights, bias = values.reshape(CHANNELS, CHANNELS, 3, 3) / 8, values[:CHANNELS]
+        weights, bias = values.reshape(CHANNELS, CHANNELS, 3, 3) * np.float32(0.125), values[:CHANNELS]
         image = np.cos(values[: 80 * CHANNELS] * 9).reshape(8, 10, CHANNELS)
         windows = np.lib.stride_tricks.sliding_window_view(np.pad(image, ((1, 1), (1, 1), (0, 0))), (3, 3), (0, 1))
         output = np.zeros_like(image)
