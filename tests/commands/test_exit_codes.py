@@ -6,7 +6,7 @@ from fractions import Fraction
 import av
 import pytest
 
-from osediff_video import finish
+from osediff_video.job import finalize
 from osediff_video.media.probe import probe
 from osediff_video.media.stream_plan import plan_streams
 from osediff_video.media.verify import verify
@@ -81,7 +81,7 @@ def remuxed(source, target, video=as_they_are, sound_shift=0, altered=None):
 @pytest.mark.parametrize("complete", [True, False])
 def test_exit_code(complete, verified, allow_damaged, strict, whole, cut_short, tmp_path, monkeypatch):
     if not verified:  # a fault of the machine between writing and checking
-        real = finish.assemble
+        real = finalize.assemble
 
         def assemble(assembly, part, suffix):
             result = real(assembly, part, suffix)
@@ -89,7 +89,7 @@ def test_exit_code(complete, verified, allow_damaged, strict, whole, cut_short, 
             moved.replace(part)
             return result
 
-        monkeypatch.setattr(finish, "assemble", assemble)
+        monkeypatch.setattr(finalize, "assemble", assemble)
     source = whole if complete else cut_short
     words = ["--allow-damaged"] * allow_damaged + ["--strict"] * strict
     expected = 0 if verified and (complete or allow_damaged) else 1
@@ -136,8 +136,8 @@ def test_verification_fails_for_an_altered_copied_packet(suffix, altered, whole,
         remuxed(part, part.with_name(f"altered{suffix}"), altered=altered).replace(part)
         return result
 
-    finish_assemble = finish.assemble
-    monkeypatch.setattr(finish, "assemble", assemble)
+    finish_assemble = finalize.assemble
+    monkeypatch.setattr(finalize, "assemble", assemble)
     output = run("upscale", whole, "-o", tmp_path / f"out{suffix}", "--scale", 1, "--preset", "ultrafast",
                  "--temporal", "off", code=1 if altered else 0)  # fmt: skip
     assert ("audio 1 not as in the source" in output) == bool(altered)

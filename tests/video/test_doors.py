@@ -14,8 +14,9 @@ import torch
 from image_core.errors import MediaError, OutputError
 from image_core.options import Draws, UpscaleOptions
 from image_core.upscaler import Prediction
-from osediff_video import Encoding, VideoOptions, api, finish, read_preset, target, upscale, upscale_frames
+from osediff_video import Encoding, VideoOptions, api, read_preset, target, upscale, upscale_frames
 from osediff_video.images.image_file import ImageFile, pixels_of, read_image, write_image
+from osediff_video.job import finalize
 from osediff_video.options import Order
 from osediff_video.plain_resize import PlainResize
 from osediff_video.plan import VideoPlan, plan_video
@@ -186,14 +187,14 @@ def test_a_segment_lasts_four_seconds(rate, frames):
 
 
 def test_a_source_that_changes_while_its_sound_is_copied_gives_no_result(video, tmp_path, monkeypatch):
-    real = finish.assemble_result
+    real = finalize.assemble_result
 
     def assemble(*words):
         result = real(*words)
         write_video(video, [512 * n for n in range(9)], size=(16, 24))
         return result
 
-    monkeypatch.setattr(finish, "assemble_result", assemble)
+    monkeypatch.setattr(finalize, "assemble_result", assemble)
     with pytest.raises(MediaError, match="changed during the work"):
         upscale_video(video, tmp_path / "out.mkv", PlainResize(), FAST, OFF)
     assert not (tmp_path / "out.mkv").exists()

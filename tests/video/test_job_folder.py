@@ -147,7 +147,7 @@ def test_the_result_holds_the_images_of_the_segments_bit_for_bit(video, tmp_path
 
 
 def test_other_images_at_the_right_times_are_noticed(video, tmp_path, monkeypatch):
-    from osediff_video import finish
+    from osediff_video.job import finalize
 
     def change_one(assembly, part, suffix):
         assembled = assemble(assembly, part, suffix)
@@ -156,8 +156,8 @@ def test_other_images_at_the_right_times_are_noticed(video, tmp_path, monkeypatc
         part.write_bytes(data.replace(image, image[:-9] + bytes([image[-9] ^ 1]) + image[-8:]))
         return assembled
 
-    assemble = finish.assemble
-    monkeypatch.setattr(finish, "assemble", change_one)
+    assemble = finalize.assemble
+    monkeypatch.setattr(finalize, "assemble", change_one)
     with pytest.raises(OutputError, match="other frames than were encoded"):
         copy(video, tmp_path / "out.mkv")
     assert not (tmp_path / "out.mkv").exists() and list(job_folder(tmp_path / "out.mkv").glob("*.json"))
