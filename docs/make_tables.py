@@ -92,6 +92,19 @@ def x2_headline() -> str:
     return table(["x2 from H.264 CRF 23, against Lanczos", *scores], body)
 
 
+def clean_sources() -> str:
+    """Gains over bicubic on sharp, uncompressed sources."""
+    body = [
+        [
+            method_title(row["method"]),
+            *(f"{row[f'photographs x{factor}']:+.1f}" for factor in (1.5, 2)),
+            *(f"{row[kind]:+.1f} ({row[f'{kind} alone']:+.1f})" for kind in ("pans", "text")),
+        ]
+        for row in rows("clean_sources")
+    ]
+    return table(["dB", "photographs, x1.5", "x2", "handheld pans, x2", "handheld text, x2"], body)
+
+
 def method_title(name: str) -> str:
     peers = {"span": "2xLiveActionV1_SPAN", "animevideov3": "realesr-animevideov3"}
     return peers.get(name, f"`{name.replace(':', ' --temporal ')}`")
@@ -199,6 +212,7 @@ def encoders() -> str:
 TABLES = {
     "encoders": encoders,
     "small_factors": small_factors,
+    "clean_sources": clean_sources,
     "x2_headline": x2_headline,
     "neighbours": neighbours,
     "headline": headline,
