@@ -173,6 +173,11 @@ class Upscaler:
         return ()
 
     @property
+    def adjusts_output(self) -> bool:
+        """Return whether the adaptive strength or a colour fix is on, which torch computes."""
+        return self.options.adaptive or self.options.keep_tones or self.color_fix != "none"
+
+    @property
     def device_type(self) -> str:
         """Return "cpu", "cuda" or "mps", without importing torch as `device` does."""
         return self.planner.device_type

@@ -57,7 +57,7 @@ def output_frame(frame: Frame, planes: Planes, doubled: Doubled | None, plan: Vi
     # the network's chroma would lose what 4:2:2 and 4:4:4 have; and flat chroma, as in black and white, stays flat
     if doubled is not None and subsampled and (np.ptp(planes.u) or np.ptp(planes.v)):
         restored += [(plane, layout(plane.shape, twice, (2, 2), CENTER)) for plane in doubled[1]]
-    if model.options.strength < 1 or needs_torch(model):
+    if model.options.strength < 1 or model.adjusts_output:
         pairs = [(resampled(*own, targets[i]), lanczos(planes, i, targets[i])) for i, own in enumerate(restored)]
         restored = list(zip(adjusted(pairs, planes, subsampling, model), targets, strict=False))
     results = [resampled(*own, targets[index], unit_of(planes), depth) for index, own in enumerate(restored)]
@@ -69,15 +69,11 @@ def output_frame(frame: Frame, planes: Planes, doubled: Doubled | None, plan: Vi
     return replace(frame, image=to_eight_bit(made.rgb) if frame.image.dtype == np.uint8 else made.rgb)
 
 
-def needs_torch(model: "Upscaler") -> bool:
-    return model.options.adaptive or model.options.keep_tones or model.color_fix != "none"
-
-
 def adjusted(
     pairs: list[tuple[Floats, Floats]], planes: Planes, subsampling: tuple[int, int], model: "Upscaler"
 ) -> list[Floats]:
     """Apply the strength and the colour fix to planes of the network, each with its Lanczos."""
-    if not needs_torch(model):
+    if not model.adjusts_output:
         return [plain + np.float32(model.options.strength) * (plane - plain) for plane, plain in pairs]
     from osediff_video.restorers.plane_fixes import fixed, share_of
 

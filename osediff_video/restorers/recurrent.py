@@ -45,7 +45,7 @@ class Input:
     planes: Planes
     luma: Floats
     chroma: Floats
-    thumbnail: NDArray[np.uint8] | None
+    flow_input: NDArray[np.uint8] | None
     flow: Floats | None = None
     repeated: bool = False
 
@@ -91,13 +91,13 @@ class RecurrentRestorer:
         current.repeated = np.array_equal(current.luma, previous.luma) and np.array_equal(
             current.chroma, previous.chroma
         )
-        if current.repeated or current.thumbnail is None or previous.thumbnail is None:
+        if current.repeated or current.flow_input is None or previous.flow_input is None:
             return current
         if self.estimate is dis_flow:
-            current.flow = coarse_flow(current.thumbnail, previous.thumbnail)
+            current.flow = coarse_flow(current.flow_input, previous.flow_input)
         else:
             self.upscaler.workers.set_threads()
-            flow, shape = self.estimate(current.frame.image, previous.frame.image), current.thumbnail.shape
+            flow, shape = self.estimate(current.frame.image, previous.frame.image), current.flow_input.shape
             current.flow = cv2.resize(in_pixels(flow, *shape), shape[::-1]).transpose(2, 0, 1).copy()
         return current
 
@@ -119,7 +119,7 @@ class RecurrentRestorer:
             context.append((current, following))
 
     def step(self, current: Input, following: Input | None, last: Doubled | None) -> Doubled:
-        """Double one frame. A repeated frame repeats the result, so that a still picture cannot drift."""
+        """Double one frame. A repeated frame repeats the result within its segment, so that it cannot drift."""
         if last is not None and current.repeated:
             return last
         previous = None if last is None or current.flow is None else Neighbour(last[0], current.flow)

@@ -1,6 +1,10 @@
 """The compact network: every backend computes the same, and its bundles are checked."""
 
 import json
+import multiprocessing
+import sys
+import threading
+import time
 from functools import partial
 
 import numpy as np
@@ -137,3 +141,31 @@ def test_the_onnx_file_gives_the_same_images(tmp_path):
     given = {"input": image.transpose(2, 0, 1)[None] / np.float32(255)}
     made = runtime.InferenceSession(tmp_path / "x2.onnx").run(None, given)[0][0].transpose(1, 2, 0)
     assert np.abs(255 * made - load_upscaler("lite-x2")([image])[0]).max() < 1
+
+
+def test_a_failed_part_is_raised_once_the_others_have_stopped_writing():
+    binding, failed, done = usable(Binding, pytest.fail), threading.Event(), []
+    binding.threads = lambda: 3
+
+    def work(_, first, __):
+        if first == 1:
+            failed.set()
+            raise MemoryError
+        if first == 2 and failed.wait(10):
+            time.sleep(0.05)
+        done.append(first)
+
+    with pytest.raises(MemoryError):
+        binding.in_parts(work, 1, 3)
+    assert sorted(done) == [0, 2]
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="needs fork")
+def test_a_forked_child_has_threads_of_its_own():
+    binding = usable(Binding, pytest.fail)
+    binding.threads = lambda: 2
+    binding.check()
+    child = multiprocessing.get_context("fork").Process(target=binding.in_parts, args=(max, 1, 2), daemon=True)
+    child.start()
+    child.join(60)
+    assert child.exitcode == 0

@@ -3,8 +3,9 @@
 import ctypes
 import os
 from collections.abc import Callable
-from concurrent.futures import ThreadPoolExecutor
-from functools import cache, partial
+from concurrent.futures import ThreadPoolExecutor, wait
+from functools import cache
+from itertools import pairwise
 from typing import Any
 
 import numpy as np
@@ -61,20 +62,21 @@ class Binding:
         threads = min(self.threads(), count)
         ends = [count * part // threads for part in range(threads + 1)]
         for number in range(images):
-            others = _pool().map(partial(work, number), ends[1:-1], ends[2:])
+            others = [_pool().submit(work, number, *part) for part in pairwise(ends[1:])]
             try:
                 work(number, 0, ends[1])
             finally:
-                list(others)  # they write into arrays that the caller may free
+                wait(others)  # they write into arrays that the caller may free or use again
+            for other in others:
+                other.result()
 
     def by_rows(self, name: str, rows: int, scratch: int, *arguments: Any) -> None:
         """Call a function whose last arguments are a thread's own floats, its first row and the one after its last."""
         function = getattr(self.functions, name)
-        values = [place(value) if isinstance(value, np.ndarray) else value for value in arguments]
 
         def part(_: int, first: int, last: int) -> None:
-            room = aligned(scratch)
-            function(*values, place(room), first, last)
+            values = *arguments, aligned(scratch), first, last  # alive in this thread, also after Ctrl-C
+            function(*(place(value) if isinstance(value, np.ndarray) else value for value in values))
 
         self.in_parts(part, 1, rows)
 
@@ -131,3 +133,7 @@ def place(array: NDArray[Any], kind: type = np.float32) -> ctypes.c_void_p:
 @cache
 def _pool() -> ThreadPoolExecutor:
     return ThreadPoolExecutor(2 * (os.cpu_count() or 1), "kernel")
+
+
+if hasattr(os, "register_at_fork"):  # a child has none of the pool's threads
+    os.register_at_fork(after_in_child=_pool.cache_clear)

@@ -28,11 +28,11 @@ def is_covered(shape: CompactShape) -> bool:
 
 
 class KernelDoubler:
-    """Implement `Doubler`. elsewhere: computes the convolutions in the kernel's place."""
+    """Implement `Doubler`. external: computes the convolutions in the kernel's place."""
 
     def __init__(self, weights: CompactWeights, binding: Binding) -> None:
         self.shape, self.binding = weights.shape, binding
-        self.elsewhere: Callable[[Floats], Floats] | None = None
+        self.external: Callable[[Floats], Floats] | None = None
         self.layers: list[tuple[str, Floats, Floats]] = []
         by_pixel = np.arange(4 * self.shape.width).reshape(-1, 4).T.ravel()  # `pixel_unshuffle` orders by channel
         for name in self.shape.weights:
@@ -51,7 +51,7 @@ class KernelDoubler:
         features = buffer(frame.buffers, "features", rows, columns, FEATURES)
         products = buffer(frame.buffers, "products", rows, columns, 4)
         self.binding.by_rows("write_features", rows, 96 * columns, byref(pointers), features, luma, products)
-        network = self.elsewhere or partial(self.convolutions, buffers=frame.buffers)
+        network = self.external or partial(self.convolutions, buffers=frame.buffers)
         outputs = in_tiles(network, features.transpose(2, 0, 1)[None], np.empty_like, tile_px, self.shape.reach)
         arguments = byref(pointers), channels_last(outputs), products, c_float(frame.steadier), luma, chroma
         self.binding.by_rows("add_detail", rows, 24 * columns, *arguments)
