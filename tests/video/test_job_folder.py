@@ -12,6 +12,7 @@ import pytest
 import torch
 from PIL import Image
 
+from image_core.device.scheduler import Scheduler
 from image_core.errors import MediaError, OutputError
 from image_core.storage.sealed import read_sealed, write_sealed
 from osediff_video.encoding import Encoding
@@ -257,7 +258,7 @@ def test_a_bookmark_that_does_not_fit_is_not_believed(tmp_path):
         assert [f.pts for f in source.frames(99, wrong)] == [f.pts for f in frames[99:]]
 
 
-def test_a_resumed_job_computes_as_the_first_run_did(video, tmp_path):
+def test_a_resumed_job_computes_as_the_first_run_did(video, tmp_path, monkeypatch):
     target = tmp_path / "out.mkv"
     stopped_copy(video, target, 36, LOSSLESS)
     path = job_folder(target) / "manifest.json"
@@ -267,11 +268,11 @@ def test_a_resumed_job_computes_as_the_first_run_did(video, tmp_path):
     write_sealed(path, values)
     used = []
 
-    class Watched(PlainResize):
-        def use_workload(self, height, width, workload):
-            used.append((height, width, workload.batch, workload.tile_px, torch.get_num_threads()))
+    def use_workload(_, height, width, workload):
+        used.append((height, width, workload.batch, workload.tile_px, torch.get_num_threads()))
 
-    assert upscale_video(video, target, Watched(), LOSSLESS, VideoOptions(temporal="off")).resumed
+    monkeypatch.setattr(Scheduler, "use_workload", use_workload)
+    assert upscale_video(video, target, PlainResize(), LOSSLESS, VideoOptions(temporal="off")).resumed
     assert used == [(48, 64, 3, 256, 2)] and torch.get_num_threads() == 1
     stopped_copy(video, tmp_path / "other.mkv", 36, LOSSLESS)
     path = job_folder(tmp_path / "other.mkv") / "manifest.json"

@@ -222,7 +222,7 @@ def convolve_on_gpu(doubler: Doubler, weights: CompactWeights, report: Callable[
     writer.compact(network)
     on_gpu = Part(Graph(writer, card), network, Trust(card, report), unit_px=4)
     if isinstance(doubler, KernelDoubler):
-        doubler.elsewhere = on_arrays(on_gpu)
+        doubler.external = on_arrays(on_gpu)
     elif isinstance(doubler, TorchDoubler):
         doubler.convolutions = on_gpu
     return version_on(card)
