@@ -32,7 +32,7 @@ class Candidates:
 
 
 class AutoUpscaler(Upscaler):
-    """Pick the model that suits each factor. Name, identity, device and workers are those of the expected one.
+    """Pick the model that suits each factor. Name, identity, backend and workers are those of the expected one.
 
     any_factor: the scale says nothing, so the compact model is expected, which loads quickly, and is not announced.
     """
@@ -40,7 +40,7 @@ class AutoUpscaler(Upscaler):
     def __init__(self, candidates: Candidates, options: UpscaleOptions, any_factor: bool) -> None:
         expected = candidates.choose(options, 1.0 if any_factor else options.scale, announce=not any_factor)
         super().__init__(options, expected.planner, expected.name, expected.identity, expected.report)
-        self.candidates, self.workers = candidates, expected.workers
+        self.candidates, self.workers, self.kernel = candidates, expected.workers, expected.kernel
 
     def with_options(self, options: UpscaleOptions) -> Upscaler:
         other = AutoUpscaler(self.candidates, options, any_factor=True)

@@ -45,6 +45,7 @@ def test_the_factor_and_the_options_choose_the_model(tmp_path, asked, expected):
 
 def test_a_loaded_automatic_model_serves_every_factor():
     upscaler, image = load_upscaler("auto", UpscaleOptions(2)), pan(1, 16, 16)
+    assert upscaler.kernel == load_upscaler("lite-x2").kernel, "workers report it before a job resumes"
     for name, side in (("lite-x2", 32), ("lite", 64)):
         assert np.array_equal(upscaler(image, (side, side))[0], load_upscaler(name)(image, (side, side))[0])
 
