@@ -68,7 +68,7 @@ def each(change: Callable[[np.ndarray, np.random.Generator], np.ndarray]) -> Mak
 
 
 def woven(good: Frames, scale: int) -> tuple[Frames, Frames]:
-    """Deinterlacer two moments into each frame, the upper lines of the first: the truth is the first."""
+    """Interlace pairs of frames, top field first; the ground truth is the first of each pair."""
     lows = [small(image, scale) for image in good]
     pairs = list(zip(lows[0::2], lows[1::2], strict=True))
     frames = [levels(np.where(np.arange(len(a))[:, None, None] % 2 == 0, a, b)) for a, b in pairs]
