@@ -33,7 +33,7 @@ class FrameInput:
     chroma: Floats
     previous: Neighbour | None = None
     following: Neighbour | None = None
-    steadier: float = 0.0
+    temporal_bias: float = 0.0
     buffers: dict[str, Floats] = field(default_factory=dict)
 
 

@@ -41,7 +41,7 @@ class TorchDoubler:
             return in_tiles(self.convolutions, features, torch.empty_like, tile_px, reach)
 
         neighbours = warped(frame.previous), warped(frame.following)
-        luma, chroma = step.double(tiled, upload(frame.luma), upload(frame.chroma), *neighbours, frame.steadier)
+        luma, chroma = step.double(tiled, upload(frame.luma), upload(frame.chroma), *neighbours, frame.temporal_bias)
         check_result(luma)
         return luma[0, 0].cpu().numpy(), chroma[0].cpu().numpy()
 

@@ -23,13 +23,13 @@ def double(
     chroma: Tensor,
     previous: Tensor | None = None,
     following: Tensor | None = None,
-    steadier: float = 0.0,
+    temporal_bias: float = 0.0,
 ) -> tuple[Tensor, Tensor]:
     """Return luma and chroma at twice the size.
 
     previous: the luma that was returned for the previous frame. following: the source luma of the next frame. Both
     are warped onto this frame; None where there is none.
-    steadier: from -1 to 1, moves the result away from `previous` or towards it, as far as the gate trusts it.
+    temporal_bias: from -1 to 1, moves the result away from `previous` or towards it, as far as the gate trusts it.
     """
     base = bicubic(luma)
     carried = F.pixel_unshuffle(torch.zeros_like(base) if previous is None else previous - base, 4)
@@ -42,8 +42,8 @@ def double(
     gate = (0.5 + 0.5 * F.softsign(gate - 1)).unflatten(1, (2, 1, 2, 1))
     carried = carried.unflatten(1, (2, 2, 2, 2))
     change = LUMA_GAIN * detail.unflatten(1, (2, 2, 2, 2)) + carried * gate
-    if steadier and previous is not None:
-        change = change + steadier * gate * (carried - change)
+    if temporal_bias and previous is not None:
+        change = change + temporal_bias * gate * (carried - change)
     luma = base + F.pixel_shuffle(change.flatten(1, 4), 4)
     guided = chroma_slope(16 * own[0].mean(1, keepdim=True), 4 * own[1])[:, :, None] * guide[:, None]
     return luma, bicubic(chroma) + F.pixel_shuffle(CHROMA_GAIN * colour + LUMA_GAIN * guided.flatten(1, 2), 2)

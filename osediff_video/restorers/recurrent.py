@@ -125,8 +125,8 @@ class RecurrentRestorer:
         previous = None if last is None or current.flow is None else Neighbour(last[0], current.flow)
         # the negative of its flow is close to the forward flow
         ahead = None if following is None or following.flow is None else Neighbour(following.luma, -following.flow)
-        steadier = steadier_by(self.overrides.at(current.frame).options)
-        frame = FrameInput(current.luma, current.chroma, previous, ahead, steadier, self.buffers)
+        bias = temporal_bias(self.overrides.at(current.frame).options)
+        frame = FrameInput(current.luma, current.chroma, previous, ahead, bias, self.buffers)
         try:
             return self.upscaler.double(frame, (self.plan.height, self.plan.width))
         except NotFiniteError as error:
@@ -139,7 +139,7 @@ class RecurrentRestorer:
             yield output_frame(source.frame, source.planes, doubled, self.plan, model)
 
 
-def steadier_by(options: VideoOptions) -> float:
+def temporal_bias(options: VideoOptions) -> float:
     """Map the temporal strength, 0 to 1, to -1 to 1. Its default leaves the network as it was trained."""
     usual = VideoOptions.temporal_strength
     more = 0.0 if options.temporal == "off" else options.temporal_strength - usual

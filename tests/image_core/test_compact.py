@@ -49,7 +49,7 @@ def frame_input(height, width, neighbours=True):
     flows = np.random.default_rng(0).normal(0, 2, (2, 2, height // 2, width // 2)).astype(np.float32)
     flows[:, :, 0, 0] = 1e6
     beside = map(Neighbour, (previous, following), flows) if neighbours else (None, None)
-    return FrameInput(luma, chroma, *beside, steadier=0.4)
+    return FrameInput(luma, chroma, *beside, temporal_bias=0.4)
 
 
 @pytest.mark.parametrize("neighbours", [True, False])

@@ -53,7 +53,7 @@ class KernelDoubler:
         self.binding.by_rows("write_features", rows, 96 * columns, byref(pointers), features, luma, products)
         network = self.external or partial(self.convolutions, buffers=frame.buffers)
         outputs = in_tiles(network, features.transpose(2, 0, 1)[None], np.empty_like, tile_px, self.shape.reach)
-        arguments = byref(pointers), channels_last(outputs), products, c_float(frame.steadier), luma, chroma
+        arguments = byref(pointers), channels_last(outputs), products, c_float(frame.temporal_bias), luma, chroma
         self.binding.by_rows("add_detail", rows, 24 * columns, *arguments)
         if not np.isfinite(luma[::4].sum()):  # a row of every cell
             raise NotFiniteError(0)
