@@ -36,7 +36,7 @@ NO_SEGMENTS = 10**9
 
 def both_ways(small: Sequence[ImageArray], upscaler: Upscaler) -> dict[str, list[ImageArray]]:
     """The frames as the model makes them, and blended."""
-    done = drafted(list(small), upscaler, revisable=False)
+    done = drafted(list(small), upscaler, keep_latent=False)
     strength = VideoOptions.temporal_strength
     return {
         "alone": [output_of(step) for step in done],

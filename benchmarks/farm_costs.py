@@ -41,7 +41,7 @@ def measure(video: Path, scale: float) -> dict[str, Any]:
     _, load_s = cpu_s(lambda: worker.load(None))
     task = Task(Order(video.absolute(), Path("out.mp4"), scale))
     manifest, plan_s = cpu_s(lambda: worker.manifest(task))
-    files, survey_s = cpu_s(lambda: worker.survey(task))
+    files, survey_s = cpu_s(lambda: worker.first_pass(task))
     survey = json.loads(files["survey.json"])
     alone, adopt, sizes = [], [], []
     with tempfile.TemporaryDirectory() as folder:

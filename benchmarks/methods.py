@@ -7,12 +7,12 @@ from pathlib import Path
 
 import torch
 
-from image_core.images import ImageArray, enlarge
+from image_core.images import ImageArray, resize_bicubic
 from image_core.models.catalogue import find_model
 from image_core.models.load import choose_device, choose_dtype
 from image_core.options import UpscaleOptions
 from image_core.upscaler import Upscaler
-from image_core.upscalers.load import load_upscaler
+from image_core.upscalers.load import load_bundle
 from osediff_video.workflow.bench.peers import read_network
 from train.export import export_run
 from train.settings.read import build
@@ -25,7 +25,7 @@ Method = Callable[[ImageArray], ImageArray]
 
 
 def bicubic(low: ImageArray) -> ImageArray:
-    return enlarge(low, low.shape[0] * SCALE, low.shape[1] * SCALE)
+    return resize_bicubic(low, low.shape[0] * SCALE, low.shape[1] * SCALE)
 
 
 def model(name: str, fast: bool = False) -> Method:
@@ -37,7 +37,7 @@ def upscaler_of(name: str, fast: bool = False) -> Upscaler:
     """The same, for what needs more of it than its image."""
     bundle, device = find_model(name), choose_device("auto")
     dtype = choose_dtype("auto", device, bundle.config.alpha_bar)
-    return load_upscaler(bundle, UpscaleOptions(fast=fast), device=device, dtype=dtype)
+    return load_bundle(bundle, UpscaleOptions(fast=fast), device=device, dtype=dtype)
 
 
 def with_upscaler(upscaler: Upscaler) -> Method:

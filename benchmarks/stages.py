@@ -28,7 +28,7 @@ from image_core.backends.tuned import machine
 from image_core.color import adain
 from image_core.device.memory import Workload
 from image_core.generator import Generator
-from image_core.images import enlarge, to_levels, to_tensor
+from image_core.images import quantize, resize_bicubic, to_tensor
 from image_core.options import UpscaleOptions
 from image_core.upscaler import Batch, Request
 from image_core.upscalers.one_step import OneStepUpscaler
@@ -37,7 +37,7 @@ from osediff_video.media.probe import probe
 from osediff_video.media.reading.reader import VideoSource
 from osediff_video.media.writing.encoder import Encoder, add_video, plan_encoder
 from osediff_video.shots.cuts import mark_cuts
-from osediff_video.temporal.blend import PixelBlend, steadied
+from osediff_video.temporal.blend import PixelBlend, blend_frames
 from osediff_video.temporal.flow import Flow, dis_flow, motion
 from osediff_video.temporal.steps import steps
 from osediff_video.types import Frame, ImageArray
@@ -106,19 +106,21 @@ def stages_ms(video: Path, scale: float, folder: Path) -> dict[str, float]:
 
     timed("flow", both_ways)
     timed("confidence", lambda: [motion(*pair, known) and None for pair in pairwise(images)])
-    large = enlarge(images[0], *size)
+    large = resize_bicubic(images[0], *size)
     given = to_tensor([large])
-    timed("enlarge", lambda: [enlarge(image, *size) is None for image in images])
+    timed("enlarge", lambda: [resize_bicubic(image, *size) is None for image in images])
     timed("tensor", lambda: [to_tensor([large]) is None for _ in images])
-    timed("levels", lambda: [to_levels(given, 255) is None for _ in images])
+    timed("levels", lambda: [quantize(given, 255) is None for _ in images])
     timed("adain", lambda: [adain(given, given) is None for _ in images])
     upscaler = OneStepUpscaler(
         cast(Generator, NoNetwork()), torch.zeros(1, 1, 1), UpscaleOptions(scale), bytes_per_pixel=1
     )  # fmt: skip
     load = Workload(1, None)
     drafts = timed("draft", lambda: [upscaler.forward(Batch([Request(image)], size, load))[0] for image in images])
-    related = [step.with_draft(draft) for step, draft in zip(steps(frames, 0, known), drafts, strict=True)]
-    blended = timed("blend", lambda: [image for _, image in steadied(related, PixelBlend(STRENGTH, STRENGTH), 10**9)])
+    related = [step.with_prediction(draft) for step, draft in zip(steps(frames, 0, known), drafts, strict=True)]
+    blended = timed(
+        "blend", lambda: [image for _, image in blend_frames(related, PixelBlend(STRENGTH, STRENGTH), 10**9)]
+    )
     plan = plan_encoder(info, size[1], size[0], Encoding(), ".mkv")
     with av.open(str(folder / "out.mkv"), "w") as container:
         encoder = Encoder(add_video(container, plan), plan)

@@ -25,10 +25,10 @@ from image_core.models.catalogue import find_model
 from image_core.models.load import choose_device, choose_dtype
 from image_core.options import UpscaleOptions
 from image_core.upscaler import Request, Upscaler
-from image_core.upscalers.load import load_upscaler
+from image_core.upscalers.load import load_bundle
 from osediff_video.metrics.video import VideoScores, dense_flow, warping_error
 from osediff_video.options import Temporal, VideoOptions
-from osediff_video.temporal.blend import choose_blend, output_of, steadied
+from osediff_video.temporal.blend import blend_frames, choose_blend, output_of
 from osediff_video.temporal.flow import dis_flow
 from osediff_video.temporal.steps import Predicted, steps
 from osediff_video.types import Frame
@@ -37,10 +37,10 @@ SEGMENT = 10
 SLICE_PX = 480
 
 
-def drafted(small: ImageArrays, upscaler: Upscaler, revisable: bool) -> list[Predicted]:
+def drafted(small: ImageArrays, upscaler: Upscaler, keep_latent: bool) -> list[Predicted]:
     """Every frame with its motion and the model's image."""
     related = steps([Frame(image, number) for number, image in enumerate(small)], 0, dis_flow)
-    return [s.with_draft(upscaler.predict([Request(s.frame.image, keep_latent=revisable)])[0]) for s in related]
+    return [s.with_prediction(upscaler.predict([Request(s.frame.image, keep_latent=keep_latent)])[0]) for s in related]
 
 
 def blended(
@@ -48,7 +48,7 @@ def blended(
 ) -> ImageArrays:
     blend = choose_blend(VideoOptions(temporal=temporal, temporal_strength=strength), upscaler)
     assert blend is not None
-    return [image for _, image in steadied(done, blend, segment)]
+    return [image for _, image in blend_frames(done, blend, segment)]
 
 
 def scores(outputs: ImageArrays, good: ImageArrays) -> dict[str, float]:
@@ -124,7 +124,7 @@ def main() -> None:
     arguments = parser.parse_args()
     bundle, device = find_model(arguments.model), choose_device("auto")
     dtype = choose_dtype("auto", device, bundle.config.alpha_bar)
-    upscaler = load_upscaler(bundle, UpscaleOptions(), device=device, dtype=dtype)
+    upscaler = load_bundle(bundle, UpscaleOptions(), device=device, dtype=dtype)
     for clip in arguments.clips:
         good = good_frames(clip, arguments.frames)
         clean = scores([output_of(step) for step in drafted(small_frames(good, 0, False), upscaler, False)], good)

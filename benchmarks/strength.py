@@ -16,11 +16,11 @@ import cv2
 import numpy as np
 
 from image_core.color import tones
-from image_core.images import ImageArray, enlarge, to_tensor
+from image_core.images import ImageArray, resize_bicubic, to_tensor
 from image_core.models.catalogue import find_model
 from image_core.models.load import choose_device, choose_dtype
 from image_core.options import UpscaleOptions
-from image_core.upscalers.load import load_upscaler
+from image_core.upscalers.load import load_bundle
 from osediff_video.metrics.image import luma, psnr
 from train.data.degrade import PRESETS, degrade
 
@@ -48,7 +48,8 @@ def score(done: list[ImageArray], good: list[ImageArray]) -> float:
 def moved(done: list[ImageArray], low: list[ImageArray]) -> float:
     """How far tones moved, at most, in levels of 255."""
     apart = [
-        tones(to_tensor([a])) - tones(to_tensor([enlarge(b, *a.shape[:2])])) for a, b in zip(done, low, strict=True)
+        tones(to_tensor([a])) - tones(to_tensor([resize_bicubic(b, *a.shape[:2])]))
+        for a, b in zip(done, low, strict=True)
     ]
     return round(max(float(part.abs().max()) for part in apart) * 127.5, 3)
 
@@ -64,7 +65,7 @@ def main() -> None:
     low, good = map(list, zip(*pairs(arguments.kodak, arguments.preset, arguments.images, arguments.crop), strict=True))
     device, bundle = choose_device("auto"), find_model(arguments.model)
     dtype = choose_dtype("auto", device, bundle.config.alpha_bar)
-    upscaler = load_upscaler(bundle, UpscaleOptions(), device=device, dtype=dtype)
+    upscaler = load_bundle(bundle, UpscaleOptions(), device=device, dtype=dtype)
     curve = {s: upscaler.with_options(UpscaleOptions(strength=s))(low) for s in STRENGTHS}
     remaining, adapted = (
         upscaler.with_options(each)(low)
@@ -79,7 +80,7 @@ def main() -> None:
         "degradation": arguments.preset,
         "images": len(low),
         "crop_px": arguments.crop,
-        "bicubic": score([enlarge(image, *g.shape[:2]) for image, g in zip(low, good, strict=True)], good),
+        "bicubic": score([resize_bicubic(image, *g.shape[:2]) for image, g in zip(low, good, strict=True)], good),
         "strength": {f"{s:g}": score(done, good) for s, done in curve.items()},
         "adaptive": score(adapted, good),
         "keep_tones": {
@@ -91,7 +92,7 @@ def main() -> None:
     if any(name.startswith("lora.") for name in bundle.config.files):
         line["lora_scale"] = {
             f"{scale:g}": score(
-                load_upscaler(bundle, UpscaleOptions(lora_scale=scale), device=device, dtype=dtype)(low), good
+                load_bundle(bundle, UpscaleOptions(lora_scale=scale), device=device, dtype=dtype)(low), good
             )
             for scale in LORA_SCALES
         }

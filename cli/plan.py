@@ -69,9 +69,9 @@ def plan(
         teller = (JsonTeller if as_json else Teller)(source)
         try:
             order = Order(source, target, images.scale, how, options, overwrite, restart)
-            begun = resumed_backend(order, upscaler, values)
-            chosen = build_upscaler(images, say_model, options.size, **(values | begun)) if begun else upscaler
-            teller.surveyed(plan_job(order, chosen, planned=teller.planned))
+            backend = resumed_backend(order, upscaler, values)
+            chosen = build_upscaler(images, say_model, options.size, **(values | backend)) if backend else upscaler
+            teller.plan_done(plan_job(order, chosen, planned=teller.planned))
         except OseDiffError as error:
             if len(pairs) == 1:
                 raise

@@ -144,7 +144,7 @@ def upscale(
             raise SystemExit(1)
         return
     upscaler: Upscaler | None = None
-    how_begun: dict[str, str] = {}
+    backend: dict[str, str] = {}
     waiting, report = deque(accepted), say_model if as_json else say_backend
     while waiting:
         order = waiting.popleft()
@@ -158,7 +158,7 @@ def upscale(
             failed += refused(error, teller, len(pairs) == 1 and not as_json)
             library.failed.append(order.source.name)
             continue
-        if upscaler is None or how_begun:  # of the job before, and of no other
+        if upscaler is None or backend:  # of the job before, and of no other
             upscaler = build_upscaler(images, report, options.size, **values)
 
         from osediff_video.farm.segment_range import make_range  # with torch, for which a refusal must not wait
@@ -166,10 +166,10 @@ def upscale(
         from osediff_video.run import upscale_planned
         from osediff_video.workflow.hours import TimeIsUpError
 
-        how_begun = resumed_backend(order, upscaler, values)
+        backend = resumed_backend(order, upscaler, values)
         try:
-            if how_begun:  # with an engine that may be gone
-                upscaler = build_upscaler(images, report, options.size, **(values | how_begun))
+            if backend:  # with an engine that may be gone
+                upscaler = build_upscaler(images, report, options.size, **(values | backend))
             progress, planned = library.watched(teller.progress, order), partial(announce, teller, upscaler)
             if segments is not None:
                 made = make_range(order, upscaler, segments, mixed=allow_mixed, progress=progress, planned=planned)

@@ -112,8 +112,8 @@ def watch(
             target = target_of()
             if shares_name(source, lambda path: result_name(path, label)) and not is_made_of(target, source):
                 target = target_of(is_taken=True)
-            if begun := resumed_backend(Order(source, target, images.scale), upscaler, values):
-                upscaler = build_upscaler(images, say_model, options.size, **(values | begun))
+            if backend := resumed_backend(Order(source, target, images.scale), upscaler, values):
+                upscaler = build_upscaler(images, say_model, options.size, **(values | backend))
             progress, planned = library.watched(teller.progress), teller.planned
             result = upscale_video(source, target, upscaler, how, options, progress=progress, planned=planned)
             is_well = is_well_done(teller, result, options.allow_damaged, on_done)

@@ -9,7 +9,7 @@ os.environ.setdefault("THP_MEM_ALLOC_ENABLE", "1")  # torch, imported later, ask
 keep_module("image_core.tiling", dict.fromkeys(["run_tiled", "even_tile", "starts"], "image_core.device.tiling"))
 keep_module(
     "image_core.catalogue",
-    {"find_model": "image_core.models.catalogue", "load_upscaler": "image_core.upscalers.load"},
+    {"find_model": "image_core.models.catalogue", "load_upscaler": "image_core.upscalers.load:load_bundle"},
     OF_0_1_0,
 )
 keep_module("image_core.device.attempts", {"Attempts": "image_core.compat.upscaler"})

@@ -12,9 +12,9 @@ import torch
 from torch import Tensor
 from torch.nn import functional as F
 
-from image_core.backends.bicubic import enlarged
+from image_core.backends.bicubic import upsample
 from image_core.device.transfer import upload
-from image_core.images import AnyImage, ImageArray, from_levels, to_images, to_levels, to_tensor, white_of
+from image_core.images import AnyImage, ImageArray, dequantize, quantize, to_images, to_tensor, white_of
 
 WAVELET_LEVELS = 5
 EPSILON = 4e-5
@@ -63,9 +63,9 @@ def with_tones_of(source: ImageArray, result: AnyImage) -> AnyImage:
     """Return a result with the tones of the image it was made of, both in whole levels."""
     size = result.shape[0], result.shape[1]
     if isinstance(result, Tensor):
-        reference = enlarged(upload([source], result.device), size)
-        return to_levels(keep_tones(from_levels(result[None]), reference), white_of(result))[0]
-    return to_images(keep_tones(to_tensor([result]), enlarged([source], size)), result.dtype)[0]
+        reference = upsample(upload([source], result.device), size)
+        return quantize(keep_tones(dequantize(result[None]), reference), white_of(result))[0]
+    return to_images(keep_tones(to_tensor([result]), upsample([source], size)), result.dtype)[0]
 
 
 def channel_statistics(image: Tensor, epsilon: float = EPSILON) -> Statistics:

@@ -66,7 +66,7 @@ def scaled_size(height: int, width: int, scale: float) -> tuple[int, int]:
     return max(1, round(height * scale)), max(1, round(width * scale))
 
 
-def enlarge(image: ImageArray, height: int, width: int) -> ImageArray:
+def resize_bicubic(image: ImageArray, height: int, width: int) -> ImageArray:
     """Resize with PIL's bicubic filter, as the published OSEDiff does. Same dtype out; no copy if the size is right."""
     white = peak(image)
     if image.shape[:2] == (height, width):
@@ -113,12 +113,12 @@ def white_of(image: "ImageArray | Tensor") -> int:
     return 255 if image.dtype.itemsize == 1 else 65535
 
 
-def from_levels(levels: "Tensor") -> "Tensor":
+def dequantize(levels: "Tensor") -> "Tensor":
     """Do as `to_tensor` with images that are a tensor already, (B, H, W, 3) of uint8 or uint16."""
     return levels.float().mul_(2 / white_of(levels)).sub_(1).permute(0, 3, 1, 2)
 
 
-def to_levels(tensor: "Tensor", white: int) -> "Tensor":
+def quantize(tensor: "Tensor", white: int) -> "Tensor":
     """Round to the levels of an image where the tensor is, clamped: (B, H, W, 3) of uint8 or uint16.
 
     white: 255 or 65535.
@@ -139,7 +139,7 @@ def to_levels(tensor: "Tensor", white: int) -> "Tensor":
 
 def to_images(tensor: "Tensor", dtype: np.dtype | type) -> list[ImageArray]:
     """Undo `to_tensor`: clamped and rounded to nearest, never truncated."""
-    levels = to_levels(tensor, int(np.iinfo(dtype).max))  # before it leaves the device: a quarter as much
+    levels = quantize(tensor, int(np.iinfo(dtype).max))  # before it leaves the device: a quarter as much
     return list(levels.cpu().numpy())
 
 

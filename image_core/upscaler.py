@@ -99,7 +99,7 @@ class Upscaler:
     kernel = NO_KERNEL
     """Version of the kernel that computes in torch's place."""
     default_color_fix = "none"
-    has_latent = generative = is_recurrent = does_without_unet = False
+    has_latent = generative = is_recurrent = can_skip_unet = False
     uses_torch = True
     prompter: "Prompter | None" = None
 

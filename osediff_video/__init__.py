@@ -82,7 +82,7 @@ __all__ = [
     "upscale_image",
 ]
 
-_ROOMS = {
+_MODULES = {
     "AsPublished": "image_core.options",
     "Encoding": "osediff_video.encoding",
     "ImagePlan": "osediff_video.workflow.probe",
@@ -123,7 +123,7 @@ def __getattr__(name: str) -> Any:
         return metadata.version("osediff-video")
     if name not in __all__:
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-    return getattr(import_module(_ROOMS.get(name, "image_core.errors")), name)
+    return getattr(import_module(_MODULES.get(name, "image_core.errors")), name)
 
 
 def __dir__() -> list[str]:

@@ -75,8 +75,8 @@ def upscale(
     settings = _settings(model, scale, options)
     origin = as_path(source, "source")
     label = video.size or f"x{settings.scale:g}"
-    place = default_target(origin, resolved_label(origin, label)) if target is None else as_path(target, "target")
-    order = Order(origin, place, settings.scale, encoding, video, overwrite, restart)
+    output = default_target(origin, resolved_label(origin, label)) if target is None else as_path(target, "target")
+    order = Order(origin, output, settings.scale, encoding, video, overwrite, restart)
     plan, finished = plan_run(order)
     upscaler = _upscaler(model, settings, device, precision, report, engine, video.size)
     if report and video.fps != VideoOptions.fps and not is_sequence(origin):
@@ -176,22 +176,22 @@ def upscale_image(
         shape = output_size(image.shape[0], image.shape[1], settings.scale, size)
         return keep_grey(image, _upscaler(model, settings, device, precision, report, engine, size)([image], shape)[0])
     origin = as_path(source, "source")
-    place = (
+    output = (
         default_image_target(origin, resolved_label(origin, size or f"x{settings.scale:g}"))
         if target is None
         else as_path(target, "target")
     )
-    check_image_target(origin, place, overwrite)
+    check_image_target(origin, output, overwrite)
     file = read_image(origin)
     shape = output_size(file.image.shape[0], file.image.shape[1], settings.scale, size)
-    check_size_fits(place, shape)
+    check_size_fits(output, shape)
     upscaler = _upscaler(model, settings, device, precision, report, engine, size)
     made, notes = restore_file(upscaler, file, str(origin), shape, as_published, record)
-    result, lost = made.fitted(place.suffix)
+    result, lost = made.fitted(output.suffix)
     for note in (*file.notes, *notes, *lost) if report else ():
         report(f"{origin}: {note}")  # type: ignore[misc]
-    write_image(place, result, overwrite=overwrite)
-    return place
+    write_image(output, result, overwrite=overwrite)
+    return output
 
 
 def upscale_frames(

@@ -45,7 +45,7 @@ class Pipeline:
         bookmark = None if self.scenes.needs_whole_video else bookmarks.at(start)
         begin = 0 if self.scenes.needs_whole_video else bookmark.position if bookmark else first
 
-        decoded = bookmarks.placed(plan.source, begin, bookmark)
+        decoded = bookmarks.frames(plan.source, begin, bookmark)
         if restorer.pace:
             decoded = restorer.pace.clock.arriving(decoded, plan.info.time_base)
         marked = self.scenes.marked(prefetched(with_extended_colors(decoded), plan), plan.info, begin)

@@ -189,7 +189,10 @@ def run_job(plan: VideoPlan, upscaler: Upscaler, progress: Callable[[Progress], 
 
         def report(frames: int) -> None:
             nonlocal startup_s
-            kept, total = count(job.segments), job.survey.frames if job.survey else plan.info.frame_count_estimate
+            kept, total = (
+                count(job.segments),
+                job.first_pass.frames if job.first_pass else plan.info.frame_count_estimate,
+            )
             elapsed_s, size = time.monotonic() - started, forecast.whole_bytes(job.segments, total)
             startup_s = startup_s or elapsed_s
             progress(Progress(kept + frames, total, elapsed_s, resumed, kept, startup_s, size))
@@ -207,7 +210,7 @@ def engaged(upscaler: Upscaler, plan: VideoPlan, job: Job) -> AbstractContextMan
 
 def pipeline_for(plan: VideoPlan, upscaler: Upscaler, job: Job | None = None) -> Pipeline:
     """Read the files that the options name, and connect the stages. Raises MediaError or CheckpointError."""
-    scenes = Scenes(plan.options, job.survey.cuts if job and job.survey else None, upscaler.report)
+    scenes = Scenes(plan.options, job.first_pass.cuts if job and job.first_pass else None, upscaler.report)
     return Pipeline(plan, scenes, restorer_for(plan, upscaler, scenes, job))
 
 
@@ -217,14 +220,14 @@ def make_segments(plan: VideoPlan, upscaler: Upscaler, job: Job, report: Callabl
     report: called with the number of frames encoded after those of finished segments. Raises OutputError where that
     is so time and again.
     """
-    length, survey, pipeline = plan.segment_frames, job.survey, pipeline_for(plan, upscaler, job)
+    length, first_pass, pipeline = plan.segment_frames, job.first_pass, pipeline_for(plan, upscaler, job)
     for _ in range(MOST_ATTEMPTS):
         for first, after in job.gaps():
             begin, end = first * length, None if after is None else after * length
-            if survey is None:
+            if first_pass is None:
                 begin, bookmark = count(job.segments), job.segments[-1].bookmark if job.segments else None
             else:
-                bookmark = survey.bookmarks[first]
+                bookmark = first_pass.bookmarks[first]
             bookmarks = Bookmarks(length, pipeline.lead_frames, bookmark)
             with closing(pipeline.frames(begin, end, bookmarks)) as results:
                 write_segments(results, job, plan, bookmarks, report)

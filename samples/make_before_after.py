@@ -11,7 +11,7 @@ import av
 import numpy as np
 from PIL import Image
 
-from image_core.images import enlarge
+from image_core.images import resize_bicubic
 
 FOLDER = Path(__file__).parent
 CROPS = ((10, 90, 100), (50, 620, 60))  # frame, left, top
@@ -23,7 +23,7 @@ def main(result: Path) -> None:
         [f.to_ndarray(format="rgb24") for f in av.open(str(p)).decode(video=0)] for p in (FOLDER / "clip.mp4", result)
     )
     for index, left, top in CROPS:
-        pair = (enlarge(before[index], *after[index].shape[:2]), after[index])
+        pair = (resize_bicubic(before[index], *after[index].shape[:2]), after[index])
         rows.append(np.concatenate([image[top : top + 300, left : left + 480] for image in pair], axis=1))
     Image.fromarray(np.concatenate(rows)).quantize(256, dither=Image.Dither.FLOYDSTEINBERG).save(
         FOLDER / "before_after.png", optimize=True

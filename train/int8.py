@@ -21,7 +21,7 @@ from image_core.autoencoder import LiteAutoencoder
 from image_core.backends.int8_ranges import measure_ranges, write_ranges
 from image_core.bundle import Bundle, read_bundle, write_config
 from image_core.errors import OseDiffError, RecipeError
-from image_core.images import enlarge, to_tensor
+from image_core.images import resize_bicubic, to_tensor
 from image_core.models.load import load_generator
 from image_core.options import UpscaleOptions
 from image_core.prompts.prompter import load_prompter
@@ -44,7 +44,7 @@ def enlarged(paths: Sequence[Path]) -> Iterator[Tensor]:
         part = image[top : top + SIDE_PX, left : left + SIDE_PX]
         small = cv2.resize(part, (SIDE_PX // SCALE, SIDE_PX // SCALE), interpolation=cv2.INTER_AREA)
         small = small.astype(np.uint8, copy=False)
-        yield to_tensor([enlarge(jpeg(small, QUALITY, rng) if number % 2 else small, SIDE_PX, SIDE_PX)])
+        yield to_tensor([resize_bicubic(jpeg(small, QUALITY, rng) if number % 2 else small, SIDE_PX, SIDE_PX)])
 
 
 def add_ranges(bundle: Bundle, images: Path, count: int) -> dict[str, float]:

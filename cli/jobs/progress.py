@@ -119,7 +119,7 @@ class Teller:
         took = f"{result.elapsed_s:.1f} s" if result.elapsed_s < 60 else clock(result.elapsed_s)
         self.line(f"{result.target}: {made} in {took} ({rate})")
 
-    def surveyed(self, job: "Planned") -> None:
+    def plan_done(self, job: "Planned") -> None:
         finished = f", {job.finished} of them finished" if job.finished else ""
         self.line(f"{job.target}: {job.frames} frames in {job.segments} segments, 0-{job.segments - 1}{finished}")
 
@@ -197,7 +197,7 @@ class JsonTeller(Teller):
             else round(float(check.sound_error_s) * 1000, 6),
         )
 
-    def surveyed(self, job: "Planned") -> None:
+    def plan_done(self, job: "Planned") -> None:
         self.event("planned", **asdict(job))
 
     def range_done(self, made: "SegmentRange") -> None:

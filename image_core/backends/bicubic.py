@@ -14,27 +14,27 @@ import torch
 from numpy.typing import NDArray
 from torch import Tensor
 
-from image_core.backends.kernel.levels import to_tensor_quickly
+from image_core.backends.kernel.conversion import to_tensor_with_kernel
 from image_core.backends.kernel.usable import kernel
-from image_core.images import ImageArray, enlarge, peak, white_of
+from image_core.images import ImageArray, peak, resize_bicubic, white_of
 
 WEIGHT_BITS, FINE_BITS = 22, 12
 ONE, FINE, COARSE_ONE = 1 << WEIGHT_BITS, 1 << FINE_BITS, 1 << (WEIGHT_BITS - FINE_BITS)
 
 
-def enlarged(images: Sequence[ImageArray] | Tensor, size: tuple[int, int]) -> Tensor:
+def upsample(images: Sequence[ImageArray] | Tensor, size: tuple[int, int]) -> Tensor:
     """Enlarge images where they are: arrays, or a stack of them on a device. Returns (B, 3, *size) in [-1, 1]."""
     if not isinstance(images, Tensor):
-        return to_tensor_quickly([enlarge_quickly(image, *size) for image in images])
-    values = enlarge_levels(images, *size).to(memory_format=torch.channels_last)
+        return to_tensor_with_kernel([resize_with_kernel(image, *size) for image in images])
+    values = resize_on_device(images, *size).to(memory_format=torch.channels_last)
     return values * (2 / white_of(images)) - 1
 
 
-def enlarge_quickly(image: ImageArray, height: int, width: int) -> ImageArray:
-    """Resize as `enlarge` does; by the kernel where an image of 8 bits grows."""
+def resize_with_kernel(image: ImageArray, height: int, width: int) -> ImageArray:
+    """Resize as `resize_bicubic` does; by the kernel where an image of 8 bits grows."""
     rows, columns = image.shape[:2]
     if peak(image) != 255 or height <= rows or width <= columns or (library := kernel()) is None:
-        return enlarge(image, height, width)
+        return resize_bicubic(image, height, width)
     wide = library.stretch(transposed(image), *taps(columns, width))
     return library.stretch(transposed(wide), *taps(rows, height))
 
@@ -54,8 +54,8 @@ def taps(source: int, target: int) -> tuple[NDArray[np.int32], NDArray[np.int32]
     return np.ascontiguousarray(inside.T, np.int32), np.ascontiguousarray(whole.T, np.int32)
 
 
-def enlarge_levels(levels: Tensor, height: int, width: int) -> Tensor:
-    """Resize as `enlarge` does. levels: (B, H, W, 3) of uint8 or uint16. Returns (B, 3, height, width) in float32."""
+def resize_on_device(levels: Tensor, height: int, width: int) -> Tensor:
+    """Resize (B, H, W, 3) of uint8 or uint16 as `resize_bicubic` does. Returns (B, 3, height, width) in float32."""
     white = white_of(levels)
     values = levels.permute(0, 3, 1, 2).float()
     if levels.shape[1:3] == (height, width):

@@ -10,19 +10,19 @@ from image_core.errors import ModelNotFoundError
 from image_core.options import ENGINES, INT8_FILE, Engine, Precision
 
 
-def preferred_engine(engine: Engine, device: str, covered: bool, fast: bool = False, cards: bool = True) -> Engine:
+def preferred_engine(engine: Engine, device: str, covered: bool, fast: bool = False, allow_gpu: bool = True) -> Engine:
     """Return what "auto" stands for whatever the precision is; "auto" where that decides.
 
     It is what was measured to be fastest here (`bench --tune`), else a GPU that torch does not know. Graphics
-    in a CPU are slower than its cores more often than not, so only a measurement chooses them. cards: False
+    in a CPU are slower than its cores more often than not, so only a measurement chooses them. allow_gpu: False
     where the user says that the CPU is to compute.
     """
     if engine != "auto" or not covered or device != "cpu":
         return engine
-    if (tuned := read_tuned(fast)) is not None and (cards or tuned.engine != "vulkan"):
+    if (tuned := read_tuned(fast)) is not None and (allow_gpu or tuned.engine != "vulkan"):
         return tuned.engine
-    card = find_gpu() if cards else None
-    return "vulkan" if card is not None and card.kind == "discrete GPU" else "auto"
+    gpu = find_gpu() if allow_gpu else None
+    return "vulkan" if gpu is not None and gpu.kind == "discrete GPU" else "auto"
 
 
 def choose_engine(

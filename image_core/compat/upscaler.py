@@ -66,6 +66,10 @@ class Adapter(Upscaler):
     def scheduler(self) -> Scheduler:
         return AdaptedScheduler(self.planner, self.workers, self.options, self.report, self.parts, self)
 
+    @property
+    def can_skip_unet(self) -> bool:  # type: ignore[override]
+        return getattr(self, "does_without_unet", False)
+
     def workload_for(self, height: int, width: int) -> Workload:
         return super().scheduler.workload_for(height, width)
 

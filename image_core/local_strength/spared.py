@@ -6,7 +6,7 @@ import torch
 from torch import Tensor
 from torch.nn import functional as F
 
-from image_core.images import LEAST_SCALE, ImageArray, from_levels, strips, to_tensor
+from image_core.images import LEAST_SCALE, ImageArray, dequantize, strips, to_tensor
 from image_core.local_strength.small_faces import small_faces
 from image_core.local_strength.small_print import small_print
 
@@ -19,7 +19,7 @@ def left_of_model(images: Sequence[ImageArray] | Tensor, size: tuple[int, int]) 
 
     images: as they came, arrays, or a stack of them where the model is. size: of the result.
     """
-    image = from_levels(images) if isinstance(images, Tensor) else to_tensor(images)
+    image = dequantize(images) if isinstance(images, Tensor) else to_tensor(images)
     if min(size[0] / image.shape[-2], size[1] / image.shape[-1]) < LEAST_SCALE:
         return None
     found = torch.maximum((1 - LEFT_ON_PRINT) * small_print(image), (1 - LEFT_ON_FACES) * small_faces(image))

@@ -35,8 +35,8 @@ class Choice:
         engine = " through OpenVINO" if self.engine.startswith("openvino") else ""
         if self.engine == "kernel" and (kernel := find_kernel()):
             engine = f" with the kernel for {kernel.kind} CPUs"
-        if self.engine == "vulkan" and (card := find_gpu()):
-            engine = f" through Vulkan on {card.name} ({card.kind})"
+        if self.engine == "vulkan" and (gpu := find_gpu()):
+            engine = f" through Vulkan on {gpu.name} ({gpu.kind})"
         numbers = "int8" if self.engine == "openvino-int8" else DTYPE_NAMES[self.precision]
         if self.precision == "mixed":
             numbers += f" (its autoencoder in {AUTOENCODER_NAMES[self.precision]})"
@@ -58,10 +58,10 @@ def choose_model(
     takes minutes for a frame on this device, and for a GPU that cannot be used.
     Raises ModelNotFoundError or CheckpointError.
     """
-    bundle, place = find_model(str(model), report, device), choose_device_name(device, report)
+    bundle, device_name = find_model(str(model), report, device), choose_device_name(device, report)
     kind, has_ranges = bundle.config.autoencoder, bundle.holds(INT8_FILE)
     covered = kind == "lite" or (kind == COMPACT and not engine.startswith("openvino"))
-    preferred = preferred_engine(engine, place, covered, fast, cards=device != "cpu")
+    preferred = preferred_engine(engine, device_name, covered, fast, allow_gpu=device != "cpu")
     if kind == COMPACT and engine == "auto" and preferred != "vulkan":
         preferred = "auto"  # `bench --tune` measured lite
     if precision == "auto" and preferred in ("kernel", "vulkan", "openvino-int8"):
@@ -69,9 +69,9 @@ def choose_model(
         precision = "fp32"
     if precision == "auto" and not bundle.bears_half:
         precision = "fp32"
-    chosen = choose_precision(precision, place, bundle.config.alpha_bar)
-    how = choose_engine(engine, preferred, place, chosen, covered, has_ranges, in_parts=not covered)
-    return Choice(bundle, place, chosen, how)
+    chosen = choose_precision(precision, device_name, bundle.config.alpha_bar)
+    how = choose_engine(engine, preferred, device_name, chosen, covered, has_ranges, in_parts=not covered)
+    return Choice(bundle, device_name, chosen, how)
 
 
 def automatic_models(name: str, device: str = "auto") -> tuple[str, str] | None:

@@ -165,4 +165,4 @@ def choose_dtype(precision: Precision, device: torch.device, alpha_bar: float) -
     return DTYPES[choose_precision(precision, device.type, alpha_bar)]
 
 
-keep_names(__name__, {"load_upscaler": "image_core.upscalers.load"})
+keep_names(__name__, {"load_upscaler": "image_core.upscalers.load:load_bundle"})

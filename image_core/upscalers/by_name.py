@@ -8,8 +8,8 @@ from image_core.device.choice import AUTOENCODER_NAMES, DTYPE_NAMES
 from image_core.models.choice import Choice, automatic_models, choose_model
 from image_core.options import Engine, Precision, UpscaleOptions, checked
 from image_core.upscaler import Upscaler
-from image_core.upscalers import load
 from image_core.upscalers.auto import AutoUpscaler, Candidates
+from image_core.upscalers.load import load_bundle
 
 
 def load_upscaler(
@@ -65,7 +65,7 @@ def load_choice(choice: Choice, options: UpscaleOptions, report: Callable[[str],
             f"note: {bundle.config.name} wants a GPU, and none is used: about {minutes:.1f} minutes for each million "
             "pixels of the output; --model lite is made for CPUs"
         )
-    upscaler = load.load_upscaler(
+    upscaler = load_bundle(
         bundle, options, device=choice.device, dtype=dtype, autoencoder_dtype=other, report=report, engine=choice.engine
     )
     if choice.engine == "kernel" and upscaler.kernel == NO_KERNEL:  # it could not be used, which was reported

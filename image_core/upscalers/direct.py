@@ -6,11 +6,11 @@ import torch
 from torch import Tensor
 from torch.nn import functional as F
 
-from image_core.backends.bicubic import enlarged
+from image_core.backends.bicubic import upsample
 from image_core.color import fix_colors
 from image_core.device.memory import SMALLEST_TILE_PX
 from image_core.device.tiling import even_tile, run_tiled
-from image_core.images import LATENT_PX, crop, from_levels, peak, to_levels, to_tensor
+from image_core.images import LATENT_PX, crop, dequantize, peak, quantize, to_tensor
 from image_core.local_strength.degradation import strength_map
 from image_core.upscaler import Batch, Prediction, Upscaler
 from image_core.upscalers.tensors import on_device, predictions_of
@@ -23,7 +23,7 @@ def upscale_directly(
     """Implement `forward`. network: from (1, 3, H, W) in [0, 1] to the same, `scale` times as large, in float32."""
     options, size, fix = upscaler.options, batch.size, upscaler.color_fix
     sources = on_device(batch.images, upscaler.device)
-    small = from_levels(sources) if isinstance(sources, Tensor) else to_tensor(sources)
+    small = dequantize(sources) if isinstance(sources, Tensor) else to_tensor(sources)
     overlap = max(1, options.tile_overlap_px // scale)
     largest = max(2 * overlap, (batch.workload.tile_px or SMALLEST_TILE_PX) // scale)
     tile = max(even_tile(small.shape[-2:], largest, overlap), 2 * overlap)
@@ -36,10 +36,10 @@ def upscale_directly(
     if result.shape[-2:] != size:
         result = F.interpolate(result, size, mode="bicubic", antialias=True).clamp(-1, 1)
     strength = strength_map(batch.images, size, options)
-    reference = result if strength is None and fix == "none" and not options.keep_tones else enlarged(sources, size)
+    reference = result if strength is None and fix == "none" and not options.keep_tones else upsample(sources, size)
     if strength is not None:
         weights = F.interpolate(strength.to(result.device), scale_factor=LATENT_PX, mode="bilinear")
         result = torch.lerp(reference, result, crop(weights, *size))
     batch.check(result)
     result = fix_colors(result, reference, fix, batch.color_stats, options.keep_tones)
-    return predictions_of(to_levels(result, peak(batch.images[0])), sources)
+    return predictions_of(quantize(result, peak(batch.images[0])), sources)

@@ -33,7 +33,7 @@ class LoadSpec:
         return " ".join((self.bundle.config.name, digest, *dict.fromkeys((self.dtype, self.autoencoder_dtype))))
 
 
-def load_upscaler(
+def load_bundle(
     bundle: Bundle,
     options: UpscaleOptions,
     *,

@@ -8,8 +8,8 @@ from typing import cast
 import torch
 from torch import Tensor
 
-from image_core.backends.bicubic import enlarged
-from image_core.backends.kernel.levels import to_levels_quickly
+from image_core.backends.bicubic import upsample
+from image_core.backends.kernel.conversion import quantize_with_kernel
 from image_core.backends.tuned import read_tuned
 from image_core.backends.vulkan.gpus import find_gpu, free_vram
 from image_core.bundle import verify_bundle
@@ -22,7 +22,7 @@ from image_core.images import (
     LATENT_PX,
     AnyValues,
     crop,
-    from_levels,
+    dequantize,
     pad_to_multiple,
     peak,
     tensor_to_values,
@@ -100,7 +100,7 @@ class OneStepUpscaler(Upscaler):
         return ("autoencoder", self.generator.autoencoder), ("UNet", self.generator.unet)
 
     @property
-    def does_without_unet(self) -> bool:  # type: ignore[override]
+    def can_skip_unet(self) -> bool:  # type: ignore[override]
         """Return whether the autoencoder alone restores too: its decoder sees the image."""
         return self.generator.autoencoder.decoder_sees_image
 
@@ -110,17 +110,17 @@ class OneStepUpscaler(Upscaler):
         starts = [request.start for request in batch.requests if request.start is not None]
         embeddings = [request.embedding for request in batch.requests if request.embedding is not None]
         sources = on_device(starts or images, self.device)
-        upsampled = enlarged(sources, size)
+        upsampled = upsample(sources, size)
         padded = self.padded(upsampled)
         embedding = torch.cat(embeddings) if embeddings else self.embedding_for(upsampled)
         latent = network.clean_latent(padded, embedding, strength_map(images, size, self.options))
         mask = self.mask_for(on_device(images, self.device) if starts else sources, size)
         result = self.decode(latent, padded, size, batch.workload, mask, batch.color_stats, batch.check)
-        rounded = to_levels_quickly(result, peak(images[0]))
+        rounded = quantize_with_kernel(result, peak(images[0]))
         predictions = predictions_of(rounded, sources)
         if not batch.requests[0].keep_latent:
             return predictions
-        reencoded = network.latent_of(self.padded(from_levels(rounded)))
+        reencoded = network.latent_of(self.padded(dequantize(rounded)))
         masks = [None] * len(images) if mask is None else mask.split(1)
         parts = zip(predictions, latent.split(1), reencoded.split(1), masks, strict=True)
         return [replace(one, latent=own, reencoded=again, mask=weight) for one, own, again, weight in parts]

@@ -24,9 +24,9 @@ from image_core.generator import Unsure
 from image_core.images import (
     ImageArray,
     Values,
-    enlarge,
     enlarge_values,
     peak,
+    resize_bicubic,
     scaled_size,
     to_tensor,
     values_to_tensor,
@@ -80,7 +80,7 @@ def spread(
     """
     upscaler = OneStepUpscaler.of(upscaler, "--uncertainty")
     size = size or scaled_size(image.shape[0], image.shape[1], upscaler.options.scale)
-    enlarged = enlarge(image, *size) if start is None else start
+    enlarged = resize_bicubic(image, *size) if start is None else start
     embedding = upscaler.embedding_for(to_tensor([enlarged])) if embedding is None else embedding
     unsure = isinstance(upscaler.generator.autoencoder, Unsure)
     sigma = None if unsure else noise_level(image)

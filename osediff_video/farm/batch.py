@@ -15,7 +15,7 @@ from osediff_video.farm.worker import ModelChoice
 from osediff_video.options import Order
 
 if TYPE_CHECKING:
-    from osediff_video.farm.cluster import WorkerLayout
+    from osediff_video.farm.cluster import WorkerPool
 
 SILENT = Tell()
 
@@ -48,13 +48,13 @@ def upscale_batch(
     if videos:
         with ExitStack() as held:
             driver = Driver(videos, settings, tell, held)
-            driver.run(held.enter_context(open_crew(choice, settings, place)))
+            driver.run(held.enter_context(open_pool(choice, settings, place)))
 
 
-def open_crew(choice: ModelChoice, settings: FarmOptions, place: str | None) -> "WorkerLayout":
-    """Return the crew, for which Ray is needed. Raises OutputError where it is not installed."""
+def open_pool(choice: ModelChoice, settings: FarmOptions, place: str | None) -> "WorkerPool":
+    """Return the pool, for which Ray is needed. Raises OutputError where it is not installed."""
     try:
-        from osediff_video.farm.cluster import WorkerLayout
+        from osediff_video.farm.cluster import WorkerPool
     except ImportError as error:
         raise OutputError(f"several workers: {import_complaint(error, 'cluster')}") from error
-    return WorkerLayout(choice, settings, place)
+    return WorkerPool(choice, settings, place)

@@ -24,7 +24,7 @@ SLOW, LEAST_SLOW_S = 3.0, 20.0
 
 @dataclass(frozen=True)
 class Piece:
-    """Hold one thing to do for a video: "manifest", "survey", or the segment `index`. cost: how long, relatively."""
+    """Hold one thing to do for a video: "manifest", "first_pass", or the segment `index`. cost: relative time."""
 
     video: int
     kind: str
@@ -34,7 +34,7 @@ class Piece:
     @property
     def order(self) -> tuple[bool, bool, float]:
         """Return what sorts pieces: what others wait for comes first, then the longest."""
-        return self.kind == "manifest", self.kind == "survey", self.cost
+        return self.kind == "manifest", self.kind == "first_pass", self.cost
 
     def __str__(self) -> str:
         return f"segment {self.index}" if self.kind == "segment" else "reading it once"

@@ -40,7 +40,7 @@ MOST_DEATHS = 3
 
 @dataclass
 class Member:
-    """Hold a worker of the crew. node: name and id of its machine. state: "starting", "loading", "idle" or "busy"."""
+    """Hold a worker of the pool. node: name and id of its machine. state: "starting", "loading", "idle" or "busy"."""
 
     name: str
     node: str
@@ -63,7 +63,7 @@ class Event:
     value: Any = None
 
 
-class WorkerLayout:
+class WorkerPool:
     """Hold workers as a context; they end with it. Raises OutputError when there is no cluster.
 
     place: folder for scratch on every machine; None is the system's.

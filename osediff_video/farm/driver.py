@@ -21,7 +21,7 @@ from osediff_video.plan import VideoPlan
 from osediff_video.run import Progress, Result
 
 if TYPE_CHECKING:
-    from osediff_video.farm.cluster import Event, Member, WorkerLayout
+    from osediff_video.farm.cluster import Event, Member, WorkerPool
 
 PATIENCE_S, GROW_S = 0.5, 3.0
 WAIT_S = 60.0
@@ -42,7 +42,7 @@ class Tell:
 class Driver:
     """Hold the videos of a batch, what is to be done, and who does it. held: ends what was begun, whatever happens."""
 
-    crew: "WorkerLayout"
+    pool: "WorkerPool"
 
     def __init__(self, videos: list[VideoJob], settings: FarmOptions, tell: Tell, held: ExitStack) -> None:
         self.videos, self.settings, self.tell, self.held = videos, settings, tell, held
@@ -59,18 +59,18 @@ class Driver:
             self.board.add(Piece(number, "manifest"))
             self.machines.follow(video.began_with())
 
-    def run(self, crew: "WorkerLayout") -> None:
+    def run(self, pool: "WorkerPool") -> None:
         """Work until every video is over. Raises OutputError when no worker is left that could."""
-        self.crew, grown = crew, 0.0
+        self.pool, grown = pool, 0.0
         while not all(video.is_over for video in self.videos):
-            if not crew.members or time.monotonic() - grown > GROW_S:
-                crew.grow(self.closed)
+            if not pool.members or time.monotonic() - grown > GROW_S:
+                pool.grow(self.closed)
                 grown = time.monotonic()
-            for member in list(crew.members):
+            for member in list(pool.members):
                 if member.state == "idle":
                     self.employ(member)
             self.check_work_goes_on()
-            for event in crew.events(PATIENCE_S):
+            for event in pool.events(PATIENCE_S):
                 self.on_event(event)
             self.gather_finished()
             self.say_progress()
@@ -88,16 +88,16 @@ class Driver:
         video = self.videos[piece.video]
         try:
             if video.shipped:
-                self.crew.supply(member, video.shipped)
+                self.pool.supply(member, video.shipped)
         except OutputError as error:
-            self.crew.dismiss(member)
+            self.pool.dismiss(member)
             self.on_failure(member, str(error))
             return
         if piece.kind == "segment":
             self.incoming[member.name] = expect(video.job.folder)
-            self.crew.make(member, video.task, video.files, piece.index)
+            self.pool.make(member, video.task, video.files, piece.index)
         else:
-            self.crew.call(member, piece.kind, video.task)
+            self.pool.call(member, piece.kind, video.task)
 
     def on_event(self, event: "Event") -> None:
         """Take notice of what a worker did."""
@@ -167,8 +167,8 @@ class Driver:
         try:
             if piece.kind == "manifest":
                 self.begin(piece.video, value)
-            elif piece.kind == "survey":
-                video.take_survey(value)
+            elif piece.kind == "first_pass":
+                video.take_first_pass(value)
                 self.hand_out(piece.video)
             else:
                 self.adopt(piece, self.incoming.pop(member.name))
@@ -185,8 +185,8 @@ class Driver:
             self.end(number)
             return
         self.tell.planned(video.source, video.plan)
-        if self.held.enter_context(video.open(manifest)).survey is None:
-            self.board.add(Piece(number, "survey"))
+        if self.held.enter_context(video.open(manifest)).first_pass is None:
+            self.board.add(Piece(number, "first_pass"))
         else:
             self.hand_out(number)
 
@@ -194,7 +194,7 @@ class Driver:
         """Put the missing segments of a video on the board, or finish it. Raises OutputError."""
         video = self.videos[number]
         video.resumed = video.done
-        video.files = self.crew.shared(video.plan_files())
+        video.files = self.pool.shared(video.plan_files())
         self.started = self.started or time.monotonic()
         for index, cost in video.missing():
             self.board.add(Piece(number, "segment", index, cost))
@@ -258,7 +258,7 @@ class Driver:
 
     def check_work_goes_on(self) -> None:
         """End what nobody can do. Raises OutputError when there is nobody at all who could work."""
-        members = self.crew.members
+        members = self.pool.members
         if members:
             self.lonely_since = None
         if self.finishing or self.board.running or any(member.state != "idle" for member in members):

@@ -7,9 +7,9 @@ from pathlib import Path
 from image_core.errors import OutputError
 from osediff_video.job.begin import as_released
 from osediff_video.job.finalize import count, finish_job
+from osediff_video.job.first_pass import read_first_pass
 from osediff_video.job.folder import Job, job_folder
 from osediff_video.job.resume import with_job_encoder
-from osediff_video.job.survey import read_survey
 from osediff_video.plan import plan_video
 from osediff_video.run import Result
 from osediff_video.suffixes import split_pattern
@@ -22,16 +22,16 @@ def assemble_job(target: Path, *, source: Path | None = None, overwrite: bool = 
     """
     started = time.monotonic()
     target, _ = split_pattern(target)
-    survey = read_survey(job_folder(target))
-    if survey is None:
+    first_pass = read_first_pass(job_folder(target))
+    if first_pass is None:
         raise OutputError(
             f"{job_folder(target)}: holds no planned job; run osediff-video plan, and upscale with --segments, first"
         )
-    order = replace(survey.order, source=source or survey.order.source, overwrite=overwrite)
+    order = replace(first_pass.order, source=source or first_pass.order.source, overwrite=overwrite)
     plan = plan_video(as_released(order))
     with Job(plan.target, plan.sources, None) as job:
-        assert job.survey is not None
-        check_all_there(job.folder, job.gaps(), job.survey.count)
+        assert job.first_pass is not None
+        check_all_there(job.folder, job.gaps(), job.first_pass.count)
         resumed = count(job.segments)
         check, notes, faults = finish_job(with_job_encoder(plan, job.manifest), job)
     elapsed_s = time.monotonic() - started

@@ -7,11 +7,11 @@ from pathlib import Path
 from image_core.errors import OutputError
 from image_core.upscaler import Upscaler
 from osediff_video.job.begin import as_released
+from osediff_video.job.first_pass import FirstPass, tones_of, write_first_pass
 from osediff_video.job.folder import Job
 from osediff_video.job.manifest import manifest_of
 from osediff_video.job.other_container import take_over
 from osediff_video.job.resume import model_for, resumed_with
-from osediff_video.job.survey import Survey, tones_of, write_survey
 from osediff_video.options import Order
 from osediff_video.pipeline import Pipeline, with_extended_colors
 from osediff_video.plan import VideoPlan, plan_video
@@ -20,12 +20,12 @@ from osediff_video.run import engaged, pipeline_for
 from osediff_video.shots.overrides import SceneOverrides
 from osediff_video.sources.bookmarks import Bookmarks
 from osediff_video.suffixes import PIPE
-from osediff_video.temporal.steady_colors import steady_colors
+from osediff_video.temporal.color_stats import smooth_color_stats
 from osediff_video.temporal.steps import steps
 from osediff_video.types import Frame
 
 
-def survey_video(pipeline: Pipeline, upscaler: Upscaler, order: Order) -> Survey:
+def run_first_pass(pipeline: Pipeline, upscaler: Upscaler, order: Order) -> FirstPass:
     """Read the video once, without the model, for what its segments need. Raises as reading does."""
     plan, scenes, length = pipeline.plan, pipeline.scenes, pipeline.plan.segment_frames
     bookmarks = Bookmarks(length, pipeline.restorer.context_frames)
@@ -37,14 +37,14 @@ def survey_video(pipeline: Pipeline, upscaler: Upscaler, order: Order) -> Survey
                 cuts.append(position)
             yield frame
 
-    frames = prefetched(with_extended_colors(bookmarks.placed(plan.source, 0, None)), plan)
-    marked = scenes.with_treatments(noted(scenes.with_cuts(frames, plan.info)), plan.info)
+    frames = prefetched(with_extended_colors(bookmarks.frames(plan.source, 0, None)), plan)
+    marked = scenes.with_settings(noted(scenes.with_cuts(frames, plan.info)), plan.info)
     tracked, smooths = steps(marked, 0, None), SceneOverrides(scenes.shots, plan.options, upscaler).fix_by_statistics
-    tones = [step.tone for step in steady_colors(tracked)] if smooths else [None for _ in tracked]
+    tones = [step.color_stats for step in smooth_color_stats(tracked)] if smooths else [None for _ in tracked]
     starts = range(0, len(tones), length)
     marks = tuple(bookmarks.take(first) for first in starts)
     faults, jumps = plan.source.faults, tuple(plan.source.jumps)
-    return Survey(order, len(tones), length, marks, tuple(cuts), tones_of(tones), faults, jumps)
+    return FirstPass(order, len(tones), length, marks, tuple(cuts), tones_of(tones), faults, jumps)
 
 
 @dataclass(frozen=True)
@@ -81,15 +81,15 @@ def plan_job(
     ):
         plan, upscaler = resumed_with(plan, upscaler, job.manifest)
         order = replace(order, source=order.source.absolute(), target=plan.target, encoding=plan.encoding)
-        survey = survey_job(plan, upscaler, order, job)
-        return Planned(plan.target, job.folder, survey.frames, survey.count, len(job.segments))
+        first_pass = first_pass_of(plan, upscaler, order, job)
+        return Planned(plan.target, job.folder, first_pass.frames, first_pass.count, len(job.segments))
 
 
-def survey_job(plan: VideoPlan, upscaler: Upscaler, order: Order, job: Job) -> Survey:
+def first_pass_of(plan: VideoPlan, upscaler: Upscaler, order: Order, job: Job) -> FirstPass:
     """Return what reading the video once finds; it is read where nobody has done so. Raises as reading does."""
-    if job.survey is None:
-        survey = survey_video(pipeline_for(plan, upscaler, job), upscaler, order)
+    if job.first_pass is None:
+        first_pass = run_first_pass(pipeline_for(plan, upscaler, job), upscaler, order)
         job.begin()
-        write_survey(job.folder, survey)
-        job.survey = survey
-    return job.survey
+        write_first_pass(job.folder, first_pass)
+        job.first_pass = first_pass
+    return job.first_pass

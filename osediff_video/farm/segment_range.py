@@ -60,10 +60,10 @@ def make_planned(
         Job(plan.target, plan.sources, manifest_of(plan, upscaler), indices=segments, mixed=mixed) as job,
         engaged(upscaler, plan, job),
     ):
-        assert job.survey is not None
+        assert job.first_pass is not None
         plan, upscaler = resumed_with(plan, upscaler, job.manifest)
         upscaler.scheduler.use_workload(plan.height, plan.width, Workload(**job.manifest.computation["workload"]))
-        total, resumed = sum(map(job.survey.length, segments)), count(job.segments)
+        total, resumed = sum(map(job.first_pass.length, segments)), count(job.segments)
 
         def report(frames: int) -> None:
             progress(Progress(count(job.segments) + frames, total, time.monotonic() - started, resumed))

@@ -14,12 +14,12 @@ from osediff_video.farm.worker import Files, Task, files_in
 from osediff_video.job.begin import plan_run
 from osediff_video.job.finalize import count, finish_job
 from osediff_video.job.finished import Finished
+from osediff_video.job.first_pass import FirstPass, read_first_pass
 from osediff_video.job.folder import MANIFEST, Job, job_folder
 from osediff_video.job.manifest import Manifest
 from osediff_video.job.other_container import take_over
 from osediff_video.job.record import read_record
 from osediff_video.job.resume import recorded_backend
-from osediff_video.job.survey import Survey, read_survey
 from osediff_video.media.writing.segment import adopt_segment
 from osediff_video.options import Order, VideoOptions
 from osediff_video.plan import VideoPlan
@@ -39,7 +39,7 @@ class VideoJob:
     opened: Job | None = None
     files: Any = None
     resumed: int = 0
-    begun: float = field(default_factory=time.monotonic)
+    started: float = field(default_factory=time.monotonic)
     is_over: bool = False
 
     @property
@@ -49,16 +49,16 @@ class VideoJob:
         return self.opened
 
     @property
-    def survey(self) -> Survey:
+    def first_pass(self) -> FirstPass:
         """Return what reading the video once found; it is there once a worker has read it."""
-        assert self.job.survey is not None
-        return self.job.survey
+        assert self.job.first_pass is not None
+        return self.job.first_pass
 
     @property
     def total(self) -> int | None:
         """Return how many frames there will be, as far as is known."""
-        survey = self.opened.survey if self.opened else None
-        return survey.frames if survey else self.plan.info.frame_count_estimate
+        first_pass = self.opened.first_pass if self.opened else None
+        return first_pass.frames if first_pass else self.plan.info.frame_count_estimate
 
     @property
     def done(self) -> int:
@@ -83,13 +83,13 @@ class VideoJob:
         )
         return self.opened
 
-    def take_survey(self, files: Files) -> None:
+    def take_first_pass(self, files: Files) -> None:
         """Record what a worker found by reading the video once. Raises OSError or OutputError."""
         self.job.begin()
         for name, content in files.items():
             if name != "manifest.json":
                 (self.job.folder / name).write_bytes(content)
-        self.job.survey = read_survey(self.job.folder)
+        self.job.first_pass = read_first_pass(self.job.folder)
 
     def plan_files(self) -> Files:
         """Return what a worker needs of the job's folder to make any segment."""
@@ -100,7 +100,7 @@ class VideoJob:
         for first, after in self.job.gaps():
             assert after is not None
             for index in range(first, after):
-                yield index, self.survey.length(index) * self.plan.height * self.plan.width / 1e6
+                yield index, self.first_pass.length(index) * self.plan.height * self.plan.width / 1e6
 
     def adopt(self, index: int, came: Incoming) -> bool:
         """Let a segment that came join the job; return whether it is sound. Raises OSError or OseDiffError."""
@@ -118,7 +118,7 @@ class VideoJob:
     def put_together(self) -> Result:
         """Write the result from its segments. Raises OSError or OseDiffError."""
         check, notes, faults = finish_job(self.plan, self.job)
-        elapsed_s = time.monotonic() - self.begun
+        elapsed_s = time.monotonic() - self.started
         return Result(self.plan.target, self.done, self.resumed, elapsed_s, (*self.plan.notes, *notes), faults, check)
 
 

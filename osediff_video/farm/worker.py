@@ -63,14 +63,14 @@ class Task:
     """Hold one video of a batch as a worker sees it.
 
     order: its source lies where the order says, or was shipped; of its target only the name counts. shipped: digests of
-    the files that do not lie on the worker's machine, by their paths in the order. mixed: see `Job`. begun: how an
+    the files that do not lie on the worker's machine, by their paths in the order. mixed: see `Job`. recorded: how an
     earlier run computed it, see `recorded_backend`.
     """
 
     order: Order
     shipped: dict[str, str] = field(default_factory=dict)
     mixed: bool = False
-    begun: dict[str, str] = field(default_factory=dict)
+    recorded: dict[str, str] = field(default_factory=dict)
 
 
 class Worker:
@@ -128,10 +128,10 @@ class Worker:
 
     def upscaler_for(self, task: Task) -> Any:
         """Return the model as it computed what there is of a video. Raises OseDiffError."""
-        how = backend_changes(task.begun, self.upscaler, self.asked)
+        how = backend_changes(task.recorded, self.upscaler, self.asked)
         if how and str(how) not in self.others:
             self.others[str(how)] = self.loaded(how)
-        return model_for(self.plan(task), self.others[str(how)] if how else self.upscaler, before=task.begun)
+        return model_for(self.plan(task), self.others[str(how)] if how else self.upscaler, before=task.recorded)
 
     def manifest(self, task: Task) -> Manifest:
         """Return what decides the result. Raises OseDiffError."""
@@ -149,7 +149,7 @@ class Worker:
         order = self.shelf.placed(task.order, task.shipped)
         return replace(order, target=folder / order.target.name)
 
-    def survey(self, task: Task) -> Files:
+    def first_pass(self, task: Task) -> Files:
         """Plan a video as `plan_job` does and return the files of the plan. Raises OseDiffError."""
         with tempfile.TemporaryDirectory(dir=self.scratch) as folder:
             order = self.order_of(task, Path(folder))

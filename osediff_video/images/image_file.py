@@ -60,7 +60,7 @@ class ImageFile:
         """Return the image with its colours extended under what is transparent, so that none bleed out from there."""
         return extend_colors(self.image, self.alpha)
 
-    def enlarged(self, image: ImageArray) -> "ImageFile":
+    def with_image(self, image: ImageArray) -> "ImageFile":
         """Return the same file around a larger `image`; alpha (bicubic), resolution and stated sizes grow with it."""
         height, width = image.shape[:2]
         alpha = None if self.alpha is None else enlarge_plane(self.alpha, height, width)

@@ -17,7 +17,7 @@ LARGE_PX = 1 << 26
 """Pixels of a result above which it is made in parts of a quarter of that."""
 
 
-def enlarged_in_parts(upscaler: Upscaler, image: ImageArray, size: Size) -> ImageArray:
+def upscale_in_parts(upscaler: Upscaler, image: ImageArray, size: Size) -> ImageArray:
     """Return what the model makes of an image. size: height and width of the result. Raises what the model raises."""
     if size[0] * size[1] <= LARGE_PX or upscaler.prompter is not None or upscaler.color_fix == "adain":
         return upscaler([image], size)[0]

@@ -11,7 +11,7 @@ from image_core.upscaler import Size, Upscaler
 from image_core.upscalers.as_published import upscale_as_published
 from osediff_video.images.grey import keep_grey
 from osediff_video.images.image_file import ImageFile
-from osediff_video.images.parts import enlarged_in_parts
+from osediff_video.images.parts import upscale_in_parts
 from osediff_video.images.record import Record, describe
 
 LONGEST_SIDE_PX = {".jpg": 65500, ".jpeg": 65500, ".webp": 16383, ".avif": 65536}
@@ -56,7 +56,7 @@ def restore_file(
         if wish is not None:
             return published_file(upscaler, file, wish)
         upscaler = upscaler.for_factor(factor_between(file.image.shape, size))
-        result = file.enlarged(enlarged_in_parts(upscaler, file.model_input, size))
+        result = file.with_image(upscale_in_parts(upscaler, file.model_input, size))
         if not file.is_grey:  # which is written with one channel
             result = replace(result, image=keep_grey(file.model_input, result.image))
         text = describe(upscaler.identity, file.image.shape[0], size[0]) if record else None

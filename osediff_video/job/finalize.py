@@ -35,8 +35,8 @@ def finish_job(plan: VideoPlan, job: Job) -> tuple[Verification | None, list[str
     Raises OutputError or MediaError; the work stays.
     """
     faults, jumps = plan.source.faults, tuple(plan.source.jumps)
-    if job.survey is not None:  # others may have read the source
-        faults, jumps = job.survey.faults, job.survey.jumps
+    if job.first_pass is not None:  # others may have read the source
+        faults, jumps = job.first_pass.faults, job.first_pass.jumps
     job.check_sources()  # before its other streams are read, and once more when they are
     segments = job.segments
     cut = cut_of(plan, segments)
@@ -44,7 +44,7 @@ def finish_job(plan: VideoPlan, job: Job) -> tuple[Verification | None, list[str
     part, assembled = assemble_result(plan, job.folder, segments, cut, jumps, made)
     check = verify_result(plan, part, assembled.payloads, segments, cut, faults) if assembled else None
     job.check_sources()
-    place(plan, part)
+    rename_to_target(plan, part)
     if faults.is_complete and (check is None or check.ok):
         record_finished(plan.target, Finished(count(segments), job.identity.result(), job.manifest))
     job.remove()
@@ -116,7 +116,7 @@ def verify_result(
     return replace(check, differences=tuple(differences))
 
 
-def place(plan: VideoPlan, part: Path) -> None:
+def rename_to_target(plan: VideoPlan, part: Path) -> None:
     """Give the finished `part` the name of the target. Raises OutputError; the work stays."""
     try:
         put_in_place(part, plan.target, plan.overwrite, plan.encoder.frames)

@@ -13,11 +13,11 @@ from typing import Self
 
 from image_core.errors import MediaError, OutputError
 from osediff_video.compat.first_release import carry_over
+from osediff_video.job.first_pass import FirstPass, read_first_pass
 from osediff_video.job.identity import Identity, identify_beside, is_unchanged
 from osediff_video.job.locks import LOCK, Hold, RangeOfJob, WholeJob
 from osediff_video.job.manifest import Manifest
 from osediff_video.job.record import Record, read_record, write_record
-from osediff_video.job.survey import Survey, read_survey
 from osediff_video.media.writing.segment import Segment, load_segment, load_segments
 
 MANIFEST = "manifest.json"
@@ -41,10 +41,10 @@ def unfinished_frames(target: str | os.PathLike[str]) -> int | None:
     folder = job_folder(Path(target))
     if not (folder / MANIFEST).is_file():
         return None
-    survey = read_survey(folder)
-    if survey is None:
+    first_pass = read_first_pass(folder)
+    if first_pass is None:
         return sum(len(segment.order) for segment in load_segments(folder))
-    segments = (load_segment(folder, index) for index in range(survey.count))
+    segments = (load_segment(folder, index) for index in range(first_pass.count))
     return sum(len(segment.order) for segment in segments if segment is not None)
 
 
@@ -67,7 +67,7 @@ class Job:
     sources: everything the result is made from. manifest: with what; None takes that of the job.
     indices: of the segments to make here, in a job that was planned before; other processes may make others.
     mixed: what computes may differ from what the job began with.
-    survey: what was found by reading the source once; None where nobody planned the job.
+    first_pass: what was found by reading the source once; None where nobody planned the job.
     segments: what was finished before, whole as it was written; only those of `indices`. Everything else
     is of an interrupted segment and is made again. Without a manifest nothing counts as finished.
     notes: versions that were upgraded since the job began.
@@ -87,7 +87,7 @@ class Job:
         self.indices, self.restart, self.mixed = indices, restart, mixed
         self.lock: Hold = WholeJob(self.folder) if indices is None else RangeOfJob(self.folder, indices)
         self.segments: list[Segment] = []
-        self.survey: Survey | None = None
+        self.first_pass: FirstPass | None = None
         self.notes: list[str] = []
         self.identity: Future[Identity]
         self.manifest: Manifest
@@ -126,7 +126,7 @@ class Job:
     def __exit__(
         self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
     ) -> None:
-        if kind is not None and not (self.segments or self.survey or self._is_of_others or self._removed):
+        if kind is not None and not (self.segments or self.first_pass or self._is_of_others or self._removed):
             with suppress(OutputError):  # what went wrong first is what the user must read
                 self.remove()
         self.lock.release()
@@ -159,8 +159,8 @@ class Job:
             if record.format == 1:
                 carry_over(self.folder)
                 write_record(path, record.source, self.manifest)
-            self.survey = read_survey(self.folder)
-            if self.survey is None and self._is_of_others:
+            self.first_pass = read_first_pass(self.folder)
+            if self.first_pass is None and self._is_of_others:
                 raise self._unplanned()
             self.segments = self._load()
         else:
@@ -189,18 +189,18 @@ class Job:
 
     def _load(self) -> list[Segment]:
         """Return the finished segments: of a planned job any, else those from the first up to one that is missing."""
-        if self.survey is None:
+        if self.first_pass is None:
             return load_segments(self.folder)
-        segments = (load_segment(self.folder, index) for index in self._range(self.survey))
-        return [one for one in segments if one is not None and len(one.order) == self.survey.length(one.index)]
+        segments = (load_segment(self.folder, index) for index in self._range(self.first_pass))
+        return [one for one in segments if one is not None and len(one.order) == self.first_pass.length(one.index)]
 
-    def _range(self, survey: Survey) -> range:
+    def _range(self, first_pass: FirstPass) -> range:
         """Return the numbers of the segments that are made here. Raises OutputError for some that there are not."""
         if self.indices is None:
-            return range(survey.count)
-        if self.indices[-1] >= survey.count:
+            return range(first_pass.count)
+        if self.indices[-1] >= first_pass.count:
             raise OutputError(
-                f"{self.folder}: has segments 0-{survey.count - 1}, got {self.indices[0]}-{self.indices[-1]}"
+                f"{self.folder}: has segments 0-{first_pass.count - 1}, got {self.indices[0]}-{self.indices[-1]}"
             )
         return self.indices
 
@@ -209,10 +209,10 @@ class Job:
 
         None is the end of a video that nobody has read yet.
         """
-        if self.survey is None:
+        if self.first_pass is None:
             return [(len(self.segments), None)]
         here = {segment.index for segment in self.segments}
-        missing = [index for index in self._range(self.survey) if index not in here]
+        missing = [index for index in self._range(self.first_pass) if index not in here]
         runs = itertools.groupby(enumerate(missing), lambda pair: pair[1] - pair[0])
         ranges = [[index for _, index in run] for _, run in runs]
         return [(run[0], run[-1] + 1) for run in ranges]

@@ -11,16 +11,16 @@ from image_core.images import AnyImage
 from image_core.upscaler import Upscaler
 from osediff_video.job.folder import Job
 from osediff_video.plan import VideoPlan
-from osediff_video.restorers.drafting import upscale_steps
 from osediff_video.restorers.estimator import flow_estimator
-from osediff_video.restorers.live import LiveWork
+from osediff_video.restorers.inference import upscale_steps
+from osediff_video.restorers.live import LiveScheduler
 from osediff_video.restorers.queues import overlapped, step_bytes, watch
 from osediff_video.shots.overrides import BlendByScene, SceneOverrides
 from osediff_video.shots.scenes import Scenes
-from osediff_video.temporal.blend import WARMUP_FRAMES, steadied
+from osediff_video.temporal.blend import WARMUP_FRAMES, blend_frames
+from osediff_video.temporal.color_stats import STATS_SPAN, smooth_color_stats
 from osediff_video.temporal.flow import dis_flow, flow_threads
 from osediff_video.temporal.neighbours import LEAD_FRAMES
-from osediff_video.temporal.steady_colors import STATS_SPAN, steady_colors
 from osediff_video.temporal.steps import ModelInput, Predicted, steps
 from osediff_video.types import Frame
 
@@ -39,7 +39,7 @@ class FramewiseRestorer:
 
     def __init__(self, plan: VideoPlan, upscaler: Upscaler, scenes: Scenes, job: Job | None = None) -> None:
         options, info = plan.options, plan.info
-        self.plan, self.upscaler, self.survey = plan, upscaler, job.survey if job else None
+        self.plan, self.upscaler, self.first_pass = plan, upscaler, job.first_pass if job else None
         self.overrides = SceneOverrides(scenes.shots, options, upscaler)
         usual = self.overrides.usual.blend
         self.blend = BlendByScene(self.overrides) if usual and scenes.shots else usual
@@ -47,7 +47,7 @@ class FramewiseRestorer:
         self.sizes = step_bytes(plan, self.blend is not None, self.fuse)
         size, shape = (plan.height, plan.width), (info.height, info.width, 3)
         self.live = (
-            LiveWork(self.overrides, size, shape, info.frame_rate, options.latency_s) if options.realtime else None
+            LiveScheduler(self.overrides, size, shape, info.frame_rate, options.latency_s) if options.realtime else None
         )
         self.pace = self.live.pace if self.live else None
         self.one_thread = upscaler.device_type == "mps"  # two in torch at once end the process there, in torch 2.14
@@ -57,7 +57,7 @@ class FramewiseRestorer:
         if self.blend is None:
             return 0
         # without an earlier pass, the statistics for the colour fix are smoothed on the way
-        smoothing = STATS_SPAN if self.survey is None and self.overrides.fix_by_statistics else 0
+        smoothing = STATS_SPAN if self.first_pass is None and self.overrides.fix_by_statistics else 0
         return max(WARMUP_FRAMES + smoothing, LEAD_FRAMES if self.fuse else 0)
 
     def restore(self, frames: Iterator[Frame], first: int, start: int) -> Iterator[Frame]:
@@ -67,7 +67,7 @@ class FramewiseRestorer:
 
     def inputs(self, frames: Iterable[Frame], first: int) -> Iterator[ModelInput]:
         """Yield the frames from number `first` on with their optical flow and the statistics for the colour fix."""
-        live, survey, info = self.live, self.survey, self.plan.info
+        live, first_pass, info = self.live, self.first_pass, self.plan.info
         self.upscaler.workers.set_threads()  # for RAFT
         # RAFT has the device or all cores as it is; a live frame would wait for the others in flight
         threads = 1 if self.estimate is not dis_flow or live is not None else flow_threads(info.height, info.width)
@@ -75,9 +75,9 @@ class FramewiseRestorer:
         tracked = steps(frames, first, self.estimate if self.blend else None, wanted, threads, rough=self.fuse)
         if not self.overrides.fix_by_statistics:
             return (step.with_inputs() for step in tracked)
-        if survey is None:
-            return steady_colors(tracked)
-        return (step.with_inputs(tone=survey.tone(step.position)) for step in tracked)
+        if first_pass is None:
+            return smooth_color_stats(tracked)
+        return (step.with_inputs(color_stats=first_pass.tone(step.position)) for step in tracked)
 
     def prefetched(self, inputs: Iterator[ModelInput]) -> Iterator[ModelInput]:
         uses_torch = self.fuse or self.upscaler.prompter is not None or self.plan.options.flow != "dis"
@@ -87,14 +87,14 @@ class FramewiseRestorer:
 
     def predicted(self, inputs: Iterable[ModelInput], start: int) -> Iterator[Predicted]:  # noqa: ARG002
         """Run the model. Frames before number `start` only warm up the blend."""
-        revisable = self.plan.options.temporal == "latent"
-        return self.live(inputs) if self.live else upscale_steps(inputs, self.plan, self.overrides, revisable)
+        keep_latent = self.plan.options.temporal == "latent"
+        return self.live(inputs) if self.live else upscale_steps(inputs, self.plan, self.overrides, keep_latent)
 
     def blended(self, predicted: Iterator[Predicted]) -> Iterator[tuple[Predicted, AnyImage]]:
         if self.blend is None:
-            return ((step, step.draft.image) for step in predicted)
+            return ((step, step.prediction.image) for step in predicted)
         queued = predicted if self.one_thread else overlapped(predicted, self.sizes.upscaled)
-        return steadied(queued, self.blend, self.plan.segment_frames)
+        return blend_frames(queued, self.blend, self.plan.segment_frames)
 
     def downloaded(self, results: Iterable[tuple[Predicted, AnyImage]]) -> Iterator[Frame]:
         between = max(GIVEN_BACK_FRAMES, GIVEN_BACK_BYTES // self.sizes.result)

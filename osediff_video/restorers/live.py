@@ -14,7 +14,7 @@ from image_core.device.transfer import upload
 from image_core.images import ImageArray
 from image_core.upscaler import Prediction, Request, Size, Upscaler
 from osediff_video.prefetch import prefetch
-from osediff_video.restorers.drafting import request_of
+from osediff_video.restorers.inference import request_of
 from osediff_video.restorers.pace import ASKED, FAST, RESIZED, Clock, Pace
 from osediff_video.shots.overrides import SceneOverrides
 from osediff_video.temporal.steps import ModelInput, Predicted
@@ -30,16 +30,16 @@ WORTHWHILE = 0.9
 class Made:
     """Hold a draft that needed no worker, as `Pending` does."""
 
-    draft: Prediction
+    prediction: Prediction
 
     def is_done(self) -> bool:
         return True
 
     def result(self) -> Prediction:
-        return self.draft
+        return self.prediction
 
 
-class LiveWork:
+class LiveScheduler:
     """Make the frames of a live video in time."""
 
     def __init__(
@@ -69,10 +69,10 @@ class LiveWork:
             if draft is None:
                 self.pace.missed(way)
                 draft = resized(step.frame.image, self.size, self.overrides.at(step.frame).upscaler)
-            self.clock.drafted(step.position)
+            self.clock.predicted(step.position)
             # nothing of a softer frame is blended into a restored one, or stays in its place where both are equal
             same, motion = step.same and (is_soft or not was_soft), None if is_soft or was_soft else step.motion
-            yield replace(step.with_draft(draft), same=same, motion=motion)
+            yield replace(step.with_prediction(draft), same=same, motion=motion)
             was_soft = is_soft
 
     def ready(self, step: ModelInput, pending: "Pending[Prediction] | Made") -> Prediction | None:
@@ -124,7 +124,7 @@ class LiveWork:
 def faster(upscaler: Upscaler) -> Upscaler | None:
     """Return the same model without its UNet; None where it is not of use without, or has been left out already."""
     options = upscaler.options
-    if not upscaler.does_without_unet or not options.runs_unet or options.guidance != 1:
+    if not upscaler.can_skip_unet or not options.runs_unet or options.guidance != 1:
         return None
     return upscaler.with_options(replace(options, fast=True, strength=1.0, adaptive=False))
 

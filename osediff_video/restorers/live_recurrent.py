@@ -44,5 +44,5 @@ class LiveRecurrentRestorer(RecurrentRestorer):
             last = self.step(current, following, last) if pace.choose(began, left_s, 0) == ASKED else None
             if last is not None and not current.repeated:
                 pace.took(ASKED, clock.now() - began, 0)
-            clock.drafted(current.position)
+            clock.predicted(current.position)
             yield current, last

@@ -30,7 +30,7 @@ def with_maps(
     measured: Spread | None = None
     for step in upscaled:
         if step.position >= first:
-            upscaler, image = overrides.at(step.frame).upscaler, Download(step.draft.image).array()
+            upscaler, image = overrides.at(step.frame).upscaler, Download(step.prediction.image).array()
             if measured is None or not step.same or step.position % segment_frames == 0:
                 text = step.embedding if upscaler.prompter is not None else None
                 start = None if step.start is None else step.source

@@ -14,8 +14,8 @@ from osediff_video.restorers.queues import prefetched
 from osediff_video.shots.overrides import fuses
 from osediff_video.shots.prompts import (
     ShotEmbeddings,
+    describe_shots,
     read_shots,
-    say_shots,
     with_embeddings,
     with_first_texts,
     write_shots,
@@ -70,7 +70,7 @@ def scene_embeddings(plan: VideoPlan, upscaler: Upscaler, scenes: Scenes, job: J
     if shots is None:
         upscaler.report("reading the video once to find the sharpest frame of each scene, for its prompt")
         frames = scenes.with_cuts(prefetched(plan.source.frames(), plan), plan.info)
-        shots = say_shots(frames, prompter, plan.height, plan.width)
+        shots = describe_shots(frames, prompter, plan.height, plan.width)
         upscaler.report(f"scenes: {len(shots)}; prompt of the first: {shots[0].prompt}")
         if job:
             job.begin()

@@ -60,7 +60,7 @@ class Clock:
         self.now, self.latest_s, self.behind_s = now, 0.0, 0.0
         self.held_s = 0.0  # by which the reader has put off all frames
         self._due: dict[int, float] = {}
-        self._drafted: dict[int, float] = {}
+        self._predicted: dict[int, float] = {}
 
     def arriving(self, frames: Generator[Frame, None, None], time_base: Fraction) -> Generator[Frame, None, None]:
         """Yield the frames, and note when each is due."""
@@ -85,15 +85,15 @@ class Clock:
         if seconds > READER_BUSY_S:
             self.held_s += min(seconds, max(0.0, self.now() - self.due(position)))
 
-    def drafted(self, position: int) -> None:
+    def predicted(self, position: int) -> None:
         """Note that the model is done with a frame."""
-        self._drafted[position] = self.now() - self.held_s
+        self._predicted[position] = self.now() - self.held_s
 
     def written(self, position: int) -> None:
         """Note that a frame has left."""
         now = self.now() - self.held_s
         self.latest_s = max(self.latest_s, now - self._due.pop(position))
-        after = now - self._drafted.pop(position)
+        after = now - self._predicted.pop(position)
         self.behind_s = after if not position else 0.8 * self.behind_s + 0.2 * after
 
 

@@ -22,7 +22,7 @@ def fuses(options: VideoOptions, upscaler: Upscaler) -> bool:
     """
     if options.fuse is not None:
         return options.fuse
-    return options.temporal != "off" and not options.realtime and (upscaler.does_without_unet or upscaler.is_recurrent)
+    return options.temporal != "off" and not options.realtime and (upscaler.can_skip_unet or upscaler.is_recurrent)
 
 
 @dataclass(frozen=True)
@@ -65,7 +65,7 @@ class SceneOverrides:
         return any(part.blend and part.upscaler.color_fix == "adain" for part in (self.usual, *self.own))
 
     def at(self, frame: Frame) -> Settings:
-        return self.usual if frame.treatment is None else self.own[frame.treatment]
+        return self.usual if frame.settings_index is None else self.own[frame.settings_index]
 
 
 @dataclass(frozen=True)

@@ -9,7 +9,7 @@ import cv2
 import numpy as np
 from torch import Tensor
 
-from image_core.images import enlarge, to_tensor
+from image_core.images import resize_bicubic, to_tensor
 from image_core.prompts.prompter import Prompter
 from image_core.storage.sealed import read_sealed, write_sealed
 from osediff_video.temporal.steps import ModelInput, Tracked
@@ -72,7 +72,7 @@ class ShotEmbeddings:
         return self.last[1]
 
 
-def say_shots(frames: Iterable[Frame], prompter: Prompter, height: int, width: int) -> list[ShotPrompt]:
+def describe_shots(frames: Iterable[Frame], prompter: Prompter, height: int, width: int) -> list[ShotPrompt]:
     """Describe every shot by its sharpest frame, enlarged as the model will see it."""
     return [
         ShotPrompt(first, sharpest, prompt_for(image, prompter, height, width))
@@ -81,7 +81,7 @@ def say_shots(frames: Iterable[Frame], prompter: Prompter, height: int, width: i
 
 
 def prompt_for(image: ImageArray, prompter: Prompter, height: int, width: int) -> str:
-    return prompter.describe(to_tensor([enlarge(image, height, width)]))[0]
+    return prompter.describe(to_tensor([resize_bicubic(image, height, width)]))[0]
 
 
 def with_embeddings(related: Iterable[Tracked], embeddings: ShotEmbeddings) -> Iterator[ModelInput]:

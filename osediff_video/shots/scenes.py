@@ -41,7 +41,7 @@ class Scenes:
         """Yield frames from number `begin` on with `cut` and `treatment` set, as far as anything depends on them."""
         if self.temporal or self.counted:
             frames = self.with_cuts(frames, info, begin)
-        return self.with_treatments(frames, info, sum(cut < begin for cut in self.known or ()))
+        return self.with_settings(frames, info, sum(cut < begin for cut in self.known or ()))
 
     def with_cuts(self, frames: Iterable[Frame], info: VideoInfo, begin: int = 0) -> Iterator[Frame]:
         """Yield frames from number `begin` on with scene changes marked: as known, listed or detected."""
@@ -49,7 +49,7 @@ class Scenes:
             return mark_known_cuts(frames, begin, self.known)
         return mark_cuts(frames) if self.times is None else mark_listed_cuts(frames, self.times, info)
 
-    def with_treatments(self, frames: Iterable[Frame], info: VideoInfo, scenes_before: int = 0) -> Iterator[Frame]:
+    def with_settings(self, frames: Iterable[Frame], info: VideoInfo, scenes_before: int = 0) -> Iterator[Frame]:
         """Yield the frames with their entry in the list of shots. A change of entry is a scene change."""
         if not self.shots:
             yield from frames
@@ -58,7 +58,7 @@ class Scenes:
         for frame in frames:
             number, time_s = number + frame.cut, info.since_start(frame.pts)
             entry = self.entry(number, time_s)
-            yield replace(frame, treatment=entry, cut=frame.cut or entry != last)
+            yield replace(frame, settings_index=entry, cut=frame.cut or entry != last)
             last = entry
         if time_s is not None:
             self.report_unused(number, time_s)

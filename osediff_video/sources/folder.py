@@ -14,7 +14,7 @@ from typing import cast
 import numpy as np
 
 from image_core.errors import ImageError, MediaError
-from image_core.images import enlarge, enlarge_plane, to_eight_bit
+from image_core.images import enlarge_plane, resize_bicubic, to_eight_bit
 from osediff_video.images.image_file import read_image
 from osediff_video.images.video_color import stated_color
 from osediff_video.sources.frame_headers import FrameHeader, main_size, named, read_header
@@ -196,7 +196,7 @@ def on_black(image: ImageArray, alpha: Plane | None, height: int, width: int) ->
     inner_width, inner_height = max(1, round(image.shape[1] * factor)), max(1, round(image.shape[0] * factor))
     top, left = (height - inner_height) // 2, (width - inner_width) // 2
     margins = ((top, height - inner_height - top), (left, width - inner_width - left))
-    framed = cast(ImageArray, np.pad(enlarge(image, inner_height, inner_width), (*margins, (0, 0))))
+    framed = cast(ImageArray, np.pad(resize_bicubic(image, inner_height, inner_width), (*margins, (0, 0))))
     return framed, None if alpha is None else np.pad(enlarge_plane(alpha, inner_height, inner_width), margins)
 
 

@@ -8,13 +8,13 @@ import cv2
 import numpy as np
 from torch import Tensor
 
-from image_core.backends.bicubic import enlarge_levels
-from image_core.images import AnyImage, AnyValues, enlarge, strips
+from image_core.backends.bicubic import resize_on_device
+from image_core.images import AnyImage, AnyValues, resize_bicubic, strips
 from image_core.upscaler import Upscaler
 from image_core.upscalers.one_step import OneStepUpscaler
 from osediff_video.options import VideoOptions
 from osediff_video.temporal import on_device
-from osediff_video.temporal.flow import Motion, enlarged, warp
+from osediff_video.temporal.flow import Motion, resize_motion, warp
 from osediff_video.temporal.moving import Course
 from osediff_video.temporal.steps import Predicted
 from osediff_video.types import ImageArray
@@ -91,7 +91,7 @@ class PixelBlend:
             for rows in strips(height, width):
                 course.mix(previous, current[rows].astype(np.float32, copy=False), rows, result[rows])
             return result
-        large = enlarged(motion, *previous.shape[:2])
+        large = resize_motion(motion, *previous.shape[:2])
         difference = warp(previous, large.flow) - current
         low = cv2.GaussianBlur(difference, (0, 0), BANDS_SIGMA_PX)
         return current + large.confidence[..., None] * (self.high * difference + (self.low - self.high) * low)
@@ -113,13 +113,13 @@ class LatentBlend:
         return State(values_of(step), guide_of(step))
 
     def carry(self, state: State, step: Predicted) -> State:
-        draft, motion = step.draft, motion_at(step)
+        draft, motion = step.prediction, motion_at(step)
         assert state.guide is not None
         blended = self.pixel.mixed(values_of(step), state.image, motion)
         guide = guide_of(step)
         if self.upscaler.generator.autoencoder.decoder_sees_image:
             guide = self.pixel.mixed(guide, state.guide, motion)  # or what flickers in it comes back
-        return State(self.upscaler.revise(draft, blended, guide, step.tone), guide)
+        return State(self.upscaler.revise(draft, blended, guide, step.color_stats), guide)
 
 
 def choose_blend(options: VideoOptions, upscaler: Upscaler) -> Blend | None:
@@ -133,7 +133,7 @@ def choose_blend(options: VideoOptions, upscaler: Upscaler) -> Blend | None:
 
 
 def output_of(step: Predicted) -> AnyImage:
-    return step.draft.image
+    return step.prediction.image
 
 
 def values_of(step: Predicted) -> AnyValues:
@@ -152,12 +152,14 @@ def motion_at(step: Predicted) -> Motion | Tensor:
 
 def guide_of(step: Predicted) -> AnyValues:
     height, width = output_of(step).shape[:2]
-    if step.draft.source is not None:
-        return enlarge_levels(step.draft.source[None], height, width)[0].permute(1, 2, 0)
-    return enlarge(step.source, height, width).astype(np.float32)
+    if step.prediction.source is not None:
+        return resize_on_device(step.prediction.source[None], height, width)[0].permute(1, 2, 0)
+    return resize_bicubic(step.source, height, width).astype(np.float32)
 
 
-def steadied(upscaled: Iterable[Predicted], blend: Blend, segment_frames: int) -> Iterator[tuple[Predicted, AnyImage]]:
+def blend_frames(
+    upscaled: Iterable[Predicted], blend: Blend, segment_frames: int
+) -> Iterator[tuple[Predicted, AnyImage]]:
     """Blend the outputs in order; at every segment's start the blend begins anew, some frames before it.
 
     So a segment's images depend on nothing older than its warm-up, wherever reading began.
@@ -165,11 +167,11 @@ def steadied(upscaled: Iterable[Predicted], blend: Blend, segment_frames: int) -
     state: State | None = None
     warm: State | None = None  # what the next segment begins with; made on the way, since steps are too large to keep
     for step in upscaled:
-        place = step.position % segment_frames
-        if place == 0:
+        offset = step.position % segment_frames
+        if offset == 0:
             state, warm = warm, None
         state = next_state(state, step, blend)
-        if place >= segment_frames - WARMUP_FRAMES:
+        if offset >= segment_frames - WARMUP_FRAMES:
             warm = next_state(warm, step, blend)
         yield step, rounded(state.image, output_of(step))
 

@@ -112,14 +112,14 @@ def motion_of_part(previous: ImageArray, current: ImageArray, estimate: Estimato
     rough = rough and estimate is dis_flow and min(current.shape[:2]) >= ROUGH_LEAST_SIDE_PX
     backward = estimate(current, previous)
     forward = dis_flow(previous, current, halvings=1) if rough else estimate(previous, current)
-    place = positions(*current.shape[:2]) + backward
-    agreement = remap(forward, place)
+    coordinates = positions(*current.shape[:2]) + backward
+    agreement = remap(forward, coordinates)
     del forward  # of a large frame every field takes hundreds of megabytes: none is kept longer than it is used
     agreement += backward
     agreement *= agreement
     error = agreement[..., 0] + agreement[..., 1]
     del agreement
-    change = blurred(current) - remap(blurred(previous), place)
+    change = blurred(current) - remap(blurred(previous), coordinates)
     coarse = cv2.GaussianBlur(change, (0, 0), COARSE_PX)
     noise = float(np.median(largest(change[::2, ::2] - coarse[::2, ::2])))
     light = np.abs(np.median(coarse[::4, ::4], axis=(0, 1))).max()
@@ -128,8 +128,8 @@ def motion_of_part(previous: ImageArray, current: ImageArray, estimate: Estimato
     difference = largest(change)
     del change
     height, width = current.shape[:2]
-    inside = cv2.inRange(place, (0, 0), (width - 1, height - 1)) > 0
-    del place
+    inside = cv2.inRange(coordinates, (0, 0), (width - 1, height - 1)) > 0
+    del coordinates
     difference /= tau
     difference *= difference
     doubt = error
@@ -207,17 +207,17 @@ def warp(image: NDArray[np.float32], flow: Flow) -> NDArray[np.float32]:
 
 def warp_rows(image: NDArray[np.float32], flow: Flow, rows: slice) -> NDArray[np.float32]:
     """Return the same for some rows alone. flow: of the whole image."""
-    place = flow[rows] + positions(rows.stop - rows.start, flow.shape[1])
-    place[..., 1] += rows.start
-    return remap(image, place)
+    coordinates = flow[rows] + positions(rows.stop - rows.start, flow.shape[1])
+    coordinates[..., 1] += rows.start
+    return remap(image, coordinates)
 
 
-def remap(image: NDArray[np.float32], place: NDArray[np.float32]) -> NDArray[np.float32]:
-    """Sample `image` at each `place` (H, W, 2), column and row."""
-    return cv2.remap(image, place, None, cv2.INTER_CUBIC, borderMode=cv2.BORDER_REPLICATE)
+def remap(image: NDArray[np.float32], coordinates: NDArray[np.float32]) -> NDArray[np.float32]:
+    """Sample `image` at each `coordinates` (H, W, 2), column and row."""
+    return cv2.remap(image, coordinates, None, cv2.INTER_CUBIC, borderMode=cv2.BORDER_REPLICATE)
 
 
-def enlarged(coarse: Motion, height: int, width: int) -> Motion:
+def resize_motion(coarse: Motion, height: int, width: int) -> Motion:
     """Return the same motion on a grid of `height` x `width`, in its pixels."""
     if coarse.flow.shape[:2] == (height, width):
         return coarse

@@ -13,7 +13,7 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
-from image_core.images import ImageArray, enlarge
+from image_core.images import ImageArray, resize_bicubic
 from osediff_video.temporal.flow import dis_flow, positions
 from osediff_video.temporal.luma import Luma, luma_of, with_change
 
@@ -43,7 +43,7 @@ def fuse_moment(frames: Sequence[ImageArray], at: int, height: int, width: int) 
 
     frames: (h, w, 3) of one size and type, in any order.
     """
-    plain, moment = enlarge(frames[at], height, width), luma_of(frames[at])
+    plain, moment = resize_bicubic(frames[at], height, width), luma_of(frames[at])
     looks = [Look(sharpened(moment), np.eye(2, 3, dtype=np.float32), np.ones_like(moment))]
     for frame in frames:
         # one that is equal knows nothing more

@@ -10,7 +10,7 @@ import numpy as np
 import torch
 from torch import Tensor
 
-from image_core.backends.bicubic import enlarge_levels, enlarge_quickly
+from image_core.backends.bicubic import resize_on_device, resize_with_kernel
 from image_core.device.transfer import upload
 from image_core.images import AnyImage, ImageArray, white_of
 from osediff_video.temporal.blend import WARMUP_FRAMES
@@ -68,7 +68,7 @@ def with_neighbours(
         if left == WARMUP_FRAMES:
             estimate, warm = warm, None
         with torch.inference_mode():
-            plain = enlarged(step.frame.image, height, width, device)
+            plain = upsampled(step.frame.image, height, width, device)
             following = follower(network, step, before, plain)
             estimate = following(estimate)
             if WARMUP_FRAMES < left <= LEAD_FRAMES:
@@ -84,10 +84,10 @@ def held_to_known(step: Predicted) -> Predicted:
     if step.known is None:
         return step
     with torch.inference_mode():
-        made = luma_there(step.draft.image)
+        made = luma_there(step.prediction.image)
         known, held = (plane.to(made.device) for plane in step.known)  # a device short of memory keeps no draft
-        image = with_detail(step.draft.image, towards(known, held, made))
-    return replace(step, known=None, draft=replace(step.draft, image=image))
+        image = with_detail(step.prediction.image, towards(known, held, made))
+    return replace(step, known=None, prediction=replace(step.prediction, image=image))
 
 
 def starts_of(shot: Iterable[ImageArray], height: int, width: int) -> list[ImageArray]:
@@ -110,12 +110,12 @@ def follower(
     return lambda last: carried(network, last, luma, *clues) if last else initial_estimate(luma)
 
 
-def enlarged(image: ImageArray, height: int, width: int, device: torch.device | None) -> AnyImage:
+def upsampled(image: ImageArray, height: int, width: int, device: torch.device | None) -> AnyImage:
     """Return an image enlarged by itself: an array, or a tensor on a device."""
     if device is None:
-        return enlarge_quickly(image, height, width)
+        return resize_with_kernel(image, height, width)
     there = upload([image], device)
-    return enlarge_levels(there, height, width)[0].permute(1, 2, 0).to(there.dtype)
+    return resize_on_device(there, height, width)[0].permute(1, 2, 0).to(there.dtype)
 
 
 def luma_there(image: AnyImage) -> Tensor:

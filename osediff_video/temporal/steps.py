@@ -28,8 +28,8 @@ class Tracked:
     def with_inputs(self, **inputs: Any) -> "ModelInput":
         return ModelInput(**vars(self) | inputs)
 
-    def with_draft(self, draft: Prediction) -> "Predicted":
-        fields: dict[str, Any] = {**vars(self), "draft": draft}
+    def with_prediction(self, prediction: Prediction) -> "Predicted":
+        fields: dict[str, Any] = {**vars(self), "prediction": prediction}
         return Predicted(**fields)
 
 
@@ -37,11 +37,11 @@ class Tracked:
 class ModelInput(Tracked):
     """Add what a model gets beside the frame; None is the model's default.
 
-    tone: smoothed statistics for the colour fix. start: the multi-frame upscale, in place of bicubic. known: its luma,
-    and how far the result is pulled towards that. embedding: of the scene's prompt, (1, L, D).
+    color_stats: smoothed, for the colour fix. start: the multi-frame upscale, in place of bicubic. known: its luma, and
+    how far the result is pulled towards that. embedding: of the scene's prompt, (1, L, D).
     """
 
-    tone: ColorStats | None = None
+    color_stats: ColorStats | None = None
     start: AnyImage | None = None
     known: tuple[Tensor, Tensor] | None = None
     embedding: Tensor | None = None
@@ -56,7 +56,7 @@ class ModelInput(Tracked):
 class Predicted(ModelInput):
     """Add the model's result."""
 
-    draft: Prediction
+    prediction: Prediction
 
 
 @dataclass(frozen=True)

@@ -18,7 +18,7 @@ class Frame:
     pts, duration: in the time base of its VideoInfo; duration 0 is unknown.
     alpha: (H, W) of the same dtype as the image, or None.
     cut: the frame begins a shot.
-    treatment: number of its settings in the list of shots; None is the command's own.
+    settings_index: its entry in the `--shots` file; None is the settings of the whole video. Up to 0.3.0: treatment.
     captions: closed captions, three bytes for each pair of characters.
     original: the pixels that the frame was first made with, which `replace` hands on. The encoder takes from them
         what models lose: that a picture is grey, and values outside RGB.
@@ -29,7 +29,7 @@ class Frame:
     duration: int
     alpha: Plane | None
     cut: bool
-    treatment: int | None
+    settings_index: int | None
     captions: bytes
     original: ImageArray | Planes
 
@@ -40,18 +40,22 @@ class Frame:
         duration: int = 0,
         alpha: Plane | None = None,
         cut: bool = False,
-        treatment: int | None = None,
+        settings_index: int | None = None,
         captions: bytes = b"",
         *,
         planes: Planes | None = None,
         pixels: ImageArray | Planes | None = None,
         original: ImageArray | Planes | None = None,
+        treatment: int | None = None,
     ) -> None:
+        settings_index = settings_index if treatment is None else treatment
         pixels = image if image is not None else planes or pixels
         if pixels is None or (image is not None and planes is not None):
             raise ValueError("a frame needs either an image or planes")
         vars(self).update(pixels=pixels, original=pixels if original is None else original, pts=pts, duration=duration)
-        vars(self).update(alpha=alpha, cut=cut, treatment=treatment, captions=captions)
+        vars(self).update(alpha=alpha, cut=cut, settings_index=settings_index, captions=captions)
+
+    treatment = property(lambda self: self.settings_index)
 
     if TYPE_CHECKING:  # as fields, so that `replace(frame, image=...)` passes the type check
         image: ImageArray

@@ -8,7 +8,7 @@ from fractions import Fraction
 from pathlib import Path
 
 from image_core.errors import MediaError
-from image_core.images import enlarge
+from image_core.images import resize_bicubic
 from image_core.options import Precision, UpscaleOptions
 from image_core.upscaler import Upscaler
 from osediff_video.api import AnyPath, as_path, load_upscaler
@@ -147,7 +147,7 @@ def preview(
 
     Raises an `OseDiffError` for everything that `upscale` refuses.
     """
-    origin, place = as_path(source, "source"), as_path(folder, "folder")
+    origin, output = as_path(source, "source"), as_path(folder, "folder")
     upscaler = (
         model
         if isinstance(model, Upscaler)
@@ -155,11 +155,11 @@ def preview(
     )
     video = video or VideoOptions()
     if is_single_image(origin):
-        return preview_image(origin, place, upscaler, video.size, suffix)
+        return preview_image(origin, output, upscaler, video.size, suffix)
     is_video = suffix not in ("", ".gif")
-    raw = place / f"sample{suffix if is_video else '.mkv'}"
+    raw = output / f"sample{suffix if is_video else '.mkv'}"
     sample = make_sample(origin, raw, upscaler, encoding or Encoding(), video, at_s, Fraction(str(seconds)), progress)
-    after, before = place / "after.mp4", place / "before.mp4"
+    after, before = output / "after.mp4", output / "before.mp4"
     info = open_source(raw, AS_IT_IS)[0].info
     even = f"{info.width + info.width % 2}x{info.height + info.height % 2}"  # all that 4:2:0 takes
     browser_clip(raw, after, replace(AS_IT_IS, size=even))
@@ -211,7 +211,7 @@ def preview_image(source: Path, folder: Path, upscaler: Upscaler, size: str | No
     started = time.monotonic()
     after = keep_grey(crop, upscaler([crop], shape)[0])
     elapsed_s = time.monotonic() - started
-    for name, image in (("before.png", enlarge(crop, *shape)), ("after.png", after)):
+    for name, image in (("before.png", resize_bicubic(crop, *shape)), ("after.png", after)):
         write_image(folder / name, ImageFile(image, icc=file.icc).fitted(".png")[0], overwrite=True)
     share = whole[0] * whole[1] / (shape[0] * shape[1])
     written = folder / f"sample{suffix}"

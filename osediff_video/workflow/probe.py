@@ -8,7 +8,7 @@ from fractions import Fraction
 from pathlib import Path
 
 from image_core.errors import MediaError
-from image_core.images import ImageArray, enlarge, to_eight_bit
+from image_core.images import ImageArray, resize_bicubic, to_eight_bit
 from image_core.models.catalogue import advised_scale, installed
 from image_core.options import UpscaleOptions
 from osediff_video.api import AnyPath, as_path
@@ -81,13 +81,13 @@ def probe(
     """
     origin, video = as_path(source, "source"), video or VideoOptions()
     scale, size = UpscaleOptions(scale or advised_scale(model)).scale, size or video.size
-    place = None if target is None else as_path(target, "target")
+    output = None if target is None else as_path(target, "target")
     if is_single_image(origin):
-        return plan_single_image(origin, place, scale, size, overwrite)
+        return plan_single_image(origin, output, scale, size, overwrite)
     label = resolved_label(origin, size or f"x{scale:g}")
-    place = in_folder(place, result_name(origin, label)) or default_target(origin, label)
+    output = in_folder(output, result_name(origin, label)) or default_target(origin, label)
     options = VideoOptions(**{**vars(video), "size": size})
-    return plan_video(Order(origin, place, scale, encoding or Encoding(), options, overwrite))
+    return plan_video(Order(origin, output, scale, encoding or Encoding(), options, overwrite))
 
 
 def plan_single_image(source: Path, target: Path | None, scale: float, size: str | None, overwrite: bool) -> ImagePlan:
@@ -150,7 +150,7 @@ def frames_from(path: Path, start_s: Fraction) -> Iterator[ImageArray]:
     source = open_source(path, VideoOptions(start_s=start_s, deinterlace="off"))[0]
     info = source.info
     size = square_size(info.height, info.width, info.sample_aspect_ratio)
-    return (enlarge(to_eight_bit(to_srgb(frame.image, info.color)), *size) for frame in source.frames())
+    return (resize_bicubic(to_eight_bit(to_srgb(frame.image, info.color)), *size) for frame in source.frames())
 
 
 def model_names() -> list[str]:

@@ -75,11 +75,11 @@ def still(
 
     Raises ValueError for a wrong argument, and an `OseDiffError` for a moment or crop that the video does not have.
     """
-    origin, place = as_path(source, "source"), as_path(target, "target")
+    origin, output = as_path(source, "source"), as_path(target, "target")
     check_range("at_s", float(at_s), 0, math.inf)
     check_range("scale", scale, 1, MAX_SCALE)
     part = None if crop is None else parse_crop(crop)
-    check_image_target(origin, place, overwrite)
+    check_image_target(origin, output, overwrite)
     if is_single_image(origin):
         raise MediaError(f"{origin}: is an image, not a video; use osediff-video image")
     frames, at, time_s, info = around(origin, Fraction(at_s).limit_denominator(1_000_000))
@@ -110,11 +110,11 @@ def still(
     edges = zip((top - y, left - x), factors, larger, size, strict=True)
     first, begin = (min(round(edge * factor), all_ - own) for edge, factor, all_, own in edges)
     image = cut(keep_grey(seen[at], image), first, begin, first + size[0], begin + size[1])
-    file, lost = replace(image_of(image, None, info.color, place.suffix), record=record).fitted(place.suffix)
-    for note in filter(None, (color_note(info.color, place.suffix), *lost)):
+    file, lost = replace(image_of(image, None, info.color, output.suffix), record=record).fitted(output.suffix)
+    for note in filter(None, (color_note(info.color, output.suffix), *lost)):
         report(note)
-    write_image(place, file, overwrite=overwrite)
-    return Still(place, size[1], size[0], used, time_s)
+    write_image(output, file, overwrite=overwrite)
+    return Still(output, size[1], size[0], used, time_s)
 
 
 def cut(image: ImageArray, top: int, left: int, bottom: int, right: int) -> ImageArray:

@@ -11,7 +11,7 @@ import pytest
 from image_core.errors import MediaError, ModelNotFoundError, OseDiffError, OutputError
 from image_core.options import UpscaleOptions
 from osediff_video.farm import worker
-from osediff_video.farm.batch import open_crew, upscale_batch
+from osediff_video.farm.batch import open_pool, upscale_batch
 from osediff_video.farm.board import BAD_NODE, MOST_LOSSES, MOST_ON_A_NODE, Board, Piece
 from osediff_video.farm.driver import Tell
 from osediff_video.farm.machines import COMPUTES, Machines
@@ -30,7 +30,7 @@ QUICK = VideoOptions(temporal="off")
 """The blend over segments is tested with stretches; here it is who makes them."""
 
 
-class FakeCrew:
+class FakePool:
     """Two workers on two nodes in this process, in place of Ray's, and what befalls them.
 
     befall: called with the worker, the piece and the number of news so far before each step; may raise or return
@@ -119,14 +119,14 @@ class FakeCrew:
 
 @pytest.fixture
 def run(video, tmp_path, monkeypatch):  # noqa: F811
-    """Upscale by fake workers; returns the crew, the results, errors and notes."""
+    """Upscale by fake workers; returns the pool, the results, errors and notes."""
     monkeypatch.setattr("osediff_video.farm.worker.load_upscaler", lambda *_, **__: PlainResize(2.0))
     monkeypatch.setattr("osediff_video.farm.driver.GROW_S", 0.0)
     (tmp_path / "scratch").mkdir()
 
     def go(*names, settings=TWO, befall=lambda *_: None, facts=None, source=video, options=QUICK, **more):
-        crew = FakeCrew(tmp_path / "scratch", befall, facts)
-        monkeypatch.setattr("osediff_video.farm.batch.open_crew", lambda *_: crew)
+        pool = FakePool(tmp_path / "scratch", befall, facts)
+        monkeypatch.setattr("osediff_video.farm.batch.open_pool", lambda *_: pool)
         results, errors, notes, seen = [], [], [], []
         tell = Tell(
             done=lambda _, result: results.append(result),
@@ -137,7 +137,7 @@ def run(video, tmp_path, monkeypatch):  # noqa: F811
         targets = [PIPE if name == "-" else tmp_path / name for name in names]
         orders = [Order(source, target, 2, EXACT, options, **more) for target in targets]
         upscale_batch(orders, CHOICE, settings, tell=tell)
-        return SimpleNamespace(crew=crew, results=results, errors=errors, notes=notes, progress=seen)
+        return SimpleNamespace(pool=pool, results=results, errors=errors, notes=notes, progress=seen)
 
     return go
 
@@ -155,7 +155,7 @@ def test_workers_make_the_packets_of_one_run(run, whole, tmp_path, monkeypatch):
     outcome = run("a.mkv", "b.mkv")
     assert [result.frames for result in outcome.results] == [FRAMES] * 2 and not outcome.errors
     assert everything(tmp_path / "a.mkv") == everything(tmp_path / "b.mkv") == whole
-    assert outcome.crew.largest == 10_000  # however large a segment is
+    assert outcome.pool.largest == 10_000  # however large a segment is
     assert outcome.progress[-1].total == 2 * FRAMES and not list((tmp_path / "scratch").glob("osediff-worker-*"))
     again = run("a.mkv")
     assert again.results[0].already_finished
@@ -179,7 +179,7 @@ def test_a_lost_worker_costs_a_segment_and_no_bit(run, whole, tmp_path):
         return next(fates, None) if method == "make" and count == 2 else None
 
     outcome = run("a.mkv", befall=befall)
-    assert everything(tmp_path / "a.mkv") == whole and outcome.crew.started == 4
+    assert everything(tmp_path / "a.mkv") == whole and outcome.pool.started == 4
     assert sum("lost (the machine is gone); its work is done again" in note for note in outcome.notes) == 2
 
 
@@ -206,7 +206,7 @@ def test_what_fails_everywhere_fails_one_video_and_not_the_others(run, tmp_path)
 
 
 def test_a_segment_that_fails_twice_on_every_machine_ends_its_video_and_not_the_others(run, tmp_path, monkeypatch):
-    monkeypatch.setattr(FakeCrew, "nodes", 1)  # nobody else could try it: waiting would not end
+    monkeypatch.setattr(FakePool, "nodes", 1)  # nobody else could try it: waiting would not end
     tries = []
 
     def befall(member, method, arguments, count):
@@ -225,12 +225,12 @@ def test_a_segment_that_ends_every_worker_is_given_up(run, tmp_path):
 
     outcome = run("a.mkv", befall=befall)
     assert outcome.errors == [f"segment 2: lost with {MOST_LOSSES} workers, the last time: the machine is gone"]
-    assert outcome.crew.started >= MOST_LOSSES
+    assert outcome.pool.started >= MOST_LOSSES
 
 
 def test_no_machine_with_room_is_waited_for_and_then_named(run, monkeypatch):
     monkeypatch.setattr("osediff_video.farm.driver.WAIT_S", 0.0)
-    monkeypatch.setattr(FakeCrew, "most", 0)
+    monkeypatch.setattr(FakePool, "most", 0)
     with pytest.raises(OutputError, match=r"no machine of the cluster has 3 cores for a worker \(--worker-cores\)"):
         run("a.mkv", settings=FarmOptions(cluster="auto", cores=3))
 
@@ -239,18 +239,18 @@ def test_without_ray_one_line_says_how_to_get_it(run, monkeypatch):
     monkeypatch.delitem(sys.modules, "osediff_video.farm.cluster", raising=False)
     monkeypatch.setitem(sys.modules, "ray", None)
     with pytest.raises(OutputError, match=r"^several workers: .*\bray\b.*pip install .*\bray\b"):
-        open_crew(CHOICE, TWO, None)
+        open_pool(CHOICE, TWO, None)
 
 
 def test_a_full_machine_to_which_an_input_is_shipped_gets_no_more_work(run, whole, tmp_path, monkeypatch):
-    supply = FakeCrew.supply
+    supply = FakePool.supply
 
     def full(self, member, files):
         if member.node == "node 0":
             raise OutputError("node 0: shipping files failed (No space left on device)")
         supply(self, member, files)
 
-    monkeypatch.setattr(FakeCrew, "supply", full)
+    monkeypatch.setattr(FakePool, "supply", full)
     outcome = run("a.mkv", settings=FarmOptions(cluster="auto", ship_input=True))
     assert everything(tmp_path / "a.mkv") == whole
     assert sum("No space left on device" in note for note in outcome.notes) == BAD_NODE
@@ -393,7 +393,7 @@ def test_what_workers_cannot_do_is_refused(run, tmp_path):
         run("a.mkv", options=VideoOptions(uncertainty=str(tmp_path)))
     (tmp_path / "b.mkv").write_bytes(b"mine")
     outcome = run("b.mkv")
-    assert "already exists" in outcome.errors[0] and outcome.crew.started == 0
+    assert "already exists" in outcome.errors[0] and outcome.pool.started == 0
 
 
 @pytest.mark.parametrize(

@@ -11,7 +11,7 @@ import numpy as np
 import pytest
 
 from image_core.errors import OutputError
-from image_core.images import enlarge
+from image_core.images import resize_bicubic
 from image_core.storage.sealed import read_sealed, write_sealed
 from osediff_video.encoding import Encoding
 from osediff_video.farm.joining import assemble_job
@@ -37,7 +37,7 @@ FRAMES, SEGMENT = 86, 25
 def images():
     """A camera that moves over a wall, with a cut in the second segment and repeated images across a border."""
     draw = np.random.default_rng(0)
-    walls = [enlarge(draw.integers(0, 256, (24, 32, 3), np.uint8), 96, 128) for _ in range(2)]
+    walls = [resize_bicubic(draw.integers(0, 256, (24, 32, 3), np.uint8), 96, 128) for _ in range(2)]
     frames = []
     for number in range(FRAMES):
         place = min(number, 46) + max(0, number - 51)  # 46 to 51 show the same
@@ -205,7 +205,7 @@ def test_another_torch_is_refused_unless_bits_may_differ(video, plain, tmp_path,
     assert make_range(Order(video, target, 2, EXACT), plain(), range(1), mixed=True).frames == SEGMENT
 
 
-def test_a_damaged_survey_is_no_plan(video, model, tmp_path):
+def test_a_damaged_first_pass_is_no_plan(video, model, tmp_path):
     target = tmp_path / "out.mkv"
     plan_job(Order(video, target, 2, EXACT), model())
     tones = job_folder(target) / "tones.npy"

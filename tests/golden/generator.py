@@ -19,7 +19,7 @@ from torch.nn import functional as F
 
 from image_core.color import adain, wavelet
 from image_core.generator import predict_clean
-from image_core.images import enlarge, to_images, to_tensor
+from image_core.images import resize_bicubic, to_images, to_tensor
 from image_core.lora import RANK
 from image_core.models.load import load_generator
 from image_core.models.official import import_official
@@ -100,7 +100,7 @@ def pieces(base: Path) -> dict[str, list[float] | list[list[int]]]:
         "one_step": few(predict_clean(z, eps, 0.004660095)),
         "adain": few(to_images(adain(to_tensor([image()]), to_tensor([other])), np.uint8)[0].astype(float)),
         "wavelet": few(to_images(wavelet(to_tensor([image()]), to_tensor([other])), np.uint8)[0].astype(float)),
-        "enlarged": few(enlarge(image(), 256, 384).astype(float)),
+        "enlarged": few(resize_bicubic(image(), 256, 384).astype(float)),
     }
 
 

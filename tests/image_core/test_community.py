@@ -13,7 +13,7 @@ from cli.main import cli
 from image_core.backends.kernel.choice import find_kernel
 from image_core.device.tiling import even_tile, starts
 from image_core.errors import CheckpointError, ModelNotFoundError
-from image_core.images import enlarge, to_images, to_tensor
+from image_core.images import resize_bicubic, to_images, to_tensor
 from image_core.models.catalogue import advised_scale, find_model
 from image_core.models.choice import choose_model
 from image_core.models.load import load_generator
@@ -93,7 +93,7 @@ def test_tiles_show_no_seam_and_are_no_more_than_needed(model, image):
 
 
 def test_strength_and_tones_steer_it_as_any_model(model, image):
-    plain, large = run(model, [image])[0], enlarge(image, 124, 172)
+    plain, large = run(model, [image])[0], resize_bicubic(image, 124, 172)
     assert apart(run(model, [image], strength=0)[0], large) == 0 < apart(plain, large)
     half = run(model, [image], strength=0.5)[0]
     assert apart(half, (plain.astype(float) + large) / 2) <= 1

@@ -9,13 +9,13 @@ from image_core.color import TONE_BLOCK_PX, keep_tones, tones
 from image_core.device.memory import Planner
 from image_core.errors import CheckpointError
 from image_core.generator import predict_clean
-from image_core.images import enlarge, to_images, to_tensor
+from image_core.images import resize_bicubic, to_images, to_tensor
 from image_core.local_strength.degradation import degradation, strength_map
 from image_core.models.load import load_generator
 from image_core.models.official import import_official
 from image_core.options import UpscaleOptions
 from image_core.prompts.embedding import Prompts
-from image_core.upscalers.load import load_upscaler
+from image_core.upscalers.load import load_bundle
 from tests.support.tiny_lite import sample_images, upscaler
 
 CPU = {"device": torch.device("cpu"), "dtype": torch.float32}
@@ -72,7 +72,7 @@ def test_guidance_is_two_passes_in_one(tiny_bundle):
 def test_guidance_halves_what_fits_and_is_said(tiny_bundle, monkeypatch):
     output = []
     plain, guided = (
-        load_upscaler(tiny_bundle, options, **CPU, report=output.append)
+        load_bundle(tiny_bundle, options, **CPU, report=output.append)
         for options in (
             UpscaleOptions(prompt="a cat"),
             UpscaleOptions(prompt="a cat", guidance=2.0, negative_prompt="sharp"),
@@ -96,7 +96,7 @@ def test_guidance_of_a_model_that_reads_no_prompts_is_refused():
     from image_core.models.catalogue import find_model
 
     with pytest.raises(CheckpointError, match="lite reads no prompts"):
-        load_upscaler(find_model("lite"), UpscaleOptions(guidance=2.0), **CPU)
+        load_bundle(find_model("lite"), UpscaleOptions(guidance=2.0), **CPU)
 
 
 def test_strength_goes_from_the_round_trip_to_the_model(generator):
@@ -104,7 +104,7 @@ def test_strength_goes_from_the_round_trip_to_the_model(generator):
     model = upscaler(generator)
     whole = model(image)[0]
     assert np.array_equal(upscaler(generator, strength=1.0)(image)[0], whole)
-    padded = model.padded(to_tensor([enlarge(image[0], 96, 128)]))
+    padded = model.padded(to_tensor([resize_bicubic(image[0], 96, 128)]))
     with torch.inference_mode():
         trip, clean = model.network().latent_of(padded), model.network().clean_latent(padded, model.embedding)
         half = model.network().clean_latent(padded, model.embedding, torch.full((1, 1, 12, 16), 0.5))
@@ -122,7 +122,7 @@ def test_strength_goes_from_the_round_trip_to_the_model(generator):
 def test_fast_is_the_round_trip_and_asks_nothing_of_the_unet(generator, tile_px, monkeypatch):
     image = sample_images(1, 40, 56)
     model = upscaler(generator)
-    padded = model.padded(to_tensor([enlarge(image[0], 160, 224)]))
+    padded = model.padded(to_tensor([resize_bicubic(image[0], 160, 224)]))
     with torch.inference_mode():
         trip = model.network().decoded(model.network().latent_of(padded), padded)[..., :160, :224]
     monkeypatch.setattr(generator, "predict_noise", None)
@@ -133,7 +133,7 @@ def test_fast_is_the_round_trip_and_asks_nothing_of_the_unet(generator, tile_px,
 
 def test_a_model_that_restores_in_its_unet_alone_is_not_fast(tiny_bundle):
     with pytest.raises(CheckpointError, match=r"restores in its UNet alone.*use --model lite"):
-        load_upscaler(tiny_bundle, UpscaleOptions(fast=True), **CPU)
+        load_bundle(tiny_bundle, UpscaleOptions(fast=True), **CPU)
 
 
 @pytest.mark.parametrize("steering", [{"strength": 0.5}, {"adaptive": True}, {"guidance": 2.0}])
@@ -206,7 +206,7 @@ def test_the_low_band_of_a_result_is_that_of_its_input(generator, dtype):
     image = np.zeros((24, 32, 3), dtype)
     image[4:20, 5:30] = np.iinfo(dtype).max  # black and white: everything overshoots
     image[10:14] = np.iinfo(dtype).max // 3
-    target = tones(to_tensor([enlarge(image, 96, 128)]))
+    target = tones(to_tensor([resize_bicubic(image, 96, 128)]))
     level = 2 / np.iinfo(dtype).max
     moved, remaining = (
         (tones(to_tensor(upscaler(generator, keep_tones=keep, color_fix="adain")([image]))) - target).abs().max()

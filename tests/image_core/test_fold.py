@@ -15,7 +15,7 @@ from image_core.models.choice import choose_model
 from image_core.models.fold import FoldedAttention, PackedLinear, fold, fold_attention, fold_timestep, pack_linear
 from image_core.models.load import AUTOENCODER_DTYPES, DTYPES, load_generator
 from image_core.options import UpscaleOptions
-from image_core.upscalers.load import load_upscaler
+from image_core.upscalers.load import load_bundle
 from tests.support.media_files import sample_image
 
 ROUNDING = 2e-6
@@ -132,7 +132,7 @@ def test_half_precision_is_folded_within_its_own_rounding(unet):
 @pytest.mark.parametrize(("options", "by"), [({"lora_scale": 0.5}, "torch"), ({"guidance": 3.0}, "kernel")])
 def test_a_loaded_model_gives_the_images_of_the_plain_one(tiny_bundle, options, by):
     image, chosen = sample_image(3, 24, 20), {"device": CPU, "dtype": torch.float32, "engine": by}
-    upscaler = load_upscaler(tiny_bundle, UpscaleOptions(scale=4, **options), **chosen)
+    upscaler = load_bundle(tiny_bundle, UpscaleOptions(scale=4, **options), **chosen)
     convolved = any(isinstance(layer, Convolution) for layer in upscaler.generator.autoencoder.modules())
     assert convolved == (upscaler.kernel != "none") == (by == "kernel")
     assert any(isinstance(layer, PackedLinear) for layer in upscaler.generator.unet.modules())
@@ -155,10 +155,10 @@ def test_mixed_precision_halves_the_autoencoder_alone(tiny_bundle):
     choice = choose_model(str(tiny_bundle.path), "cpu", "mixed")
     assert "in float32 (its autoencoder in bfloat16)." in f"{choice}."
     dtypes = {"dtype": DTYPES[choice.precision], "autoencoder_dtype": AUTOENCODER_DTYPES[choice.precision]}
-    mixed = load_upscaler(tiny_bundle, UpscaleOptions(), device=CPU, **dtypes)
+    mixed = load_bundle(tiny_bundle, UpscaleOptions(), device=CPU, **dtypes)
     kinds = [{p.dtype for p in part.parameters()} for part in (mixed.generator.unet, mixed.generator.autoencoder)]
     assert kinds == [{torch.float32}, {torch.bfloat16}]
-    exact = load_upscaler(tiny_bundle, UpscaleOptions(), device=CPU, dtype=torch.float32)
+    exact = load_bundle(tiny_bundle, UpscaleOptions(), device=CPU, dtype=torch.float32)
     assert mixed.identity == f"{exact.identity} bfloat16"  # a job of one does not go on with the other
     image = torch.rand(1, 3, 64, 64, generator=torch.Generator().manual_seed(0)) * 2 - 1
     with torch.inference_mode():

@@ -12,7 +12,7 @@ import torch
 from image_core.device.free_memory import free_bytes
 from image_core.models.catalogue import find_model
 from image_core.options import UpscaleOptions
-from image_core.upscalers.load import load_upscaler
+from image_core.upscalers.load import load_bundle
 from tests.support.media_files import sample_image
 
 pytestmark = pytest.mark.gpu
@@ -30,7 +30,7 @@ def card():
 
 def restored(name, tiny_bundle, device, dtype, image, **options):
     bundle = tiny_bundle if name == "tiny" else find_model(name)
-    upscaler = load_upscaler(bundle, UpscaleOptions(scale=2, **options), device=torch.device(device), dtype=dtype)
+    upscaler = load_bundle(bundle, UpscaleOptions(scale=2, **options), device=torch.device(device), dtype=dtype)
     return upscaler([image])[0].astype(int)
 
 

@@ -11,7 +11,7 @@ import torch
 from image_core.bundle import read_bundle
 from image_core.errors import OseDiffError
 from image_core.options import UpscaleOptions
-from image_core.upscalers.load import load_upscaler
+from image_core.upscalers.load import load_bundle
 from tests.support.hostile_bundles import HARMLESS, HOSTILE, sign
 from tests.support.tiny_lite import sample_images
 
@@ -37,7 +37,7 @@ def _fresh_cache(monkeypatch, tmp_path):
 
 def upscale(folder):
     options = UpscaleOptions(prompt=PROMPT, scale=2)
-    upscaler = load_upscaler(read_bundle(folder), options, device=torch.device("cpu"), dtype=torch.float32)
+    upscaler = load_bundle(read_bundle(folder), options, device=torch.device("cpu"), dtype=torch.float32)
     return upscaler(sample_images(1, 16, 16))[0]
 
 

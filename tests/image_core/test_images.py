@@ -8,7 +8,16 @@ import torch
 from PIL import Image
 
 from image_core.autoencoder import LiteAutoencoder, LiteAutoencoderConfig
-from image_core.images import STRIP_PX, crop, enlarge, pad_to_multiple, scaled_size, to_images, to_levels, to_tensor
+from image_core.images import (
+    STRIP_PX,
+    crop,
+    pad_to_multiple,
+    quantize,
+    resize_bicubic,
+    scaled_size,
+    to_images,
+    to_tensor,
+)
 
 
 def noise(height, width, dtype=np.uint8):
@@ -32,20 +41,20 @@ def test_values_are_rounded_and_clamped_not_truncated():
 def test_enlarging_is_pils_bicubic():
     image = noise(20, 30)
     expected = np.asarray(Image.fromarray(image).resize((120, 80), Image.Resampling.BICUBIC))
-    assert np.array_equal(enlarge(image, 80, 120), expected)
+    assert np.array_equal(resize_bicubic(image, 80, 120), expected)
 
 
 def test_deep_images_are_enlarged_by_the_same_filter_in_full_depth():
     # a smooth image: PIL rounds 8-bit images between its two passes, so noise would differ by more than a level
     ramp = np.linspace(0, 255, 40 * 30).reshape(40, 30, 1).repeat(3, 2).astype(np.uint8)
-    deep = enlarge(ramp.astype(np.uint16) * 257, 100, 90)
+    deep = resize_bicubic(ramp.astype(np.uint16) * 257, 100, 90)
     assert deep.dtype == np.uint16 and len(np.unique(deep)) > 256
-    assert np.abs(deep / 257 - enlarge(ramp, 100, 90)).max() < 1.5
+    assert np.abs(deep / 257 - resize_bicubic(ramp, 100, 90)).max() < 1.5
 
 
 def test_a_image_of_the_right_size_is_not_copied():
     image = noise(9, 7)
-    assert enlarge(image, 9, 7) is image
+    assert resize_bicubic(image, 9, 7) is image
 
 
 @pytest.mark.parametrize("size", [(1, 1), (8, 8), (9, 15), (37, 50)])
@@ -66,7 +75,7 @@ def test_what_is_no_image_is_refused():
     with pytest.raises(ValueError, match="RGB image"):
         to_tensor([np.zeros((4, 4), np.uint8)])
     with pytest.raises(ValueError, match="float64"):
-        enlarge(np.zeros((4, 4, 3)), 8, 8)
+        resize_bicubic(np.zeros((4, 4, 3)), 8, 8)
 
 
 def most_bytes(work):
@@ -80,7 +89,7 @@ def most_bytes(work):
 def test_an_image_is_rounded_without_spare_copies():
     image = to_tensor([noise(512, 768)])
     strip = 4 * 3 * STRIP_PX
-    assert most_bytes(lambda: to_levels(image, 255)) < image.nbytes / 4 + 2.5 * strip
+    assert most_bytes(lambda: quantize(image, 255)) < image.nbytes / 4 + 2.5 * strip
 
 
 @pytest.mark.parametrize(

@@ -13,7 +13,7 @@ from torch.nn import functional as F
 
 from image_core.autoencoder import LiteAutoencoder, LiteAutoencoderConfig, clamped
 from image_core.backends import bicubic, tuned
-from image_core.backends.kernel import choice, engine, levels, usable
+from image_core.backends.kernel import choice, conversion, engine, usable
 from image_core.backends.kernel.build import SYSTEMS, build
 from image_core.backends.kernel.choice import BUILT, NEEDED, Kernel, find_kernel
 from image_core.backends.kernel.layers import Convolution, Normalization, Projection
@@ -23,7 +23,7 @@ from image_core.device import choice as device_choice
 from image_core.device.processor import processor_features
 from image_core.errors import ModelNotFoundError
 from image_core.generator import Generator
-from image_core.images import enlarge, to_levels, to_tensor
+from image_core.images import quantize, resize_bicubic, to_tensor
 from image_core.models.choice import choose_model
 from image_core.options import UpscaleOptions
 from image_core.small_unet import SmallUNet, SmallUNetConfig
@@ -172,17 +172,17 @@ def test_an_image_is_enlarged_to_the_bits_of_pillow(library, monkeypatch):
     for size in [(1, 1), (1, 5), (2, 1), *draw.integers(1, 70, (200, 2))]:
         image = draw.integers(0, 256, (*size, 3), np.uint8)[::-1]
         height, width = (int(side * draw.choice((2, 3, 4, draw.uniform(1, 8)))) for side in size)
-        assert np.array_equal(bicubic.enlarge_quickly(image, height, width), enlarge(image, height, width))
+        assert np.array_equal(bicubic.resize_with_kernel(image, height, width), resize_bicubic(image, height, width))
 
 
 @pytest.mark.parametrize("size", [(1, 1), (3, 5), (40, 67)])
 def test_bytes_and_values_are_converted_to_the_bits_of_torch(library, size, monkeypatch):
-    monkeypatch.setattr(levels, "kernel", lambda: library)
+    monkeypatch.setattr(conversion, "kernel", lambda: library)
     images = list(np.random.default_rng(0).integers(0, 256, (2, *size, 3), np.uint8)[:, ::-1])
-    values = levels.to_tensor_quickly(images)
+    values = conversion.to_tensor_with_kernel(images)
     assert torch.equal(values, to_tensor(images))
     for others in (values + 1 / 255, 1.3 * values, values[..., ::2]):  # the first lie between two levels
-        assert torch.equal(levels.to_levels_quickly(others, 255), to_levels(others, 255))
+        assert torch.equal(conversion.quantize_with_kernel(others, 255), quantize(others, 255))
 
 
 def test_infinity_is_not_clamped_to_white(library):

@@ -13,7 +13,7 @@ from PIL import Image
 from image_core.bundle import LIGHT_UNET, read_bundle, write_config
 from image_core.compat.jobs import as_recorded, former_digest
 from image_core.errors import CheckpointError
-from image_core.images import enlarge, to_tensor
+from image_core.images import resize_bicubic, to_tensor
 from image_core.light_unet import LightUNet, mean_and_deviation
 from image_core.models.catalogue import find_model
 from image_core.models.identity import weights_digest
@@ -106,4 +106,4 @@ def photograph():
     """Return a picture enlarged four times, of whole blocks in no direction."""
     with Image.open(SAMPLES / "camera.png") as image:
         small = image.convert("RGB").resize((126, 90))
-    return to_tensor([enlarge(np.asarray(small), 360, 504)])
+    return to_tensor([resize_bicubic(np.asarray(small), 360, 504)])

@@ -186,7 +186,7 @@ def test_a_model_too_large_for_the_device_is_one_line(tiny_bundle, monkeypatch):
 
     monkeypatch.setattr(one_step, "build_generator", short)
     with pytest.raises(OutOfMemoryError, match=r"the model tiny does not fit in the memory of cpu \(.* GB free\)"):
-        load.load_upscaler(tiny_bundle, OPTIONS, device=CPU, dtype=torch.float32)
+        load.load_bundle(tiny_bundle, OPTIONS, device=CPU, dtype=torch.float32)
 
 
 def test_a_tagger_without_room_is_said(tiny_bundle):
@@ -220,10 +220,10 @@ def test_a_tagger_without_room_is_said(tiny_bundle):
 
 
 def test_a_prompt_of_ones_own_does_not_keep_the_text_encoder(tiny_bundle, monkeypatch, tmp_path):
-    from image_core.upscalers.load import load_upscaler
+    from image_core.upscalers.load import load_bundle
 
     monkeypatch.setattr("platformdirs.user_cache_path", lambda *_, **__: tmp_path)
-    model = load_upscaler(tiny_bundle, UpscaleOptions(prompt="a new prompt"), device=CPU, dtype=torch.float32)
+    model = load_bundle(tiny_bundle, UpscaleOptions(prompt="a new prompt"), device=CPU, dtype=torch.float32)
     assert model.prompts.encoder is None
 
 

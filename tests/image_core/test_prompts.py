@@ -14,13 +14,13 @@ from PIL import Image
 from cli.main import cli
 from image_core.bundle import read_bundle
 from image_core.errors import CheckpointError
-from image_core.images import enlarge, to_tensor
+from image_core.images import resize_bicubic, to_tensor
 from image_core.models.catalogue import find_model
 from image_core.options import UpscaleOptions
 from image_core.prompts import embedding as embeddings
 from image_core.prompts.embedding import Prompts
 from image_core.prompts.prompter import load_prompter, published_prompt
-from image_core.upscalers.load import load_upscaler
+from image_core.upscalers.load import load_bundle
 from osediff_video.encoding import Encoding
 from osediff_video.job.folder import Job
 from osediff_video.job.manifest import manifest_of
@@ -50,7 +50,7 @@ def cache(tmp_path, monkeypatch):
 
 def loaded(bundle, **options):
     options = UpscaleOptions(scale=1, color_fix="none", **options)
-    return load_upscaler(bundle, options, device=torch.device("cpu"), dtype=torch.float32)
+    return load_bundle(bundle, options, device=torch.device("cpu"), dtype=torch.float32)
 
 
 def test_the_form_is_the_published_one():
@@ -143,10 +143,10 @@ for name in ("transformers", "peft", "timm"):
     sys.modules[name] = None
 import torch
 from image_core.bundle import read_bundle
-from image_core.upscalers.load import load_upscaler
+from image_core.upscalers.load import load_bundle
 from image_core.options import UpscaleOptions
 import numpy
-upscaler = load_upscaler(read_bundle(Path(sys.argv[1])), UpscaleOptions(prompt_mode="fixed", scale=1),
+upscaler = load_bundle(read_bundle(Path(sys.argv[1])), UpscaleOptions(prompt_mode="fixed", scale=1),
                          device=torch.device("cpu"), dtype=torch.float32)
 (result,) = upscaler([numpy.full((64, 64, 3), 99, numpy.uint8)])
 assert result.shape == (64, 64, 3)
@@ -226,7 +226,7 @@ def test_a_video_is_looked_at_once_for_each_shot(tagging_bundle, tmp_path, tempo
     if temporal == "off":
         inputs, outputs = read(source), read(tmp_path / "out.mkv")
         for number, best in ((0, 1), (4, 1), (5, 5), (10, 5)):
-            words = upscaler.prompter.describe(to_tensor([enlarge(inputs[best].image, 48, 64)]))[0]
+            words = upscaler.prompter.describe(to_tensor([resize_bicubic(inputs[best].image, 48, 64)]))[0]
             (expected,) = loaded(tagging_bundle, prompt_mode="fixed", prompt=words)([inputs[number].image])
             assert np.abs(outputs[number].image.astype(int) - expected.astype(int)).max() <= 3
 

@@ -6,7 +6,7 @@ import pytest
 import torch
 from PIL import Image, ImageDraw, ImageFont
 
-from image_core.images import enlarge, to_tensor
+from image_core.images import resize_bicubic, to_tensor
 from image_core.local_strength.small_faces import small_faces
 from image_core.local_strength.small_print import small_print
 from image_core.local_strength.spared import LEFT_ON_PRINT, left_of_model, with_less_of_model
@@ -97,6 +97,6 @@ def test_a_device_finds_what_a_cpu_finds():
 
 def test_lite_leaves_print_nearly_as_it_came():
     page, model = letters(), load_upscaler("lite")
-    result, plain = (image.astype(float) for image in (model([page])[0], enlarge(page, 4 * SIDE, 4 * SIDE)))
+    result, plain = (image.astype(float) for image in (model([page])[0], resize_bicubic(page, 4 * SIDE, 4 * SIDE)))
     far = np.abs(result - plain).mean((0, 1, 2))
     assert 0 < far < 4, "of the model's whole result it is 9"

@@ -9,7 +9,7 @@ from torch.nn import functional as F
 
 from image_core.color import tones
 from image_core.device.tiling import run_tiled, starts
-from image_core.images import enlarge, to_tensor
+from image_core.images import resize_bicubic, to_tensor
 from osediff_video.images import parts
 from tests.support.tiny_lite import random_generator, sample_images, upscaler
 
@@ -77,7 +77,7 @@ def test_a_very_large_image_is_made_in_parts_to_nearly_the_same(monkeypatch, siz
     whole, shares = model([image], size)[0], []
     monkeypatch.setattr(parts, "LARGE_PX", 1 << 14)
     model.progress = shares.append
-    result = parts.enlarged_in_parts(model, image, size)
+    result = parts.upscale_in_parts(model, image, size)
     assert len(list(parts.parts_of(400, size, 64))) > 1
     assert np.abs(result.astype(int) - whole).max() <= 2
     assert shares == sorted(shares) and shares[-1] == 1 and model.progress == shares.append
@@ -86,8 +86,8 @@ def test_a_very_large_image_is_made_in_parts_to_nearly_the_same(monkeypatch, siz
 def test_parts_keep_the_tones_of_their_blocks(monkeypatch):
     [image] = sample_images(1, 400, 30)
     monkeypatch.setattr(parts, "LARGE_PX", 1 << 14)
-    result = parts.enlarged_in_parts(upscaler(random_generator(), keep_tones=True), image, (800, 60))
-    moved = tones(to_tensor([result])) - tones(to_tensor([enlarge(image, 800, 60)]))
+    result = parts.upscale_in_parts(upscaler(random_generator(), keep_tones=True), image, (800, 60))
+    moved = tones(to_tensor([result])) - tones(to_tensor([resize_bicubic(image, 800, 60)]))
     assert moved.abs().max() < 0.15 * 2 / 255
 
 

@@ -11,12 +11,12 @@ from diffusers import AutoencoderTiny
 from image_core.bundle import read_bundle
 from image_core.device import memory
 from image_core.errors import CheckpointError
-from image_core.images import enlarge, to_images, to_tensor
+from image_core.images import resize_bicubic, to_images, to_tensor
 from image_core.models.catalogue import find_model
 from image_core.models.load import load_generator
 from image_core.models.tiny_decoder import copy_tiny
 from image_core.options import UpscaleOptions
-from image_core.upscalers.load import load_upscaler
+from image_core.upscalers.load import load_bundle
 from tests.commands.test_cli import run
 from tests.support.media_files import write_video
 from tests.support.tiny_lite import sample_images
@@ -43,19 +43,19 @@ def tiny_folder(tmp_path_factory):
 
 def loaded(bundle, folder, dtype=torch.float32, **options):
     options = UpscaleOptions(tiny_decoder=folder and str(folder), color_fix="none", **options)
-    return load_upscaler(bundle, options, device=CPU, dtype=dtype)
+    return load_bundle(bundle, options, device=CPU, dtype=dtype)
 
 
 @torch.inference_mode()
 def test_it_decodes_as_diffusers_does(tiny_bundle, tiny_folder):
     image, model = sample_images(1, 16, 24)[0], load_generator(tiny_bundle)
     upscaler = loaded(tiny_bundle, tiny_folder)
-    enlarged = to_tensor([enlarge(image, 64, 96)])
+    enlarged = to_tensor([resize_bicubic(image, 64, 96)])
     latent = model.denoise(model.encode(enlarged), upscaler.embedding)
     expected = AutoencoderTiny.from_pretrained(tiny_folder).eval().decode(latent).sample
     result = upscaler([image])[0].astype(int)
     assert np.abs(result - to_images(expected.clamp(-1, 1), np.uint8)[0]).max() <= 1
-    own = load_upscaler(tiny_bundle, UpscaleOptions(color_fix="none"), device=CPU, dtype=torch.float32)
+    own = load_bundle(tiny_bundle, UpscaleOptions(color_fix="none"), device=CPU, dtype=torch.float32)
     assert np.abs(result - own([image])[0]).mean() > 5
     assert upscaler.generator.autoencoder.vae.decoder is None  # its memory is free
     half = loaded(tiny_bundle, tiny_folder, torch.bfloat16)
@@ -68,7 +68,7 @@ def test_other_weights_are_another_model_and_another_place_is_not(tiny_bundle, t
     other = write_tiny(tmp_path / "other", seed=1)
     one, same, two = (loaded(tiny_bundle, folder).identity for folder in (tiny_folder, moved, other))
     assert one == same != two
-    assert load_upscaler(tiny_bundle, UpscaleOptions(), device=CPU, dtype=torch.float32).identity not in (one, two)
+    assert load_bundle(tiny_bundle, UpscaleOptions(), device=CPU, dtype=torch.float32).identity not in (one, two)
 
 
 def test_a_bundle_names_one_within_it_or_by_its_place(tiny_base, tiny_weights, tiny_bundle, tiny_folder, tmp_path):
@@ -102,9 +102,7 @@ def test_more_goes_through_the_model_at_once(tiny_bundle, tiny_folder, monkeypat
     monkeypatch.setattr(memory, "free_bytes", lambda _: 2**30)
     said = []
     small, large = (
-        load_upscaler(
-            tiny_bundle, UpscaleOptions(tiny_decoder=tiny), device=CPU, dtype=torch.float32, report=said.append
-        )
+        load_bundle(tiny_bundle, UpscaleOptions(tiny_decoder=tiny), device=CPU, dtype=torch.float32, report=said.append)
         for tiny in (str(tiny_folder), None)
     )
     assert said == [f"decoder: the AutoencoderTiny in {tiny_folder}"]

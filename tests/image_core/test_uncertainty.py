@@ -13,10 +13,10 @@ from torch.nn import functional as F
 from cli.main import cli
 from image_core.autoencoder import LATENT_PX
 from image_core.generator import Generator
-from image_core.images import enlarge
+from image_core.images import resize_bicubic
 from image_core.options import Draws, UpscaleOptions
 from image_core.upscaler import Prediction
-from image_core.upscalers.load import load_upscaler
+from image_core.upscalers.load import load_bundle
 from image_core.upscalers.one_step import OneStepUpscaler
 from image_core.upscalers.uncertainty import noise_level, spread
 from osediff_video.images.uncertainty_maps import UNITS_PER_LEVEL, overlay, overlay_path, top_level
@@ -117,7 +117,7 @@ def test_noise_is_measured_and_never_less_than_rounding():
 
 
 def test_the_same_seed_gives_the_same_map_of_a_real_model(tiny_bundle):
-    model = load_upscaler(tiny_bundle, UpscaleOptions(), device=torch.device("cpu"), dtype=torch.float32)
+    model = load_bundle(tiny_bundle, UpscaleOptions(), device=torch.device("cpu"), dtype=torch.float32)
     first, again, other = (spread(model, sample_image(0, 16, 24), Draws(3, seed)).levels for seed in (1, 1, 2))
     assert np.array_equal(first, again) and not np.array_equal(first, other) and first.shape == (64, 96)
     assert first.max() > 0
@@ -153,7 +153,7 @@ def test_the_command_writes_map_and_overlay(tmp_path):
         values = np.asarray(opened) / UNITS_PER_LEVEL
     from image_core.models.catalogue import find_model
 
-    lite = load_upscaler(find_model("lite"), UpscaleOptions(), device=torch.device("cpu"), dtype=torch.float32)
+    lite = load_bundle(find_model("lite"), UpscaleOptions(), device=torch.device("cpu"), dtype=torch.float32)
     assert np.abs(values - spread(lite, sample_image(0, 24, 32), Draws(3)).levels).max() <= 0.51 / UNITS_PER_LEVEL
     with Image.open(overlay_path(tmp_path / "map.png")) as opened:
         assert opened.mode == "RGB" and opened.size == (128, 96)
@@ -175,8 +175,8 @@ def test_a_video_gets_a_map_for_every_frame(tmp_path):
 def test_a_map_tells_of_the_noise_as_it_came_where_frames_are_fused(tmp_path):
     """The start of a fused frame is as large as the output, and its noise lies between its pixels."""
     noisy = np.clip(120 + np.random.default_rng(0).normal(0, 6, (48, 64, 3)), 0, 255).round().astype(np.uint8)
-    model, step = created(Sure(), scale=2.0), ModelInput(0, Frame(noisy, 0), None, start=enlarge(noisy, 96, 128))
-    step = step.with_draft(Prediction(step.start))
+    model, step = created(Sure(), scale=2.0), ModelInput(0, Frame(noisy, 0), None, start=resize_bicubic(noisy, 96, 128))
+    step = step.with_prediction(Prediction(step.start))
     treatments = types.SimpleNamespace(at=lambda _: types.SimpleNamespace(upscaler=model))
     list(with_maps([step], tmp_path, Draws(8), treatments, 0, 96))
     with Image.open(tmp_path / "frame_00000001.png") as opened:
@@ -187,7 +187,9 @@ def test_a_map_tells_of_the_noise_as_it_came_where_frames_are_fused(tmp_path):
 def test_maps_of_a_segment_depend_on_nothing_before_it(tmp_path, monkeypatch):
     """A frame stands still over the start of a segment, before which the estimate that it starts from began anew."""
     starts = [np.full((16, 16, 3), level, np.uint8) for level in (100, 100, 110, 110)]
-    steps = [Predicted(n, Frame(starts[0], n), None, n > 0, start=s, draft=Prediction(s)) for n, s in enumerate(starts)]
+    steps = [
+        Predicted(n, Frame(starts[0], n), None, n > 0, start=s, prediction=Prediction(s)) for n, s in enumerate(starts)
+    ]
     treatments, seen = types.SimpleNamespace(at=lambda _: types.SimpleNamespace(upscaler=created(Sure()))), []
     monkeypatch.setattr("osediff_video.restorers.maps.spread", lambda *given: seen.append(given[-1].max()))
     monkeypatch.setattr("osediff_video.restorers.maps.write_map", lambda *_: None)

@@ -17,7 +17,7 @@ from image_core.backends import tuned
 from image_core.backends.choice import choose_engine, preferred_engine
 from image_core.backends.silence import silence
 from image_core.backends.tuned import Tuned, write_tuned
-from image_core.backends.vulkan.gpus import KINDS, Card, find_gpu
+from image_core.backends.vulkan.gpus import KINDS, Gpu, find_gpu
 from image_core.device import choice
 from image_core.device.workers import WorkerLayout
 from image_core.errors import ModelNotFoundError
@@ -97,8 +97,8 @@ def part():
     """Return what makes a part of a model of a function that stands for a card, and what was said."""
     engine = pytest.importorskip("image_core.backends.vulkan.engine", reason="the extra vulkan is not installed")
     said = []
-    trust = engine.Trust(Card(0, "card", KINDS[0]), said.append)
-    return lambda by_card: engine.Part(by_card, torch.square, trust, 8), said, engine.CardError
+    trust = engine.GpuStatus(Gpu(0, "card", KINDS[0]), said.append)
+    return lambda on_gpu: engine.WithFallback(on_gpu, torch.square, trust, 8), said, engine.GpuError
 
 
 def test_a_card_that_computes_wrong_is_left_after_the_first_result(part):
@@ -141,11 +141,11 @@ def test_auto_takes_a_card_of_its_own_where_torch_has_no_device(monkeypatch, tmp
     monkeypatch.setattr(tuned, "tuned_file", lambda fast: tmp_path / f"{fast}.json")
     monkeypatch.setattr(choice, "may_have_gpu", lambda: False)
     for kind, engine in zip(KINDS, ("vulkan", "kernel", "kernel", "kernel"), strict=True):
-        monkeypatch.setattr(backends.choice, "find_gpu", lambda kind=kind: Card(0, "card", kind))
+        monkeypatch.setattr(backends.choice, "find_gpu", lambda kind=kind: Gpu(0, "card", kind))
         assert choose_model("lite").engine == engine_for("auto", "cpu", "fp32", True) == engine
         assert choose_model("lite", "cpu", "fp32").engine == "kernel"  # as the user says
         assert engine_for("vulkan", "cpu", "fp32", True) == "vulkan"
-    monkeypatch.setattr(backends.choice, "find_gpu", lambda: Card(0, "card", KINDS[0]))
+    monkeypatch.setattr(backends.choice, "find_gpu", lambda: Gpu(0, "card", KINDS[0]))
     monkeypatch.setattr(choice, "processor_features", lambda: {"avx512_bf16"})
     chosen = choose_model("lite")
     assert (chosen.engine, chosen.precision) == ("vulkan", "fp32")

@@ -20,7 +20,7 @@ from image_core.options import Draws, UpscaleOptions
 from image_core.prompts.embedding import Prompts
 from image_core.upscaler import Request
 from image_core.upscalers import one_step
-from image_core.upscalers.load import load_upscaler
+from image_core.upscalers.load import load_bundle
 from image_core.upscalers.network_pass import NetworkPass
 from image_core.upscalers.one_step import BYTES_PER_PIXEL, OneStepUpscaler
 from tests.support.tiny_lite import sample_images, upscaler
@@ -29,7 +29,7 @@ CPU = torch.device("cpu")
 
 
 def loaded(bundle, dtype=torch.float32, **options):
-    return load_upscaler(bundle, UpscaleOptions(**options), device=CPU, dtype=dtype)
+    return load_bundle(bundle, UpscaleOptions(**options), device=CPU, dtype=dtype)
 
 
 @pytest.fixture(scope="module")
@@ -151,9 +151,9 @@ def test_float32_on_a_gpu_is_float32(tiny_bundle, monkeypatch):
     monkeypatch.setattr(torch.backends.cudnn, "allow_tf32", True)
     torch.backends.cuda.matmul.allow_tf32 = True  # loading restores the default
     monkeypatch.setattr("image_core.upscalers.one_step.load", lambda *_: "loaded")
-    load_upscaler(tiny_bundle, UpscaleOptions(), device=torch.device("cpu"), dtype=torch.float32)
+    load_bundle(tiny_bundle, UpscaleOptions(), device=torch.device("cpu"), dtype=torch.float32)
     assert torch.backends.cudnn.allow_tf32
-    load_upscaler(tiny_bundle, UpscaleOptions(), device=torch.device("cuda"), dtype=torch.float16)
+    load_bundle(tiny_bundle, UpscaleOptions(), device=torch.device("cuda"), dtype=torch.float16)
     assert not torch.backends.cudnn.allow_tf32 and not torch.backends.cuda.matmul.allow_tf32
 
 

@@ -10,7 +10,7 @@ from torchvision.models.optical_flow import raft_small
 
 from osediff_video.restorers.queues import MOST_QUEUED, QUEUE_BYTES, depth, overlapped, step_bytes
 from osediff_video.temporal import flow, raft
-from osediff_video.temporal.blend import WARMUP_FRAMES, PixelBlend, next_state, rounded, steadied
+from osediff_video.temporal.blend import WARMUP_FRAMES, PixelBlend, blend_frames, next_state, rounded
 from osediff_video.temporal.flow import dis_flow, motion, motion_of_part
 from osediff_video.temporal.raft import MOST_SIDE_PX, Raft, fitting_size
 from osediff_video.temporal.steps import Predicted, steps
@@ -100,7 +100,7 @@ def kept_steps(upscaled, blend, segment_frames):
                 state = next_state(state, earlier, blend)
         state = next_state(state, step, blend)
         recent.append(step)
-        yield rounded(state.image, step.draft.image)
+        yield rounded(state.image, step.prediction.image)
 
 
 @pytest.mark.parametrize("first", [0, 16, 20])
@@ -110,10 +110,11 @@ def test_the_warm_up_on_the_way_is_the_one_of_the_steps_before(first):
     images[30] = images[29]
     related = steps([Frame(i, n, cut=n == 22) for n, i in enumerate(images)], 0, dis_flow)
     ready = [
-        Predicted(s.position, s.frame, s.motion, s.same, draft=SimpleNamespace(image=s.frame.image)) for s in related
+        Predicted(s.position, s.frame, s.motion, s.same, prediction=SimpleNamespace(image=s.frame.image))
+        for s in related
     ]
     tail, blend = ready[first:], PixelBlend(0.6, 0.6)
-    for (_, result), expected in zip(steadied(tail, blend, 24), kept_steps(tail, blend, 24), strict=True):
+    for (_, result), expected in zip(blend_frames(tail, blend, 24), kept_steps(tail, blend, 24), strict=True):
         assert np.array_equal(result, expected)
 
 

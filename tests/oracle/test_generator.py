@@ -15,7 +15,7 @@ from PIL import Image
 from cli.main import cli
 from image_core.color import adain, wavelet
 from image_core.generator import predict_clean
-from image_core.images import enlarge, to_images, to_tensor
+from image_core.images import resize_bicubic, to_images, to_tensor
 from image_core.lora import add_lora, unet_targets, vae_targets
 from image_core.models.load import load_generator
 from image_core.models.official import import_official
@@ -24,7 +24,7 @@ from image_core.options import AsPublished, UpscaleOptions
 from image_core.prompts.embedding import Prompts
 from image_core.prompts.text_encoder import TextEncoder
 from image_core.upscalers.as_published import prepare, round_down, upscale_as_published, with_colors_of
-from image_core.upscalers.load import load_upscaler
+from image_core.upscalers.load import load_bundle
 
 FORWARD = ["fwd_64x64_p0_mode", "fwd_64x64_p1_seed1234", "fwd_96x160_p1_mode"]
 
@@ -102,7 +102,7 @@ def test_colour_fix(oracle, file, image, reference, suffix, fix):
 
 def test_enlarging(oracle):
     low, high = (np.asarray(Image.open(oracle / "prep" / n)) for n in ("in_128x128.png", "out_128x128_x4_ps512.png"))
-    assert np.array_equal(enlarge(low, 512, 512), high)
+    assert np.array_equal(resize_bicubic(low, 512, 512), high)
 
 
 @pytest.mark.parametrize("name", ["128x128_x4_ps512", "37x50_x4_ps128", "41x33_x3_ps96"])
@@ -123,7 +123,7 @@ def test_sizes_as_published(oracle):
 def test_a_seeded_draw_as_published(oracle, bundle):
     golden = np.load(oracle / "generator" / "fwd_64x64_p1_seed1234.npz")
     options = UpscaleOptions(scale=1, color_fix="none")
-    upscaler = load_upscaler(bundle, options, device=torch.device("cpu"), dtype=torch.float32)
+    upscaler = load_bundle(bundle, options, device=torch.device("cpu"), dtype=torch.float32)
     text = Prompts(bundle)(str(golden["prompt"]))
     result = upscale_as_published(upscaler, golden["input_u8"], AsPublished(seed=1234, process_px=64), text)
     expected = round_down(torch.from_numpy(golden["output"]) / 2 + 0.5)

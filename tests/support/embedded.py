@@ -5,10 +5,10 @@ from collections.abc import Callable
 import cv2
 import torch
 
-from image_core.images import ImageArray, enlarge
+from image_core.images import ImageArray, resize_bicubic
 from image_core.models.catalogue import find_model
 from image_core.options import UpscaleOptions
-from image_core.upscalers.load import load_upscaler
+from image_core.upscalers.load import load_bundle
 
 SCALE = 4
 MODELS = ["lite", "lite-faithful"]
@@ -17,12 +17,12 @@ MODELS = ["lite", "lite-faithful"]
 
 def embedded(name: str) -> Callable[[ImageArray], ImageArray]:
     """A model by name, in float32 on the CPU."""
-    upscaler = load_upscaler(find_model(name), UpscaleOptions(), device=torch.device("cpu"), dtype=torch.float32)
+    upscaler = load_bundle(find_model(name), UpscaleOptions(), device=torch.device("cpu"), dtype=torch.float32)
     return lambda low: upscaler([low])[0]
 
 
 def plain(low):
-    return enlarge(low, low.shape[0] * SCALE, low.shape[1] * SCALE)
+    return resize_bicubic(low, low.shape[0] * SCALE, low.shape[1] * SCALE)
 
 
 def small(image):

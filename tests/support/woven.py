@@ -5,7 +5,7 @@ from fractions import Fraction
 import av
 import numpy as np
 
-from image_core.images import enlarge
+from image_core.images import resize_bicubic
 from tests.support.media_files import write_video
 
 HEIGHT, WIDTH = 96, 128
@@ -15,7 +15,7 @@ NTSC, PAL = Fraction(1001, 30000), Fraction(1, 25)
 def moments(count, step=3, seed=0):
     """A camera that pans over a wall of gray: no two images are alike."""
     draw = np.random.default_rng(seed).integers(0, 256, (HEIGHT // 8, (WIDTH + count * step) // 8 + 2, 1), np.uint8)
-    wall = enlarge(np.repeat(draw, 3, axis=2), 8 * draw.shape[0], 8 * draw.shape[1])
+    wall = resize_bicubic(np.repeat(draw, 3, axis=2), 8 * draw.shape[0], 8 * draw.shape[1])
     return [wall[:HEIGHT, place : place + WIDTH].copy() for place in range(0, count * step, step)]
 
 

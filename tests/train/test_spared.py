@@ -6,7 +6,7 @@ import pytest
 import torch
 
 from image_core.errors import RecipeError
-from image_core.images import enlarge, to_tensor
+from image_core.images import resize_bicubic, to_tensor
 from train.data.damage import jpeg
 from train.losses.spared import judged, relative_errors
 from train.settings.losses import LossConfig
@@ -26,7 +26,7 @@ def small(high):
 
 
 def tensors(high, low):
-    return (to_tensor([image]) for image in (enlarge(low, 96, 96), high))
+    return (to_tensor([image]) for image in (resize_bicubic(low, 96, 96), high))
 
 
 def error(high, low):

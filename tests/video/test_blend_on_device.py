@@ -10,7 +10,7 @@ import torch
 
 from image_core.device.memory import Workload
 from image_core.upscaler import Prediction
-from osediff_video.restorers.drafting import upscale_steps
+from osediff_video.restorers.inference import upscale_steps
 from osediff_video.temporal.blend import PixelBlend, State, guide_of, next_state, rounded
 from osediff_video.temporal.flow import Motion
 from osediff_video.temporal.steps import ModelInput, Predicted
@@ -30,12 +30,14 @@ def a_step(seed, size, goal, dtype):
     draw = np.random.default_rng(seed)
     flow = 8 * cv2.GaussianBlur(draw.normal(0, 4, (*size, 2)).astype(np.float32), (0, 0), 3)
     motion = Motion(flow, draw.uniform(0, 1, size).astype(np.float32))
-    return Predicted(1, Frame(image_of(draw, size, dtype), 1), motion, draft=Prediction(image_of(draw, goal, dtype)))
+    return Predicted(
+        1, Frame(image_of(draw, size, dtype), 1), motion, prediction=Prediction(image_of(draw, goal, dtype))
+    )
 
 
 def there(step):
-    source, image = (torch.from_numpy(image) for image in (step.frame.image, step.draft.image))
-    return step.with_draft(Prediction(image, source=source))
+    source, image = (torch.from_numpy(image) for image in (step.frame.image, step.prediction.image))
+    return step.with_prediction(Prediction(image, source=source))
 
 
 @pytest.mark.parametrize("dtype", [np.uint8, np.uint16])
@@ -46,10 +48,13 @@ def test_tensors_are_blended_as_arrays_are(size, goal, blend, dtype):
     for seed in range(4):  # differences would add up
         step = replace(a_step(seed, size, goal, dtype), same=seed == 2)
         state, here = next_state(state, there(step), blend), next_state(here, step, blend)
-        result, expected = rounded(state.image, there(step).draft.image), rounded(here.image, step.draft.image)
+        result, expected = (
+            rounded(state.image, there(step).prediction.image),
+            rounded(here.image, step.prediction.image),
+        )
         apart = np.abs(result.numpy().astype(int) - expected) * 255 / np.iinfo(dtype).max
         assert (apart > 1).mean() <= 1e-3 and apart.mean() < 0.01
-    assert (expected != step.draft.image).any()  # something was mixed
+    assert (expected != step.prediction.image).any()  # something was mixed
 
 
 def test_the_guide_is_what_the_model_saw():
@@ -81,6 +86,6 @@ def test_a_device_has_the_next_batch_before_the_last_is_waited_for(kind, order):
     images = [np.full((4, 6, 3), level, np.uint8) for level in (0, 1, 2, 2, 2, 5)]
     steps = [ModelInput(n, Frame(image, n), None, same=n in (3, 4)) for n, image in enumerate(images)]
     plan = SimpleNamespace(height=4, width=6, segment_frames=96)
-    results = list(upscale_steps(steps, plan, treatments, revisable=False))
-    assert [step.draft.image.max() for step in results] == [0, 1, 2, 2, 2, 5]
+    results = list(upscale_steps(steps, plan, treatments, keep_latent=False))
+    assert [step.prediction.image.max() for step in results] == [0, 1, 2, 2, 2, 5]
     assert seen == order.split()

@@ -147,7 +147,7 @@ def test_a_video_under_adain_has_steady_tones(video, generator, fix, temporal, e
     plan, model = plan_of(video, temporal=temporal, cuts="off"), upscaler(generator, scale=1, color_fix=fix)
     frames = [Frame(sample_image(n, 16, 24), n) for n in range(4)]
     related = list(pipeline_for(plan, model).restorer.inputs(frames, 0))
-    assert [step.tone is not None for step in related] == [expected] * 4
+    assert [step.color_stats is not None for step in related] == [expected] * 4
 
 
 def test_a_live_frame_does_not_wait_for_those_that_are_looked_at_beside_it(video, monkeypatch):
@@ -266,7 +266,7 @@ def test_tones_that_came_from_other_frames_go(generator, kept, place):
 
 def test_what_waits_for_the_encoder_is_one_image(video):
     frame, blended = Frame(sample_image(0, 32, 48), 0), sample_image(1, 32, 48)
-    step = Predicted(0, frame, None, draft=Prediction(frame.image))
+    step = Predicted(0, frame, None, prediction=Prediction(frame.image))
     ((source, download),) = pipeline_for(plan_of(video), PlainResize()).restorer.downloads([(step, blended)])
     assert source is frame and download.array() is blended
 

@@ -7,7 +7,7 @@ import numpy as np
 import pytest
 import torch
 
-from image_core.images import enlarge
+from image_core.images import resize_bicubic
 from image_core.upscaler import Prediction, Request
 from osediff_video import load_upscaler, upscale_frames
 from osediff_video.job.manifest import Manifest
@@ -53,12 +53,12 @@ def started(*given, **named):
 
 def held(step, image):
     """What becomes of the image that a model has made of a step."""
-    return held_to_known(step.with_draft(Prediction(image))).draft.image
+    return held_to_known(step.with_prediction(Prediction(image))).prediction.image
 
 
 def gain(start, low, truth):
     """By how many dB a start is nearer to the truth than the plain enlargement."""
-    return psnr(luma(start), luma(truth)) - psnr(luma(enlarge(low, HEIGHT, WIDTH)), luma(truth))
+    return psnr(luma(start), luma(truth)) - psnr(luma(resize_bicubic(low, HEIGHT, WIDTH)), luma(truth))
 
 
 def printed(words, side=320):
@@ -174,7 +174,7 @@ def test_detail_outlasts_a_pause_and_what_rests_for_long_is_enlarged_plainly(pag
     lows += [lows[-1] + draw.integers(0, 2, (*lows[-1].shape[:2], 1), np.uint8) for _ in range(60)]
     starts = started(lows, model="lite")
     assert gain(starts[14], lows[14], truths[-1]) > 1
-    assert np.abs(starts[-1].astype(int) - enlarge(lows[-1], HEIGHT, WIDTH)).mean() < 0.2
+    assert np.abs(starts[-1].astype(int) - resize_bicubic(lows[-1], HEIGHT, WIDTH)).mean() < 0.2
 
 
 def test_a_scene_that_is_gone_leaves_no_ghost(page):
@@ -202,7 +202,7 @@ def test_a_video_is_fused_for_the_model_that_makes_it(page, model):
 def test_what_a_model_wipes_out_comes_back_as_far_as_the_frames_are_sure(page, size, deep):
     truths = hand_held(page)
     step = fused_steps([small(truth) * deep for truth in truths], size=size, model="lite")[-1]
-    truth, wiped = enlarge(truths[-1] * deep, *size).astype(int), cv2.GaussianBlur(step.start, (0, 0), 4)
+    truth, wiped = resize_bicubic(truths[-1] * deep, *size).astype(int), cv2.GaussianBlur(step.start, (0, 0), 4)
     result = held(step, wiped)
     assert np.std(result - truth) < 0.85 * np.std(wiped - truth)
     assert np.abs(held(step, torch.from_numpy(wiped)).numpy().astype(int) - result).max() <= deep
@@ -260,7 +260,7 @@ def test_tensors_are_fused_as_arrays_are(page, size, dtype, monkeypatch):
         assert there.numpy().dtype == dtype
         apart = np.abs(there.numpy().astype(int) - here) * 255 / white
         assert (apart > 1).mean() <= 1e-3 and apart.mean() < 0.1
-    assert np.abs(here.astype(int) - enlarge(lows[-1], *size)).max() > white / 10  # something was fused
+    assert np.abs(here.astype(int) - resize_bicubic(lows[-1], *size)).max() > white / 10  # something was fused
 
 
 @pytest.mark.parametrize("size", [(1, 1), (1, 17), (4, 1), (17, 3)])
@@ -281,9 +281,9 @@ def test_what_is_deep_stays_deep(page):
 
 
 def test_neighbours_help_unasked_where_that_was_measured():
-    lite = SimpleNamespace(device=torch.device("cpu"), does_without_unet=True, is_recurrent=False)
+    lite = SimpleNamespace(device=torch.device("cpu"), can_skip_unet=True, is_recurrent=False)
     card, other = (SimpleNamespace(**vars(lite) | change) for change in ({"device": torch.device("cuda")},
-                                                                        {"does_without_unet": False}))  # fmt: skip
+                                                                        {"can_skip_unet": False}))  # fmt: skip
     assert fuses(VideoOptions(), lite) and not fuses(VideoOptions(fuse=False), lite)
     assert fuses(VideoOptions(), card) and fuses(VideoOptions(fuse=True), other)
     assert not any((fuses(VideoOptions(), other), fuses(VideoOptions(temporal="off"), lite)))

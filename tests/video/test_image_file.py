@@ -101,7 +101,7 @@ def test_what_a_format_cannot_hold_is_said():
 def test_transparency_grows_with_the_image():
     alpha = np.zeros((48, 64), np.uint8)
     alpha[:, 32:] = 255
-    grown = ImageFile(sample_image(0), alpha).enlarged(sample_image(0, 96, 128))
+    grown = ImageFile(sample_image(0), alpha).with_image(sample_image(0, 96, 128))
     assert grown.alpha.shape == (96, 128) and grown.alpha[0, 0] == 0 and grown.alpha[0, -1] == 255
 
 

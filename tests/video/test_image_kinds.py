@@ -155,7 +155,7 @@ def texted_png():
 @pytest.mark.parametrize("suffix", [".png", ".jpg", ".tif", ".webp", ".avif"])
 def test_resolution_grows_and_texts_stay_or_are_named(tmp_path, suffix):
     source = read(tmp_path, "in.png", texted_png())
-    result, lost = source.enlarged(sample_image(0, 96, 128)).fitted(suffix)
+    result, lost = source.with_image(sample_image(0, 96, 128)).fitted(suffix)
     write_image(tmp_path / f"out{suffix}", result)
     with Image.open(tmp_path / f"out{suffix}") as written:
         dpi = written.info.get("dpi") or (written.getexif()[282],) * 2
@@ -170,7 +170,7 @@ def test_exif_states_the_new_size_and_none_of_a_tiffs_structure(tmp_path):
     exif[0x010F] = "maker"
     exif.get_ifd(0x8769).update({0xA002: 64, 0xA003: 48, 0x9003: "2020:01:01 00:00:00"})
     made = encode(sample_image(0), exif=exif.tobytes())
-    result = read(tmp_path, "in.tif", made).enlarged(sample_image(0, 96, 128))
+    result = read(tmp_path, "in.tif", made).with_image(sample_image(0, 96, 128))
     write_image(tmp_path / "out.jpg", result)
     with Image.open(tmp_path / "out.jpg") as written:
         kept = written.getexif()
@@ -184,7 +184,7 @@ def test_malformed_exif_is_left_out_and_said(tmp_path):
     Image.fromarray(sample_image(0)).save(made, "JPEG", exif=exif)
     found = read(tmp_path, "in.jpg", made.getvalue())
     assert found.image.shape == (48, 64, 3)
-    write_image(tmp_path / "out.png", found.enlarged(sample_image(0, 96, 128)))
+    write_image(tmp_path / "out.png", found.with_image(sample_image(0, 96, 128)))
 
 
 def test_grey_stays_grey_with_its_profile_and_becomes_srgb_where_it_cannot(tmp_path):

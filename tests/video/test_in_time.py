@@ -12,10 +12,10 @@ from click.testing import CliRunner
 from cli.main import cli
 from image_core.upscalers.one_step import OneStepUpscaler
 from osediff_video import OutputError, VideoOptions, upscale, upscale_frames
-from osediff_video.restorers.live import LiveWork
+from osediff_video.restorers.live import LiveScheduler
 from osediff_video.restorers.pace import ASKED, FAST, RESIZED, Clock, InTime, Pace
 from osediff_video.shots.overrides import SceneOverrides
-from osediff_video.temporal.blend import PixelBlend, steadied
+from osediff_video.temporal.blend import PixelBlend, blend_frames
 from osediff_video.temporal.steps import steps
 from osediff_video.types import Frame
 from tests.commands.test_cli import run
@@ -65,7 +65,7 @@ def test_lateness_is_measured_where_frames_leave():
     for position, (drafted, written) in enumerate([(0.25, 0.5), (1.5, 2.75)]):
         next(frames)
         time.seconds = drafted
-        clock.drafted(position)
+        clock.predicted(position)
         time.seconds = written
         clock.written(position)
     assert clock.latest_s == 1.75 and clock.behind_s == pytest.approx(0.8 * 0.25 + 0.2 * 1.25)
@@ -180,10 +180,10 @@ def test_what_stands_still_is_restored_once_there_is_time(monkeypatch):
     monkeypatch.setattr("osediff_video.restorers.live.cost_of", lambda *_: 0.0)
     monkeypatch.setattr(Pace, "choose", lambda *_: next(ways))
     model = upscaler(random_generator(), scale=2)
-    live = LiveWork(SceneOverrides((), VideoOptions(), model), (48, 64), image.shape, Fraction(25), 60)
+    live = LiveScheduler(SceneOverrides((), VideoOptions(), model), (48, 64), image.shape, Fraction(25), 60)
     frames = live.clock.arriving((Frame(image, n) for n in range(3)), Fraction(1, 25))
     inputs = (step.with_inputs() for step in steps(frames, 0, None))
-    soft, *others = (made for _, made in steadied(live(inputs), PixelBlend(0.7, 0.7), 96))
+    soft, *others = (made for _, made in blend_frames(live(inputs), PixelBlend(0.7, 0.7), 96))
     expected = model([image])[0]
     assert not np.array_equal(soft, expected) and all(np.array_equal(s, expected) for s in others)
 

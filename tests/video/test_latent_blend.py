@@ -6,17 +6,17 @@ import numpy as np
 import pytest
 import torch
 
-from image_core.images import enlarge
+from image_core.images import resize_bicubic
 from image_core.models.catalogue import find_model
 from image_core.options import UpscaleOptions
 from image_core.upscaler import Request
-from image_core.upscalers.load import load_upscaler
+from image_core.upscalers.load import load_bundle
 from osediff_video.encoding import Encoding
 from osediff_video.options import VideoOptions
 from osediff_video.run import upscale_video
-from osediff_video.temporal.blend import LatentBlend, PixelBlend, steadied
+from osediff_video.temporal.blend import LatentBlend, PixelBlend, blend_frames
+from osediff_video.temporal.color_stats import STATS_FRAMES, STATS_SPAN, smooth_color_stats
 from osediff_video.temporal.flow import dis_flow
-from osediff_video.temporal.steady_colors import STATS_FRAMES, STATS_SPAN, steady_colors
 from osediff_video.temporal.steps import steps
 from osediff_video.types import Frame
 from tests.support.media_files import read
@@ -27,12 +27,12 @@ CPU = {"device": torch.device("cpu"), "dtype": torch.float32}
 
 @pytest.fixture(scope="module")
 def lite():
-    return load_upscaler(find_model("lite"), UpscaleOptions(scale=2), **CPU)
+    return load_bundle(find_model("lite"), UpscaleOptions(scale=2), **CPU)
 
 
 @pytest.fixture
 def tiny(tiny_bundle):
-    return load_upscaler(tiny_bundle, UpscaleOptions(scale=2), **CPU)
+    return load_bundle(tiny_bundle, UpscaleOptions(scale=2), **CPU)
 
 
 @pytest.mark.parametrize("name", ["lite", "tiny"])
@@ -40,22 +40,22 @@ def tiny(tiny_bundle):
 def test_a_image_revised_to_what_it_was_stays_as_it_was(name, tile, request):
     upscaler = request.getfixturevalue(name)
     options = replace(upscaler.options, tile_px=tile, tile_overlap_px=32)
-    upscaler = load_upscaler(
+    upscaler = load_bundle(
         find_model("lite") if name == "lite" else request.getfixturevalue("tiny_bundle"), options, **CPU
     )
     image = pan(1, 1)[0][0][:75, :90]  # 150 x 180: neither side divides by 8
     (draft,) = upscaler.predict([Request(image, keep_latent=True)])
     (plain,) = upscaler([image])
     assert np.array_equal(draft.image, plain) and draft.latent.shape == draft.reencoded.shape
-    guide = enlarge(image, *plain.shape[:2]).astype(np.float32)
+    guide = resize_bicubic(image, *plain.shape[:2]).astype(np.float32)
     revised = upscaler.revise(draft, plain.astype(np.float32), guide)
     assert revised.shape == plain.shape and np.abs(revised - plain).max() <= 0.51  # the rounding of the image
 
 
 def blend_video(upscaler, images, blend, segment=1000, first=0):
     related = steps(frames(images), first, dis_flow)
-    drafted = (s.with_draft(upscaler.predict([Request(s.frame.image, keep_latent=True)])[0]) for s in related)
-    return [image for _, image in steadied(drafted, blend, segment)]
+    drafted = (s.with_prediction(upscaler.predict([Request(s.frame.image, keep_latent=True)])[0]) for s in related)
+    return [image for _, image in blend_frames(drafted, blend, segment)]
 
 
 def test_the_blend_in_the_latent_calms_what_each_frame_invents(lite):
@@ -74,9 +74,10 @@ def test_the_blend_in_the_latent_begins_anew_at_a_cut_and_keeps_a_still(lite):
     first, second = pan(7, 3, noise=3)[1], pan(8, 3, noise=3)[1]
     related = [replace(f, cut=n in (0, 3)) for n, f in enumerate(frames(first + second))]
     drafted = (
-        s.with_draft(lite.predict([Request(s.frame.image, keep_latent=True)])[0]) for s in steps(related, 0, dis_flow)
+        s.with_prediction(lite.predict([Request(s.frame.image, keep_latent=True)])[0])
+        for s in steps(related, 0, dis_flow)
     )
-    together = [image for _, image in steadied(drafted, LatentBlend(PixelBlend.of(0.7, False), lite), 1000)]
+    together = [image for _, image in blend_frames(drafted, LatentBlend(PixelBlend.of(0.7, False), lite), 1000)]
     alone = blend_video(lite, second, LatentBlend(PixelBlend.of(0.7, False), lite))
     assert all(np.array_equal(a, b) for a, b in zip(together[3:], alone, strict=True))
     still = blend_video(lite, [*first, first[-1], first[-1]], LatentBlend(PixelBlend.of(0.7, False), lite))
@@ -100,7 +101,7 @@ def test_results_do_not_depend_on_the_batch(tiny_bundle, tmp_path, temporal):
     source = lossless_video(tmp_path / "in.mkv", [image[:32, :40] for image in pan(5, 6, noise=4)[1]])
     result = []
     for batch in (1, 4):
-        upscaler = load_upscaler(tiny_bundle, UpscaleOptions(scale=2, batch=batch), **CPU)
+        upscaler = load_bundle(tiny_bundle, UpscaleOptions(scale=2, batch=batch), **CPU)
         target = tmp_path / f"{batch}.mkv"
         upscale_video(source, target, upscaler, Encoding("ffv1"), VideoOptions(temporal=temporal))
         result.append(np.stack([frame.image for frame in read(target)]).astype(int))
@@ -117,7 +118,7 @@ def test_off_is_bit_equal_to_images_alone(lite, tmp_path):
 
 def tones_of(images, cuts=(0,)):
     marked = [Frame(image, n, cut=n in cuts) for n, image in enumerate(images)]
-    return [step.tone for step in steady_colors(steps(marked, 0, None))]
+    return [step.color_stats for step in smooth_color_stats(steps(marked, 0, None))]
 
 
 def test_a_pulse_is_smoothed_and_a_fade_is_not_delayed():

@@ -63,7 +63,7 @@ def test_a_player_that_pauses_makes_no_frame_late(waited_s, late_s):
     clock = Clock(lambda: now[0])
     frames = clock.arriving((Frame(np.zeros((2, 2, 3), np.uint8), pts, 1) for pts in range(2)), Fraction(1, 25))
     next(frames)
-    clock.drafted(0)
+    clock.predicted(0)
     now[0] = 5.0
     clock.waited(0, waited_s)
     clock.written(0)

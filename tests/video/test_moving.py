@@ -9,7 +9,7 @@ import pytest
 from image_core.images import strips
 from osediff_video.temporal import moving
 from osediff_video.temporal.blend import PixelBlend
-from osediff_video.temporal.flow import Motion, enlarged, warp
+from osediff_video.temporal.flow import Motion, resize_motion, warp
 
 HALF = PixelBlend.of(0.7, generative=False)
 
@@ -26,7 +26,7 @@ def test_an_image_is_moved_and_mixed_as_a_whole_would_be(monkeypatch, with_kerne
     noise = (draw.uniform(0, 255, (*size, *channels)).astype(np.float32) for _ in range(2))
     other, image = (cv2.GaussianBlur(one, (0, 0), 1.5) for one in noise)
     motion = Motion(draw.normal(0, 9, (*coarse, 2)).astype(np.float32), draw.random(coarse).astype(np.float32))
-    large, mixed = enlarged(motion, *size), np.empty_like(image)
+    large, mixed = resize_motion(motion, *size), np.empty_like(image)
     share = np.float32(0.6) * large.confidence
     whole = cv2.blendLinear(other, warp(image, large.flow), 1 - share, share)
     course = moving.Course(motion, *size, 0.6)

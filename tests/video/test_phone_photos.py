@@ -149,7 +149,7 @@ APPLE = b"<apdi:AuxiliaryImageType>urn:com:apple:photo:2020:aux:hdrgainmap</apdi
 def test_a_gain_map_is_kept_with_an_index_that_leads_to_it(tmp_path, primary, gain_map):
     second = plain_jpeg((8, 6), **gain_map)
     found = read(tmp_path, "x.jpg", plain_jpeg((32, 24), **primary) + second + BEHIND)
-    kept, lost = found.enlarged(np.zeros((48, 64, 3), np.uint8)).fitted(".jpg")
+    kept, lost = found.with_image(np.zeros((48, 64, 3), np.uint8)).fitted(".jpg")
     write_image(tmp_path / "out.jpg", kept)
     written = (tmp_path / "out.jpg").read_bytes()
     with Image.open(tmp_path / "out.jpg") as opened:
@@ -183,7 +183,9 @@ def test_sizes_in_xmp_and_exif_grow_with_the_image(tmp_path):
     <mwg-rs:AppliedToDimensions stDim:w="32" stDim:h="24"/><xmpTPg:MaxPageSize stDim:w="21"/></rdf:Description>"""
     exif = Image.Exif()
     exif[256], exif[257] = 32, 24
-    found = read(tmp_path, "x.jpg", plain_jpeg((32, 24), xmp=xmp, exif=exif)).enlarged(np.zeros((72, 64, 3), np.uint8))
+    found = read(tmp_path, "x.jpg", plain_jpeg((32, 24), xmp=xmp, exif=exif)).with_image(
+        np.zeros((72, 64, 3), np.uint8)
+    )
     assert re.findall(rb"-?\d+", found.metadata.xmp) == [b"128", b"-6", b"9", b"64", b"72", b"64", b"72", b"21"]
     exif.load(found.exif)
     assert (exif[256], exif[257]) == (64, 72)

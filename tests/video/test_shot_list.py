@@ -10,12 +10,12 @@ import torch
 from image_core.errors import CheckpointError, MediaError
 from image_core.options import UpscaleOptions
 from image_core.upscaler import Workload
-from image_core.upscalers.load import load_upscaler
+from image_core.upscalers.load import load_bundle
 from osediff_video.images.image_file import ImageFile, write_image
 from osediff_video.job.manifest import manifest_of
 from osediff_video.options import Order, VideoOptions, parse_number, parse_time
 from osediff_video.plan import plan_video
-from osediff_video.restorers.drafting import batches
+from osediff_video.restorers.inference import batches
 from osediff_video.run import pipeline_for
 from osediff_video.shots.cuts import read_cut_list
 from osediff_video.shots.overrides import SceneOverrides
@@ -136,7 +136,7 @@ def test_tones_are_kept_behind_the_blend(video, generator):
 
 def test_another_prompt_for_a_shot(video, tiny_bundle):
     cpu = {"device": torch.device("cpu"), "dtype": torch.float32}
-    usual, cat = (load_upscaler(tiny_bundle, UpscaleOptions(1.0, prompt), **cpu) for prompt in (None, "a cat"))
+    usual, cat = (load_bundle(tiny_bundle, UpscaleOptions(1.0, prompt), **cpu) for prompt in (None, "a cat"))
     first = video.parent / "few"
     first.mkdir()
     for path in sorted(video.iterdir())[:4]:
@@ -162,7 +162,7 @@ KEYS = {
 
 @pytest.fixture(scope="module")
 def model(tiny_bundle):
-    return load_upscaler(tiny_bundle, UpscaleOptions(1.0), device=torch.device("cpu"), dtype=torch.float32)
+    return load_bundle(tiny_bundle, UpscaleOptions(1.0), device=torch.device("cpu"), dtype=torch.float32)
 
 
 @pytest.mark.parametrize("key", KEYS)
@@ -194,8 +194,10 @@ def test_a_batch_is_treated_alike(video, generator):
     for treatment in (treatments.usual, treatments.own[0]):
         treatment.upscaler.scheduler.use_workload(64, 64, Workload(4, None))
     tables = [None, None, 0, 0, 0, 0, 0, None]
-    steps = [ModelInput(n, Frame(sample_image(n), n, treatment=table), None) for n, table in enumerate(tables, 100)]
-    grouped = [[step.frame.treatment for step in batch] for batch in batches(steps, treatments, 10**6, (64, 64))]
+    steps = [
+        ModelInput(n, Frame(sample_image(n), n, settings_index=table), None) for n, table in enumerate(tables, 100)
+    ]
+    grouped = [[step.frame.settings_index for step in batch] for batch in batches(steps, treatments, 10**6, (64, 64))]
     assert grouped == [[None, None], [0, 0, 0, 0], [0], [None]]
 
 
@@ -268,7 +270,7 @@ def test_what_cannot_be_done_is_said_before_the_work(video, generator):
         treatments_of(VideoOptions(shots=shots), upscaler(generator))
     from image_core.models.catalogue import find_model
 
-    lite = load_upscaler(find_model("lite"), UpscaleOptions(), device=torch.device("cpu"), dtype=torch.float32)
+    lite = load_bundle(find_model("lite"), UpscaleOptions(), device=torch.device("cpu"), dtype=torch.float32)
     with pytest.raises(CheckpointError, match="reads no prompts"):
         treatments_of(VideoOptions(shots=listed(video, "[[shot]]\nnumber = 1\nguidance = 2\n")), lite)
 

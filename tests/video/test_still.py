@@ -7,7 +7,7 @@ import numpy as np
 import pytest
 
 from image_core.errors import MediaError, OutputError
-from image_core.images import enlarge
+from image_core.images import resize_bicubic
 from osediff_video import read_frame, still
 from osediff_video.metrics.image import luma, psnr
 from osediff_video.temporal.moment import fuse_moment
@@ -42,7 +42,7 @@ def nearness(image, truth):
 def test_the_frames_around_a_moment_help(truths):
     lows = [small(truth) for truth in truths]
     result, used = fuse_moment(lows, 5, HEIGHT, WIDTH)
-    plain = enlarge(lows[5], HEIGHT, WIDTH)
+    plain = resize_bicubic(lows[5], HEIGHT, WIDTH)
     assert used == 10 and nearness(result, truths[5]) > nearness(plain, truths[5]) + 1.8
 
 
@@ -66,7 +66,7 @@ def test_a_still_of_a_part_beside_a_cut(video, truths, tmp_path):
     image = read_frame(done.target)
     assert (done.width, done.height, done.frames) == (160, 120, 8) and image.shape == (120, 160, 3)
     assert abs(done.time_s - 9 / FPS) < 0.01
-    truth, plain = (each[32:152, 48:208] for each in (truths[9], enlarge(small(truths[9]), HEIGHT, WIDTH)))
+    truth, plain = (each[32:152, 48:208] for each in (truths[9], resize_bicubic(small(truths[9]), HEIGHT, WIDTH)))
     assert nearness(image, truth) > nearness(plain, truth) + 1.3
 
 

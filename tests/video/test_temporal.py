@@ -16,8 +16,8 @@ from osediff_video.plain_resize import PlainResize
 from osediff_video.run import upscale_video
 from osediff_video.shots.cuts import SETTLED, mark_cuts, mark_listed_cuts, read_cut_list, thumbnail
 from osediff_video.temporal import flow as flow_module
-from osediff_video.temporal.blend import WARMUP_FRAMES, PixelBlend, next_state, steadied
-from osediff_video.temporal.flow import dis_flow, enlarged, motion, warp
+from osediff_video.temporal.blend import WARMUP_FRAMES, PixelBlend, blend_frames, next_state
+from osediff_video.temporal.flow import dis_flow, motion, resize_motion, warp
 from osediff_video.temporal.steps import steps
 from osediff_video.types import Frame
 from tests.support.media_files import copy, info, read, write_video
@@ -102,7 +102,7 @@ def test_tiny_frames_have_some_sane_motion(size):
 def test_enlarged_motion_is_in_the_larger_pixels():
     texture = scene(1)
     actual = motion(view(texture, 0, 0), view(texture, 3, 0))
-    large = enlarged(actual, 384, 512)
+    large = resize_motion(actual, 384, 512)
     assert large.flow.shape == (384, 512, 2) and abs(np.median(large.flow[..., 0]) - 12) < 0.5
 
 
@@ -114,11 +114,11 @@ def spread(images, clean):
 
 def unchanged(marked, first=0):
     """Steps whose model is the identity."""
-    return (step.with_draft(Prediction(step.frame.image)) for step in steps(marked, first, dis_flow))
+    return (step.with_prediction(Prediction(step.frame.image)) for step in steps(marked, first, dis_flow))
 
 
 def run(images, blend=HALF, segment=1000, first=0):
-    return [image for _, image in steadied(unchanged(frames(images), first), blend, segment)]
+    return [image for _, image in blend_frames(unchanged(frames(images), first), blend, segment)]
 
 
 @pytest.mark.parametrize("generative", [False, True])
@@ -147,7 +147,7 @@ def test_a_hard_cut_bleeds_nothing():
     first, second = pan(7, 8)[0], pan(8, 8)[0]
     marked = list(mark_cuts(frames(first + second)))
     assert [n for n, frame in enumerate(marked) if frame.cut] == [0, 8]
-    together = [image for _, image in steadied(unchanged(marked), HALF, 1000)]
+    together = [image for _, image in blend_frames(unchanged(marked), HALF, 1000)]
     alone = run(second)
     assert all(np.array_equal(a, b) for a, b in zip(together[8:], alone, strict=True))
 

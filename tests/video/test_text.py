@@ -13,7 +13,7 @@ from image_core.images import to_tensor
 from image_core.options import UpscaleOptions
 from image_core.prompts.prompter import load_prompter
 from image_core.prompts.written import Line, load_reader, said_of
-from image_core.upscalers.load import load_upscaler
+from image_core.upscalers.load import load_bundle
 from osediff_video.metrics.text import edit_distance, text_kept
 from tests.commands.test_cli import run
 
@@ -94,7 +94,7 @@ def test_lite_has_no_tagger_whatever_is_written(monkeypatch):
 
     with pytest.raises(CheckpointError, match="no tagger"):
         options = UpscaleOptions(prompt_mode="tags+text")
-        load_upscaler(find_model("lite"), options, device=torch.device("cpu"), dtype=torch.float32)
+        load_bundle(find_model("lite"), options, device=torch.device("cpu"), dtype=torch.float32)
 
 
 def sign(text):

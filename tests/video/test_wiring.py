@@ -23,9 +23,9 @@ from osediff_video.shots.prompts import ShotEmbeddings, ShotPrompt
 from osediff_video.shots.scenes import Scenes
 from osediff_video.shots.shot_list import ShotSettings
 from osediff_video.temporal.blend import WARMUP_FRAMES, LatentBlend, PixelBlend, State, choose_blend
+from osediff_video.temporal.color_stats import smooth_color_stats
 from osediff_video.temporal.flow import Motion, motion
 from osediff_video.temporal.raft import UPDATES, Raft
-from osediff_video.temporal.steady_colors import steady_colors
 from osediff_video.temporal.steps import Predicted, steps
 from osediff_video.types import Frame
 from tests.support.media_files import copy, info, sample_image, write_video
@@ -127,13 +127,13 @@ def test_tones_reach_a_revised_image():
     class Model:
         generator = SimpleNamespace(autoencoder=SimpleNamespace(decoder_sees_image=False))
 
-        def revise(self, _, requested, __, tone=None):
-            asked.append(tone)
+        def revise(self, _, requested, __, color_stats=None):
+            asked.append(color_stats)
             return requested
 
     image = sample_image(0)
     still = Motion(np.zeros((*image.shape[:2], 2), np.float32), np.ones(image.shape[:2], np.float32))
-    step = Predicted(1, Frame(image, 1), still, tone="of this frame", draft=Prediction(image))
+    step = Predicted(1, Frame(image, 1), still, color_stats="of this frame", prediction=Prediction(image))
     LatentBlend(PixelBlend(0.5, 0.5), Model()).carry(State(image.astype(np.float32), image.astype(np.float32)), step)
     assert asked == ["of this frame"]
 
@@ -150,7 +150,7 @@ def test_tones_of_another_shot_do_not_count():
         image[:8] = 30
     for cuts, moved in (((0,), True), ((0, 4), False)):
         marked = [Frame(image, n, cut=n in cuts) for n, image in enumerate(images)]
-        tones = [step.tone for step in steady_colors(steps(marked, 0, None))]
+        tones = [step.color_stats for step in smooth_color_stats(steps(marked, 0, None))]
         assert (max(map(abs, tones[4].shift)) > 1e-4) == moved
 
 
@@ -233,4 +233,4 @@ def test_shots_count_from_the_first_frame():
     scenes = Scenes(VideoOptions(temporal="off"))
     scenes.shots = (ShotSettings(start_s=Fraction(2, 25), strength=0.2),)
     frames = [Frame(sample_image(n, 16, 16), 2500 + n, cut=n == 0) for n in range(4)]
-    assert [frame.treatment for frame in scenes.marked(frames, facts)] == [None, None, 0, 0]
+    assert [frame.settings_index for frame in scenes.marked(frames, facts)] == [None, None, 0, 0]

@@ -4,7 +4,7 @@ import numpy as np
 from torch import Tensor
 from torch.utils.data import Dataset
 
-from image_core.images import enlarge, to_tensor
+from image_core.images import resize_bicubic, to_tensor
 from train.data import samples
 from train.data.damage import damage
 from train.data.files import find_sources
@@ -36,7 +36,7 @@ def held_out(data: DataConfig) -> list[tuple[Tensor, Tensor]]:
     for number, (image, kind) in enumerate(zip(middles(find_sources(data)[1], data), kinds, strict=False)):
         high = image[: HIGH_PX // 4 * 4, : HIGH_PX // 4 * 4]
         low = damage(high, kind, 4, np.random.default_rng((HOLDOUT_SEED, number)))
-        pairs.append((to_tensor([enlarge(low, *high.shape[:2])])[0], to_tensor([high])[0]))
+        pairs.append((to_tensor([resize_bicubic(low, *high.shape[:2])])[0], to_tensor([high])[0]))
     return pairs
 
 

@@ -9,7 +9,7 @@ from numpy.typing import NDArray
 from torch.utils.data import Dataset
 
 from image_core.errors import RecipeError
-from image_core.images import enlarge, to_tensor
+from image_core.images import resize_bicubic, to_tensor
 from train.data.damage import jpeg
 from train.data.pool import HIGHS, LOW_PX, LOWS, MOMENTS, MOMENTS_A_FILE, NOTES, pool_folder, toned
 from train.data.samples import Sample, random_crop
@@ -127,6 +127,8 @@ def enlarged_part(low: NDArray[np.uint8], top: int, left: int, side: int, scale:
     """Return a part of the enlarged image, (side * scale, side * scale, 3), as if all of it had been enlarged."""
     above, before = min(top, MARGIN_PX), min(left, MARGIN_PX)
     part = low[top - above : top + side + MARGIN_PX, left - before : left + side + MARGIN_PX]
-    large = cast(NDArray[np.uint8], enlarge(np.ascontiguousarray(part), part.shape[0] * scale, part.shape[1] * scale))
+    large = cast(
+        NDArray[np.uint8], resize_bicubic(np.ascontiguousarray(part), part.shape[0] * scale, part.shape[1] * scale)
+    )
     y, x, edge = above * scale, before * scale, side * scale
     return large[y : y + edge, x : x + edge]

@@ -16,7 +16,7 @@ from torch import Tensor
 from torch.utils.data import DataLoader, Dataset
 
 from image_core.errors import MediaError, RecipeError
-from image_core.images import enlarge, to_tensor
+from image_core.images import resize_bicubic, to_tensor
 from train.data.clips import index_video, read_frames
 from train.data.codec import Coding, degrade_clip
 from train.data.degrade import PRESETS
@@ -193,7 +193,7 @@ def make_pair(clip: Clip, kind: str, codec: float, rng: Generator) -> tuple[Tens
         return high, high
     settings, chance = (PRESETS["medium"], 1.0) if kind == VIDEO else (PRESETS[kind], codec)
     low = degrade_clip(clip, settings, Coding(chance if len(clip) > 1 else 0), rng)
-    return to_tensor([enlarge(frame, *clip.shape[1:3]) for frame in low]), high
+    return to_tensor([resize_bicubic(frame, *clip.shape[1:3]) for frame in low]), high
 
 
 def open_samples(config: DataConfig, seed: int, length: int) -> Samples:

@@ -35,7 +35,7 @@ from image_core.bundle import LIGHT_UNET, Bundle, read_bundle, write_config
 from image_core.device.free_memory import free_ram
 from image_core.errors import OseDiffError, RecipeError
 from image_core.generator import Generator
-from image_core.images import enlarge, to_tensor
+from image_core.images import resize_bicubic, to_tensor
 from image_core.light_unet import BLOCK, SEEN, LightUNet
 from image_core.models.load import load_generator
 from image_core.models.write_bundle import write_network
@@ -90,7 +90,7 @@ def as_seen(entry: NDArray[np.uint8], view: int) -> NDArray[np.uint8]:
             rng = np.random.default_rng((view, int(image.sum())))
             noisy = image + rng.normal(0, MOST_NOISE * rng.random() ** 2, image.shape)
             image = np.rint(noisy).clip(0, 255).astype(np.uint8)
-        image = enlarge(image, HIGH_PX, HIGH_PX).astype(np.uint8, copy=False)
+        image = resize_bicubic(image, HIGH_PX, HIGH_PX).astype(np.uint8, copy=False)
     turned = np.rot90(image, view % 4)
     return np.ascontiguousarray(turned[:, ::-1] if is_mirrored else turned)
 

@@ -12,7 +12,7 @@ from numpy.random import Generator
 from numpy.typing import NDArray
 from torch import Tensor
 
-from image_core.images import enlarge
+from image_core.images import resize_bicubic
 from osediff_video.temporal.clues import clues_of
 from osediff_video.temporal.flow import Motion, motion, positions, remap
 from osediff_video.temporal.luma import luma_of
@@ -94,7 +94,7 @@ def draw_part(path: Path, side_px: int, rng: Generator, back: bool) -> Sequence[
         if now < before:  # the same motion from its other end
             flow, confidence = -remap(flow, places - flow), remap(confidence, places - flow).clip(0, 1)
         inside = cv2.inRange(places + flow, (0, 0), (side - 1, side - 1)) > 0
-        moved, plain = Motion(flow, confidence * inside, noises[pair]), enlarge(frames[now], side_px, side_px)
+        moved, plain = Motion(flow, confidence * inside, noises[pair]), resize_bicubic(frames[now], side_px, side_px)
         clues = clues_of(luma_of(frames[before]), luma_of(frames[now]), moved, side_px / side)
         found.append((truths[now], luma_of(plain), frames[now], plain, *clues))
     return found

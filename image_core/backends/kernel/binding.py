@@ -75,7 +75,7 @@ class Binding:
 
         def part(_: int, first: int, last: int) -> None:
             values = *arguments, aligned(scratch), first, last  # alive in this thread, also after Ctrl-C
-            function(*(place(value) if isinstance(value, np.ndarray) else value for value in values))
+            function(*(pointer(value) if isinstance(value, np.ndarray) else value for value in values))
 
         self.in_parts(part, 1, rows)
 
@@ -123,7 +123,7 @@ def aligned(count: int) -> NDArray[np.float32]:
     return room[first : first + count]
 
 
-def place(array: NDArray[Any], kind: type = np.float32) -> ctypes.c_void_p:
+def pointer(array: NDArray[Any], kind: type = np.float32) -> ctypes.c_void_p:
     """Return where the numbers of an array begin, which must follow each other."""
     assert array.flags.c_contiguous and array.dtype == kind
     return ctypes.c_void_p(array.ctypes.data)

@@ -7,7 +7,7 @@ from math import prod
 
 import numpy as np
 
-from image_core.backends.kernel.binding import CHANNELS, Binding, aligned, place
+from image_core.backends.kernel.binding import CHANNELS, Binding, aligned, pointer
 from image_core.compact.doubler import Doubled, Floats, FrameInput, in_tiles
 from image_core.compact.shape import FEATURES, CompactShape
 from image_core.compact.weights import CompactWeights
@@ -46,7 +46,7 @@ class KernelDoubler:
     def __call__(self, frame: FrameInput, tile_px: int | None = None) -> Doubled:
         rows, columns = frame.chroma.shape[1:]
         planes = frame.luma, frame.chroma, *(frame.previous or (None, None)), *(frame.following or (None, None))
-        pointers = FramePointers(tuple(None if plane is None else place(plane) for plane in planes), rows, columns)
+        pointers = FramePointers(tuple(None if plane is None else pointer(plane) for plane in planes), rows, columns)
         luma, chroma = np.empty((4 * rows, 4 * columns), np.float32), np.empty((2, 2 * rows, 2 * columns), np.float32)
         features = buffer(frame.buffers, "features", rows, columns, FEATURES)
         products = buffer(frame.buffers, "products", rows, columns, 4)

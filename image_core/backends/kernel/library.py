@@ -11,7 +11,7 @@ import torch
 from numpy.typing import NDArray
 from torch import Tensor
 
-from image_core.backends.kernel.binding import CHANNELS, RESULTS, Binding, aligned, place
+from image_core.backends.kernel.binding import CHANNELS, RESULTS, Binding, aligned, pointer
 from image_core.backends.kernel.choice import Kernel
 
 POSITIONS, CORRELATED_TILES = 64, 112
@@ -39,7 +39,7 @@ class Library(Binding):
             scratch = aligned(self.scratch(inputs, outputs))
             self.functions.convolve(
                 address(image, number), height, width, inputs, outputs, address(weights), address(bias, number), silu,
-                address(added, number), address(output, number), place(scratch), first, last,
+                address(added, number), address(output, number), pointer(scratch), first, last,
             )  # fmt: skip
 
         tile_rows = -(-height // RESULTS)
@@ -58,7 +58,7 @@ class Library(Binding):
             count = min(size, tiles - first)
             self.functions.transform_pair(
                 address(image), address(gradient), height, width, inputs, outputs, first, count,
-                *map(place, rooms), place(copy),
+                *map(pointer, rooms), pointer(copy),
             )  # fmt: skip
             result.baddbmm_(values[:count].permute(1, 2, 0), sums[:count].transpose(0, 1), beta=first > 0)
         return result
@@ -101,7 +101,7 @@ class Library(Binding):
         for number in range(batch):
             self.functions.normalize(
                 address(image, number), ctypes.c_ssize_t(height * width), channels, groups, ctypes.c_double(eps),
-                address(weights), address(bias), address(result, number), place(scratch, np.float64),
+                address(weights), address(bias), address(result, number), pointer(scratch, np.float64),
             )  # fmt: skip
         return result
 
@@ -139,19 +139,19 @@ class Library(Binding):
     def from_bytes(self, levels: NDArray[Any], values: NDArray[np.float32]) -> None:
         """Write levels of 255 to as many values from -1 to 1."""
         assert levels.shape == values.shape
-        self.functions.from_bytes(place(levels, np.uint8), place(values), ctypes.c_ssize_t(levels.size))
+        self.functions.from_bytes(pointer(levels, np.uint8), pointer(values), ctypes.c_ssize_t(levels.size))
 
     def to_bytes(self, values: NDArray[np.float32]) -> NDArray[np.uint8]:
         """Undo `from_bytes`, clamped and rounded."""
         levels = np.empty(values.shape, np.uint8)
-        self.functions.to_bytes(place(values), place(levels, np.uint8), ctypes.c_ssize_t(levels.size))
+        self.functions.to_bytes(pointer(values), pointer(levels, np.uint8), ctypes.c_ssize_t(levels.size))
         return levels
 
     def brighten(self, image: NDArray[Any], change: NDArray[np.float32]) -> NDArray[np.uint8]:
         """Return an image of bytes, (H, W, 3), with so many levels more in each channel, (H, W)."""
         assert image.shape == (*change.shape, 3)
         result, pixels = np.empty(image.shape, np.uint8), ctypes.c_ssize_t(change.size)
-        self.functions.brighten(place(image, np.uint8), place(change), place(result, np.uint8), pixels)
+        self.functions.brighten(pointer(image, np.uint8), pointer(change), pointer(result, np.uint8), pixels)
         return result
 
     def carry(
@@ -168,16 +168,16 @@ class Library(Binding):
         """
         height, width = image.shape[:2]
         self.functions.carry(
-            place(image), height, width, image[0, 0].size, place(motion), motion.shape[1],
-            place(other), place(result), first, first + len(other),
+            pointer(image), height, width, image[0, 0].size, pointer(motion), motion.shape[1],
+            pointer(other), pointer(result), first, first + len(other),
         )  # fmt: skip
 
     def stretch(self, image: NDArray[Any], sources: NDArray[np.int32], weights: NDArray[np.int32]) -> NDArray[np.uint8]:
         """Return an image of bytes with as many rows as there are `sources` and `weights`; see resizing.c."""
         result = np.empty((len(sources), *image.shape[1:]), np.uint8)
         self.functions.stretch(
-            place(image, np.uint8), ctypes.c_ssize_t(image[0].size), place(sources, np.int32), place(weights, np.int32),
-            place(result, np.uint8), len(result),
+            pointer(image, np.uint8), ctypes.c_ssize_t(image[0].size), pointer(sources, np.int32),
+            pointer(weights, np.int32), pointer(result, np.uint8), len(result),
         )  # fmt: skip
         return result
 

@@ -7,7 +7,7 @@ from typing import Any, NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
-from image_core.backends.kernel.binding import Binding, place
+from image_core.backends.kernel.binding import Binding, pointer
 from image_core.backends.kernel.usable import usable
 from image_core.compact.doubler import Floats
 
@@ -46,7 +46,7 @@ def filtered(plane: NDArray[Any], down: Filter, across: Filter, gain: float, bit
     margin = int(max(0, -across.starts[0], across.starts[-1] + across.weights.shape[1] - plane.shape[1]))
     planes = [PlanePointers(p.ctypes.data, (*p.shape, p.strides[0] // p.itemsize, p.itemsize)) for p in (plane, result)]
     filters = [
-        FilterPointers(place(axis.starts, np.int32), place(axis.weights), (*axis.weights.shape, axis.is_shift))
+        FilterPointers(pointer(axis.starts, np.int32), pointer(axis.weights), (*axis.weights.shape, axis.is_shift))
         for axis in (down, across)
     ]
     arguments = *map(byref, (*planes, *filters)), margin, c_float(gain), c_float(peak)

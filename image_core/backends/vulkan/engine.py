@@ -14,7 +14,7 @@ from torch import Tensor, nn
 from image_core.autoencoder import LATENT_PX, LiteAutoencoder, clamped
 from image_core.backends.kernel.compact import KernelDoubler
 from image_core.backends.kernel.engine import with_kernel
-from image_core.backends.vulkan.gpus import Card, find_gpu
+from image_core.backends.vulkan.gpus import Gpu, find_gpu
 from image_core.backends.vulkan.graph import GraphWriter
 from image_core.compact.doubler import Doubler
 from image_core.compact.on_torch import TorchDoubler, build_network, on_arrays
@@ -39,7 +39,7 @@ _address_of = ctypes.pythonapi.PyCapsule_GetPointer
 _address_of.restype, _address_of.argtypes = ctypes.c_void_p, (ctypes.py_object, ctypes.c_char_p)
 
 
-class CardError(RuntimeError):
+class GpuError(RuntimeError):
     """Report that a GPU has not computed."""
 
 
@@ -60,12 +60,12 @@ class Weights(ncnn.DataReader):
 class Graph:
     """Run a network on a GPU, one image after another, from any thread. The GPU gets it when it is first run."""
 
-    def __init__(self, written: GraphWriter, card: Card) -> None:
-        self.written, self.card, self.result = written, card, written.layers[-1].output
+    def __init__(self, written: GraphWriter, gpu: Gpu) -> None:
+        self.written, self.gpu, self.result = written, gpu, written.layers[-1].output
         self._lock, self._network = threading.Lock(), None
 
     def __call__(self, *inputs: Tensor) -> Tensor:
-        """Return the results, (B, C, H, W). inputs: likewise, or texts (B, L, D). Raises MemoryError or CardError."""
+        """Return the results, (B, C, H, W). inputs: likewise, or texts (B, L, D). Raises MemoryError or GpuError."""
         return torch.stack([self.one(*images) for images in zip(*inputs, strict=True)])
 
     def one(self, *inputs: Tensor) -> Tensor:
@@ -77,33 +77,33 @@ class Graph:
         if failure == NO_MEMORY:
             raise MemoryError("the GPU is out of memory")
         if failure or result.empty():
-            raise CardError(f"it stopped computing (error {failure})")
+            raise GpuError(f"it stopped computing (error {failure})")
         return torch.from_numpy(np.array(result))
 
     def network(self) -> "ncnn.Net":
         with self._lock:
             if self._network is None:
-                self._network = loaded(self.written, self.card)
+                self._network = loaded(self.written, self.gpu)
             return self._network
 
 
-def loaded(written: GraphWriter, card: Card) -> "ncnn.Net":
-    """Give a network to a GPU. Raises CardError."""
+def loaded(written: GraphWriter, gpu: Gpu) -> "ncnn.Net":
+    """Give a network to a GPU. Raises GpuError."""
     network = ncnn.Net()
     for name in HALVES:
         setattr(network.opt, name, False)
     network.opt.use_vulkan_compute = True
-    network.set_vulkan_device(card.number)
+    network.set_vulkan_device(gpu.number)
     if network.load_param_mem(written.text()) or network.load_model(Weights(b"".join(written.weights))):
-        raise CardError("it does not take the model")
+        raise GpuError("it does not take the model")
     return network
 
 
 @dataclass
-class Trust:
+class GpuStatus:
     """Hold whether a GPU has always computed as it should; says it once when not."""
 
-    card: Card
+    gpu: Gpu
     report: Callable[[str], None]
     is_lost: bool = False
 
@@ -111,52 +111,52 @@ class Trust:
         """Leave the GPU."""
         if not self.is_lost:
             self.is_lost = True
-            self.report(f"{self.card.name}: {why}; continuing on the CPU")
+            self.report(f"{self.gpu.name}: {why}; continuing on the CPU")
 
 
-class Part:
+class WithFallback:
     """Compute a part of a model on a GPU, and on the CPU from when the GPU has failed.
 
-    by_card, by_processor: the same function. The first results are compared. unit_px: pixels along each side of one
+    on_gpu, on_cpu: the same function. The first results are compared. unit_px: pixels along each side of one
     position of the first input.
     """
 
     def __init__(
-        self, by_card: Callable[..., Tensor], by_processor: Callable[..., Tensor], trust: Trust, unit_px: int
+        self, on_gpu: Callable[..., Tensor], on_cpu: Callable[..., Tensor], status: GpuStatus, unit_px: int
     ) -> None:
-        self.by_card, self.by_processor, self.trust, self.unit_px = by_card, by_processor, trust, unit_px
+        self.on_gpu, self.on_cpu, self.status, self.unit_px = on_gpu, on_cpu, status, unit_px
         self.is_compared = False
 
     def __call__(self, *inputs: Tensor) -> Tensor:
         """Return the result. Raises MemoryError where less at once may fit."""
-        if self.trust.is_lost:
-            return self.by_processor(*inputs)
+        if self.status.is_lost:
+            return self.on_cpu(*inputs)
         try:
-            result = self.by_card(*inputs)
-        except CardError as error:
-            self.trust.lose(str(error))
-            return self.by_processor(*inputs)
+            result = self.on_gpu(*inputs)
+        except GpuError as error:
+            self.status.lose(str(error))
+            return self.on_cpu(*inputs)
         except MemoryError:
             height, width = inputs[0].shape[-2:]
             if len(inputs[0]) > 1 or height * width * self.unit_px**2 > SMALLEST_TILE_PX**2:
                 raise
-            self.trust.lose("its memory is full")
-            return self.by_processor(*inputs)
+            self.status.lose("its memory is full")
+            return self.on_cpu(*inputs)
         if not self.is_compared:
-            expected = self.by_processor(*inputs)
+            expected = self.on_cpu(*inputs)
             if not torch.allclose(result, expected, atol=TOLERANCE, equal_nan=True):
-                self.trust.lose("it computes wrong results")
+                self.status.lose("it computes wrong results")
                 return expected
             self.is_compared = True
         return result
 
 
-class CardAutoencoder(nn.Module):
+class GpuAutoencoder(nn.Module):
     """Encode and decode as `LiteAutoencoder` does."""
 
     decoder_sees_image = encodes_noisy = True
 
-    def __init__(self, encode: Part, decode: Part) -> None:
+    def __init__(self, encode: WithFallback, decode: WithFallback) -> None:
         super().__init__()
         self._encode, self._decode = encode, decode
 
@@ -169,10 +169,10 @@ class CardAutoencoder(nn.Module):
         return self._decode(latent, image)
 
 
-class CardUNet(nn.Module):
+class GpuUNet(nn.Module):
     """Predict noise as `SmallUNet` does, at the one timestep that its graph was written for."""
 
-    def __init__(self, denoise: Part, config: SmallUNetConfig, timestep: int) -> None:
+    def __init__(self, denoise: WithFallback, config: SmallUNetConfig, timestep: int) -> None:
         super().__init__()
         self._denoise, self.config, self.timestep = denoise, config, timestep
 
@@ -188,45 +188,45 @@ def with_vulkan(generator: Generator, report: Callable[[str], None]) -> tuple[Ge
     The given one, in float32 on a CPU, is used up: it is what the CPU computes with. Where there is no GPU for
     it, that is all that comes back, and `report` is told.
     """
-    card, autoencoder, unet, timestep = find_gpu(), generator.autoencoder, generator.unet, generator.timestep
-    if card is None or not isinstance(autoencoder, LiteAutoencoder) or not isinstance(unet, SmallUNet | LightUNet):
+    gpu, autoencoder, unet, timestep = find_gpu(), generator.autoencoder, generator.unet, generator.timestep
+    if gpu is None or not isinstance(autoencoder, LiteAutoencoder) or not isinstance(unet, SmallUNet | LightUNet):
         report("the Vulkan backend does not support this architecture; using the CPU")
         return with_kernel(generator, report)
-    trust = Trust(card, report)
+    status = GpuStatus(gpu, report)
 
-    def on_card(write: Callable[..., None], *of: object) -> Graph:
+    def graph_of(write: Callable[..., None], *of: object) -> Graph:
         writer = GraphWriter()
         write(writer, *of)
-        return Graph(writer, card)
+        return Graph(writer, gpu)
 
-    encode, decode = on_card(GraphWriter.encoder, autoencoder), on_card(GraphWriter.decoder, autoencoder)
-    denoise = on_card(GraphWriter.unet, unet, timestep) if isinstance(unet, SmallUNet) else None
+    encode, decode = graph_of(GraphWriter.encoder, autoencoder), graph_of(GraphWriter.decoder, autoencoder)
+    denoise = graph_of(GraphWriter.unet, unet, timestep) if isinstance(unet, SmallUNet) else None
     plain, _ = with_kernel(generator, report)  # only now: it takes the layers out of the UNet
-    inner = CardAutoencoder(
-        Part(encode, plain.autoencoder.encode, trust, 1),
-        Part(lambda *inputs: clamped(decode(*inputs)), plain.autoencoder.decode, trust, LATENT_PX),
+    inner = GpuAutoencoder(
+        WithFallback(encode, plain.autoencoder.encode, status, 1),
+        WithFallback(lambda *inputs: clamped(decode(*inputs)), plain.autoencoder.decode, status, LATENT_PX),
     )
     noise = plain.unet  # a light one, which takes the CPU less time than the way to the GPU and back is worth
     if denoise is not None:
-        part = Part(denoise, lambda latent, text: plain.unet(latent, timestep, text).sample, trust, LATENT_PX)
-        noise = CardUNet(part, unet.config, timestep)
+        part = WithFallback(denoise, lambda latent, text: plain.unet(latent, timestep, text).sample, status, LATENT_PX)
+        noise = GpuUNet(part, unet.config, timestep)
     made = Generator(inner, noise, generator.alpha_bar, timestep)
-    return made, version_on(card)
+    return made, version_on(gpu)
 
 
 def convolve_on_gpu(doubler: Doubler, weights: CompactWeights, report: Callable[[str], None]) -> str:
     """Move a doubler's convolutions to the GPU, with torch as the fallback. Returns what decides how they round."""
     network = build_network(weights)
-    card, writer = find_gpu(), GraphWriter()
-    assert card is not None, "the engine was chosen with it"
+    gpu, writer = find_gpu(), GraphWriter()
+    assert gpu is not None, "the engine was chosen with it"
     writer.compact(network)
-    on_gpu = Part(Graph(writer, card), network, Trust(card, report), unit_px=4)
+    on_gpu = WithFallback(Graph(writer, gpu), network, GpuStatus(gpu, report), unit_px=4)
     if isinstance(doubler, KernelDoubler):
         doubler.external = on_arrays(on_gpu)
     elif isinstance(doubler, TorchDoubler):
         doubler.convolutions = on_gpu
-    return version_on(card)
+    return version_on(gpu)
 
 
-def version_on(card: Card) -> str:
-    return f"vulkan {VERSION} {ncnn.__version__} on {card.name}"
+def version_on(gpu: Gpu) -> str:
+    return f"vulkan {VERSION} {ncnn.__version__} on {gpu.name}"

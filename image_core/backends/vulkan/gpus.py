@@ -10,7 +10,7 @@ KINDS = ("discrete GPU", "integrated GPU", "virtual GPU", "software")
 """What Vulkan tells apart, in its order."""
 
 
-class Card(NamedTuple):
+class Gpu(NamedTuple):
     """Name a GPU. number: the driver's. kind: see KINDS."""
 
     number: int
@@ -19,7 +19,7 @@ class Card(NamedTuple):
 
 
 @cache
-def find_gpu() -> Card | None:
+def find_gpu() -> Gpu | None:
     """Return the best GPU that a driver for Vulkan finds; None where there is none, or ncnn is not installed."""
     if importlib.util.find_spec("ncnn") is None:
         return None
@@ -31,13 +31,13 @@ def find_gpu() -> Card | None:
                 return None
             number = ncnn.get_default_gpu_index()
             facts = ncnn.get_gpu_info(number)
-            return Card(number, facts.device_name(), KINDS[min(facts.type(), len(KINDS) - 1)])
+            return Gpu(number, facts.device_name(), KINDS[min(facts.type(), len(KINDS) - 1)])
     except (ImportError, AttributeError):  # damaged, or built without Vulkan
         return None
 
 
-def free_vram(card: Card) -> int:
+def free_vram(gpu: Gpu) -> int:
     """Return how many bytes of its memory the driver says that a program may take."""
     import ncnn
 
-    return int(ncnn.get_gpu_device(card.number).get_heap_budget()) << 20
+    return int(ncnn.get_gpu_device(gpu.number).get_heap_budget()) << 20

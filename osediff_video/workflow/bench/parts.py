@@ -7,10 +7,10 @@ from typing import Any
 
 import torch
 
-from image_core.backends.bicubic import enlarged
+from image_core.backends.bicubic import upsample
 from image_core.device.estimate import gmac_per_second
 from image_core.device.workers import WorkerLayout
-from image_core.images import enlarge, to_tensor
+from image_core.images import resize_bicubic, to_tensor
 from image_core.upscaler import Batch, Request, Upscaler
 from image_core.upscalers.one_step import OneStepUpscaler
 from image_core.upscalers.tensors import on_device
@@ -32,7 +32,7 @@ def parts_of(
     all of these multiplications; of the kernel, which makes fewer, and of 8 bits the share is None.
     """
     images = [picture(0)]
-    large = [enlarge(images[0], HEIGHT * SCALE, WIDTH * SCALE)]
+    large = [resize_bicubic(images[0], HEIGHT * SCALE, WIDTH * SCALE)]
     upscaler = OneStepUpscaler.of(upscaler, "timing its parts")
     generator, size = upscaler.generator, (HEIGHT * SCALE, WIDTH * SCALE)
     with upscaler.workers.running(WorkerLayout(1, 1)), torch.inference_mode():
@@ -40,7 +40,7 @@ def parts_of(
         latent = generator.encode(image)
         clean = generator.as_clean(latent)
         work: dict[str, Callable[[], Any]] = {
-            "enlarge": lambda: enlarged(on_device(images, upscaler.device), size),
+            "enlarge": lambda: upsample(on_device(images, upscaler.device), size),
             "encode": lambda: generator.encode(image),
             "denoise": lambda: generator.denoise(latent, upscaler.embedding),
             "decode": lambda: generator.decode(clean, image),

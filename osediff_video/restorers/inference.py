@@ -19,39 +19,39 @@ BLEND_BYTES = 200
 
 
 def upscale_steps(
-    related: Iterable[ModelInput], plan: VideoPlan, overrides: SceneOverrides, revisable: bool
+    related: Iterable[ModelInput], plan: VideoPlan, overrides: SceneOverrides, keep_latent: bool
 ) -> Iterator[Predicted]:
     """Put the model's draft into every step, in order; duplicate frames are not recomputed."""
     several = overrides.usual.upscaler.workers.count > 1
-    return (by_workers if several else by_batches)(related, plan, overrides, revisable)
+    return (by_workers if several else by_batches)(related, plan, overrides, keep_latent)
 
 
 def request_of(step: ModelInput, upscaler: Upscaler, keep_latent: bool = False) -> Request:
     embedding = None if upscaler.prompter is None else step.embedding  # a scene's own prompt replaces its tags
-    return Request(step.frame.image, step.tone, embedding, step.start, keep_latent)
+    return Request(step.frame.image, step.color_stats, embedding, step.start, keep_latent)
 
 
 def by_workers(
-    related: Iterable[ModelInput], plan: VideoPlan, overrides: SceneOverrides, revisable: bool
+    related: Iterable[ModelInput], plan: VideoPlan, overrides: SceneOverrides, keep_latent: bool
 ) -> Iterator[Predicted]:
     """Let each worker take the next frame when it is done with one, while finished ones are read in order."""
     size, held, last = (plan.height, plan.width), deque[tuple[ModelInput, Pending[Prediction]]](), None
     for step in related:
         upscaler = overrides.at(step.frame).upscaler
         if last is None or not step.same or computes_anew(step, plan):
-            last = upscaler.submit(request_of(step, upscaler, revisable), size)
+            last = upscaler.submit(request_of(step, upscaler, keep_latent), size)
         held.append((step, last))
         # a worker that is done has one more to begin with; more would only take memory
         most = upscaler.workers.count + min(upscaler.workers.count, QUEUE_BYTES // (3 * size[0] * size[1]))
         while held and (len(held) > most or held[0][1].is_done()):
-            yield with_draft(*held.popleft(), plan)
+            yield with_prediction(*held.popleft(), plan)
     while held:
-        yield with_draft(*held.popleft(), plan)
+        yield with_prediction(*held.popleft(), plan)
 
 
-def with_draft(step: ModelInput, pending: Pending[Prediction], plan: VideoPlan) -> Predicted:
+def with_prediction(step: ModelInput, pending: Pending[Prediction], plan: VideoPlan) -> Predicted:
     try:
-        return step.with_draft(pending.result())
+        return step.with_prediction(pending.result())
     except NotFiniteError as error:
         raise named(error, step, plan) from error
 
@@ -68,14 +68,14 @@ def computes_anew(step: ModelInput, plan: VideoPlan) -> bool:
 
 
 def by_batches(
-    related: Iterable[ModelInput], plan: VideoPlan, overrides: SceneOverrides, revisable: bool
+    related: Iterable[ModelInput], plan: VideoPlan, overrides: SceneOverrides, keep_latent: bool
 ) -> Iterator[Predicted]:
     """Give frames to the model in batches; on a device one begins before the last is waited for."""
     upscaler = overrides.usual.upscaler
     in_flight = 0 if upscaler.device_type == "cpu" else 1
     stays = in_flight and upscaler.planner.has_beside(plan.height * plan.width * BLEND_BYTES)
     last: Prediction | None = None
-    for batch, is_fresh, wait in buffered(begun(related, plan, overrides, revisable), in_flight):
+    for batch, is_fresh, wait in buffered(begun(related, plan, overrides, keep_latent), in_flight):
         try:
             drafts = iter(wait())
         except NotFiniteError as error:
@@ -84,11 +84,11 @@ def by_batches(
             if computed:
                 last = next(drafts) if stays else next(drafts).on_cpu()
             assert last is not None
-            yield step.with_draft(last)
+            yield step.with_prediction(last)
 
 
 def begun(
-    related: Iterable[ModelInput], plan: VideoPlan, overrides: SceneOverrides, revisable: bool
+    related: Iterable[ModelInput], plan: VideoPlan, overrides: SceneOverrides, keep_latent: bool
 ) -> Iterator[tuple[list[ModelInput], list[bool], Callable[[], list[Prediction]]]]:
     """Yield batches as the model begins them: the steps, which of them it computes, and what waits for their drafts."""
     size, is_first = (plan.height, plan.width), True
@@ -97,7 +97,7 @@ def begun(
         anew, is_first = is_first or computes_anew(batch[0], plan), False
         is_fresh = [not step.same or (anew and number == 0) for number, step in enumerate(batch)]
         fresh = list(itertools.compress(batch, is_fresh))
-        yield batch, is_fresh, upscaler.submit_batch([request_of(step, upscaler, revisable) for step in fresh], size)
+        yield batch, is_fresh, upscaler.submit_batch([request_of(step, upscaler, keep_latent) for step in fresh], size)
 
 
 def batches(
@@ -111,7 +111,7 @@ def batches(
     for step in related:
         place = step.position % segment_frames
         most = overrides.at(step.frame).upscaler.scheduler.workload_for(*size).batch
-        full = len(held) >= most or (held and held[0].frame.treatment != step.frame.treatment)
+        full = len(held) >= most or (held and held[0].frame.settings_index != step.frame.settings_index)
         if held and (full or place in (0, segment_frames - WARMUP_FRAMES)):
             yield held
             held = []

@@ -24,7 +24,7 @@ FILE, TONES = "survey.json", "tones.npy"
 
 
 @dataclass(frozen=True)
-class Survey:
+class FirstPass:
     """Hold what of a video is not known before it was read to its end.
 
     order: what was asked for, with the source where it lay when the job was planned.
@@ -70,33 +70,33 @@ def tones_of(found: "Sequence[ColorStats | None]") -> NDArray[np.float64] | None
     return np.array([(tone.shift, tone.gain) for tone in found if tone is not None], np.float64)
 
 
-def write_survey(folder: Path, survey: Survey) -> None:
-    """Store a survey in the folder of a job. Raises OutputError."""
+def write_first_pass(folder: Path, first_pass: FirstPass) -> None:
+    """Store a first pass in the folder of a job. Raises OutputError."""
     try:
         digest = None
-        if survey.tones is not None:
+        if first_pass.tones is not None:
             buffer = io.BytesIO()
-            np.save(buffer, survey.tones, allow_pickle=False)
+            np.save(buffer, first_pass.tones, allow_pickle=False)
             with replacing(folder / TONES) as part:
                 part.write_bytes(buffer.getvalue())
             digest = sha256(folder / TONES)
         values = {
-            "order": order_values(survey.order),
-            "frames": survey.frames,
-            "segment_frames": survey.segment_frames,
-            "bookmarks": [None if mark is None else asdict(mark) for mark in survey.bookmarks],
-            "cuts": list(survey.cuts),
+            "order": order_values(first_pass.order),
+            "frames": first_pass.frames,
+            "segment_frames": first_pass.segment_frames,
+            "bookmarks": [None if mark is None else asdict(mark) for mark in first_pass.bookmarks],
+            "cuts": list(first_pass.cuts),
             "tones": digest,
-            "faults": asdict(survey.faults),
-            "jumps": [[str(jump.at_s), str(jump.by_s)] for jump in survey.jumps],
+            "faults": asdict(first_pass.faults),
+            "jumps": [[str(jump.at_s), str(jump.by_s)] for jump in first_pass.jumps],
         }
         write_sealed(folder / FILE, values)
     except OSError as error:
         raise OutputError(f"{folder}: cannot be written ({error})") from error
 
 
-def read_survey(folder: Path) -> Survey | None:
-    """Return what `write_survey` stored; None where it did not, it was changed, or another version wrote it."""
+def read_first_pass(folder: Path) -> FirstPass | None:
+    """Return what `write_first_pass` stored; None where it did not, it was changed, or another version wrote it."""
     values = read_sealed(folder / FILE)
     if values is None:
         return None
@@ -106,7 +106,7 @@ def read_survey(folder: Path) -> Survey | None:
             if sha256(folder / TONES) != values["tones"]:
                 return None
             tones = np.load(folder / TONES, mmap_mode="r", allow_pickle=False)
-        return Survey(
+        return FirstPass(
             order_from(values["order"], folder.with_suffix("")),  # beside which the folder lies
             values["frames"],
             values["segment_frames"],

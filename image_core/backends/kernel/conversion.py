@@ -7,10 +7,10 @@ import torch
 from torch import Tensor
 
 from image_core.backends.kernel.usable import kernel
-from image_core.images import ImageArray, peak, to_levels, to_tensor
+from image_core.images import ImageArray, peak, quantize, to_tensor
 
 
-def to_tensor_quickly(images: Sequence[ImageArray]) -> Tensor:
+def to_tensor_with_kernel(images: Sequence[ImageArray]) -> Tensor:
     """Do as `to_tensor`."""
     if peak(images[0]) != 255 or (library := kernel()) is None:
         return to_tensor(images)
@@ -20,10 +20,10 @@ def to_tensor_quickly(images: Sequence[ImageArray]) -> Tensor:
     return torch.from_numpy(values).permute(0, 3, 1, 2)
 
 
-def to_levels_quickly(tensor: Tensor, white: int) -> Tensor:
-    """Do as `to_levels`."""
+def quantize_with_kernel(tensor: Tensor, white: int) -> Tensor:
+    """Do as `quantize`."""
     values = tensor.detach().permute(0, 2, 3, 1)
     is_usual = (white, values.device.type, values.dtype) == (255, "cpu", torch.float32) and values.is_contiguous()
     if not is_usual or (library := kernel()) is None:
-        return to_levels(tensor, white)
+        return quantize(tensor, white)
     return torch.from_numpy(library.to_bytes(values.numpy()))

@@ -17,7 +17,7 @@ SAME_STATS = 1 / 255
 """A difference in mean or deviation that is rather flicker than light, in parts of white."""
 
 
-def steady_colors(related: Iterable[Tracked]) -> Iterator[ModelInput]:
+def smooth_color_stats(related: Iterable[Tracked]) -> Iterator[ModelInput]:
     """Give every step its tone: the difference of its colours from the mean of its predecessors within the shot.
 
     A mean over the last eight images that differ, each weighing less the more it differs, exp(-(d / tau)^2 / 2): noise
@@ -38,7 +38,7 @@ def steady_colors(related: Iterable[Tracked]) -> Iterator[ModelInput]:
         weight = np.exp(-((np.abs(known - current).max((1, 2)) / SAME_STATS) ** 2) / 2)
         mean, deviation = np.tensordot(weight / weight.sum(), known, 1)
         gain = np.where(current[1] > 0, deviation / np.maximum(current[1], 1e-6), 1)
-        yield step.with_inputs(tone=ColorStats(tuple(mean - current[0]), tuple(gain)))
+        yield step.with_inputs(color_stats=ColorStats(tuple(mean - current[0]), tuple(gain)))
 
 
 def statistics(step: Tracked) -> np.ndarray:
