@@ -8,11 +8,9 @@ from pathlib import Path
 import torch
 
 from image_core.images import ImageArray, resize_bicubic
-from image_core.models.catalogue import find_model
-from image_core.models.load import choose_device, choose_dtype
 from image_core.options import UpscaleOptions
 from image_core.upscaler import Upscaler
-from image_core.upscalers.load import load_bundle
+from image_core.upscalers.by_name import load_upscaler
 from osediff_video.workflow.bench.peers import read_network
 from train.export import export_run
 from train.settings.read import build
@@ -35,9 +33,7 @@ def model(name: str, fast: bool = False) -> Method:
 
 def upscaler_of(name: str, fast: bool = False) -> Upscaler:
     """The same, for what needs more of it than its image."""
-    bundle, device = find_model(name), choose_device("auto")
-    dtype = choose_dtype("auto", device, bundle.config.alpha_bar)
-    return load_bundle(bundle, UpscaleOptions(fast=fast), device=device, dtype=dtype)
+    return load_upscaler(name, UpscaleOptions(fast=fast), engine="torch")
 
 
 def with_upscaler(upscaler: Upscaler) -> Method:

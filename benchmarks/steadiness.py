@@ -21,11 +21,9 @@ import cv2
 import numpy as np
 
 from benchmarks.low_quality import NOISE, ImageArrays, good_frames, small_frames
-from image_core.models.catalogue import find_model
-from image_core.models.load import choose_device, choose_dtype
 from image_core.options import UpscaleOptions
 from image_core.upscaler import Request, Upscaler
-from image_core.upscalers.load import load_bundle
+from image_core.upscalers.by_name import load_upscaler
 from osediff_video.metrics.video import VideoScores, dense_flow, warping_error
 from osediff_video.options import Temporal, VideoOptions
 from osediff_video.temporal.blend import blend_frames, choose_blend, output_of
@@ -122,9 +120,7 @@ def main() -> None:
     parser.add_argument("--latent", action="store_true")
     parser.add_argument("--slices", type=Path)
     arguments = parser.parse_args()
-    bundle, device = find_model(arguments.model), choose_device("auto")
-    dtype = choose_dtype("auto", device, bundle.config.alpha_bar)
-    upscaler = load_bundle(bundle, UpscaleOptions(), device=device, dtype=dtype)
+    upscaler = load_upscaler(arguments.model, UpscaleOptions(), engine="torch")
     for clip in arguments.clips:
         good = good_frames(clip, arguments.frames)
         clean = scores([output_of(step) for step in drafted(small_frames(good, 0, False), upscaler, False)], good)
@@ -132,7 +128,7 @@ def main() -> None:
             name = f"{clip.stem}{'_h264' if h264 else ''}"
             slices = arguments.slices / f"{name}.png" if arguments.slices else None
             actual = row(good, clean, h264, upscaler, arguments.strength, arguments.latent, slices)
-            line = {"clip": name, "model": bundle.config.name, "frames": len(good), **actual}
+            line = {"clip": name, "model": upscaler.name, "frames": len(good), **actual}
             sys.stdout.write(json.dumps(line) + "\n")
             sys.stdout.flush()
 

@@ -16,9 +16,9 @@ import cv2
 import numpy as np
 
 from image_core.color import tones
+from image_core.device.choice import DTYPE_NAMES
 from image_core.images import ImageArray, resize_bicubic, to_tensor
-from image_core.models.catalogue import find_model
-from image_core.models.load import choose_device, choose_dtype
+from image_core.models.choice import choose_model
 from image_core.options import UpscaleOptions
 from image_core.upscalers.load import load_bundle
 from osediff_video.metrics.image import luma, psnr
@@ -63,8 +63,8 @@ def main() -> None:
     parser.add_argument("--crop", type=int, default=256)
     arguments = parser.parse_args()
     low, good = map(list, zip(*pairs(arguments.kodak, arguments.preset, arguments.images, arguments.crop), strict=True))
-    device, bundle = choose_device("auto"), find_model(arguments.model)
-    dtype = choose_dtype("auto", device, bundle.config.alpha_bar)
+    choice = choose_model(arguments.model, engine="torch")
+    bundle, device, dtype = choice.bundle, choice.device, DTYPE_NAMES[choice.precision]
     upscaler = load_bundle(bundle, UpscaleOptions(), device=device, dtype=dtype)
     curve = {s: upscaler.with_options(UpscaleOptions(strength=s))(low) for s in STRENGTHS}
     remaining, adapted = (
@@ -75,8 +75,8 @@ def main() -> None:
     line = {
         "benchmark": "strength",
         "model": bundle.config.name,
-        "device": str(device),
-        "dtype": str(dtype).removeprefix("torch."),
+        "device": device,
+        "dtype": dtype,
         "degradation": arguments.preset,
         "images": len(low),
         "crop_px": arguments.crop,

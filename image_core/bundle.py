@@ -16,6 +16,7 @@ A compact model has bundle.json and network.json/.safetensors (CompactNetwork) a
 import dataclasses
 import errno
 import json
+import os
 import re
 import secrets
 import shutil
@@ -46,7 +47,7 @@ LIGHT_UNET = "light_unet"
 NEEDED = ("unet.json", "unet.safetensors", "autoencoder.json", "autoencoder.safetensors", "prompts.safetensors")
 COMPACT, COMPACT_FILES = "compact", ("network.json", "network.safetensors")
 DIFFUSION = ("kl", "lite")
-KINDS = {"kl": "one_step", "lite": "one_step", COMPACT: "compact", "none": "community"}
+KINDS = {"kl": "load_one_step", "lite": "load_one_step", COMPACT: "compact", "none": "community"}
 """Kinds of model, each with its module in image_core/upscalers. "none" is a single file, without a bundle.json."""
 
 WITHOUT_DIFFUSION: Mapping[str, Any] = {"timestep": 0, "alpha_bar": 0.0, "latent_scale": 1.0, "prompts": ("",)}
@@ -252,21 +253,17 @@ def check_presence(bundle: Bundle) -> int:
     size = 0
     for name in bundle.config.files:
         path = bundle.path / name
-        try:
-            size += path.stat().st_size
-        except OSError as error:
-            raise CheckpointError(
-                f"{path}: missing; import or download the model {bundle.config.name} again"
-            ) from error
+        if not os.path.isfile(path):  # noqa: PTH113 - which is false for every OSError
+            raise CheckpointError(f"{path}: missing; import or download the model {bundle.config.name} again")
+        size += path.stat().st_size
     return size
 
 
 def verify_bundle(bundle: Bundle) -> None:
     """Compare every file with its sha256. Raises CheckpointError naming the first that is missing or altered."""
+    check_presence(bundle)
     for name, expected in bundle.config.files.items():
         path = bundle.path / name
-        if not path.is_file():
-            raise CheckpointError(f"{path}: missing; import or download the model {bundle.config.name} again")
         try:
             actual = sha256(path)
         except OSError as error:

@@ -15,6 +15,7 @@ from torch.nn import functional as F
 from image_core.backends.bicubic import upsample
 from image_core.device.transfer import upload
 from image_core.images import AnyImage, ImageArray, dequantize, quantize, to_images, to_tensor, white_of
+from image_core.local_strength.degradation import smooth
 
 WAVELET_LEVELS = 5
 EPSILON = 4e-5
@@ -98,12 +99,8 @@ def wavelet(image: Tensor, reference: Tensor) -> Tensor:
 
 def low_frequencies(image: Tensor) -> Tensor:
     """Return what five a-trous levels of a 3 x 3 binomial filter leave, (B, 3, H, W)."""
-    row = image.new_tensor([0.25, 0.5, 0.25])
-    kernel = torch.outer(row, row).expand(image.shape[1], 1, 3, 3)
     for level in range(WAVELET_LEVELS):
-        step = 2**level
-        padded = F.pad(image, (step, step, step, step), mode="replicate")
-        image = F.conv2d(padded, kernel, groups=image.shape[1], dilation=step)
+        image = smooth(image, 2**level)
     return image
 
 

@@ -66,32 +66,19 @@ def scaled_size(height: int, width: int, scale: float) -> tuple[int, int]:
     return max(1, round(height * scale)), max(1, round(width * scale))
 
 
-def resize_bicubic(image: ImageArray, height: int, width: int) -> ImageArray:
-    """Resize with PIL's bicubic filter, as the published OSEDiff does. Same dtype out; no copy if the size is right."""
-    white = peak(image)
+def resize_bicubic(image: NDArray[Any], height: int, width: int) -> NDArray[Any]:
+    """Resize (H, W) or (H, W, 3) with Pillow's bicubic filter, as the published OSEDiff does.
+
+    The dtype stays: uint8, uint16, or float32, which is not clipped. No copy if the size is right.
+    """
     if image.shape[:2] == (height, width):
         return image
     if image.dtype == np.uint8:
         return np.asarray(Image.fromarray(image).resize((width, height), Image.Resampling.BICUBIC))
-    # PIL has no 16-bit RGB
-    return np.clip(np.rint(enlarge_values(image.astype(np.float32), height, width)), 0, white).astype(np.uint16)
-
-
-def enlarge_plane(plane: NDArray[Any], height: int, width: int) -> NDArray[Any]:
-    """Resize one channel, (H, W) of uint8 or uint16, with the same filter. Same dtype out."""
-    if plane.dtype == np.uint8:
-        return np.asarray(Image.fromarray(plane).resize((width, height), Image.Resampling.BICUBIC))
-    values = Image.fromarray(plane.astype(np.float32)).resize((width, height), Image.Resampling.BICUBIC)
-    return np.clip(np.rint(np.asarray(values)), 0, np.iinfo(plane.dtype).max).astype(plane.dtype)
-
-
-def enlarge_values(values: Values, height: int, width: int) -> Values:
-    """Resize with the same filter in float, one channel at a time; nothing is clipped."""
-    channels = [
-        Image.fromarray(np.ascontiguousarray(values[..., c])).resize((width, height), Image.Resampling.BICUBIC)
-        for c in range(3)
-    ]
-    return np.stack([np.asarray(channel) for channel in channels], axis=-1)
+    if image.ndim == 3:  # Pillow has RGB of 8 bits only
+        return np.stack([resize_bicubic(image[..., channel], height, width) for channel in range(3)], axis=-1)
+    values = np.asarray(Image.fromarray(image.astype(np.float32)).resize((width, height), Image.Resampling.BICUBIC))
+    return values if image.dtype == np.float32 else np.clip(np.rint(values), 0, 65535).astype(np.uint16)
 
 
 def to_tensor(images: Sequence[ImageArray]) -> "Tensor":

@@ -4,16 +4,15 @@ from collections.abc import Generator, Iterator
 from contextlib import closing
 from dataclasses import dataclass, replace
 from itertools import islice
-from typing import cast
 
-from image_core.images import enlarge_plane
+from image_core.images import resize_bicubic
 from osediff_video.images.edges import extend_colors
 from osediff_video.plan import VideoPlan
 from osediff_video.restorers import Restorer
 from osediff_video.restorers.queues import prefetched
 from osediff_video.shots.scenes import Scenes
 from osediff_video.sources.bookmarks import Bookmarks
-from osediff_video.types import Frame, Plane
+from osediff_video.types import Frame
 
 Numbered = tuple[int, Frame]
 """A frame and the number of its segment."""
@@ -65,4 +64,4 @@ def with_extended_colors(frames: Generator[Frame, None, None]) -> Iterator[Frame
 def with_resized_alpha(frame: Frame, plan: VideoPlan) -> Frame:
     if frame.alpha is None:
         return frame
-    return replace(frame, alpha=cast(Plane, enlarge_plane(frame.alpha, plan.height, plan.width)))
+    return replace(frame, alpha=resize_bicubic(frame.alpha, plan.height, plan.width))

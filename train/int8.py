@@ -23,8 +23,7 @@ from image_core.bundle import Bundle, read_bundle, write_config
 from image_core.errors import OseDiffError, RecipeError
 from image_core.images import resize_bicubic, to_tensor
 from image_core.models.load import load_generator
-from image_core.options import UpscaleOptions
-from image_core.prompts.prompter import load_prompter
+from image_core.prompts.embedding import Prompts
 from train.data.damage import jpeg
 from train.data.files import find_sources, read_training_image
 from train.settings.data import DataConfig
@@ -56,8 +55,8 @@ def add_ranges(bundle: Bundle, images: Path, count: int) -> dict[str, float]:
     parts = list(enlarged(paths[:: max(1, len(paths) // count)][:count]))
     if not parts:
         raise RecipeError(f"{images}: none of the images has sides of {SIDE_PX} px")
-    prompter = load_prompter(bundle, UpscaleOptions(), next(generator.parameters()).device)
-    ranges = measure_ranges(generator, parts, prompter.embedding(prompter.fixed))
+    embedding = Prompts(bundle, next(generator.parameters()).device)(None)
+    ranges = measure_ranges(generator, parts, embedding)
     write_ranges(bundle.path, ranges)
     write_config(bundle.path, bundle.config)
     return ranges

@@ -10,14 +10,15 @@ import threading
 import openvino
 import torch
 from openvino import CompiledModel, InferRequest, Model
-from torch import Tensor, nn
+from torch import Tensor
 
 from image_core.autoencoder import LiteAutoencoder, clamped
+from image_core.backends.external import ExternalAutoencoder, ExternalUNet
 from image_core.backends.openvino_graph import Quantize, write_graphs
 from image_core.device.workers import THREADS
 from image_core.generator import Generator
 from image_core.light_unet import LightUNet
-from image_core.small_unet import Predicted, SmallUNet
+from image_core.small_unet import SmallUNet
 
 PRECISIONS = {torch.float32: "f32", torch.bfloat16: "bf16"}
 VERSION = openvino.__version__.split("-")[0]
@@ -35,11 +36,11 @@ class Graph:
         self._compiled: dict[int, CompiledModel] = {}
 
     def __call__(self, *inputs: Tensor) -> Tensor:
-        """Return the graph's result, (B, C, H, W), which holds until the next call in this thread. inputs: likewise."""
+        """Return the graph's result, (B, C, H, W). inputs: likewise."""
         request = self.request(torch.get_num_threads())
         arrays = [rows_last(tensor).contiguous().float().numpy() for tensor in inputs]
         result = request.infer(arrays, share_inputs=True, share_outputs=True)[0]
-        return torch.from_numpy(result).permute(0, 3, 1, 2)
+        return torch.from_numpy(result).permute(0, 3, 1, 2).clone()  # the next call overwrites the shared memory
 
     def request(self, threads: int) -> InferRequest:
         known: dict[int, InferRequest] = self._local.__dict__.setdefault("requests", {})
@@ -68,37 +69,6 @@ def rows_last(tensor: Tensor) -> Tensor:
     return tensor.permute(0, 2, 3, 1) if tensor.dim() == 4 else tensor
 
 
-class OpenVinoAutoencoder(nn.Module):
-    """Encode and decode as `LiteAutoencoder` does."""
-
-    decoder_sees_image = encodes_noisy = True
-
-    def __init__(self, encode: Graph, decode: Graph) -> None:
-        super().__init__()
-        self._encode, self._decode = encode, decode
-
-    def encode(self, image: Tensor) -> Tensor:
-        """Encode an image as `LiteAutoencoder.encode` does."""
-        return self._encode(image).clone()
-
-    def decode(self, latent: Tensor, image: Tensor) -> Tensor:
-        """Decode a latent as `LiteAutoencoder.decode` does."""
-        return clamped(self._decode(latent, image).clone())
-
-
-class OpenVinoUNet(nn.Module):
-    """Predict noise as `SmallUNet` does, at the one timestep that the graph was written for."""
-
-    def __init__(self, denoise: Graph, like: SmallUNet, timestep: int) -> None:
-        super().__init__()
-        self._denoise, self.config, self.timestep = denoise, like.config, timestep
-
-    def forward(self, latent: Tensor, timestep: int, text: Tensor) -> Predicted:
-        """Predict the noise, as `SmallUNet.forward` does."""
-        assert timestep == self.timestep
-        return Predicted(self._denoise(latent, text).clone())
-
-
 def is_runnable(generator: Generator) -> bool:
     """Return whether the graphs cover this model: the embedded ones."""
     return isinstance(generator.autoencoder, LiteAutoencoder) and isinstance(generator.unet, SmallUNet | LightUNet)
@@ -114,6 +84,6 @@ def with_openvino(generator: Generator, dtype: torch.dtype, quantize: Quantize |
     own = unet if isinstance(unet, SmallUNet) else None
     models = write_graphs(autoencoder, own, timestep, quantize)
     graphs = {name: Graph(model, PRECISIONS[dtype]) for name, model in models.items()}
-    inner = OpenVinoAutoencoder(graphs["encode"], graphs["decode"])
-    noise = OpenVinoUNet(graphs["denoise"], own, timestep) if own else unet
+    inner = ExternalAutoencoder(graphs["encode"], lambda *inputs: clamped(graphs["decode"](*inputs)))
+    noise = ExternalUNet(graphs["denoise"], own.config, timestep) if own else unet
     return Generator(inner, noise, generator.alpha_bar, timestep)

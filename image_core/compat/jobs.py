@@ -38,7 +38,10 @@ def former_identity(upscaler: Upscaler) -> str:
 
 
 def later_features(upscaler: Upscaler) -> dict[str, bool]:
-    """Return what a new job computes with and an old one without, by the keys of a manifest."""
+    """Return what a new job computes with and an old one without, by the keys of a manifest.
+
+    spares_print: the model leaves small text and faces nearly alone. The key is stored, so it keeps its name.
+    """
     spec = getattr(upscaler, "spec", None)
     return {"spares_print": True, "light_unet": spec is not None and spec.bundle.has_light_unet}
 
@@ -56,6 +59,6 @@ def as_recorded(upscaler: Upscaler, computation: Mapping[str, Any]) -> Upscaler:
 
 @lru_cache(1)  # a farm worker asks for every segment
 def full_generator(spec: LoadSpec) -> object:
-    from image_core.upscalers.one_step import load
+    from image_core.upscalers.load_one_step import load
 
     return load(spec, light=False).generator

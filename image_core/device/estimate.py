@@ -19,19 +19,11 @@ WIDTH, SIDE, ROUNDS = 128, 128, 3
 
 
 @cache  # a program may load many models
-def seconds_per_megapixel(
-    device: torch.device, dtype: torch.dtype, autoencoder_dtype: torch.dtype, tiny_decoder: bool = False
-) -> float:
-    """Return the seconds that a million output pixels will take about."""
-    speed = gmac_per_second(device, dtype)
-    other = speed if autoencoder_dtype == dtype else gmac_per_second(device, autoencoder_dtype)
-    decoder = TINY_DECODER_GMAC if tiny_decoder else DECODER_GMAC
-    return UNET_GMAC / speed + (ENCODER_GMAC + decoder) / other
-
-
 def cpu_minutes_per_megapixel(dtype: str, autoencoder_dtype: str, tiny_decoder: bool) -> float:
-    dtypes = getattr(torch, dtype), getattr(torch, autoencoder_dtype)
-    return seconds_per_megapixel(torch.device("cpu"), *dtypes, tiny_decoder) / 60
+    """Return about how many minutes a million output pixels take on this CPU."""
+    speeds = {name: gmac_per_second(torch.device("cpu"), getattr(torch, name)) for name in {dtype, autoencoder_dtype}}
+    decoder = TINY_DECODER_GMAC if tiny_decoder else DECODER_GMAC
+    return (UNET_GMAC / speeds[dtype] + (ENCODER_GMAC + decoder) / speeds[autoencoder_dtype]) / 60
 
 
 @torch.inference_mode()

@@ -43,12 +43,10 @@ def degradation(image: Tensor) -> Tensor:
     return torch.maximum(blurred, noisy).clamp(0, 1)
 
 
-def strength_map(
-    images: Sequence[ImageArray], size: tuple[int, int], options: UpscaleOptions, least_px: int = MIN_IMAGE_PX
-) -> Tensor | None:
+def strength_map(images: Sequence[ImageArray], size: tuple[int, int], options: UpscaleOptions) -> Tensor | None:
     """Return how much of the model's work each latent position gets: the strength, times the degradation if adaptive.
 
-    images: as they came. size: height and width of the output; the plane of latents covers at least least_px.
+    images: as they came. size: height and width of the output; the plane of latents covers at least MIN_IMAGE_PX.
     Returns (B, 1, h, w) in [0, 1], or None for all of it everywhere.
     """
     if options.strength == 1 and not options.adaptive:
@@ -56,14 +54,14 @@ def strength_map(
     image = to_tensor(images)
     local = options.strength * (degradation(image) if options.adaptive else torch.ones_like(image[:, :1]))
     large = F.interpolate(local, size, mode="bilinear", align_corners=False)
-    return F.avg_pool2d(pad_to_multiple(large, LATENT_PX, least_px), LATENT_PX)
+    return F.avg_pool2d(pad_to_multiple(large, LATENT_PX, MIN_IMAGE_PX), LATENT_PX)
 
 
-def smooth(plane: Tensor, step: int) -> Tensor:
-    """Apply the binomial filter with holes of `step`, (B, 1, H, W)."""
-    row = plane.new_tensor((0.25, 0.5, 0.25))
-    padded = F.pad(plane, (step, step, step, step), mode="replicate")
-    return F.conv2d(padded, torch.outer(row, row)[None, None], dilation=step)
+def smooth(planes: Tensor, step: int) -> Tensor:
+    """Apply the 3 x 3 binomial filter with holes of `step` to each channel of (B, C, H, W)."""
+    row, channels = planes.new_tensor((0.25, 0.5, 0.25)), planes.shape[1]
+    padded = F.pad(planes, (step, step, step, step), mode="replicate")
+    return F.conv2d(padded, torch.outer(row, row).expand(channels, 1, 3, 3), groups=channels, dilation=step)
 
 
 def energy(detail: Tensor) -> Tensor:

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 from torch import nn
 
 from image_core.architecture import first_line
-from image_core.bundle import Bundle, BundleConfig
+from image_core.bundle import WITHOUT_DIFFUSION, Bundle, BundleConfig
 from image_core.device.installation import import_complaint
 from image_core.errors import CheckpointError, ModelNotFoundError
 from image_core.options import MAX_SCALE
@@ -36,15 +36,12 @@ def _described(path: Path, _size: int, _modified: int) -> Bundle:
     config = BundleConfig(
         name=path.name,
         autoencoder="none",
-        timestep=0,
-        alpha_bar=0.0,
-        latent_scale=1.0,
         color_fix="none",
-        prompts=("",),
         licence="not stated in the file; check its source",
         card={"summary": f"{network.architecture.name}, upscales {network.scale} times."},
         files={path.name: sha256(path)},
         scale=float(min(network.scale, MAX_SCALE)),
+        **WITHOUT_DIFFUSION,
     )
     return Bundle(path.parent, config, bears_half=network.supports_half)
 

@@ -11,12 +11,10 @@ from image_core.architecture import build_light_unet, build_lite, build_small_un
 from image_core.autoencoder import LiteAutoencoder
 from image_core.bundle import LIGHT_UNET, Bundle, verify_bundle
 from image_core.compat.former import keep_names
-from image_core.device.choice import AUTOENCODER_NAMES, DTYPE_NAMES, choose_device_name, choose_precision
 from image_core.errors import CheckpointError
 from image_core.generator import Generator, KLAutoencoder, set_precision
 from image_core.light_unet import SEEN, LightUNet
 from image_core.lora import LoraWeights, check_weights, from_tensors, merged
-from image_core.options import Precision
 from image_core.small_unet import SmallUNet, is_small
 from image_core.storage.json_file import read_object
 from image_core.storage.json_rules import shown
@@ -35,31 +33,20 @@ def load_generator(
     dtype: torch.dtype = torch.float32,
     lora_scale: float = 1.0,
     light: bool = False,
+    autoencoder_dtype: torch.dtype | None = None,
+    verify: bool = True,
 ) -> Generator:
-    """Verify the files, build the model and fill it. Ready for inference.
+    """Build the model and fill it, ready for inference.
 
     lora_scale: times the effect of the adapters, 1 is as trained. light: with its light UNet, where it has one.
-    Raises CheckpointError, also for another lora_scale when the bundle holds no adapters of their own.
-    """
-    verify_bundle(bundle)
-    return build_generator(bundle, device, dtype, lora_scale, light=light)
-
-
-def build_generator(
-    bundle: Bundle,
-    device: torch.device | str,
-    dtype: torch.dtype,
-    lora_scale: float = 1.0,
-    autoencoder_dtype: torch.dtype | None = None,
-    light: bool = False,
-) -> Generator:
-    """Build and fill the model of a bundle whose files were verified; as `load_generator`.
-
-    autoencoder_dtype: that of the autoencoder, where it is another.
+    autoencoder_dtype: None is `dtype`. verify: False where the caller has verified the files.
 
     Tensor after tensor goes from the file to its own precision, adapters folded in on the way, so that memory never
     holds more than the model and one tensor.
+    Raises CheckpointError, also for another lora_scale when the bundle holds no adapters of their own.
     """
+    if verify:
+        verify_bundle(bundle)
     config = bundle.config
     if lora_scale != 1 and not any(name.startswith("lora.") for name in config.files):
         raise CheckpointError(
@@ -149,20 +136,6 @@ def read_lora(path: Path) -> LoraWeights:
     for key, tensor in tensors.items():
         check_finite(tensor, tensor, f"{path}: {key}")
     return from_tensors(tensors, scale, str(path))
-
-
-DTYPES = {name: getattr(torch, dtype) for name, dtype in DTYPE_NAMES.items()}
-AUTOENCODER_DTYPES = {name: getattr(torch, dtype) for name, dtype in AUTOENCODER_NAMES.items()}
-
-
-def choose_device(name: str) -> torch.device:
-    """Choose a device as `choose_device_name` does."""
-    return torch.device(choose_device_name(name))
-
-
-def choose_dtype(precision: Precision, device: torch.device, alpha_bar: float) -> torch.dtype:
-    """Choose the type of numbers as `choose_precision` does."""
-    return DTYPES[choose_precision(precision, device.type, alpha_bar)]
 
 
 keep_names(__name__, {"load_upscaler": "image_core.upscalers.load:load_bundle"})

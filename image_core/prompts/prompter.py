@@ -1,12 +1,11 @@
-"""Find, for an image, the text that the model reads beside it: tags, a fixed prompt, or none."""
+"""Write the prompt of an image from the tags that a model finds in it, and the text that it shows."""
 
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 
 import numpy as np
 import torch
 from torch import Tensor
 
-from image_core.bundle import Bundle
 from image_core.device.memory import attempt, empty_cache
 from image_core.errors import CheckpointError, OutOfMemoryError
 from image_core.images import to_images
@@ -22,20 +21,10 @@ def published_prompt(tags: Sequence[str], prompt: str) -> str:
 
 
 class Prompter:
-    """Name what images show. tagger: None where the same text, `fixed`, goes with every image.
+    """Name what images show. prompt: the user's own words, put behind the tags. reader: adds the text in the image."""
 
-    prompt: the user's own words, put behind the tags. reader: what is written is added to the tags.
-    """
-
-    def __init__(
-        self,
-        prompts: Prompts,
-        tagger: Tagger | None,
-        prompt: str,
-        fixed: str | None = None,
-        reader: Reader | None = None,
-    ) -> None:
-        self.prompts, self.tagger, self.prompt, self.fixed, self.reader = prompts, tagger, prompt, fixed, reader
+    def __init__(self, prompts: Prompts, tagger: Tagger, prompt: str, reader: Reader | None = None) -> None:
+        self.prompts, self.tagger, self.prompt, self.reader = prompts, tagger, prompt, reader
 
     def describe(self, image: Tensor) -> list[str]:
         """Describe images.
@@ -56,7 +45,6 @@ class Prompter:
     def tags(self, image: Tensor) -> list[list[str]]:
         """Name what each image shows; on the CPU from the first shortage of memory on. Raises OutOfMemoryError."""
         tagger = self.tagger
-        assert tagger is not None, "a fixed prompt needs no image"
         tags, enough = attempt(lambda: tagger.tags(image))
         if not enough and (device := tagger.label_embed.device).type != "cpu":
             tagger.to("cpu")
@@ -67,41 +55,19 @@ class Prompter:
             raise OutOfMemoryError("the tagger does not fit in memory; close other programs, or use --prompt-mode none")
         return tags
 
-    def embedding(self, prompt: str | None) -> Tensor:
-        """Return the embedding (1, L, D), from the disk if it was made before; None is the model's first prompt."""
-        return self.prompts(prompt)
-
     def __call__(self, image: Tensor) -> Tensor:
-        """Compute the embeddings that go with images.
-
-        image: enlarged, (B, 3, H, W) in [-1, 1]. Returns the text of each, (B, L, D), or of all, (1, L, D).
-        """
-        if self.tagger is None:
-            return self.prompts(self.fixed)
+        """Return the embedding of each image's prompt, (B, L, D). image: as `describe`."""
         return torch.cat([self.prompts(prompt) for prompt in self.describe(image)])
 
 
-def load_prompter(
-    bundle: Bundle,
-    options: UpscaleOptions,
-    device: torch.device | str = "cpu",
-    dtype: torch.dtype = torch.float32,
-    report: Callable[[str], None] = lambda _: None,
-) -> Prompter:
-    """Load the prompter that the options ask for.
+def load_prompter(prompts: Prompts, options: UpscaleOptions) -> Prompter | None:
+    """Load the tagger of a model; None where all images get the same prompt. "auto" is tags where there is a tagger.
 
-    "auto" is tags where the model has a tagger and reads text, else the fixed prompt.
-
-    report: told in a sentence when a prompt is too long. Raises CheckpointError for tags without a tagger, or a prompt
-    that the model cannot read, ModelNotFoundError for text without the extra `ocr`.
+    Raises CheckpointError for tags without a tagger, ModelNotFoundError for text without the extra `ocr`.
     """
-    prompts, mode = Prompts(bundle, device, dtype, report), options.prompt_mode
-    if mode == "auto":
-        mode = "tags" if bundle.has_tagger else "fixed"
-    if mode == "none":
-        return Prompter(prompts, None, "", "")
-    if mode == "fixed":
-        return Prompter(prompts, None, "", options.prompt)
+    bundle, mode = prompts.bundle, options.prompt_mode
+    if mode in ("fixed", "none") or (mode == "auto" and not bundle.has_tagger):
+        return None
     if not bundle.has_tagger:
         raise CheckpointError(
             f"the model {bundle.config.name} has no tagger, so it cannot tell what an image shows; use --prompt-mode "
@@ -109,7 +75,7 @@ def load_prompter(
         )
     reader = load_reader() if mode == "tags+text" else None
     # float32 whatever the model runs in: tags must not depend on it
-    return Prompter(prompts, load_tagger(bundle.path / "tagger", device), options.prompt or "", reader=reader)
+    return Prompter(prompts, load_tagger(bundle.path / "tagger", prompts.device), options.prompt or "", reader)
 
 
 def negative_embedding(prompts: Prompts, options: UpscaleOptions) -> Tensor | None:

@@ -12,6 +12,7 @@ OSEDiff, https://arxiv.org/abs/2406.08177, and its published test_osediff.py.
 """
 
 from collections.abc import Callable
+from functools import partial
 
 import numpy as np
 import torch
@@ -28,8 +29,7 @@ from image_core.generator import Unsure, predict_clean
 from image_core.images import ImageArray, to_eight_bit, to_tensor
 from image_core.options import AsPublished
 from image_core.upscaler import Upscaler
-from image_core.upscalers.network_pass import DECODING_BEGINS
-from image_core.upscalers.one_step import OneStepUpscaler
+from image_core.upscalers.one_step import DECODING_BEGINS, OneStepUpscaler
 
 TILE, OVERLAP = 96, 32
 """Of the UNet, in latent positions."""
@@ -63,17 +63,13 @@ def upscale_as_published(
 
     @torch.inference_mode()
     def work(load: Workload) -> Tensor:
-        network = upscaler.network(load)
-
         def encode(tile: Tensor, noise: Tensor) -> Tensor:
             return generator.encode_draw(tile, noise).float()
 
-        def predict(tile: Tensor) -> Tensor:
-            return generator.predict_noise(tile, text)
-
-        latent = network.tiled(encode, [(guide, LATENT_PX), (drawn, 1)], 1)
-        noise = noise_in_tiles(predict, latent, lambda share: network.progress(DECODING_BEGINS * share))
-        result = network.decoded(predict_clean(latent, noise, generator.alpha_bar), guide)
+        predict = partial(generator.predict_noise, embedding=text)
+        latent = upscaler.tiled(encode, [(guide, LATENT_PX), (drawn, 1)], 1, load)
+        noise = noise_in_tiles(predict, latent, lambda share: upscaler.progress(DECODING_BEGINS * share))
+        result = upscaler.decoded(predict_clean(latent, noise, generator.alpha_bar), guide, load)
         check_result(result)
         return result.cpu()
 

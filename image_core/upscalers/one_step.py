@@ -10,13 +10,10 @@ from torch import Tensor
 
 from image_core.backends.bicubic import upsample
 from image_core.backends.kernel.conversion import quantize_with_kernel
-from image_core.backends.tuned import read_tuned
-from image_core.backends.vulkan.gpus import find_gpu, free_vram
-from image_core.bundle import verify_bundle
 from image_core.color import ColorStats, fix_colors
 from image_core.device.memory import Planner, Size, Workload
 from image_core.device.precision import Check, check_result
-from image_core.errors import CheckpointError
+from image_core.device.tiling import run_tiled
 from image_core.generator import Generator
 from image_core.images import (
     LATENT_PX,
@@ -31,21 +28,15 @@ from image_core.images import (
 )
 from image_core.local_strength.degradation import MIN_IMAGE_PX, strength_map
 from image_core.local_strength.spared import left_of_model, with_less_of_model
-from image_core.models.engines import run_by
-from image_core.models.identity import weights_digest
-from image_core.models.load import build_generator
-from image_core.models.tiny_decoder import identify_tiny, use_tiny_decoder
 from image_core.options import UpscaleOptions
 from image_core.prompts.embedding import Prompts
-from image_core.prompts.prompter import Prompter, load_prompter, negative_embedding
+from image_core.prompts.prompter import Prompter, negative_embedding
 from image_core.upscaler import Batch, Prediction, Upscaler
 from image_core.upscalers.load import LoadSpec
-from image_core.upscalers.network_pass import NetworkPass
 from image_core.upscalers.tensors import Sources, on_device, predictions_of
 
-# Peak memory for each output pixel in float32, estimated with room to spare; half precision needs half
-BYTES_PER_PIXEL = {"lite": 600, "kl": 7000, "tiny": 5300}
-"""By the autoencoder; tiny: with a tiny decoder, beside which the VAE's encoder takes most."""
+DECODING_BEGINS = 0.43
+"""Share of the multiplications of Stable Diffusion that lie before its decoder, at 512 px."""
 
 
 class OneStepUpscaler(Upscaler):
@@ -106,21 +97,21 @@ class OneStepUpscaler(Upscaler):
 
     @torch.inference_mode()
     def forward(self, batch: Batch) -> list[Prediction]:
-        images, size, network = batch.images, batch.size, self.network(batch.workload)
+        images, size, workload = batch.images, batch.size, batch.workload
         starts = [request.start for request in batch.requests if request.start is not None]
         embeddings = [request.embedding for request in batch.requests if request.embedding is not None]
         sources = on_device(starts or images, self.device)
         upsampled = upsample(sources, size)
         padded = self.padded(upsampled)
         embedding = torch.cat(embeddings) if embeddings else self.embedding_for(upsampled)
-        latent = network.clean_latent(padded, embedding, strength_map(images, size, self.options))
+        latent = self.clean_latent(padded, embedding, workload, strength_map(images, size, self.options))
         mask = self.mask_for(on_device(images, self.device) if starts else sources, size)
-        result = self.decode(latent, padded, size, batch.workload, mask, batch.color_stats, batch.check)
+        result = self.decode(latent, padded, size, workload, mask, batch.color_stats, batch.check)
         rounded = quantize_with_kernel(result, peak(images[0]))
         predictions = predictions_of(rounded, sources)
         if not batch.requests[0].keep_latent:
             return predictions
-        reencoded = network.latent_of(self.padded(dequantize(rounded)))
+        reencoded = self.latent_of(self.padded(dequantize(rounded)), workload)
         masks = [None] * len(images) if mask is None else mask.split(1)
         parts = zip(predictions, latent.split(1), reencoded.split(1), masks, strict=True)
         return [replace(one, latent=own, reencoded=again, mask=weight) for one, own, again, weight in parts]
@@ -140,7 +131,7 @@ class OneStepUpscaler(Upscaler):
         def call(workload: Workload) -> Tensor:
             assert prediction.latent is not None and prediction.reencoded is not None
             padded = self.padded(values_to_tensor(guide, white))
-            moved = self.network(workload).latent_of(self.padded(values_to_tensor(target, white)))
+            moved = self.latent_of(self.padded(values_to_tensor(target, white)), workload)
             latent = prediction.latent + moved - prediction.reencoded
             result = self.decode(latent, padded, (height, width), workload, prediction.mask, stats)
             return tensor_to_values(result, white)
@@ -148,9 +139,64 @@ class OneStepUpscaler(Upscaler):
         result = self.scheduler.run(call, (height, width))
         return result if isinstance(prediction.image, Tensor) else result.cpu().numpy()
 
-    def network(self, workload: Workload | None = None) -> NetworkPass:
-        """Return what runs the network under a workload; None is as the options say."""
-        return NetworkPass(self.generator, self.options, self.negative, workload, self.progress)
+    def clean_latent(
+        self,
+        image: Tensor,
+        embedding: Tensor,
+        workload: Workload,
+        strength: Tensor | None = None,
+        noise: Tensor | None = None,
+    ) -> Tensor:
+        """Encode and denoise an upsampled, padded image, (B, 3, H, W) in [-1, 1]. Returns (B, C, H/8, W/8), float32.
+
+        embedding: (B or 1, L, D). strength: of the UNet at each position, (B, 1, H/8, W/8) in [0, 1]; None is 1.
+        noise: standard normal, of the result's shape, to sample the encoder's posterior instead of taking its mode.
+        """
+
+        def encode_and_denoise(tile: Tensor, *planes: Tensor) -> Tensor:
+            latent = self.generator.encode(tile) if noise is None else self.generator.encode_draw(tile, planes[-1])
+            if not self.options.runs_unet:
+                return self.generator.as_clean(latent)
+            clean = self.denoised(latent, embedding)
+            return clean if strength is None else torch.lerp(self.generator.as_clean(latent), clean, planes[0])
+
+        planes = [(plane.to(image.device), 1) for plane in (strength, noise) if plane is not None]
+        return self.tiled(encode_and_denoise, [(image, LATENT_PX), *planes], 1, workload, (0.0, DECODING_BEGINS))
+
+    def denoised(self, latent: Tensor, embedding: Tensor) -> Tensor:
+        if self.negative is None:
+            return self.generator.denoise(latent, embedding)
+        return self.generator.denoise_guided(latent, embedding, self.negative, self.options.guidance)
+
+    def latent_of(self, image: Tensor, workload: Workload) -> Tensor:
+        """Return the clean latent, in float32, of a padded image that needs no restoration."""
+        return self.tiled(self.generator.encode_clean, [(image, LATENT_PX)], 1, workload)
+
+    def decoded(self, latent: Tensor, image: Tensor, workload: Workload) -> Tensor:
+        """Decode a clean latent, (B, C, h, w). image: the upsampled input, (B, 3, 8h, 8w), as is the result."""
+        inputs = [(latent, 1), (image, LATENT_PX)]
+        return self.tiled(self.generator.decode, inputs, LATENT_PX, workload, (DECODING_BEGINS, 1.0)).float()
+
+    def tiled(
+        self,
+        function: Callable[..., Tensor],
+        inputs: list[tuple[Tensor, int]],
+        output_px: int,
+        workload: Workload,
+        span: tuple[float, float] | None = None,
+    ) -> Tensor:
+        """Apply `function` in the workload's tiles; see `run_tiled`. span: of `progress`, from its start to its end."""
+
+        def report_share(share: float) -> None:
+            if span:
+                self.progress(span[0] + (span[1] - span[0]) * share)
+
+        if workload.tile_px is None:
+            result = function(*(tensor for tensor, _ in inputs))
+            report_share(1.0)
+            return result
+        overlap = self.options.tile_overlap_px // LATENT_PX
+        return run_tiled(function, inputs, output_px, workload.tile_px // LATENT_PX, overlap, report_share)
 
     def padded(self, image: Tensor) -> Tensor:
         """Move an image to the model's device and pad it to sides that it can take."""
@@ -167,7 +213,7 @@ class OneStepUpscaler(Upscaler):
         check: Check = check_result,
     ) -> Tensor:
         """Decode, crop to the output size and apply the colour fix. padded: the upsampled input."""
-        result = crop(self.network(workload).decoded(latent, padded), *size)
+        result = crop(self.decoded(latent, padded, workload), *size)
         check(result)  # one NaN would spread in the colour fix, and end as black
         reference = crop(padded, *size)
         result = result if mask is None else with_less_of_model(result, reference, mask)
@@ -180,59 +226,3 @@ class OneStepUpscaler(Upscaler):
     def mask_for(self, images: Sources, size: Size) -> Tensor | None:
         """Return the weight of the model's result, which is low on small text and small faces."""
         return left_of_model(images, size) if self.protects_detail else None
-
-
-def load(spec: LoadSpec, light: bool = True) -> OneStepUpscaler:
-    """Read weights and prompt. light: with the light UNet, where the bundle has one. Raises CheckpointError."""
-    bundle, options, report, device = spec.bundle, spec.options, spec.report, torch.device(spec.device)
-    name, kind, dtype = bundle.config.name, bundle.config.autoencoder, getattr(torch, spec.dtype)
-    if options.fast and kind != "lite":
-        raise CheckpointError(
-            f"{bundle.path}: the model {name} restores in its UNet alone, without which --fast "
-            "runs; leave it out, or use --model lite"
-        )
-    if options.tiny_decoder is not None and kind != "kl":
-        raise CheckpointError(f"{bundle.path}: {name} has a small decoder of its own; leave out --tiny-decoder")
-    verify_bundle(bundle)
-    stored = dtype if spec.engine == "torch" else torch.float32  # the other engines take that, and round by themselves
-    prompter = load_prompter(bundle, options, device, stored, report)
-    # with a fixed prompt its embedding; else one that stands for the shape of all
-    text = prompter.embedding(None if prompter.tagger else prompter.fixed)
-    negative = negative_embedding(prompter.prompts, options)
-    if prompter.tagger is None:
-        prompter.prompts.release()
-    other = stored if spec.autoencoder_dtype == spec.dtype else getattr(torch, spec.autoencoder_dtype)
-    generator = build_generator(bundle, device, stored, options.lora_scale, other, light)
-    for embedding in (text, negative):
-        if embedding is not None and embedding.shape[-1] != (width := generator.unet.config.cross_attention_dim):
-            raise CheckpointError(f"{bundle.path}: its prompts are {embedding.shape[-1]} wide, its UNet reads {width}")
-    identity = spec.identity(weights_digest(bundle, ranges=spec.engine == "openvino-int8"))
-    if folder := bundle.chosen_tiny_decoder(options.tiny_decoder):
-        use_tiny_decoder(generator, folder)
-        identity += f" {identify_tiny(folder)}"
-        report(f"decoder: the AutoencoderTiny in {folder}")
-        kind = "tiny"
-    generator, kernel, version = run_by(spec.engine, generator, bundle, dtype, report)
-    if options.compile:
-        from image_core.backends.compiled import compile_networks
-
-        compile_networks(generator, report)
-    upscaler = OneStepUpscaler(
-        generator,
-        text,
-        options,
-        bytes_per_pixel=BYTES_PER_PIXEL[kind] * dtype.itemsize // 4,
-        color_fix=bundle.config.color_fix,
-        identity=identity + version,
-        generative=bundle.config.autoencoder == "kl",
-        prompter=prompter if prompter.tagger else None,
-        prompts=prompter.prompts,
-        negative=negative,
-        report=report,
-    )
-    upscaler.kernel, upscaler.name, upscaler.spec = kernel, name, spec
-    if spec.engine == "vulkan" and (gpu := find_gpu()):
-        upscaler.planner.most_bytes = free_vram(gpu)
-    if kind == "lite" and (tuned := read_tuned(options.fast)) is not None:
-        upscaler.planner.most_workers = tuned.workers
-    return upscaler

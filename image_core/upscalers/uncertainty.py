@@ -21,16 +21,7 @@ from torch.nn import functional as F
 from image_core.autoencoder import LATENT_PX
 from image_core.device.memory import Workload
 from image_core.generator import Unsure
-from image_core.images import (
-    ImageArray,
-    Values,
-    enlarge_values,
-    peak,
-    resize_bicubic,
-    scaled_size,
-    to_tensor,
-    values_to_tensor,
-)
+from image_core.images import ImageArray, peak, resize_bicubic, scaled_size, to_tensor, values_to_tensor
 from image_core.local_strength.degradation import strength_map
 from image_core.options import Draws
 from image_core.upscaler import Size, Upscaler
@@ -113,14 +104,14 @@ def one_draw(
     else:
         # the noise is enlarged as the image is
         noise = torch.randn(image.shape, generator=source).numpy() * (sigma * white / 255)
-        values: Values = enlarged.astype(np.float32) + enlarge_values(noise.astype(np.float32), *size)
+        values = enlarged.astype(np.float32) + resize_bicubic(noise.astype(np.float32), *size)
         guide, drawn = values_to_tensor(values, white), None
 
     @torch.inference_mode()
     def work(load: Workload) -> Tensor:
         padded = upscaler.padded(guide)
         share = strength_map([image], size, upscaler.options)
-        latent = upscaler.network(load).clean_latent(padded, embedding, share, drawn)
+        latent = upscaler.clean_latent(padded, embedding, load, share, drawn)
         mask = upscaler.mask_for([image], size)
         return upscaler.decode(latent, padded, size, load, mask).float().clamp(-1, 1).cpu()
 

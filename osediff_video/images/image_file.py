@@ -13,7 +13,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from image_core.errors import ImageError, OutputError
-from image_core.images import enlarge_plane, to_eight_bit
+from image_core.images import resize_bicubic, to_eight_bit
 from osediff_video.images import profiles
 from osediff_video.images.decode import RAW, decode, first_line
 from osediff_video.images.edges import extend_colors
@@ -63,7 +63,7 @@ class ImageFile:
     def with_image(self, image: ImageArray) -> "ImageFile":
         """Return the same file around a larger `image`; alpha (bicubic), resolution and stated sizes grow with it."""
         height, width = image.shape[:2]
-        alpha = None if self.alpha is None else enlarge_plane(self.alpha, height, width)
+        alpha = None if self.alpha is None else resize_bicubic(self.alpha, height, width)
         across, down = width / self.image.shape[1], height / self.image.shape[0]
         metadata = self.metadata.scaled(across, down)
         if metadata.xmp:

@@ -68,7 +68,7 @@ class ShotEmbeddings:
         """Return the embedding (1, L, D) of the prompt of the shot that this frame belongs to."""
         prompt = self.shots[max(0, bisect.bisect_right(self.firsts, position) - 1)].prompt
         if self.last is None or self.last[0] != prompt:
-            self.last = prompt, self.prompter.embedding(prompt)
+            self.last = prompt, self.prompter.prompts(prompt)
         return self.last[1]
 
 
@@ -95,7 +95,7 @@ def with_first_texts(related: Iterable[Tracked], prompter: Prompter, height: int
     embedding: Tensor | None = None
     for step in related:
         if embedding is None or step.frame.cut:
-            embedding = prompter.embedding(prompt_for(step.frame.image, prompter, height, width))
+            embedding = prompter.prompts(prompt_for(step.frame.image, prompter, height, width))
         yield step.with_inputs(embedding=embedding)
 
 

@@ -14,7 +14,7 @@ from typing import cast
 import numpy as np
 
 from image_core.errors import ImageError, MediaError
-from image_core.images import enlarge_plane, resize_bicubic, to_eight_bit
+from image_core.images import resize_bicubic, to_eight_bit
 from osediff_video.images.image_file import read_image
 from osediff_video.images.video_color import stated_color
 from osediff_video.sources.frame_headers import FrameHeader, main_size, named, read_header
@@ -197,7 +197,7 @@ def on_black(image: ImageArray, alpha: Plane | None, height: int, width: int) ->
     top, left = (height - inner_height) // 2, (width - inner_width) // 2
     margins = ((top, height - inner_height - top), (left, width - inner_width - left))
     framed = cast(ImageArray, np.pad(resize_bicubic(image, inner_height, inner_width), (*margins, (0, 0))))
-    return framed, None if alpha is None else np.pad(enlarge_plane(alpha, inner_height, inner_width), margins)
+    return framed, None if alpha is None else np.pad(resize_bicubic(alpha, inner_height, inner_width), margins)
 
 
 def gaps(paths: list[Path]) -> str | None:

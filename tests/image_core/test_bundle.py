@@ -8,10 +8,11 @@ import torch
 from safetensors.torch import load_file, save_file
 
 from image_core.bundle import read_bundle, verify_bundle
+from image_core.device.choice import choose_device_name
 from image_core.errors import CheckpointError, ModelNotFoundError
 from image_core.local_strength import small_faces, small_print
 from image_core.models.catalogue import EMBEDDED, find_model, installed, models_folder
-from image_core.models.load import choose_device, load_generator
+from image_core.models.load import load_generator
 from image_core.prompts.embedding import Prompts
 from image_core.storage.files import sha256
 from osediff_video.temporal import fusion_network
@@ -135,4 +136,4 @@ def test_models_are_found_by_name_folder_and_auto(tiny_bundle, tmp_path, monkeyp
 def test_a_device_that_is_not_here_is_an_error():
     for name in ("cuda:77", "no-such-device"):
         with pytest.raises(ModelNotFoundError, match=name):
-            choose_device(name)
+            choose_device_name(name)

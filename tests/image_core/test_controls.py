@@ -6,7 +6,7 @@ import pytest
 import torch
 
 from image_core.color import TONE_BLOCK_PX, keep_tones, tones
-from image_core.device.memory import Planner
+from image_core.device.memory import Planner, Workload
 from image_core.errors import CheckpointError
 from image_core.generator import predict_clean
 from image_core.images import resize_bicubic, to_images, to_tensor
@@ -19,6 +19,8 @@ from image_core.upscalers.load import load_bundle
 from tests.support.tiny_lite import sample_images, upscaler
 
 CPU = {"device": torch.device("cpu"), "dtype": torch.float32}
+
+UNTILED = Workload(1, None)
 
 
 def texture(height=96, width=128, seed=0):
@@ -106,10 +108,10 @@ def test_strength_goes_from_the_round_trip_to_the_model(generator):
     assert np.array_equal(upscaler(generator, strength=1.0)(image)[0], whole)
     padded = model.padded(to_tensor([resize_bicubic(image[0], 96, 128)]))
     with torch.inference_mode():
-        trip, clean = model.network().latent_of(padded), model.network().clean_latent(padded, model.embedding)
-        half = model.network().clean_latent(padded, model.embedding, torch.full((1, 1, 12, 16), 0.5))
+        trip, clean = model.latent_of(padded, UNTILED), model.clean_latent(padded, model.embedding, UNTILED)
+        half = model.clean_latent(padded, model.embedding, UNTILED, torch.full((1, 1, 12, 16), 0.5))
         assert torch.allclose(half, (trip + clean) / 2, atol=1e-4)
-        expected = to_images(model.network().decoded(trip, padded), np.uint8)[0]
+        expected = to_images(model.decoded(trip, padded, UNTILED), np.uint8)[0]
     assert np.array_equal(upscaler(generator, strength=0.0)(image)[0], expected)
     away = [
         np.abs(upscaler(generator, strength=s)(image)[0].astype(int) - whole).mean()
@@ -124,7 +126,7 @@ def test_fast_is_the_round_trip_and_asks_nothing_of_the_unet(generator, tile_px,
     model = upscaler(generator)
     padded = model.padded(to_tensor([resize_bicubic(image[0], 160, 224)]))
     with torch.inference_mode():
-        trip = model.network().decoded(model.network().latent_of(padded), padded)[..., :160, :224]
+        trip = model.decoded(model.latent_of(padded, UNTILED), padded, UNTILED)[..., :160, :224]
     monkeypatch.setattr(generator, "predict_noise", None)
     fast = upscaler(generator, fast=True, tile_px=tile_px)(image)[0]
     assert np.abs(fast.astype(int) - to_images(trip, np.uint8)[0]).max() <= (0 if tile_px is None else 1)

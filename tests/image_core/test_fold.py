@@ -10,10 +10,11 @@ from torch import nn
 
 from image_core.backends.kernel import engine
 from image_core.backends.kernel.layers import Convolution
+from image_core.device.choice import AUTOENCODER_NAMES, DTYPE_NAMES
 from image_core.generator import Generator, set_precision
 from image_core.models.choice import choose_model
 from image_core.models.fold import FoldedAttention, PackedLinear, fold, fold_attention, fold_timestep, pack_linear
-from image_core.models.load import AUTOENCODER_DTYPES, DTYPES, load_generator
+from image_core.models.load import load_generator
 from image_core.options import UpscaleOptions
 from image_core.upscalers.load import load_bundle
 from tests.support.media_files import sample_image
@@ -154,7 +155,7 @@ def test_where_memory_is_short_the_autoencoder_stays_torchs(tiny_bundle, monkeyp
 def test_mixed_precision_halves_the_autoencoder_alone(tiny_bundle):
     choice = choose_model(str(tiny_bundle.path), "cpu", "mixed")
     assert "in float32 (its autoencoder in bfloat16)." in f"{choice}."
-    dtypes = {"dtype": DTYPES[choice.precision], "autoencoder_dtype": AUTOENCODER_DTYPES[choice.precision]}
+    dtypes = {"dtype": DTYPE_NAMES[choice.precision], "autoencoder_dtype": AUTOENCODER_NAMES[choice.precision]}
     mixed = load_bundle(tiny_bundle, UpscaleOptions(), device=CPU, **dtypes)
     kinds = [{p.dtype for p in part.parameters()} for part in (mixed.generator.unet, mixed.generator.autoencoder)]
     assert kinds == [{torch.float32}, {torch.bfloat16}]

@@ -179,12 +179,12 @@ def test_the_limit_of_the_shell_counts(tmp_path):
 
 def test_a_model_too_large_for_the_device_is_one_line(tiny_bundle, monkeypatch):
     from image_core.errors import OutOfMemoryError
-    from image_core.upscalers import load, one_step
+    from image_core.upscalers import load, load_one_step
 
     def short(*_, **__):
         raise torch.OutOfMemoryError("CUDA out of memory. Tried to allocate 20.00 MiB")
 
-    monkeypatch.setattr(one_step, "build_generator", short)
+    monkeypatch.setattr(load_one_step, "load_generator", short)
     with pytest.raises(OutOfMemoryError, match=r"the model tiny does not fit in the memory of cpu \(.* GB free\)"):
         load.load_bundle(tiny_bundle, OPTIONS, device=CPU, dtype=torch.float32)
 

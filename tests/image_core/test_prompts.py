@@ -202,8 +202,8 @@ class Counting:
         self.seen.append(image)
         return self.prompter.describe(image)
 
-    def embedding(self, words):
-        return self.prompter.embedding(words)
+    def prompts(self, words):
+        return self.prompter.prompts(words)
 
 
 def two_shots(path):
@@ -233,7 +233,8 @@ def test_a_video_is_looked_at_once_for_each_shot(tagging_bundle, tmp_path, tempo
 
 def test_texts_follow_the_shots(tagging_bundle):
     texts = ShotEmbeddings(
-        [ShotPrompt(0, 0, "a cat"), ShotPrompt(7, 8, "a harp")], load_prompter(tagging_bundle, UpscaleOptions())
+        [ShotPrompt(0, 0, "a cat"), ShotPrompt(7, 8, "a harp")],
+        load_prompter(Prompts(tagging_bundle), UpscaleOptions()),
     )
     cat, harp = (Prompts(tagging_bundle)(words) for words in ("a cat", "a harp"))
     assert [torch.equal(texts.at(n), cat) for n in (0, 6, 7, 100)] == [True, True, False, False]
@@ -259,7 +260,7 @@ def test_what_was_found_is_not_looked_for_again(tagging_bundle, tmp_path):
 
 
 def test_frames_that_come_only_once_have_the_text_of_their_shot_s_first(tagging_bundle):
-    counting = Counting(load_prompter(tagging_bundle, UpscaleOptions()))
+    counting = Counting(load_prompter(Prompts(tagging_bundle), UpscaleOptions()))
     images = [sample_image(0, 64, 64)] * 2 + [np.full((64, 64, 3), 90, np.uint8)] * 2
     related = steps(frames(images, cuts=(0, 2)), 0, None)
     texts = [step.embedding for step in with_first_texts(related, counting, 64, 64)]

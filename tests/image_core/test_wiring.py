@@ -19,10 +19,10 @@ from image_core.models.downloads import OSEDIFF
 from image_core.options import Draws, UpscaleOptions
 from image_core.prompts.embedding import Prompts
 from image_core.upscaler import Request
-from image_core.upscalers import one_step
+from image_core.upscalers import load_one_step
 from image_core.upscalers.load import load_bundle
-from image_core.upscalers.network_pass import NetworkPass
-from image_core.upscalers.one_step import BYTES_PER_PIXEL, OneStepUpscaler
+from image_core.upscalers.load_one_step import BYTES_PER_PIXEL
+from image_core.upscalers.one_step import OneStepUpscaler
 from tests.support.tiny_lite import sample_images, upscaler
 
 CPU = torch.device("cpu")
@@ -76,11 +76,11 @@ def built(plain, monkeypatch):
     """What is asked of whoever builds a generator; all get the one that is there."""
     asked = []
 
-    def build(_bundle, _device, _dtype, lora_scale=1.0, *_):
+    def build(_bundle, _device, _dtype, lora_scale=1.0, *_, **__):
         asked.append(lora_scale)
         return plain.generator
 
-    monkeypatch.setattr(one_step, "build_generator", build)
+    monkeypatch.setattr(load_one_step, "load_generator", build)
     monkeypatch.setattr("image_core.models.fold.fold", lambda generator: generator)  # it is folded already
     return asked
 
@@ -102,7 +102,7 @@ def test_guidance_and_its_negative_prompt_arrive(tiny_bundle):
     latent = torch.randn(1, 4, 8, 8, generator=torch.Generator().manual_seed(0))
     with torch.inference_mode():
         expected = model.generator.denoise_guided(latent, text, negative, 3.0)
-        assert torch.equal(model.network().denoised(latent, model.embedding), expected)
+        assert torch.equal(model.denoised(latent, model.embedding), expected)
 
 
 def test_steered_options_are_used(generator):
@@ -129,9 +129,9 @@ def test_a_prompter_chooses_the_embedding_of_each_image(generator):
 def test_the_overlap_of_tiles_arrives(generator):
     places = {}
     for overlap in (16, 64):
-        widths, options = [], UpscaleOptions(tile_px=128, tile_overlap_px=overlap)
-        run = NetworkPass(generator, options).tiled
-        run(lambda x, widths=widths: widths.append(x.shape[-1]) or x, [(torch.zeros(1, 3, 8, 512), 8)], 8)
+        widths, tiles = [], Workload(1, 128)
+        run = upscaler(generator, tile_overlap_px=overlap).tiled
+        run(lambda x, widths=widths: widths.append(x.shape[-1]) or x, [(torch.zeros(1, 3, 8, 512), 8)], 8, tiles)
         places[overlap] = len(widths)
     assert places == {16: 5, 64: 7}  # 512 px in steps of 112 and of 64
 
@@ -150,7 +150,7 @@ def test_float32_on_a_gpu_is_float32(tiny_bundle, monkeypatch):
     """Not the ten bits of TF32, which convolutions have there unless told."""
     monkeypatch.setattr(torch.backends.cudnn, "allow_tf32", True)
     torch.backends.cuda.matmul.allow_tf32 = True  # loading restores the default
-    monkeypatch.setattr("image_core.upscalers.one_step.load", lambda *_: "loaded")
+    monkeypatch.setattr("image_core.upscalers.load_one_step.load", lambda *_: "loaded")
     load_bundle(tiny_bundle, UpscaleOptions(), device=torch.device("cpu"), dtype=torch.float32)
     assert torch.backends.cudnn.allow_tf32
     load_bundle(tiny_bundle, UpscaleOptions(), device=torch.device("cuda"), dtype=torch.float16)

@@ -10,6 +10,7 @@ import torch
 from image_core.images import to_tensor
 from image_core.models.official import Ingredients, make_bundle
 from image_core.options import UpscaleOptions
+from image_core.prompts.embedding import Prompts
 from image_core.prompts.prompter import load_prompter
 from image_core.prompts.ram import geometry, read_ram, renamed_tensors
 from image_core.prompts.tagger import Tagger, TaggerConfig, load_tagger
@@ -98,9 +99,9 @@ def test_tags_become_the_published_prompts(folder, facts, oracle, tiny_base, tin
     golden = np.load(oracle / "ram_inputs.npz")
     parts = Ingredients(tiny_base, tiny_weights, tagger=folder / "ram_swin_large_14m.pth", dape=folder / "DAPE.pth")
     bundle = make_bundle(parts, tmp_path / "tagging", merge=True, half=True)
-    prompter = load_prompter(bundle, UpscaleOptions())
+    prompter = load_prompter(Prompts(bundle), UpscaleOptions())
     for index, expected in enumerate(facts["test_prompt"]["dape"]):
         assert prompter.describe(to_tensor([golden[f"input_u8_{index}"]])) == [expected]
-    with_words = load_prompter(bundle, UpscaleOptions(prompt="sharp"))
+    with_words = load_prompter(Prompts(bundle), UpscaleOptions(prompt="sharp"))
     (words,) = with_words.describe(to_tensor([golden["input_u8_1"]]))
     assert words == f"{facts['captions']['dape'][1]}, sharp,"

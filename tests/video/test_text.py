@@ -11,6 +11,7 @@ from PIL import Image, ImageDraw, ImageFont
 from image_core.errors import CheckpointError, ModelNotFoundError
 from image_core.images import to_tensor
 from image_core.options import UpscaleOptions
+from image_core.prompts.embedding import Prompts
 from image_core.prompts.prompter import load_prompter
 from image_core.prompts.written import Line, load_reader, said_of
 from image_core.upscalers.load import load_bundle
@@ -54,13 +55,14 @@ def test_what_is_written_follows_the_tags(tagging_bundle, monkeypatch):
     monkeypatch.setattr("image_core.prompts.prompter.load_reader", lambda: Noted(_0=["OPEN", "24 h"], _255=[]))
     image = to_tensor([flat(0), flat(255)])
     tags, both = (
-        load_prompter(tagging_bundle, UpscaleOptions(prompt_mode=mode, prompt="at night")).describe(image)
+        load_prompter(Prompts(tagging_bundle), UpscaleOptions(prompt_mode=mode, prompt="at night")).describe(image)
         for mode in ("tags", "tags+text")
     )
     assert both[0] == tags[0].removesuffix("at night,") + 'the words "OPEN 24 h", at night,' and both[1] == tags[1]
     monkeypatch.setattr("image_core.prompts.prompter.Prompter.tags", lambda _, image: [["cat"]] * len(image))
     embeddings = [
-        load_prompter(tagging_bundle, UpscaleOptions(prompt_mode=mode))(image) for mode in ("tags", "tags+text")
+        load_prompter(Prompts(tagging_bundle), UpscaleOptions(prompt_mode=mode))(image)
+        for mode in ("tags", "tags+text")
     ]
     assert not torch.equal(embeddings[0][0], embeddings[1][0]) and torch.equal(embeddings[0][1], embeddings[1][1])
 

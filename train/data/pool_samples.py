@@ -1,7 +1,5 @@
 """Crop the pairs of a pool (train/data/pool.py), as training samples."""
 
-from typing import cast
-
 import cv2
 import numpy as np
 from numpy.random import Generator
@@ -127,8 +125,6 @@ def enlarged_part(low: NDArray[np.uint8], top: int, left: int, side: int, scale:
     """Return a part of the enlarged image, (side * scale, side * scale, 3), as if all of it had been enlarged."""
     above, before = min(top, MARGIN_PX), min(left, MARGIN_PX)
     part = low[top - above : top + side + MARGIN_PX, left - before : left + side + MARGIN_PX]
-    large = cast(
-        NDArray[np.uint8], resize_bicubic(np.ascontiguousarray(part), part.shape[0] * scale, part.shape[1] * scale)
-    )
+    large = resize_bicubic(np.ascontiguousarray(part), part.shape[0] * scale, part.shape[1] * scale)
     y, x, edge = above * scale, before * scale, side * scale
     return large[y : y + edge, x : x + edge]

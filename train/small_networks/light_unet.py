@@ -39,8 +39,7 @@ from image_core.images import resize_bicubic, to_tensor
 from image_core.light_unet import BLOCK, SEEN, LightUNet
 from image_core.models.load import load_generator
 from image_core.models.write_bundle import write_network
-from image_core.options import UpscaleOptions
-from image_core.prompts.prompter import load_prompter
+from image_core.prompts.embedding import Prompts
 from image_core.small_unet import SmallUNetConfig
 from train.data.pool import HIGH_PX, HIGHS, LOW_PX, LOWS, MOMENTS, pool_folder
 from train.settings.data import DataConfig
@@ -196,8 +195,7 @@ def add_light_unet(bundle: Bundle, data: DataConfig, count: int, steps: int) -> 
     generator = load_generator(bundle)
     if not isinstance(generator.autoencoder, LiteAutoencoder):
         raise RecipeError(f"{bundle.path}: only models of the embedded kind have a light UNet")
-    prompter = load_prompter(bundle, UpscaleOptions(), next(generator.parameters()).device)
-    embedding = prompter.embedding(prompter.fixed)
+    embedding = Prompts(bundle, next(generator.parameters()).device)(None)
     quick, _ = with_kernel(load_generator(bundle), lambda _: None)
     own = load_generator(bundle, light=True).unet if bundle.has_light_unet else new_light_unet(generator.unet.config)
     unet = cast(LightUNet, own).to(memory_format=torch.channels_last)

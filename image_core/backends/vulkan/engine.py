@@ -9,9 +9,10 @@ from dataclasses import dataclass
 import ncnn
 import numpy as np
 import torch
-from torch import Tensor, nn
+from torch import Tensor
 
 from image_core.autoencoder import LATENT_PX, LiteAutoencoder, clamped
+from image_core.backends.external import ExternalAutoencoder, ExternalUNet
 from image_core.backends.kernel.compact import KernelDoubler
 from image_core.backends.kernel.engine import with_kernel
 from image_core.backends.vulkan.gpus import Gpu, find_gpu
@@ -22,7 +23,7 @@ from image_core.compact.weights import CompactWeights
 from image_core.device.memory import SMALLEST_TILE_PX
 from image_core.generator import Generator
 from image_core.light_unet import LightUNet
-from image_core.small_unet import Predicted, SmallUNet, SmallUNetConfig
+from image_core.small_unet import SmallUNet
 
 VERSION = 1
 """Counts up with every change of a bit of the results."""
@@ -151,37 +152,6 @@ class WithFallback:
         return result
 
 
-class GpuAutoencoder(nn.Module):
-    """Encode and decode as `LiteAutoencoder` does."""
-
-    decoder_sees_image = encodes_noisy = True
-
-    def __init__(self, encode: WithFallback, decode: WithFallback) -> None:
-        super().__init__()
-        self._encode, self._decode = encode, decode
-
-    def encode(self, image: Tensor) -> Tensor:
-        """Encode an image as `LiteAutoencoder.encode` does."""
-        return self._encode(image)
-
-    def decode(self, latent: Tensor, image: Tensor) -> Tensor:
-        """Decode a latent as `LiteAutoencoder.decode` does."""
-        return self._decode(latent, image)
-
-
-class GpuUNet(nn.Module):
-    """Predict noise as `SmallUNet` does, at the one timestep that its graph was written for."""
-
-    def __init__(self, denoise: WithFallback, config: SmallUNetConfig, timestep: int) -> None:
-        super().__init__()
-        self._denoise, self.config, self.timestep = denoise, config, timestep
-
-    def forward(self, latent: Tensor, timestep: int, text: Tensor) -> Predicted:
-        """Predict the noise, as `SmallUNet.forward` does."""
-        assert timestep == self.timestep
-        return Predicted(self._denoise(latent, text))
-
-
 def with_vulkan(generator: Generator, report: Callable[[str], None]) -> tuple[Generator, str]:
     """Return a generator that computes the same on the GPU, and what decides how that rounds.
 
@@ -202,14 +172,14 @@ def with_vulkan(generator: Generator, report: Callable[[str], None]) -> tuple[Ge
     encode, decode = graph_of(GraphWriter.encoder, autoencoder), graph_of(GraphWriter.decoder, autoencoder)
     denoise = graph_of(GraphWriter.unet, unet, timestep) if isinstance(unet, SmallUNet) else None
     plain, _ = with_kernel(generator, report)  # only now: it takes the layers out of the UNet
-    inner = GpuAutoencoder(
+    inner = ExternalAutoencoder(
         WithFallback(encode, plain.autoencoder.encode, status, 1),
         WithFallback(lambda *inputs: clamped(decode(*inputs)), plain.autoencoder.decode, status, LATENT_PX),
     )
     noise = plain.unet  # a light one, which takes the CPU less time than the way to the GPU and back is worth
     if denoise is not None:
         part = WithFallback(denoise, lambda latent, text: plain.unet(latent, timestep, text).sample, status, LATENT_PX)
-        noise = GpuUNet(part, unet.config, timestep)
+        noise = ExternalUNet(part, unet.config, timestep)
     made = Generator(inner, noise, generator.alpha_bar, timestep)
     return made, version_on(gpu)
 

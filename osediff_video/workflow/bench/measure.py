@@ -5,10 +5,12 @@ from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import Any
 
+import torch
+
 from image_core.backends.tuned import machine
 from image_core.bundle import COMPACT
+from image_core.device.choice import AUTOENCODER_NAMES, DTYPE_NAMES
 from image_core.models.choice import Choice, choose_model
-from image_core.models.load import AUTOENCODER_DTYPES, DTYPES
 from image_core.options import Engine, Precision, UpscaleOptions
 from osediff_video.api import load_upscaler
 from osediff_video.options import VideoOptions
@@ -91,6 +93,6 @@ def model_facts(choice: Choice, fast: bool, report: Report) -> dict[str, Any]:
     report(f"measuring the parts of {row['model']} at {SCALE * WIDTH} x {SCALE * HEIGHT}")
     path, options = str(choice.bundle.path), UpscaleOptions(fast=fast)
     upscaler = load_upscaler(path, options, device=choice.device, precision=choice.precision, engine=choice.engine)
-    dtypes = DTYPES[choice.precision], AUTOENCODER_DTYPES[choice.precision]
+    dtype, autoencoder_dtype = (getattr(torch, names[choice.precision]) for names in (DTYPE_NAMES, AUTOENCODER_NAMES))
     counted = choice.engine in ("torch", "openvino")
-    return row | {"parts": parts_of(upscaler, *dtypes, row[f"gmac_{COUNTED_PX}_of"], counted=counted)}
+    return row | {"parts": parts_of(upscaler, dtype, autoencoder_dtype, row[f"gmac_{COUNTED_PX}_of"], counted=counted)}
