@@ -27,7 +27,6 @@ from image_core.images import ImageArray
 from image_core.upscaler import Upscaler
 from osediff_video.metrics.image import Luma, gradient, luma
 from osediff_video.options import VideoOptions
-from osediff_video.temporal.blend import output_of
 
 CODING = "H.264 CRF 28"
 FIRST_SCORED = 2  # the first frame is an encoder's best, and the blend has nothing to go by there
@@ -39,7 +38,7 @@ def both_ways(small: Sequence[ImageArray], upscaler: Upscaler) -> dict[str, list
     done = drafted(list(small), upscaler, keep_latent=False)
     strength = VideoOptions.temporal_strength
     return {
-        "alone": [output_of(step) for step in done],
+        "alone": [step.prediction.image for step in done],
         "blend": blended(done, upscaler, "pixel", strength, NO_SEGMENTS),
     }
 

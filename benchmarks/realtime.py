@@ -24,7 +24,8 @@ import numpy as np
 from image_core.backends.tuned import machine
 
 SUMMARY = re.compile(
-    r"real time: (?P<asked>\d+) frames as asked(, (?P<fast>\d+) without the UNet)?(, (?P<resized>\d+) only resized)?"
+    r"real time: (?P<asked>\d+) frames at full quality"
+    r"(, (?P<fast>\d+) without the UNet)?(, (?P<resized>\d+) only resized)?"
     r"; (?P<changes>\d+) changes, at most (?P<latest_s>[\d.]+) s late"
 )
 

@@ -39,7 +39,7 @@ from osediff_video.media.writing.encoder import Encoder, add_video, plan_encoder
 from osediff_video.shots.cuts import mark_cuts
 from osediff_video.temporal.blend import PixelBlend, blend_frames
 from osediff_video.temporal.flow import Flow, dis_flow, motion
-from osediff_video.temporal.steps import steps
+from osediff_video.temporal.model_input import with_optical_flow
 from osediff_video.types import Frame, ImageArray
 
 SAMPLE = Path(__file__).parent.parent / "samples" / "clip.mp4"
@@ -117,9 +117,11 @@ def stages_ms(video: Path, scale: float, folder: Path) -> dict[str, float]:
     )  # fmt: skip
     load = Workload(1, None)
     drafts = timed("draft", lambda: [upscaler.forward(Batch([Request(image)], size, load))[0] for image in images])
-    related = [step.with_prediction(draft) for step, draft in zip(steps(frames, 0, known), drafts, strict=True)]
+    related = [
+        step.with_prediction(draft) for step, draft in zip(with_optical_flow(frames, 0, known), drafts, strict=True)
+    ]
     blended = timed(
-        "blend", lambda: [image for _, image in blend_frames(related, PixelBlend(STRENGTH, STRENGTH), 10**9)]
+        "blend", lambda: [image for _, image in blend_frames(related, lambda _: PixelBlend(STRENGTH, STRENGTH), 10**9)]
     )
     plan = plan_encoder(info, size[1], size[0], Encoding(), ".mkv")
     with av.open(str(folder / "out.mkv"), "w") as container:

@@ -26,9 +26,9 @@ from image_core.upscaler import Request, Upscaler
 from image_core.upscalers.by_name import load_upscaler
 from osediff_video.metrics.video import VideoScores, dense_flow, warping_error
 from osediff_video.options import Temporal, VideoOptions
-from osediff_video.temporal.blend import blend_frames, choose_blend, output_of
+from osediff_video.temporal.blend import blend_frames, choose_blend
 from osediff_video.temporal.flow import dis_flow
-from osediff_video.temporal.steps import Predicted, steps
+from osediff_video.temporal.model_input import Predicted, with_optical_flow
 from osediff_video.types import Frame
 
 SEGMENT = 10
@@ -37,7 +37,7 @@ SLICE_PX = 480
 
 def drafted(small: ImageArrays, upscaler: Upscaler, keep_latent: bool) -> list[Predicted]:
     """Every frame with its motion and the model's image."""
-    related = steps([Frame(image, number) for number, image in enumerate(small)], 0, dis_flow)
+    related = with_optical_flow([Frame(image, number) for number, image in enumerate(small)], 0, dis_flow)
     return [s.with_prediction(upscaler.predict([Request(s.frame.image, keep_latent=keep_latent)])[0]) for s in related]
 
 
@@ -45,8 +45,7 @@ def blended(
     done: list[Predicted], upscaler: Upscaler, temporal: Temporal, strength: float, segment: int
 ) -> ImageArrays:
     blend = choose_blend(VideoOptions(temporal=temporal, temporal_strength=strength), upscaler)
-    assert blend is not None
-    return [image for _, image in blend_frames(done, blend, segment)]
+    return [image for _, image in blend_frames(done, lambda _: blend, segment)]
 
 
 def scores(outputs: ImageArrays, good: ImageArrays) -> dict[str, float]:
@@ -89,7 +88,7 @@ def row(
     done = drafted(small, upscaler, latent)
     videos = {
         "bicubic": [cv2.resize(image, (width, height), interpolation=cv2.INTER_CUBIC) for image in small],
-        "off": [output_of(step) for step in done],
+        "off": [step.prediction.image for step in done],
         "pixel": blended(done, upscaler, "pixel", strength, 10**9),
     }
     if latent:
@@ -123,7 +122,7 @@ def main() -> None:
     upscaler = load_upscaler(arguments.model, UpscaleOptions(), engine="torch")
     for clip in arguments.clips:
         good = good_frames(clip, arguments.frames)
-        clean = scores([output_of(step) for step in drafted(small_frames(good, 0, False), upscaler, False)], good)
+        clean = scores([step.prediction.image for step in drafted(small_frames(good, 0, False), upscaler, False)], good)
         for h264 in (False, True):
             name = f"{clip.stem}{'_h264' if h264 else ''}"
             slices = arguments.slices / f"{name}.png" if arguments.slices else None

@@ -58,10 +58,10 @@ def compare(first: Path, second: Path, output: Path | None, layout: Layout, over
     from cli.jobs.progress import Teller
     from osediff_video.plain_resize import PlainResize
     from osediff_video.plan import plan_opened
-    from osediff_video.run import carry_out
+    from osediff_video.run import upscale_planned
     from osediff_video.sources.comparison import open_comparison
 
     teller = Teller(second)
     order = Order(second, target, 1.0, how, overwrite=overwrite)
     plan = plan_opened(open_comparison(first, second, layout), order, sources=(first, second))
-    teller.done(carry_out(plan, PlainResize(), teller.progress))
+    teller.done(upscale_planned(plan, PlainResize(), progress=teller.progress))

@@ -138,8 +138,7 @@ class Upscaler:
         height, width = requests[0].image.shape[:2]
         size = size or scaled_size(height, width, self.options.scale)
         if self.workers.is_active:
-            pending = [self.submit(request, size) for request in requests]
-            return [one.result(index) for index, one in enumerate(pending)]
+            return self.submit_each(requests, size)()
         done: list[Prediction] = []
 
         def next_batch(workload: Workload) -> list[Prediction]:
@@ -156,8 +155,14 @@ class Upscaler:
         """Queue one request for the CPU workers; blocks while their queue is full."""
         return self.scheduler.submit(lambda workload: self.forward(Batch([request], size, workload))[0], size)
 
+    def submit_each(self, requests: Sequence[Request], size: Size) -> Callable[[], list[Prediction]]:
+        pending = [self.submit(request, size) for request in requests]
+        return lambda: [one.result(index) for index, one in enumerate(pending)]
+
     def submit_batch(self, requests: Sequence[Request], size: Size) -> Callable[[], list[Prediction]]:
-        """Start one batch on a GPU, and return a function that waits for it. A CPU computes only when waited for."""
+        """Start one batch, and return a function that waits for it. A single CPU worker computes only then."""
+        if self.workers.count > 1:
+            return self.submit_each(requests, size)
         predict = partial(self.predict, requests, size)
         if self.device_type == "cpu" or not requests:
             return predict

@@ -7,9 +7,10 @@ from fractions import Fraction
 from pathlib import Path
 from typing import Literal, get_args
 
+from image_core.compat.former import keep_names
 from image_core.options import Draws, check_range
 from osediff_video.compat.deinterlace import FORMER_AUTO
-from osediff_video.compat.names import accepts_positions_of_0_3_0, with_film_options
+from osediff_video.compat.names import accepts_positions_of_0_3_0
 from osediff_video.encoding import Encoding
 
 Temporal = Literal["pixel", "latent", "off"]
@@ -228,4 +229,4 @@ def parse_number(words: str) -> Fraction:
     return Fraction(match[1]) / int(match[2] or 1)
 
 
-__getattr__ = with_film_options(VideoOptions)
+keep_names(__name__, {"FilmOptions": f"{__name__}:VideoOptions"}, "is of version 0.1.0; use VideoOptions")

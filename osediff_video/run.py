@@ -2,11 +2,10 @@
 
 import time
 from collections.abc import Callable, Iterable, Iterator
-from contextlib import AbstractContextManager, closing
+from contextlib import closing
 from dataclasses import dataclass, replace
 from pathlib import Path
 
-from image_core.device.memory import Workload
 from image_core.errors import OutputError
 from image_core.upscaler import Upscaler
 from osediff_video.encoding import Encoding
@@ -17,7 +16,7 @@ from osediff_video.job.folder import Job
 from osediff_video.job.forecast import SizeForecast
 from osediff_video.job.manifest import Manifest, manifest_of
 from osediff_video.job.other_container import take_over
-from osediff_video.job.resume import model_for, resumed_with
+from osediff_video.job.resume import model_for, running_job
 from osediff_video.media.verify import Verification
 from osediff_video.media.writing.segment import SegmentWriter
 from osediff_video.media.writing.stdout import write_pipe
@@ -148,7 +147,7 @@ def upscale_planned(
     if finished is not None:
         return earlier_result(plan, finished, manifest_of(plan, upscaler))
     planned(plan)
-    return carry_out(plan, upscaler, progress)
+    return (run_pipe if plan.is_piped else run_job)(plan, upscaler, progress)
 
 
 def earlier_result(plan: VideoPlan, finished: Finished, manifest: Manifest) -> Result:
@@ -161,29 +160,18 @@ def earlier_result(plan: VideoPlan, finished: Finished, manifest: Manifest) -> R
     return Result(plan.target, finished.frames, finished.frames, 0.0, (), Faults(), None, already_finished=True)
 
 
-def carry_out(plan: VideoPlan, upscaler: Upscaler, progress: Callable[[Progress], None] = lambda _: None) -> Result:
-    """Execute a plan. Raises as `upscale_video`."""
-    if plan.is_piped:
-        with upscaler.scheduler.running(plan.height, plan.width):
-            return pipe_through(plan, upscaler, progress)
-    return run_job(plan, upscaler, progress)
-
-
 def run_job(plan: VideoPlan, upscaler: Upscaler, progress: Callable[[Progress], None]) -> Result:
     """Make the segments that are missing, and the result of them. Raises as `upscale_video`."""
     started = time.monotonic()
     manifest, restart = manifest_of(plan, upscaler), plan.restart or plan.path == PIPE  # which is read only once
     if not restart and (other := take_over(plan.target, plan.sources, manifest)):
-        upscaler.report(f"goes on with the frames that were made for {other.name}")
+        upscaler.report(f"resuming with the frames that were made for {other.name}")
     with (
         Job(plan.target, plan.sources, manifest, restart=restart) as job,
-        engaged(upscaler, plan, job),
+        running_job(plan, upscaler, job) as (plan, upscaler),
     ):
-        plan, upscaler = resumed_with(plan, upscaler, job.manifest)
         for upgrade in job.notes:
             upscaler.report(f"note: {upgrade}: frames may differ from the finished ones in the last bit")
-        workload = Workload(**job.manifest.computation["workload"])
-        upscaler.scheduler.use_workload(plan.height, plan.width, workload)  # of the first run, whatever is free
         resumed = count(job.segments)
         forecast, startup_s = SizeForecast(plan), 0.0
 
@@ -198,14 +186,14 @@ def run_job(plan: VideoPlan, upscaler: Upscaler, progress: Callable[[Progress], 
             progress(Progress(kept + frames, total, elapsed_s, resumed, kept, startup_s, size))
 
         make_segments(plan, upscaler, job, report)
-        check, notes, faults = finish_job(plan, job)
+        return job_result(plan, job, resumed, started)
+
+
+def job_result(plan: VideoPlan, job: Job, resumed: int, started: float) -> Result:
+    """Assemble and verify the output of a job that has all its segments. started: `time.monotonic` of this run."""
+    check, notes, faults = finish_job(plan, job)
     elapsed_s = time.monotonic() - started
     return Result(plan.target, count(job.segments), resumed, elapsed_s, (*plan.notes, *notes), faults, check)
-
-
-def engaged(upscaler: Upscaler, plan: VideoPlan, job: Job) -> AbstractContextManager[None]:
-    """Let workers compute in as many threads as the job began with, since their number decides how sums are rounded."""
-    return upscaler.scheduler.running(plan.height, plan.width, job.manifest.computation["threads"])
 
 
 def pipeline_for(plan: VideoPlan, upscaler: Upscaler, job: Job | None = None) -> Pipeline:
@@ -238,11 +226,8 @@ def make_segments(plan: VideoPlan, upscaler: Upscaler, job: Job, report: Callabl
     raise OutputError(f"{job.folder}: finished segments are damaged each time they are read; check the disk")
 
 
-def pipe_through(plan: VideoPlan, upscaler: Upscaler, progress: Callable[[Progress], None]) -> Result:
+def run_pipe(plan: VideoPlan, upscaler: Upscaler, progress: Callable[[Progress], None]) -> Result:
     """Write straight to standard output: nothing to resume, nothing to verify."""
-    pipeline = pipeline_for(plan, upscaler)
-    pace = pipeline.restorer.pace
-    started, results = time.monotonic(), pipeline.frames()
 
     def reported(frames: Iterable[Numbered]) -> Iterator[Frame]:
         for done, (_, frame) in enumerate(frames, 1):
@@ -251,10 +236,12 @@ def pipe_through(plan: VideoPlan, upscaler: Upscaler, progress: Callable[[Progre
                 pace.clock.written(done - 1)
             progress(Progress(done, plan.info.frame_count_estimate, time.monotonic() - started))
 
-    with closing(results):
-        frames = write_pipe(
-            reported(results), plan.encoder, plan.options.pipe_format, pace.clock.waited if pace else None
-        )
+    with upscaler.scheduler.running(plan.height, plan.width):
+        pipeline = pipeline_for(plan, upscaler)
+        pace, started = pipeline.restorer.pace, time.monotonic()
+        with closing(pipeline.frames()) as results:
+            waited = pace.clock.waited if pace else None
+            frames = write_pipe(reported(results), plan.encoder, plan.options.pipe_format, waited)
     elapsed_s, in_time = time.monotonic() - started, pace.report() if pace else None
     return Result(plan.target, frames, 0, elapsed_s, plan.notes, plan.source.faults, None, in_time=in_time)
 

@@ -23,9 +23,6 @@ class Pending(Generic[T]):
         self.future, self.retry = future, retry
         self.value: T | None = None
 
-    def is_done(self) -> bool:
-        return self.future.done()
-
     def result(self, index: int = 0) -> T:
         """Wait for the result. index: of the image, for errors. Raises NotFiniteError or OutOfMemoryError."""
         if self.value is None:

@@ -1,7 +1,5 @@
 """Keep programs written for earlier releases running: renamed modules and classes, reordered arguments."""
 
-import warnings
-from collections.abc import Callable
 from functools import wraps
 from os import PathLike
 from typing import Any, TypeVar
@@ -36,18 +34,6 @@ def accepts_positions_of_0_3_0(options: type[T]) -> type[T]:
 
     options.__init__ = either_order  # type: ignore[method-assign, assignment]
     return options
-
-
-def with_film_options(options: type) -> Callable[[str], type]:
-    """Return a module's `__getattr__` that gives `VideoOptions` by its name of 0.1.0."""
-
-    def find(name: str) -> type:
-        if name != "FilmOptions":
-            raise AttributeError(f"module {options.__module__!r} has no attribute {name!r}")
-        warnings.warn("FilmOptions is of version 0.1.0; use VideoOptions", DeprecationWarning, stacklevel=2)
-        return options
-
-    return find
 
 
 def keep_former_modules() -> None:

@@ -6,12 +6,12 @@ from pathlib import Path
 
 from image_core.errors import OutputError
 from osediff_video.job.begin import as_released
-from osediff_video.job.finalize import count, finish_job
+from osediff_video.job.finalize import count
 from osediff_video.job.first_pass import read_first_pass
 from osediff_video.job.folder import Job, job_folder
 from osediff_video.job.resume import with_job_encoder
 from osediff_video.plan import plan_video
-from osediff_video.run import Result
+from osediff_video.run import Result, job_result
 from osediff_video.suffixes import split_pattern
 
 
@@ -32,10 +32,7 @@ def assemble_job(target: Path, *, source: Path | None = None, overwrite: bool = 
     with Job(plan.target, plan.sources, None) as job:
         assert job.first_pass is not None
         check_all_there(job.folder, job.gaps(), job.first_pass.count)
-        resumed = count(job.segments)
-        check, notes, faults = finish_job(with_job_encoder(plan, job.manifest), job)
-    elapsed_s = time.monotonic() - started
-    return Result(plan.target, resumed, resumed, elapsed_s, (*plan.notes, *notes), faults, check)
+        return job_result(with_job_encoder(plan, job.manifest), job, count(job.segments), started)
 
 
 def check_all_there(folder: Path, gaps: list[tuple[int, int | None]], total: int) -> None:

@@ -1,27 +1,27 @@
-"""Read a video once and record what each of its segments needs to be made anywhere, to the same bits."""
+"""Plan a job and run its first pass, so that any machine can encode any segment bit-identically."""
 
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, replace
 from pathlib import Path
 
+import numpy as np
+
 from image_core.errors import OutputError
 from image_core.upscaler import Upscaler
 from osediff_video.job.begin import as_released
-from osediff_video.job.first_pass import FirstPass, tones_of, write_first_pass
+from osediff_video.job.first_pass import FirstPass, write_first_pass
 from osediff_video.job.folder import Job
 from osediff_video.job.manifest import manifest_of
 from osediff_video.job.other_container import take_over
-from osediff_video.job.resume import model_for, resumed_with
+from osediff_video.job.resume import model_for, running_job
 from osediff_video.options import Order
 from osediff_video.pipeline import Pipeline, with_extended_colors
 from osediff_video.plan import VideoPlan, plan_video
 from osediff_video.restorers.queues import prefetched
-from osediff_video.run import engaged, pipeline_for
+from osediff_video.run import pipeline_for
 from osediff_video.shots.overrides import SceneOverrides
 from osediff_video.sources.bookmarks import Bookmarks
 from osediff_video.suffixes import PIPE
-from osediff_video.temporal.color_stats import smooth_color_stats
-from osediff_video.temporal.steps import steps
 from osediff_video.types import Frame
 
 
@@ -39,12 +39,16 @@ def run_first_pass(pipeline: Pipeline, upscaler: Upscaler, order: Order) -> Firs
 
     frames = prefetched(with_extended_colors(bookmarks.frames(plan.source, 0, None)), plan)
     marked = scenes.with_settings(noted(scenes.with_cuts(frames, plan.info)), plan.info)
-    tracked, smooths = steps(marked, 0, None), SceneOverrides(scenes.shots, plan.options, upscaler).fix_by_statistics
-    tones = [step.color_stats for step in smooth_color_stats(tracked)] if smooths else [None for _ in tracked]
-    starts = range(0, len(tones), length)
-    marks = tuple(bookmarks.take(first) for first in starts)
-    faults, jumps = plan.source.faults, tuple(plan.source.jumps)
-    return FirstPass(order, len(tones), length, marks, tuple(cuts), tones_of(tones), faults, jumps)
+    if SceneOverrides(scenes.shots, plan.options, upscaler).smooths_color_stats:
+        from osediff_video.temporal.color_stats import smooth_color_stats  # these import torch
+        from osediff_video.temporal.model_input import with_optical_flow
+
+        stats = np.array([step.color_stats for step in smooth_color_stats(with_optical_flow(marked, 0, None))], float)
+        count = len(stats)
+    else:
+        stats, count = None, sum(1 for _ in marked)
+    marks = tuple(bookmarks.take(first) for first in range(0, count, length))
+    return FirstPass(order, count, length, marks, tuple(cuts), stats, plan.source.faults, tuple(plan.source.jumps))
 
 
 @dataclass(frozen=True)
@@ -77,19 +81,12 @@ def plan_job(
         take_over(plan.target, plan.sources, manifest, upgraded=False)
     with (
         Job(plan.target, plan.sources, manifest, restart=plan.restart) as job,
-        engaged(upscaler, plan, job),
+        running_job(plan, upscaler, job) as (plan, upscaler),
     ):
-        plan, upscaler = resumed_with(plan, upscaler, job.manifest)
         order = replace(order, source=order.source.absolute(), target=plan.target, encoding=plan.encoding)
-        first_pass = first_pass_of(plan, upscaler, order, job)
-        return Planned(plan.target, job.folder, first_pass.frames, first_pass.count, len(job.segments))
-
-
-def first_pass_of(plan: VideoPlan, upscaler: Upscaler, order: Order, job: Job) -> FirstPass:
-    """Return what reading the video once finds; it is read where nobody has done so. Raises as reading does."""
-    if job.first_pass is None:
-        first_pass = run_first_pass(pipeline_for(plan, upscaler, job), upscaler, order)
-        job.begin()
-        write_first_pass(job.folder, first_pass)
-        job.first_pass = first_pass
-    return job.first_pass
+        if job.first_pass is None:
+            first_pass = run_first_pass(pipeline_for(plan, upscaler, job), upscaler, order)
+            job.begin()
+            write_first_pass(job.folder, first_pass)
+            job.first_pass = first_pass
+        return Planned(plan.target, job.folder, job.first_pass.frames, job.first_pass.count, len(job.segments))

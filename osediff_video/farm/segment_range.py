@@ -5,16 +5,15 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
 
-from image_core.device.memory import Workload
 from image_core.upscaler import Upscaler
 from osediff_video.job.begin import as_released
 from osediff_video.job.finalize import count
 from osediff_video.job.folder import Job
 from osediff_video.job.manifest import manifest_of
-from osediff_video.job.resume import model_for, resumed_with
+from osediff_video.job.resume import model_for, running_job
 from osediff_video.options import Order
 from osediff_video.plan import VideoPlan, plan_video
-from osediff_video.run import Progress, engaged, make_segments
+from osediff_video.run import Progress, make_segments
 
 
 @dataclass(frozen=True)
@@ -58,11 +57,9 @@ def make_planned(
     started, upscaler = time.monotonic(), model_for(plan, upscaler)
     with (
         Job(plan.target, plan.sources, manifest_of(plan, upscaler), indices=segments, mixed=mixed) as job,
-        engaged(upscaler, plan, job),
+        running_job(plan, upscaler, job) as (plan, upscaler),
     ):
         assert job.first_pass is not None
-        plan, upscaler = resumed_with(plan, upscaler, job.manifest)
-        upscaler.scheduler.use_workload(plan.height, plan.width, Workload(**job.manifest.computation["workload"]))
         total, resumed = sum(map(job.first_pass.length, segments)), count(job.segments)
 
         def report(frames: int) -> None:

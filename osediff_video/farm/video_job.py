@@ -12,7 +12,7 @@ from osediff_video.farm.incoming import Incoming
 from osediff_video.farm.options import FarmOptions
 from osediff_video.farm.worker import Files, Task, files_in
 from osediff_video.job.begin import plan_run
-from osediff_video.job.finalize import count, finish_job
+from osediff_video.job.finalize import count
 from osediff_video.job.finished import Finished
 from osediff_video.job.first_pass import FirstPass, read_first_pass
 from osediff_video.job.folder import MANIFEST, Job, job_folder
@@ -23,7 +23,7 @@ from osediff_video.job.resume import recorded_backend
 from osediff_video.media.writing.segment import adopt_segment
 from osediff_video.options import Order, VideoOptions
 from osediff_video.plan import VideoPlan
-from osediff_video.run import Result, earlier_result
+from osediff_video.run import Result, earlier_result, job_result
 from osediff_video.suffixes import PIPE
 
 
@@ -117,9 +117,7 @@ class VideoJob:
 
     def put_together(self) -> Result:
         """Write the result from its segments. Raises OSError or OseDiffError."""
-        check, notes, faults = finish_job(self.plan, self.job)
-        elapsed_s = time.monotonic() - self.started
-        return Result(self.plan.target, self.done, self.resumed, elapsed_s, (*self.plan.notes, *notes), faults, check)
+        return job_result(self.plan, self.job, self.resumed, self.started)
 
 
 def plan_video_job(order: Order, settings: FarmOptions) -> VideoJob:

@@ -1,7 +1,6 @@
-"""Record what one reading of a video finds, so that each segment can be made alone, anywhere, to the same bits."""
+"""Store what the first pass over a video finds, so that each segment can be encoded alone, bit-identically."""
 
 import io
-from collections.abc import Sequence
 from dataclasses import asdict, dataclass
 from fractions import Fraction
 from pathlib import Path
@@ -20,18 +19,18 @@ from osediff_video.types import Bookmark, Faults, Jump
 if TYPE_CHECKING:
     from image_core.color import ColorStats
 
-FILE, TONES = "survey.json", "tones.npy"
+FILE, STATS_FILE = "survey.json", "tones.npy"
 
 
 @dataclass(frozen=True)
 class FirstPass:
-    """Hold what of a video is not known before it was read to its end.
+    """Hold what is known only after decoding the whole video.
 
     order: what was asked for, with the source where it lay when the job was planned.
     frames: how many there are. segment_frames: of each segment but the last.
     bookmarks: where the source is read from for each segment; None is its beginning.
-    cuts: positions of the frames that begin a shot, before the list of shots adds its own.
-    tones: (frames, 2, 3), shift and gain of every frame for the colour fix; None where nobody asks.
+    cuts: positions of the frames that begin a scene, before `--shots` adds its own.
+    color_stats: (frames, 2, 3), shift and gain of every frame for the colour fix; None where it needs none.
     faults, jumps: of the source as a whole.
     """
 
@@ -40,7 +39,7 @@ class FirstPass:
     segment_frames: int
     bookmarks: tuple[Bookmark | None, ...]
     cuts: tuple[int, ...]
-    tones: NDArray[np.float64] | None
+    color_stats: NDArray[np.float64] | None
     faults: Faults
     jumps: tuple[Jump, ...]
 
@@ -53,33 +52,26 @@ class FirstPass:
         """Return the number of frames in a segment."""
         return min(self.segment_frames, self.frames - index * self.segment_frames)
 
-    def tone(self, position: int) -> "ColorStats | None":
-        """Return the tone of a frame, the same numbers that were found."""
-        if self.tones is None:
+    def color_stats_at(self, position: int) -> "ColorStats | None":
+        """Return the smoothed colour statistics of a frame."""
+        if self.color_stats is None:
             return None
         from image_core.color import ColorStats  # with torch, which no look at a source needs
 
-        shift, gain = self.tones[position].tolist()
+        shift, gain = self.color_stats[position].tolist()
         return ColorStats(tuple(shift), tuple(gain))
-
-
-def tones_of(found: "Sequence[ColorStats | None]") -> NDArray[np.float64] | None:
-    """Return the tones of all frames as one array; None where there are none."""
-    if not found or found[0] is None:
-        return None
-    return np.array([(tone.shift, tone.gain) for tone in found if tone is not None], np.float64)
 
 
 def write_first_pass(folder: Path, first_pass: FirstPass) -> None:
     """Store a first pass in the folder of a job. Raises OutputError."""
     try:
         digest = None
-        if first_pass.tones is not None:
+        if first_pass.color_stats is not None:
             buffer = io.BytesIO()
-            np.save(buffer, first_pass.tones, allow_pickle=False)
-            with replacing(folder / TONES) as part:
+            np.save(buffer, first_pass.color_stats, allow_pickle=False)
+            with replacing(folder / STATS_FILE) as part:
                 part.write_bytes(buffer.getvalue())
-            digest = sha256(folder / TONES)
+            digest = sha256(folder / STATS_FILE)
         values = {
             "order": order_values(first_pass.order),
             "frames": first_pass.frames,
@@ -101,18 +93,18 @@ def read_first_pass(folder: Path) -> FirstPass | None:
     if values is None:
         return None
     try:
-        tones = None
+        color_stats = None
         if values["tones"] is not None:
-            if sha256(folder / TONES) != values["tones"]:
+            if sha256(folder / STATS_FILE) != values["tones"]:
                 return None
-            tones = np.load(folder / TONES, mmap_mode="r", allow_pickle=False)
+            color_stats = np.load(folder / STATS_FILE, mmap_mode="r", allow_pickle=False)
         return FirstPass(
             order_from(values["order"], folder.with_suffix("")),  # beside which the folder lies
             values["frames"],
             values["segment_frames"],
             tuple(None if mark is None else Bookmark(**mark) for mark in values["bookmarks"]),
             tuple(values["cuts"]),
-            tones,
+            color_stats,
             Faults(**values["faults"]),
             tuple(Jump(Fraction(at_s), Fraction(by_s)) for at_s, by_s in values["jumps"]),
         )

@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 UNDECISIVE = {"batch", "strict", "record", "allow_damaged", "notes", "losses", "tiny_decoder", "latency_s", "siting"}
 """Settings that say what is reported, follow from others, or are recorded as `computation` or with the model."""
 
-TAKEN_OVER = {"threads", "workload", "spares_print", "light_unet"}
+TAKEN_OVER = {"threads", "workload", *COMPUTED_BEFORE}
 """Parts of a computation that a resumed job can have as they were."""
 
 VERSIONS = {"torch", "opencv", "av", "kernel", "fusion", "moving"}

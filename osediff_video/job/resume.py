@@ -2,13 +2,15 @@
 
 import math
 import re
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
 from dataclasses import asdict, fields, replace
 from fractions import Fraction
 from pathlib import Path
 from typing import Any
 
 from image_core.compat.jobs import as_recorded
+from image_core.device.memory import Workload
 from image_core.models.choice import COMPACT_OF
 from image_core.options import UpscaleOptions
 from image_core.storage.sealed import read_sealed
@@ -16,7 +18,7 @@ from image_core.upscaler import Upscaler
 from image_core.upscalers.auto import AutoUpscaler
 from osediff_video.job.begin import find_earlier
 from osediff_video.job.finished import Finished
-from osediff_video.job.folder import MANIFEST
+from osediff_video.job.folder import MANIFEST, Job
 from osediff_video.job.manifest import DEFAULTS, Manifest, value_before
 from osediff_video.job.other_container import resumable_folder
 from osediff_video.options import Order, VideoOptions
@@ -27,15 +29,19 @@ from osediff_video.types import ColorTags
 PRECISIONS = {"float32": "fp32", "float16": "fp16", "bfloat16": "bf16", "float32 bfloat16": "mixed"}
 
 
-def resumed_with(plan: VideoPlan, upscaler: Upscaler, manifest: Manifest) -> tuple[VideoPlan, Upscaler]:
-    """Return the plan and the model with what the job began with, where the user leaves it to the program.
+@contextmanager
+def running_job(plan: VideoPlan, upscaler: Upscaler, job: Job) -> Iterator[tuple[VideoPlan, Upscaler]]:
+    """Start the workers, and yield the plan and the model with the defaults that the job started with.
 
-    manifest: that of the job, which `Manifest.changes` found to be the same but for such settings.
+    Threads and tiles are the job's too, whatever is free now: they decide how sums are rounded.
     """
+    manifest, computation = job.manifest, job.manifest.computation
     images, video = job_defaults(upscaler.options, manifest), job_defaults(plan.options, manifest)
-    plan = replace(with_job_encoder(plan, manifest), options=replace(plan.options, **video))
-    upscaler = upscaler.with_options(replace(upscaler.options, **images)) if images else upscaler
-    return plan, as_recorded(upscaler, manifest.computation)
+    with upscaler.scheduler.running(plan.height, plan.width, computation["threads"]):
+        plan = replace(with_job_encoder(plan, manifest), options=replace(plan.options, **video))
+        upscaler = upscaler.with_options(replace(upscaler.options, **images)) if images else upscaler
+        upscaler.scheduler.use_workload(plan.height, plan.width, Workload(**computation["workload"]))
+        yield plan, as_recorded(upscaler, computation)
 
 
 def with_job_encoder(plan: VideoPlan, manifest: Manifest) -> VideoPlan:

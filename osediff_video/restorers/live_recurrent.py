@@ -8,7 +8,7 @@ import numpy as np
 from image_core.compact.doubler import Doubled, FrameInput
 from image_core.upscalers.compact import CompactUpscaler
 from osediff_video.plan import VideoPlan
-from osediff_video.restorers.pace import ASKED, RESIZED, Clock, Pace
+from osediff_video.restorers.pace import FULL, RESIZED, Clock, Pace
 from osediff_video.restorers.recurrent import Input, RecurrentRestorer
 from osediff_video.shots.scenes import Scenes
 
@@ -22,7 +22,7 @@ class LiveRecurrentRestorer(RecurrentRestorer):
     def __init__(self, plan: VideoPlan, upscaler: CompactUpscaler, scenes: Scenes) -> None:
         super().__init__(plan, upscaler, scenes)
         self.clock = Clock()
-        costs = {ASKED: min(self.trial_s(), self.trial_s()), RESIZED: 0.0}
+        costs = {FULL: min(self.trial_s(), self.trial_s()), RESIZED: 0.0}
         self.pace = Pace(plan.options.latency_s, 1, costs, float(1 / plan.info.frame_rate), clock=self.clock)
 
     def trial_s(self) -> float:
@@ -33,16 +33,15 @@ class LiveRecurrentRestorer(RecurrentRestorer):
         return self.clock.now() - began
 
     def with_flow(self, pair: tuple[Input | None, Input | None]) -> Input:
-        return super().with_flow((None if self.pace.way == RESIZED else pair[0], pair[1]))
+        return super().with_flow((None if self.pace.mode == RESIZED else pair[0], pair[1]))
 
     def doubled(self, inputs: Iterable[Input], start: int) -> Iterator[tuple[Input, Doubled | None]]:  # noqa: ARG002
         clock, pace, last = self.clock, self.pace, None
         for current, following in pairwise(chain(inputs, [None])):
             assert current is not None
-            began = clock.now()
-            left_s = clock.due(current.position) + pace.latency_s - clock.behind_s - began
-            last = self.step(current, following, last) if pace.choose(began, left_s, 0) == ASKED else None
+            began, left_s = clock.now(), pace.time_left(current.position)
+            last = self.step(current, following, last) if pace.choose(began, left_s, 0) == FULL else None
             if last is not None and not current.repeated:
-                pace.took(ASKED, clock.now() - began, 0)
+                pace.took(FULL, clock.now() - began, 0)
             clock.predicted(current.position)
             yield current, last

@@ -12,18 +12,11 @@ from osediff_video.restorers.framewise import FramewiseRestorer
 from osediff_video.restorers.maps import with_maps
 from osediff_video.restorers.queues import prefetched
 from osediff_video.shots.overrides import fuses
-from osediff_video.shots.prompts import (
-    ShotEmbeddings,
-    describe_shots,
-    read_shots,
-    with_embeddings,
-    with_first_texts,
-    write_shots,
-)
+from osediff_video.shots.prompts import ShotPrompt, describe_shots, read_shots, with_embeddings, write_shots
 from osediff_video.shots.scenes import Scenes
 from osediff_video.suffixes import PIPE
+from osediff_video.temporal.model_input import ModelInput, Predicted
 from osediff_video.temporal.neighbours import held_to_known, with_neighbours
-from osediff_video.temporal.steps import ModelInput, Predicted
 from osediff_video.types import Frame
 
 
@@ -37,14 +30,12 @@ class OneStepRestorer(FramewiseRestorer):
                 upscaler.require_latent(f"--{name}")
         self.fuse = fuses(options, upscaler) and min(plan.height / info.height, plan.width / info.width) >= LEAST_SCALE
         super().__init__(plan, upscaler, scenes, job)
-        self.embeddings = scene_embeddings(plan, upscaler, scenes, job)
+        self.prompts = scene_prompts(plan, upscaler, scenes, job)
 
     def inputs(self, frames: Iterable[Frame], first: int) -> Iterator[ModelInput]:
         plan, upscaler, inputs = self.plan, self.upscaler, super().inputs(frames, first)
-        if self.embeddings is not None:
-            inputs = with_embeddings(inputs, self.embeddings)
-        elif upscaler.prompter is not None:
-            inputs = with_first_texts(inputs, upscaler.prompter, plan.height, plan.width)
+        if upscaler.prompter is not None:
+            inputs = with_embeddings(inputs, self.prompts, upscaler.prompter, plan.height, plan.width)
         if not self.fuse:
             return inputs
         device = None if upscaler.device_type == "cpu" else upscaler.device
@@ -58,7 +49,7 @@ class OneStepRestorer(FramewiseRestorer):
         return with_maps(predicted, Path(options.uncertainty), draws, self.overrides, start, self.plan.segment_frames)
 
 
-def scene_embeddings(plan: VideoPlan, upscaler: Upscaler, scenes: Scenes, job: Job | None) -> ShotEmbeddings | None:
+def scene_prompts(plan: VideoPlan, upscaler: Upscaler, scenes: Scenes, job: Job | None) -> list[ShotPrompt] | None:
     """Read the video once for the prompt of each scene, unless the job has stored them.
 
     Returns None where all frames have the same prompt, and for a video that can be read only once.
@@ -75,4 +66,4 @@ def scene_embeddings(plan: VideoPlan, upscaler: Upscaler, scenes: Scenes, job: J
         if job:
             job.begin()
             write_shots(job.folder, shots)
-    return ShotEmbeddings(shots, prompter)
+    return shots

@@ -1,9 +1,8 @@
-"""Choose how each frame of a live video is made, by the time that is left for it.
+"""Choose the mode in which each frame of a live video is made, by the time left until its deadline.
 
-A frame is due as long after the one before it as their times say, yet not before it has come. It is written within a
-given time of that, made in the best way that allows it: as asked, without the UNet where the model can do so, or
-plainly resized. A way is left at once when a frame would be late, and taken up again after a second in which this
-machine was quick enough for it. No frame is dropped, and none gets another time.
+A frame is due at its timestamp, but not before it has arrived, and must be written within the latency after that. The
+modes are the full model, the model without its UNet, and a resize. A faster mode is taken at once when a frame would be
+late, a better one after a second in which it would have kept up. No frame is dropped or retimed.
 """
 
 import itertools
@@ -16,15 +15,15 @@ from fractions import Fraction
 
 from osediff_video.types import Frame
 
-ASKED, FAST, RESIZED = 0, 1, 2
-CALM_S = 1.0
-"""How long a better way must have been possible before it is taken up."""
+FULL, FAST, RESIZED = 0, 1, 2
+RECOVERY_S = 1.0
+"""How long a better mode must have been possible before it is used again."""
 
-SPARE = 0.9
-"""Share of the time of a frame that a way may take to be kept up."""
+MAX_LOAD = 0.9
+"""Share of the frame interval that a mode may take."""
 
-FORGETTING = 0.995
-"""What a way was last seen to take loses by so much with each frame made in another: the machine may be free again."""
+COST_DECAY = 0.995
+"""Factor, per frame, on the measured cost of the better modes while unused: the machine may be free again."""
 
 READER_BUSY_S = 0.01
 """A write that takes longer than this was waiting for the reader, not copying."""
@@ -34,9 +33,9 @@ Now = Callable[[], float]
 
 @dataclass(frozen=True)
 class InTime:
-    """Report how a live video was kept up with.
+    """Report how the frames of a live video were made.
 
-    asked, fast, resized: frames made as asked, without the UNet, and only resized. changes: from one to another.
+    asked, fast, resized: frames made by the full model, without the UNet, and only resized. changes: of mode.
     latest_s: the longest time that a frame was written after it was due.
     """
 
@@ -47,7 +46,7 @@ class InTime:
     latest_s: float
 
     def __str__(self) -> str:
-        made = [f"{self.asked} frames as asked"]
+        made = [f"{self.asked} frames at full quality"]
         made += [f"{self.fast} without the UNet"] if self.fast else []
         made += [f"{self.resized} only resized"] if self.resized else []
         return f"real time: {', '.join(made)}; {self.changes} changes, at most {self.latest_s:.2f} s late"
@@ -72,7 +71,7 @@ class Clock:
                     return
                 came, at = self.now() - self.held_s, float(frame.pts * time_base)
                 due = came if before is None else before[0] + max(0.0, at - before[1])
-                # who asked in time and waited had no frame to make; who asked too late is behind, however long it took
+                # a source that is late moves the deadline; a reader that asks late does not
                 due = max(due, came) if asked <= due else due
                 self._due[position], before = due, (due, at)
                 yield frame
@@ -99,74 +98,78 @@ class Clock:
 
 @dataclass
 class Pace:
-    """Choose the way in which each frame is made.
+    """Choose the mode in which each frame is made.
 
     latency_s: how long after it is due a frame may be written. workers: how many frames are made at once. costs:
-    seconds that a worker takes for a frame, by the ways that there are.
+    seconds that a worker takes for a frame, by mode.
     """
 
     latency_s: float
     workers: int
     costs: dict[int, float]
     interval_s: float
-    way: int = ASKED
-    made: dict[int, int] = field(default_factory=lambda: dict.fromkeys((ASKED, FAST, RESIZED), 0))
+    mode: int = FULL
+    made: dict[int, int] = field(default_factory=lambda: dict.fromkeys((FULL, FAST, RESIZED), 0))
     changes: int = 0
-    calm_since: float | None = None
+    recovering_since: float | None = None
     clock: Clock = field(default_factory=Clock)
     lock: threading.Lock = field(default_factory=threading.Lock)
 
     def __post_init__(self) -> None:
-        self.way = min(way for way in self.costs if self.lasts(way))
+        self.mode = min(mode for mode in self.costs if self.keeps_up(mode))
+
+    def time_left(self, position: int) -> float:
+        """Return the seconds until the model must be done with a frame."""
+        return self.clock.due(position) + self.latency_s - self.clock.behind_s - self.clock.now()
 
     def choose(self, now: float, left_s: float, waiting: int) -> int:
-        """Return the way for a frame. left_s: until its draft must be ready. waiting: frames that are being made."""
+        """Return the mode for a frame. left_s: see `time_left`. waiting: frames that are being made."""
         with self.lock:
-            way = min(way for way in self.costs if way >= self.way and self.fits(way, left_s, waiting))
-            if way != self.way:
-                self.calm_since = None
+            mode = min(mode for mode in self.costs if mode >= self.mode and self.fits(mode, left_s, waiting))
+            if mode != self.mode:
+                self.recovering_since = None
             else:
-                better = [other for other in self.costs if other < way and self.lasts(other)]
+                better = [other for other in self.costs if other < mode and self.keeps_up(other)]
                 better = [other for other in better if self.fits(other, left_s, waiting)]
-                self.calm_since = (self.calm_since or now) if better else None
-                if self.calm_since is not None and now - self.calm_since >= CALM_S:
-                    way, self.calm_since = min(better), None
-            self.changes += bool(sum(self.made.values())) and way != self.way
-            self.way = way
-            self.made[way] += 1
+                self.recovering_since = (self.recovering_since or now) if better else None
+                if self.recovering_since is not None and now - self.recovering_since >= RECOVERY_S:
+                    mode, self.recovering_since = min(better), None
+            self.changes += bool(sum(self.made.values())) and mode != self.mode
+            self.mode = mode
+            self.made[mode] += 1
             for other in self.costs:
-                self.costs[other] *= FORGETTING if other < way else 1
-        return way
+                self.costs[other] *= COST_DECAY if other < mode else 1
+        return mode
 
     def report(self) -> InTime:
-        return InTime(self.made[ASKED], self.made[FAST], self.made[RESIZED], self.changes, self.clock.latest_s)
+        return InTime(self.made[FULL], self.made[FAST], self.made[RESIZED], self.changes, self.clock.latest_s)
 
-    def fits(self, way: int, left_s: float, waiting: int) -> bool:
+    def fits(self, mode: int, left_s: float, waiting: int) -> bool:
         """Tell whether a frame would be ready in time; a plain resize always is as good as any other."""
-        return way == RESIZED or (waiting < self.room and self.costs[way] * self.turns(waiting) <= left_s)
+        return mode == RESIZED or (waiting < self.queue_size and self.costs[mode] * self.turns(waiting) <= left_s)
 
     @property
-    def room(self) -> int:
-        """Return how many frames may be in the making; the upscaler lets nobody begin more."""
+    def queue_size(self) -> int:
+        """Return how many frames may be running or queued; `Upscaler.submit` blocks beyond that."""
         return 2 * self.workers
 
-    def lasts(self, way: int) -> bool:
-        """Tell whether frames may go on to be made in this way."""
-        return way == RESIZED or self.costs[way] / self.workers <= SPARE * self.interval_s
+    def keeps_up(self, mode: int) -> bool:
+        """Tell whether a mode is fast enough for the frame rate."""
+        return mode == RESIZED or self.costs[mode] / self.workers <= MAX_LOAD * self.interval_s
 
     def turns(self, waiting: int) -> float:
         """Return how many times the cost of one frame passes until the next is ready."""
         return 1 + max(0, waiting - self.workers + 1) / self.workers
 
-    def missed(self, way: int) -> None:
-        """Note that a frame that was begun in this way was resized in the end, and leave the way."""
+    def missed(self, mode: int) -> None:
+        """Note that a frame started in this mode missed its deadline, and fall back to resizing."""
         with self.lock:
-            self.made[way] -= 1
+            self.made[mode] -= 1
             self.made[RESIZED] += 1
-            self.changes += self.way != RESIZED
-            self.way, self.calm_since = RESIZED, None
+            self.changes += self.mode != RESIZED
+            self.mode, self.recovering_since = RESIZED, None
 
-    def took(self, way: int, seconds: float, waiting: int) -> None:
+    def took(self, mode: int, seconds: float, waiting: int) -> None:
         """Note how long a frame took from its beginning. waiting: what `choose` was told."""
         with self.lock:
-            self.costs[way] = 0.8 * self.costs[way] + 0.2 * seconds / self.turns(waiting)
+            self.costs[mode] = 0.8 * self.costs[mode] + 0.2 * seconds / self.turns(waiting)

@@ -13,11 +13,11 @@ T = TypeVar("T")
 
 DECODER_PATIENCE_S = 120.0
 QUEUE_BYTES, MOST_QUEUED = 256 << 20, 4
-MOTION_BYTES = 12
+FLOW_BYTES = 12
 """Of a pixel of the input: two numbers of flow and one of confidence, float32."""
 
 KNOWN_BYTES = 4
-"""Of a pixel of the output, at most: the luma that the frames tell, float32."""
+"""Of a pixel of the output, at most: the luma of the multi-frame upscale, float32."""
 
 LATENT_BYTES = 4
 """Of a pixel of the output, at most: two latents of 32 channels a block of 8 x 8, float32."""
@@ -28,8 +28,8 @@ class StepBytes:
     """Hold the memory of one item between two stages of the pipeline, in bytes."""
 
     frame: int
-    related: int
-    upscaled: int
+    model_input: int
+    predicted: int
     result: int
 
 
@@ -37,12 +37,12 @@ def step_bytes(plan: VideoPlan, blend: bool, fuse: bool = False) -> StepBytes:
     """Return how much memory an item takes behind each stage, for the queues between them."""
     sample = 2 if plan.info.bit_depth > 8 else 1
     frame = plan.info.height * plan.info.width * (4 if plan.info.alpha else 3) * sample
-    motion = plan.info.height * plan.info.width * MOTION_BYTES if blend else 0
+    motion = plan.info.height * plan.info.width * FLOW_BYTES if blend else 0
     output = plan.height * plan.width * 3 * sample
     latents = plan.height * plan.width * LATENT_BYTES if plan.options.temporal == "latent" else 0
-    related = frame + motion + (output if fuse else 0)
+    inputs = frame + motion + (output if fuse else 0)
     known = plan.height * plan.width * KNOWN_BYTES if fuse else 0
-    return StepBytes(frame, related + known, related + output + latents, frame + output)
+    return StepBytes(frame, inputs + known, inputs + output + latents, frame + output)
 
 
 def depth(item_bytes: int) -> int:

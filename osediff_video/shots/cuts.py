@@ -1,8 +1,8 @@
-"""Detect where one shot ends and the next begins, while the frames go by."""
+"""Detect scene changes in a stream of frames."""
 
 from bisect import bisect_right
 from collections import deque
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from fractions import Fraction
 from pathlib import Path
@@ -17,10 +17,10 @@ from osediff_video.options import parse_time
 from osediff_video.types import Frame, VideoInfo
 
 LOOKAHEAD = 2
-"""A frame is judged against so many on either side."""
+"""A frame is compared with so many on either side."""
 
 SETTLED = 2 * LOOKAHEAD + 2
-"""Frames after which the judgement no longer depends on where reading began."""
+"""Frames after which detection no longer depends on where decoding began."""
 
 SMALL_PX = 256
 MIN_CHANGE, MIN_RATIO = 15.0, 3.0
@@ -31,7 +31,7 @@ def mark_cuts(frames: Iterable[Frame]) -> Iterator[Frame]:
     """Yield the frames with `cut` set on those that begin a shot; runs two frames behind its input.
 
     The method and defaults of PySceneDetect's adaptive detector, whose import runs ffmpeg and delays the start: content
-    change against that of the neighbouring frames, so that fast motion is no cut. A frame's judgement depends on its
+    change against that of the neighbouring frames, so that fast motion is no cut. Detection depends on its
     neighbours alone, so reading may begin anywhere.
     """
     changes: deque[float] = deque(maxlen=2 * LOOKAHEAD + 1)
@@ -41,7 +41,7 @@ def mark_cuts(frames: Iterable[Frame]) -> Iterator[Frame]:
         hsv = cv2.cvtColor(thumbnail(frame), cv2.COLOR_BGR2HSV)
         changes.append(0.0 if previous is None else cv2.norm(hsv, previous, cv2.NORM_L1) / hsv.size)
         previous = hsv
-        if number < LOOKAHEAD:  # too early to be judged
+        if number < LOOKAHEAD:  # too few earlier frames
             yield replace(frame, cut=number == 0)
             continue
         held.append(frame)
@@ -73,13 +73,6 @@ def mark_listed_cuts(frames: Iterable[Frame], times: list[Fraction], info: Video
         now = info.since_start(frame.pts)
         yield replace(frame, cut=last is None or bisect_right(times, now) > bisect_right(times, last))
         last = now
-
-
-def mark_known_cuts(frames: Iterable[Frame], begin: int, cuts: Sequence[int]) -> Iterator[Frame]:
-    """Yield the frames, the first of which is number `begin`, with `cut` set on those at the positions `cuts`."""
-    known = set(cuts)
-    for position, frame in enumerate(frames, begin):
-        yield replace(frame, cut=position in known)
 
 
 def read_cut_list(path: Path) -> list[Fraction]:

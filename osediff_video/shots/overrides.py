@@ -1,8 +1,6 @@
-"""Decide how each stretch of a video is treated, where a list of shots says so."""
+"""Give each frame the model and the options of its scene, which a `--shots` file may override."""
 
 from dataclasses import dataclass
-from functools import cached_property
-from typing import TYPE_CHECKING
 
 from image_core.errors import MediaError
 from image_core.upscaler import Upscaler
@@ -10,15 +8,11 @@ from osediff_video.options import VideoOptions
 from osediff_video.shots.shot_list import ShotSettings
 from osediff_video.types import Frame
 
-if TYPE_CHECKING:  # these import torch, which the recurrent restorer does without
-    from osediff_video.temporal.blend import Blend, State
-    from osediff_video.temporal.steps import Predicted
-
 
 def fuses(options: VideoOptions, upscaler: Upscaler) -> bool:
-    """Return whether frames are enlarged from their neighbours, as the options say, or where it helps.
+    """Return whether multi-frame super-resolution is on.
 
-    That is with models that look at the enlarged image to the end, such as lite, and with recurrent ones.
+    By default it is for models whose decoder sees the upsampled input, such as lite, and for recurrent ones.
     """
     if options.fuse is not None:
         return options.fuse
@@ -36,15 +30,9 @@ class Settings:
         if self.options.temporal == "latent":
             self.upscaler.require_latent("--temporal latent")
 
-    @cached_property
-    def blend(self) -> "Blend | None":
-        from osediff_video.temporal.blend import choose_blend
-
-        return choose_blend(self.options, self.upscaler)
-
 
 class SceneOverrides:
-    """Look up the treatment of every frame, by its number. Raises MediaError for invalid tables."""
+    """Look up the settings of a frame. usual: those of the whole video. Raises MediaError for invalid tables."""
 
     def __init__(self, shots: tuple[ShotSettings, ...], options: VideoOptions, upscaler: Upscaler) -> None:
         self.usual = Settings(upscaler, options)
@@ -53,34 +41,17 @@ class SceneOverrides:
     @staticmethod
     def of_shot(shot: ShotSettings, options: VideoOptions, upscaler: Upscaler) -> Settings:
         try:
-            steered, video = upscaler.with_options(shot.images(upscaler.options)), shot.video(options)
+            model, video = upscaler.with_options(shot.images(upscaler.options)), shot.video(options)
         except ValueError as error:
-            place = f"number {shot.number}" if shot.number else f"start {float(shot.start_s or 0):g} s"
-            raise MediaError(f"--shots, {place}: {error}") from error
-        return Settings(steered, video)
+            table = f"number {shot.number}" if shot.number else f"start {float(shot.start_s or 0):g} s"
+            raise MediaError(f"--shots, {table}: {error}") from error
+        return Settings(model, video)
 
     @property
-    def fix_by_statistics(self) -> bool:
-        """Return whether some frame's colours are held to the input's means and deviations, smoothed over time."""
-        return any(part.blend and part.upscaler.color_fix == "adain" for part in (self.usual, *self.own))
+    def smooths_color_stats(self) -> bool:
+        """Return whether some scene has the AdaIN colour fix, whose statistics are smoothed over time."""
+        adain = any(scene.upscaler.color_fix == "adain" for scene in (self.usual, *self.own))
+        return adain and self.usual.options.temporal != "off"
 
     def at(self, frame: Frame) -> Settings:
         return self.usual if frame.settings_index is None else self.own[frame.settings_index]
-
-
-@dataclass(frozen=True)
-class BlendByScene:
-    """Blend each frame as its treatment says. Either every treatment has a blend, or none has."""
-
-    overrides: SceneOverrides
-
-    def begin(self, step: "Predicted") -> "State":
-        return self.blend_of(step).begin(step)
-
-    def carry(self, state: "State", step: "Predicted") -> "State":
-        return self.blend_of(step).carry(state, step)
-
-    def blend_of(self, step: "Predicted") -> "Blend":
-        blend = self.overrides.at(step.frame).blend
-        assert blend is not None
-        return blend

@@ -1,18 +1,18 @@
 """Choose a video's prompts: what each shot shows, named once, from its sharpest frame."""
 
-import bisect
+from bisect import bisect_right
 from collections.abc import Iterable, Iterator
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, replace
+from functools import lru_cache
 from pathlib import Path
 
 import cv2
 import numpy as np
-from torch import Tensor
 
 from image_core.images import resize_bicubic, to_tensor
 from image_core.prompts.prompter import Prompter
 from image_core.storage.sealed import read_sealed, write_sealed
-from osediff_video.temporal.steps import ModelInput, Tracked
+from osediff_video.temporal.model_input import ModelInput
 from osediff_video.types import Frame, ImageArray
 
 FILE = "prompts.json"
@@ -53,27 +53,8 @@ def sharpness(image: ImageArray) -> float:
     return float(cv2.Laplacian(green, cv2.CV_32F).var())
 
 
-class ShotEmbeddings:
-    """Look up the embedding of every frame by its position.
-
-    shots: in order; the first begins at 0.
-    """
-
-    def __init__(self, shots: list[ShotPrompt], prompter: Prompter) -> None:
-        self.shots, self.prompter = shots, prompter
-        self.firsts = [shot.first for shot in shots]
-        self.last: tuple[str, Tensor] | None = None
-
-    def at(self, position: int) -> Tensor:
-        """Return the embedding (1, L, D) of the prompt of the shot that this frame belongs to."""
-        prompt = self.shots[max(0, bisect.bisect_right(self.firsts, position) - 1)].prompt
-        if self.last is None or self.last[0] != prompt:
-            self.last = prompt, self.prompter.prompts(prompt)
-        return self.last[1]
-
-
 def describe_shots(frames: Iterable[Frame], prompter: Prompter, height: int, width: int) -> list[ShotPrompt]:
-    """Describe every shot by its sharpest frame, enlarged as the model will see it."""
+    """Describe every shot by its sharpest frame, upsampled as the model will see it."""
     return [
         ShotPrompt(first, sharpest, prompt_for(image, prompter, height, width))
         for first, sharpest, image in sharpest_frames(frames)
@@ -84,19 +65,20 @@ def prompt_for(image: ImageArray, prompter: Prompter, height: int, width: int) -
     return prompter.describe(to_tensor([resize_bicubic(image, height, width)]))[0]
 
 
-def with_embeddings(related: Iterable[Tracked], embeddings: ShotEmbeddings) -> Iterator[ModelInput]:
-    """Yield every step with the embedding of its shot's prompt."""
-    for step in related:
-        yield step.with_inputs(embedding=embeddings.at(step.position))
+def with_embeddings(
+    inputs: Iterable[ModelInput], shots: list[ShotPrompt] | None, prompter: Prompter, height: int, width: int
+) -> Iterator[ModelInput]:
+    """Give each frame the embedding of its scene's prompt.
 
-
-def with_first_texts(related: Iterable[Tracked], prompter: Prompter, height: int, width: int) -> Iterator[ModelInput]:
-    """Yield every step with the embedding of its shot's first frame, for frames that come only once."""
-    embedding: Tensor | None = None
-    for step in related:
-        if embedding is None or step.frame.cut:
-            embedding = prompter.prompts(prompt_for(step.frame.image, prompter, height, width))
-        yield step.with_inputs(embedding=embedding)
+    shots: in order, from frame 0. None, for a video that can be read only once, tags the first frame of each scene.
+    """
+    embed, prompt = lru_cache(1)(prompter.prompts), None
+    for step in inputs:
+        if shots:
+            prompt = shots[max(0, bisect_right(shots, step.position, key=lambda shot: shot.first) - 1)].prompt
+        elif prompt is None or step.frame.cut:
+            prompt = prompt_for(step.frame.image, prompter, height, width)
+        yield replace(step, embedding=embed(prompt))
 
 
 def write_shots(folder: Path, shots: list[ShotPrompt]) -> None:

@@ -6,7 +6,7 @@ from fractions import Fraction
 from pathlib import Path
 
 from osediff_video.options import VideoOptions
-from osediff_video.shots.cuts import SETTLED, mark_cuts, mark_known_cuts, mark_listed_cuts, read_cut_list
+from osediff_video.shots.cuts import SETTLED, mark_cuts, mark_listed_cuts, read_cut_list
 from osediff_video.shots.shot_list import read_shot_list
 from osediff_video.types import Frame, VideoInfo
 
@@ -38,7 +38,7 @@ class Scenes:
         return self.counted and self.known is None
 
     def marked(self, frames: Iterable[Frame], info: VideoInfo, begin: int = 0) -> Iterator[Frame]:
-        """Yield frames from number `begin` on with `cut` and `treatment` set, as far as anything depends on them."""
+        """Yield frames from number `begin` on with `cut` and `settings_index` set, where anything needs them."""
         if self.temporal or self.counted:
             frames = self.with_cuts(frames, info, begin)
         return self.with_settings(frames, info, sum(cut < begin for cut in self.known or ()))
@@ -46,7 +46,8 @@ class Scenes:
     def with_cuts(self, frames: Iterable[Frame], info: VideoInfo, begin: int = 0) -> Iterator[Frame]:
         """Yield frames from number `begin` on with scene changes marked: as known, listed or detected."""
         if self.known is not None:
-            return mark_known_cuts(frames, begin, self.known)
+            cuts = set(self.known)
+            return (replace(frame, cut=position in cuts) for position, frame in enumerate(frames, begin))
         return mark_cuts(frames) if self.times is None else mark_listed_cuts(frames, self.times, info)
 
     def with_settings(self, frames: Iterable[Frame], info: VideoInfo, scenes_before: int = 0) -> Iterator[Frame]:

@@ -1,1 +1,1 @@
-"""Keep videos steady in time: motion, the steps that carry frames, the blend along the motion, tones over time."""
+"""Use neighbouring frames: optical flow, multi-frame super-resolution, and temporal consistency."""

@@ -1,8 +1,8 @@
-"""Blend each output with the previous one, moved along the motion of the input."""
+"""Reduce flicker: blend each output with the previous one, warped by the optical flow of the input."""
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
-from typing import Protocol, cast
+from typing import cast
 
 import cv2
 import numpy as np
@@ -15,9 +15,9 @@ from image_core.upscalers.one_step import OneStepUpscaler
 from osediff_video.options import VideoOptions
 from osediff_video.temporal import on_device
 from osediff_video.temporal.flow import Motion, resize_motion, warp
-from osediff_video.temporal.moving import Course
-from osediff_video.temporal.steps import Predicted
-from osediff_video.types import ImageArray
+from osediff_video.temporal.model_input import Predicted
+from osediff_video.temporal.moving import WarpMixer
+from osediff_video.types import Frame, ImageArray
 
 WARMUP_FRAMES = 11
 """How far back the blend looks where a segment begins: what is older weighs 0.7^11, less than 2 %."""
@@ -30,30 +30,18 @@ class State:
     """Carry images from frame to frame, (H, W, 3), in the units of the output.
 
     image: the last output, before rounding.
-    guide: the enlarged input that its decoder looked at.
+    guide: the upsampled input that its decoder saw.
     """
 
     image: AnyValues
     guide: AnyValues | None = None
 
 
-class Blend(Protocol):
-    """Carry the last image into the next, in one of several ways."""
-
-    def begin(self, step: Predicted) -> State:
-        """Return the state at a frame that has nothing to do with the previous one."""
-        ...
-
-    def carry(self, state: State, step: Predicted) -> State:
-        """Return the state after `step`, whose motion is known."""
-        ...
-
-
 @dataclass(frozen=True)
 class PixelBlend:
-    """Mix the last output, moved along the motion, into the next one.
+    """Mix the previous output, warped, into the next one.
 
-    low, high: weights of the last image, where motion is certain, for low and high spatial frequencies. Equal weights
+    low, high: weights of the previous output, at full confidence, for low and high spatial frequencies. Equal weights
     are one blend. A generative model invents texture that is not coherent in time and would be averaged away: it gets
     less in the high band.
     """
@@ -75,21 +63,21 @@ class PixelBlend:
         return State(values_of(step))
 
     def carry(self, state: State, step: Predicted) -> State:
-        image = output_of(step)
+        image = step.prediction.image
         current = values_of(step) if isinstance(image, Tensor) else image
         return State(self.mixed(current, state.image, motion_at(step)))
 
     def mixed(self, current: AnyImage | AnyValues, previous: AnyValues, motion: Motion | Tensor) -> AnyValues:
-        """Mix `previous`, moved along the motion, into `current`. motion: from current to previous, see `motion_at`."""
+        """Warp `previous` and mix it into `current`. motion: from current to previous, see `motion_at`."""
         if isinstance(motion, Tensor):
             assert isinstance(current, Tensor) and isinstance(previous, Tensor)
             return on_device.mixed(current, previous, motion, self.low, self.high, BANDS_SIGMA_PX)
         assert isinstance(current, np.ndarray) and isinstance(previous, np.ndarray)
         if self.low == self.high:
             height, width = previous.shape[:2]
-            course, result = Course(motion, height, width, self.low), np.empty(previous.shape, np.float32)
+            mixer, result = WarpMixer(motion, height, width, self.low), np.empty(previous.shape, np.float32)
             for rows in strips(height, width):
-                course.mix(previous, current[rows].astype(np.float32, copy=False), rows, result[rows])
+                mixer.mix(previous, current[rows].astype(np.float32, copy=False), rows, result[rows])
             return result
         large = resize_motion(motion, *previous.shape[:2])
         difference = warp(previous, large.flow) - current
@@ -113,72 +101,70 @@ class LatentBlend:
         return State(values_of(step), guide_of(step))
 
     def carry(self, state: State, step: Predicted) -> State:
-        draft, motion = step.prediction, motion_at(step)
+        motion = motion_at(step)
         assert state.guide is not None
         blended = self.pixel.mixed(values_of(step), state.image, motion)
         guide = guide_of(step)
         if self.upscaler.generator.autoencoder.decoder_sees_image:
             guide = self.pixel.mixed(guide, state.guide, motion)  # or what flickers in it comes back
-        return State(self.upscaler.revise(draft, blended, guide, step.color_stats), guide)
+        return State(self.upscaler.revise(step.prediction, blended, guide, step.color_stats), guide)
 
 
-def choose_blend(options: VideoOptions, upscaler: Upscaler) -> Blend | None:
-    """Return the blend that the options select; None leaves frames as the model made them."""
-    if options.temporal == "off":
-        return None
+Blend = PixelBlend | LatentBlend
+"""`begin` returns the state at the first frame of a scene, `carry` that after a frame with optical flow."""
+
+
+def choose_blend(options: VideoOptions, upscaler: Upscaler) -> Blend:
+    """Return the blend for a `--temporal` other than off."""
     pixel = PixelBlend.of(options.temporal_strength, upscaler.generative)
     if options.temporal == "latent":
         return LatentBlend(pixel, OneStepUpscaler.of(upscaler, "--temporal latent"))
     return pixel
 
 
-def output_of(step: Predicted) -> AnyImage:
-    return step.prediction.image
-
-
 def values_of(step: Predicted) -> AnyValues:
-    image = output_of(step)
+    image = step.prediction.image
     return image.float() if isinstance(image, Tensor) else image.astype(np.float32)
 
 
 def motion_at(step: Predicted) -> Motion | Tensor:
-    """Return the motion where the output is: for a tensor, and at its size, as `motion_there` does."""
+    """Return the optical flow; for an output on a GPU, uploaded and at the output's size."""
     assert step.motion is not None
-    image = output_of(step)
+    image = step.prediction.image
     if isinstance(image, Tensor):
-        return on_device.motion_there(step.motion, image)
+        return on_device.upload_motion(step.motion, image)
     return step.motion
 
 
 def guide_of(step: Predicted) -> AnyValues:
-    height, width = output_of(step).shape[:2]
+    height, width = step.prediction.image.shape[:2]
     if step.prediction.source is not None:
         return resize_on_device(step.prediction.source[None], height, width)[0].permute(1, 2, 0)
     return resize_bicubic(step.source, height, width).astype(np.float32)
 
 
 def blend_frames(
-    upscaled: Iterable[Predicted], blend: Blend, segment_frames: int
+    steps: Iterable[Predicted], blend_for: Callable[[Frame], Blend], segment_frames: int
 ) -> Iterator[tuple[Predicted, AnyImage]]:
-    """Blend the outputs in order; at every segment's start the blend begins anew, some frames before it.
+    """Blend the outputs in order. The blend restarts `WARMUP_FRAMES` before each segment.
 
-    So a segment's images depend on nothing older than its warm-up, wherever reading began.
+    So a segment depends on nothing older than its warm-up, wherever decoding began.
     """
     state: State | None = None
     warm: State | None = None  # what the next segment begins with; made on the way, since steps are too large to keep
-    for step in upscaled:
-        offset = step.position % segment_frames
+    for step in steps:
+        offset, blend = step.position % segment_frames, blend_for(step.frame)
         if offset == 0:
             state, warm = warm, None
         state = next_state(state, step, blend)
         if offset >= segment_frames - WARMUP_FRAMES:
             warm = next_state(warm, step, blend)
-        yield step, rounded(state.image, output_of(step))
+        yield step, rounded(state.image, step.prediction.image)
 
 
 def next_state(state: State | None, step: Predicted, blend: Blend) -> State:
-    """Return the next state. An equal input keeps it bit for bit; a cut begins anew."""
-    if state is not None and step.same:
+    """Return the next state. A repeated frame keeps it bit for bit; a scene change resets it."""
+    if state is not None and step.repeated:
         return state
     if state is None or step.motion is None:
         return blend.begin(step)
@@ -186,7 +172,7 @@ def next_state(state: State | None, step: Predicted, blend: Blend) -> State:
 
 
 def rounded(values: AnyValues, like: AnyImage) -> AnyImage:
-    """Round to the nearest level of `like`, clamped."""
+    """Round to the nearest code value of `like`, clamped."""
     if isinstance(values, Tensor):
         assert isinstance(like, Tensor)
         return on_device.rounded(values, like)

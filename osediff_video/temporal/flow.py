@@ -1,4 +1,4 @@
-"""Estimate motion between two frames and how far it can be trusted, and move images along it."""
+"""Estimate the optical flow between two frames and its confidence, and warp images by it."""
 
 import functools
 import threading
@@ -29,7 +29,7 @@ ESTIMATOR_BYTES = 200
 THREAD_CORES, MOST_FLOW_THREADS, THREADS_BYTES = 4, 8, 2 << 30
 """One pair is looked at for so many cores, as OpenCV uses several itself, up to so many, in so much memory."""
 
-MOST_REMEMBERED = 3 * 1920 * 1080
+MOST_CACHED = 3 * 1920 * 1080
 """Numbers of an image, all channels, up to which what was computed of it is kept for its other pair."""
 
 DIS_LEAST_SIDE_PX = 16  # what the coarsest patch of the estimator needs
@@ -43,11 +43,11 @@ SMALLEST_TAU, LARGEST_TAU = 10 / 255, 16 / 255  # less keeps what a codec makes 
 
 @dataclass(frozen=True)
 class Motion:
-    """Describe the motion from a frame back to the previous one, in input pixels.
+    """Describe the optical flow from a frame back to the previous one, in input pixels.
 
     flow: (H, W, 2).
     confidence: (H, W) in [0, 1].
-    noise: by how many levels of 255 the frames differ in what is as fine as noise, at the median.
+    noise: the median high-frequency difference of the frames, in 8-bit code values.
     """
 
     flow: Flow
@@ -56,7 +56,7 @@ class Motion:
 
 
 def dis_flow(source: ImageArray, target: ImageArray, halvings: int = 0) -> Flow:
-    """Estimate motion by dense inverse search (Kroeger et al. 2016) on smoothed luma.
+    """Estimate optical flow by dense inverse search (Kroeger et al. 2016) on smoothed luma.
 
     An Estimator; zero below the size of its window. halvings: of the size at which the search ends.
 
@@ -141,15 +141,15 @@ def motion_of_part(previous: ImageArray, current: ImageArray, estimate: Estimato
 
 
 def flow_threads(height: int, width: int) -> int:
-    """Return how many pairs of so large images are looked at at once on this machine."""
+    """Return how many pairs of so large images are processed at once on this machine."""
     fitting = THREADS_BYTES // (ESTIMATOR_BYTES * max(1, min(height * width, MOST_PX)))
     return max(1, min(cores() // THREAD_CORES, MOST_FLOW_THREADS, fitting))
 
 
-class Remembered:
+class RecentCache:
     """Keep what was computed of the last few images: each is half of two pairs, and looked at from both sides in each.
 
-    Known by identity, so of images that nobody changes. Those above `MOST_REMEMBERED` numbers are not kept, for their
+    Known by identity, so of images that nobody changes. Those above `MOST_CACHED` numbers are not kept, for their
     memory, and parts of images are new each time.
     """
 
@@ -163,18 +163,18 @@ class Remembered:
             if seen is image:
                 return result
         result = self.compute(image)
-        if image.size <= MOST_REMEMBERED:
+        if image.size <= MOST_CACHED:
             self.known.append((image, result))
         return result
 
 
-@Remembered
+@RecentCache
 def prepared(image: ImageArray) -> NDArray[np.uint8]:
     """Return the luma, slightly smoothed against noise."""
     return cv2.GaussianBlur(cv2.cvtColor(to_eight_bit(image), cv2.COLOR_RGB2GRAY), (0, 0), SMOOTHING_PX)
 
 
-@Remembered
+@RecentCache
 def blurred(image: ImageArray) -> NDArray[np.float32]:
     """Blur an image with sigma 1 and scale it to [0, 1]."""
     values = image.astype(np.float32)
@@ -197,23 +197,16 @@ def positions(height: int, width: int) -> NDArray[np.float32]:
     return np.stack(np.meshgrid(columns, rows), -1)
 
 
-def warp(image: NDArray[np.float32], flow: Flow) -> NDArray[np.float32]:
-    """Return what `image` (H, W) or (H, W, C) shows at each pixel moved by `flow`.
-
-    Interpolation is bicubic; outside, the border is repeated.
-    """
-    return remap(image, positions(*flow.shape[:2]) + flow)
-
-
-def warp_rows(image: NDArray[np.float32], flow: Flow, rows: slice) -> NDArray[np.float32]:
-    """Return the same for some rows alone. flow: of the whole image."""
-    coordinates = flow[rows] + positions(rows.stop - rows.start, flow.shape[1])
-    coordinates[..., 1] += rows.start
+def warp(image: NDArray[np.float32], flow: Flow, rows: slice = slice(None)) -> NDArray[np.float32]:
+    """Warp `image`, (H, W) or (H, W, C), by `flow`, and return these rows. Bicubic; outside, the border is repeated."""
+    top, bottom, _ = rows.indices(len(flow))
+    coordinates = positions(bottom - top, flow.shape[1]) + flow[rows]
+    coordinates[..., 1] += top
     return remap(image, coordinates)
 
 
 def remap(image: NDArray[np.float32], coordinates: NDArray[np.float32]) -> NDArray[np.float32]:
-    """Sample `image` at each `coordinates` (H, W, 2), column and row."""
+    """Sample `image` at `coordinates` (H, W, 2), column and row."""
     return cv2.remap(image, coordinates, None, cv2.INTER_CUBIC, borderMode=cv2.BORDER_REPLICATE)
 
 

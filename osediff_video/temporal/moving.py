@@ -1,6 +1,6 @@
-"""Move an image along a motion and mix it into another, a few rows at a time.
+"""Warp an image by optical flow and mix it into another, a few rows at a time.
 
-In one pass with the kernel; where that cannot be used, in several with OpenCV, to the same levels.
+In one pass with the kernel; where that cannot be used, in several with OpenCV, to the same code values.
 """
 
 import cv2
@@ -8,15 +8,15 @@ import numpy as np
 from numpy.typing import NDArray
 
 from image_core.backends.kernel.usable import kernel
-from osediff_video.temporal.flow import Motion, in_pixels, warp_rows
+from osediff_video.temporal.flow import Motion, in_pixels, warp
 
 Fields = NDArray[np.float32]
 
 
-class Course:
-    """Hold where an image is looked at from each pixel of one of `height` x `width`, and its share of the mixture.
+class WarpMixer:
+    """Hold the optical flow and the blend weight for an output of `height` x `width`.
 
-    motion: on any grid, in pixels of that. Its confidence, times `most`, is the share.
+    motion: on any grid, in pixels of that. Its confidence, times `most`, is the weight.
     """
 
     def __init__(self, motion: Motion, height: int, width: int, most: float = 1) -> None:
@@ -30,13 +30,13 @@ class Course:
                 cv2.resize(np.asarray(field, np.float32), plane.shape[::-1], dst=plane)
 
     def mix(self, image: Fields, other: Fields, rows: slice, result: Fields) -> None:
-        """Write some rows of the mixture of `image`, moved, and `other` to `result`, which both hold these rows alone.
+        """Write some rows of the mixture of `image`, warped, and `other` to `result`, which both hold these rows alone.
 
         All are (H, W) or (H, W, 3) in float32.
         """
         if self.library is None:
             share = self.share[rows]
-            cv2.blendLinear(warp_rows(image, self.flow, rows), other, share, 1 - share, dst=result)
+            cv2.blendLinear(warp(image, self.flow, rows), other, share, 1 - share, dst=result)
         else:
             whole, part = (np.ascontiguousarray(given, np.float32) for given in (image, other))
             self.library.carry(whole, self.planes, part, rows.start, result)

@@ -19,9 +19,9 @@ from osediff_video.temporal.flow import Motion, dis_flow
 from osediff_video.temporal.fusion import MOST_SCALE, Estimate, carried, initial_estimate, towards
 from osediff_video.temporal.fusion_network import MODELS, FusionNetwork, learnt
 from osediff_video.temporal.luma import luma_of, with_change
+from osediff_video.temporal.model_input import ModelInput, Predicted, with_optical_flow
 from osediff_video.temporal.on_device import rounded
 from osediff_video.temporal.planes import as_array, as_planes, resized
-from osediff_video.temporal.steps import ModelInput, Predicted, Tracked, steps
 from osediff_video.types import Frame
 
 LEAD_FRAMES = 2 * WARMUP_FRAMES
@@ -48,7 +48,7 @@ def for_blend(motion: Motion, earlier: Motion | None) -> Motion:
 
 
 def with_neighbours(
-    related: Iterable[Tracked],
+    inputs: Iterable[ModelInput],
     height: int,
     width: int,
     segment_frames: int,
@@ -63,7 +63,7 @@ def with_neighbours(
     network = learnt(model, device or torch.device("cpu"))
     estimate = warm = earlier = None
     before: ImageArray | None = None
-    for step in related:
+    for step in inputs:
         left = segment_frames - step.position % segment_frames
         if left == WARMUP_FRAMES:
             estimate, warm = warm, None
@@ -75,7 +75,7 @@ def with_neighbours(
                 warm = following(warm)
             start = with_detail(plain, estimate.shown)
         known = (estimate.luma, estimate.held) if estimate.held is not None and model in MODELS else None
-        yield step.with_inputs(start=start, known=known, motion=step.motion and for_blend(step.motion, earlier))
+        yield replace(step, start=start, known=known, motion=step.motion and for_blend(step.motion, earlier))
         before, earlier = step.frame.image, step.motion
 
 
@@ -92,19 +92,19 @@ def held_to_known(step: Predicted) -> Predicted:
 
 def starts_of(shot: Iterable[ImageArray], height: int, width: int) -> list[ImageArray]:
     """Return what a model would start from for each image of one shot."""
-    related = steps((Frame(image, number) for number, image in enumerate(shot)), 0, dis_flow, rough=True)
-    return [step.source for step in with_neighbours(related, height, width, segment_frames=sys.maxsize)]
+    inputs = with_optical_flow((Frame(image, number) for number, image in enumerate(shot)), 0, dis_flow, rough=True)
+    return [step.source for step in with_neighbours(inputs, height, width, segment_frames=sys.maxsize)]
 
 
 def follower(
-    network: FusionNetwork, step: Tracked, before: ImageArray | None, plain: AnyImage
+    network: FusionNetwork, step: ModelInput, before: ImageArray | None, plain: AnyImage
 ) -> Callable[[Estimate | None], Estimate]:
     """Return what takes an estimate on to a step. An equal input keeps it bit for bit; a cut begins anew."""
     image = step.frame.image
     height, width = (min(plain.shape[axis], MOST_SCALE * image.shape[axis]) for axis in (0, 1))
     luma = resized(luma_there(plain), (height, width))
     if before is None or step.motion is None:
-        return lambda last: last if last and step.same else initial_estimate(luma)
+        return lambda last: last if last and step.repeated else initial_estimate(luma)
     scale = math.sqrt(height * width / math.prod(image.shape[:2]))
     clues = [as_planes(part, luma.device) for part in clues_of(luma_of(before), luma_of(image), step.motion, scale)]
     return lambda last: carried(network, last, luma, *clues) if last else initial_estimate(luma)

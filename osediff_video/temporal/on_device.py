@@ -16,8 +16,8 @@ BLUR_REACHES_SIGMAS = 4
 """As OpenCV's blur of floats."""
 
 
-def motion_there(coarse: Motion, image: Tensor) -> Tensor:
-    """Return a motion on the grid of an `image` and its device: (H, W, 3), pixels right and down, and confidence."""
+def upload_motion(coarse: Motion, image: Tensor) -> Tensor:
+    """Return optical flow on the grid and device of `image`: (H, W, 3), pixels right and down, and confidence."""
     height, width = image.shape[:2]
     fields = np.dstack([in_pixels(coarse.flow, height, width), coarse.confidence])
     field = upload([fields], image.device).permute(0, 3, 1, 2)
@@ -25,7 +25,7 @@ def motion_there(coarse: Motion, image: Tensor) -> Tensor:
 
 
 def warped(image: Tensor, motion: Tensor) -> Tensor:
-    """Return what `image` (H, W, C) shows at each pixel moved by the motion; see `flow.warp`."""
+    """Warp an image, (H, W, C), by the optical flow; see `flow.warp`."""
     height, width = image.shape[:2]
     columns, rows = (torch.arange(side, device=image.device) for side in (width, height))
     x = (2 * (columns + motion[..., 0]) + 1) / width - 1
@@ -37,7 +37,7 @@ def warped(image: Tensor, motion: Tensor) -> Tensor:
 
 
 def mixed(current: Tensor, previous: Tensor, motion: Tensor, low: float, high: float, sigma_px: float) -> Tensor:
-    """Mix `previous`, moved along the motion, into `current`; see `PixelBlend`. All (H, W, 3) in float32."""
+    """Warp `previous` and mix it into `current`; see `PixelBlend`. All (H, W, 3) in float32."""
     moved, confidence = warped(previous, motion), motion[..., 2:]
     if low == high:
         return torch.lerp(current, moved, low * confidence)
@@ -62,10 +62,10 @@ def gaussian(sigma_px: float, device: torch.device) -> Tensor:
 
 @functools.lru_cache(maxsize=16)  # both sides, with the margins of all blurs
 def mirrored(side: int, margin: int, device: torch.device) -> Tensor:
-    """Return the places that a side with mirrored margins shows."""
+    """Return the indices that pad a side by reflection."""
     return upload([np.pad(np.arange(side), margin, mode="reflect")], device)[0]
 
 
 def rounded(values: Tensor, like: Tensor) -> Tensor:
-    """Round to the nearest level of `like`, clamped."""
+    """Round to the nearest code value of `like`, clamped."""
     return values.round().clamp(0, white_of(like)).to(like.dtype)

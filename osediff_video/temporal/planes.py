@@ -20,7 +20,7 @@ from image_core.backends.kernel.library import new_image
 from image_core.backends.kernel.usable import kernel
 from image_core.device.transfer import upload
 from osediff_video.temporal.flow import Motion
-from osediff_video.temporal.moving import Course
+from osediff_video.temporal.moving import WarpMixer
 
 
 def is_array(planes: Tensor) -> bool:
@@ -84,8 +84,8 @@ def moved_into(other: Tensor, plane: Tensor, motion: Tensor) -> Tensor:
     if not is_array(plane):
         return torch.lerp(other, moved(plane, motion, "bicubic"), resized(motion[:, 2:3], (height, width)))
     (right, down, share, *_), result = cv2.split(as_array(motion)), np.empty((height, width), np.float32)
-    course = Course(Motion(cv2.merge([right, down]), share), height, width)
-    course.mix(as_array(plane), as_array(other), slice(0, height), result)
+    mixer = WarpMixer(Motion(cv2.merge([right, down]), share), height, width)
+    mixer.mix(as_array(plane), as_array(other), slice(0, height), result)
     return as_planes(result)
 
 

@@ -147,7 +147,7 @@ def test_what_steers_the_unet_does_not_go_with_fast(steering):
 def test_the_share_fits_any_size_and_tiles(generator):
     options = UpscaleOptions(strength=0.5)
     for size in ((5, 9), (13, 21), (40, 33)):
-        share = strength_map(sample_images(1, *size), (4 * size[0], 4 * size[1]), options, 64)
+        share = strength_map(sample_images(1, *size), (4 * size[0], 4 * size[1]), options)
         assert share.shape == (1, 1, *(max(8, -(-side * 4 // 8)) for side in size)) and torch.all(share == 0.5)
         assert upscaler(generator, strength=0.5, adaptive=True)(sample_images(1, *size))[0].shape == (
             *(4 * s for s in size),
@@ -158,7 +158,7 @@ def test_the_share_fits_any_size_and_tiles(generator):
         upscaler(generator, tile_px=tile, tile_overlap_px=64, adaptive=True)(image)[0] for tile in (None, 256)
     )
     assert np.abs(whole.astype(int) - tiled.astype(int)).mean() < 1
-    assert strength_map(image, (288, 384), UpscaleOptions(), 64) is None
+    assert strength_map(image, (288, 384), UpscaleOptions()) is None
 
 
 @pytest.mark.parametrize("harm", ["blur", "noise"])

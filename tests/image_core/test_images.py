@@ -75,7 +75,7 @@ def test_what_is_no_image_is_refused():
     with pytest.raises(ValueError, match="RGB image"):
         to_tensor([np.zeros((4, 4), np.uint8)])
     with pytest.raises(ValueError, match="float64"):
-        resize_bicubic(np.zeros((4, 4, 3)), 8, 8)
+        to_tensor([np.zeros((4, 4, 3))])
 
 
 def most_bytes(work):

@@ -26,18 +26,17 @@ from osediff_video.job.folder import Job
 from osediff_video.job.manifest import manifest_of
 from osediff_video.options import Order, VideoOptions
 from osediff_video.plan import plan_video
-from osediff_video.restorers.one_step import scene_embeddings
+from osediff_video.restorers.one_step import scene_prompts
 from osediff_video.run import upscale_video
 from osediff_video.shots.prompts import (
-    ShotEmbeddings,
     ShotPrompt,
     read_shots,
     sharpest_frames,
-    with_first_texts,
+    with_embeddings,
     write_shots,
 )
 from osediff_video.shots.scenes import Scenes
-from osediff_video.temporal.steps import steps
+from osediff_video.temporal.model_input import with_optical_flow
 from osediff_video.types import Frame
 from tests.support.media_files import read, sample_image, write_video
 
@@ -232,13 +231,12 @@ def test_a_video_is_looked_at_once_for_each_shot(tagging_bundle, tmp_path, tempo
 
 
 def test_texts_follow_the_shots(tagging_bundle):
-    texts = ShotEmbeddings(
-        [ShotPrompt(0, 0, "a cat"), ShotPrompt(7, 8, "a harp")],
-        load_prompter(Prompts(tagging_bundle), UpscaleOptions()),
-    )
+    shots = [ShotPrompt(0, 0, "a cat"), ShotPrompt(2, 3, "a harp")]
+    prompter = load_prompter(Prompts(tagging_bundle), UpscaleOptions())
+    inputs = with_optical_flow(frames([sample_image(0)] * 4), 0, None)
     cat, harp = (Prompts(tagging_bundle)(words) for words in ("a cat", "a harp"))
-    assert [torch.equal(texts.at(n), cat) for n in (0, 6, 7, 100)] == [True, True, False, False]
-    assert torch.equal(texts.at(7), harp) and torch.equal(texts.at(100), harp)
+    texts = [step.embedding for step in with_embeddings(inputs, shots, prompter, 64, 64)]
+    assert not torch.equal(cat, harp) and torch.equal(torch.cat(texts), torch.cat([cat, cat, harp, harp]))
 
 
 def test_what_was_found_is_not_looked_for_again(tagging_bundle, tmp_path):
@@ -248,21 +246,21 @@ def test_what_was_found_is_not_looked_for_again(tagging_bundle, tmp_path):
     plan = plan_video(Order(source, tmp_path / "out.mkv", 1, Encoding("ffv1"), options))
     scenes = Scenes(plan.options)
     with Job(plan.target, plan.sources, manifest_of(plan, upscaler)) as job:
-        first = scene_embeddings(plan, upscaler, scenes, job)
-        assert len(counting.seen) == len(first.shots) == 1
+        first = scene_prompts(plan, upscaler, scenes, job)
+        assert len(counting.seen) == len(first) == 1
     with Job(plan.target, plan.sources, manifest_of(plan, upscaler)) as job:
-        assert scene_embeddings(plan, upscaler, scenes, job).shots == first.shots and len(counting.seen) == 1
+        assert scene_prompts(plan, upscaler, scenes, job) == first and len(counting.seen) == 1
     with Job(plan.target, plan.sources, manifest_of(plan, upscaler), restart=True) as job:
-        scene_embeddings(plan, upscaler, scenes, job)
+        scene_prompts(plan, upscaler, scenes, job)
         assert len(counting.seen) == 2
     upscaler.prompter = None
-    assert scene_embeddings(plan, upscaler, scenes, None) is None
+    assert scene_prompts(plan, upscaler, scenes, None) is None
 
 
 def test_frames_that_come_only_once_have_the_text_of_their_shot_s_first(tagging_bundle):
     counting = Counting(load_prompter(Prompts(tagging_bundle), UpscaleOptions()))
     images = [sample_image(0, 64, 64)] * 2 + [np.full((64, 64, 3), 90, np.uint8)] * 2
-    related = steps(frames(images, cuts=(0, 2)), 0, None)
-    texts = [step.embedding for step in with_first_texts(related, counting, 64, 64)]
+    related = with_optical_flow(frames(images, cuts=(0, 2)), 0, None)
+    texts = [step.embedding for step in with_embeddings(related, None, counting, 64, 64)]
     assert len(counting.seen) == 2 and texts[0] is texts[1] and texts[2] is texts[3]
     assert not torch.equal(texts[0], texts[2])

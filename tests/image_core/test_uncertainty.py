@@ -23,7 +23,7 @@ from osediff_video.images.uncertainty_maps import UNITS_PER_LEVEL, overlay, over
 from osediff_video.options import VideoOptions
 from osediff_video.restorers.maps import with_maps
 from osediff_video.run import upscale_video
-from osediff_video.temporal.steps import ModelInput, Predicted
+from osediff_video.temporal.model_input import ModelInput, Predicted
 from osediff_video.types import Frame
 from tests.support.media_files import FAST, sample_image, write_video
 

@@ -12,8 +12,8 @@ from osediff_video.restorers.queues import MOST_QUEUED, QUEUE_BYTES, depth, over
 from osediff_video.temporal import flow, raft
 from osediff_video.temporal.blend import WARMUP_FRAMES, PixelBlend, blend_frames, next_state, rounded
 from osediff_video.temporal.flow import dis_flow, motion, motion_of_part
+from osediff_video.temporal.model_input import Predicted, with_optical_flow
 from osediff_video.temporal.raft import MOST_SIDE_PX, Raft, fitting_size
-from osediff_video.temporal.steps import Predicted, steps
 from osediff_video.types import Frame
 
 
@@ -35,15 +35,15 @@ def textured(height, width, seed=0):
 )
 def test_no_queue_holds_more_bytes_than_it_may(height, width, scale, temporal, bit_depth):
     sizes = step_bytes(plan(height, width, scale, bit_depth, temporal=temporal), temporal != "off")
-    for size in (sizes.frame, sizes.related, sizes.upscaled, sizes.result):
+    for size in (sizes.frame, sizes.model_input, sizes.predicted, sizes.result):
         assert depth(size) * size <= QUEUE_BYTES and depth(size) <= MOST_QUEUED
 
 
 def test_a_step_is_as_large_as_counted():
     image = textured(64, 96)[:64, :96]
-    (_, step) = steps([Frame(image, 0), Frame(np.roll(image, 1, 0), 1)], 0, dis_flow)
+    (_, step) = with_optical_flow([Frame(image, 0), Frame(np.roll(image, 1, 0), 1)], 0, dis_flow)
     result = step.frame.image.nbytes + step.motion.flow.nbytes + step.motion.confidence.nbytes
-    assert result == step_bytes(plan(64, 96), True).related
+    assert result == step_bytes(plan(64, 96), True).model_input
 
 
 def test_small_frames_are_worked_on_ahead_and_large_ones_one_at_a_time():
@@ -108,13 +108,13 @@ def test_the_warm_up_on_the_way_is_the_one_of_the_steps_before(first):
     page = textured(48, 64)
     images = [np.ascontiguousarray(page[n % 5 : n % 5 + 48, n % 7 : n % 7 + 64]) for n in range(60)]
     images[30] = images[29]
-    related = steps([Frame(i, n, cut=n == 22) for n, i in enumerate(images)], 0, dis_flow)
+    related = with_optical_flow([Frame(i, n, cut=n == 22) for n, i in enumerate(images)], 0, dis_flow)
     ready = [
-        Predicted(s.position, s.frame, s.motion, s.same, prediction=SimpleNamespace(image=s.frame.image))
+        Predicted(s.position, s.frame, s.motion, s.repeated, prediction=SimpleNamespace(image=s.frame.image))
         for s in related
     ]
     tail, blend = ready[first:], PixelBlend(0.6, 0.6)
-    for (_, result), expected in zip(blend_frames(tail, blend, 24), kept_steps(tail, blend, 24), strict=True):
+    for (_, result), expected in zip(blend_frames(tail, lambda _: blend, 24), kept_steps(tail, blend, 24), strict=True):
         assert np.array_equal(result, expected)
 
 

@@ -15,7 +15,7 @@ from osediff_video.media.reading.reader import VideoSource
 from osediff_video.options import Order, VideoOptions
 from osediff_video.plain_resize import PlainResize
 from osediff_video.plan import plan_opened
-from osediff_video.run import carry_out, upscale_video
+from osediff_video.run import upscale_planned, upscale_video
 from osediff_video.sources.comparison import open_comparison
 from tests.support.media_files import FAST, copy, packets, read, read_times, sample_image, write_video
 
@@ -219,7 +219,7 @@ def test_damage_of_either_video_is_said_of_a_comparison(tmp_path):
     for number, pair in enumerate([(whole, tmp_path / "cut.mkv"), (tmp_path / "cut.mkv", whole)]):
         target = tmp_path / f"{number}.mp4"
         plan = plan_opened(open_comparison(*pair, "side"), Order(pair[1], target, 1.0, FAST), sources=pair)
-        result = carry_out(plan, PlainResize())
+        result = upscale_planned(plan, PlainResize())
         assert not result.complete and "ends early" in str(result.faults)
 
 

@@ -10,10 +10,10 @@ import torch
 
 from image_core.device.memory import Workload
 from image_core.upscaler import Prediction
-from osediff_video.restorers.inference import upscale_steps
+from osediff_video.restorers.inference import with_predictions
 from osediff_video.temporal.blend import PixelBlend, State, guide_of, next_state, rounded
 from osediff_video.temporal.flow import Motion
-from osediff_video.temporal.steps import ModelInput, Predicted
+from osediff_video.temporal.model_input import ModelInput, Predicted
 from osediff_video.types import Frame
 
 GOALS = [((45, 80), (180, 320)), ((45, 33), (131, 97)), ((64, 48), (64, 48)), ((5, 3), (10, 6))]
@@ -46,7 +46,7 @@ def there(step):
 def test_tensors_are_blended_as_arrays_are(size, goal, blend, dtype):
     here = state = None
     for seed in range(4):  # differences would add up
-        step = replace(a_step(seed, size, goal, dtype), same=seed == 2)
+        step = replace(a_step(seed, size, goal, dtype), repeated=seed == 2)
         state, here = next_state(state, there(step), blend), next_state(here, step, blend)
         result, expected = (
             rounded(state.image, there(step).prediction.image),
@@ -84,8 +84,8 @@ def test_a_device_has_the_next_batch_before_the_last_is_waited_for(kind, order):
     )  # fmt: skip
     treatments = SimpleNamespace(usual=SimpleNamespace(upscaler=model), at=lambda _: SimpleNamespace(upscaler=model))
     images = [np.full((4, 6, 3), level, np.uint8) for level in (0, 1, 2, 2, 2, 5)]
-    steps = [ModelInput(n, Frame(image, n), None, same=n in (3, 4)) for n, image in enumerate(images)]
+    steps = [ModelInput(n, Frame(image, n), None, repeated=n in (3, 4)) for n, image in enumerate(images)]
     plan = SimpleNamespace(height=4, width=6, segment_frames=96)
-    results = list(upscale_steps(steps, plan, treatments, keep_latent=False))
+    results = list(with_predictions(steps, plan, treatments, keep_latent=False))
     assert [step.prediction.image.max() for step in results] == [0, 1, 2, 2, 2, 5]
     assert seen == order.split()

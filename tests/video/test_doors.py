@@ -21,12 +21,12 @@ from osediff_video.options import Order
 from osediff_video.plain_resize import PlainResize
 from osediff_video.plan import VideoPlan, plan_video
 from osediff_video.restorers import framewise, one_step
-from osediff_video.run import Progress, carry_out, pipeline_for, upscale_video
+from osediff_video.run import Progress, pipeline_for, upscale_planned, upscale_video
 from osediff_video.sources.animation import AnimationSource
 from osediff_video.sources.comparison import compose
 from osediff_video.sources.folder import list_frames
 from osediff_video.sources.open import open_source
-from osediff_video.temporal.steps import Predicted
+from osediff_video.temporal.model_input import Predicted
 from osediff_video.types import Frame
 from tests.support.media_files import FAST, sample_image, write_video
 from tests.support.tiny_lite import upscaler
@@ -163,13 +163,13 @@ def test_a_live_frame_does_not_wait_for_those_that_are_looked_at_beside_it(video
         next(restorer.inputs(frames, 0))
         return len(read)
 
-    assert read_before_the_first(SimpleNamespace(wants_motion=lambda: True)) == 1 < read_before_the_first(None)
+    assert read_before_the_first(SimpleNamespace(wants_flow=lambda: True)) == 1 < read_before_the_first(None)
 
 
 def test_the_time_code_of_the_images_reaches_the_file(video, tmp_path):
     plan = plan_video(Order(video, tmp_path / "out.mov", 1, FAST, OFF))
     plan.source.info = dataclasses.replace(plan.info, timecode="01:02:03:04")
-    assert carry_out(plan, PlainResize()).verification.ok
+    assert upscale_planned(plan, PlainResize()).verification.ok
     with av.open(str(tmp_path / "out.mov")) as container:
         assert container.streams.video[0].metadata["timecode"] == "01:02:03:04"
 
@@ -260,7 +260,7 @@ def test_tones_that_came_from_other_frames_go(generator, kept, place):
     """By the blend, or by what the model started from. A tensor of the CPU stands in for one of a device."""
     image = sample_image(0, 32, 48)
     other = place(image + np.uint8(20))
-    result = framewise.last_image(Frame(image, 1), other, upscaler(generator, scale=1, keep_tones=kept))
+    result = framewise.with_source_tones(Frame(image, 1), other, upscaler(generator, scale=1, keep_tones=kept))
     assert abs(np.asarray(result).mean() - image.mean() - (0 if kept else 20)) < 0.5
 
 
@@ -274,8 +274,8 @@ def test_what_waits_for_the_encoder_is_one_image(video):
 @pytest.mark.parametrize(("least_bytes", "times"), [(0, 3), (3 * 2 * 16 * 24 * 3, 2), (10**9, 0)])
 def test_freed_memory_is_given_back_now_and_then(video, monkeypatch, least_bytes, times):
     calls = []
-    monkeypatch.setattr(framewise, "GIVEN_BACK_FRAMES", 2)
-    monkeypatch.setattr(framewise, "GIVEN_BACK_BYTES", least_bytes)
+    monkeypatch.setattr(framewise, "TRIM_FRAMES", 2)
+    monkeypatch.setattr(framewise, "TRIM_BYTES", least_bytes)
     monkeypatch.setattr(framewise, "trim_heap", lambda: calls.append(None))
     plan = plan_of(video, temporal="off")
     assert len(list(pipeline_for(plan, PlainResize(1)).frames())) == 6
@@ -285,13 +285,13 @@ def test_freed_memory_is_given_back_now_and_then(video, monkeypatch, least_bytes
 def test_each_frame_is_finished_as_its_shot_asks(video, tmp_path, generator, monkeypatch):
     (tmp_path / "shots.toml").write_text("[[shot]]\nstart = 0.1\nkeep_tones = true\n")
     plan, model = plan_of(video, shots=str(tmp_path / "shots.toml"), cuts="off"), upscaler(generator, scale=1)
-    asked, real = [], framewise.last_image
+    asked, real = [], framewise.with_source_tones
 
-    def last_image(frame, image, own):
+    def with_source_tones(frame, image, own):
         asked.append(own.options.keep_tones)
         return real(frame, image, own)
 
-    monkeypatch.setattr(framewise, "last_image", last_image)
+    monkeypatch.setattr(framewise, "with_source_tones", with_source_tones)
     list(pipeline_for(plan, model).frames())
     assert asked == [False] * 3 + [True] * 3  # the fourth of 25 a second is the first after 0.1 s
 

@@ -18,8 +18,8 @@ from osediff_video.shots.overrides import fuses
 from osediff_video.temporal import fusion, fusion_network, moving, planes
 from osediff_video.temporal.blend import WARMUP_FRAMES
 from osediff_video.temporal.flow import dis_flow
+from osediff_video.temporal.model_input import with_optical_flow
 from osediff_video.temporal.neighbours import LEAD_FRAMES, held_to_known, with_neighbours
-from osediff_video.temporal.steps import steps
 from osediff_video.types import Frame
 from train.data.encoders import encoder_options, transcode
 
@@ -43,7 +43,7 @@ def small(image):
 
 def fused_steps(images, segment=1000, first=0, cuts=(0,), size=(HEIGHT, WIDTH), device=None, model=""):
     frames = [Frame(image, n, cut=n in cuts) for n, image in enumerate(images, first)]
-    return list(with_neighbours(steps(frames, first, dis_flow), *size, segment, device, model))
+    return list(with_neighbours(with_optical_flow(frames, first, dis_flow), *size, segment, device, model))
 
 
 def started(*given, **named):

@@ -13,10 +13,10 @@ from cli.main import cli
 from image_core.upscalers.one_step import OneStepUpscaler
 from osediff_video import OutputError, VideoOptions, upscale, upscale_frames
 from osediff_video.restorers.live import LiveScheduler
-from osediff_video.restorers.pace import ASKED, FAST, RESIZED, Clock, InTime, Pace
+from osediff_video.restorers.pace import FAST, FULL, RESIZED, Clock, InTime, Pace
 from osediff_video.shots.overrides import SceneOverrides
 from osediff_video.temporal.blend import PixelBlend, blend_frames
-from osediff_video.temporal.steps import steps
+from osediff_video.temporal.model_input import with_optical_flow
 from osediff_video.types import Frame
 from tests.commands.test_cli import run
 from tests.support.media_files import read, read_times, sample_image, write_video
@@ -72,25 +72,25 @@ def test_lateness_is_measured_where_frames_leave():
 
 
 def pace(asked=0.05, fast=0.02, workers=1, interval_s=0.1):
-    return Pace(0.5, workers, {ASKED: asked, FAST: fast, RESIZED: 0.0}, interval_s)
+    return Pace(0.5, workers, {FULL: asked, FAST: fast, RESIZED: 0.0}, interval_s)
 
 
 def test_it_begins_with_the_best_way_that_lasts():
-    assert [pace(a, f).way for a, f in ((0.05, 0.02), (0.2, 0.02), (0.2, 0.15))] == [ASKED, FAST, RESIZED]
-    assert pace(0.15, 0.1, workers=2).way == ASKED  # two frames at once
-    without = Pace(0.5, 1, {ASKED: 0.2, RESIZED: 0.0}, 0.1)
-    assert without.way == RESIZED
+    assert [pace(a, f).mode for a, f in ((0.05, 0.02), (0.2, 0.02), (0.2, 0.15))] == [FULL, FAST, RESIZED]
+    assert pace(0.15, 0.1, workers=2).mode == FULL  # two frames at once
+    without = Pace(0.5, 1, {FULL: 0.2, RESIZED: 0.0}, 0.1)
+    assert without.mode == RESIZED
 
 
 def test_a_way_is_left_at_once_and_taken_up_after_a_calm_second():
     live = pace()
-    assert live.choose(0.0, 0.5, 0) == ASKED
+    assert live.choose(0.0, 0.5, 0) == FULL
     assert live.choose(0.1, 0.04, 0) == FAST  # 0.05 s do not fit
     assert live.choose(0.2, 0.01, 0) == RESIZED
     assert live.choose(0.3, -5, 0) == RESIZED  # whatever it takes
     ways = [live.choose(1 + n / 10, 0.5, 0) for n in range(12)]
-    assert ways == [RESIZED] * 10 + [ASKED] * 2 and live.changes == 3
-    assert live.made == {ASKED: 3, FAST: 1, RESIZED: 11 + 1}
+    assert ways == [RESIZED] * 10 + [FULL] * 2 and live.changes == 3
+    assert live.made == {FULL: 3, FAST: 1, RESIZED: 11 + 1}
 
 
 def test_calm_that_is_broken_begins_anew():
@@ -98,20 +98,20 @@ def test_calm_that_is_broken_begins_anew():
     live.choose(0.0, -1, 0)
     left = [0.5] * 8 + [-1] + [0.5] * 12
     ways = [live.choose(0.1 * n, time_left, 0) for n, time_left in enumerate(left, 1)]
-    assert ways == [RESIZED] * 19 + [ASKED] * 2
+    assert ways == [RESIZED] * 19 + [FULL] * 2
 
 
 def test_frames_that_wait_count_and_what_they_took_is_learnt():
     live = pace(workers=2)
-    assert live.choose(0.0, 0.06, 1) == ASKED and live.choose(0.0, 0.06, 3) == FAST
+    assert live.choose(0.0, 0.06, 1) == FULL and live.choose(0.0, 0.06, 3) == FAST
     learnt = pace()
     for _ in range(30):
-        learnt.took(ASKED, 0.4, waiting=1)  # it waited for one: 0.2 s each
-    assert learnt.costs[ASKED] == pytest.approx(0.2, rel=0.01) and not learnt.lasts(ASKED)
-    learnt.way = RESIZED
+        learnt.took(FULL, 0.4, waiting=1)  # it waited for one: 0.2 s each
+    assert learnt.costs[FULL] == pytest.approx(0.2, rel=0.01) and not learnt.keeps_up(FULL)
+    learnt.mode = RESIZED
     for n in range(800):  # the machine may be free again: it is tried after a while
         learnt.choose(n / 10, 0.5, 0)
-    assert learnt.way == ASKED
+    assert learnt.mode == FULL
 
 
 def piped(source, *words):
@@ -144,7 +144,7 @@ def test_frames_keep_place_and_time_and_are_made_as_is_said(way, source, tmp_pat
     outcome = piped(source, *words, "--realtime", "--latency", "60")
     images, times = images_of(outcome, tmp_path / "out.nut")
     assert times == read_times(source)
-    counts = f"0 frames as asked, {len(TIMES)} {way}" if slow else f"{len(TIMES)} frames as asked"
+    counts = f"0 frames at full quality, {len(TIMES)} {way}" if slow else f"{len(TIMES)} frames at full quality"
     assert f"real time: {counts}; 0 changes, at most " in outcome.stderr
     if way == "only resized":  # but for the colours of the encoder
         expected = [cv2.resize(frame.image, (64, 48), interpolation=cv2.INTER_CUBIC) for frame in read(source)]
@@ -168,7 +168,7 @@ def test_a_frame_that_is_not_ready_when_it_must_be_is_resized(source, tmp_path, 
     outcome = piped(source, "--model", "lite", "--scale", "2", "--realtime", "--latency", "0.1")
     images, times = images_of(outcome, tmp_path / "out.mkv")
     assert times == read_times(source)
-    assert f"0 frames as asked, {len(TIMES)} only resized; 1 changes" in outcome.stderr
+    assert f"0 frames at full quality, {len(TIMES)} only resized; 1 changes" in outcome.stderr
     expected = [cv2.resize(frame.image, (64, 48), interpolation=cv2.INTER_CUBIC) for frame in read(source)]
     assert all(np.abs(a.astype(int) - b).mean() < 1.5 for a, b in zip(images, expected, strict=True))
     assert float(outcome.stderr.split("at most ")[1].split(" s late")[0]) < 1.4
@@ -176,14 +176,14 @@ def test_a_frame_that_is_not_ready_when_it_must_be_is_resized(source, tmp_path, 
 
 def test_what_stands_still_is_restored_once_there_is_time(monkeypatch):
     """It equals the frame before, which was resized: a slide would stay soft for as long as it is shown."""
-    ways, [image] = iter((RESIZED, ASKED, ASKED)), sample_images(1, 24, 32)
+    ways, [image] = iter((RESIZED, FULL, FULL)), sample_images(1, 24, 32)
     monkeypatch.setattr("osediff_video.restorers.live.cost_of", lambda *_: 0.0)
     monkeypatch.setattr(Pace, "choose", lambda *_: next(ways))
     model = upscaler(random_generator(), scale=2)
     live = LiveScheduler(SceneOverrides((), VideoOptions(), model), (48, 64), image.shape, Fraction(25), 60)
-    frames = live.clock.arriving((Frame(image, n) for n in range(3)), Fraction(1, 25))
-    inputs = (step.with_inputs() for step in steps(frames, 0, None))
-    soft, *others = (made for _, made in blend_frames(live(inputs), PixelBlend(0.7, 0.7), 96))
+    frames = live.pace.clock.arriving((Frame(image, n) for n in range(3)), Fraction(1, 25))
+    inputs = with_optical_flow(frames, 0, None)
+    soft, *others = (made for _, made in blend_frames(live(inputs), lambda _: PixelBlend(0.7, 0.7), 96))
     expected = model([image])[0]
     assert not np.array_equal(soft, expected) and all(np.array_equal(s, expected) for s in others)
 
@@ -200,7 +200,7 @@ def test_a_machine_that_is_too_slow_says_so_and_still_gives_every_frame(source, 
 
 def test_what_is_said():
     summary = InTime(3, 0, 2, 1, 0.256)
-    assert str(summary) == "real time: 3 frames as asked, 2 only resized; 1 changes, at most 0.26 s late"
+    assert str(summary) == "real time: 3 frames at full quality, 2 only resized; 1 changes, at most 0.26 s late"
     assert "4 without the UNet" in str(replace(summary, fast=4))
 
 

@@ -20,7 +20,7 @@ from osediff_video.job.folder import job_folder
 from osediff_video.options import Order, VideoOptions
 from osediff_video.plain_resize import PlainResize
 from osediff_video.plan import plan_video
-from osediff_video.run import carry_out, upscale_video
+from osediff_video.run import upscale_planned, upscale_video
 from tests.support.media_files import FAST, copy, packets, read, sample_image, write_video
 from tests.support.tiny_lite import random_generator, upscaler
 from tests.video.test_job import UNEVEN, content, stopped_copy
@@ -241,7 +241,7 @@ def test_a_long_video_is_resumed_near_the_place_and_not_from_its_start(tmp_path)
             yield frame
 
     plan.source.decode = counted
-    result = carry_out(plan, PlainResize())
+    result = upscale_planned(plan, PlainResize())
     assert result.resumed == 125 and len(decoded) < 120
     assert [f.image.tobytes() for f in read(target)] == [f.image.tobytes() for f in read(whole)]
 

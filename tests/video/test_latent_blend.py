@@ -17,7 +17,7 @@ from osediff_video.run import upscale_video
 from osediff_video.temporal.blend import LatentBlend, PixelBlend, blend_frames
 from osediff_video.temporal.color_stats import STATS_FRAMES, STATS_SPAN, smooth_color_stats
 from osediff_video.temporal.flow import dis_flow
-from osediff_video.temporal.steps import steps
+from osediff_video.temporal.model_input import with_optical_flow
 from osediff_video.types import Frame
 from tests.support.media_files import read
 from tests.video.test_temporal import frames, lossless_video, pan, spread
@@ -53,9 +53,9 @@ def test_a_image_revised_to_what_it_was_stays_as_it_was(name, tile, request):
 
 
 def blend_video(upscaler, images, blend, segment=1000, first=0):
-    related = steps(frames(images), first, dis_flow)
+    related = with_optical_flow(frames(images), first, dis_flow)
     drafted = (s.with_prediction(upscaler.predict([Request(s.frame.image, keep_latent=True)])[0]) for s in related)
-    return [image for _, image in blend_frames(drafted, blend, segment)]
+    return [image for _, image in blend_frames(drafted, lambda _: blend, segment)]
 
 
 def test_the_blend_in_the_latent_calms_what_each_frame_invents(lite):
@@ -75,9 +75,11 @@ def test_the_blend_in_the_latent_begins_anew_at_a_cut_and_keeps_a_still(lite):
     related = [replace(f, cut=n in (0, 3)) for n, f in enumerate(frames(first + second))]
     drafted = (
         s.with_prediction(lite.predict([Request(s.frame.image, keep_latent=True)])[0])
-        for s in steps(related, 0, dis_flow)
+        for s in with_optical_flow(related, 0, dis_flow)
     )
-    together = [image for _, image in blend_frames(drafted, LatentBlend(PixelBlend.of(0.7, False), lite), 1000)]
+    together = [
+        image for _, image in blend_frames(drafted, lambda _: LatentBlend(PixelBlend.of(0.7, False), lite), 1000)
+    ]
     alone = blend_video(lite, second, LatentBlend(PixelBlend.of(0.7, False), lite))
     assert all(np.array_equal(a, b) for a, b in zip(together[3:], alone, strict=True))
     still = blend_video(lite, [*first, first[-1], first[-1]], LatentBlend(PixelBlend.of(0.7, False), lite))
@@ -118,7 +120,7 @@ def test_off_is_bit_equal_to_images_alone(lite, tmp_path):
 
 def tones_of(images, cuts=(0,)):
     marked = [Frame(image, n, cut=n in cuts) for n, image in enumerate(images)]
-    return [step.color_stats for step in smooth_color_stats(steps(marked, 0, None))]
+    return [step.color_stats for step in smooth_color_stats(with_optical_flow(marked, 0, None))]
 
 
 def test_a_pulse_is_smoothed_and_a_fade_is_not_delayed():

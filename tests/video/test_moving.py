@@ -29,7 +29,7 @@ def test_an_image_is_moved_and_mixed_as_a_whole_would_be(monkeypatch, with_kerne
     large, mixed = resize_motion(motion, *size), np.empty_like(image)
     share = np.float32(0.6) * large.confidence
     whole = cv2.blendLinear(other, warp(image, large.flow), 1 - share, share)
-    course = moving.Course(motion, *size, 0.6)
+    course = moving.WarpMixer(motion, *size, 0.6)
     tracemalloc.start()
     for rows in strips(*size):
         course.mix(image, other[rows], rows, mixed[rows])
@@ -52,6 +52,6 @@ def test_images_may_lie_in_memory_in_any_order():
 def test_a_motion_that_leads_nowhere_reads_nothing_beside_the_image(far):
     image = np.full((9, 11, 3), 7, np.float32)
     flow, result = np.full((9, 11, 2), far, np.float32), np.empty_like(image)
-    course = moving.Course(Motion(flow, np.ones((9, 11), np.float32)), 9, 11)
+    course = moving.WarpMixer(Motion(flow, np.ones((9, 11), np.float32)), 9, 11)
     course.mix(image, image, slice(0, 9), result)
     assert np.allclose(result, 7)

@@ -21,7 +21,7 @@ from osediff_video.shots.cuts import read_cut_list
 from osediff_video.shots.overrides import SceneOverrides
 from osediff_video.shots.scenes import Scenes
 from osediff_video.shots.shot_list import KINDS, read_shot_list
-from osediff_video.temporal.steps import ModelInput
+from osediff_video.temporal.model_input import ModelInput
 from osediff_video.types import Frame
 from tests.support.media_files import FAST, sample_image
 from tests.support.tiny_lite import upscaler

@@ -18,7 +18,7 @@ from osediff_video.shots.cuts import SETTLED, mark_cuts, mark_listed_cuts, read_
 from osediff_video.temporal import flow as flow_module
 from osediff_video.temporal.blend import WARMUP_FRAMES, PixelBlend, blend_frames, next_state
 from osediff_video.temporal.flow import dis_flow, motion, resize_motion, warp
-from osediff_video.temporal.steps import steps
+from osediff_video.temporal.model_input import with_optical_flow
 from osediff_video.types import Frame
 from tests.support.media_files import copy, info, read, write_video
 
@@ -114,11 +114,11 @@ def spread(images, clean):
 
 def unchanged(marked, first=0):
     """Steps whose model is the identity."""
-    return (step.with_prediction(Prediction(step.frame.image)) for step in steps(marked, first, dis_flow))
+    return (step.with_prediction(Prediction(step.frame.image)) for step in with_optical_flow(marked, first, dis_flow))
 
 
 def run(images, blend=HALF, segment=1000, first=0):
-    return [image for _, image in blend_frames(unchanged(frames(images), first), blend, segment)]
+    return [image for _, image in blend_frames(unchanged(frames(images), first), lambda _: blend, segment)]
 
 
 @pytest.mark.parametrize("generative", [False, True])
@@ -147,7 +147,7 @@ def test_a_hard_cut_bleeds_nothing():
     first, second = pan(7, 8)[0], pan(8, 8)[0]
     marked = list(mark_cuts(frames(first + second)))
     assert [n for n, frame in enumerate(marked) if frame.cut] == [0, 8]
-    together = [image for _, image in blend_frames(unchanged(marked), HALF, 1000)]
+    together = [image for _, image in blend_frames(unchanged(marked), lambda _: HALF, 1000)]
     alone = run(second)
     assert all(np.array_equal(a, b) for a, b in zip(together[8:], alone, strict=True))
 
@@ -289,7 +289,7 @@ def test_what_is_known_of_a_frame_is_computed_once(monkeypatch):
             counts[name] += 1
             return whole(image)
 
-        monkeypatch.setattr(flow_module, name, flow_module.Remembered(counted))
+        monkeypatch.setattr(flow_module, name, flow_module.RecentCache(counted))
     moved = [flow_module.motion(*pair) for pair in itertools.pairwise(images)]
     assert counts == {"prepared": 4, "blurred": 4}
     for one, (previous, current) in zip(moved, itertools.pairwise(images), strict=True):
@@ -300,7 +300,7 @@ def test_what_is_known_of_a_frame_is_computed_once(monkeypatch):
 def test_pairs_looked_at_at_once_give_the_same_motion_in_the_same_order():
     images = frames(pan(5, 9, noise=4)[0])
     images[4] = replace(images[4], cut=True)
-    alone, together = (list(steps(images, 3, dis_flow, threads=threads)) for threads in (1, 4))
+    alone, together = (list(with_optical_flow(images, 3, dis_flow, threads=threads)) for threads in (1, 4))
     assert [step.position for step in together] == list(range(3, 12))
     for one, other in zip(alone, together, strict=True):
         assert (one.motion is None) == (other.motion is None) == (one.position in (3, 7))
@@ -314,7 +314,7 @@ def test_what_stops_the_frames_is_raised_after_the_pairs_before_it():
         yield from frames(pan(6, 4)[0])
         raise MediaError("the end")
 
-    related = steps(broken(), 0, dis_flow, threads=3)
+    related = with_optical_flow(broken(), 0, dis_flow, threads=3)
     assert [next(related).position for _ in range(4)] == [0, 1, 2, 3]
     with pytest.raises(MediaError, match="the end"):
         next(related)

@@ -19,14 +19,14 @@ from osediff_video.media.writing.encoder import EncoderPlan
 from osediff_video.options import Order, VideoOptions
 from osediff_video.plain_resize import PlainResize
 from osediff_video.plan import plan_video
-from osediff_video.shots.prompts import ShotEmbeddings, ShotPrompt
+from osediff_video.shots.prompts import ShotPrompt, with_embeddings
 from osediff_video.shots.scenes import Scenes
 from osediff_video.shots.shot_list import ShotSettings
 from osediff_video.temporal.blend import WARMUP_FRAMES, LatentBlend, PixelBlend, State, choose_blend
 from osediff_video.temporal.color_stats import smooth_color_stats
 from osediff_video.temporal.flow import Motion, motion
+from osediff_video.temporal.model_input import ModelInput, Predicted, with_optical_flow
 from osediff_video.temporal.raft import UPDATES, Raft
-from osediff_video.temporal.steps import Predicted, steps
 from osediff_video.types import Frame
 from tests.support.media_files import copy, info, sample_image, write_video
 from tests.support.tiny_lite import upscaler
@@ -105,8 +105,8 @@ def test_the_end_of_a_long_source_counts(tmp_path):
 def test_the_blend_is_the_one_asked_for(generator):
     model = upscaler(generator)
     kinds = {name: choose_blend(VideoOptions(temporal=name, temporal_strength=0.3), model)
-             for name in ("off", "pixel", "latent")}  # fmt: skip
-    assert kinds["off"] is None and kinds["pixel"] == PixelBlend(0.3, 0.3)
+             for name in ("pixel", "latent")}  # fmt: skip
+    assert kinds["pixel"] == PixelBlend(0.3, 0.3)
     assert kinds["latent"] == LatentBlend(PixelBlend(0.3, 0.3), model)
 
 
@@ -150,14 +150,15 @@ def test_tones_of_another_shot_do_not_count():
         image[:8] = 30
     for cuts, moved in (((0,), True), ((0, 4), False)):
         marked = [Frame(image, n, cut=n in cuts) for n, image in enumerate(images)]
-        tones = [step.color_stats for step in smooth_color_stats(steps(marked, 0, None))]
+        tones = [step.color_stats for step in smooth_color_stats(with_optical_flow(marked, 0, None))]
         assert (max(map(abs, tones[4].shift)) > 1e-4) == moved
 
 
 def test_the_first_frame_of_a_shot_has_its_text():
-    prompter = SimpleNamespace(embedding=lambda words: words)
-    texts = ShotEmbeddings([ShotPrompt(0, 2, "a"), ShotPrompt(7, 8, "b"), ShotPrompt(9, 9, "c")], prompter)
-    assert [texts.at(n) for n in (0, 6, 7, 8, 9, 50)] == ["a", "a", "b", "b", "c", "c"]
+    prompter = SimpleNamespace(prompts=lambda words: words)
+    shots = [ShotPrompt(0, 2, "a"), ShotPrompt(7, 8, "b"), ShotPrompt(9, 9, "c")]
+    inputs = [ModelInput(n, Frame(sample_image(0)), None) for n in (0, 6, 7, 8, 9, 50)]
+    assert [step.embedding for step in with_embeddings(inputs, shots, prompter, 1, 1)] == list("aabbcc")
 
 
 def test_a_part_ends_before_its_end(video, tmp_path):

@@ -1,0 +1,77 @@
+"""Attach optical flow to frames, and define what the stages of a frame-by-frame restorer hand on."""
+
+from collections.abc import Callable, Iterable, Iterator
+from dataclasses import dataclass
+from itertools import chain, pairwise
+from typing import Any
+
+import numpy as np
+from torch import Tensor
+
+from image_core.color import ColorStats
+from image_core.device.transfer import Download
+from image_core.images import AnyImage
+from image_core.upscaler import Prediction
+from osediff_video.prefetch import parallel_map
+from osediff_video.temporal.flow import Estimator, Motion, motion
+from osediff_video.types import Frame, ImageArray
+
+
+@dataclass(frozen=True)
+class ModelInput:
+    """Hold a frame, its number, and what a model gets beside it; None is the model's default.
+
+    motion: optical flow to the previous frame of the scene. repeated: it equals that frame.
+    color_stats: smoothed, for the colour fix. start: the multi-frame upscale, in place of bicubic. known: its luma, and
+    how far the result is pulled towards that. embedding: of the scene's prompt, (1, L, D).
+    """
+
+    position: int
+    frame: Frame
+    motion: Motion | None
+    repeated: bool = False
+    color_stats: ColorStats | None = None
+    start: AnyImage | None = None
+    known: tuple[Tensor, Tensor] | None = None
+    embedding: Tensor | None = None
+
+    @property
+    def source(self) -> ImageArray:
+        """Return the image that the model starts from: the multi-frame upscale, or else the frame."""
+        return self.frame.image if self.start is None else Download(self.start).array()
+
+    def with_prediction(self, prediction: Prediction) -> "Predicted":
+        fields: dict[str, Any] = {**vars(self), "prediction": prediction}
+        return Predicted(**fields)
+
+
+@dataclass(frozen=True, kw_only=True)
+class Predicted(ModelInput):
+    """Add the model's result."""
+
+    prediction: Prediction
+
+
+def with_optical_flow(
+    frames: Iterable[Frame],
+    first: int,
+    estimate: Estimator | None,
+    wanted: Callable[[], bool] = lambda: True,
+    threads: int = 1,
+    rough: bool = False,
+) -> Iterator[ModelInput]:
+    """Number frames from `first` on, and compare each with the previous frame of its scene.
+
+    estimate: None estimates no flow. wanted: False skips it for the present frame. threads: how many pairs are
+    processed at once, which changes no result. rough: see `motion`.
+    """
+
+    def compare(item: tuple[int, tuple[Any, Any]]) -> ModelInput:
+        position, (previous, frame) = item
+        if previous is None or frame.cut:
+            return ModelInput(position, frame, None)
+        repeated = np.array_equal(frame.image, previous.image)
+        flow = motion(previous.image, frame.image, estimate, rough) if estimate and not repeated and wanted() else None
+        return ModelInput(position, frame, flow, repeated)
+
+    return parallel_map(enumerate(pairwise(chain([None], frames)), first), compare, threads)
