@@ -12,11 +12,13 @@ import time
 from pathlib import Path
 
 import av
+import cv2
 import numpy as np
 
 from benchmarks.encoded_clips import CLIPS, decoded, planes, scaled
 from osediff_video import Encoding, probe, upscale
 from osediff_video.media.writing.encoder import add_video, plan_encoder
+from osediff_video.media.yuv import depth_of, samples
 from osediff_video.metrics.vmaf import Vmaf
 from osediff_video.types import VideoInfo
 
@@ -49,7 +51,8 @@ def measure(frames: list[av.VideoFrame], info: VideoInfo, encoding: Encoding, ta
         container.mux(stream.encode())
     cpu_s, vmaf, errors = time.process_time() - began, Vmaf(), []
     for result, reference in zip(decoded(target), frames, strict=True):
-        luma, truth = planes(result)[0], planes(reference)[0]
+        depth, truth = depth_of(result.format.name), planes(reference)[0]
+        luma = cv2.convertScaleAbs(samples(result.planes[0], depth), alpha=2 ** (8 - depth))
         vmaf.add(luma, truth)
         errors.append(np.mean((luma.astype(np.float32) - truth) ** 2))
     return {
@@ -75,7 +78,7 @@ def main() -> None:
         clips = [(decoded(path), probe(path).info) for path in paths.values()]
         for setting in settings:
             codec, preset, crf = (*setting.split(":"), None, None)[:3]
-            encoding = Encoding(codec, crf and float(crf), preset, "yuv420p")
+            encoding = Encoding(codec, crf and float(crf), preset, "yuv420p" if codec == "ffv1" else None)
             found = [measure(*clip, encoding, Path(folder, "encoded.mkv")) for clip in clips]
             means = {key: round(float(np.mean([one[key] for one in found])), 2) for key in found[0]}
             by_clip = {name: round(one["vmaf"], 2) for name, one in zip(NAMES, found, strict=True)}

@@ -93,10 +93,9 @@ writing_options = together([
     ),
     option(
         ENCODING, "--preset", callback=encoder_preset,
-        help="Encoder speed preset, such as slow. For dvd or vhs, see --preset-file.  [default: x264 faster, x265 "
-        "superfast, av1 10]",
+        help="Encoder speed preset, such as slow. For dvd or vhs, see --preset-file.  [default: x264 faster, av1 10]",
     ),
-    option(ENCODING, "--pix-fmt", help="Pixel format of the output.  [default: the source's bit depth]"),
+    option(ENCODING, "--pix-fmt", help="Pixel format of the output.  [default: the source's bit depth; av1 10]"),
     option(
         ENCODING, "--encoder-option", "encoder_options", multiple=True, type=EncoderOption(),
         help="Extra encoder option; repeatable.",

@@ -7,8 +7,8 @@ from dataclasses import dataclass, field
 DEFAULT_CRF = {"libx264": 16, "libx265": 16, "libsvtav1": 20, "libvpx-vp9": 20}
 """Visually lossless, by codec."""
 
-DEFAULT_PRESET = {"libx264": "faster", "libx265": "superfast", "libsvtav1": "10"}
-"""The fastest that reach a VMAF of 99 without a much larger file; see docs/results.md."""
+DEFAULT_PRESET = {"libx264": "faster", "libx265": "medium", "libsvtav1": "10"}
+"""The fastest that reach a VMAF of 99 without a much larger file or banding; see docs/results.md."""
 
 HARDWARE = ("nvenc", "qsv", "amf", "videotoolbox")
 """Short names of hardware encoders, in the order in which `ANY_HARDWARE` tries them."""
@@ -19,8 +19,11 @@ HARDWARE_CRF = {f"{standard}_{api}": 18 for standard in ("h264", "hevc") for api
 OTHER_QUALITY = {"b", "qp", "cq", "crf", "global_quality", "qp_i", "rc"}
 """Encoder options that set the quality themselves: with one of them there is no default CRF."""
 
-SAME_ON_ANY_MACHINE = {"libx264": {"threads": "8"}}
-"""Encoder options, by codec, that would otherwise follow the number of cores and decide bits with it."""
+SAME_ON_ANY_MACHINE = {"libx264": {"threads": "6", "thread_type": "0"}}
+"""Encoder options, by codec, that would otherwise follow the number of cores and decide bits with it.
+
+Type 0 leaves x264 its frame threads; PyAV asks for slices, which take more time and bits.
+"""
 
 SHORT_NAMES = {
     "x264": "libx264", "h264": "libx264", "avc": "libx264", "x265": "libx265", "h265": "libx265", "hevc": "libx265",
@@ -41,8 +44,8 @@ class Encoding:
         alpha and the container can hold it. nvenc, qsv, amf and videotoolbox are hardware encoders of H.264, or of
         HEVC for HDR and more than 8 bits; "hardware" is the first that opens, else the default.
     crf: quality, lower is better; None is visually lossless.
-    preset: encoder preset, such as "slow"; None is a fast one for x264, x265 and AV1, else the encoder's own.
-    pix_fmt: pixel format; None keeps the source's bit depth.
+    preset: encoder preset, such as "slow"; None is a fast one for x264 and AV1, else the encoder's own.
+    pix_fmt: pixel format; None keeps the source's bit depth, but AV1 gets 10 bits.
     options: extra encoder options, by the encoder's own names.
     frames: file name pattern of an image sequence, such as "%06d.tif"; None is frame_%08d.png.
     """

@@ -33,7 +33,7 @@ def check_pix_fmt(pix_fmt: str) -> None:
 
 def choose_pix_fmt(info: VideoInfo, codec: str, alpha: bool, width: int, height: int) -> str:
     """Return a pixel format as deep as the source, as far as the encoder goes."""
-    deep = info.bit_depth > 8
+    deep = info.bit_depth > 8 or codec == "libsvtav1"  # which bands in 8 bits; every AV1 decoder takes 10
     if codec == "prores_ks":
         return "yuva444p10le" if alpha else "yuv422p10le"
     if codec in ("qtrle", "png"):
