@@ -1,6 +1,7 @@
 """Run the commands, from the console scripts and as `python -m cli`."""
 
 import gc
+import os
 import sys
 
 
@@ -21,6 +22,10 @@ def run(name: str | None = None) -> None:
             raise
         sys.exit(f"Error: this installation does not work ({type(error).__name__}): {said}")
     finally:
+        try:
+            print(end="", flush=True)
+        except BrokenPipeError:  # reported already; Python would try again at its exit, and print the exception
+            os.dup2(os.open(os.devnull, os.O_WRONLY), 1)
         gc.freeze()  # or Python looks through all that torch has made once more before it ends, for most of a second
 
 

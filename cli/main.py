@@ -14,7 +14,7 @@ import click
 from cli.help import Group
 from cli.jobs.interrupt import one_interrupt
 from cli.printing import message_of
-from image_core.errors import OseDiffError
+from image_core.errors import OseDiffError, OutOfMemoryError
 from osediff_video.suffixes import is_photo, is_video
 
 SECTIONS = {
@@ -84,24 +84,28 @@ class LazyGroup(Group):
         try:
             with one_interrupt():
                 return super().invoke(ctx)
-        except OseDiffError as error:
-            if ctx.params.get("debug"):
+        except Exception as error:
+            if ctx.params.get("debug") or type(error).__module__ == "click.exceptions":
+                raise
+            if not isinstance(error, OutOfMemoryError) and ran_out_of_memory(error):
+                raise click.ClickException(
+                    "not enough memory; close other programs, work on smaller pieces, or raise the limit (ulimit -v)"
+                ) from error
+            if not isinstance(error, OseDiffError):
                 raise
             raise click.ClickException(message_of(error)) from error
-        except (MemoryError, RuntimeError) as error:
-            if ctx.params.get("debug") or not ran_out_of_memory(error):
-                raise
-            raise click.ClickException(
-                "not enough memory; close other programs, work on smaller pieces, or raise the limit (ulimit -v)"
-            ) from error
 
 
 def ran_out_of_memory(error: BaseException) -> bool:
     """Tell whether memory ran out, without loading torch where it is not loaded."""
     if isinstance(error, MemoryError):
         return True
-    memory = sys.modules.get("image_core.device.memory")
-    return memory is not None and memory.is_out_of_memory(error)
+    memory, free = (sys.modules.get(f"image_core.device.{name}") for name in ("memory", "free_memory"))
+    if memory is None or free is None:
+        return False
+    # a library that gets no memory or thread says all kinds of things, x264 only "generic error"
+    is_foreign = not isinstance(error, OseDiffError) or error.__cause__ is not None
+    return bool(memory.is_out_of_memory(error) or (is_foreign and free.reached_address_limit()))
 
 
 @click.group(cls=LazyGroup)

@@ -11,6 +11,9 @@ if TYPE_CHECKING:
 UNLIMITED = 1 << 60
 """Control groups write absurd numbers where nothing is limited."""
 
+NEAR = 64 << 20
+"""Bytes: more than a frame or the stack of a thread."""
+
 
 def free_bytes(device: "torch.device | str") -> int:
     """Return how many bytes new tensors on `device` may take."""
@@ -83,3 +86,10 @@ def address_space_left() -> int | None:
     if limit == resource.RLIM_INFINITY:
         return None
     return limit - psutil.Process().memory_info().vms
+
+
+def reached_address_limit() -> bool:
+    """Return whether this process has ever come near the limit of `ulimit -v`; known on Linux only."""
+    sizes = dict(line.split()[:2] for line in _lines(Path("/proc/self/status")) if line.startswith("Vm"))
+    left = address_space_left()
+    return bool(sizes) and left is not None and left - 1024 * (int(sizes["VmPeak:"]) - int(sizes["VmSize:"])) < NEAR

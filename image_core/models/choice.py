@@ -71,6 +71,8 @@ def choose_model(
         precision = "fp32"
     chosen = choose_precision(precision, device_name, bundle.config.alpha_bar)
     how = choose_engine(engine, preferred, device_name, chosen, covered, has_ranges, in_parts=not covered)
+    if engine == "auto" and device_name == "cpu" and covered and how == "torch" and find_kernel() is None:
+        report("note: the kernel was not built for this CPU, so torch computes, more slowly")
     return Choice(bundle, device_name, chosen, how)
 
 

@@ -8,6 +8,7 @@ from osediff_video.compat.first_release import read_manifest
 from osediff_video.job.finished import Finished, find_finished
 from osediff_video.job.folder import MANIFEST
 from osediff_video.job.other_container import resumable_folder
+from osediff_video.media.writing.encoder_check import check_memory
 from osediff_video.options import Order
 from osediff_video.plan import VideoPlan, plan_video
 from osediff_video.suffixes import split_pattern
@@ -23,11 +24,15 @@ def check_order(order: Order) -> None:
 def plan_run(order: Order) -> tuple[VideoPlan, Finished | None]:
     """Open and plan everything.
 
-    Returns the plan, and what an earlier run finished in the place of the target. Raises MediaError or OutputError.
+    Returns the plan, and what an earlier run finished in the place of the target. Raises MediaError, OutputError or
+    OutOfMemoryError.
     """
     finished = find_earlier(order)
     replaceable = order.overwrite or finished is not None
-    return plan_video(replace(as_released(order, finished), overwrite=replaceable)), finished
+    plan = plan_video(replace(as_released(order, finished), overwrite=replaceable))
+    if finished is None:
+        check_memory(plan.encoder, order.encoding, plan.info.frame_count_estimate)
+    return plan, finished
 
 
 def as_released(order: Order, finished: Finished | None = None) -> Order:

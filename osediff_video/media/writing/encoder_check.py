@@ -5,8 +5,10 @@ from contextlib import suppress
 from dataclasses import replace
 
 import av
+import psutil
 
-from image_core.errors import OutputError
+from image_core.device.free_memory import free_ram
+from image_core.errors import OutOfMemoryError, OutputError
 from osediff_video.encoding import HARDWARE, HARDWARE_CRF, Encoding
 from osediff_video.media.writing.encoder import EXTENDED, EncoderPlan, add_video, plan_encoder
 from osediff_video.media.writing.encoder_log import refusing_ignored, words_of
@@ -17,6 +19,9 @@ LARGEST_SIDE = {"libx264": 16384, "libsvtav1": 16384, "libvpx-vp9": 65535, "pror
 
 HIGHEST_CRF = {"libx264": 51, "libx265": 51, "libsvtav1": 63, "libvpx-vp9": 63} | dict.fromkeys(HARDWARE_CRF, 51)
 """What the codecs have for the worst quality; some encoders take more and mean this. x264 has more above 8 bits."""
+
+HELD_BYTES, HELD_FRAMES = {"libx264": 160, "libx265": 220, "libsvtav1": 280}, 48
+"""Memory of an encoder with its default settings for each pixel of a frame, measured at 1080p after so many frames."""
 
 DEEP_X264_CRF = 63
 OWN_SETTINGS = {"libx264": "x264-params", "libx265": "x265-params", "libsvtav1": "svtav1-params"}
@@ -46,6 +51,18 @@ def check_size(plan: EncoderPlan) -> None:
     if most is not None and max(plan.width, plan.height) > most:
         remedy = "a smaller --scale or --size, or --codec ffv1 with a .mkv file"
         raise OutputError(f"{plan.width} x {plan.height}: {plan.codec} ends at {most} pixels a side; choose {remedy}")
+
+
+def check_memory(plan: EncoderPlan, encoding: Encoding, frames: int | None) -> None:
+    """Raise OutOfMemoryError where the encoder alone cannot fit: the system would kill the job without a word."""
+    needed = HELD_BYTES.get(plan.codec, 0) * plan.width * plan.height
+    if encoding.preset or encoding.options or (frames or HELD_FRAMES) < HELD_FRAMES or needed <= (free := free_ram()):
+        return
+    if needed > free + psutil.swap_memory().free:
+        raise OutOfMemoryError(
+            f"not enough memory: {plan.codec} needs {needed / 1e9:.1f} GB at {plan.width} x {plan.height}, "
+            f"{free / 1e9:.1f} GB are free; close other programs, or choose a smaller --size or a faster --preset"
+        )
 
 
 def check_quality(encoding: Encoding, plan: EncoderPlan) -> list[str]:
