@@ -2,8 +2,8 @@
 
 taskset -c 0 python -m benchmarks.x2_profile CLIP
 
-The kernel's functions, optical flow and the encoder (x264 medium, with its threads) run in parallel on more cores.
-`serial` is all the rest: decoding, scene detection, Python, and the start and the end of the job.
+The kernel's functions, optical flow and the encoder's threads (x264 medium) run in parallel on more cores.
+`serial` is the rest of a frame: decoding, scene detection, Python. `wall` is the elapsed time.
 """
 
 import argparse
@@ -19,7 +19,8 @@ from typing import Any
 import psutil
 
 from image_core.backends.kernel.binding import Binding
-from osediff_video import Encoding, load_upscaler, upscale
+from image_core.device.own_process import setting_up
+from osediff_video import Encoding, load_upscaler, run, upscale
 from osediff_video.media.writing.encoder import Encoder
 from osediff_video.restorers import recurrent
 
@@ -48,24 +49,28 @@ def foreign_threads() -> dict[int, float]:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("clip", type=Path)
-    clip, upscaler = parser.parse_args().clip, load_upscaler("lite-x2")
-    before, threads, flush = foreign_threads(), {}, timed(Encoder.flush, "encoder")
+    with setting_up():  # as the command does
+        clip, upscaler = parser.parse_args().clip, load_upscaler("lite-x2")
+    threads, flush, write_segments, took = {}, Encoder.flush, run.write_segments, {}
 
     def flushed(encoder: Encoder) -> Any:
         packets = flush(encoder)
         threads.update(foreign_threads())
         return packets
 
-    Binding.by_rows = timed(Binding.by_rows)
-    Encoder.encode, Encoder.flush = timed(Encoder.encode, "encoder"), flushed
+    def written(*arguments: Any) -> None:
+        before, cpu_s, wall_s = foreign_threads(), time.process_time(), time.perf_counter()
+        write_segments(*arguments)
+        took.update(total=time.process_time() - cpu_s, wall=time.perf_counter() - wall_s)
+        SPENT["encoder"] = sum(seconds for thread, seconds in threads.items() if thread not in before)
+
+    Binding.by_rows, Encoder.flush, run.write_segments = timed(Binding.by_rows), flushed, written
     recurrent.coarse_flow = timed(recurrent.coarse_flow, "optical flow")
     with tempfile.TemporaryDirectory() as folder:
-        began = time.process_time()
         frames = upscale(clip, Path(folder, "out.mp4"), model=upscaler, encoding=Encoding(preset="medium")).frames
-        total = time.process_time() - began
-    SPENT["encoder"] += sum(seconds for thread, seconds in threads.items() if thread not in before)
-    stages = {**SPENT, "serial": total - SPENT.total(), "total": total}
-    print(json.dumps({name: round(1000 * seconds / frames, 1) for name, seconds in stages.items()}))
+    stages = {**SPENT, "serial": took["total"] - SPENT.total(), **took}
+    row = {name: round(1000 * seconds / frames, 1) for name, seconds in stages.items()}
+    print(json.dumps(row | {"start_and_end_s": round(time.process_time() - took["total"], 2)}))
 
 
 if __name__ == "__main__":
