@@ -13,6 +13,7 @@ from osediff_video.farm.options import CORES_EACH, FarmOptions
 from osediff_video.farm.video_job import plan_video_job
 from osediff_video.farm.worker import ModelChoice
 from osediff_video.options import Order
+from osediff_video.plan import deciding_factor
 
 if TYPE_CHECKING:
     from osediff_video.farm.cluster import WorkerPool
@@ -46,6 +47,7 @@ def upscale_batch(
         except (OseDiffError, OSError) as error:
             tell.failed(order.source, str(error))
     if videos:
+        choice = replace(choice, factor=max(deciding_factor(video.plan) for video in videos))
         with ExitStack() as held:
             driver = Driver(videos, settings, tell, held)
             driver.run(held.enter_context(open_pool(choice, settings, place)))

@@ -4,8 +4,8 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
-COMPUTES = ("device", "torch", "opencv", "av", "kernel", "processor", "model")
-"""What decides bits and has to be the same on all machines."""
+COMPUTES = ("device", "torch", "opencv", "av", "kernel", "processor", "architecture", "model")
+"""What decides bits and has to be the same on all machines. A model that runs without torch names only some."""
 
 
 @dataclass
@@ -31,10 +31,10 @@ class Machines:
         """Return why a machine would compute other bits than the others; None where it would not, or may."""
         if self.mixed:
             return None
-        if release(facts["torch"]) == release(self.same.get("torch", self.torch)):
+        if "torch" not in facts or release(facts["torch"]) == release(self.same.get("torch", self.torch)):
             self.follow(facts)
         same = {"torch": self.torch, **self.same}
-        wrong = [f"{what} is {facts[what]}, not {same[what]}" for what in same if facts[what] != same[what]]
+        wrong = [f"{what} is {facts[what]}, not {own}" for what, own in same.items() if facts.get(what, own) != own]
         return f"bits would differ: {'; '.join(wrong)} (--allow-mixed uses it)" if wrong else None
 
     def leave_out(self, name: str, why: str) -> None:

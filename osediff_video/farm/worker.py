@@ -5,6 +5,7 @@ import os
 import queue
 import re
 import shutil
+import sys
 import tempfile
 import threading
 import time
@@ -16,7 +17,6 @@ from pathlib import Path
 from typing import Any
 
 import psutil
-import torch
 
 from image_core.errors import OseDiffError
 from image_core.models.catalogue import find_model
@@ -48,7 +48,10 @@ Files = dict[str, bytes]
 
 @dataclass(frozen=True)
 class ModelChoice:
-    """Hold what a worker loads. model: a name or a folder. cores: threads that it may use on a CPU; None is all."""
+    """Hold what a worker loads. model: a name or a folder. cores: threads that it may use on a CPU; None is all.
+
+    factor: the largest of the batch, for which an automatic model is loaded first; None is the scale.
+    """
 
     model: str
     options: UpscaleOptions
@@ -56,6 +59,7 @@ class ModelChoice:
     precision: Precision
     engine: Engine = "auto"
     cores: int | None = None
+    factor: float | None = None
 
 
 @dataclass(frozen=True)
@@ -113,25 +117,29 @@ class Worker:
         bundle: digest of each of its files, where the model was shipped. Raises OseDiffError.
         """
         if self.choice.cores:
-            torch.set_num_threads(self.choice.cores)
-            os.environ["OMP_NUM_THREADS"] = str(self.choice.cores)  # for the kernel
+            os.environ["OMP_NUM_THREADS"] = str(self.choice.cores)  # for the kernel, and for torch when it is imported
         if bundle is not None:
             folder = self.shelf.folder_of(bundle)
             self.model = str(folder if "bundle.json" in bundle else folder / next(iter(bundle)))
         self.upscaler = self.loaded({})
-        return {**computation_of(self.upscaler), "model": self.upscaler.identity, "pid": os.getpid(), "said": self.said}
+        model = self.upscaler.for_factor(self.choice.factor or self.choice.options.scale)
+        if self.choice.cores and "torch" in sys.modules:
+            sys.modules["torch"].set_num_threads(self.choice.cores)
+        facts = computation_of(model, model.uses_torch)
+        return {**facts, "model": model.identity, "pid": os.getpid(), "said": self.said}
 
     def loaded(self, how: dict[str, Any]) -> Any:
         """Return the model, newly loaded. how: precision and engine, where they are not those that were asked for."""
-        choice, report = self.choice, self.said.append
-        return load_upscaler(self.model, choice.options, device=choice.device, report=report, **(self.asked | how))
+        choice, report, asked = self.choice, self.said.append, self.asked | how
+        return load_upscaler(self.model, choice.options, device=choice.device, report=report, any_factor=True, **asked)
 
     def upscaler_for(self, task: Task) -> Any:
         """Return the model as it computed what there is of a video. Raises OseDiffError."""
-        how = backend_changes(task.recorded, self.upscaler, self.asked)
+        plan = self.plan(task)
+        how = backend_changes(task.recorded, model_for(plan, self.upscaler, before=task.recorded), self.asked)
         if how and str(how) not in self.others:
             self.others[str(how)] = self.loaded(how)
-        return model_for(self.plan(task), self.others[str(how)] if how else self.upscaler, before=task.recorded)
+        return model_for(plan, self.others[str(how)] if how else self.upscaler, before=task.recorded)
 
     def manifest(self, task: Task) -> Manifest:
         """Return what decides the result. Raises OseDiffError."""
