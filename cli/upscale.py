@@ -31,12 +31,13 @@ from cli.video_options import (
     video_options,
     writing_options,
 )
+from image_core.device.own_process import setting_up
+from image_core.errors import OseDiffError, OutputError
 from osediff_video.options import Order, VideoOptions
 from osediff_video.suffixes import PIPE
 
 if TYPE_CHECKING:
     from cli.jobs.progress import Teller
-    from image_core.errors import OseDiffError
     from image_core.upscaler import Upscaler
     from osediff_video.plan import VideoPlan
 
@@ -109,16 +110,15 @@ def upscale(
         raise click.UsageError("--on-done needs a finished file; it goes with neither --segments nor --output -")
     if library.hours and (farm is not None or segments is not None or any(target == PIPE for _, target in pairs)):
         raise click.UsageError("--between stops and resumes one process that writes files; leave out the other way")
+    with setting_up():
+        from cli.jobs.progress import JsonTeller, Teller, is_well_done
+        from osediff_video.job.begin import check_order, plan_run
+
     pairs = library.chosen(pairs, images.scale, options.size, output)
     if not pairs:
         library.tell()
         return
     check_extras(options, pairs, overwrite or restart or segments is not None)
-
-    from cli.jobs.progress import JsonTeller, Teller, is_well_done
-    from image_core.errors import OseDiffError
-    from osediff_video.job.begin import check_order, plan_run
-
     make_folders(pairs, sources, output)
     failed, accepted = 0, []
     for source, target in pairs:
@@ -206,7 +206,7 @@ def announce(teller: "Teller", upscaler: "Upscaler", plan: "VideoPlan") -> None:
     teller.planned(plan, model_for(plan, upscaler))
 
 
-def refused(error: "OseDiffError", teller: "Teller", is_all: bool) -> int:
+def refused(error: OseDiffError, teller: "Teller", is_all: bool) -> int:
     """Report that one of several sources failed, and return 1; raise the error where it is all there is."""
     if is_all:
         teller.end()
@@ -226,7 +226,6 @@ def check_extras(options: VideoOptions, pairs: list[tuple[Path, Path]], overwrit
     if len(pairs) > 1:
         raise click.UsageError("--uncertainty takes one video at a time: the maps of several would have the same names")
 
-    from image_core.errors import OutputError
     from osediff_video.job.folder import job_folder
 
     folder, resumed = Path(options.uncertainty), job_folder(pairs[0][1]).is_dir()

@@ -1,7 +1,10 @@
 """Report what a running job does: one line that rewrites itself, plain lines when piped, or events in JSON."""
 
 import json
+import os
+import sys
 import time
+from contextlib import suppress
 from dataclasses import asdict
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -19,33 +22,39 @@ if TYPE_CHECKING:
     from osediff_video.run import Progress, Result
 
 
-PLAIN: Any = {"highlight": False, "markup": False, "no_wrap": True}  # a name such as film [1080p].mkv is no style
+def show(line: str) -> None:
+    """Write a line of progress; on a terminal over the last one, cutting the name rather than the numbers."""
+    if not sys.stderr.isatty():
+        click.echo(line, err=True)
+        return
+    width = 79
+    with suppress(OSError):  # on Windows NUL passes for a terminal
+        width = (os.get_terminal_size(sys.stderr.fileno()).columns or 80) - 1
+    line = line if len(line) <= width else line.rpartition(": ")[2][:width]
+    click.echo(f"{line:{width}}\r", nl=False, err=True)
 
 
 class ImageProgress:
     """Show how far one image is, and about how long it will take; nothing for what is done in two seconds."""
 
     def __init__(self, source: Path) -> None:
-        from rich.console import Console
-
-        self.source, self.console = source, Console(stderr=True)
+        self.source = source
         self.started = self.last = time.monotonic()
         self.shown = False
 
     def __call__(self, share: float) -> None:
         """Show the share of the work that is done, 0 to 1."""
-        now, live = time.monotonic(), self.console.is_terminal
+        now, live = time.monotonic(), sys.stderr.isatty()
         if share >= 1 or not share or now - self.started < 2 or now - self.last < (0.2 if live else 10):
             return
         self.last, self.shown = now, True
         left = clock((now - self.started) * (1 - share) / share)
-        line = f"{printable(self.source.name)}: {share:.0%}, about {left} left"
-        self.console.print(line, end="\r" if live else "\n", **PLAIN)
+        show(f"{printable(self.source.name)}: {share:.0%}, about {left} left")
 
     def end(self) -> None:
         """Leave the line, so that what follows begins a new one."""
-        if self.shown and self.console.is_terminal:
-            self.console.print()
+        if self.shown and sys.stderr.isatty():
+            click.echo(err=True)
 
 
 class Teller:
@@ -53,10 +62,8 @@ class Teller:
 
     def __init__(self, source: Path) -> None:
         import psutil
-        from rich.console import Console
 
-        self.source, self.process = source, psutil.Process()
-        self.console, self.last = Console(stderr=True), 0.0
+        self.source, self.process, self.last = source, psutil.Process(), 0.0
         self.reported: tuple[str, ...] = ()
         self.output = ""
 
@@ -78,15 +85,11 @@ class Teller:
             self.line(f"note: {note}")
 
     def progress(self, progress: "Progress") -> None:
-        now, live = time.monotonic(), self.console.is_terminal
+        now, live = time.monotonic(), sys.stderr.isatty()
         if self.last and now - self.last < (0.2 if live else 10):
             return
         self.last = now
-        line = self.progress_line(progress)
-        if live:  # cover the last line, and cut the name rather than the numbers
-            width = self.console.width - 1
-            line = line.ljust(width) if len(line) <= width else line.rpartition(": ")[2].ljust(width)[:width]
-        self.console.print(line, end="\r" if live else "\n", soft_wrap=True, **PLAIN)
+        show(self.progress_line(progress))
 
     def progress_line(self, progress: "Progress") -> str:
         total = f" of {progress.total} ({progress.frames / progress.total:.0%})" if progress.total else ""
@@ -137,8 +140,8 @@ class Teller:
         say(sentence)
 
     def end(self) -> None:
-        if self.last and self.console.is_terminal:
-            self.console.print()
+        if self.last and sys.stderr.isatty():
+            click.echo(err=True)
         self.last = 0.0
 
 

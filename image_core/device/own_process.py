@@ -16,7 +16,7 @@ KEPT, FROM_HEAP = 256 << 20, 32 << 20
 
 @contextmanager
 def setting_up() -> Iterator[None]:
-    """Make all of them, around the import of torch."""
+    """Make all of them, around large imports."""
     keep_memory()
     take_long_turns()
     with uncollected():
@@ -50,7 +50,7 @@ def take_long_turns() -> None:
 
 @contextmanager
 def uncollected() -> Iterator[None]:
-    """Let Python not look for garbage for a while: of all that the import of torch makes, next to nothing is."""
+    """Let Python not look for garbage for a while: of all that imports make, next to nothing is."""
     gc.disable()
     try:
         yield

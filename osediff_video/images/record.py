@@ -2,8 +2,8 @@
 
 import re
 from dataclasses import dataclass
+from html import escape
 from importlib.metadata import version
-from xml.sax.saxutils import quoteattr
 
 SENTENCE = re.compile(r"(?:Upscaled [\d.]+x|Restored) with osediff-video [^\s,]+, model [^\n<\"]+")
 MODEL = re.compile(r"(.+?) [0-9a-f]{16}\b")
@@ -76,7 +76,7 @@ def with_record(xmp: bytes | None, record: Record) -> bytes:
         word = (former["a"] or former["b"] or b"").decode("utf-8", "replace").strip().rpartition("/")[2]
         kind = word if word in GENERATED else kind
         packet = SOURCE_TYPE.sub(b"", packet)
-    event = f'{EVENT} stEvt:action="edited" stEvt:parameters={quoteattr(record.text)}/>'
+    event = f'{EVENT} stEvt:action="edited" stEvt:parameters="{escape(record.text)}"/>'
     history = ""
     if HISTORY_END.search(packet):
         packet = HISTORY_END.sub(lambda end: event.encode() + end[0], packet, count=1)

@@ -38,8 +38,11 @@ def reason(error: Exception) -> str:
 
 
 @contextmanager
-def open_container(path: Path) -> Iterator[InputContainer]:
-    """Open a video for reading; `-` is standard input. Raises MediaError for anything that cannot be opened."""
+def open_container(path: Path, *, packets_only: bool = False) -> Iterator[InputContainer]:
+    """Open a video for reading; `-` is standard input. Raises MediaError for anything that cannot be opened.
+
+    packets_only: FFmpeg decodes no frame to learn the pixel format and the reordering, which is most of the time.
+    """
     if path == PIPE:
         source: str | Replay = standard_input().rewind()
     elif path.is_dir():
@@ -51,7 +54,8 @@ def open_container(path: Path) -> Iterator[InputContainer]:
     else:
         source = ffmpeg_name(path)
     try:
-        container = av.open(source, "r", metadata_errors=AS_WINDOWS, timeout=IO_TIMEOUT_S)
+        options = {"skip_frame": "all"} if packets_only else {}
+        container = av.open(source, "r", metadata_errors=AS_WINDOWS, timeout=IO_TIMEOUT_S, options=options)
         if isinstance(source, str) and hides_streams(container):
             container.close()
             container = av.open(source, "r", metadata_errors=AS_WINDOWS, timeout=IO_TIMEOUT_S, options=FAR_AHEAD)

@@ -131,7 +131,7 @@ def without_repeats(moments: Iterable[Moment], info: VideoInfo, rate: Fraction) 
     for _, members in itertools.groupby(moments, group):
         five, changes = list(members), []
         for moment in five:
-            now = luma(moment.images[0])
+            now = luma(moment.images[0]).astype(np.float32)
             same_size = before is not None and before.shape == now.shape
             changes.append(np.abs(now - before).mean() if same_size else np.inf)
             before = now

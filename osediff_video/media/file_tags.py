@@ -67,7 +67,7 @@ def timecode_at(timecode: str, before: Fraction, now: Fraction | None) -> str:
 
 def find_made(path: Path) -> str | None:
     """Return what the file says that was done with it by an earlier run. Raises MediaError."""
-    with open_container(path) as container:
+    with open_container(path, packets_only=True) as container:
         return find_record("\n".join(container.metadata.values()))
 
 

@@ -78,6 +78,7 @@ def find_side_data(path: Path) -> tuple[tuple[str, ...], str | None]:
         stream = video_stream(container, path)
         codec = stream.codec_context.name
         decoded = 0
+        stream.thread_type, stream.codec_context.options = "AUTO", {"skip_loop_filter": "all"}  # no pixel is looked at
         with suppress(av.FFmpegError, UnreadableError):  # damage is reported by the reader
             for number, packet in enumerate(readable_packets(container, [stream])):
                 extras |= packet_side_data(packet, codec, stream.codec_context.extradata or b"")

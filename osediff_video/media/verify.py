@@ -83,7 +83,7 @@ def verify(
     streams: what became of those of `source`. payloads: digests of the encoded images and of the copied streams that
     must be there, see `PayloadDigest`. Reads packets, decodes little. Raises MediaError when a file does not open.
     """
-    with open_container(target) as container:
+    with open_container(target, packets_only=True) as container:
         stream = video_stream(container, target)
         base = ticks(stream)
         compared = numbered(container.streams, range(len(container.streams))) if payloads else {}
@@ -134,7 +134,7 @@ def sound_moved(source: Path, target: Path, sound: StreamPlan, moved_s: Fraction
 def copied_sound(path: Path, index: int | None) -> Fraction | None:
     """Return the time of the first packet in seconds: the same in source and copy, whatever players skip of it."""
     edits = Edits()
-    with open_container(path) as container:
+    with open_container(path, packets_only=True) as container:
         stream = audio_stream(container, index)
         for packet in () if stream is None else readable_packets(container, [stream]):
             for first in edits.kept(packet) if packet.size and packet.pts is not None else ():

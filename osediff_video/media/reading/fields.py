@@ -12,6 +12,7 @@ from dataclasses import dataclass, field
 from typing import Literal, NamedTuple
 
 import av
+import cv2
 import numpy as np
 from av.container import InputContainer
 from av.video.stream import VideoStream
@@ -72,7 +73,7 @@ def find_fields(info: VideoInfo) -> Fields:
     return Fields(Counter(place.kind for place in told), "tff" if first > 0 else "bff" if first < 0 else "auto")
 
 
-def judged(images: list[NDArray[np.float32]]) -> Place | None:
+def judged(images: list[NDArray[np.uint8]]) -> Place | None:
     """Return what the fields of consecutive frames are; None where too little moves, or it fits no kind.
 
     images: (H, W) each.
@@ -108,48 +109,50 @@ def judged(images: list[NDArray[np.float32]]) -> Place | None:
     return None
 
 
-def misfit(top: NDArray[np.float32], bottom: NDArray[np.float32]) -> float:
+def misfit(top: NDArray[np.uint8], bottom: NDArray[np.uint8]) -> float:
     """Return how little the top field of one frame fits the bottom field of another.
 
     This is the mean square of the second difference over the rows of both together: noise and motion add up in it.
     """
     both = top.copy()
     both[1::2] = bottom[1::2]
-    return float(np.square(np.diff(both, 2, axis=0)).mean())
+    second = cv2.Sobel(both, cv2.CV_16S, 0, 2, ksize=1)[1:-1]
+    return cv2.norm(second, cv2.NORM_L2SQR) / max(1, second.size)
 
 
-def combed(images: list[NDArray[np.float32]], moves: NDArray[np.bool_]) -> float:
+def combed(images: list[NDArray[np.uint8]], moves: NDArray[np.bool_]) -> float:
     """Return which share of the images that moved is combed. Looked at last: most videos are known to be whole."""
     return float(np.mean([is_combed(*images[number : number + 2]) for number in np.flatnonzero(moves)]))
 
 
-def is_combed(before: NDArray[np.float32], after: NDArray[np.float32]) -> bool:
+def is_combed(before: NDArray[np.uint8], after: NDArray[np.uint8]) -> bool:
     """Return whether, where something moved, rows fit their neighbours less than the next but one.
 
     Real clips whose fields are of two moments have 3 to 25 times the misfit there, whole images a fifth, and drawn ones
     of few pixels, which change in any row, up to 1.2 times.
     """
-    moved = np.abs(after - before)[2:-2] > MOVED_LEVELS
-    near, next_but_one = np.diff(after, 2, axis=0)[1:-1], after[4:] - 2 * after[2:-2] + after[:-4]
+    moved, rows = cv2.absdiff(after, before)[2:-2] > MOVED_LEVELS, after.astype(np.float32)
+    near, next_but_one = np.diff(rows, 2, axis=0)[1:-1], rows[4:] - 2 * rows[2:-2] + rows[:-4]
     return bool(np.square(near)[moved].sum() > 1.5 * np.square(next_but_one)[moved].sum())
 
 
-def is_scrolled(before: NDArray[np.float32], after: NDArray[np.float32]) -> bool:
+def is_scrolled(before: NDArray[np.uint8], after: NDArray[np.uint8]) -> bool:
     """Return whether a page moved up or down by two rows: fields of its text fit those of the next image too."""
-    moved = min(np.abs(after[:-2] - before[2:]).mean(), np.abs(after[2:] - before[:-2]).mean())
-    return bool(moved < np.abs(after - before).mean() / 2)
+    moved = min(cv2.norm(after[:-2], before[2:], cv2.NORM_L1), cv2.norm(after[2:], before[:-2], cv2.NORM_L1))
+    return moved * len(after) < cv2.norm(after, before, cv2.NORM_L1) * (len(after) - 2) / 2
 
 
-def in_fives(values: NDArray[np.float32], numbers: NDArray[np.int64]) -> float:
+def in_fives(values: NDArray[np.float64], numbers: NDArray[np.int64]) -> float:
     """Return which share of the variance of values follows from their numbers modulo five."""
     means = np.array([values[numbers % 5 == place].mean() for place in numbers % 5])
     return float(means.var() / max(values.var(), 1e-9))
 
 
-def stretches(info: VideoInfo) -> Iterator[list[NDArray[np.float32]]]:
+def stretches(info: VideoInfo) -> Iterator[list[NDArray[np.uint8]]]:
     """Yield consecutive frames from several places, (H, W) each. Raises MediaError."""
     with open_container(info.path) as container:
         stream = video_stream(container, info.path)
+        stream.thread_type = "AUTO"  # the job waits for this
         if info.duration_s is None or info.duration_s < SEEK_S:
             frames = brightness(container, stream)
             for _ in PLACES:
@@ -161,7 +164,7 @@ def stretches(info: VideoInfo) -> Iterator[list[NDArray[np.float32]]]:
                 yield from enough(brightness(container, stream))
 
 
-def enough(frames: Iterator[NDArray[np.float32]]) -> Iterator[list[NDArray[np.float32]]]:
+def enough(frames: Iterator[NDArray[np.uint8]]) -> Iterator[list[NDArray[np.uint8]]]:
     """Yield the next frames of one size, if there are as many as tell something."""
     images = list(itertools.islice(frames, PLACE_FRAMES))
     images = [image for image in images if image.shape == images[0].shape]
@@ -169,7 +172,7 @@ def enough(frames: Iterator[NDArray[np.float32]]) -> Iterator[list[NDArray[np.fl
         yield images
 
 
-def brightness(container: InputContainer, stream: VideoStream) -> Iterator[NDArray[np.float32]]:
+def brightness(container: InputContainer, stream: VideoStream) -> Iterator[NDArray[np.uint8]]:
     """Yield the brightness of frames from where the container is; damage is reported by the reader."""
     luma = LumaReader()
     with suppress(av.FFmpegError, UnreadableError):

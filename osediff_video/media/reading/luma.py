@@ -17,7 +17,7 @@ class LumaReader:
     def __init__(self) -> None:
         self.reformatter = VideoReformatter()
 
-    def __call__(self, frame: VideoFrame) -> NDArray[np.float32]:
+    def __call__(self, frame: VideoFrame) -> NDArray[np.uint8]:
         width = max(8, frame.width // SQUEEZED)
         gray = self.reformatter.reformat(frame, width, frame.height, "gray", interpolation="AREA", threads=1)
-        return cast(NDArray[np.float32], gray.to_ndarray().astype(np.float32))
+        return cast(NDArray[np.uint8], gray.to_ndarray())

@@ -125,7 +125,7 @@ def display_aspect(video: VideoStream, assembly: Assembly) -> Fraction | None:
 def has_free_keys(source: Path | None, container_format: str) -> bool:
     if source is None:
         return False
-    with open_container(source) as container:
+    with open_container(source, packets_only=True) as container:
         return needs_free_keys(container, container_format)
 
 
@@ -192,7 +192,7 @@ def video_packets(assembly: Assembly) -> Iterator[Packet]:
     ends[times[-1]] = segments[-1].last_duration
     for segment in segments:
         path = segment.file(assembly.folder)
-        with open_container(path) as container:
+        with open_container(path, packets_only=True) as container:
             count = 0
             for packet in container.demux(container.streams.video[0]):
                 if not packet.size:
