@@ -10,7 +10,8 @@ from numpy.typing import NDArray
 
 from image_core.backends.kernel.resampling import Filter, filtered
 
-LOBES = 3
+SOFTER_ABOVE = 1.6
+"""A larger reduction takes two lobes, not three, which would leave the network's result sharper than its source."""
 
 
 class Axis(NamedTuple):
@@ -54,10 +55,10 @@ def lanczos_filter(old: Axis, new: Axis) -> Filter:
     centres = round((new.edge - old.edge) / old.pitch + step / 2 - 0.5, 6) + step * np.arange(new.samples)
     if step == 1 and centres[0].is_integer():
         return Filter(centres.astype(np.int32), np.ones((new.samples, 1), np.float32), is_shift=True)
-    width = max(1.0, step)
-    starts, taps = np.floor(centres - LOBES * width) + 1, math.ceil(2 * LOBES * width)
+    width, lobes = max(1.0, step), 2 if step > SOFTER_ABOVE else 3
+    starts, taps = np.floor(centres - lobes * width) + 1, math.ceil(2 * lobes * width)
     distances = ((starts - centres)[:, None] + np.arange(taps if step == 1 else taps + -taps % 4)) / width
-    weights = np.sinc(distances) * np.sinc(distances / LOBES) * (np.abs(distances) < LOBES)
+    weights = np.sinc(distances) * np.sinc(distances / lobes) * (np.abs(distances) < lobes)
     return Filter(
         starts.astype(np.int32), (weights / weights.sum(1, keepdims=True)).astype(np.float32), bool(step == 1)
     )

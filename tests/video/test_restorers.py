@@ -100,6 +100,13 @@ def test_resampling_keeps_chroma_where_it_is_sited(siting, size):
     assert np.abs(resampled(ramp(source), source, target) - ramp(target))[8:-8, 8:-8].max() < 0.3
 
 
+def test_halving_rings_less_than_three_lobes():
+    edge = np.repeat([[0, 100]], 32, 0).repeat(16, 1).astype(np.float32)
+    three = np.array(Image.fromarray(edge).resize((16, 16), Image.Resampling.LANCZOS))
+    two = resampled(edge, layout((32, 32), (32, 32)), layout((16, 16), (16, 16)))
+    assert np.abs(two[:, :6]).max() < 1e-3 < np.abs(three[:, :6]).max() and two[0, 7] < 10 and two[0, 8] > 90
+
+
 def test_values_beyond_white_and_black_survive_and_grey_stays_grey(tmp_path, tiny):
     planes = np.full((48, 48), 128, np.uint8)
     planes[:16], planes[16:32] = 250, 4
@@ -162,7 +169,7 @@ def test_an_interrupted_job_gives_the_file_of_one_run(tmp_path, tiny):
 def test_resampling_is_pillows_lanczos_with_and_without_the_kernel(seed, monkeypatch):
     rng = np.random.default_rng(seed)
     old, depth = rng.integers(24, 60, 2), (8, 10, None)[seed % 3]
-    new = old if seed < 3 else np.rint(old * rng.uniform(0.5, 2, 2)).astype(int)
+    new = old if seed < 3 else np.rint(old * rng.uniform(0.65, 2, 2)).astype(int)
     plane = rng.uniform(0, 1 << (depth or 8), old).astype({8: np.uint8, 10: np.uint16, None: np.float32}[depth])[::-1]
     arguments = plane, layout(old, old), layout(new, new), 1, depth
     expected = np.array(Image.fromarray(plane.astype(np.float32)).resize(tuple(new[::-1]), Image.Resampling.LANCZOS))
