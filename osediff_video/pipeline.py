@@ -48,10 +48,9 @@ class Pipeline:
         if restorer.pace:
             decoded = restorer.pace.clock.arriving(decoded, plan.info.time_base)
         marked = self.scenes.marked(prefetched(with_extended_colors(decoded), plan), plan.info, begin)
-        restored = restorer.restore(islice(marked, first - begin, None if last is None else last - begin), first, start)
-        for position, frame in enumerate(restored, start):
-            if end is None or position < end:
-                yield position // plan.segment_frames, with_resized_alpha(frame, plan)
+        needed = islice(marked, first - begin, None if last is None else last - begin)
+        for position, frame in enumerate(restorer.restore(needed, first, start, end), start):
+            yield position // plan.segment_frames, with_resized_alpha(frame, plan)
 
 
 def with_extended_colors(frames: Generator[Frame, None, None]) -> Iterator[Frame]:

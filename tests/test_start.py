@@ -99,6 +99,22 @@ assert upscale("in.mkv", "c.mkv", scale=2, device="cpu").verification.ok""")
     assert read_times(tmp_path / "c.mkv") == read_times(source) and probe(tmp_path / "b.mp4").width == 128
 
 
+def test_workers_run_the_compact_model_without_torch(tmp_path):
+    """The driver and a worker, here in one process."""
+    source = write_video(tmp_path / "in.mkv", [512 * n for n in range(6)], size=(48, 64))
+    modules = modules_after(f"""
+from pathlib import Path
+from osediff_video import Encoding, UpscaleOptions, VideoOptions
+from osediff_video.farm import batch, worker
+from osediff_video.options import Order
+one = worker.Worker(worker.ModelChoice("auto", UpscaleOptions(), "cpu", "auto", cores=1, factor=2), {str(tmp_path)!r})
+assert "torch" not in one.load(None)
+task = worker.Task(Order(Path({str(source)!r}), Path("out.mkv"), 4, Encoding(), VideoOptions(size="128x96")))
+*_, record = one.make(task, one.first_pass(task), 0)
+assert len(record["order"]) == 6""")
+    assert "torch" not in modules
+
+
 def test_a_card_that_this_torch_has_no_code_for_is_passed_over(monkeypatch):
     def fail(*_, **__):
         raise RuntimeError("CUDA error: no kernel image is available for execution on the device\nmore")

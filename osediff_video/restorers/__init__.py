@@ -25,10 +25,10 @@ class Restorer(Protocol):
         """Return the deadlines of live video, which the pipeline keeps informed; None where frames can wait."""
         ...
 
-    def restore(self, frames: Iterator[Frame], first: int, start: int) -> Iterator[Frame]:
-        """Yield one frame of the output size for each input frame from number `start` on.
+    def restore(self, frames: Iterator[Frame], first: int, start: int, end: int | None) -> Iterator[Frame]:
+        """Yield one frame of the output size for each input frame from number `start` to before `end`.
 
-        frames: from number `first` on, with scene changes marked. start: the first frame of a segment; the frames
-        before it are context.
+        frames: from number `first` on, with scene changes marked. start, end: boundaries of segments; the frames
+        before and after them are context.
         """
         ...

@@ -58,7 +58,7 @@ class FramewiseRestorer:
         smoothing = STATS_SPAN if self.first_pass is None and self.overrides.smooths_color_stats else 0
         return max(WARMUP_FRAMES + smoothing, LEAD_FRAMES if self.fuse else 0)
 
-    def restore(self, frames: Iterator[Frame], first: int, start: int) -> Iterator[Frame]:
+    def restore(self, frames: Iterator[Frame], first: int, start: int, end: int | None) -> Iterator[Frame]:  # noqa: ARG002
         inputs = self.prefetched(self.inputs(frames, first))
         predicted = self.predicted((step for step in inputs if step.position >= start - WARMUP_FRAMES), start)
         return self.downloaded((step, image) for step, image in self.blended(predicted) if step.position >= start)

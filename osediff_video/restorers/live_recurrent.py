@@ -1,7 +1,6 @@
 """Keep up with live video with the compact network: frames for which there is no time are resized with Lanczos."""
 
 from collections.abc import Iterable, Iterator
-from itertools import chain, pairwise
 
 import numpy as np
 
@@ -9,7 +8,7 @@ from image_core.compact.doubler import Doubled, FrameInput
 from image_core.upscalers.compact import CompactUpscaler
 from osediff_video.plan import VideoPlan
 from osediff_video.restorers.pace import FULL, RESIZED, Clock, Pace
-from osediff_video.restorers.recurrent import Input, RecurrentRestorer
+from osediff_video.restorers.recurrent import Input, Pair, RecurrentRestorer
 from osediff_video.shots.scenes import Scenes
 
 
@@ -35,10 +34,9 @@ class LiveRecurrentRestorer(RecurrentRestorer):
     def with_flow(self, pair: tuple[Input | None, Input | None]) -> Input:
         return super().with_flow((None if self.pace.mode == RESIZED else pair[0], pair[1]))
 
-    def doubled(self, inputs: Iterable[Input], start: int) -> Iterator[tuple[Input, Doubled | None]]:  # noqa: ARG002
+    def doubled(self, pairs: Iterable[Pair], start: int) -> Iterator[tuple[Input, Doubled | None]]:  # noqa: ARG002
         clock, pace, last = self.clock, self.pace, None
-        for current, following in pairwise(chain(inputs, [None])):
-            assert current is not None
+        for current, following in pairs:
             began, left_s = clock.now(), pace.time_left(current.position)
             last = self.step(current, following, last) if pace.choose(began, left_s, 0) == FULL else None
             if last is not None and not current.repeated:

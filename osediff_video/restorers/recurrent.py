@@ -50,6 +50,10 @@ class Input:
     repeated: bool = False
 
 
+Pair = tuple[Input, Input | None]
+"""A frame and the next one."""
+
+
 class RecurrentRestorer:
     """Implement `Restorer`. Raises MediaError for --shots, CheckpointError for options that need a latent."""
 
@@ -64,14 +68,15 @@ class RecurrentRestorer:
         self.context_frames, self.lookahead_frames = (WARMUP_FRAMES, 1) if self.temporal else (0, 0)
         self.buffers: dict[str, Floats] = {}
 
-    def restore(self, frames: Iterator[Frame], first: int, start: int) -> Iterator[Frame]:
+    def restore(self, frames: Iterator[Frame], first: int, start: int, end: int | None) -> Iterator[Frame]:
         plan, begin = self.plan, max(first, start - self.context_frames)
         item_bytes = QUEUED_BYTES * plan.info.height * plan.info.width
         needed = (self.prepared(frame, position) for position, frame in enumerate(frames, first) if position >= begin)
         inputs: Iterator[Input] = parallel_map(pairwise(chain([None], needed)), self.with_flow, self.flow_threads)
         if self.estimate is dis_flow or self.upscaler.device_type != "mps":  # torch 2.14 bears one thread there
             inputs = overlapped(inputs, item_bytes, partial(watch, plan))
-        return overlapped(self.finished(overlapped(self.doubled(inputs, start), item_bytes)), item_bytes // 4)
+        pairs = ((now, then) for now, then in pairwise(chain(inputs, [None])) if now and now.position != end)
+        return overlapped(self.finished(overlapped(self.doubled(pairs, start), item_bytes)), item_bytes // 4)
 
     @property
     def flow_threads(self) -> int:
@@ -101,12 +106,13 @@ class RecurrentRestorer:
             current.flow = cv2.resize(in_pixels(flow, *shape), shape[::-1]).transpose(2, 0, 1).copy()
         return current
 
-    def doubled(self, inputs: Iterable[Input], start: int) -> Iterator[tuple[Input, Doubled | None]]:
+    def doubled(self, pairs: Iterable[Pair], start: int) -> Iterator[tuple[Input, Doubled | None]]:
         """Run the network, and yield its results from frame number `start` on."""
         last: Doubled | None = None
-        context: deque[tuple[Input, Input | None]] = deque(maxlen=self.context_frames)
-        for current, following in pairwise(chain(inputs, [None])):
-            assert current is not None
+        context: deque[Pair] = deque(maxlen=self.context_frames)
+        for current, following in pairs:
+            if current.frame.cut:  # nothing before it counts
+                context.clear()
             if current.position >= start:
                 if current.position % self.plan.segment_frames == 0:
                     last = None
@@ -114,8 +120,6 @@ class RecurrentRestorer:
                         last = self.step(*pair, last)
                 last = self.step(current, following, last)
                 yield current, last
-            if current.frame.cut:  # nothing before it reaches the next segment
-                context.clear()
             context.append((current, following))
 
     def step(self, current: Input, following: Input | None, last: Doubled | None) -> Doubled:

@@ -61,9 +61,16 @@ def thumbnail(frame: Frame) -> np.ndarray:
     if (planes := frame.planes) is None or factor > 0.5:
         image = cv2.resize(to_eight_bit(frame.image), size, interpolation=cv2.INTER_AREA)
     else:
-        y, u, v = (cv2.resize(plane, size, interpolation=cv2.INTER_AREA) for plane in (planes.y, planes.u, planes.v))
+        y, u, v = (reduced(plane, size) for plane in (planes.y, planes.u, planes.v))
         image = to_eight_bit(replace(planes, y=y, u=u, v=v, subsampling=(1, 1), siting=(0.0, 0.0)).rgb)
     return np.ascontiguousarray(image[..., ::-1])
+
+
+def reduced(plane: np.ndarray, size: tuple[int, int]) -> np.ndarray:
+    """Resize to a width and height by halving, which OpenCV does much faster than averaging by any other factor."""
+    while plane.shape[1] >= 2 * size[0] and plane.shape[0] >= 2 * size[1]:
+        plane = cv2.resize(plane, None, fx=0.5, fy=0.5, interpolation=cv2.INTER_AREA)
+    return cv2.resize(plane, size)
 
 
 def mark_listed_cuts(frames: Iterable[Frame], times: list[Fraction], info: VideoInfo) -> Iterator[Frame]:

@@ -322,6 +322,12 @@ def test_a_machine_that_computes_with_another_kernel_is_left_out():
     assert "kernel is none, not 2.14 (--allow-mixed" in machines.judge(facts | {"kernel": "none"})
 
 
+def test_machines_that_compute_without_torch_are_compared_by_the_rest():
+    machines, facts = Machines(False, "2.14"), {"kernel": "2", "architecture": "x86"}
+    assert machines.judge(facts) is None
+    assert "architecture is arm, not x86" in machines.judge(facts | {"architecture": "arm"})
+
+
 def test_a_clock_that_jumps_changes_nothing(run, whole, tmp_path, monkeypatch):
     """Machines have other clocks: whoever asks for the time of day is told another day each time."""
     days = iter(range(0, 10**9, 86_400))
