@@ -14,6 +14,7 @@ from osediff_video import Encoding, UpscaleOptions, VideoOptions, load_upscaler,
 from osediff_video.options import Order
 from osediff_video.plain_resize import PlainResize
 from osediff_video.plan import plan_video
+from osediff_video.restorers.recurrent import WARMUP_FRAMES
 from osediff_video.restorers.resampling import layout, resampled
 from osediff_video.run import pipeline_for
 from osediff_video.types.planes import CENTER, LEFT
@@ -63,6 +64,15 @@ def test_a_segment_is_the_same_alone_as_in_the_whole(tmp_path, generator, tiny, 
     assert [(segment, frame.pts) for segment, frame in whole] == [(n // 24, f.pts) for n, f in enumerate(read(clip))]
     assert len(alone) == 24 and whole[0][1].image.shape == (32, 48, 3)
     assert all(np.array_equal(a.image, b.image) for (_, a), (_, b) in zip(whole[24:], alone, strict=False))
+
+
+@pytest.mark.parametrize(("cut_s", "warmup"), [(7, WARMUP_FRAMES), (4, 0)])
+def test_a_segment_computes_its_frames_and_their_warmup_only(tmp_path, tiny, monkeypatch, cut_s, warmup):
+    (cuts := tmp_path / "cuts.txt").write_text(str(cut_s))
+    made = pipeline(write_clip(tmp_path / "in.mkv", pan(51, 16, 24)), tiny, cuts=str(cuts))
+    step, positions = made.restorer.step, []
+    monkeypatch.setattr(made.restorer, "step", lambda *given: positions.append(given[0].position) or step(*given))
+    assert len(list(made.frames(24, 48))) == 24 and positions == list(range(24 - warmup, 48))
 
 
 def test_neighbours_count_within_a_scene_only(tmp_path, tiny):
