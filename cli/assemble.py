@@ -14,12 +14,12 @@ from cli.video_options import overwrite_option
     READING,
     "--source",
     type=click.Path(path_type=Path),
-    help="Where the input lies on this machine.  [default: where it was when the job was planned]",
+    help="Path of the input on this machine.  [default: the planned one]",
 )
 @overwrite_option
 @option(OUTPUT, "--json", "as_json", is_flag=True, help="Report as JSON events on standard output.")
 def assemble(target: Path, source: Path | None, overwrite: bool, as_json: bool) -> None:
-    """Put the segments of TARGET together, which several processes made by `upscale --segments`.
+    """Join the segments of TARGET that `upscale --segments` has encoded.
 
     All settings are those that `plan` was given; segments that are missing are named.
     """

@@ -55,7 +55,7 @@ METRICS = "Metrics"
     default="dis",
     show_default=True,
     metavar="dis|FILE",
-    help="Motion estimator for videos: dis needs no weights, FILE holds those of RAFT.",
+    help="Optical flow method for videos: dis needs no weights, FILE holds RAFT weights.",
 )
 def eval(
     result: Path,
@@ -164,7 +164,7 @@ def score_videos(result: Path, reference: Path, scorers: "Scorers", estimate: "E
     for count, (ours, theirs) in enumerate(zip_longest(sources[0].frames(), mark_cuts(sources[1].frames()))):
         if ours is None or theirs is None:
             longer, shorter = (result, reference) if theirs is None else (reference, result)
-            say(f"note: {shorter} ends after {count} frames, {longer} goes on; what is beyond was not compared")
+            say(f"note: {shorter} ends after {count} frames, {longer} is longer; the rest was not compared")
             break
         scores.add(to_eight_bit(ours.image), to_eight_bit(theirs.image), theirs.cut)
         vmaf.add(luma_of(ours), luma_of(theirs))

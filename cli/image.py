@@ -51,7 +51,7 @@ if TYPE_CHECKING:
     type=click.Choice([suffix[1:] for suffix in WRITABLE_IMAGES]),
     default="png",
     show_default=True,
-    help="Kind of image to write where OUTPUT names none.",
+    help="Image format, unless OUTPUT names one.",
 )
 @option(OUTPUT, "--json", "as_json", is_flag=True, help="Report results as JSON, one object per image.")
 @record_option
@@ -159,7 +159,7 @@ def image(
             if not is_remembered:
                 raise
             progress.end()
-            say("stopped; finished images are kept. Run the same command again to go on.")
+            say("stopped; finished images are kept. Run the same command again to resume.")
             sys.exit(1)
         except OseDiffError as error:
             if len(paths) == 1 and not as_json:

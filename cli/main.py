@@ -45,7 +45,7 @@ SECTIONS = {
 }
 COMMANDS = {name: summary for section in SECTIONS.values() for name, summary in section.items()}
 
-ROOMS = {"still": "preview"}
+MODULES = {"still": "preview"}
 """Files that define a command beside their own."""
 
 
@@ -58,7 +58,7 @@ class LazyGroup(Group):
     def get_command(self, ctx: click.Context, cmd_name: str) -> click.Command | None:  # noqa: ARG002
         if cmd_name not in COMMANDS:
             return None
-        return getattr(importlib.import_module(f"cli.{ROOMS.get(cmd_name, cmd_name)}"), cmd_name)
+        return getattr(importlib.import_module(f"cli.{MODULES.get(cmd_name, cmd_name)}"), cmd_name)
 
     def resolve_command(
         self, ctx: click.Context, args: list[str]

@@ -55,7 +55,7 @@ def list_models() -> None:
 @command()
 @click.argument("name")
 def show(name: str) -> None:
-    """Show the card of the model NAME: data, recipe, measurements, limits."""
+    """Show the model card of NAME: data, recipe, measurements, limits."""
     from image_core.models.catalogue import find_model
 
     bundle = find_model(name)
@@ -164,7 +164,7 @@ def import_model(
 @option(BUNDLE, "--card", type=HERE, help="JSON file to add to the model card: summary, measured, limits.")
 @option(OUTPUT, "-o", "--output", type=HERE, required=True, help="Bundle to write.")
 def mix(first: str, second: str, share: float, card: Path | None, output: Path) -> None:
-    """Make a model between the models FIRST and SECOND, which must be of one shape, such as lite and lite-faithful."""
+    """Interpolate the weights of FIRST and SECOND, two models of one architecture, such as lite and lite-faithful."""
     from image_core.bundle import read_card
     from image_core.models.catalogue import find_model
     from image_core.models.mixing import mix_models

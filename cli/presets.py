@@ -49,7 +49,7 @@ def list_presets() -> None:
 @command()
 @click.argument("name", metavar="NAME|FILE")
 def show(name: str) -> None:
-    """Check a preset and print it with its explanations, as a beginning for one of your own."""
+    """Check a preset and print it with its explanations, as a template for your own."""
     from osediff_video.workflow.presets import preset_text, read_preset
 
     read_preset(name)

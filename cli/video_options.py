@@ -46,7 +46,8 @@ reading_options = together([
     option(
         TEMPORAL, "--fuse/--no-fuse", default=VideoOptions.fuse,
         help="Multi-frame super-resolution before the model: recover detail from earlier frames where the camera "
-        "moves. Needs --temporal.  [default: with lite and lite-faithful]",
+        "moves; --no-fuse also turns off the recurrence of the x2 models. Needs --temporal.  [default: with the lite "
+        "models]",
     ),
     option(
         TEMPORAL, "--temporal-strength", type=float, default=VideoOptions.temporal_strength, show_default=True,
@@ -121,15 +122,15 @@ strict_option = option(OUTPUT, "--strict/--no-strict", help="Fail up front if an
 farm_options = together([
     option(
         FARM, "--segments", type=Segments(), metavar="A-B",
-        help="Make only these segments of one SOURCE, counted from 0, of a job that `plan` has planned.",
+        help="Encode only these segments, counted from 0, of a job that `plan` has split.",
     ),
     option(
         FARM, "--workers", type=click.IntRange(1, 10000), metavar="N",
-        help="Number of processes on this machine that make segments, or the most in a cluster.",
+        help="Number of processes on this machine that encode segments, or the most in a cluster.",
     ),
     option(
         FARM, "--cluster", metavar="ADDRESS",
-        help="Ray cluster that makes segments: HOST:PORT, or auto for the one this machine is part of.",
+        help="Ray cluster that encodes segments: HOST:PORT, or auto for the one this machine is part of.",
     ),
     option(
         FARM, "--worker-cores", type=click.IntRange(1, 10000), metavar="N",

@@ -57,9 +57,9 @@ def watch(
 ) -> None:  # fmt: skip
     """Upscale videos and images that arrive in FOLDER, each when it is complete, until it is interrupted.
 
-    Folders in it are watched too; results lie in OUTPUT as their sources do in FOLDER. What is there already is
-    upscaled too. The options are those of `upscale`. One that fails is reported, and tried
-    again when its file changes. Run again, the same command goes on where it was interrupted.
+    Existing files and subfolders are included, and OUTPUT mirrors the layout of FOLDER. The options are those of
+    `upscale`. A file that fails is reported, and retried when it changes. After an interruption, the same command
+    resumes.
     """
     library = pop_library(values)
     images, options, how = image_options(values), video_options(values), encoding(values)
@@ -151,6 +151,6 @@ def watch(
                 teller.failed(str(error).replace("add --overwrite to replace it", advice))
         library.tell()
     except KeyboardInterrupt:
-        say(f"{folder}: no longer watched; what is finished is kept. Run the same command again to go on.")
+        say(f"{folder}: no longer watched; what is finished is kept. Run the same command again to resume.")
     if failed:
         raise SystemExit(1)

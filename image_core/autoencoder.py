@@ -53,7 +53,7 @@ class LiteAutoencoder(nn.Module):
     Deterministic, convolutional, any size that is a multiple of 8.
 
     The latent is a linear projection of the block plus a
-    learned correction. The decoder also sees the enlarged image and adds what it is missing: the input's low
+    learned correction. The decoder also sees the upsampled image and adds what it is missing: the input's low
     frequencies pass untouched.
     """
 
@@ -87,7 +87,7 @@ class LiteAutoencoder(nn.Module):
     def decode(self, latent: Tensor, image: Tensor) -> Tensor:
         """Decode a latent.
 
-        latent: (B, C, h, w), clean. image: the enlarged image, (B, 3, 8h, 8w). Returns the image in [-1, 1].
+        latent: (B, C, h, w), clean. image: the upsampled image, (B, 3, 8h, 8w). Returns the image in [-1, 1].
         """
         return clamped(self.decode_unclamped(latent, image))
 

@@ -83,7 +83,7 @@ class BundleConfig:
     """Hold what a bundle says of itself. files: relative path -> sha256, filled in by `write_bundle`.
 
     autoencoder: "kl" or "lite"; "compact" for the network of lite-x2, which has none; "none" of a file that others
-        made, which enlarges by itself. scale: of the output, when the user names none.
+        made. scale: of the output, when the user names none.
     prompts: the texts whose embeddings are stored. card: provenance, free of form.
     tiny_decoder: folder of the AutoencoderTiny that decodes, within the bundle or absolute; None is the VAE's own.
     """

@@ -25,7 +25,7 @@ TONE_BLOCK_PX = 16
 """Tones are means over blocks of this many pixels of the output, four of the input at four times its size."""
 
 BISECTIONS = 24
-"""Halvings of the range from black to white: less than a level of 16 bit is left."""
+"""Halvings of the range from black to white: less than a 16-bit code value is left."""
 
 
 class Statistics(NamedTuple):
@@ -61,7 +61,7 @@ def fix_colors(
 
 @torch.inference_mode()
 def with_tones_of(source: ImageArray, result: AnyImage) -> AnyImage:
-    """Return a result with the tones of the image it was made of, both in whole levels."""
+    """Return a result with the tones of the image it was made of, both in integer code values."""
     size = result.shape[0], result.shape[1]
     if isinstance(result, Tensor):
         reference = upsample(upload([source], result.device), size)

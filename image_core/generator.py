@@ -1,4 +1,4 @@
-"""Run the OSEDiff generator: encode the enlarged image, one UNet call, decode. Knows nothing of files, tiles or time.
+"""Run the OSEDiff generator: encode the upsampled image, one UNet call, decode. Knows nothing of files, tiles or time.
 
 OSEDiff, https://arxiv.org/abs/2406.08177.
 """
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 class Autoencoder(Protocol):
     """Encode images to latents of an eighth of their size and back.
 
-    decoder_sees_image: the decoder looks at the enlarged image too. encodes_noisy: its latents are scaled as if noise
+    decoder_sees_image: the decoder looks at the upsampled image too. encodes_noisy: its latents are scaled as if noise
     were to be removed, by sqrt(alpha_bar).
     """
 
@@ -104,14 +104,14 @@ class Generator(nn.Module):
         self.alpha_bar, self.timestep = alpha_bar, timestep
 
     def forward(self, image: Tensor, embedding: Tensor) -> Tensor:
-        """Restore an enlarged image.
+        """Restore an upsampled image.
 
         image: (B, 3, H, W) in [-1, 1], H and W multiples of 8. embedding: (B or 1, L, D). Returns like image.
         """
         return self.decode(self.denoise(self.encode(image), embedding), image)
 
     def encode(self, image: Tensor) -> Tensor:
-        """Encode an enlarged image.
+        """Encode an upsampled image.
 
         image: (B, 3, H, W) in [-1, 1]. Returns the latent of the input, (B, C, H/8, W/8).
         """
@@ -165,7 +165,7 @@ class Generator(nn.Module):
     def decode(self, latent: Tensor, image: Tensor) -> Tensor:
         """Decode a clean latent.
 
-        latent: (B, C, h, w), clean. image: the enlarged input, (B, 3, 8h, 8w). Returns like image, in [-1, 1].
+        latent: (B, C, h, w), clean. image: the upsampled input, (B, 3, 8h, 8w). Returns like image, in [-1, 1].
         """
         return self.autoencoder.decode(latent.to(dtype_of(self.autoencoder)), image)
 

@@ -1,4 +1,4 @@
-"""Convert between images and tensors, enlarge, pad and crop back.
+"""Convert between images and tensors, resize, pad and crop back.
 
 An image is (H, W, 3) RGB, uint8 or uint16. A tensor is float, (B, 3, H, W), in [-1, 1].
 torch is imported where a tensor is made: commands that only read images and sizes start without it.
@@ -19,16 +19,16 @@ LATENT_PX = 8
 
 STRIP_PX = 1 << 16
 """Pixels of a large image that are worked on at once where steps follow each other: what lies between them stays in the
-processor's cache, and no second image of float32 is needed."""
+CPU's cache, and no second image of float32 is needed."""
 
 LEAST_SCALE = 1.5
-"""Of width and height. What is enlarged by less has hardly lost anything between its pixels."""
+"""Of width and height. What is upsampled by less has hardly lost anything between its pixels."""
 
 ImageArray = NDArray[np.uint8] | NDArray[np.uint16]
 """(H, W, 3) RGB, full range: 0..255 for uint8, 0..65535 for uint16."""
 
 Values = NDArray[np.float32]
-"""An image between two roundings: (H, W, 3), in the levels of the depth it will have."""
+"""An image between two roundings: (H, W, 3), in code values of the bit depth it will have."""
 
 AnyImage = Union[ImageArray, "Tensor"]
 AnyValues = Union[Values, "Tensor"]
@@ -62,7 +62,7 @@ def factor_between(source: Sequence[int], output: Sequence[int]) -> float:
 
 
 def scaled_size(height: int, width: int, scale: float) -> tuple[int, int]:
-    """Return height and width of an image enlarged by `scale`, rounded to whole pixels, at least 1."""
+    """Return height and width of an image upscaled by `scale`, rounded to whole pixels, at least 1."""
     return max(1, round(height * scale)), max(1, round(width * scale))
 
 
@@ -96,42 +96,42 @@ def to_tensor(images: Sequence[ImageArray]) -> "Tensor":
 
 
 def white_of(image: "ImageArray | Tensor") -> int:
-    """Return the level of white of whole levels, uint8 or uint16: 255 or 65535."""
+    """Return the code value of white for uint8 or uint16: 255 or 65535."""
     return 255 if image.dtype.itemsize == 1 else 65535
 
 
-def dequantize(levels: "Tensor") -> "Tensor":
+def dequantize(pixels: "Tensor") -> "Tensor":
     """Do as `to_tensor` with images that are a tensor already, (B, H, W, 3) of uint8 or uint16."""
-    return levels.float().mul_(2 / white_of(levels)).sub_(1).permute(0, 3, 1, 2)
+    return pixels.float().mul_(2 / white_of(pixels)).sub_(1).permute(0, 3, 1, 2)
 
 
 def quantize(tensor: "Tensor", white: int) -> "Tensor":
-    """Round to the levels of an image where the tensor is, clamped: (B, H, W, 3) of uint8 or uint16.
+    """Round to code values on the tensor's device, clamped: (B, H, W, 3) of uint8 or uint16.
 
     white: 255 or 65535.
     """
     import torch
 
     values = tensor.detach().permute(0, 2, 3, 1)
-    levels = torch.empty(values.shape, dtype=torch.uint8 if white == 255 else torch.uint16, device=values.device)
+    pixels = torch.empty(values.shape, dtype=torch.uint8 if white == 255 else torch.uint16, device=values.device)
     on_cpu = values.device.type == "cpu"
     for rows in strips(*values.shape[1:3]) if on_cpu else (slice(None),):
         part = values[:, rows].float().clamp(-1, 1).add_(1).mul_(white / 2).round_()
         if on_cpu:
-            np.copyto(levels[:, rows].numpy(), part.numpy(), casting="unsafe")  # six times as fast as torch
+            np.copyto(pixels[:, rows].numpy(), part.numpy(), casting="unsafe")  # six times as fast as torch
         else:
-            levels.copy_(part)
-    return levels
+            pixels.copy_(part)
+    return pixels
 
 
 def to_images(tensor: "Tensor", dtype: np.dtype | type) -> list[ImageArray]:
     """Undo `to_tensor`: clamped and rounded to nearest, never truncated."""
-    levels = quantize(tensor, int(np.iinfo(dtype).max))  # before it leaves the device: a quarter as much
-    return list(levels.cpu().numpy())
+    pixels = quantize(tensor, int(np.iinfo(dtype).max))  # before it leaves the device: a quarter as much
+    return list(pixels.cpu().numpy())
 
 
 def values_to_tensor(values: "Values | Tensor", white: int) -> "Tensor":
-    """Convert one image of float levels as `to_tensor` does: (1, 3, H, W)."""
+    """Convert one image of float code values as `to_tensor` does: (1, 3, H, W)."""
     import torch
 
     return (torch.as_tensor(values)[None] * (2 / white) - 1).permute(0, 3, 1, 2)

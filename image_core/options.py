@@ -86,7 +86,7 @@ class UpscaleOptions:
             raise ValueError("a negative prompt does nothing at guidance 1; give a guidance above 1, such as 2")
         if self.fast and (self.strength != 1 or self.adaptive or self.guidance != 1):
             raise ValueError(
-                "fast leaves out the UNet, which strength, adaptive and guidance steer; leave fast or them out"
+                "fast skips the UNet, which strength, adaptive and guidance control; leave fast or them out"
             )
         if self.batch is not None and self.batch < 1:
             raise ValueError(f"batch must be at least 1, got {self.batch}")
@@ -164,7 +164,7 @@ def diffusion_settings(options: UpscaleOptions) -> list[str]:
 def refuse_diffusion_settings(options: UpscaleOptions, model: str) -> None:
     """Refuse the settings that only a one-step model has. Raises CheckpointError."""
     for flag in diffusion_settings(options):
-        raise CheckpointError(f"{model} is not a diffusion model and has nothing that {flag} steers; leave it out")
+        raise CheckpointError(f"{model} is not a diffusion model and does not support {flag}; leave it out")
 
 
 def check_range(name: str, value: float, least: float, most: float) -> None:

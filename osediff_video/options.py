@@ -65,7 +65,7 @@ class VideoOptions:
     latency_s: with `realtime`, how long after it is due a frame may be written, 0.05 to 60 seconds.
     strict: fail up front if anything would be lost.
     allow_damaged: accept a truncated video (affects only the exit code), and unreadable frames in an image sequence.
-    fuse: multi-frame super-resolution before the model; None enables it for lite and lite-faithful.
+    fuse: multi-frame super-resolution before the model; None enables it for the lite models.
     record: write provenance metadata to the comment tag: version, model and scale.
     """
 

@@ -20,7 +20,7 @@ restore return round run sample save say scale score serve set sharpen shift shi
 state stop store strip sum super-resolve switch take teach tell time train turn undo update upscale use verify wait walk
 watch weigh work wrap write yield correct enlarge
 animate compress create darken divide double film halve implement minimize mirror optimize pick place redraw resample
-assemble reduce smooth warp
+assemble interpolate pull reduce smooth upsample warp
 attach deinterlace extrapolate merge prefetch remux resume schedule select submit track transcode translate
 """
 """Verbs that open a docstring, in the imperative. Add one when a sentence needs it; a noun or adjective is none."""

@@ -108,7 +108,7 @@ class Teller:
             return
         fresh = result.frames - result.resumed
         before = f" ({result.resumed} from an earlier run)" if result.resumed else ""
-        rate = f"{fresh / result.elapsed_s:.2f} fps" if fresh else "put together"
+        rate = f"{fresh / result.elapsed_s:.2f} fps" if fresh else "assembled"
         if result.in_time:
             self.line(str(result.in_time))
         for note in result.notes[len(self.reported) :]:

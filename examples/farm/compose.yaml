@@ -22,7 +22,7 @@ services:
       - --between=22:00-07:00
       - --name=media-server
     user: "${PUID:-1000}:${PGID:-1000}"
-    # priorities inside a container mean nothing outside: a small share of the processor lets others go first
+    # priorities inside a container mean nothing outside: a small CPU share lets others go first
     cpu_shares: 128
     restart: unless-stopped
     environment:

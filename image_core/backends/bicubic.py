@@ -1,8 +1,8 @@
-"""Resize images as Pillow does, on a device or by the kernel: the same bits for 8 bits, within a level for 16.
+"""Resize images as Pillow does, on a device or by the kernel: the same bits for 8 bits, within one code value for 16.
 
 Pillow resizes rows, rounds, then columns, with weights in whole numbers of 2^-22. On a device each pass is a matrix
 product. Dense, the matrices are no more work than one convolution of a model. float32 holds 24 bits, a product of a
-weight and a level 30: weights are split into a coarse and a fine half, whose products and sums are exact.
+weight and a pixel 30: weights are split into a coarse and a fine half, whose products and sums are exact.
 """
 
 import functools
@@ -23,7 +23,7 @@ ONE, FINE, COARSE_ONE = 1 << WEIGHT_BITS, 1 << FINE_BITS, 1 << (WEIGHT_BITS - FI
 
 
 def upsample(images: Sequence[ImageArray] | Tensor, size: tuple[int, int]) -> Tensor:
-    """Enlarge images where they are: arrays, or a stack of them on a device. Returns (B, 3, *size) in [-1, 1]."""
+    """Upsample images where they are: arrays, or a stack of them on a device. Returns (B, 3, *size) in [-1, 1]."""
     if not isinstance(images, Tensor):
         return to_tensor_with_kernel([resize_with_kernel(image, *size) for image in images])
     values = resize_on_device(images, *size).to(memory_format=torch.channels_last)
@@ -46,19 +46,19 @@ def transposed(image: ImageArray) -> ImageArray:
 
 @functools.lru_cache(maxsize=8)
 def taps(source: int, target: int) -> tuple[NDArray[np.int32], NDArray[np.int32]]:
-    """Return the places that each one of an enlargement is made of, and Pillow's weights of them: (target, 4) each."""
+    """Return the source indices of each output pixel and Pillow's weights for them, (target, 4) each."""
     middle = (np.arange(target, dtype=np.float64) + 0.5) * (source / target)
-    places = np.floor(middle - 1.5) + np.arange(4)[:, None]
-    inside = places.clip(0, source - 1)
-    whole = in_whole_numbers(cubic(places - middle + 0.5) * (places == inside))
+    indices = np.floor(middle - 1.5) + np.arange(4)[:, None]
+    inside = indices.clip(0, source - 1)
+    whole = in_whole_numbers(cubic(indices - middle + 0.5) * (indices == inside))
     return np.ascontiguousarray(inside.T, np.int32), np.ascontiguousarray(whole.T, np.int32)
 
 
-def resize_on_device(levels: Tensor, height: int, width: int) -> Tensor:
+def resize_on_device(pixels: Tensor, height: int, width: int) -> Tensor:
     """Resize (B, H, W, 3) of uint8 or uint16 as `resize_bicubic` does. Returns (B, 3, height, width) in float32."""
-    white = white_of(levels)
-    values = levels.permute(0, 3, 1, 2).float()
-    if levels.shape[1:3] == (height, width):
+    white = white_of(pixels)
+    values = pixels.permute(0, 3, 1, 2).float()
+    if pixels.shape[1:3] == (height, width):
         return values
     resize = resize_eight_bit if white == 255 else resize_values
     values = resize(resize(values.contiguous(), width).mT, height).mT
@@ -91,7 +91,7 @@ def weights(source: int, target: int, device: torch.device) -> tuple[Tensor, Ten
 
 
 def in_whole_numbers(weight: NDArray[np.float64]) -> NDArray[np.float64]:
-    """Return weights, a column for each place of the result, as shares of `ONE`."""
+    """Return weights, a column for each output pixel, as shares of `ONE`."""
     return np.trunc(np.copysign(0.5, weight) + weight / weight.sum(0) * ONE)
 
 

@@ -57,7 +57,7 @@ def engine_obstacle(engine: Engine, device: str, precision: Precision, covered: 
     if engine == "torch":
         return None
     if not covered:
-        return "it runs models of the embedded kind only: lite, lite-faithful and (not in OpenVINO) lite-x2"
+        return "it runs only models with the architecture of lite, lite-faithful and (not in OpenVINO) lite-x2"
     if device != "cpu":
         place = "on GPUs that torch does not support" if engine == "vulkan" else "on a CPU"
         return f"it runs {place}, not on {device}; add --device cpu"

@@ -39,7 +39,7 @@ def without_unet(values: Mapping[str, T]) -> dict[str, T]:
 def measure_ranges(generator: Generator, images: Iterable[Tensor], embedding: Tensor) -> dict[str, float]:
     """Run the generator and return the largest absolute value that each convolution reads, by its name.
 
-    images: each (1, 3, H, W) in [-1, 1], enlarged, sides multiples of 8, at least one. embedding: of the prompt.
+    images: each (1, 3, H, W) in [-1, 1], upsampled, sides multiples of 8, at least one. embedding: of the prompt.
     """
     layers = convolutions(generator)
     ranges = dict.fromkeys(layers, LEAST)

@@ -1,6 +1,6 @@
 """Remember what `osediff-video bench --tune` measured to be fastest on this machine.
 
-No choice changes a result by more than one level of 255: workers change no bit, engines round apart.
+No choice changes a result by more than one 8-bit code value: workers change no bit, engines round apart.
 """
 
 import platform
@@ -41,7 +41,7 @@ def machine() -> dict[str, str | int]:
 
 
 def processor() -> str:
-    """Return the processor's name as the system says it."""
+    """Return the CPU's name as the system says it."""
     with suppress(OSError):
         for line in Path("/proc/cpuinfo").read_text(encoding="utf-8", errors="replace").splitlines():
             if line.startswith("model name"):

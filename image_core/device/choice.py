@@ -43,7 +43,7 @@ def choose_device_name(name: str, report: Callable[[str], None] = lambda _: None
         problem = f"device {name!r} cannot be used here: {obstacle_of(error)}"
         if wanted != "auto":
             raise ModelNotFoundError(problem) from error
-    report(f"{problem}; the CPU computes")
+    report(f"{problem}; using the CPU")
     return "cpu"
 
 
@@ -76,7 +76,7 @@ def choose_precision(precision: Precision, device: str, alpha_bar: float) -> Pre
     """Choose the type of numbers; "auto" is fp16 on a GPU quick at it, and on a CPU fp32 or, if good enough, bf16.
 
     The one step divides rounding errors by sqrt(alpha_bar): 14.65 times at t = 999, where bf16 shows. At 1.27 times the
-    embedded model's images differ from fp32 by one level of 255 at most and take half the time.
+    embedded model's images differ from fp32 by one 8-bit code value at most and take half the time.
     """
     if precision not in PRECISIONS:
         raise ValueError(f"precision must be one of {', '.join(PRECISIONS)}, got {precision!r}")

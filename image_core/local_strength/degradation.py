@@ -7,7 +7,7 @@ images have a spectrum of 1/f; blur takes the finer one away, noise and grain fi
     fine = mean (Y - B_1 Y)^2    coarse = mean (B_1 Y - B_2 B_1 Y)^2    rho = log2((fine + e) / (coarse + e))
     degradation = max(clip((-0.25 - rho) / 1.25), clip((rho - 1.5) / 1))    clipped to [0, 1]
 
-Means are over 17 x 17 pixels of the input; e, the energy of half a level of 8 bit, keeps empty areas at 0. Measured on
+Means are over 17 x 17 pixels of the input; e, the energy of half a code value, keeps empty areas at 0. Measured on
 8 Kodak images at a quarter of their size, the median of rho is 0.5; 1.2 with Gaussian noise of 8 levels (more than
 2.5 where it shows most, in flat areas); -1.3, -2.1 and -2.5 after blur of sigma 0.7, 1 and 1.5. On the 20 images of
 RealSR it is -1.2.
@@ -33,7 +33,7 @@ HALF_LEVEL = 0.5 * 2 / 255
 def degradation(image: Tensor) -> Tensor:
     """Judge how degraded each place of an image is.
 
-    image: as it came, before it is enlarged, (B, 3, H, W) in [-1, 1]. Returns (B, 1, H, W): 0 is sharp and clean.
+    image: as it came, before it is upsampled, (B, 3, H, W) in [-1, 1]. Returns (B, 1, H, W): 0 is sharp and clean.
     """
     luma = luma_of(image)
     once = smooth(luma, 1)

@@ -49,7 +49,7 @@ def _described(path: Path, _size: int, _modified: int) -> Bundle:
 def read_network(path: Path) -> "ImageModelDescriptor[nn.Module]":
     """Build the network in a file and fill it, on the CPU in float32. Code in the file is never run.
 
-    Raises ModelNotFoundError without spandrel, CheckpointError for anything but a network that enlarges colour images.
+    Raises ModelNotFoundError without spandrel, CheckpointError for anything but a network that upscales colour images.
     """
     try:
         import spandrel

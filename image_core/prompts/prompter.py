@@ -29,7 +29,7 @@ class Prompter:
     def describe(self, image: Tensor) -> list[str]:
         """Describe images.
 
-        image: enlarged, (B, 3, H, W) in [-1, 1]. Returns the prompt of each image.
+        image: upsampled, (B, 3, H, W) in [-1, 1]. Returns the prompt of each image.
         """
         return [
             published_prompt([*tags, *words], self.prompt)

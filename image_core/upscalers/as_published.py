@@ -1,6 +1,6 @@
 """Make an image as the authors' test code does, so that results can be held against those of the OSEDiff paper.
 
-What differs from `Upscaler`, in order: an image with a side below 512 px / scale is enlarged to it and stays so large;
+What differs from `Upscaler`, in order: an image with a side below 512 px / scale is upsampled to it and stays so large;
 sides are cut to multiples of 8 by a second resize; the latent is one draw from the encoder's distribution, here with a
 seed; the UNet sees large latents in tiles, with Gaussian weights on the noise it predicts; 8 bits are made by rounding
 down, before the colour fix and after it.
@@ -12,7 +12,6 @@ OSEDiff, https://arxiv.org/abs/2406.08177, and its published test_osediff.py.
 """
 
 from collections.abc import Callable
-from functools import partial
 
 import numpy as np
 import torch
@@ -54,10 +53,10 @@ def upscale_as_published(
     wish.check(upscaler.options)
     upscaler = OneStepUpscaler.of(upscaler, "--as-published")
     check_model(upscaler, embedding)
-    enlarged = prepare(to_eight_bit(image), round(upscaler.options.scale), wish.process_px)
-    guide = to_tensor([enlarged]).to(upscaler.device)
+    upsampled = prepare(to_eight_bit(image), round(upscaler.options.scale), wish.process_px)
+    guide = to_tensor([upsampled]).to(upscaler.device)
     text = upscaler.embedding_for(guide) if embedding is None else embedding
-    generator, (height, width) = upscaler.generator, enlarged.shape[:2]
+    generator, (height, width) = upscaler.generator, upsampled.shape[:2]
     cells = (1, generator.unet.config.in_channels, height // LATENT_PX, width // LATENT_PX)
     drawn = torch.randn(cells, generator=torch.Generator().manual_seed(wish.seed)).to(upscaler.device)
 
@@ -66,7 +65,9 @@ def upscale_as_published(
         def encode(tile: Tensor, noise: Tensor) -> Tensor:
             return generator.encode_draw(tile, noise).float()
 
-        predict = partial(generator.predict_noise, embedding=text)
+        def predict(tile: Tensor) -> Tensor:
+            return generator.predict_noise(tile, text)
+
         latent = upscaler.tiled(encode, [(guide, LATENT_PX), (drawn, 1)], 1, load)
         noise = noise_in_tiles(predict, latent, lambda share: upscaler.progress(DECODING_BEGINS * share))
         result = upscaler.decoded(predict_clean(latent, noise, generator.alpha_bar), guide, load)
@@ -74,7 +75,7 @@ def upscale_as_published(
         return result.cpu()
 
     result = upscaler.scheduler.run(work, (height, width))
-    return with_colors_of(enlarged, round_down(result / 2 + 0.5), upscaler.options.color_fix)
+    return with_colors_of(upsampled, round_down(result / 2 + 0.5), upscaler.options.color_fix)
 
 
 def check_model(upscaler: Upscaler, embedding: Tensor | None = None) -> None:
@@ -140,11 +141,11 @@ def gaussian(side: int) -> Tensor:
     return (torch.outer(row, column) / (2 * torch.pi * VARIANCE)).float()
 
 
-def with_colors_of(enlarged: ImageArray, result: ImageArray, fix: str) -> ImageArray:
+def with_colors_of(upsampled: ImageArray, result: ImageArray, fix: str) -> ImageArray:
     """Return a result with the colours of its input, both of uint8. fix: adain or wavelet; "auto" is adain."""
     if fix == "none":
         return result
-    image, reference = (torch.tensor(one).permute(2, 0, 1)[None] / 255 for one in (result, enlarged))
+    image, reference = (torch.tensor(one).permute(2, 0, 1)[None] / 255 for one in (result, upsampled))
     if fix == "wavelet":
         return round_down(wavelet(image, reference))
     own, target = channel_statistics(image, EPSILON), channel_statistics(reference, EPSILON)
@@ -152,5 +153,5 @@ def with_colors_of(enlarged: ImageArray, result: ImageArray, fix: str) -> ImageA
 
 
 def round_down(image: Tensor) -> ImageArray:
-    """Return an image (1, 3, H, W) from 0 to 1 as levels of 8 bit, (H, W, 3), each rounded down."""
+    """Return an image (1, 3, H, W) from 0 to 1 as 8-bit code values, (H, W, 3), each rounded down."""
     return image[0].clamp(0, 1).mul(255).to(torch.uint8).permute(1, 2, 0).contiguous().numpy()

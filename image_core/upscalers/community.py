@@ -48,7 +48,7 @@ class CommunityUpscaler(Upscaler):
             if torch.allclose(self.descriptor(image), expected, atol=PROBE_TOLERANCE):
                 self.kernel = library.version
                 return True
-        self.report(f"{self.name} is written so that the kernel cannot stand for its layers: torch computes")
+        self.report(f"{self.name} is not supported by the kernel backend, so torch is used")
         return False
 
     @property

@@ -39,7 +39,7 @@ FLATTEST_SHOWS = 0.79
 class Spread:
     """Hold a map of uncertainty.
 
-    levels: standard deviation over the draws, root mean square of the channels, (H, W), in levels of 255.
+    levels: standard deviation over the draws, root mean square of the channels, (H, W), in 8-bit code values.
 
     kind: what was drawn. noise_levels: size of the noise that was added to the input, None for draws of the posterior.
     """
@@ -67,18 +67,18 @@ def spread(
     """Run the model once for each draw. image: (H, W, 3) as it came. The same seed gives the same map.
 
     size: of the output, instead of the upscaler's scale. embedding: (1, L, D), where the upscaler is not to choose.
-    start: what the model starts from in place of the enlarged image, of the output's size. Raises OutOfMemoryError.
+    start: what the model starts from in place of the upsampled image, of the output's size. Raises OutOfMemoryError.
     """
     upscaler = OneStepUpscaler.of(upscaler, "--uncertainty")
     size = size or scaled_size(image.shape[0], image.shape[1], upscaler.options.scale)
-    enlarged = resize_bicubic(image, *size) if start is None else start
-    embedding = upscaler.embedding_for(to_tensor([enlarged])) if embedding is None else embedding
+    upsampled = resize_bicubic(image, *size) if start is None else start
+    embedding = upscaler.embedding_for(to_tensor([upsampled])) if embedding is None else embedding
     unsure = isinstance(upscaler.generator.autoencoder, Unsure)
     sigma = None if unsure else noise_level(image)
     source = torch.Generator().manual_seed(draws.seed)
     mean = squares = torch.zeros(())
     for number in range(1, draws.count + 1):
-        result = one_draw(upscaler, image, enlarged, embedding, sigma, source)
+        result = one_draw(upscaler, image, upsampled, embedding, sigma, source)
         before = result - mean
         mean = mean + before / number
         squares = squares + before * (result - mean)
@@ -89,22 +89,22 @@ def spread(
 def one_draw(
     upscaler: OneStepUpscaler,
     image: ImageArray,
-    enlarged: ImageArray,
+    upsampled: ImageArray,
     embedding: Tensor,
     sigma: float | None,
     source: torch.Generator,
 ) -> Tensor:
     """Return a result before it is rounded, (1, 3, H, W) in [-1, 1], on the CPU."""
-    white, size = peak(image), (enlarged.shape[0], enlarged.shape[1])
+    white, size = peak(image), (upsampled.shape[0], upsampled.shape[1])
     if sigma is None:
-        guide = to_tensor([enlarged])
+        guide = to_tensor([upsampled])
         cells = tuple(side // LATENT_PX for side in upscaler.padded(guide).shape[-2:])
         channels = upscaler.generator.unet.config.in_channels
         drawn: Tensor | None = torch.randn((1, channels, *cells), generator=source)
     else:
-        # the noise is enlarged as the image is
+        # the noise is upsampled as the image is
         noise = torch.randn(image.shape, generator=source).numpy() * (sigma * white / 255)
-        values = enlarged.astype(np.float32) + resize_bicubic(noise.astype(np.float32), *size)
+        values = upsampled.astype(np.float32) + resize_bicubic(noise.astype(np.float32), *size)
         guide, drawn = values_to_tensor(values, white), None
 
     @torch.inference_mode()
@@ -119,7 +119,7 @@ def one_draw(
 
 
 def noise_level(image: ImageArray) -> float:
-    """Estimate the standard deviation of an image's noise in levels of 255, at least that of rounding to its depth.
+    """Estimate the standard deviation of an image's noise in 8-bit code values, at least that of rounding to its depth.
 
     The filter of Immerkaer (1996, "Fast noise variance estimation"), which no plane and no straight ramp passes, where
     the image is flattest: the tenth of its blocks of 8 x 8 that answer least, without those that are clipped.

@@ -31,7 +31,7 @@ class UpscaleVideoFile(io.ComfyNode):
             display_name="Upscale Video File",
             category="video",
             description="Upscales and restores a video. Audio, subtitles, chapters and timestamps stay, memory "
-            "does not grow with its length, and interrupted work goes on where it stopped.",
+            "does not grow with its length, and interrupted work resumes.",
             inputs=[
                 io.Video.Input("video"),
                 io.Combo.Input("size", options=list(SIZES), default="2x"),

@@ -181,7 +181,7 @@ class Job:
             return
         remedy = "Run the first command again to finish it"
         if record.manifest.is_of_another_release(wanted):
-            remedy = f"It was begun by osediff-video {record.program}: finish it with that version"
+            remedy = f"It was started by osediff-video {record.program}: finish it with that version"
         raise OutputError(
             f"{self.folder}: holds unfinished work with other settings: {'; '.join(changes)}. {remedy}, or use "
             "--restart to start over"

@@ -47,7 +47,7 @@ class Manifest:
     """Hold what decides the result, in JSON's types.
 
     settings: what the user asked for, the model and the encoder. computation: what computes it, since the same sums in
-    another order round otherwise: kind of device, version of torch, instructions of the processor, threads of
+    another order round otherwise: kind of device, version of torch, the CPU's instruction set, threads of
     each worker, workload; on a CPU only tiles count of it.
     usual: names of the settings that the user left to the program, those of the encoder as "option NAME". A resumed job
     keeps what it began with there, so that a release may choose otherwise.

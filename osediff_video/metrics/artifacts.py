@@ -26,7 +26,7 @@ def chroma_rims(result: ImageArray, enlarged: ImageArray) -> float:
     Both (H, W, 3) uint8. Raises ValueError when the shapes differ.
     """
     if result.shape != enlarged.shape:
-        raise ValueError(f"result and enlarged must match, got {result.shape} and {enlarged.shape}")
+        raise ValueError(f"result and upscaled input must match, got {result.shape} and {enlarged.shape}")
     window = np.ones((RIM_NEIGHBOURHOOD_PX, RIM_NEIGHBOURHOOD_PX), np.uint8)
     own, around = chroma(result), chroma(enlarged)
     above = own > cv2.dilate(around, window) + RIM_LEVELS

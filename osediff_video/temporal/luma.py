@@ -1,6 +1,6 @@
 """Take the luma out of an image, and put a change of it back: detail is found in luma alone.
 
-Colours stay those of the plain enlargement, which a codec has halved anyway.
+Colours stay those of the bicubic upscale, which a codec has halved anyway.
 """
 
 from typing import cast
@@ -24,7 +24,7 @@ def luma_of(image: ImageArray) -> Luma:
 
 
 def with_change(plain: ImageArray, change: Luma) -> ImageArray:
-    """Return an image with a change of its luma, (H, W) in levels of 255, rounded once."""
+    """Return an image with a change of its luma, (H, W) in 8-bit code values, rounded once."""
     if peak(plain) == 255 and (library := kernel()):
         return library.brighten(np.ascontiguousarray(plain), np.ascontiguousarray(change, np.float32))
     result, white = np.empty_like(plain), peak(plain)

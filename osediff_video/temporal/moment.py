@@ -1,4 +1,4 @@
-"""Enlarge one moment from the frames around it: what lies between the pixels of one, others have seen.
+"""Upsample one moment from the frames around it: what lies between the pixels of one, others have seen.
 
 Every frame is brought in line by one affine motion, which letters on a sign keep to where a dense motion wavers. Then
 the estimate is corrected until it explains all of them when it is made small again (Irani and Peleg 1991). Nothing is
@@ -39,7 +39,7 @@ class Look:
 
 
 def fuse_moment(frames: Sequence[ImageArray], at: int, height: int, width: int) -> tuple[ImageArray, int]:
-    """Return frame number `at`, enlarged to height x width, and how many frames it is made of, itself included.
+    """Return frame number `at`, upsampled to height x width, and how many frames it is made of, itself included.
 
     frames: (h, w, 3) of one size and type, in any order.
     """

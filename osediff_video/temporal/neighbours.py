@@ -1,4 +1,4 @@
-"""Let the model start from what all frames of a shot so far tell, in place of the plain enlargement of each."""
+"""Let the model start from a multi-frame upscale of the scene so far, in place of bicubic."""
 
 import math
 import sys
@@ -28,7 +28,7 @@ LEAD_FRAMES = 2 * WARMUP_FRAMES
 """Frames before a segment that its images depend on: for the estimate of the first one that the blend looks at."""
 
 LESS_BLEND = 1 / 3
-"""By how much the blend's weight falls where frames tell of each other: as steady as alone, and sharper."""
+"""By how much the blend's weight falls where frames are fused: no more flicker, and sharper."""
 
 MOVED_PX, QUIET = 0.2, (1.3, 2.4)
 """From where on something has moved; up to which noise, as `Motion` has it, a video is quiet, and where it is noisy."""
@@ -37,7 +37,7 @@ MOVED_PX, QUIET = 0.2, (1.3, 2.4)
 def for_blend(motion: Motion, earlier: Motion | None) -> Motion:
     """Return the motion with less confidence where something moved, unless there is noise.
 
-    Frames that are enlarged from each other agree already, and an image loses sharpness when it is moved. Where
+    Frames that are upsampled from each other agree already, and an image loses sharpness when it is moved. Where
     the scene is lost since the `earlier` motion, its detail would stay as a ghost: there is less confidence too.
     """
     moved = np.clip(np.sqrt(sum(part * part for part in cv2.split(motion.flow))) / MOVED_PX, 0, 1)
@@ -80,12 +80,12 @@ def with_neighbours(
 
 
 def held_to_known(step: Predicted) -> Predicted:
-    """Take the model's image back towards what the frames tell, where they are surer of it than the model can be."""
+    """Pull the prediction towards the multi-frame upscale, where that has high confidence."""
     if step.known is None:
         return step
     with torch.inference_mode():
         made = luma_there(step.prediction.image)
-        known, held = (plane.to(made.device) for plane in step.known)  # a device short of memory keeps no draft
+        known, held = (plane.to(made.device) for plane in step.known)  # a device short of memory keeps no prediction
         image = with_detail(step.prediction.image, towards(known, held, made))
     return replace(step, known=None, prediction=replace(step.prediction, image=image))
 
@@ -111,7 +111,7 @@ def follower(
 
 
 def upsampled(image: ImageArray, height: int, width: int, device: torch.device | None) -> AnyImage:
-    """Return an image enlarged by itself: an array, or a tensor on a device."""
+    """Return an image upsampled by itself: an array, or a tensor on a device."""
     if device is None:
         return resize_with_kernel(image, height, width)
     there = upload([image], device)
@@ -119,7 +119,7 @@ def upsampled(image: ImageArray, height: int, width: int, device: torch.device |
 
 
 def luma_there(image: AnyImage) -> Tensor:
-    """Return the luma of an image where that is, (1, 1, H, W) from 0 to 255; in its whole levels, as OpenCV's."""
+    """Return the luma of an image where that is, (1, 1, H, W) from 0 to 255; in integer code values, as OpenCV's."""
     if not isinstance(image, Tensor):
         return as_planes(luma_of(image))
     red, green, blue = image.float()[None, None].unbind(-1)
@@ -127,7 +127,7 @@ def luma_there(image: AnyImage) -> Tensor:
 
 
 def with_detail(plain: AnyImage, detail: Tensor | None) -> AnyImage:
-    """Return an image with more in its luma. detail: (1, 1, H, W) of any size, in levels of 255."""
+    """Return an image with more in its luma. detail: (1, 1, H, W) of any size, in 8-bit code values."""
     if detail is None:
         return plain
     detail = resized(detail, plain.shape[:2])

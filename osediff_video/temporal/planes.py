@@ -1,6 +1,6 @@
 """Resize, move and regroup planes, (B, C, H, W) in float32, wherever they are.
 
-torch does it on a device and while a network learns. Of one image on a processor OpenCV and the kernel make the same
+torch does it on a device and while a network learns. Of one image on a CPU OpenCV and the kernel make the same
 several times as fast.
 """
 
@@ -34,7 +34,7 @@ def as_array(planes: Tensor) -> NDArray[np.float32]:
 
 
 def as_planes(array: NDArray[np.float32], device: torch.device | None = None) -> Tensor:
-    """Undo `as_array`. device: where they go; None is the processor."""
+    """Undo `as_array`. device: where they go; None is the CPU."""
     whole = np.atleast_3d(array)
     stack = torch.from_numpy(whole)[None] if device is None or device.type == "cpu" else upload([whole], device)
     return stack.permute(0, 3, 1, 2)

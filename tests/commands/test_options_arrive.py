@@ -106,7 +106,7 @@ def test_what_decides_no_pixel_of_an_image_arrives(photo, tiny_bundle, tmp_path)
     assert "tag" in run("image", photo, "-o", tmp_path / "x.png", "--model", model, "--prompt-mode", "tags", code=1)
     assert "use --model lite" in run("image", photo, "-o", tmp_path / "x.png", "--model", model, "--fast", code=1)
     words = ["--model", model, "--engine", "openvino"]
-    assert "the embedded kind only" in run("image", photo, "-o", tmp_path / "x.png", *words, code=1)
+    assert "only models with the architecture of" in run("image", photo, "-o", tmp_path / "x.png", *words, code=1)
     facts = json.loads(run("image", photo, "-o", tmp_path / "j.png", "--model", model, "--json").splitlines()[-1])
     assert facts["target"] == str(tmp_path / "j.png")
     sized = by_command(photo, tmp_path / "s.png", model, "--size", "100x90")

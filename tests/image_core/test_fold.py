@@ -147,7 +147,7 @@ def test_where_memory_is_short_the_autoencoder_stays_torchs(tiny_bundle, monkeyp
     generator, said = load_generator(tiny_bundle), []
     needed = engine.bytes_for(generator.autoencoder)
     monkeypatch.setattr(engine, "free_ram", lambda: 2.9 * needed)
-    assert engine.with_kernel(generator, said.append) == (generator, "none") and "so torch computes" in said[0]
+    assert engine.with_kernel(generator, said.append) == (generator, "none") and "so torch is used" in said[0]
     monkeypatch.setattr(engine, "free_ram", lambda: 3.1 * needed)
     assert engine.with_kernel(generator, pytest.fail)[1] != "none"
 

@@ -213,7 +213,7 @@ def test_a_library_that_cannot_be_used_is_said_and_torch_goes_on(generators, tmp
     monkeypatch.setattr(usable, "find_kernel", lambda: Kernel(tmp_path / "broken.so", "avx2"))
     said = []
     assert engine.with_kernel(generators[0], said.append) == (generators[0], "none")
-    assert len(said) == 1 and "torch computes" in said[0] and "reinstall" in said[0]
+    assert len(said) == 1 and "torch is used" in said[0] and "reinstall" in said[0]
 
 
 def test_a_library_that_computes_wrong_is_not_used(generators, monkeypatch):

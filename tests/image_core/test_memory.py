@@ -129,7 +129,7 @@ def test_threads_share_one_model_one_at_a_time(generator):
         thread.start()
     for thread in threads:
         thread.join()
-    assert output == ["out of memory: going on with batches of 2, tiles None px"]
+    assert output == ["out of memory: retrying with batches of 2, no tiles"]
     for actual in results.values():
         assert all(np.array_equal(*pair) for pair in zip(actual, expected, strict=True))
 

@@ -77,7 +77,7 @@ def test_nothing_is_begun(tmp_path):
 @pytest.mark.parametrize("codec", ["x264", "x265", "svtav1"])
 def test_a_misspelled_setting_among_an_encoders_own_is_refused(codec):
     for _ in range(2):  # FFmpeg does not repeat its messages
-        with pytest.raises(OutputError, match=r"passes over the setting foo.*leave it out"):
+        with pytest.raises(OutputError, match=r"ignores the option foo.*leave it out"):
             check(".mkv", Encoding(codec=codec, options={f"{codec}-params": "aq-mode=1:foo=1"}))
     assert av.logging.get_level() is None
 

@@ -80,7 +80,7 @@ def test_other_settings_are_refused_and_the_work_stays_readable_for_its_release(
     values = json.loads(path.read_text())
     values["settings"]["model"] = "plain fedcba9876543210"
     path.write_text(json.dumps(values))
-    with pytest.raises(OutputError, match=r"begun by osediff-video 0\.1\.0: finish it with that version"):
+    with pytest.raises(OutputError, match=r"started by osediff-video 0\.1\.0: finish it with that version"):
         go_on(folder, other)
     path.write_bytes(before["manifest.json"])
     assert before == {path.name: path.read_bytes() for path in path.parent.iterdir() if path.name != "lock"}

@@ -32,7 +32,7 @@ def with_kernel(generator: Generator, report: Callable[[str], None]) -> tuple[Ge
     if not isinstance(autoencoder, KLAutoencoder):
         replace_layers(generator.unet, library)
     elif (needed := bytes_for(autoencoder)) > free_ram() / 3:
-        report(f"the kernel needs {needed / 1e9:.1f} GB, more than a third of the free memory, so torch computes")
+        report(f"the kernel needs {needed / 1e9:.1f} GB, more than a third of the free memory, so torch is used")
         return generator, NO_KERNEL
     if isinstance(autoencoder, LiteAutoencoder) and is_covered(autoencoder):
         autoencoder = KernelAutoencoder(autoencoder, library)

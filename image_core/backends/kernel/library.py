@@ -125,7 +125,7 @@ class Library(Binding):
         return cells
 
     def weigh(self, image: Tensor, cells: Tensor) -> Tensor:
-        """Multiply one image in place by another of half its size, enlarged along straight lines."""
+        """Multiply one image in place by another of half its size, upsampled bilinearly."""
         _, channels, rows, columns = cells.shape
         assert image.shape == (1, channels, 2 * rows, 2 * columns)
         self.functions.weigh(address(image), address(cells), rows, columns, channels)
@@ -137,7 +137,7 @@ class Library(Binding):
         return image
 
     def from_bytes(self, levels: NDArray[Any], values: NDArray[np.float32]) -> None:
-        """Write levels of 255 to as many values from -1 to 1."""
+        """Write 8-bit code values to as many values from -1 to 1."""
         assert levels.shape == values.shape
         self.functions.from_bytes(pointer(levels, np.uint8), pointer(values), ctypes.c_ssize_t(levels.size))
 

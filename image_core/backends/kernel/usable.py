@@ -22,7 +22,7 @@ def usable(kind: type[B], report: Callable[[str], None]) -> B | None:
         library = kind(kernel)
         library.check()
     except (OSError, AttributeError, ArithmeticError) as error:
-        report(f"the kernel's library cannot be used ({error}), so torch computes, more slowly; reinstall to fix it")
+        report(f"the kernel's library cannot be used ({error}), so torch is used, which is slower; reinstall to fix it")
         return None
     return library
 

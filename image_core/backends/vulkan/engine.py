@@ -29,7 +29,7 @@ VERSION = 1
 """Counts up with every change of a bit of the results."""
 
 TOLERANCE = 0.004
-"""How far a GPU's first results may be from the CPU's: half a level of 255. Latents are about as large."""
+"""How far a GPU's first results may be from the CPU's: half an 8-bit code value. Latents are about as large."""
 
 NO_MEMORY = -100
 """What ncnn returns where a GPU has none left."""

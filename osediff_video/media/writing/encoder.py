@@ -107,7 +107,7 @@ def plan_encoder(info: VideoInfo, width: int, height: int, encoding: Encoding, s
     if suffix == ".gif" and info.frame_rate > MOST_GIF_RATE:
         notes.append(f"a GIF shows at most {MOST_GIF_RATE} fps: extra frames are dropped")
     if info.color.guessed:
-        notes.append(f"the file does not say its colour matrix: taken as {matrix_name(info.color.matrix)} for its size")
+        notes.append(f"the colour matrix is untagged: assuming {matrix_name(info.color.matrix)} for its size")
     if info.blank_alpha:
         notes.append("transparency is 0 everywhere, by which nothing would be seen: taken as unused")
     if hdr:

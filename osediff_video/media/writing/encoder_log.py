@@ -29,7 +29,7 @@ def refusing_ignored(codec: str) -> Iterator[None]:
         if name == codec and (match := IGNORED.search(message)):
             setting = next(filter(None, match.groups())).strip("':.")
             words = message.strip().rstrip(".")
-            raise OutputError(f"{codec} passes over the setting {setting} ({words}); correct it or leave it out")
+            raise OutputError(f"{codec} ignores the option {setting} ({words}); correct it or leave it out")
 
 
 def words_of(error: Exception) -> str:
