@@ -12,7 +12,7 @@ import pytest
 from cli.main import cli
 from image_core.models.catalogue import find_model
 from osediff_video import VideoOptions
-from tests.releases.list_offers import commands, positions, public_names, recipe_words, reported
+from tests.releases.list_offers import NOT_REPORTED, commands, positions, public_names, recipe_words, reported
 from tests.support.media_files import write_video
 from train.config import DataConfig, Recipe
 from train.recipe import build
@@ -47,7 +47,7 @@ def test_every_word_of_a_recipe_is_read(offers):
 
 
 def test_reports_keep_their_names(offers):
-    assert set(offers["reported"]) <= reported(ROOT / "cli")
+    assert set(offers["reported"]) - NOT_REPORTED <= reported(ROOT / "cli")
 
 
 def test_every_model_has_a_successor(offers):

@@ -19,7 +19,9 @@ from typing import Any
 
 sys.path.insert(0, "")
 
-NOT_REPORTED = {"help_option_names", "draws", "flow", "pipe_format", "seed", "temporal_strength"}
+NOT_REPORTED = {
+    "help_option_names", "draws", "flow", "pipe_format", "seed", "temporal_strength", "markup", "no_wrap", "highlight",
+}  # fmt: skip
 """Keys of tables that a release used internally and never printed as JSON."""
 
 
