@@ -321,7 +321,7 @@ def install(kind: str) -> Pretended:
     torch.mps.recommended_max_memory = lambda: Memory.total
     torch.mps.current_allocated_memory = lambda: Memory.total - Memory.free
     torch.mps.empty_cache = lambda: None
-    torch.inference_mode = torch.no_grad
+    torch.inference_mode = lambda mode=True: torch.no_grad() if mode else torch.enable_grad()
     real_autocast = torch.autocast
 
     def autocast(_: str, *args: Any, **kwargs: Any) -> contextlib.AbstractContextManager[Any]:
