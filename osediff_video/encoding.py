@@ -19,10 +19,11 @@ HARDWARE_CRF = {f"{standard}_{api}": 18 for standard in ("h264", "hevc") for api
 OTHER_QUALITY = {"b", "qp", "cq", "crf", "global_quality", "qp_i", "rc"}
 """Encoder options that set the quality themselves: with one of them there is no default CRF."""
 
-SAME_ON_ANY_MACHINE = {"libx264": {"threads": "6", "thread_type": "0"}}
+SAME_ON_ANY_MACHINE = {"libx264": {"threads": "4", "thread_type": "0"}}
 """Encoder options, by codec, that would otherwise follow the number of cores and decide bits with it.
 
-Type 0 leaves x264 its frame threads; PyAV asks for slices, which take more time and bits.
+Type 0 leaves x264 its frame threads; PyAV asks for slices, which take more time and bits. A thread holds 20 MB
+at 1080p.
 """
 
 SHORT_NAMES = {

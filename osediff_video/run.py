@@ -6,6 +6,7 @@ from contextlib import closing
 from dataclasses import dataclass, replace
 from pathlib import Path
 
+from image_core.device.memory import trim_heap
 from image_core.errors import OutputError
 from image_core.upscaler import Upscaler
 from osediff_video.encoding import Encoding
@@ -264,6 +265,7 @@ def write_segments(
             if writer is not None and writer.index != index:
                 finish(writer)
                 writer = None
+                trim_heap()  # or the holes that the encoder leaves add 100 MB at 1080p
             writer = writer or SegmentWriter(job.folder, index, plan.encoder)
             writer.write(frame)
             report(writer.count)

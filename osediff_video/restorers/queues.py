@@ -50,9 +50,11 @@ def depth(item_bytes: int) -> int:
     return min(MOST_QUEUED, QUEUE_BYTES // max(1, item_bytes))
 
 
-def overlapped(items: Iterator[T], item_bytes: int, watch: Callable[[], None] = lambda: None) -> Iterator[T]:
+def overlapped(
+    items: Iterator[T], item_bytes: int, watch: Callable[[], None] = lambda: None, most: int = MOST_QUEUED
+) -> Iterator[T]:
     """Let a stage run ahead of its reader, unless there is room for one of its items only."""
-    held = depth(item_bytes)
+    held = min(most, depth(item_bytes))
     return prefetch(items, held, watch) if held else items
 
 

@@ -76,7 +76,7 @@ class RecurrentRestorer:
         if self.estimate is dis_flow or self.upscaler.device_type != "mps":  # torch 2.14 bears one thread there
             inputs = overlapped(inputs, item_bytes, partial(watch, plan))
         pairs = ((now, then) for now, then in pairwise(chain(inputs, [None])) if now and now.position != end)
-        return overlapped(self.finished(overlapped(self.doubled(pairs, start), item_bytes)), item_bytes // 4)
+        return overlapped(self.finished(overlapped(self.doubled(pairs, start), item_bytes, most=1)), item_bytes // 4)
 
     @property
     def flow_threads(self) -> int:

@@ -36,9 +36,9 @@ def test_settings_of_the_encoder_arrive(monkeypatch):
     def options(suffix=".mkv", **settings):
         return dict(plan_encoder(info(), 64, 48, Encoding(**settings), suffix).options)
 
-    assert options() == {"crf": "16", "preset": "faster", "threads": "6", "thread_type": "0"}
+    assert options() == {"crf": "16", "preset": "faster", "threads": "4", "thread_type": "0"}
     assert options(crf=30, preset="slow", options={"g": "5"}) == {
-        "crf": "30", "preset": "slow", "g": "5", "threads": "6", "thread_type": "0", "level": "4.1",
+        "crf": "30", "preset": "slow", "g": "5", "threads": "4", "thread_type": "0", "level": "4.1",
     }  # fmt: skip
     assert "crf" not in options(options={"qp": "0"})
     assert [options(codec=codec)["crf"] for codec in ("x264", "x265", "av1", "vp9")] == ["16", "16", "20", "20"]
