@@ -133,8 +133,11 @@ def test_a_segment_on_a_node_that_hangs_is_made_by_another(nodes, video, whole, 
     assert not alive
 
 
-def test_nodes_with_other_versions_are_named_and_left_out(nodes, video, whole, tmp_path):
+def test_nodes_with_other_versions_are_named_and_left_out(nodes, video, tmp_path):
     """Another torch, another state of this program, none of it at all; another number of threads is no difference."""
+    with_torch = "--model", "lite"
+    end(upscale(video, tmp_path / "whole.mkv", *with_torch))
+    whole = everything(tmp_path / "whole.mkv")
     for package in ("image_core", "osediff_video"):
         shutil.copytree(ROOT / package, tmp_path / "other" / package, ignore=shutil.ignore_patterns("weights"))
     (tmp_path / "other" / "image_core" / "weights").symlink_to(ROOT / "image_core" / "weights")
@@ -147,7 +150,7 @@ def test_nodes_with_other_versions_are_named_and_left_out(nodes, video, whole, t
     nodes.join("other", PYTHONPATH=str(tmp_path / "other"))
     nodes.join("none", PYTHONPATH=str(tmp_path / "none"))
     nodes.join("threads", OMP_NUM_THREADS="3")
-    driver = upscale(video, tmp_path / "a.mkv", *on_cluster(nodes), cwd=tmp_path)
+    driver = upscale(video, tmp_path / "a.mkv", *with_torch, *on_cluster(nodes), cwd=tmp_path)
     fit = [suspended(nodes, name, driver) for name in ("good", "second", "threads")]
     wait_until(lambda: said(driver).count("left out") == 2 and "no more workers begin there" in said(driver), driver)
     for worker in fit:
@@ -156,7 +159,7 @@ def test_nodes_with_other_versions_are_named_and_left_out(nodes, video, whole, t
     assert everything(tmp_path / "a.mkv") == whole
     assert lines.count("left out: bits would differ: torch is 1.0.0, not") == 1 == lines.count("would differ")
     assert lines.count("left out: this program is") == 1 and "it is not installed" in lines and "Traceback" not in lines
-    lines = end(upscale(video, tmp_path / "b.mkv", *on_cluster(nodes, "--allow-mixed"), cwd=tmp_path))
+    lines = end(upscale(video, tmp_path / "b.mkv", *with_torch, *on_cluster(nodes, "--allow-mixed"), cwd=tmp_path))
     assert "left out: " not in lines and everything(tmp_path / "b.mkv") == whole  # which they only pretended
 
 
