@@ -32,21 +32,41 @@ def double(
     temporal_bias: from -1 to 1, moves the result away from `previous` or towards it, as far as the gate trusts it.
     """
     base = bicubic(luma)
-    carried = F.pixel_unshuffle(torch.zeros_like(base) if previous is None else previous - base, 4)
+    if previous is None:
+        carried = mismatch = F.pixel_unshuffle(torch.zeros_like(base), 4)
+    else:
+        carried = to_bands(previous - base)
+        mismatch = torch.cat([F.pixel_unshuffle(F.avg_pool2d(previous, 2) - luma, 2), carried[:, 4:]], 1)
     ahead = F.pixel_unshuffle(torch.zeros_like(luma) if following is None else following - luma, 2)
     own = own_features(luma, chroma)
-    inputs = [*own, *neighbour_features(squashed(carried), squashed(ahead))]
+    inputs = [*own, *neighbour_features(squashed(mismatch), squashed(ahead))]
     outputs = network(torch.cat(inputs, 1).contiguous(memory_format=torch.channels_last))
     detail, colour, gate, guide = outputs.contiguous().split([16, 8, 4, 4], 1)
-    # one gate for each source pixel, that is for 2 x 2 of the 4 x 4 output pixels
-    gate = (0.5 + 0.5 * F.softsign(gate - 1)).unflatten(1, (2, 1, 2, 1))
-    carried = carried.unflatten(1, (2, 2, 2, 2))
-    change = LUMA_GAIN * detail.unflatten(1, (2, 2, 2, 2)) + carried * gate
-    if temporal_bias and previous is not None:
-        change = change + temporal_bias * gate * (carried - change)
-    luma = base + F.pixel_shuffle(change.flatten(1, 4), 4)
+    change = LUMA_GAIN * detail
+    if previous is not None:
+        # a gate for each band: a sharp frame can renew what it has sampled and keep the detail between its samples
+        gate = 0.5 + 0.5 * F.softsign(gate - 1)
+        gate = gate + temporal_bias * gate * (1 - gate)
+        change = torch.lerp(change, carried, gate.repeat_interleave(4, 1))
+    luma = base + from_bands(change)
     guided = chroma_slope(16 * own[0].mean(1, keepdim=True), 4 * own[1])[:, :, None] * guide[:, None]
     return luma, bicubic(chroma) + F.pixel_shuffle(CHROMA_GAIN * colour + LUMA_GAIN * guided.flatten(1, 2), 2)
+
+
+def to_bands(plane: Tensor) -> Tensor:
+    """Return the four Haar bands of a plane at the output size, band by band, as 16 channels for each cell."""
+    return F.pixel_unshuffle(haar(F.pixel_unshuffle(plane, 2)) / 4, 2)
+
+
+def from_bands(bands: Tensor) -> Tensor:
+    return F.pixel_shuffle(haar(F.pixel_shuffle(bands, 2)), 2)
+
+
+def haar(planes: Tensor) -> Tensor:
+    """Return the sum of four channels and their horizontal, vertical and diagonal differences; twice, it is times 4."""
+    a, b, c, d = planes.split(1, 1)
+    top, top_slope, bottom, bottom_slope = a + b, a - b, c + d, c - d
+    return torch.cat([top + bottom, top_slope + bottom_slope, top - bottom, top_slope - bottom_slope], 1)
 
 
 def chroma_slope(luma: Tensor, chroma: Tensor) -> Tensor:
@@ -66,10 +86,10 @@ def own_features(luma: Tensor, chroma: Tensor) -> list[Tensor]:
     return [(cells - mean[:, :1]) / 16, (chroma - mean[:, 1:]) / 4, (mean - 128) / 128]
 
 
-def neighbour_features(carried: Tensor, ahead: Tensor) -> list[Tensor]:
+def neighbour_features(mismatch: Tensor, ahead: Tensor) -> list[Tensor]:
     """Return 23 channels: how the neighbours differ from the frame, and how much."""
-    amounts = torch.cat([difference.detach().abs().mean(1, keepdim=True) for difference in (carried, ahead)], 1)
-    return [carried, ahead, amounts[:, :1], local_mean(amounts)]
+    amounts = torch.cat([part.detach().abs().mean(1, keepdim=True) for part in (mismatch[:, :4], ahead)], 1)
+    return [mismatch, ahead, amounts[:, :1], local_mean(amounts)]
 
 
 def squashed(difference: Tensor) -> Tensor:

@@ -12,7 +12,7 @@ MIN_SIDE = 48  # OpenCV changes its settings for smaller images, and crashes on 
 
 def flow_image(luma: NDArray[Any]) -> NDArray[np.uint8]:
     """Smooth and halve a plane of 8-bit code values with even sides, for `coarse_flow`."""
-    smooth = cv2.GaussianBlur(luma.astype(np.float32), (0, 0), SMOOTHING_PX)
+    smooth = cv2.GaussianBlur(luma.astype(np.float32, copy=False), (0, 0), SMOOTHING_PX)
     half = cv2.resize(smooth, (luma.shape[1] // 2, luma.shape[0] // 2), interpolation=cv2.INTER_AREA)
     return cv2.convertScaleAbs(half)
 

@@ -14,10 +14,32 @@ typedef struct {
 typedef float eight __attribute__((ext_vector_type(8)));
 typedef eight unaligned_eight __attribute__((aligned(4), may_alias));
 
-INLINE int within(int number, int count) { return number < 0 ? 0 : number < count ? number : count - 1; }
 INLINE float total(four x) { return (x.x + x.y) + (x.z + x.w); }
 INLINE four softsign(four x) { return x / (1 + __builtin_elementwise_abs(x)); }
 INLINE four squashed(four difference) { return 4 * difference / (16 + __builtin_elementwise_abs(difference)); }
+
+// As `haar` of step.py.
+INLINE void haar(four *x) {
+    four top = x[0] + x[1], top_slope = x[0] - x[1], bottom = x[2] + x[3], bottom_slope = x[2] - x[3];
+    x[0] = top + bottom, x[1] = top_slope + bottom_slope, x[2] = top - bottom, x[3] = top_slope - bottom_slope;
+}
+
+// Turn the four rows of a cell into the bands of its four source pixels.
+INLINE void to_bands(const four *rows, four *bands) {
+    for (int i = 0; i < 2; i++) {
+        bands[2 * i] = __builtin_shufflevector(rows[i], rows[i + 2], 0, 2, 4, 6) / 4;
+        bands[2 * i + 1] = __builtin_shufflevector(rows[i], rows[i + 2], 1, 3, 5, 7) / 4;
+    }
+    haar(bands);
+}
+
+INLINE void from_bands(four *bands, four *rows) {
+    haar(bands);
+    for (int i = 0; i < 2; i++) {
+        rows[i] = __builtin_shufflevector(bands[2 * i], bands[2 * i + 1], 0, 4, 1, 5);
+        rows[i + 2] = __builtin_shufflevector(bands[2 * i], bands[2 * i + 1], 2, 6, 3, 7);
+    }
+}
 
 // Round a distance down, and keep the rest. One that leaves the image by far, or is no number, ends beside it.
 INLINE int split(float *distance, int size) {
@@ -90,21 +112,26 @@ void warp(const float *plane, const float *flow, int rows, int columns, int side
 }
 
 // Write the features of a row that depend on one cell alone, and in `summary` what the others are local means of: luma,
-// U, V, and how much the previous output and the next frame differ. carried: gets the warped previous output less bicubic.
+// U, V, and how much the previous output and the next frame differ. carried: gets the bands of the warped previous output
+// less bicubic.
 static void cell_features(const frame *in, int row, float *features, float *carried, float *summary, float *base) {
     int rows = in->rows, columns = in->columns;
     if (in->previous) bicubic(in->luma, 2 * rows, 2 * columns, base, 4 * row, 4 * row + 4, base + 16 * columns);
     for (int column = 0; column < columns; column++, features += FEATURES, summary += 8) {
         ptrdiff_t cell = (ptrdiff_t)row * columns + column;
-        four own = cell_of(in->luma, row, column, columns), amount = 0, ahead = 0, warped[4];
-        if (in->previous) warp_cell(in->previous, in->to_previous, rows, columns, 4, row, column, warped);
-        for (int i = 0; i < 4; i++) {
-            int place = (i * columns + column) * 4;
-            four difference = in->previous ? warped[i] - load_four(base + place) : 0, feature = squashed(difference);
-            store_four(carried + place, difference);
-            store_four(features + 9 + 4 * i, feature);
-            amount += __builtin_elementwise_abs(feature);
+        four own = cell_of(in->luma, row, column, columns), mismatch[4] = {}, ahead = 0, warped[4];
+        if (in->previous) {
+            four sampled[4], bands[4];
+            warp_cell(in->previous, in->to_previous, rows, columns, 4, row, column, warped);
+            to_bands(warped, sampled);
+            for (int i = 0; i < 4; i++) warped[i] -= load_four(base + (i * columns + column) * 4);
+            to_bands(warped, bands);
+            for (int i = 0; i < 4; i++) {
+                store_four(carried + (i * columns + column) * 4, bands[i]);
+                mismatch[i] = squashed(i ? bands[i] : sampled[0] - own);
+            }
         }
+        for (int i = 0; i < 4; i++) store_four(features + 9 + 4 * i, mismatch[i]);
         if (in->following) {
             warp_cell(in->following, in->to_following, rows, columns, 2, row, column, warped);
             ahead = squashed(__builtin_shufflevector(warped[0], warped[1], 0, 1, 4, 5) - own);
@@ -112,7 +139,7 @@ static void cell_features(const frame *in, int row, float *features, float *carr
         store_four(features, own);
         store_four(features + 25, ahead);
         store_four(summary, (four){total(own) / 4, in->chroma[cell], in->chroma[cell + (ptrdiff_t)rows * columns], 0});
-        store_four(summary + 4, (four){total(amount) / 16, total(__builtin_elementwise_abs(ahead)) / 4, 0, 0});
+        store_four(summary + 4, (four){total(__builtin_elementwise_abs(mismatch[0])) / 4, total(__builtin_elementwise_abs(ahead)) / 4, 0, 0});
     }
 }
 
@@ -155,7 +182,7 @@ void write_features(const frame *in, float *features, float *carried, float *pro
 }
 
 // Write rows of the result: bicubic, the network's detail, and what its gates keep of `carried`, which `luma` holds.
-void add_detail(const frame *in, const float *outputs, const float *products, float steadier, float *luma,
+void add_detail(const frame *in, const float *outputs, const float *products, float temporal_bias, float *luma,
                 float *chroma, float *scratch, int first, int last) {
     int rows = in->rows, columns = in->columns;
     ptrdiff_t cells = (ptrdiff_t)rows * columns;
@@ -167,13 +194,16 @@ void add_detail(const frame *in, const float *outputs, const float *products, fl
         bicubic(in->chroma + cells, rows, columns, v, 2 * row, 2 * row + 2, line);
         for (int column = 0; column < columns; column++) {
             const float *own = outputs + ((ptrdiff_t)row * columns + column) * FEATURES;
-            four gates = 0.5f + 0.5f * softsign(load_four(own + 24) - 1);
+            four gates = 0.5f + 0.5f * softsign(load_four(own + 24) - 1), bands[4], change[4];
+            gates += temporal_bias * gates * (1 - gates);
+            for (int i = 0; i < 4; i++) {
+                bands[i] = 8 * load_four(own + 4 * i);
+                if (in->previous) bands[i] += gates[i] * (load_four(y + (i * columns + column) * 4) - bands[i]);
+            }
+            from_bands(bands, change);
             for (int i = 0; i < 4; i++) {
                 int place = (i * columns + column) * 4;
-                four carried = load_four(y + place), gate = i < 2 ? gates.xxyy : gates.zzww;
-                four change = 8 * load_four(own + 4 * i) + carried * gate;
-                if (in->previous) change += steadier * gate * (carried - change);
-                store_four(y + place, load_four(base + place) + change);
+                store_four(y + place, load_four(base + place) + change[i]);
             }
             four means = 0;
             for (int i = -1; i <= 1; i++) {

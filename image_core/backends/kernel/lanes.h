@@ -19,6 +19,8 @@ typedef four unaligned_four __attribute__((aligned(4), may_alias));
 
 #define INLINE static inline __attribute__((always_inline))
 
+INLINE int within(int number, int count) { return number < 0 ? 0 : number < count ? number : count - 1; }
+
 INLINE lanes load(const float *from) { return *(const unaligned *)from; }
 INLINE void store(float *to, lanes values) { *(unaligned *)to = values; }
 INLINE four load_four(const float *from) { return *(const unaligned_four *)from; }

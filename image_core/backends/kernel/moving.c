@@ -3,8 +3,6 @@
 
 #define TAPS 4  // pixels along each side that a place between them is made of
 
-INLINE int within(int number, int last) { return number < 0 ? 0 : number > last ? last : number; }
-
 // The first `count` of some numbers, at most LANES.
 INLINE lanes load_some(const float *from, int count) {
     if (count >= LANES) return load(from);
@@ -80,7 +78,7 @@ INLINE void mix_abreast(const float *from, ptrdiff_t row, int channels, lanes x,
 static void copy_edge(const float *image, int height, int width, int channels, int top, int left, float *near) {
     for (int i = 0; i < TAPS; i++)
         for (int j = 0; j < TAPS; j++) {
-            ptrdiff_t place = (ptrdiff_t)within(top + i, height - 1) * width + within(left + j, width - 1);
+            ptrdiff_t place = (ptrdiff_t)within(top + i, height) * width + within(left + j, width);
             for (int c = 0; c < channels; c++) *near++ = image[place * channels + c];
         }
 }

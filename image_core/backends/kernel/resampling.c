@@ -10,8 +10,6 @@ typedef struct { const int32_t *starts; const float *weights; int count, taps, i
 // size: bytes of a sample. stride: samples from one row to the next.
 typedef struct { void *samples; int height, width, stride, size; } plane;
 
-INLINE int within(int number, int count) { return number < 0 ? 0 : number < count ? number : count - 1; }
-
 static void filter_down(const plane *from, const filter *down, int row, float *restrict line) {
     int width = from->width;
     for (int tap = 0; tap < down->taps; tap++) {
