@@ -396,7 +396,7 @@ def test_a_folder_of_images_goes_on_and_its_results_are_no_sources(tmp_path, mon
     (tmp_path / "a_x2.png").unlink()
     with monkeypatch.context() as patch:
         patch.setattr("osediff_video.images.image_file.read_image", interrupted)
-        assert "Run the same command again to go on" in run(*words, code=1)
+        assert "Run the same command again to resume" in run(*words, code=1)
     kept = (tmp_path / "b.jpg_x2.png").stat()
     said = run(*words)
     assert "2 of 3 images were finished by an earlier run" in said and "left out, as results of others" in said

@@ -222,7 +222,7 @@ def test_an_engine_is_chosen_by_name_and_else_by_what_was_measured_here(tmp_path
     for device, precision, covered, reason in (
         ("cuda:0", "fp16", True, "runs on a CPU, not on cuda:0"),
         ("cpu", "fp16", True, "computes in fp32 or bf16"),
-        ("cpu", "fp32", False, "the embedded kind only"),
+        ("cpu", "fp32", False, "only models with the architecture of lite"),
     ):
         with pytest.raises(ModelNotFoundError, match=reason):
             engine_for("openvino", device, precision, covered)

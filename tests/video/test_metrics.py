@@ -186,7 +186,7 @@ def test_the_command_scores_videos_images_and_folders(tmp_path, backbone):
     copy(source, tmp_path / "b.mp4")
     longer = write_video(tmp_path / "long.mp4", [512 * n for n in range(6)])
     messages = CliRunner().invoke(cli, ["eval", str(longer), str(source)]).stderr
-    assert f"{source} ends after 4 frames, {longer} goes on" in messages
+    assert f"{source} ends after 4 frames, {longer} is longer" in messages
     scores = json.loads(run(tmp_path / "b.mp4", source, "--json"))
     assert scores["mean"]["psnr_y"] > 30 and scores["definitions"].keys() == scores["mean"].keys()
     for name in ("x", "y"):
