@@ -33,7 +33,7 @@ def double(
     """
     base = bicubic(luma)
     if previous is None:
-        carried = mismatch = F.pixel_unshuffle(torch.zeros_like(base), 4)
+        mismatch = F.pixel_unshuffle(torch.zeros_like(base), 4)
     else:
         carried = to_bands(previous - base)
         mismatch = torch.cat([F.pixel_unshuffle(F.avg_pool2d(previous, 2) - luma, 2), carried[:, 4:]], 1)
