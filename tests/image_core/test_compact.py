@@ -159,9 +159,10 @@ def test_the_onnx_file_gives_the_same_images(tmp_path):
 
 def test_a_failed_part_is_raised_once_the_others_have_stopped_writing():
     binding, failed, done = usable(Binding, pytest.fail), threading.Event(), []
-    binding.threads = lambda: 3
+    binding.threads, started = lambda: 3, threading.Barrier(3)
 
     def work(_, first, __):
+        started.wait(10)
         if first == 1:
             failed.set()
             raise MemoryError
@@ -172,6 +173,30 @@ def test_a_failed_part_is_raised_once_the_others_have_stopped_writing():
     with pytest.raises(MemoryError):
         binding.in_parts(work, 1, 3)
     assert sorted(done) == [0, 2]
+
+
+@pytest.mark.parametrize("threads", [1, 2, 5, 16])
+@pytest.mark.parametrize("count", [0, 1, 7, 45, 1080])
+def test_each_row_of_each_image_is_computed_once(threads, count):
+    binding, done = usable(Binding, pytest.fail), []
+    binding.threads = lambda: threads
+    binding.in_parts(lambda number, first, last: done.extend([(number, row) for row in range(first, last)]), 2, count)
+    assert sorted(done) == [(number, row) for number in range(2) for row in range(count)]
+
+
+def test_a_slow_thread_leaves_its_share_to_the_others():
+    binding, finished, rows = usable(Binding, pytest.fail), threading.Event(), []
+    binding.threads = lambda: 2
+
+    def work(_, first, last):
+        if first == 0:
+            assert finished.wait(10)
+            rows.append(last)
+        if last == 100:
+            finished.set()
+
+    binding.in_parts(work, 1, 100)
+    assert rows[0] <= 25
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="needs fork")

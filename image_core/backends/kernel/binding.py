@@ -57,17 +57,26 @@ class Binding:
         return f"{VERSION} plain" if self.kind == "plain" else str(VERSION)
 
     def in_parts(self, work: Callable[[int, int, int], None], images: int, count: int) -> None:
-        """Do `work(number, first, last)` for each image on what it has, `count`, spread over the threads."""
-        threads = min(self.threads(), count)
-        ends = [count * part // threads for part in range(threads + 1)]
-        for number in range(images):
-            others = [_pool().submit(work, number, *part) for part in pairwise(ends[1:])]
-            try:
-                work(number, 0, ends[1])
-            finally:
-                wait(others)  # they write into arrays that the caller may free or use again
-            for other in others:
-                other.result()
+        """Do `work(number, first, last)` for each image on what it has, `count`, spread over the threads.
+
+        A thread takes the next part when it is free: cores differ in speed, and the encoder takes some of them.
+        """
+        threads = max(1, min(self.threads(), count))
+        ends = part_ends(count, threads)
+        parts = iter([(number, *part) for number in range(images) for part in pairwise(ends)])
+
+        def take() -> None:
+            for part in parts:
+                work(*part)
+
+        others = [_pool().submit(take) for _ in range(threads - 1)]
+        try:
+            take()
+        finally:
+            others = [other for other in others if not other.cancel()]
+            wait(others)  # they write into arrays that the caller may free or use again
+        for other in others:
+            other.result()
 
     def by_rows(self, name: str, rows: int, scratch: int, *arguments: Any) -> None:
         """Call a function whose last arguments are a thread's own floats, its first row and the one after its last."""
@@ -110,6 +119,14 @@ class Binding:
         self.convolve_array(image, self.prepared(weights), bias, output, residual=False)
         if not np.allclose(output, np.einsum("yxcij,kcij->yxk", windows, weights) + bias, atol=1e-3):
             raise ArithmeticError("it computes wrong results")
+
+
+def part_ends(count: int, threads: int) -> list[int]:
+    """Return where parts of `count` rows begin and end: large ones first, so that the threads finish together."""
+    ends, least = [0], -(-count // (8 * threads))
+    while (left := count - ends[-1]) > 0:
+        ends.append(ends[-1] + (left if threads == 1 else min(left, max(least, left // (2 * threads)))))
+    return ends
 
 
 def aligned(count: int) -> NDArray[np.float32]:

@@ -152,6 +152,7 @@ void convolve(const float *image, int height, int width, int inputs, int outputs
     if (inputs == 48 && outputs == 48) AS(48, 48);
     else if (inputs == 64 && outputs == 64) AS(64, 64);
     else if (inputs == 96 && outputs == 96) AS(96, 96);
+    else if (inputs == 32 && outputs == 32) AS(32, 32);
     else if (inputs == 32 && outputs == 48) AS(32, 48);
     else if (inputs == 48 && outputs == 32) AS(48, 32);
     else AS(inputs, outputs);

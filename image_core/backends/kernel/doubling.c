@@ -12,11 +12,14 @@ typedef struct {
 } frame;
 
 typedef float eight __attribute__((ext_vector_type(8)));
+typedef float sixteen __attribute__((ext_vector_type(16)));
 typedef eight unaligned_eight __attribute__((aligned(4), may_alias));
+typedef sixteen unaligned_sixteen __attribute__((aligned(4), may_alias));
+
+#define SQUASHED(difference) (4 * (difference) / (16 + __builtin_elementwise_abs(difference)))
 
 INLINE float total(four x) { return (x.x + x.y) + (x.z + x.w); }
 INLINE four softsign(four x) { return x / (1 + __builtin_elementwise_abs(x)); }
-INLINE four squashed(four difference) { return 4 * difference / (16 + __builtin_elementwise_abs(difference)); }
 
 // As `haar` of step.py.
 INLINE void haar(four *x) {
@@ -24,13 +27,13 @@ INLINE void haar(four *x) {
     x[0] = top + bottom, x[1] = top_slope + bottom_slope, x[2] = top - bottom, x[3] = top_slope - bottom_slope;
 }
 
-// Turn the four rows of a cell into the bands of its four source pixels.
-INLINE void to_bands(const four *rows, four *bands) {
-    for (int i = 0; i < 2; i++) {
-        bands[2 * i] = __builtin_shufflevector(rows[i], rows[i + 2], 0, 2, 4, 6) / 4;
-        bands[2 * i + 1] = __builtin_shufflevector(rows[i], rows[i + 2], 1, 3, 5, 7) / 4;
-    }
-    haar(bands);
+// Turn the output pixels of a cell into the bands of its four source pixels, band by band.
+INLINE void to_bands(const sixteen *pixels, sixteen *bands) {
+    sixteen x = *pixels / 4, halves;
+    eight left = x.s028a46ce, right = x.s139b57df;
+    halves.lo = left + right, halves.hi = left - right;
+    eight top = halves.s012389ab, bottom = halves.s4567cdef;
+    bands->lo = top + bottom, bands->hi = top - bottom;
 }
 
 INLINE void from_bands(four *bands, four *rows) {
@@ -41,12 +44,13 @@ INLINE void from_bands(four *bands, four *rows) {
     }
 }
 
-// Round a distance down, and keep the rest. One that leaves the image by far, or is no number, ends beside it.
-INLINE int split(float *distance, int size) {
-    float most = size + 4, value = *distance > -most ? *distance : -most;
+// Round distances down, and keep the rest. One that leaves the image by far, or is no number, ends beside it.
+INLINE whole split(lanes *distance, int size) {
+    lanes most = size + 4, value = *distance > -most ? *distance : -most;
     value = value < most ? value : most;
-    int down = (int)value - ((int)value > value);
-    *distance = value - down;
+    whole down = __builtin_convertvector(value, whole);
+    down += __builtin_convertvector(down, lanes) > value;  // true is -1
+    *distance = value - __builtin_convertvector(down, lanes);
     return down;
 }
 
@@ -75,38 +79,58 @@ static void bicubic(const float *plane, int height, int width, float *restrict r
     }
 }
 
-// Write a cell of `side` x `side` pixels, 2 or 4, as the plane has it one flow vector away. flow: (2, rows, columns).
-INLINE void warp_cell(const float *plane, const float *flow, int rows, int columns, int side, int row, int column, four *cell) {
-    int height = side * rows, width = side * columns;
-    ptrdiff_t place = (ptrdiff_t)row * columns + column;
-    float right = side * flow[place], down = side * flow[place + (ptrdiff_t)rows * columns];
-    int left = side * column + split(&right, width) - 1, top = side * row + split(&down, height) - 1;
+// Where LANES cells of a row are in another frame: whole pixels, and the bicubic weights for the rest.
+typedef struct { int32_t right[LANES], down[LANES]; float x[4][LANES], y[4][LANES]; } displacements;
+
+// Locate the cells from `column` on. flow: (2, rows, columns). side: pixels along a cell, 2 or 4.
+INLINE void locate(const float *flow, int rows, int columns, int side, int row, int column, displacements *to) {
+    flow += (ptrdiff_t)row * columns + column;
+    lanes x = side * load_some(flow, columns - column), y = side * load_some(flow + (ptrdiff_t)rows * columns, columns - column);
+    whole right = split(&x, side * columns), down = split(&y, side * rows);
+    for (int i = 0; i < LANES; i++) to->right[i] = right[i], to->down[i] = down[i];
+    for (int tap = 0; tap < 4; tap++) store(to->x[tap], cubic_of(tap, x)), store(to->y[tap], cubic_of(tap, y));
+}
+
+// Write a cell as the plane has it one flow vector away, in rows of four. Call it for the columns of a row in order.
+INLINE void warp_cell(const float *plane, const float *flow, int rows, int columns, int side, int row, int column,
+                      displacements *by, sixteen *cell) {
+    int height = side * rows, width = side * columns, own = column % LANES;
+    if (!own) locate(flow, rows, columns, side, row, column, by);
+    int left = side * column + by->right[own] - 1, top = side * row + by->down[own] - 1;
     eight near[7];
-    if (left >= 0 && left + 8 <= width)
-        for (int i = 0; i < side + 3; i++)
-            near[i] = *(const unaligned_eight *)(plane + (ptrdiff_t)within(top + i, height) * width + left);
+    if (left >= 0 && left + 8 <= width && top >= 0 && top + side + 3 <= height)
+        for (int i = 0; i < side + 3; i++) near[i] = *(const unaligned_eight *)(plane + (ptrdiff_t)(top + i) * width + left);
     else
         for (int i = 0; i < side + 3; i++)
             for (int j = 0; j < 8; j++) near[i][j] = plane[(ptrdiff_t)within(top + i, height) * width + within(left + j, width)];
-    four x = cubic(right), y = cubic(down);
-    for (int i = 0; i < side; i++) {
-        eight line = (near[i] * y.x + near[i + 1] * y.y) + (near[i + 2] * y.z + near[i + 3] * y.w);
-        cell[i] = (line.s0123 * x.x + line.s1234 * x.y) + (line.s2345 * x.z + line.s3456 * x.w);
+    eight halves[2] = {};
+    for (int i = 0; i < side; i += 2) {  // two rows at once
+#define TWO(tap) (__builtin_shufflevector(near[i + tap], near[i + tap + 1], 0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15) * by->y[tap][own])
+        sixteen lines = (TWO(0) + TWO(1)) + (TWO(2) + TWO(3));
+        halves[i / 2] = (lines.s012389ab * by->x[0][own] + lines.s12349abc * by->x[1][own]) +
+                        (lines.s2345abcd * by->x[2][own] + lines.s3456bcde * by->x[3][own]);
     }
+    cell->lo = halves[0], cell->hi = halves[1];
+}
+
+// Write the quarters of a vector, `apart` from each other.
+INLINE void store_rows(float *to, ptrdiff_t apart, const sixteen *x) {
+    store_four(to, x->lo.lo), store_four(to + apart, x->lo.hi), store_four(to + 2 * apart, x->hi.lo), store_four(to + 3 * apart, x->hi.hi);
 }
 
 // For training: write rows of cells of a warped plane.
 void warp(const float *plane, const float *flow, int rows, int columns, int side, float *result, int first, int last) {
+    displacements by;
+    sixteen cell;
     for (int row = first; row < last; row++)
         for (int column = 0; column < columns; column++) {
-            four cell[4];
             float *corner = result + ((ptrdiff_t)side * row * columns + column) * side;
             if (side == 4) {
-                warp_cell(plane, flow, rows, columns, 4, row, column, cell);
-                for (int i = 0; i < 4; i++) store_four(corner + i * 4 * columns, cell[i]);
+                warp_cell(plane, flow, rows, columns, 4, row, column, &by, &cell);
+                store_rows(corner, 4 * columns, &cell);
             } else {
-                warp_cell(plane, flow, rows, columns, 2, row, column, cell);
-                for (int i = 0; i < 4; i++) corner[i / 2 * 2 * columns + i % 2] = cell[i / 2][i % 2];
+                warp_cell(plane, flow, rows, columns, 2, row, column, &by, &cell);
+                for (int i = 0; i < 4; i++) corner[i / 2 * 2 * columns + i % 2] = cell[i / 2 * 4 + i % 2];
             }
         }
 }
@@ -117,29 +141,32 @@ void warp(const float *plane, const float *flow, int rows, int columns, int side
 static void cell_features(const frame *in, int row, float *features, float *carried, float *summary, float *base) {
     int rows = in->rows, columns = in->columns;
     if (in->previous) bicubic(in->luma, 2 * rows, 2 * columns, base, 4 * row, 4 * row + 4, base + 16 * columns);
+    displacements to_previous, to_following;
     for (int column = 0; column < columns; column++, features += FEATURES, summary += 8) {
         ptrdiff_t cell = (ptrdiff_t)row * columns + column;
-        four own = cell_of(in->luma, row, column, columns), mismatch[4] = {}, ahead = 0, warped[4];
+        four own = cell_of(in->luma, row, column, columns), ahead = 0;
+        sixteen mismatch = 0, warped, sampled, plain;
         if (in->previous) {
-            four sampled[4], bands[4];
-            warp_cell(in->previous, in->to_previous, rows, columns, 4, row, column, warped);
-            to_bands(warped, sampled);
-            for (int i = 0; i < 4; i++) warped[i] -= load_four(base + (i * columns + column) * 4);
-            to_bands(warped, bands);
-            for (int i = 0; i < 4; i++) {
-                store_four(carried + (i * columns + column) * 4, bands[i]);
-                mismatch[i] = squashed(i ? bands[i] : sampled[0] - own);
-            }
+            warp_cell(in->previous, in->to_previous, rows, columns, 4, row, column, &to_previous, &warped);
+            to_bands(&warped, &sampled);
+            const float *corner = base + 4 * column;
+            plain.s0123 = load_four(corner), plain.s4567 = load_four(corner + 4 * columns);
+            plain.s89ab = load_four(corner + 8 * columns), plain.scdef = load_four(corner + 12 * columns);
+            warped -= plain;
+            to_bands(&warped, &mismatch);
+            store_rows(carried + 4 * column, 4 * columns, &mismatch);
+            mismatch.s0123 = sampled.s0123 - own;
+            mismatch = SQUASHED(mismatch);
         }
-        for (int i = 0; i < 4; i++) store_four(features + 9 + 4 * i, mismatch[i]);
+        *(unaligned_sixteen *)(features + 9) = mismatch;
         if (in->following) {
-            warp_cell(in->following, in->to_following, rows, columns, 2, row, column, warped);
-            ahead = squashed(__builtin_shufflevector(warped[0], warped[1], 0, 1, 4, 5) - own);
+            warp_cell(in->following, in->to_following, rows, columns, 2, row, column, &to_following, &warped);
+            ahead = SQUASHED(warped.s0145 - own);
         }
         store_four(features, own);
         store_four(features + 25, ahead);
         store_four(summary, (four){total(own) / 4, in->chroma[cell], in->chroma[cell + (ptrdiff_t)rows * columns], 0});
-        store_four(summary + 4, (four){total(__builtin_elementwise_abs(mismatch[0])) / 4, total(__builtin_elementwise_abs(ahead)) / 4, 0, 0});
+        store_four(summary + 4, (four){total(__builtin_elementwise_abs(mismatch.s0123)) / 4, total(__builtin_elementwise_abs(ahead)) / 4, 0, 0});
     }
 }
 

@@ -26,6 +26,14 @@ INLINE void store(float *to, lanes values) { *(unaligned *)to = values; }
 INLINE four load_four(const float *from) { return *(const unaligned_four *)from; }
 INLINE void store_four(float *to, four values) { *(unaligned_four *)to = values; }
 
+// The first `count` of some numbers, at most LANES.
+INLINE lanes load_some(const float *from, int count) {
+    if (count >= LANES) return load(from);
+    lanes values = 0;
+    for (int i = 0; i < count; i++) values[i] = from[i];
+    return values;
+}
+
 #if defined __FMA__ || defined __ARM_NEON
 #define FUSED(a, b, c) __builtin_elementwise_fma(a, b, c)
 #else

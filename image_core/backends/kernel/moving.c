@@ -3,14 +3,6 @@
 
 #define TAPS 4  // pixels along each side that a place between them is made of
 
-// The first `count` of some numbers, at most LANES.
-INLINE lanes load_some(const float *from, int count) {
-    if (count >= LANES) return load(from);
-    lanes values = 0;
-    for (int i = 0; i < count; i++) values[i] = from[i];
-    return values;
-}
-
 // What lies between two numbers. Where they are none, so is the result.
 INLINE lanes on_the_way(lanes from, lanes to, float way) { return fused(to - from, way, from); }
 
@@ -22,11 +14,6 @@ INLINE whole split(lanes *place, int size) {
     whole down = __builtin_convertvector(value + TAPS, whole) - TAPS;
     *place = value - __builtin_convertvector(down, lanes);
     return down;
-}
-
-// One of the weights of `cubic`, for several places.
-INLINE lanes cubic_of(int tap, lanes way) {
-    return fused(fused(fused(CUBE[tap], way, SQUARE[tap]), way, SLOPE[tap]), way, START[tap]);
 }
 
 // The channels of LANES pixels fill as many vectors: give each number of one of these what its pixel has.
