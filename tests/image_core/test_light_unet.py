@@ -57,6 +57,7 @@ def test_lite_predicts_nearly_the_noise_that_its_own_unet_does():
     ],
     ids=str,
 )
+@pytest.mark.slow
 def test_every_engine_gives_torchs_image_with_it(module, settings):
     package = pytest.importorskip(module)
     if module == "ncnn" and not package.get_gpu_count():

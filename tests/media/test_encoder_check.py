@@ -103,6 +103,7 @@ def test_ten_bits_go_through_a_pipe_as_y4m():
     try_encoder(plan, "yuv4mpegpipe")
 
 
+@pytest.mark.slow
 def test_two_frames_of_hevc_are_written_whatever_memory_held(tmp_path):
     """glibc fills what it hands out, where it is told to."""
     source = write_video(tmp_path / "in.mkv", [0, 512])

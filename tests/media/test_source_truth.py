@@ -12,6 +12,7 @@ from image_core.errors import MediaError
 from osediff_video.encoding import Encoding
 from osediff_video.media.probe import probe
 from osediff_video.media.reading.reader import VideoSource
+from osediff_video.media.writing.encoder_priority import keeping_priority
 from osediff_video.options import Order, VideoOptions
 from osediff_video.plain_resize import PlainResize
 from osediff_video.plan import plan_opened
@@ -110,7 +111,9 @@ def test_a_whole_video_has_no_fault_whatever_its_encoder_hides(tmp_path, codec, 
     facts = {"codec": codec, "options": options, "images": images, "size": (96, 128)}
     if codec == "mpeg2video":
         facts |= {"time_base": Fraction(1, 25), "last_duration": 1}
-    source = write_video(tmp_path / f"in{suffix}", list(range(60)) if codec == "mpeg2video" else STEADY[:60], **facts)
+    times = list(range(60)) if codec == "mpeg2video" else STEADY[:60]
+    with keeping_priority():  # or all later tests of this process run at real-time priority
+        source = write_video(tmp_path / f"in{suffix}", times, **facts)
     frames = VideoSource(probe(source))
     assert len(list(frames.frames())) == 60 and not frames.faults, str(frames.faults)
 

@@ -41,6 +41,7 @@ def test_the_motion_leads_to_the_frame_before_there_and_back_and_mirrored(pan):
         assert left < all_of_it / 4
 
 
+@pytest.mark.slow
 def test_the_estimate_learns_to_be_truer(pan):
     torch.manual_seed(0)
     network, shots = networks()["lite"], shot_pool.draw_batch(pan, 2, 48, np.random.default_rng(0))
@@ -70,6 +71,7 @@ def test_the_fusion_goes_on_to_the_bits_of_a_run_that_was_not_interrupted(materi
     assert read_safetensors(whole).keys() == read_safetensors(WEIGHTS).keys()
 
 
+@pytest.mark.slow
 def test_the_finder_learns_where_print_is(material, tmp_path):
     small_print.main([str(material), str(material), str(tmp_path / "out"), "--pages", "30", "--steps", "200"])
     network, rng = Finder(small_print.SHAPE).requires_grad_(False), np.random.default_rng(1)
@@ -88,6 +90,7 @@ def test_what_is_known_stays_while_models_are_served(material, tmp_path):
     assert changed == {("lite", "showing")}
 
 
+@pytest.mark.slow
 def test_the_finder_learns_where_faces_are(material, tmp_path):
     face = cv2.circle(np.zeros((200, 200, 3), np.uint8), (100, 100), 45, (90, 140, 220), -1)
     cv2.imwrite(str(tmp_path / "face.png"), face)

@@ -151,6 +151,7 @@ SCENES = fade, flash, other_scene, overlay, shake, passing, before_a_grid, still
 
 
 @pytest.mark.parametrize("scene", SCENES)
+@pytest.mark.slow
 def test_no_frame_of_any_scene_is_worse_for_its_neighbours(page, scene, model):
     truths = scene(page)
     lows = [small(truth) for truth in truths]

@@ -113,6 +113,7 @@ def first_of_each(rows):
 
 
 @pytest.mark.parametrize(("name", "harm", "seed"), first_of_each(TAMPERED))
+@pytest.mark.slow
 def test_a_changed_job_gives_the_right_result_or_none(video, unfinished, tmp_path, name, harm, seed):
     folder, expected = unfinished
     target = tmp_path / "out.mkv"
