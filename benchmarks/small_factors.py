@@ -118,7 +118,7 @@ def summary(pairs: dict[str, tuple[dict[str, float], dict[str, float]]]) -> dict
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--data", type=Path, required=True, help="see benchmarks/README.md")
-    parser.add_argument("--methods", nargs="+", default=["lite-x2", "lite-x2-faithful", "lite", *PEERS])
+    parser.add_argument("--methods", nargs="+", default=["lite-x2", "lite-x2-faithful", "lite-x2-fast", "lite", *PEERS])
     parser.add_argument("--cases", nargs="+", choices=CASES, default=list(CASES)[:5], metavar="CASE")
     arguments = parser.parse_args()
     truths = {clip: ground_truth(arguments.data / path) for clip, path in CLIPS.items()}

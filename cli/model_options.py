@@ -64,7 +64,7 @@ choice_options = together([
 fast_option = option(
     LOADING, "--fast/--no-fast",
     help="Skip the UNet, and with it denoising: lite-faithful is about 1.4 times as fast, lite hardly faster. Unlike "
-    "--engine and --compile, this changes the look.",
+    "--engine and --compile, this changes the look. Up to x3, --model lite-x2-fast is faster.",
 )  # fmt: skip
 
 model_options = together([

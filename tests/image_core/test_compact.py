@@ -74,7 +74,7 @@ def test_the_kernel_warps_as_torch_does_and_along_the_flow():
     assert torch.allclose(library.warp(plane, right)[..., :-4], plane[..., 4:], atol=1e-3)
 
 
-@pytest.mark.parametrize("name", ["lite-x2", "lite-x2-faithful"])
+@pytest.mark.parametrize("name", ["lite-x2", "lite-x2-faithful", "lite-x2-fast"])
 def test_the_shipped_networks_keep_their_budget(name):
     network = read_compact(find_model(name))
     with FlopCounterMode(display=False) as counter:

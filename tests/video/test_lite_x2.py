@@ -13,7 +13,7 @@ from tests.support.media_files import read
 from tests.support.tiny_compact import pan, write_clip
 
 SAMPLES = Path(__file__).parent.parent.parent / "samples"
-MODELS = ["lite-x2", "lite-x2-faithful"]
+MODELS = ["lite-x2", "lite-x2-faithful", "lite-x2-fast"]
 HEIGHT, WIDTH = 128, 160
 
 
