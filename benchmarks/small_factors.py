@@ -71,6 +71,10 @@ def ours(name: str) -> Callable[[Path], Frames]:
     return run
 
 
+def load_methods(names: Sequence[str], data: Path) -> dict[str, Callable[[Path], Frames]]:
+    return {name: peer(name, data / "peers") if name in PEERS else ours(name) for name in names}
+
+
 @cache
 def lpips() -> torch.nn.Module:
     return load_shift_tolerant("vgg")
@@ -122,9 +126,7 @@ def main() -> None:
     parser.add_argument("--cases", nargs="+", choices=CASES, default=list(CASES)[:5], metavar="CASE")
     arguments = parser.parse_args()
     truths = {clip: ground_truth(arguments.data / path) for clip, path in CLIPS.items()}
-    methods = {
-        name: peer(name, arguments.data / "peers") if name in PEERS else ours(name) for name in arguments.methods
-    }
+    methods = load_methods(arguments.methods, arguments.data)
     for case in arguments.cases:
         pairs: dict[str, dict] = {name: {} for name in methods}
         for clip, truth in truths.items():

@@ -13,7 +13,7 @@ import cv2
 import numpy as np
 
 from benchmarks.encoded_clips import CASES, CLIPS, HEIGHT, WIDTH, decoded, ground_truth, scaled, write_reduced
-from benchmarks.small_factors import PEER_FRAMES, PEERS, ours, peer
+from benchmarks.small_factors import PEER_FRAMES, PEERS, load_methods
 
 CROP_HEIGHT, CROP_WIDTH = 110, 150
 CROPS = (
@@ -38,9 +38,7 @@ def main() -> None:
     parser.add_argument("--data", type=Path, required=True, help="see benchmarks/README.md")
     parser.add_argument("--methods", nargs="+", default=["span", "lite-x2", "lite-x2-faithful"])
     arguments = parser.parse_args()
-    methods = {
-        name: peer(name, arguments.data / "peers") if name in PEERS else ours(name) for name in arguments.methods
-    }
+    methods = load_methods(arguments.methods, arguments.data)
     rows, shown = [], PEER_FRAMES.start
     for name, top, left in CROPS:
         truth = (panned if name.endswith(".png") else ground_truth)(arguments.data / name)[: PEER_FRAMES.stop]
