@@ -11,6 +11,7 @@ from tests.support.train_recipes import tiny, write_images
 from train.batch import Batch
 from train.item_random import ItemRandom
 from train.loop import run
+from train.losses.fast_lpips import accelerated
 from train.losses.shift_tolerant import PACKAGE, empty_distance, load_shift_tolerant
 from train.stage import build_stage
 
@@ -112,3 +113,15 @@ def test_a_recipe_that_cannot_use_it_is_refused(tmp_path):
         tiny(tmp_path, tmp_path, "loss.lpips=1", "data.crop_px=32")
     with pytest.raises(RecipeError, match="does nothing with st-alex"):
         tiny(tmp_path, tmp_path, "loss.lpips_network=st-alex", "loss.lpips_backbone=a.pth")
+
+
+@pytest.mark.skipif(not INSTALLED, reason="needs the extra train")
+@pytest.mark.parametrize("size", [(64, 64), (63, 70)])
+def test_the_accelerated_loss_differs_at_the_borders_only(size):
+    plain, quick = load_shift_tolerant("alex"), accelerated(load_shift_tolerant("alex"), CPU)
+    truth = torch.rand(1, 3, *size, generator=torch.Generator().manual_seed(0)) * 2 - 1
+    expected, found = (loss.net.slice1(truth)[..., 2:26, 2:26] for loss in (plain, quick))
+    assert torch.allclose(found, expected, atol=1e-4)
+    plain.net.slice1, image = quick.net.slice1, (truth / 2).requires_grad_()
+    expected, found = (torch.autograd.grad(loss(image, truth).sum(), image)[0] for loss in (plain, quick))
+    assert (found - expected).norm() < 0.02 * expected.norm()

@@ -63,6 +63,8 @@ class Convolve(torch.autograd.Function):
         layer, (image,), gradient = ctx.layer, ctx.saved_tensors, pixel_by_pixel(gradient)
         inputs, outputs = image.shape[1], gradient.shape[1]
         of_image = layer.convolve(gradient, layer.backward, torch.zeros(inputs)) if ctx.needs_input_grad[1] else None
+        if not ctx.needs_input_grad[2]:
+            return None, of_image, None, None
         products = layer.library.correlate(image, gradient)
         of_weight = (TO_PRODUCTS.T @ products.flatten(1)).view(3, 3, inputs, outputs).permute(3, 2, 0, 1)
         return None, of_image, of_weight, gradient.permute(0, 2, 3, 1).flatten(0, 2).sum(0)

@@ -1,0 +1,36 @@
+"""Compute the shift-tolerant LPIPS in a third of the time, for use as a loss. Only its borders differ."""
+
+import torch
+from torch import Tensor, nn
+from torch.nn import functional as F
+
+from image_core.perceptual import Perceptual
+from train.losses.shift_tolerant import BlurPool
+from train.networks.on_kernel import on_kernel
+
+
+class StridedStem(nn.Module):
+    """Compute a convolution and the BlurPool behind it as one convolution, at the pixels that are kept."""
+
+    def __init__(self, conv: nn.Conv2d, blur: BlurPool) -> None:
+        super().__init__()
+        weight = F.conv_transpose2d(conv.weight.transpose(0, 1), blur.filt, groups=conv.out_channels).transpose(0, 1)
+        # pixels are unshuffled, since the gradient of a strided convolution is slow on a CPU
+        self.register_buffer("weight", F.pixel_unshuffle(F.pad(weight, (0, 1, 0, 1)), 2))
+        self.weight: Tensor
+        self.bias = conv.bias
+
+    def forward(self, image: Tensor) -> Tensor:
+        blocks = F.pixel_unshuffle(F.pad(image, (0, image.shape[3] % 2, 0, image.shape[2] % 2)), 2)
+        return F.conv2d(blocks.contiguous(memory_format=torch.channels_last), self.weight, self.bias, padding=2)
+
+
+def accelerated(distance: Perceptual, device: torch.device) -> Perceptual:
+    """Move a distance to a device, and replace its slow layers in place."""
+    first = distance.net.slice1
+    if isinstance(first[1], BlurPool):
+        distance.net.slice1 = nn.Sequential(StridedStem(first[0], first[1]), first[2])
+    distance.to(device, memory_format=torch.channels_last)  # type: ignore[call-overload]
+    if device.type == "cpu":
+        on_kernel(distance)
+    return distance
