@@ -12,6 +12,11 @@ keep_module(
     {"find_model": "image_core.models.catalogue", "load_upscaler": "image_core.upscalers.load:load_bundle"},
     OF_0_1_0,
 )
+keep_module("image_core.light_unet", {"LightUNet": "image_core.unets.light"})
+keep_module(
+    "image_core.small_unet",
+    dict.fromkeys(["Predicted", "SmallUNet", "SmallUNetConfig", "is_small"], "image_core.unets.small"),
+)
 keep_module("image_core.device.attempts", {"Attempts": "image_core.compat.upscaler"})
 keep_module(
     "image_core.drafts",

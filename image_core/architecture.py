@@ -14,9 +14,10 @@ import torch
 
 from image_core.autoencoder import LATENT_PX, LiteAutoencoder, LiteAutoencoderConfig
 from image_core.errors import CheckpointError
-from image_core.light_unet import LightUNet
-from image_core.small_unet import REQUIRED, SmallUNet, SmallUNetConfig, is_small
 from image_core.storage.json_rules import FLAG, NOTHING, Rule, check, either, list_of, number, one_of, shown, whole
+from image_core.unets.conv import ConvUNet, ConvUNetConfig
+from image_core.unets.light import LightUNet
+from image_core.unets.small import REQUIRED, SmallUNet, SmallUNetConfig, is_small
 
 if TYPE_CHECKING:
     from diffusers import AutoencoderKL, UNet2DConditionModel
@@ -85,6 +86,8 @@ LITE: Mapping[str, Rule] = {
     "skip_px": one_of(*(side for side in (1, 2, 4, 8) if LATENT_PX % side == 0)),
 }
 
+CONV_UNET: Mapping[str, Rule] = {"in_channels": whole(1, 256), "widths": list_of(whole(1, MAX_WIDTH), 1, MAX_BLOCKS)}
+
 SMALL_UNET_DEFAULTS: Mapping[str, Any] = {
     **REQUIRED,
     **{field.name: field.default for field in dataclasses.fields(SmallUNetConfig)},
@@ -129,6 +132,14 @@ def build_light_unet(settings: Mapping[str, Any], where: str, tensors: int) -> L
     if not is_small(settings):
         raise CheckpointError(f"{where}: a light UNet has plain blocks, and attention in the middle alone")
     return _built_small(LightUNet, settings, where, tensors)
+
+
+def build_conv_unet(settings: Mapping[str, Any], where: str, tensors: int) -> ConvUNet:
+    """Build the UNet of a cascade without memory; as `build_unet`."""
+    check(settings, CONV_UNET, where, needed=tuple(CONV_UNET))
+    _refuse_more_layers(len(settings["widths"]), tensors, where)
+    with torch.device("meta"):
+        return ConvUNet(ConvUNetConfig(settings["in_channels"], tuple(settings["widths"])))
 
 
 def _built_small(

@@ -6,6 +6,7 @@ autoencoder.json/.safetensors   AutoencoderKL ("kl") or LiteAutoencoder ("lite")
 prompts.safetensors    text embeddings under "0", "1", ..., each (1, L, D); the first is the default
 lora.unet.safetensors, lora.vae.safetensors     adapters that were not merged (optional)
 light_unet.json/.safetensors    LightUNet, which predicts the noise in place of the UNet (optional, of "lite" alone)
+network.json/.safetensors       CompactNetwork, whose result the model starts from (optional, of "lite" alone)
 text_encoder/, tokenizer/                       for prompts that are not stored (optional)
 tagger/                                         says in tags what an image shows (optional)
 tiny_decoder/                                   decodes in place of the VAE (optional, may lie elsewhere)
@@ -124,8 +125,13 @@ class Bundle:
     def has_light_unet(self) -> bool:
         """Return whether the noise is predicted by a light UNet."""
         files = (f"{LIGHT_UNET}.json", f"{LIGHT_UNET}.safetensors")
-        is_covered = self.config.autoencoder == "lite" and not self.holds("lora.unet.safetensors")
+        is_covered = self.config.autoencoder == "lite" and not (self.holds("lora.unet.safetensors") or self.is_cascade)
         return is_covered and all(map(self.holds, files))
+
+    @property
+    def is_cascade(self) -> bool:
+        """Return whether a compact network runs before the one-step generator."""
+        return self.config.autoencoder == "lite" and all(map(self.holds, COMPACT_FILES))
 
     @property
     def has_tagger(self) -> bool:

@@ -9,11 +9,15 @@ import torch
 from torch import Tensor, nn
 
 from image_core.autoencoder import clamped
-from image_core.light_unet import LightUNet
-from image_core.small_unet import SmallUNet
+from image_core.unets.conv import ConvUNet
+from image_core.unets.light import LightUNet
+from image_core.unets.small import SmallUNet
 
 if TYPE_CHECKING:
     from diffusers import AutoencoderKL, UNet2DConditionModel
+
+EmbeddedUNet = SmallUNet | LightUNet | ConvUNet
+"""The UNets that need no diffusers."""
 
 
 class Autoencoder(Protocol):
@@ -95,7 +99,7 @@ class Generator(nn.Module):
     def __init__(
         self,
         autoencoder: Autoencoder,
-        unet: "UNet2DConditionModel | SmallUNet | LightUNet",
+        unet: "UNet2DConditionModel | EmbeddedUNet",
         alpha_bar: float,
         timestep: int = 999,
     ) -> None:

@@ -31,7 +31,7 @@ class Request:
     """Hold one image to upscale. The requests of a batch have one shape and dtype, and set the same fields.
 
     color_stats: temporal smoothing for the AdaIN colour fix. embedding: (1, L, D), in place of the model's own prompt.
-    start: the model's input at the output size, in place of bicubic. keep_latent: for `OneStepUpscaler.revise`.
+    start: a larger image that is upsampled in its place. keep_latent: for the latent blend.
     """
 
     image: ImageArray

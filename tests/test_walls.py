@@ -112,7 +112,7 @@ def imported_modules(path):
 
 CORE_LAYERS = [
     {"errors", "options", "images", "storage"},
-    {"device", "bundle", "architecture", "autoencoder", "generator", "light_unet", "small_unet", "lora", "perceptual"},
+    {"device", "bundle", "architecture", "autoencoder", "generator", "unets", "lora", "perceptual"},
     {"compact", "local_strength", "prompts"},
     {"backends"},
     {"color", "models"},

@@ -1,6 +1,7 @@
 """Export a training run to what `upscale` takes, and to the published layout, with its provenance inside."""
 
 import dataclasses
+import shutil
 import tempfile
 from collections.abc import Mapping
 from pathlib import Path
@@ -10,13 +11,14 @@ import torch
 from torch import Tensor
 
 from image_core.autoencoder import LiteAutoencoder
-from image_core.bundle import Bundle, BundleConfig, save_config
+from image_core.bundle import COMPACT_FILES, Bundle, BundleConfig, save_config
 from image_core.compact.network import CompactNetwork
 from image_core.errors import OutputError, RecipeError
 from image_core.models.compact import write_compact
 from image_core.models.official import import_official
 from image_core.models.official_layout import OfficialWeights, write_official
 from image_core.models.write_bundle import write_bundle
+from train.data.shots.doubled import find_doubler
 from train.networks.adapters import adapters_below
 from train.networks.lite import build_generator
 from train.networks.restorer import Restorer
@@ -53,7 +55,7 @@ def export_run(run: Path, recipe: Recipe, out: Path, commit: str = "", card: Map
         network = CompactNetwork(recipe.compact)
         network.load_state_dict({key.removeprefix("network."): value for key, value in weights.items()})
         return write_compact(out, network, recipe.name, LITE_LICENCE, {"summary": COMPACT_SUMMARY, **facts}).path
-    if recipe.model == "lite":
+    if recipe.model in ("lite", "cascade"):
         return _lite_bundle(recipe, weights, out, facts).path
     official = official_weights(weights)
     if out.suffix == ".pkl":
@@ -99,7 +101,8 @@ def provenance(recipe: Recipe, content: Mapping[str, Any], commit: str) -> dict[
     settings = dataclasses.asdict(recipe)
     for section, key in PATHS:
         settings[section][key] = Path(settings[section][key]).name
-    settings["data"]["shots"] |= {"folder": "", "fonts": Path(recipe.data.shots.fonts).name}
+    shots = recipe.data.shots
+    settings["data"]["shots"] |= {"folder": "", "fonts": Path(shots.fonts).name, "doubler": Path(shots.doubler).name}
     settings["data"]["lists"] = [Path(name).name for name in recipe.data.lists]
     return {
         "data": recipe.data.licence,
@@ -119,7 +122,7 @@ def official_weights(tensors: dict[str, Tensor]) -> OfficialWeights:
 
 
 def _lite_bundle(recipe: Recipe, weights: dict[str, Tensor], out: Path, card: dict[str, Any]) -> Bundle:
-    generator = build_generator(recipe.lite)
+    generator = build_generator(recipe.lite, recipe.model == "cascade")
     load_partial(Restorer(generator), weights, "checkpoint")
     config = BundleConfig(
         name=recipe.name,
@@ -134,5 +137,12 @@ def _lite_bundle(recipe: Recipe, weights: dict[str, Tensor], out: Path, card: di
     )
     generator.half()
     assert isinstance(generator.autoencoder, LiteAutoencoder)
-    prompt = torch.zeros(1, 1, recipe.lite.prompt_width)
-    return write_bundle(out, config, autoencoder=generator.autoencoder, unet=generator.unet, prompts=[prompt])
+    autoencoder, unet = generator.autoencoder, generator.unet
+
+    def copy_doubler(folder: Path, _: torch.dtype) -> None:
+        for name in COMPACT_FILES:
+            shutil.copyfile(find_doubler(recipe.data).file(name), folder / name)
+
+    prompts = [torch.zeros(1, 1, unet.config.cross_attention_dim)]
+    parts = [copy_doubler] if recipe.model == "cascade" else []
+    return write_bundle(out, config, autoencoder=autoencoder, unet=unet, prompts=prompts, parts=parts)

@@ -8,11 +8,12 @@ from torch import Tensor, nn
 
 from image_core.errors import RecipeError
 from image_core.models.base import load_unet
-from image_core.perceptual import load_lpips
+from image_core.perceptual import Perceptual, load_lpips
 from image_core.storage.tensors import read_safetensors
 from train.batch import Batch
 from train.data.samples import training_images
 from train.losses.discriminator import PatchDiscriminator
+from train.losses.fast_lpips import accelerated
 from train.losses.shift_tolerant import load_shift_tolerant
 from train.losses.vsd import Score
 from train.networks.captions import caption_encoder, empty_captions
@@ -21,6 +22,7 @@ from train.networks.prior import Prior
 from train.schedule import alpha_bars
 from train.settings.losses import LossConfig
 from train.settings.recipe import Recipe
+from train.stages.cascade import CascadeStage
 from train.stages.compact import CompactStage
 from train.stages.generator import GeneratorStage, Parts
 from train.stages.prior import PriorStage
@@ -54,9 +56,11 @@ def build_stage(recipe: Recipe, device: torch.device) -> Stage:
 
     Raises CheckpointError for unusable weights, RecipeError for unusable images or runs, before any work is done.
     """
-    if recipe.model == "compact":
-        lpips = load_perceptual(recipe.loss) if recipe.loss.lpips else None
-        return CompactStage(recipe, device, lpips and lpips.to(device, memory_format=torch.channels_last))  # type: ignore[call-overload]
+    if recipe.model in ("compact", "cascade"):
+        lpips = accelerated(load_perceptual(recipe.loss), device) if recipe.loss.lpips else None
+        if recipe.model == "compact":
+            return CompactStage(recipe, device, lpips)
+        return CascadeStage(recipe, build_lite(recipe, block_latent(recipe), None).generator, device, lpips)
     if recipe.model == "sd21":
         return GeneratorStage(recipe, _sd21_parts(recipe, device))
     if recipe.stage == "prior":
@@ -109,7 +113,7 @@ def _with_judges(parts: Parts, recipe: Recipe, device: torch.device) -> Parts:
     return parts
 
 
-def load_perceptual(loss: LossConfig) -> nn.Module:
+def load_perceptual(loss: LossConfig) -> Perceptual:
     """Load the distance that the recipe names. Raises CheckpointError where its weights are not on this machine."""
     if loss.lpips_network == "st-alex":
         return load_shift_tolerant("alex")

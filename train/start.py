@@ -61,7 +61,7 @@ def build_lite(recipe: Recipe, latent: BlockLatent, prior: Prior | None) -> Rest
     It starts as what passes the block latent through; with the UNet of the prior, its last layer at zero; or as
     `recipe.start.generator`, a bundle or an earlier run. Raises RecipeError when that has another shape.
     """
-    generator = build_generator(recipe.lite)
+    generator = build_generator(recipe.lite, recipe.model == "cascade")
     start_from_blocks(generator, latent)
     if prior is not None:
         generator.unet = copy.deepcopy(prior.unet).requires_grad_(True)

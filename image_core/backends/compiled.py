@@ -15,7 +15,7 @@ from torch import Tensor, nn
 
 from image_core.device.memory import is_out_of_memory
 from image_core.generator import Generator, dtype_of
-from image_core.small_unet import Predicted
+from image_core.unets.small import Predicted
 
 Report = Callable[[str], None]
 

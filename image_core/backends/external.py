@@ -4,7 +4,7 @@ from collections.abc import Callable
 
 from torch import Tensor, nn
 
-from image_core.small_unet import Predicted, SmallUNetConfig
+from image_core.unets.small import Predicted, SmallUNetConfig
 
 
 class ExternalAutoencoder(nn.Module):

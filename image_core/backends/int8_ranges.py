@@ -12,11 +12,11 @@ import torch
 from torch import Tensor, nn
 
 from image_core.generator import Generator
-from image_core.light_unet import LightUNet
 from image_core.options import INT8_FILE
 from image_core.storage.files import write_whole
 from image_core.storage.json_file import read_object
 from image_core.storage.json_rules import Rule, check, number
+from image_core.unets.light import LightUNet
 
 LEAST, MOST = 1e-6, 1e6
 T = TypeVar("T")

@@ -16,9 +16,8 @@ from image_core.autoencoder import LiteAutoencoder, clamped
 from image_core.backends.external import ExternalAutoencoder, ExternalUNet
 from image_core.backends.openvino_graph import Quantize, write_graphs
 from image_core.device.workers import THREADS
-from image_core.generator import Generator
-from image_core.light_unet import LightUNet
-from image_core.small_unet import SmallUNet
+from image_core.generator import EmbeddedUNet, Generator
+from image_core.unets.small import SmallUNet
 
 PRECISIONS = {torch.float32: "f32", torch.bfloat16: "bf16"}
 VERSION = openvino.__version__.split("-")[0]
@@ -71,16 +70,17 @@ def rows_last(tensor: Tensor) -> Tensor:
 
 def is_runnable(generator: Generator) -> bool:
     """Return whether the graphs cover this model: the embedded ones."""
-    return isinstance(generator.autoencoder, LiteAutoencoder) and isinstance(generator.unet, SmallUNet | LightUNet)
+    return isinstance(generator.autoencoder, LiteAutoencoder) and isinstance(generator.unet, EmbeddedUNet)
 
 
 def with_openvino(generator: Generator, dtype: torch.dtype, quantize: Quantize | None = None) -> Generator:
     """Return a generator that computes the same through OpenVINO; its weights are taken in float32.
 
-    A light UNet stays torch's: it takes less time than any graph would save. quantize: see `GraphWriter`.
+    A light UNet stays torch's: it takes less time than any graph would save. So does that of a cascade, which has
+    no graph. quantize: see `GraphWriter`.
     """
     autoencoder, unet, timestep = generator.autoencoder, generator.unet, generator.timestep
-    assert isinstance(autoencoder, LiteAutoencoder) and isinstance(unet, SmallUNet | LightUNet)
+    assert isinstance(autoencoder, LiteAutoencoder) and isinstance(unet, EmbeddedUNet)
     own = unet if isinstance(unet, SmallUNet) else None
     models = write_graphs(autoencoder, own, timestep, quantize)
     graphs = {name: Graph(model, PRECISIONS[dtype]) for name, model in models.items()}

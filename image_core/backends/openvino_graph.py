@@ -16,7 +16,7 @@ from torch.nn import functional as F
 
 from image_core.autoencoder import LATENT_PX, LiteAutoencoder, ResidualBlock
 from image_core.device.processor import processor_features
-from image_core.small_unet import (
+from image_core.unets.small import (
     Attention,
     DownBlock,
     FeedForward,

@@ -6,11 +6,16 @@ import torch
 from torch import Tensor
 from torch.nn import functional as F
 
+from image_core.compact.doubler import Doubler, Floats, FrameInput, Neighbour
 from image_core.compact.step import bicubic
+from image_core.images import ImageArray, to_images, to_tensor
 
 TO_YUV = ((46.559, 156.629, 15.812), (-25.664, -86.336, 112.0), (112.0, -101.73, -10.27))
 BLACK = (16.0, 128.0, 128.0)
 """From RGB in [0, 1] to 8-bit BT.709 of limited range, as most of the training data is."""
+
+TILE_PX = 2048
+"""Of the output of `double_image`: bounds the memory of the convolutions."""
 
 
 def double_rgb(double: Callable[[Tensor, Tensor], Tensor], image: Tensor) -> Tensor:
@@ -19,8 +24,32 @@ def double_rgb(double: Callable[[Tensor, Tensor], Tensor], image: Tensor) -> Ten
     The network restores luma. Chroma is bicubic: the network reads 4:2:0, which has less of it than the image.
     """
     height, width = image.shape[-2:]
-    padded = F.pad(image, (0, 3, 0, 3), mode="replicate")[..., : (height + 3) // 4 * 4, : (width + 3) // 4 * 4]
-    planes = F.conv2d(padded, image.new_tensor(TO_YUV)[..., None, None], image.new_tensor(BLACK))
+    padded, planes = padded_planes(image)
     luma = planes[:, :1]
     detail = double(luma, F.avg_pool2d(planes[:, 1:], 2)) - bicubic(luma)
     return torch.clamp(bicubic(padded) + detail / sum(TO_YUV[0]), 0, 1)[..., : 2 * height, : 2 * width]
+
+
+def padded_planes(image: Tensor) -> tuple[Tensor, Tensor]:
+    """Return an image padded to multiples of 4, and its YUV."""
+    height, width = image.shape[-2:]
+    padded = F.pad(image, (0, 3, 0, 3), mode="replicate")[..., : (height + 3) // 4 * 4, : (width + 3) // 4 * 4]
+    return padded, F.conv2d(padded, image.new_tensor(TO_YUV)[..., None, None], image.new_tensor(BLACK))
+
+
+def network_luma(image: ImageArray) -> Floats:
+    return padded_planes(to_tensor([image]) / 2 + 0.5)[1][0, 0].contiguous().numpy()
+
+
+def double_image(
+    doubler: Doubler, image: ImageArray, previous: Neighbour | None = None, following: Neighbour | None = None
+) -> tuple[ImageArray, Floats]:
+    """Return an image at twice its size, and the network's luma, which is `previous` for the next frame."""
+    lumas: list[Floats] = []
+
+    def double(luma: Tensor, chroma: Tensor) -> Tensor:
+        frame = FrameInput(luma[0, 0].contiguous().numpy(), chroma[0].contiguous().numpy(), previous, following)
+        lumas.append(doubler(frame, TILE_PX)[0])
+        return torch.from_numpy(lumas[0])[None, None]
+
+    return to_images(double_rgb(double, to_tensor([image]) / 2 + 0.5) * 2 - 1, image.dtype)[0], lumas[0]

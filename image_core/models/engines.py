@@ -8,10 +8,8 @@ from image_core.backends.int8_ranges import read_ranges
 from image_core.backends.kernel.choice import NO_KERNEL
 from image_core.bundle import Bundle
 from image_core.errors import ModelNotFoundError
-from image_core.generator import Generator
-from image_core.light_unet import LightUNet
+from image_core.generator import EmbeddedUNet, Generator
 from image_core.options import Engine
-from image_core.small_unet import SmallUNet
 
 
 def run_by(
@@ -21,7 +19,7 @@ def run_by(
 
     The given one is used up. Raises ModelNotFoundError for a model that the engine does not cover.
     """
-    if engine in ("torch", "kernel") and not isinstance(generator.unet, SmallUNet | LightUNet):
+    if engine in ("torch", "kernel") and not isinstance(generator.unet, EmbeddedUNet):
         from image_core.models.fold import fold
 
         fold(generator)

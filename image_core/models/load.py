@@ -7,18 +7,26 @@ from typing import Any
 import torch
 from torch import nn
 
-from image_core.architecture import build_light_unet, build_lite, build_small_unet, build_unet, build_vae, first_line
+from image_core.architecture import (
+    build_conv_unet,
+    build_light_unet,
+    build_lite,
+    build_small_unet,
+    build_unet,
+    build_vae,
+    first_line,
+)
 from image_core.autoencoder import LiteAutoencoder
 from image_core.bundle import LIGHT_UNET, Bundle, verify_bundle
 from image_core.compat.former import keep_names
 from image_core.errors import CheckpointError
-from image_core.generator import Generator, KLAutoencoder, set_precision
-from image_core.light_unet import SEEN, LightUNet
+from image_core.generator import EmbeddedUNet, Generator, KLAutoencoder, set_precision
 from image_core.lora import LoraWeights, check_weights, from_tensors, merged
-from image_core.small_unet import SmallUNet, is_small
 from image_core.storage.json_file import read_object
 from image_core.storage.json_rules import shown
 from image_core.storage.tensors import Change, TensorFile, check_finite, fill
+from image_core.unets.light import SEEN, LightUNet
+from image_core.unets.small import is_small
 
 MAX_STORED_SCALE = 100.0
 """Of adapters in a file; as trained it is 2."""
@@ -58,7 +66,7 @@ def load_generator(
     weights = {name: TensorFile(bundle.file(f"{name}.safetensors")) for name in (noise, "autoencoder")}
     settings, where = _described(bundle, noise)
     build_noise = build_light_unet if light else build_small_unet if is_small(settings) else build_unet
-    unet = build_noise(settings, where, len(weights[noise]))
+    unet = (build_conv_unet if bundle.is_cascade else build_noise)(settings, where, len(weights[noise]))
     build_inner = build_lite if config.autoencoder == "lite" else build_vae
     inner = build_inner(*_described(bundle, "autoencoder"), len(weights["autoencoder"]))
     autoencoder = inner if isinstance(inner, LiteAutoencoder) else KLAutoencoder(inner, config.latent_scale)
@@ -82,7 +90,7 @@ def _described(bundle: Bundle, name: str) -> tuple[dict[str, Any], str]:
 def _check_fit(generator: Generator, bundle: Bundle) -> None:
     """Raise CheckpointError when the parts of a model do not fit together."""
     inner, unet = generator.autoencoder, generator.unet
-    if not (isinstance(inner, LiteAutoencoder) and isinstance(unet, SmallUNet | LightUNet)):
+    if not (isinstance(inner, LiteAutoencoder) and isinstance(unet, EmbeddedUNet)):
         return _try_without_memory(generator, bundle)
     # small parts fit by construction but for this; a run on meta tensors would import torch's compiler first
     channels, into, out = inner.config.latent_channels, unet.config.in_channels, unet.config.out_channels

@@ -39,28 +39,29 @@ TOLERANCE = 1e-3
 
 
 class Plain(nn.Module):
-    """Enlarge images four times as `lite` does, in operations that every runtime has."""
+    """Enlarge images four times as `lite` does, in operations that every runtime has. doubler: of a cascade."""
 
     embedding: Tensor
     kernel: Tensor
 
-    def __init__(self, generator: Generator, embedding: Tensor) -> None:
+    def __init__(self, generator: Generator, embedding: Tensor, doubler: nn.Module | None = None) -> None:
         super().__init__()
-        self.generator = generator
+        self.generator, self.doubler, self.factor = generator, doubler, SCALE if doubler is None else SCALE // 2
         self.register_buffer("embedding", embedding)
-        places = (torch.arange(SCALE) + 0.5) / SCALE - 0.5
+        places = (torch.arange(self.factor) + 0.5) / self.factor - 0.5
         steps = torch.arange(-REACH, REACH + 1)
         weights = torch.from_numpy(cubic((steps - places[:, None]).double().numpy()).astype(np.float32))
-        kernel = torch.einsum("ay,bx->abyx", weights, weights).reshape(SCALE**2, 1, *2 * [2 * REACH + 1])
+        kernel = torch.einsum("ay,bx->abyx", weights, weights).reshape(self.factor**2, 1, *2 * [2 * REACH + 1])
         self.register_buffer("kernel", kernel.repeat(3, 1, 1, 1))
 
     def forward(self, image: Tensor) -> Tensor:
         """Enlarge images. image: (B, 3, H, W) in [0, 1]. Returns (B, 3, 4 H, 4 W) in [0, 1]."""
         height, width = image.shape[-2:]
-        even = [(side + 1) // 2 * 2 for side in (height, width)]  # four times that is whole positions of the latent
-        padded = F.pad(image, (REACH, REACH + 1, REACH, REACH + 1), mode="replicate")
+        image, grown = (image, 1) if self.doubler is None else (self.doubler(image), 2)
+        even = [(side + 1) // 2 * 2 * grown for side in (height, width)]  # whole positions of the latent
+        padded = F.pad(image, (REACH, REACH + grown, REACH, REACH + grown), mode="replicate")
         padded = padded[..., : even[0] + 2 * REACH, : even[1] + 2 * REACH]
-        large = F.pixel_shuffle(F.conv2d(padded, self.kernel, groups=3), SCALE).clamp(0, 1) * 2 - 1
+        large = F.pixel_shuffle(F.conv2d(padded, self.kernel, groups=3), self.factor).clamp(0, 1) * 2 - 1
         latent = self.generator.denoise(self.generator.encode(large), self.embedding)
         result = self.generator.autoencoder.decode_unclamped(latent, large)  # type: ignore[attr-defined]
         return (result / 2 + 0.5).clamp(0, 1)[..., : SCALE * height, : SCALE * width]
@@ -80,10 +81,16 @@ class Compact(nn.Module):
 def read_plain(bundle: Bundle) -> nn.Module:
     """Return the network that is exported. Raises CheckpointError for models of other kinds."""
     if bundle.config.autoencoder == COMPACT:
-        return Compact(read_compact(bundle).to(memory_format=torch.contiguous_format)).eval()
+        return read_doubler(bundle)
     if bundle.config.autoencoder != "lite":
         raise CheckpointError(f"{bundle.config.name}: only small models such as lite and lite-x2 become ONNX")
-    return Plain(load_generator(bundle, light=True), TensorFile(bundle.file("prompts.safetensors"))["0"].float()).eval()
+    embedding = TensorFile(bundle.file("prompts.safetensors"))["0"].float()
+    doubler = read_doubler(bundle) if bundle.is_cascade else None
+    return Plain(load_generator(bundle, light=True), embedding, doubler).eval()
+
+
+def read_doubler(bundle: Bundle) -> Compact:
+    return Compact(read_compact(bundle).to(memory_format=torch.contiguous_format)).eval()
 
 
 def export(bundle: Bundle, target: Path) -> None:

@@ -1,5 +1,9 @@
 """Read the weights and the prompt of a one-step model, and put it on its backend."""
 
+from collections.abc import Callable
+from dataclasses import replace
+from functools import partial
+
 import torch
 
 from image_core.backends.tuned import read_tuned
@@ -12,6 +16,8 @@ from image_core.models.load import load_generator
 from image_core.models.tiny_decoder import identify_tiny, use_tiny_decoder
 from image_core.prompts.embedding import Prompts
 from image_core.prompts.prompter import load_prompter, negative_embedding
+from image_core.upscalers.cascade import CascadeUpscaler
+from image_core.upscalers.compact import CompactUpscaler
 from image_core.upscalers.load import LoadSpec
 from image_core.upscalers.one_step import OneStepUpscaler
 
@@ -56,7 +62,10 @@ def load(spec: LoadSpec, light: bool = True) -> OneStepUpscaler:
         from image_core.backends.compiled import compile_networks
 
         compile_networks(generator, report)
-    upscaler = OneStepUpscaler(
+    build: Callable[..., OneStepUpscaler] = OneStepUpscaler
+    if bundle.is_cascade:  # the compact network computes in code values, which need float32
+        build = partial(CascadeUpscaler, CompactUpscaler(replace(spec, dtype="float32")).doubler)
+    upscaler = build(
         generator,
         text,
         options,

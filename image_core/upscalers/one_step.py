@@ -18,6 +18,7 @@ from image_core.generator import Generator
 from image_core.images import (
     LATENT_PX,
     AnyValues,
+    ImageArray,
     crop,
     dequantize,
     pad_to_multiple,
@@ -94,6 +95,10 @@ class OneStepUpscaler(Upscaler):
     def can_skip_unet(self) -> bool:  # type: ignore[override]
         """Return whether the autoencoder alone restores too: its decoder sees the image."""
         return self.generator.autoencoder.decoder_sees_image
+
+    def start_of(self, image: ImageArray) -> ImageArray:
+        """Return what is upsampled to the model's input where a request names no start."""
+        return image
 
     @torch.inference_mode()
     def forward(self, batch: Batch) -> list[Prediction]:

@@ -67,11 +67,11 @@ def spread(
     """Run the model once for each draw. image: (H, W, 3) as it came. The same seed gives the same map.
 
     size: of the output, instead of the upscaler's scale. embedding: (1, L, D), where the upscaler is not to choose.
-    start: what the model starts from in place of the upsampled image, of the output's size. Raises OutOfMemoryError.
+    start: what the model starts from in place of the upsampled image. Raises OutOfMemoryError.
     """
     upscaler = OneStepUpscaler.of(upscaler, "--uncertainty")
     size = size or scaled_size(image.shape[0], image.shape[1], upscaler.options.scale)
-    upsampled = resize_bicubic(image, *size) if start is None else start
+    upsampled = resize_bicubic(upscaler.start_of(image) if start is None else start, *size)
     embedding = upscaler.embedding_for(to_tensor([upsampled])) if embedding is None else embedding
     unsure = isinstance(upscaler.generator.autoencoder, Unsure)
     sigma = None if unsure else noise_level(image)

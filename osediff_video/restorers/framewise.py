@@ -58,8 +58,8 @@ class FramewiseRestorer:
         smoothing = STATS_SPAN if self.first_pass is None and self.overrides.smooths_color_stats else 0
         return max(WARMUP_FRAMES + smoothing, LEAD_FRAMES if self.fuse else 0)
 
-    def restore(self, frames: Iterator[Frame], first: int, start: int, end: int | None) -> Iterator[Frame]:  # noqa: ARG002
-        inputs = self.prefetched(self.inputs(frames, first))
+    def restore(self, frames: Iterator[Frame], first: int, start: int, end: int | None) -> Iterator[Frame]:
+        inputs = (step for step in self.prefetched(self.inputs(frames, first)) if step.position != end)
         predicted = self.predicted((step for step in inputs if step.position >= start - WARMUP_FRAMES), start)
         return self.downloaded((step, image) for step, image in self.blended(predicted) if step.position >= start)
 

@@ -11,6 +11,7 @@ from torch import Tensor
 from image_core.backends.bicubic import resize_on_device
 from image_core.images import AnyImage, AnyValues, resize_bicubic, strips
 from image_core.upscaler import Upscaler
+from image_core.upscalers.cascade import CascadeUpscaler
 from image_core.upscalers.one_step import OneStepUpscaler
 from osediff_video.options import VideoOptions
 from osediff_video.temporal import on_device
@@ -110,16 +111,35 @@ class LatentBlend:
         return State(self.upscaler.revise(step.prediction, blended, guide, step.color_stats), guide)
 
 
-Blend = PixelBlend | LatentBlend
+@dataclass(frozen=True)
+class LearntLatentBlend:
+    """Mix the latent of the warped previous output into the clean latent, and decode once. A cascade is trained so."""
+
+    strength: float
+    upscaler: CascadeUpscaler
+
+    def begin(self, step: Predicted) -> State:
+        return State(self.upscaler.decode_blended(step.prediction, step.color_stats))
+
+    def carry(self, state: State, step: Predicted) -> State:
+        assert step.motion is not None
+        previous = PixelBlend(1, 1).carry(state, step).image, np.float32(self.strength) * step.motion.confidence
+        return State(self.upscaler.decode_blended(step.prediction, step.color_stats, previous))
+
+
+Blend = PixelBlend | LatentBlend | LearntLatentBlend
 """`begin` returns the state at the first frame of a scene, `carry` that after a frame with optical flow."""
 
 
 def choose_blend(options: VideoOptions, upscaler: Upscaler) -> Blend:
     """Return the blend for a `--temporal` other than off."""
     pixel = PixelBlend.of(options.temporal_strength, upscaler.generative)
-    if options.temporal == "latent":
-        return LatentBlend(pixel, OneStepUpscaler.of(upscaler, "--temporal latent"))
-    return pixel
+    if options.temporal != "latent":
+        return pixel
+    model = OneStepUpscaler.of(upscaler, "--temporal latent")
+    if isinstance(model, CascadeUpscaler):
+        return LearntLatentBlend(options.temporal_strength, model)
+    return LatentBlend(pixel, model)
 
 
 def values_of(step: Predicted) -> AnyValues:

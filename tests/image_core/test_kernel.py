@@ -26,7 +26,7 @@ from image_core.generator import Generator
 from image_core.images import quantize, resize_bicubic, to_tensor
 from image_core.models.choice import choose_model
 from image_core.options import UpscaleOptions
-from image_core.small_unet import SmallUNet, SmallUNetConfig
+from image_core.unets.small import SmallUNet, SmallUNetConfig
 from image_core.upscalers.one_step import OneStepUpscaler
 
 FILES = {

@@ -14,11 +14,11 @@ from image_core.bundle import LIGHT_UNET, read_bundle, write_config
 from image_core.compat.jobs import as_recorded, former_digest
 from image_core.errors import CheckpointError
 from image_core.images import resize_bicubic, to_tensor
-from image_core.light_unet import LightUNet, mean_and_deviation
 from image_core.models.catalogue import find_model
 from image_core.models.identity import weights_digest
 from image_core.models.load import load_generator
 from image_core.models.mixing import mix_models
+from image_core.unets.light import LightUNet, mean_and_deviation
 from osediff_video import load_upscaler
 
 SAMPLES = Path(__file__).parents[2] / "samples"

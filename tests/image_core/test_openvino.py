@@ -22,7 +22,7 @@ from image_core.generator import Generator, set_precision
 from image_core.models.catalogue import find_model
 from image_core.models.choice import choose_model
 from image_core.options import UpscaleOptions
-from image_core.small_unet import SmallUNet, SmallUNetConfig
+from image_core.unets.small import SmallUNet, SmallUNetConfig
 from image_core.upscalers.one_step import OneStepUpscaler
 from osediff_video import load_upscaler
 from tests.image_core.test_vulkan import engine_for

@@ -10,8 +10,8 @@ from safetensors.torch import load_file
 
 from image_core.architecture import SMALL_UNET_DEFAULTS, build_small_unet
 from image_core.models.catalogue import EMBEDDED
-from image_core.small_unet import is_small
 from image_core.storage.tensors import fill
+from image_core.unets.small import is_small
 
 TINY = {
     "in_channels": 8, "out_channels": 8, "block_out_channels": [16, 32, 48], "down_block_types": ["DownBlock2D"] * 3,

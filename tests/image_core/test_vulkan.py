@@ -24,7 +24,7 @@ from image_core.errors import ModelNotFoundError
 from image_core.generator import Generator
 from image_core.models.choice import choose_model
 from image_core.options import UpscaleOptions
-from image_core.small_unet import SmallUNet, SmallUNetConfig
+from image_core.unets.small import SmallUNet, SmallUNetConfig
 from image_core.upscalers.one_step import OneStepUpscaler
 
 SHAPE = LiteAutoencoderConfig(16, encoder_width=16, encoder_blocks=1, decoder_width=16, decoder_blocks=1)

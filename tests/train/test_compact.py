@@ -89,7 +89,7 @@ def test_crops_flow_and_ground_truth_stay_aligned(seed):
     rng, high = np.random.default_rng(seed), compression.subsampled(np.stack(pan(12, 256, 320, step=4)))
     flow = np.zeros((12, 2, 64, 80), np.float16)
     flow[:, 0] = 1
-    shot = Shot(high, compression.halved(high, "BICUBIC"), flow)
+    shot = Shot(high, compression.scaled(high, "BICUBIC"), flow)
     (luma, _), (truth, _), flow = augmented(*tracked_crop(shot, draw_times(15, rng), 24, rng), rng)
     inner = np.s_[..., 16:-16, 16:-16]
     assert (warp(truth[:-1], flow[1:]) - truth[1:])[inner].abs().max() < 0.01

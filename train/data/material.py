@@ -11,6 +11,7 @@ from train.data.files import find_sources
 from train.data.pool import HIGH_PX
 from train.data.pool_samples import PoolSamples
 from train.data.samples import HOLDOUT_SEED, Sample, middles, open_samples
+from train.data.shots.doubled_samples import DoubledSamples, held_out_doubled
 from train.data.shots.samples import ShotSamples, held_out_shots
 from train.settings.data import DataConfig
 
@@ -18,7 +19,7 @@ from train.settings.data import DataConfig
 def open_material(data: DataConfig, seed: int, length: int) -> Dataset[Sample[str]]:
     """Open the samples of all but what is held out. Raises RecipeError for empty folders, lists and pools."""
     if data.shots.count:
-        return ShotSamples(data, seed, length)
+        return (DoubledSamples if data.shots.doubler else ShotSamples)(data, seed, length)
     return PoolSamples(data, seed, length) if data.pool.shards else open_samples(data, seed, length)
 
 
@@ -28,7 +29,7 @@ def held_out(data: DataConfig) -> list[tuple[Tensor, Tensor]]:
     With a pool, its kinds of damage take turns by their probabilities. Raises RecipeError when nothing can be used.
     """
     if data.shots.count:
-        return held_out_shots(data)
+        return held_out_doubled(data) if data.shots.doubler else held_out_shots(data)
     if not data.pool.shards or not data.holdout:
         return samples.held_out(data)
     pairs = []

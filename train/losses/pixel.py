@@ -2,6 +2,12 @@
 
 import torch
 from torch import Tensor
+from torch.nn import functional as F
+
+ERROR_FLOOR = 2.0
+"""Squared code values that are added to an error before its logarithm, so that flat crops do not prevail."""
+
+CHROMA_WEIGHT = 0.5
 
 
 def charbonnier(result: Tensor, target: Tensor, epsilon: float = 1e-3) -> Tensor:
@@ -9,3 +15,12 @@ def charbonnier(result: Tensor, target: Tensor, epsilon: float = 1e-3) -> Tensor
     if result.shape != target.shape:
         raise ValueError(f"result and target must match, got {tuple(result.shape)} and {tuple(target.shape)}")
     return torch.sqrt((result - target).square() + epsilon**2).mean()
+
+
+def log_power(errors: Tensor) -> Tensor:
+    return (errors.square().flatten(1).mean(1) + ERROR_FLOOR).log().mean()
+
+
+def gain_db(output: Tensor, baseline: Tensor, truth: Tensor) -> float:
+    before, after = (F.mse_loss(planes, truth) + 1 / 12 for planes in (baseline, output))  # as after rounding
+    return float(10 * (before / after).log10())

@@ -9,11 +9,14 @@ from torch.nn import functional as F
 
 from image_core.autoencoder import LATENT_PX, LiteAutoencoder, LiteAutoencoderConfig
 from image_core.generator import Generator
+from image_core.unets.conv import ConvUNet, ConvUNetConfig
 from train.schedule import alpha_bar
 from train.settings.model import LiteShape
 
+DETAIL_GAIN = 7
 
-def build_generator(config: LiteShape) -> Generator:
+
+def build_generator(config: LiteShape, cascade: bool = False) -> Generator:
     """Build a generator with random weights whose noise prediction starts at zero."""
     autoencoder = LiteAutoencoder(
         LiteAutoencoderConfig(
@@ -24,7 +27,20 @@ def build_generator(config: LiteShape) -> Generator:
             config.decoder_blocks,
         )
     )
-    return Generator(autoencoder, build_unet(config), alpha_bar(config.timestep), config.timestep)
+    if cascade:
+        start_from_input(autoencoder)
+    unet = ConvUNet(ConvUNetConfig(config.latent_channels, config.widths)) if cascade else build_unet(config)
+    return Generator(autoencoder, unet, alpha_bar(config.timestep), config.timestep)
+
+
+@torch.no_grad()
+def start_from_input(autoencoder: LiteAutoencoder) -> None:
+    """Let an untrained decoder return its input, and the first layers respond to detail as much as to brightness."""
+    for parameter in autoencoder.to_patch.parameters():
+        parameter.zero_()
+    for weight in (autoencoder.from_image.weight, autoencoder.get_parameter("encoder.0.weight")):
+        by_pixel = weight.unflatten(1, (3, -1))
+        by_pixel += DETAIL_GAIN * (by_pixel - by_pixel.mean(2, keepdim=True))
 
 
 def build_unet(config: LiteShape) -> UNet2DConditionModel:

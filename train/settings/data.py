@@ -82,10 +82,11 @@ POOL_CHANCES = (
 
 @dataclass(frozen=True)
 class ShotsConfig:
-    """Define the shots that the compact network learns from (train/data/shots).
+    """Define the shots that the compact network or a cascade learns from (train/data/shots).
 
-    count: number of different shots; each takes 2 MB in `folder`, which is the user's cache if empty.
+    count: number of different shots; each takes 2 to 3 MB in `folder`, which is the user's cache if empty.
     holdout: names of videos that are kept for validation. fonts: folder of TrueType fonts for drawn text.
+    doubler: for a cascade, the compact model whose output it starts from.
     """
 
     count: int = 0
@@ -93,6 +94,7 @@ class ShotsConfig:
     holdout: tuple[str, ...] = ()
     fonts: str = ""
     seed: int = 0
+    doubler: str = ""
 
 
 @dataclass(frozen=True)

@@ -1,5 +1,6 @@
 """Define a recipe as a whole, and refuse settings that contradict each other or do nothing."""
 
+from collections.abc import Mapping
 from dataclasses import astuple, dataclass, field, fields
 from typing import Literal
 
@@ -33,16 +34,25 @@ COMPACT_KEYS = {
 }
 """The keys that the compact model reads, of the tables that it does not read whole."""
 
+MAX_CASCADE_CROP_PX, MAX_CASCADE_FRAMES = 208, 8
+CASCADE_KEYS = COMPACT_KEYS | {
+    "lite": tuple(key.name for key in fields(LiteShape) if key.name != "prompt_width"),
+    "compact": (),
+    "loss": (*COMPACT_KEYS["loss"], "lpips_px"),
+    "data": (*COMPACT_KEYS["data"], "mixture"),
+}
+
 
 @dataclass(frozen=True)
 class Recipe:
     """Hold all settings of one run.
 
+    model: "cascade" is a small one-step generator that starts from the output of a compact model.
     stage: what is learnt; "autoencoder" and "prior" are steps on the way of the lite model.
     """
 
     name: str = "lite"
-    model: Literal["lite", "sd21", "compact"] = "lite"
+    model: Literal["lite", "sd21", "compact", "cascade"] = "lite"
     stage: Literal["generator", "autoencoder", "prior"] = "generator"
     start: StartConfig = field(default_factory=StartConfig)
     lite: LiteShape = field(default_factory=LiteShape)
@@ -56,25 +66,38 @@ class Recipe:
     def __post_init__(self) -> None:
         if self.model == "compact":
             self._check_compact()
+        elif self.model == "cascade":
+            self._check_cascade()
         elif self.compact != CompactShape() or self.data.shots != ShotsConfig():
             raise RecipeError("[compact] and [data.shots] do nothing here; say model = 'compact' or remove them")
         self._check_model()
         self._check_losses()
 
-    def _check_compact(self) -> None:
-        for name, used in COMPACT_KEYS.items():
+    def _check_learns_from_shots(self, keys: Mapping[str, tuple[str, ...]]) -> None:
+        for name, used in keys.items():
             table = getattr(self, name)
             for key in (key.name for key in fields(table) if key.name not in used):
                 if getattr(table, key) != getattr(type(table)(), key):
-                    raise RecipeError(f"{name}.{key} does nothing in a recipe of the compact model; remove it")
+                    raise RecipeError(f"{name}.{key} does nothing in a recipe of the {self.model} model; remove it")
         if self.stage != "generator":
-            raise RecipeError(f"stage {self.stage!r} is of the lite model; the compact model has one stage")
+            raise RecipeError(f"stage {self.stage!r} is of the lite model; the {self.model} model has one stage")
         if self.data.shots.count < 1:
-            raise RecipeError("the compact model learns from shots: set data.shots.count, such as 4000")
+            raise RecipeError(f"the {self.model} model learns from shots: set data.shots.count, such as 4000")
+        if self.loop.precision != "float32":
+            raise RecipeError(f"the {self.model} model computes in code values, which need loop.precision = 'float32'")
+        if bool(self.data.shots.doubler) != (self.model == "cascade"):
+            raise RecipeError("model = 'cascade' and data.shots.doubler, such as lite-x2, need each other")
+
+    def _check_cascade(self) -> None:
+        self._check_learns_from_shots(CASCADE_KEYS)
+        for name, most in (("crop_px", MAX_CASCADE_CROP_PX), ("frames", MAX_CASCADE_FRAMES)):
+            if (value := getattr(self.data, name)) > most:
+                raise RecipeError(f"data.{name} is {value}; the shots of a cascade allow at most {most}")
+
+    def _check_compact(self) -> None:
+        self._check_learns_from_shots(COMPACT_KEYS)
         if self.data.crop_px > MAX_COMPACT_CROP_PX:
             raise RecipeError(f"data.crop_px is {self.data.crop_px}; shots are {MAX_COMPACT_CROP_PX} px high")
-        if self.loop.precision != "float32":
-            raise RecipeError("the compact model computes in code values, which need loop.precision = 'float32'")
         if min(self.compact.width, self.compact.coarse_width) < 1 or min(astuple(self.compact)) < 0:
             raise RecipeError(f"[compact]: widths must be at least 1 and layers at least 0, got {self.compact}")
 
@@ -101,7 +124,7 @@ class Recipe:
             raise RecipeError("loop.validate_every and sample_every need images kept out: set data.holdout")
         if self.loss.warp and self.data.frames < 2:
             raise RecipeError(f"loss.warp compares neighbouring frames; data.frames is {self.data.frames}")
-        least_px = 40 if self.model == "lite" else 32  # of the lite model it sees parts that are smaller by 8
+        least_px = 40 if self.model in ("lite", "cascade") else 32  # of these it sees parts that are smaller by 8
         if self.loss.lpips and self.data.crop_px < least_px:
             raise RecipeError(f"LPIPS needs sides of {least_px} px; data.crop_px is {self.data.crop_px}")
         if self.loss.lpips_px and not 32 <= self.loss.lpips_px <= self.data.crop_px:

@@ -36,11 +36,12 @@ from image_core.device.free_memory import free_ram
 from image_core.errors import OseDiffError, RecipeError
 from image_core.generator import Generator
 from image_core.images import resize_bicubic, to_tensor
-from image_core.light_unet import BLOCK, SEEN, LightUNet
 from image_core.models.load import load_generator
 from image_core.models.write_bundle import write_network
 from image_core.prompts.embedding import Prompts
-from image_core.small_unet import SmallUNetConfig
+from image_core.unets.conv import ConvUNet
+from image_core.unets.light import BLOCK, SEEN, LightUNet
+from image_core.unets.small import SmallUNetConfig
 from train.data.pool import HIGH_PX, HIGHS, LOW_PX, LOWS, MOMENTS, pool_folder
 from train.settings.data import DataConfig
 from train.settings.read import load_recipe
@@ -195,6 +196,8 @@ def add_light_unet(bundle: Bundle, data: DataConfig, count: int, steps: int) -> 
     generator = load_generator(bundle)
     if not isinstance(generator.autoencoder, LiteAutoencoder):
         raise RecipeError(f"{bundle.path}: only models of the embedded kind have a light UNet")
+    if isinstance(generator.unet, ConvUNet):
+        raise RecipeError(f"{bundle.path}: the UNet of a cascade has no light version")
     embedding = Prompts(bundle, next(generator.parameters()).device)(None)
     quick, _ = with_kernel(load_generator(bundle), lambda _: None)
     own = load_generator(bundle, light=True).unet if bundle.has_light_unet else new_light_unet(generator.unet.config)

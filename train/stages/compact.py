@@ -4,7 +4,6 @@ from pathlib import Path
 
 import torch
 from torch import Tensor, nn
-from torch.nn import functional as F
 
 from image_core.bundle import COMPACT
 from image_core.compact.network import CompactNetwork
@@ -16,15 +15,11 @@ from train.batch import Batch
 from train.data.shots.samples import unpack_high, unpack_low
 from train.losses.artifacts import beads, stipple
 from train.losses.contours import crookedness
+from train.losses.pixel import CHROMA_WEIGHT, gain_db, log_power
 from train.networks.on_kernel import on_kernel
 from train.settings.recipe import Recipe
 from train.state import averaged, find_checkpoint, load_partial, read_run
 from train.validation import SHOWN, Validation
-
-ERROR_FLOOR = 2.0
-"""Squared code values that are added to an error before its logarithm, so that flat crops do not prevail."""
-
-CHROMA_WEIGHT = 0.5
 
 
 class Unrolled(nn.Module):
@@ -113,12 +108,3 @@ def start_weights(name: str) -> dict[str, Tensor]:
 def as_image(luma: Tensor) -> Tensor:
     """Return luma of limited range as grey RGB in [-1, 1]."""
     return ((luma - 125.5) / 109.5).expand(-1, 3, -1, -1)
-
-
-def log_power(errors: Tensor) -> Tensor:
-    return (errors.square().flatten(1).mean(1) + ERROR_FLOOR).log().mean()
-
-
-def gain_db(output: Tensor, baseline: Tensor, truth: Tensor) -> float:
-    before, after = (F.mse_loss(planes, truth) + 1 / 12 for planes in (baseline, output))  # as after rounding
-    return float(10 * (before / after).log10())

@@ -12,7 +12,7 @@ from image_core.backends.kernel.lite import KernelAutoencoder, KernelLayer, is_c
 from image_core.backends.kernel.usable import usable_library
 from image_core.device.free_memory import free_ram
 from image_core.generator import Generator, KLAutoencoder
-from image_core.small_unet import ResidualLayer
+from image_core.unets.small import ResidualLayer
 
 GROWTH = 64 / 9
 """How much more the weights of a 3x3 convolution take as the kernel wants them."""

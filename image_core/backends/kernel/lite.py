@@ -10,7 +10,7 @@ from torch.nn import functional as F
 from image_core.autoencoder import LATENT_PX, LiteAutoencoder, ResidualBlock
 from image_core.backends.kernel.layers import Convolution, Normalization, fits, pixel_by_pixel
 from image_core.backends.kernel.library import Library, new_image
-from image_core.small_unet import ResidualLayer
+from image_core.unets.small import ResidualLayer
 
 
 def is_covered(autoencoder: LiteAutoencoder) -> bool:

@@ -21,9 +21,8 @@ from image_core.compact.doubler import Doubler
 from image_core.compact.on_torch import TorchDoubler, build_network, on_arrays
 from image_core.compact.weights import CompactWeights
 from image_core.device.memory import SMALLEST_TILE_PX
-from image_core.generator import Generator
-from image_core.light_unet import LightUNet
-from image_core.small_unet import SmallUNet
+from image_core.generator import EmbeddedUNet, Generator
+from image_core.unets.small import SmallUNet
 
 VERSION = 1
 """Counts up with every change of a bit of the results."""
@@ -159,7 +158,7 @@ def with_vulkan(generator: Generator, report: Callable[[str], None]) -> tuple[Ge
     it, that is all that comes back, and `report` is told.
     """
     gpu, autoencoder, unet, timestep = find_gpu(), generator.autoencoder, generator.unet, generator.timestep
-    if gpu is None or not isinstance(autoencoder, LiteAutoencoder) or not isinstance(unet, SmallUNet | LightUNet):
+    if gpu is None or not isinstance(autoencoder, LiteAutoencoder) or not isinstance(unet, EmbeddedUNet):
         report("the Vulkan backend does not support this architecture; using the CPU")
         return with_kernel(generator, report)
     status = GpuStatus(gpu, report)
@@ -176,8 +175,8 @@ def with_vulkan(generator: Generator, report: Callable[[str], None]) -> tuple[Ge
         WithFallback(encode, plain.autoencoder.encode, status, 1),
         WithFallback(lambda *inputs: clamped(decode(*inputs)), plain.autoencoder.decode, status, LATENT_PX),
     )
-    noise = plain.unet  # a light one, which takes the CPU less time than the way to the GPU and back is worth
-    if denoise is not None:
+    noise = plain.unet  # a light one is not worth the transfer, and that of a cascade has no graph
+    if denoise is not None and isinstance(unet, SmallUNet):
         part = WithFallback(denoise, lambda latent, text: plain.unet(latent, timestep, text).sample, status, LATENT_PX)
         noise = ExternalUNet(part, unet.config, timestep)
     made = Generator(inner, noise, generator.alpha_bar, timestep)

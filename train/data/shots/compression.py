@@ -1,10 +1,9 @@
-"""Halve a shot and pass it through real encoders, in YUV 4:2:0 with centred chroma throughout."""
+"""Reduce a shot and pass it through real encoders, in YUV 4:2:0 with centred chroma throughout."""
 
 import os
 from concurrent.futures import ThreadPoolExecutor
 from fractions import Fraction
 
-import cv2
 import numpy as np
 from av.video.codeccontext import VideoCodecContext
 from av.video.frame import VideoFrame
@@ -12,6 +11,7 @@ from numpy.random import Generator
 from numpy.typing import NDArray
 
 from train.data.encoders import DECODERS, decode, encoder_options
+from train.data.shots.footage import resized
 
 Yuv420 = NDArray[np.uint8]
 """(T, 3 H / 2, W): the planes of each frame one after the other, as FFmpeg stores them."""
@@ -32,16 +32,19 @@ FILTERS = {"BICUBIC": 0.66, "LANCZOS": 0.16, "AREA": 0.12, "BILINEAR": 0.06}
 
 
 def subsampled(frames: NDArray[np.uint8]) -> Yuv420:
-    """Convert (T, H, W, 3) YUV to 4:2:0."""
+    """Convert (T, H, W, 3) YUV to 4:2:0. Averaging would leave chroma softer than that of real videos."""
     count, height, width = frames.shape[:3]
-    halves = np.stack([cv2.resize(frame, (width // 2, height // 2), interpolation=cv2.INTER_AREA) for frame in frames])
+    halves = np.stack([resized(frame, height // 2, width // 2) for frame in frames])
     chroma = halves[..., 1:].transpose(0, 3, 1, 2).reshape(count, height // 2, width)
     return np.concatenate([frames[..., 0], chroma], axis=1)
 
 
 def degraded(high: Yuv420, rng: Generator) -> Yuv420:
     """Return a shot at half its size: clean, encoded once, or encoded twice."""
-    low = halved(high, pick(FILTERS, rng))
+    return encoded(scaled(high, pick(FILTERS, rng)), rng)
+
+
+def encoded(low: Yuv420, rng: Generator) -> Yuv420:
     for _ in range(rng.choice(3, p=[0.09, 0.82, 0.09])):
         codec = pick(CODECS, rng)
         with ThreadPoolExecutor(1) as thread:  # SVT-AV1 gives the thread that opens it real-time priority, if it may
@@ -49,8 +52,8 @@ def degraded(high: Yuv420, rng: Generator) -> Yuv420:
     return low
 
 
-def halved(high: Yuv420, interpolation: str) -> Yuv420:
-    size = {"width": high.shape[2] // 2, "height": high.shape[1] // 3}
+def scaled(high: Yuv420, interpolation: str, factor: float = 2) -> Yuv420:
+    size = {"width": round(high.shape[2] / factor), "height": round(high.shape[1] * 2 // 3 / factor)}
     frames = (VideoFrame.from_ndarray(frame, "yuv420p") for frame in high)
     return np.stack([frame.to_ndarray(**size, interpolation=interpolation) for frame in frames])
 

@@ -28,6 +28,11 @@ def to_yuv(rgb: NDArray[np.uint8], full_range: bool = False) -> NDArray[np.uint8
     return cv2.transform(rgb, TO_LIMITED_YUV)
 
 
+def to_rgb(frames: Frames) -> NDArray[np.uint8]:
+    inverse = np.linalg.inv(np.vstack([TO_LIMITED_YUV, [0, 0, 0, 1]]))[:3]
+    return np.stack([cv2.transform(frame, inverse) for frame in frames])
+
+
 def filmed(image: NDArray[np.uint8], rng: Generator, still: float = 0.12) -> Frames:
     """Film an image with a hand-held camera. still: probability of a tripod."""
     speed = 0.0 if rng.random() < still else float(rng.choice([0.3, 0.8, 2.0, 5.0]))
@@ -41,7 +46,7 @@ def filmed(image: NDArray[np.uint8], rng: Generator, still: float = 0.12) -> Fra
         view[:, 2] += velocity * time + shake[number] + (WIDTH / 2, HEIGHT / 2) - centre
         channels = [
             cv2.warpAffine(plane, view, (WIDTH, HEIGHT), flags=flags, borderMode=cv2.BORDER_REFLECT)
-            for plane, flags in zip(cv2.split(image), (cv2.INTER_LANCZOS4, *[cv2.INTER_LINEAR] * 2), strict=True)
+            for plane, flags in zip(cv2.split(image), (cv2.INTER_LANCZOS4, *[cv2.INTER_CUBIC] * 2), strict=True)
         ]
         frames.append(cv2.merge(channels))
     return np.stack(frames)

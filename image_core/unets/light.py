@@ -8,7 +8,7 @@ import torch
 from torch import Tensor, nn
 from torch.nn import functional as F
 
-from image_core.small_unet import Predicted, SmallUNet, SmallUNetConfig
+from image_core.unets.small import Predicted, SmallUNet, SmallUNetConfig
 
 BLOCK = 4
 """Side of what the UNet sees as one, in positions of the latent."""

@@ -1,0 +1,1 @@
+"""Define the UNets of the small one-step models, in plain torch."""

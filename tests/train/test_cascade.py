@@ -1,0 +1,149 @@
+"""The cascade: its samples, its runs, and that a job computes what was trained."""
+
+import numpy as np
+import pytest
+import torch
+from PIL import Image
+
+from image_core.errors import RecipeError
+from image_core.images import resize_bicubic, to_images, to_tensor
+from image_core.models.load import load_generator
+from image_core.models.onnx_file import read_plain
+from image_core.options import Draws
+from image_core.upscalers.uncertainty import spread
+from osediff_video import Encoding, UpscaleOptions, VideoOptions, load_upscaler
+from osediff_video.options import Order
+from osediff_video.plan import plan_video
+from osediff_video.run import pipeline_for
+from osediff_video.temporal.doubled import doubled_shot
+from osediff_video.temporal.flow import resize_motion
+from tests.support.tiny_compact import pan, write_clip, write_model
+from tests.support.train_recipes import ROOT
+from train.data.shots.doubled import KEPT_FRAMES, DoubledPool
+from train.data.shots.doubled_samples import DoubledSamples
+from train.export import export_run
+from train.loop import run
+from train.losses.warp import warp_tensor
+from train.settings.read import load_recipe
+from train.settings.recipe import MAX_CASCADE_FRAMES
+from train.stages.cascade import DEFAULT_BLEND, CascadeStage
+from train.state import read_run
+
+RECIPE = ROOT / "train" / "recipes" / "lite-cascade.toml"
+
+
+@pytest.fixture(scope="module")
+def small(tmp_path_factory):
+    """Overrides that make the shipped recipe tiny."""
+    folder = tmp_path_factory.mktemp("material")
+    for name, image in zip("ab", pan(2, 320, 400, step=50), strict=True):
+        Image.fromarray(image).save(folder / f"{name}.png")
+    return (
+        f"data.folder='{folder}'", "data.clips=''", f"data.shots.folder='{folder / 'cache'}'", "data.shots.count=1",
+        f"data.shots.doubler='{write_model(folder)}'", "data.holdout=1", "data.crop_px=48", "data.frames=3",
+        "lite.latent_channels=16", "lite.encoder_width=16", "lite.decoder_width=16", "lite.decoder_blocks=1",
+        "lite.widths=[16,32]", "loss.lpips_px=0", "loop.steps=3", "loop.batch=3", "loop.warmup_steps=0",
+        "loop.learning_rate=0.02", "loop.validate_every=3",
+    )  # fmt: skip
+
+
+@pytest.fixture(scope="module")
+def trained(small, tmp_path_factory):
+    folder, recipe, said = tmp_path_factory.mktemp("cascade"), load_recipe(RECIPE, small), []
+    run(recipe, folder / "run", said.append)
+    assert {"held_out/luma_db", "held_out/lpips_ratio"} <= said[-1].keys()
+    return export_run(folder / "run", recipe, folder / "model")
+
+
+def pipeline(clip, model, **video):
+    order = Order(clip, clip.with_name("out.mkv"), 4, Encoding("ffv1"), VideoOptions(**video))
+    return pipeline_for(plan_video(order), load_upscaler(str(model), precision="fp32"))
+
+
+def test_a_cascade_resumes_to_the_same_bits_and_continues_from_its_bundle(small, trained, tmp_path):
+    recipe = load_recipe(RECIPE, (*small, "loop.validate_every=0"))
+    assert run(recipe, tmp_path / "parts", print, deadline=0) == 1
+    run(recipe, tmp_path / "parts", print)
+    whole, parts = (read_run(run)["modules"]["generator"] for run in (trained.with_name("run"), tmp_path / "parts"))
+    assert all(torch.equal(whole[name], parts[name]) for name in whole)
+    assert str(tmp_path.parent) not in (trained / "bundle.json").read_text()
+    start = f"start.generator='{trained}'", "loop.steps=1"
+    assert run(load_recipe(RECIPE.with_stem("lite-cascade-faithful"), (*small, *start)), tmp_path / "more", print) == 1
+
+
+def test_a_job_computes_what_was_trained(small, trained, tmp_path):
+    images, model = pan(3, 24, 32), load_upscaler(str(trained))
+    clip = write_clip(tmp_path / "in.mkv", images, "bgr0")
+    steps, low = doubled_shot(images, model.doubler), torch.zeros(3, 6, 96, 128)
+    for frame, step in zip(low, steps, strict=True):
+        frame[:3] = to_tensor([resize_bicubic(step.start, 96, 128)])[0]
+        if step.motion:
+            motion = resize_motion(step.motion, 96, 128)
+            frame[3:] = torch.from_numpy(np.dstack([motion.flow, motion.confidence])).permute(2, 0, 1)
+    stage = CascadeStage(load_recipe(RECIPE, small), load_generator(model.spec.bundle), torch.device("cpu"), None)
+    made = [frame.image for _, frame in pipeline(clip, trained, temporal="latent").frames()][-1].astype(int)
+    blended, alone = (
+        np.abs(to_images(stage.restored(frames), np.uint8)[0] - made).mean() for frames in (low, low[-1:])
+    )
+    assert blended < 0.1 * alone and blended < 0.5
+    assert VideoOptions.temporal_strength == DEFAULT_BLEND and KEPT_FRAMES == MAX_CASCADE_FRAMES
+
+
+@pytest.mark.parametrize("video", [{}, {"temporal": "latent"}, {"fuse": False, "temporal": "latent"}], ids=str)
+def test_a_segment_is_the_same_alone_as_in_the_whole(trained, tmp_path, video):
+    images = pan(50, 18, 22)
+    images[21:26] = [images[21]] * 5
+    made = pipeline(write_clip(tmp_path / "in.mkv", images), trained, **video)
+    whole, alone = ([frame.image for _, frame in made.frames(*part)] for part in ((), (24, 48)))
+    assert len(whole) == 50 and whole[0].shape == (72, 88, 3) and np.array_equal(whole[24:48], alone)
+
+
+@pytest.mark.parametrize(("scale", "dtype"), [(4, np.uint8), (1.5, np.uint8), (3, np.uint16)])
+def test_an_image_starts_from_the_compact_network(trained, scale, dtype):
+    image, model = pan(1, 18, 22)[0].astype(dtype), load_upscaler(str(trained), UpscaleOptions(scale))
+    (result,) = model([image])
+    assert result.shape == (18 * scale, 22 * scale, 3) and result.dtype == dtype
+    assert spread(model, image, Draws(2)).levels.shape == result.shape[:2]
+    model.start_of = lambda image: image
+    assert not np.array_equal(model([image])[0], result)
+
+
+@pytest.mark.parametrize("size", [(24, 32), (19, 33)])
+def test_the_kernel_and_the_network_for_onnx_agree_with_torch(trained, size):
+    image = pan(1, *size)[0]
+    plain, quick = (load_upscaler(str(trained), engine=name, precision="fp32") for name in ("torch", "kernel"))
+    expected = plain([image])[0].astype(int)
+    exported = to_images(read_plain(plain.spec.bundle)(to_tensor([image]) / 2 + 0.5) * 2 - 1, np.uint8)[0]
+    assert np.abs(quick([image])[0] - expected).mean() < 0.05 and np.abs(exported - expected).mean() < 1.5
+
+
+def test_start_flow_and_ground_truth_stay_aligned(small, tmp_path, monkeypatch):
+    monkeypatch.setattr("train.data.shots.pool.ShotPool.scene", lambda *_: np.stack(scene))
+    monkeypatch.setattr("train.data.shots.scenes.with_events", lambda frames, *_: frames)
+    scene = [resize_bicubic(image // 2 + 64, 256, 320) for image in pan(12, 64, 80)]
+    data = load_recipe(RECIPE, (*small, f"data.shots.folder='{tmp_path}'", "data.mixture={video=1.0}")).data
+    for number in range(12):
+        low, (previous, truth), _ = DoubledSamples(data, 0, 12)[number]
+        start, flow, confidence = low[-1].split([3, 2, 1])
+        unmoved = (previous - truth).abs().mean()
+        assert (confidence * (warp_tensor(previous[None], flow[None]) - truth)).abs().mean() < 0.2 * unmoved
+        assert confidence.mean() > 0.3 and (start - truth).abs().mean() < 0.7 * unmoved
+
+
+def test_the_doubler_must_be_a_compact_model(small):
+    with pytest.raises(RecipeError, match="not a compact model"):
+        DoubledPool(load_recipe(RECIPE, (*small, "data.shots.doubler=lite")).data)
+
+
+@pytest.mark.parametrize(
+    ("override", "words"),
+    [
+        ("lite.prompt_width=8", "does nothing"),
+        ("data.shots.doubler=''", "need each other"),
+        ("data.frames=9", "at most 8"),
+        ("data.crop_px=216", "at most 208"),
+    ],
+)
+def test_what_a_cascade_cannot_use_is_refused(override, words):
+    with pytest.raises(RecipeError, match=words):
+        load_recipe(RECIPE, (override,))

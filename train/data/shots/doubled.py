@@ -1,0 +1,114 @@
+"""Make the shots that a cascade learns from: reduced by 2 to 4, encoded, and doubled by its compact network."""
+
+from typing import NamedTuple
+
+import cv2
+import numpy as np
+from numpy.random import Generator
+from numpy.typing import NDArray
+
+from image_core.bundle import COMPACT, Bundle
+from image_core.errors import RecipeError
+from image_core.models.catalogue import find_model
+from image_core.models.identity import weights_digest
+from image_core.storage.files import replacing
+from image_core.upscalers.by_name import load_upscaler
+from image_core.upscalers.compact import CompactUpscaler
+from osediff_video.temporal.doubled import doubled_shot
+from train.data.shots import scenes
+from train.data.shots.compression import FILTERS, Yuv420, encoded, pick, scaled, subsampled
+from train.data.shots.footage import Frames
+from train.data.shots.pool import ShotPool
+from train.data.shots.scenes import WIDTH
+from train.settings.data import DataConfig
+
+KEPT_FRAMES = 8
+"""The last ones of a shot: before them the compact network has little to remember."""
+
+FACTORS = {4.0: 0.76, 3.2: 0.1, 8 / 3: 0.06, 2.0: 0.08}
+
+
+class DoubledShot(NamedTuple):
+    """Hold the ground truth and the doubled source, (T, H, W, 3) RGB, and on the source's grid the motion.
+
+    motion: optical flow to the previous frame in pixels of the ground truth, right and down, and its confidence.
+    """
+
+    high: NDArray[np.uint8]
+    start: NDArray[np.uint8]
+    motion: NDArray[np.float16]
+
+
+class DoubledPool:
+    """Make each shot when it is first needed, as `ShotPool` does. Raises RecipeError."""
+
+    def __init__(self, data: DataConfig, held_out: bool = False) -> None:
+        self.scenes, self.bundle = ShotPool(data, held_out), find_doubler(data)
+        self.folder = self.scenes.folder.with_name(f"{self.scenes.folder.name}-{weights_digest(self.bundle)}")
+        self.loaded: CompactUpscaler | None = None
+
+    def __getstate__(self) -> dict[str, object]:
+        return vars(self) | {"loaded": None}  # a loader process loads the kernel itself
+
+    @property
+    def model(self) -> CompactUpscaler:
+        model = self.loaded or load_upscaler(str(self.bundle.path), device="cpu")
+        assert isinstance(model, CompactUpscaler)
+        self.loaded = model
+        return model
+
+    def __getitem__(self, number: int) -> DoubledShot:
+        path = self.folder / f"{number:06d}.npy"
+        if not path.is_file():
+            shot = self.make(np.random.default_rng((*self.scenes.seed, number)))
+            layout = [(name, array.dtype, array.shape) for name, array in shot._asdict().items()]
+            self.folder.mkdir(parents=True, exist_ok=True)
+            with replacing(path) as part:
+                np.save(part, np.array([tuple(shot)], layout))
+        stored = np.load(path, mmap_mode="r")[0]
+        return DoubledShot(*(stored[name] for name in DoubledShot._fields))
+
+    def make(self, rng: Generator) -> DoubledShot:
+        high = scenes.with_events(self.scenes.scene(rng), self.scenes.fonts, rng)
+        factor = float(rng.choice(list(FACTORS), p=list(FACTORS.values())))
+        low = scaled(subsampled(softened(high, factor, rng)), pick(FILTERS, rng), factor)
+        images = scenes.to_rgb(with_full_chroma(encoded(with_noise(low, rng), rng)))
+        steps = doubled_shot(images, self.model.doubler)[-KEPT_FRAMES:]
+        motion = np.zeros((KEPT_FRAMES, *images.shape[1:]), np.float16)
+        for field, step in zip(motion, steps, strict=True):
+            if step.motion is not None:
+                field[:] = np.dstack([factor * step.motion.flow.clip(-WIDTH, WIDTH), step.motion.confidence])
+        return DoubledShot(scenes.to_rgb(high[-KEPT_FRAMES:]), np.stack([step.source for step in steps]), motion)
+
+
+def find_doubler(data: DataConfig) -> Bundle:
+    """Return the compact model that a recipe names. Raises RecipeError for a model of another kind."""
+    bundle = find_model(data.shots.doubler)
+    if bundle.config.autoencoder != COMPACT:
+        raise RecipeError(f"data.shots.doubler: {data.shots.doubler} is not a compact model, such as lite-x2")
+    return bundle
+
+
+def softened(frames: Frames, factor: float, rng: Generator) -> Frames:
+    """Blur some shots: much video is less sharp than its size allows."""
+    if rng.random() > 0.35:
+        return frames
+    sigma = factor * rng.uniform(0.12, 0.55)
+    return np.stack([cv2.GaussianBlur(frame, (0, 0), sigma) for frame in frames])
+
+
+def with_noise(shot: Yuv420, rng: Generator) -> Yuv420:
+    """Add sensor noise to some shots. Unlike grain, it is not part of the ground truth."""
+    if rng.random() > 0.25:
+        return shot
+    return np.rint(shot + rng.normal(0, 6 ** rng.random(), shot.shape)).clip(0, 255).astype(np.uint8)
+
+
+def with_full_chroma(shot: Yuv420) -> Frames:
+    height, width = shot.shape[1] * 2 // 3, shot.shape[2]
+    frames = []
+    for frame in shot:
+        halves = frame[height:].reshape(2, height // 2, width // 2)
+        chroma = [cv2.resize(plane, (width, height), interpolation=cv2.INTER_CUBIC) for plane in halves]
+        frames.append(cv2.merge([frame[:height], *chroma]))
+    return np.stack(frames)

@@ -1,0 +1,107 @@
+"""Cut the training samples of a cascade from its shots: short sequences, and single images that are degraded anew."""
+
+from typing import Any
+
+import cv2
+import numpy as np
+import torch
+from numpy.random import Generator
+from numpy.typing import NDArray
+from torch import Tensor
+from torch.nn import functional as F
+from torch.utils.data import Dataset
+
+from image_core.autoencoder import LATENT_PX
+from image_core.backends.bicubic import resize_with_kernel
+from image_core.compact.rgb import double_image
+from image_core.errors import RecipeError
+from train.data.damage import KINDS, MATERIALS, damage
+from train.data.samples import Sample, draw_kind
+from train.data.shots.doubled import KEPT_FRAMES, DoubledPool, DoubledShot
+from train.data.shots.scenes import HEIGHT, WIDTH
+from train.settings.data import DataConfig
+
+HELD_OUT_SHOTS = 48
+MARGIN_PX = 24
+"""Around the crop of a single image, so that the compact network sees no border."""
+
+Arrays = tuple[NDArray[Any], NDArray[Any], NDArray[Any]]
+"""The upsampled start, the motion and the ground truth, each (T, H, W, 3)."""
+
+
+class DoubledSamples(Dataset[Sample[str]]):
+    """Provide `length` samples, each a function of the seed and its number. Raises RecipeError.
+
+    low: (T, 6, H, W): the upsampled start in [-1, 1], the optical flow to the previous frame, and its confidence.
+    Shorter sequences are padded with zeros in front. high: the last two frames, (2, 3, H, W) in [-1, 1].
+    """
+
+    def __init__(self, data: DataConfig, seed: int, length: int, held_out: bool = False) -> None:
+        for kind in data.mixture.keys() - KINDS:
+            raise RecipeError(f"data.mixture: unknown degradation {kind!r}; there are {', '.join(KINDS)}")
+        self.pool, self.data, self.seed, self.length = DoubledPool(data, held_out), data, seed, length
+        self.shots = min(HELD_OUT_SHOTS, data.shots.count) if held_out else data.shots.count
+
+    def __len__(self) -> int:
+        return self.length
+
+    def __getitem__(self, number: int) -> Sample[str]:
+        rng, data = np.random.default_rng((self.seed, number)), self.data
+        shot, kind = self.pool[int(rng.integers(self.shots))], draw_kind(data, rng)
+        arrays = sequence(shot, data, rng) if kind == "video" else self.still(shot, kind, rng)
+        start, motion, high = (torch.tensor(array).permute(0, 3, 1, 2) for array in arrays)
+        start, motion, high = augmented(start, motion, high, rng)
+        low = torch.cat([start / 127.5 - 1, motion], 1)
+        return Sample(padded(low, data.frames), padded(high[-2:] / 127.5 - 1, 2), "")
+
+    def still(self, shot: DoubledShot, kind: str, rng: Generator) -> Arrays:
+        side, frame = self.data.crop_px + 2 * MARGIN_PX, shot.high[rng.integers(KEPT_FRAMES)]
+        high = np.array(frame[draw_crop(frame, side, 1, rng)])
+        scale = 2 if kind in MATERIALS and rng.random() < 0.12 else 4
+        start = double_image(self.pool.model.doubler, damage(high, kind, scale, rng))[0]
+        inner = np.s_[None, MARGIN_PX:-MARGIN_PX, MARGIN_PX:-MARGIN_PX]
+        return resize_with_kernel(start, side, side)[inner], np.zeros(high.shape, np.float32)[inner], high[inner]
+
+
+def sequence(shot: DoubledShot, data: DataConfig, rng: Generator) -> Arrays:
+    """Return at least two frames, if `data.frames` allows it, of which the first has no predecessor."""
+    count = int(rng.integers(min(2, data.frames), data.frames + 1))
+    first = int(rng.integers(KEPT_FRAMES - count + 1))
+    high, starts, motions = (array[first : first + count] for array in shot)
+    crop = draw_crop(high[-1], data.crop_px, LATENT_PX, rng)
+    start = np.stack([resize_with_kernel(np.array(image), HEIGHT, WIDTH)[crop] for image in starts])
+    motion = np.stack([cv2.resize(field.astype(np.float32), (WIDTH, HEIGHT))[crop] for field in motions])
+    columns, rows = np.moveaxis(motion[..., :2], -1, 0) + np.indices(motion.shape[1:3], np.float32)[::-1, None]
+    motion[..., 2] *= (np.minimum(columns, rows) >= 0) & (np.maximum(columns, rows) <= data.crop_px - 1)
+    motion[0] = 0
+    return start, motion, high[:, crop[0], crop[1]]
+
+
+def draw_crop(image: NDArray[np.uint8], side: int, grid: int, rng: Generator) -> tuple[slice, slice]:
+    """Draw a square whose corner is a multiple of `grid`, preferring detail."""
+    corners = rng.integers((np.array(image.shape[:2]) - side) // grid + 1, size=(rng.integers(1, 3), 2)) * grid
+    crops = [(slice(top, top + side), slice(left, left + side)) for top, left in corners]
+    return max(crops, key=lambda crop: np.diff(image[crop][::2, ::2, 1].astype(np.int16)).std())
+
+
+def augmented(start: Tensor, motion: Tensor, high: Tensor, rng: Generator) -> tuple[Tensor, Tensor, Tensor]:
+    """Mirror, transpose and swap red with blue, each by chance."""
+    for axis in (2, 3):
+        if rng.random() < 0.5:
+            start, motion, high = start.flip(axis), motion.flip(axis), high.flip(axis)
+            motion[:, 3 - axis] *= -1
+    if rng.random() < 0.3:
+        start, motion, high = start.mT, motion.mT[:, [1, 0, 2]], high.mT
+    if rng.random() < 0.2:
+        start, high = start.flip(1), high.flip(1)
+    return start, motion, high
+
+
+def padded(frames: Tensor, count: int) -> Tensor:
+    return F.pad(frames, (0, 0, 0, 0, 0, 0, count - len(frames), 0))
+
+
+def held_out_doubled(data: DataConfig) -> list[tuple[Tensor, Tensor]]:
+    """Return low and high of samples of the held-out photographs and videos."""
+    samples = DoubledSamples(data, 0, 2 * min(HELD_OUT_SHOTS, data.shots.count), held_out=True)
+    return [samples[number][:2] for number in range(len(samples))]

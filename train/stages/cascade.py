@@ -1,0 +1,129 @@
+"""Train the one-step generator of a cascade, with the latent blend in the loop."""
+
+from dataclasses import replace
+
+import torch
+from torch import Tensor, nn
+from torch.nn import functional as F
+
+from image_core.autoencoder import LATENT_PX, LiteAutoencoder
+from image_core.compact.rgb import TO_YUV
+from image_core.generator import Generator
+from train.batch import Batch
+from train.losses.artifacts import beads, stipple
+from train.losses.contours import crookedness
+from train.losses.pixel import CHROMA_WEIGHT, gain_db, log_power
+from train.losses.warp import warp_tensor
+from train.networks.on_kernel import on_kernel
+from train.settings.recipe import Recipe
+from train.stages.generator import parts_of
+from train.validation import SHOWN, Validation
+
+BLENDED_PERCENT, MIN_BLEND_PERCENT, MAX_BLEND_PERCENT = 65, 50, 85
+"""How many sequences have the latent blend, and its strength. The others are for `--temporal pixel`."""
+
+DEFAULT_BLEND = 0.7
+
+FAITHFUL_PERCENT = 10
+"""Of samples that skip the UNet and the perceptual loss: so `--strength` goes from faithful to detailed."""
+
+
+class BlendedGenerator(nn.Module):
+    """Compute one frame as `CascadeUpscaler` does, without the clamp."""
+
+    def __init__(self, generator: Generator) -> None:
+        super().__init__()
+        self.generator = generator
+
+    def forward(self, low: Tensor, previous: Tensor, blend: Tensor, strength: Tensor) -> Tensor:
+        """Return the output for a frame, (B, 6, H, W), and the previous output. blend, strength: (B, 1, 1, 1)."""
+        generator, (start, flow, confidence) = self.generator, low.split([3, 2, 1], 1)
+        assert isinstance(generator.autoencoder, LiteAutoencoder)
+        start = start.contiguous(memory_format=torch.channels_last)
+        noisy = generator.encode(start)
+        latent = torch.lerp(generator.as_clean(noisy), generator.denoise(noisy, start.new_zeros(1, 1, 1)), strength)
+        weight = blend * F.avg_pool2d(confidence, LATENT_PX)
+        if len(used := nonzero(weight)):
+            warped = torch.lerp(start[used], warp_tensor(previous[used], flow[used]), confidence[used])
+            latent = latent.index_put((used,), torch.lerp(latent[used], generator.encode_clean(warped), weight[used]))
+        return generator.autoencoder.decode_unclamped(latent, start)
+
+
+class CascadeStage:
+    """Learn from the last frame of each sequence. The earlier ones run without gradients, at a third of the cost."""
+
+    def __init__(self, recipe: Recipe, generator: Generator, device: torch.device, lpips: nn.Module | None) -> None:
+        self.network = BlendedGenerator(generator).to(device)
+        if device.type == "cpu":
+            on_kernel(self.network)
+        self.modules: dict[str, nn.Module] = {"generator": self.network}
+        self.learning_rates = {"generator": recipe.loop.learning_rate}
+        self.weights, self.lpips = recipe.loss, lpips
+
+    def losses(self, turn: str, batch: Batch) -> dict[str, Tensor]:
+        weights, draws, low = self.weights, batch.draws, batch.low.unflatten(0, (-1, batch.frames))
+        true_previous, truth = batch.high.unflatten(0, (-1, 2)).unbind(1)
+        percent = draws.integers("blend", MIN_BLEND_PERCENT, MAX_BLEND_PERCENT + 1)
+        blend = (percent / 100 * (draws.integers("blended", 0, 100) < BLENDED_PERCENT)).view(-1, 1, 1, 1)
+        strength = (draws.integers("faithful", 0, 100) >= FAITHFUL_PERCENT).float().view(-1, 1, 1, 1)
+        previous = self.previous_output(low, blend, strength)
+        image = self.modules[turn](low[:, -1], previous, blend, strength)
+
+        error = code_values(image - truth)
+        losses = {"luma": log_power(error[:, :1]), "chroma": CHROMA_WEIGHT * log_power(error[:, 1:])}
+        if weights.warp:  # flicker: how the error changes along the optical flow
+            before = warp_tensor(code_values(previous - true_previous)[:, :1], low[:, -1, 3:5])
+            losses["warp"] = weights.warp * log_power(low[:, -1, 5:] * (error[:, :1] - before))
+        if self.lpips is not None:
+            side_px = weights.lpips_px or image.shape[-1] - LATENT_PX
+            parts = parts_of(replace(batch, frames=1), "lpips", side_px, image, truth)
+            used = nonzero(strength)
+            distances = self.lpips(*(part[used] for part in parts)) if len(used) else image.new_zeros(1)
+            losses["lpips"] = weights.lpips * distances.sum() / len(image)
+        for name, loss in (("stipple", stipple), ("beads", beads), ("contours", crookedness)):
+            if weight := getattr(weights, name):
+                losses[name] = weight * loss(image, truth)
+        return losses
+
+    @torch.no_grad()
+    def previous_output(self, low: Tensor, blend: Tensor, strength: Tensor) -> Tensor:
+        """Return the output for the frame before the last of each sequence, (B, T, 6, H, W); zeros without one."""
+        output = torch.zeros_like(low[:, 0, :3])
+        for time in range(low.shape[1] - 1):
+            confidence = low[:, time + 1, 5:]
+            if len(used := nonzero(confidence if time == low.shape[1] - 2 else blend * confidence)):
+                output[used] = self.network(low[used, time], output[used], blend[used], strength[used]).clamp(-1, 1)
+        return output
+
+    @torch.no_grad()
+    def restored(self, low: Tensor) -> Tensor:
+        """Return the last frame of one sequence, (1, 3, H, W), with the default settings of the latent blend."""
+        strength = low.new_ones(1, 1, 1, 1)
+        blend = DEFAULT_BLEND * strength
+        return self.network(low[-1:], self.previous_output(low[None], blend, strength), blend, strength).clamp(-1, 1)
+
+    @torch.no_grad()
+    def scores(self, validation: Validation) -> dict[str, float]:
+        """Return the gain in luma PSNR over the compact network, and the LPIPS of the loss relative to its."""
+        rows = []
+        for low, high in validation.pairs:
+            low, truth = low.to(validation.device), high[-1:].to(validation.device)
+            images = self.restored(low), low[-1:, :3], truth
+            distances = [float(self.lpips(image, truth)) for image in images[:2]] if self.lpips else []
+            rows.append([gain_db(*(code_values(image)[:, :1] for image in images)), *distances])
+        gain, *distances = torch.tensor(rows).mean(0).tolist()
+        return {"held_out/luma_db": gain} | ({"held_out/lpips_ratio": distances[0] / distances[1]} if distances else {})
+
+    def samples(self, validation: Validation) -> list[list[Tensor]]:
+        pairs = validation.pairs[:SHOWN]
+        return [[low[-1, :3], self.restored(low.to(validation.device))[0].cpu(), high[-1]] for low, high in pairs]
+
+
+def nonzero(tensor: Tensor) -> Tensor:
+    """Return the numbers of the items that are not all zeros."""
+    return tensor.flatten(1).any(1).nonzero()[:, 0]
+
+
+def code_values(image: Tensor) -> Tensor:
+    """Convert RGB in [-1, 1] to YUV in 8-bit code values, without the offsets."""
+    return torch.einsum("oc,bchw->bohw", image.new_tensor(TO_YUV) / 2, image)
