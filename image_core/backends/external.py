@@ -4,6 +4,7 @@ from collections.abc import Callable
 
 from torch import Tensor, nn
 
+from image_core.unets.conv import ConvUNetConfig
 from image_core.unets.small import Predicted, SmallUNetConfig
 
 
@@ -20,7 +21,7 @@ class ExternalAutoencoder(nn.Module):
 class ExternalUNet(nn.Module):
     """Predict noise as `SmallUNet` does, at the one timestep that its graph was written for."""
 
-    def __init__(self, denoise: Callable[..., Tensor], config: SmallUNetConfig, timestep: int) -> None:
+    def __init__(self, denoise: Callable[..., Tensor], config: SmallUNetConfig | ConvUNetConfig, timestep: int) -> None:
         super().__init__()
         self.denoise, self.config, self.timestep = denoise, config, timestep
 

@@ -17,6 +17,7 @@ from image_core.backends.external import ExternalAutoencoder, ExternalUNet
 from image_core.backends.openvino_graph import Quantize, write_graphs
 from image_core.device.workers import THREADS
 from image_core.generator import EmbeddedUNet, Generator
+from image_core.unets.conv import ConvUNet
 from image_core.unets.small import SmallUNet
 
 PRECISIONS = {torch.float32: "f32", torch.bfloat16: "bf16"}
@@ -76,12 +77,11 @@ def is_runnable(generator: Generator) -> bool:
 def with_openvino(generator: Generator, dtype: torch.dtype, quantize: Quantize | None = None) -> Generator:
     """Return a generator that computes the same through OpenVINO; its weights are taken in float32.
 
-    A light UNet stays torch's: it takes less time than any graph would save. So does that of a cascade, which has
-    no graph. quantize: see `GraphWriter`.
+    A light UNet stays torch's: it takes less time than any graph would save. quantize: see `GraphWriter`.
     """
     autoencoder, unet, timestep = generator.autoencoder, generator.unet, generator.timestep
     assert isinstance(autoencoder, LiteAutoencoder) and isinstance(unet, EmbeddedUNet)
-    own = unet if isinstance(unet, SmallUNet) else None
+    own = unet if isinstance(unet, SmallUNet | ConvUNet) else None
     models = write_graphs(autoencoder, own, timestep, quantize)
     graphs = {name: Graph(model, PRECISIONS[dtype]) for name, model in models.items()}
     inner = ExternalAutoencoder(graphs["encode"], lambda *inputs: clamped(graphs["decode"](*inputs)))

@@ -16,6 +16,7 @@ from torch.nn import functional as F
 
 from image_core.autoencoder import LATENT_PX, LiteAutoencoder, ResidualBlock
 from image_core.device.processor import processor_features
+from image_core.unets.conv import ConvUNet
 from image_core.unets.small import (
     Attention,
     DownBlock,
@@ -94,6 +95,17 @@ class GraphWriter:
         x = ops.swish(self.group_norm(x, unet.conv_norm_out))
         assert isinstance(unet.conv_out, nn.Conv2d)
         return self.conv(x, unet.conv_out)
+
+    def conv_unet(self, unet: ConvUNet, latent: Node) -> Node:
+        """Write `ConvUNet.forward`."""
+        return self.conv(self.from_level(unet, 0, self.conv(latent, unet.conv_in)), unet.conv_out)  # type: ignore[arg-type]
+
+    def from_level(self, unet: ConvUNet, level: int, x: Node) -> Node:
+        x = self.blocks(x, [unet.down[level]])
+        if level < len(unet.halve):
+            coarse = self.from_level(unet, level + 1, self.conv(x, unet.halve[level]))  # type: ignore[arg-type]
+            x = ops.add(x, enlarged_like(self.conv(coarse, unet.narrow[level]), x))  # type: ignore[arg-type]
+        return self.blocks(x, [unet.up[level]])
 
     def residual_layer(self, x: Node, layer: ResidualLayer, time: Tensor) -> Node:
         features = self.conv(ops.swish(self.group_norm(x, layer.norm1)), layer.conv1)
@@ -203,7 +215,7 @@ def graph(result: Node, inputs: list[Node], name: str) -> Model:
 
 
 def write_graphs(
-    autoencoder: LiteAutoencoder, unet: SmallUNet | None, timestep: int, quantize: Quantize | None = None
+    autoencoder: LiteAutoencoder, unet: SmallUNet | ConvUNet | None, timestep: int, quantize: Quantize | None = None
 ) -> dict[str, Model]:
     """Return the graphs `encode`, `decode` and, of a UNet, `denoise`. quantize: see `GraphWriter`."""
     parts = (("autoencoder", autoencoder), *([("unet", unet)] if unet else []))
@@ -219,7 +231,10 @@ def write_graphs(
             return {"encode": encode, "decode": decode}
         latent, planes = image_input(channels, "latent")
         text = ops.parameter([-1, -1, unet.config.cross_attention_dim], np.float32, name="text")
-        denoise = graph(writer.unet(unet, timestep, planes, text), [latent, text], "denoise")
+        noise = (
+            writer.conv_unet(unet, planes) if isinstance(unet, ConvUNet) else writer.unet(unet, timestep, planes, text)
+        )
+        denoise = graph(noise, [latent, text], "denoise")
     return {"encode": encode, "decode": decode, "denoise": denoise}
 
 

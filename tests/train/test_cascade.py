@@ -5,6 +5,8 @@ import pytest
 import torch
 from PIL import Image
 
+from image_core.backends.external import ExternalUNet
+from image_core.backends.vulkan.gpus import find_gpu
 from image_core.errors import RecipeError
 from image_core.images import resize_bicubic, to_images, to_tensor
 from image_core.models.load import load_generator
@@ -115,6 +117,19 @@ def test_the_kernel_and_the_network_for_onnx_agree_with_torch(trained, size):
     expected = plain([image])[0].astype(int)
     exported = to_images(read_plain(plain.spec.bundle)(to_tensor([image]) / 2 + 0.5) * 2 - 1, np.uint8)[0]
     assert np.abs(quick([image])[0] - expected).mean() < 0.05 and np.abs(exported - expected).mean() < 1.5
+
+
+@pytest.mark.parametrize(("engine", "package"), [("openvino", "openvino"), ("vulkan", "ncnn")])
+def test_other_engines_agree_with_torch(trained, engine, package):
+    pytest.importorskip(package, reason=f"the extra {engine} is not installed")
+    if engine == "vulkan" and find_gpu() is None:
+        pytest.skip("no driver for Vulkan")
+    image, said = pan(1, 19, 33), []
+    plain, other = (
+        load_upscaler(str(trained), engine=e, precision="fp32", report=said.append) for e in ("torch", engine)
+    )
+    assert np.abs(other(image)[0].astype(int) - plain(image)[0]).mean() < 0.05
+    assert isinstance(other.generator.unet, ExternalUNet) and not any("on the CPU" in line for line in said)
 
 
 def test_start_flow_and_ground_truth_stay_aligned(small, tmp_path, monkeypatch):

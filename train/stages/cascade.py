@@ -50,7 +50,7 @@ class BlendedGenerator(nn.Module):
 
 
 class CascadeStage:
-    """Learn from the last frame of each sequence. The earlier ones run without gradients, at a third of the cost."""
+    """Train on the last frame of each sequence. The earlier ones run without gradients, at a third of the cost."""
 
     def __init__(self, recipe: Recipe, generator: Generator, device: torch.device, lpips: nn.Module | None) -> None:
         self.network = BlendedGenerator(generator).to(device)

@@ -22,6 +22,7 @@ from image_core.compact.on_torch import TorchDoubler, build_network, on_arrays
 from image_core.compact.weights import CompactWeights
 from image_core.device.memory import SMALLEST_TILE_PX
 from image_core.generator import EmbeddedUNet, Generator
+from image_core.unets.conv import ConvUNet
 from image_core.unets.small import SmallUNet
 
 VERSION = 1
@@ -170,13 +171,14 @@ def with_vulkan(generator: Generator, report: Callable[[str], None]) -> tuple[Ge
 
     encode, decode = graph_of(GraphWriter.encoder, autoencoder), graph_of(GraphWriter.decoder, autoencoder)
     denoise = graph_of(GraphWriter.unet, unet, timestep) if isinstance(unet, SmallUNet) else None
+    denoise = graph_of(GraphWriter.conv_unet, unet) if isinstance(unet, ConvUNet) else denoise
     plain, _ = with_kernel(generator, report)  # only now: it takes the layers out of the UNet
     inner = ExternalAutoencoder(
         WithFallback(encode, plain.autoencoder.encode, status, 1),
         WithFallback(lambda *inputs: clamped(decode(*inputs)), plain.autoencoder.decode, status, LATENT_PX),
     )
-    noise = plain.unet  # a light one is not worth the transfer, and that of a cascade has no graph
-    if denoise is not None and isinstance(unet, SmallUNet):
+    noise = plain.unet  # a light one, which takes the CPU less time than the way to the GPU and back is worth
+    if denoise is not None:
         part = WithFallback(denoise, lambda latent, text: plain.unet(latent, timestep, text).sample, status, LATENT_PX)
         noise = ExternalUNet(part, unet.config, timestep)
     made = Generator(inner, noise, generator.alpha_bar, timestep)

@@ -14,6 +14,7 @@ from torch.nn import functional as F
 
 from image_core.autoencoder import LATENT_PX, LiteAutoencoder, ResidualBlock
 from image_core.compact.network import CoarseLevel, CompactNetwork
+from image_core.unets.conv import ConvUNet
 from image_core.unets.small import (
     Attention,
     DownBlock,
@@ -180,9 +181,23 @@ class GraphWriter:
             for layer in up.resnets:
                 x = self.residual_layer(self.layer("Concat", x, skips.pop()), layer, time)
             for smoothing in up.upsamplers:
-                like = self.layer("Interp", x, skips[-1], settings={0: 1, 9: '"1w,1h"'})
-                x = self.conv(like, smoothing["conv"])  # type: ignore[index]
+                x = self.conv(self.enlarged_like(x, skips[-1]), smoothing["conv"])  # type: ignore[index]
         self.conv(self.silu(self.group_norm(x, unet.conv_norm_out)), unet.conv_out)
+
+    def conv_unet(self, unet: ConvUNet) -> None:
+        """Write `ConvUNet.forward`."""
+        latent, _ = self.given(0), self.given(1)
+        self.conv(self.from_level(unet, 0, self.conv(latent, unet.conv_in)), unet.conv_out)
+
+    def from_level(self, unet: ConvUNet, level: int, x: str) -> str:
+        x = self.blocks(x, [unet.down[level]])
+        if level < len(unet.halve):
+            coarse = self.conv(self.from_level(unet, level + 1, self.conv(x, unet.halve[level])), unet.narrow[level])
+            x = self.add(x, self.enlarged_like(coarse, x))
+        return self.blocks(x, [unet.up[level]])
+
+    def enlarged_like(self, x: str, like: str) -> str:
+        return self.layer("Interp", x, like, settings={0: 1, 9: '"1w,1h"'})
 
     def residual_layer(self, x: str, layer: nn.Module, time: Tensor) -> str:
         assert isinstance(layer, ResidualLayer)
