@@ -12,10 +12,33 @@ keep_module(
     {"find_model": "image_core.models.catalogue", "load_upscaler": "image_core.upscalers.load:load_bundle"},
     OF_0_1_0,
 )
-keep_module("image_core.light_unet", {"LightUNet": "image_core.unets.light"})
+keep_module(
+    "image_core.light_unet",
+    dict.fromkeys(["LightUNet", "BLOCK", "SEEN", "mean_and_deviation"], "image_core.unets.light"),
+)
 keep_module(
     "image_core.small_unet",
-    dict.fromkeys(["Predicted", "SmallUNet", "SmallUNetConfig", "is_small"], "image_core.unets.small"),
+    dict.fromkeys(
+        [
+            "SmallUNetConfig",
+            "is_small",
+            "Predicted",
+            "SmallUNet",
+            "TimeEmbedding",
+            "wave_embedding",
+            "ResidualLayer",
+            "DownBlock",
+            "UpBlock",
+            "MiddleBlock",
+            "Transformer",
+            "TransformerBlock",
+            "Gate",
+            "FeedForward",
+            "Attention",
+            "REQUIRED",
+        ],
+        "image_core.unets.small",
+    ),
 )
 keep_module("image_core.device.attempts", {"Attempts": "image_core.compat.upscaler"})
 keep_module(
