@@ -1,4 +1,4 @@
-"""Compute the shift-tolerant LPIPS in a third of the time, for use as a loss. Only its borders differ."""
+"""Compute the shift-tolerant LPIPS faster, for use as a loss. Only its borders differ."""
 
 import torch
 from torch import Tensor, nn

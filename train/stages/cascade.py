@@ -10,13 +10,12 @@ from image_core.autoencoder import LATENT_PX, LiteAutoencoder
 from image_core.compact.rgb import TO_YUV
 from image_core.generator import Generator
 from train.batch import Batch
-from train.losses.artifacts import beads, stipple
-from train.losses.contours import crookedness
 from train.losses.pixel import CHROMA_WEIGHT, gain_db, log_power
 from train.losses.warp import warp_tensor
 from train.networks.on_kernel import on_kernel
 from train.settings.recipe import Recipe
 from train.stages.generator import parts_of
+from train.stages.guards import guard_losses
 from train.validation import SHOWN, Validation
 
 BLENDED_PERCENT, MIN_BLEND_PERCENT, MAX_BLEND_PERCENT = 65, 50, 85
@@ -80,10 +79,7 @@ class CascadeStage:
             used = nonzero(strength)
             distances = self.lpips(*(part[used] for part in parts)) if len(used) else image.new_zeros(1)
             losses["lpips"] = weights.lpips * distances.sum() / len(image)
-        for name, loss in (("stipple", stipple), ("beads", beads), ("contours", crookedness)):
-            if weight := getattr(weights, name):
-                losses[name] = weight * loss(image, truth)
-        return losses
+        return losses | guard_losses(weights, image, truth)
 
     @torch.no_grad()
     def previous_output(self, low: Tensor, blend: Tensor, strength: Tensor) -> Tensor:

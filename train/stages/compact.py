@@ -13,11 +13,10 @@ from image_core.models.catalogue import find_model
 from image_core.models.compact import read_compact
 from train.batch import Batch
 from train.data.shots.samples import unpack_high, unpack_low
-from train.losses.artifacts import beads, stipple
-from train.losses.contours import crookedness
 from train.losses.pixel import CHROMA_WEIGHT, gain_db, log_power
 from train.networks.on_kernel import on_kernel
 from train.settings.recipe import Recipe
+from train.stages.guards import guard_losses
 from train.state import averaged, find_checkpoint, load_partial, read_run
 from train.validation import SHOWN, Validation
 
@@ -67,10 +66,7 @@ class CompactStage:
         image, target = (as_image(frames[chosen]) for frames in (luma, true_luma))
         if self.lpips is not None:
             losses["lpips"] = weights.lpips * self.lpips(image, target).mean()
-        for name, loss in (("stipple", stipple), ("beads", beads), ("contours", crookedness)):
-            if weight := getattr(weights, name):
-                losses[name] = weight * loss(image, target)
-        return losses
+        return losses | guard_losses(weights, image, target)
 
     @torch.no_grad()
     def scores(self, validation: Validation) -> dict[str, float]:

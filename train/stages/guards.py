@@ -1,0 +1,14 @@
+"""Compute the losses against artifacts, for the compact network and for cascades."""
+
+from torch import Tensor
+
+from train.losses.artifacts import beads, stipple
+from train.losses.contours import crookedness
+from train.settings.losses import LossConfig
+
+GUARDS = {"stipple": stipple, "beads": beads, "contours": crookedness}
+
+
+def guard_losses(weights: LossConfig, image: Tensor, target: Tensor) -> dict[str, Tensor]:
+    """Return those that have a weight. image, target: (B, 3, H, W) in [-1, 1]."""
+    return {name: weight * loss(image, target) for name, loss in GUARDS.items() if (weight := getattr(weights, name))}
