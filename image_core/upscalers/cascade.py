@@ -11,6 +11,7 @@ from torch.nn import functional as F
 
 from image_core.backends.bicubic import upsample
 from image_core.backends.kernel.conversion import quantize_with_kernel
+from image_core.backends.kernel.library import kernel_threads
 from image_core.color import ColorStats
 from image_core.compact.doubler import Doubler
 from image_core.compact.rgb import double_image
@@ -73,5 +74,7 @@ class CascadeUpscaler(OneStepUpscaler):
             result = self.decode(latent, self.padded(values_to_tensor(start, white)), size, workload, None, stats)
             return tensor_to_values(result, white)
 
-        result = self.scheduler.run(call, size)
+        workers = self.workers
+        with kernel_threads(workers.count * workers.threads if workers.is_active else 0):  # the workers wait meanwhile
+            result = self.scheduler.run(call, size)
         return result if isinstance(image, Tensor) else result.cpu().numpy()

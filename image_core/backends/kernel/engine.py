@@ -4,11 +4,11 @@ from collections.abc import Callable
 
 from torch import nn
 
-from image_core.autoencoder import LiteAutoencoder
+from image_core.autoencoder import LiteAutoencoder, ResidualBlock
 from image_core.backends.kernel.choice import NO_KERNEL
 from image_core.backends.kernel.layers import Convolution, Projection, fits
 from image_core.backends.kernel.library import Library
-from image_core.backends.kernel.lite import KernelAutoencoder, KernelLayer, is_covered
+from image_core.backends.kernel.lite import KernelAutoencoder, KernelBlock, KernelLayer, is_covered
 from image_core.backends.kernel.usable import usable_library
 from image_core.device.free_memory import free_ram
 from image_core.generator import Generator, KLAutoencoder
@@ -54,6 +54,8 @@ def replace_layers(parent: nn.Module, library: Library) -> None:
     for name, layer in list(parent.named_children()):
         if isinstance(layer, ResidualLayer) and fits(layer.conv1):
             setattr(parent, name, KernelLayer(layer, library))
+        elif isinstance(layer, ResidualBlock) and fits(layer.conv1):
+            setattr(parent, name, KernelBlock(layer, library))
         elif isinstance(layer, nn.Conv2d) and fits(layer):
             setattr(parent, name, Convolution(layer, library))
         elif isinstance(layer, nn.Linear) and fits(layer):

@@ -4,6 +4,9 @@ An image is (B, C, H, W) in float32 and channels last, its channels a multiple o
 """
 
 import ctypes
+from collections.abc import Iterator
+from contextlib import contextmanager
+from contextvars import ContextVar
 from typing import Any
 
 import numpy as np
@@ -17,13 +20,25 @@ from image_core.backends.kernel.choice import Kernel
 POSITIONS, CORRELATED_TILES = 64, 112
 """Products of one tile, and tiles whose weight gradients are summed at once."""
 
+_THREADS = ContextVar("threads", default=0)
+
+
+@contextmanager
+def kernel_threads(count: int) -> Iterator[None]:
+    """Give this thread's calls of the kernel more threads than torch has. Unlike torch's, they change no bit."""
+    token = _THREADS.set(count)
+    try:
+        yield
+    finally:
+        _THREADS.reset(token)
+
 
 class Library(Binding):
     """Call one library on tensors, in as many threads as torch has."""
 
     def __init__(self, kernel: Kernel) -> None:
         super().__init__(kernel)
-        self.threads = torch.get_num_threads
+        self.threads = lambda: _THREADS.get() or torch.get_num_threads()
 
     def convolve(
         self, image: Tensor, weights: Tensor, bias: Tensor, silu: bool, added: Tensor | None, output: Tensor

@@ -83,6 +83,7 @@ class KernelBlock(nn.Module):
         self.conv1, self.conv2 = Convolution(block.conv1, library), Convolution(block.conv2, library)
 
     def forward(self, x: Tensor) -> Tensor:
+        x = pixel_by_pixel(x)
         return self.conv2(self.conv1(x, silu=True), into=x)
 
 

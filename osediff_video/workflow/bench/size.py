@@ -28,6 +28,10 @@ def size_of(bundle: Bundle, fast: bool = False) -> dict[str, Any]:
     if fast:
         del counted["denoise"]
     parameters = sum(parameter.numel() for parameter in generator.parameters())
+    if bundle.is_cascade:  # at x4 its compact network reads a sixteenth of the pixels
+        weights = read_weights(bundle)
+        parameters += sum(array.size for array in weights.arrays.values())
+        counted["double"] = weights.shape.multiply_adds * COUNTED_PX**2 / 16 / 1e9
     adapters = [name for name in bundle.config.files if name.startswith("lora.")]
     trained = sum(int(np.prod(shape)) for name in adapters for shape in TensorFile(bundle.file(name)).shapes.values())
     if not adapters and bundle.config.autoencoder == "lite":
