@@ -172,7 +172,7 @@ def run_job(plan: VideoPlan, upscaler: Upscaler, progress: Callable[[Progress], 
         running_job(plan, upscaler, job) as (plan, upscaler),
     ):
         for upgrade in job.notes:
-            upscaler.report(f"note: {upgrade}: frames may differ from the finished ones in the last bit")
+            upscaler.report(f"note: {upgrade}")
         resumed = count(job.segments)
         forecast, startup_s = SizeForecast(plan), 0.0
 

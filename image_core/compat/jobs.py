@@ -19,6 +19,23 @@ RELEASED = {
 }
 """Models that were shipped: `weights_digest` -> what 0.1.0 and 0.2.0 knew them by, the hash of their bundle.json."""
 
+SHIPPED = {
+    "lite": {"cc54c2b1f0e3204b", "9b8a051ed671706a", "b0def1c5aba1222d", "453ea4038fbf5ea1", "515f9b635f9c01ca"},
+    "lite-faithful": {"b5dedfcb551b738d", "badf349da76ae01e", "50b4d2dd0383b72d"},
+}
+"""Each bundled model, and the digests by which the jobs of releases know its predecessors."""
+
+
+def predecessors(identity: str) -> set[str]:
+    """Return the identities that releases recorded where a model of this name runs now, but for its own weights."""
+    name, digest, rest = [*identity.split(" ", 2), "", ""][:3]
+    return {f"{name} {former} {rest}" for former in SHIPPED.get(name, set()) - {digest}}
+
+
+def replaces(identity: str, recorded: str) -> bool:
+    """Return whether a model has replaced the bundled weights that a job recorded, in any precision."""
+    return any(former.split(" ")[1] in recorded.split(" ") for former in predecessors(identity))
+
 
 def former_digest(bundle: Bundle) -> str:
     """Return what 0.1.0 and 0.2.0 put in the place of `weights_digest`, or what it was before a light UNet joined.

@@ -6,6 +6,7 @@ import re
 from collections.abc import Collection, Mapping
 from typing import Any
 
+from image_core.compat.jobs import predecessors
 from osediff_video.compat.deinterlace import RECORDED
 
 PROGRAMS = {1: "0.1.0", 3: "0.2.0"}
@@ -46,6 +47,7 @@ def former_fingerprints(settings: Mapping[str, Any], usual: Collection[str], mod
     options = dict(known["options"]) | {name: value for name, value in defaults.items() if f"option {name}" in usual}
     known["options"] = [[name, value] for name, value in options.items() if value is not None]
     models = {model, re.sub(r" \S+ \d+(\.\d+)+$", "", model)}
+    models |= {former for name in models for former in predecessors(name)}
     presets = ("auto", "on") if known["deinterlace"] in RECORDED.values() else (known["deinterlace"],)
     return {fingerprint(known | {"model": m, "deinterlace": d}) for m in models for d in presets}
 

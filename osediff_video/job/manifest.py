@@ -8,7 +8,7 @@ from dataclasses import asdict, dataclass, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from image_core.compat.jobs import former_identity, later_features
+from image_core.compat.jobs import former_identity, later_features, replaces
 from image_core.errors import OutputError
 from image_core.options import UpscaleOptions
 from image_core.storage.files import sha256
@@ -78,10 +78,16 @@ class Manifest:
             if name in DERIVED:
                 is_left = name in now.usual
             if name == "model":
-                is_left = weights_of(str(old)) in (weights_of(str(new)), weights_of(now.former_model))
+                is_same = weights_of(str(old)) in (weights_of(str(new)), weights_of(now.former_model))
+                is_left = is_same or self.has_replaced_weights(now)
             if old != new and not is_left:
                 changed.append((name, old, new))
         return changed
+
+    def has_replaced_weights(self, now: "Manifest") -> bool:
+        """Return whether a release has given the bundled model other weights since."""
+        old, new = (str(manifest.settings.get("model")) for manifest in (self, now))
+        return replaces(new, old) and replaces(now.former_model or new, old)
 
     def is_of_another_release(self, now: "Manifest") -> bool:
         """Return whether all that differs was not for the user to say: facts of the source, or a model's weights."""
@@ -94,8 +100,12 @@ class Manifest:
         )
 
     def upgrades(self, now: "Manifest") -> list[str]:
-        """Describe which versions differ in `now`."""
-        return differences(self.computation, now.computation, self.computation.keys() - VERSIONS)
+        """Describe which weights or versions differ in `now`, and what that does to the frames."""
+        if self.has_replaced_weights(now):
+            name = now.settings["model"].split(" ")[0]
+            return [f"{name} has new weights: the finished frames are kept, and the rest may look different"]
+        versions = differences(self.computation, now.computation, self.computation.keys() - VERSIONS)
+        return [f"{version}: frames may differ from the finished ones in the last bit" for version in versions]
 
     def completed(self, now: "Manifest") -> "Manifest":
         """Return it with what was not recorded yet when it was written."""

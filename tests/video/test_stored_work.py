@@ -86,6 +86,23 @@ def test_other_settings_are_refused_and_the_work_stays_readable_for_its_release(
     assert before == {path.name: path.read_bytes() for path in path.parent.iterdir() if path.name != "lock"}
 
 
+@pytest.mark.parametrize(("recorded", "is_ours"), [("b0def1c5aba1222d", True), ("b5dedfcb551b738d", False)])
+def test_a_job_of_replaced_bundled_weights_keeps_its_segments_with_a_note(work, recorded, is_ours):
+    folder, model, said = work("0.2.0"), PlainResize(), []
+    path = folder / "out.mkv.osediff" / "manifest.json"
+    values = read_sealed(path)
+    values["settings"]["model"] = f"lite {recorded} bfloat16"
+    write_sealed(path, values)
+    model.identity, model.report = "lite 0123456789abcdef float32", said.append
+    if not is_ours:  # those of lite-faithful
+        with pytest.raises(OutputError, match="other settings"):
+            go_on(folder, model)
+        return
+    assert go_on(folder, model).resumed == 48
+    assert len(said) == 1 and "lite has new weights" in said[0]
+    assert go_on(folder, model).already_finished
+
+
 def test_leftovers_of_0_1_0_are_known_as_ours(work):
     folder = work("0.1.0")
     for name in ("00002.json.part", "00002.mkv.part", "manifest.json.part"):
