@@ -18,6 +18,7 @@ from train.loop import run
 from train.runs import Run
 from train.settings.recipe import Recipe
 from train.stage import Stage, build_stage
+from train.start import with_start_shape
 from train.state import find_checkpoint, read_run, trainable, with_starts
 
 GB = 1e9
@@ -39,7 +40,7 @@ def check(runs: Sequence[Run]) -> Iterator[str]:
 
 
 def _check_one(recipe: Recipe, out: Path, trials: Path) -> Iterator[str]:
-    recipe = with_starts(recipe, out.parent, trials)
+    recipe = with_start_shape(with_starts(recipe, out.parent, trials), trials / out.name)
     _, high, caption = open_material(recipe.data, recipe.loop.seed, 1)[0]
     yield f"data: items of {high.shape[0]} x {high.shape[-1]} x {high.shape[-2]} px, caption {caption!r}"
     if recipe.loop.validate_every or recipe.loop.sample_every:

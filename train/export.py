@@ -22,6 +22,8 @@ from train.data.shots.doubled import find_doubler
 from train.networks.adapters import adapters_below
 from train.networks.lite import build_generator
 from train.networks.restorer import Restorer
+from train.settings.model import LiteShape
+from train.settings.read import build
 from train.settings.recipe import Recipe
 from train.state import averaged, load_partial, read_run
 
@@ -50,6 +52,7 @@ def export_run(run: Path, recipe: Recipe, out: Path, commit: str = "", card: Map
     check_export(recipe, out)
     content = read_run(run)
     weights = averaged(content)
+    recipe = dataclasses.replace(recipe, lite=build(LiteShape, content["recipe"]["lite"], f"{run}: lite"))
     facts = provenance(recipe, content, commit) | dict(card or {})
     if recipe.model == "compact":
         network = CompactNetwork(recipe.compact)

@@ -3,6 +3,7 @@
 import math
 import time
 from collections.abc import Mapping
+from dataclasses import replace
 from pathlib import Path
 
 import torch
@@ -21,6 +22,7 @@ from train.progress import Journal, ReportStep, TrainingProgress
 from train.schedule import learning_rate_share
 from train.settings.recipe import Recipe
 from train.stage import build_stage
+from train.start import with_start_shape
 from train.state import TrainState, read_progress, save_checkpoint, with_starts
 from train.validation import Validation
 
@@ -37,7 +39,7 @@ def run(recipe: Recipe, out: Path, report: ReportStep, deadline: float = math.in
     RecipeError for unusable data or a foreign checkpoint, CheckpointError for unusable weights, DivergedError when a
     loss or gradient is not finite, OutputError when a checkpoint cannot be written.
     """
-    config = recipe.loop
+    config, recipe = recipe.loop, with_start_shape(recipe, out)
     AcceleratorState._reset_state(reset_partial_state=True)  # of a run before this one, on another device or precision
     accelerator = Accelerator(
         mixed_precision="bf16" if config.precision == "bf16" else "no",
@@ -52,7 +54,9 @@ def run(recipe: Recipe, out: Path, report: ReportStep, deadline: float = math.in
         return saved["step"]
     samples = open_material(recipe.data, config.seed, config.steps * per_step)
     torch.manual_seed(config.seed)  # new weights are the same in every process
-    stage = build_stage(with_starts(recipe, out.parent), device)
+    # a checkpoint holds all of a lite model, whose start may have been replaced since
+    started = replace(recipe, start=replace(recipe.start, generator="")) if saved and recipe.model == "lite" else recipe
+    stage = build_stage(with_starts(started, out.parent), device)
     state = TrainState(stage.modules, stage.learning_rates, config, per_step)
     for turn in stage.modules:
         if accelerator.distributed_type == DistributedType.FSDP:  # it cuts memory into rows: not channels last

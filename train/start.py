@@ -1,12 +1,13 @@
 """Build the generator of a run, and the prior, from what the recipe says they start from."""
 
 import copy
+from dataclasses import replace
 from pathlib import Path
 
 import torch
 from torch import nn
 
-from image_core.autoencoder import LATENT_PX
+from image_core.autoencoder import LATENT_PX, LiteAutoencoder
 from image_core.errors import RecipeError
 from image_core.generator import Generator, KLAutoencoder
 from image_core.lora import add_lora, unet_targets, vae_targets
@@ -14,6 +15,7 @@ from image_core.models.base import check_base, load_unet, load_vae
 from image_core.models.catalogue import find_model
 from image_core.models.load import load_generator
 from image_core.models.official_layout import read_official
+from image_core.unets.conv import ConvUNet
 from train.networks.adapters import set_adapters
 from train.networks.lite import BlockLatent, build_generator, build_unet, start_from_blocks
 from train.networks.prior import Prior
@@ -21,7 +23,7 @@ from train.networks.restorer import Restorer
 from train.settings.model import LiteShape, Sd21Config
 from train.settings.read import build
 from train.settings.recipe import Recipe
-from train.state import averaged, load_partial, read_run
+from train.state import averaged, find_checkpoint, load_partial, read_run, with_starts
 
 BLOCK = 3 * LATENT_PX**2
 
@@ -69,10 +71,33 @@ def build_lite(recipe: Recipe, latent: BlockLatent, prior: Prior | None) -> Rest
         nn.init.zeros_(generator.unet.conv_out.bias)
     restorer = Restorer(generator, use_unet=recipe.stage != "autoencoder")
     if start := recipe.start.generator:
-        is_run = any(Path(start).glob("step-*.pt")) or Path(start).suffix == ".pt"
-        _start_from_run(restorer, Path(start)) if is_run else _start_from_bundle(restorer, start)
+        _start_from_run(restorer, Path(start)) if is_run(start) else _start_from_bundle(restorer, start)
     generator.unet.requires_grad_(restorer.use_unet)
     return restorer.to(memory_format=torch.channels_last)
+
+
+def is_run(start: str) -> bool:
+    return any(Path(start).glob("step-*.pt")) or Path(start).suffix == ".pt"
+
+
+def with_start_shape(recipe: Recipe, run: Path) -> Recipe:
+    """Give a recipe of the lite model that names no shape that of its checkpoint in `run`, or else of its start bundle.
+
+    So a recipe that fine-tunes a bundled model, and its unfinished run, outlive a change of that model's shape.
+    """
+    start = with_starts(recipe, run.parent).start.generator
+    if recipe.model != "lite" or not start or is_run(start) or recipe.lite != LiteShape(timestep=recipe.lite.timestep):
+        return recipe
+    if find_checkpoint(run):
+        shape = build(LiteShape, read_run(run)["recipe"]["lite"], f"{run}: lite")
+        return replace(recipe, lite=replace(shape, timestep=recipe.lite.timestep))
+    bundle = find_model(start)
+    generator = load_generator(bundle) if bundle.config.autoencoder == "lite" else None
+    if generator is None or not isinstance(generator.unet, ConvUNet):
+        return recipe
+    assert isinstance(generator.autoencoder, LiteAutoencoder)
+    sizes = {name: size for name, size in vars(generator.autoencoder.config).items() if name != "skip_px"}
+    return replace(recipe, lite=replace(recipe.lite, **sizes, widths=generator.unet.config.widths, attention=False))
 
 
 def _start_from_run(restorer: Restorer, run: Path) -> None:

@@ -66,7 +66,7 @@ def load_generator(
     weights = {name: TensorFile(bundle.file(f"{name}.safetensors")) for name in (noise, "autoencoder")}
     settings, where = _described(bundle, noise)
     build_noise = build_light_unet if light else build_small_unet if is_small(settings) else build_unet
-    unet = (build_conv_unet if bundle.is_cascade else build_noise)(settings, where, len(weights[noise]))
+    unet = (build_conv_unet if "widths" in settings else build_noise)(settings, where, len(weights[noise]))
     build_inner = build_lite if config.autoencoder == "lite" else build_vae
     inner = build_inner(*_described(bundle, "autoencoder"), len(weights["autoencoder"]))
     autoencoder = inner if isinstance(inner, LiteAutoencoder) else KLAutoencoder(inner, config.latent_scale)

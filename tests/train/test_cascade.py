@@ -1,5 +1,7 @@
 """The cascade: its samples, its runs, and that a job computes what was trained."""
 
+import shutil
+
 import numpy as np
 import pytest
 import torch
@@ -7,6 +9,8 @@ from PIL import Image
 
 from image_core.backends.external import ExternalUNet
 from image_core.backends.vulkan.gpus import find_gpu
+from image_core.compact.on_torch import luma_doubler
+from image_core.compact.rgb import double_image, double_rgb
 from image_core.errors import RecipeError
 from image_core.images import resize_bicubic, to_images, to_tensor
 from image_core.models.load import load_generator
@@ -21,17 +25,21 @@ from osediff_video.temporal.doubled import doubled_shot
 from osediff_video.temporal.flow import resize_motion
 from tests.support.tiny_compact import pan, write_clip, write_model
 from tests.support.train_recipes import ROOT
+from train.batch import Batch
 from train.data.shots.doubled import KEPT_FRAMES, DoubledPool
-from train.data.shots.doubled_samples import DoubledSamples
+from train.data.shots.doubled_samples import TEXT, DoubledSamples
 from train.export import export_run
+from train.item_random import ItemRandom
 from train.loop import run
 from train.losses.warp import warp_tensor
 from train.settings.read import load_recipe
 from train.settings.recipe import MAX_CASCADE_FRAMES
+from train.stage import build_stage
 from train.stages.cascade import DEFAULT_BLEND, CascadeStage
 from train.state import read_run
 
 RECIPE = ROOT / "train" / "recipes" / "lite-cascade.toml"
+CPU = torch.device("cpu")
 
 
 @pytest.fixture(scope="module")
@@ -73,6 +81,44 @@ def test_a_cascade_resumes_to_the_same_bits_and_continues_from_its_bundle(small,
     assert run(load_recipe(RECIPE.with_stem("lite-cascade-faithful"), (*small, *start)), tmp_path / "more", print) == 1
 
 
+def test_a_recipe_without_a_shape_fine_tunes_a_cascade_and_outlives_its_start(small, trained, tmp_path):
+    start = shutil.copytree(trained, tmp_path / "start")
+    words = small[0], f"start.generator='{start}'", "data.holdout=1", "data.crop_px=32", "data.workers=0"
+    words += "loop.steps=2", "loop.batch=1", "loop.precision=float32"
+    recipe = load_recipe(RECIPE.with_stem("lite-one-stage"), words)
+    assert run(recipe, tmp_path / "run", print, deadline=0) == 1
+    shutil.rmtree(start)
+    assert run(recipe, tmp_path / "run", print) == 2
+    tuned, before = (load_upscaler(str(one)) for one in (export_run(tmp_path / "run", recipe, start), trained))
+    before.start_of, images = lambda image: image, pan(1, 18, 22)
+    assert not tuned.spec.bundle.is_cascade and np.abs(tuned(images)[0].astype(int) - before(images)[0]).mean() < 0.5
+
+
+def test_uncertainty_is_drawn_over_the_result_with_the_latent_blend_too(trained, tmp_path):
+    clip = write_clip(tmp_path / "in.mkv", pan(1, 18, 22))
+    for name in ("pixel", "latent"):
+        list(pipeline(clip, trained, temporal=name, uncertainty=str(tmp_path / name), draws=2).frames())
+    for path in (tmp_path / "pixel").iterdir():
+        one, other = (np.asarray(Image.open(file), int) for file in (path, tmp_path / "latent" / path.name))
+        assert np.abs(one - other).max() <= 1
+
+
+@pytest.mark.parametrize("dtype", [np.uint8, np.uint16])
+@pytest.mark.parametrize("size", [(1, 1), (18, 23)])
+def test_an_array_is_doubled_as_a_tensor_is(size, dtype):
+    doubler, image = load_upscaler("lite-x2").doubler, pan(1, *size)[0].astype(dtype) * (np.iinfo(dtype).max // 255)
+    expected = to_images(double_rgb(luma_doubler(doubler), to_tensor([image]) / 2 + 0.5) * 2 - 1, dtype)[0]
+    assert np.abs(double_image(doubler, image)[0].astype(int) - expected).max() <= 1
+
+
+def test_pages_of_text_get_no_perceptual_loss(small):
+    recipe = load_recipe(RECIPE, small)
+    stage, (low, high, _) = build_stage(recipe, CPU), DoubledSamples(recipe.data, 0, 1)[0]
+    batches = (Batch(low, high, [caption], len(low), ItemRandom(0, range(1), CPU), 0) for caption in (TEXT, ""))
+    on_text, elsewhere = (stage.losses("generator", batch)["lpips"] for batch in batches)
+    assert on_text == 0 < elsewhere
+
+
 def test_a_job_computes_what_was_trained(small, trained, tmp_path):
     images, model = pan(3, 24, 32), load_upscaler(str(trained))
     clip = write_clip(tmp_path / "in.mkv", images, "bgr0")
@@ -82,7 +128,7 @@ def test_a_job_computes_what_was_trained(small, trained, tmp_path):
         if step.motion:
             motion = resize_motion(step.motion, 96, 128)
             frame[3:] = torch.from_numpy(np.dstack([motion.flow, motion.confidence])).permute(2, 0, 1)
-    stage = CascadeStage(load_recipe(RECIPE, small), load_generator(model.spec.bundle), torch.device("cpu"), None)
+    stage = CascadeStage(load_recipe(RECIPE, small), load_generator(model.spec.bundle), CPU, None)
     made = [frame.image for _, frame in pipeline(clip, trained, temporal="latent").frames()][-1].astype(int)
     blended, alone = (
         np.abs(to_images(stage.restored(frames), np.uint8)[0] - made).mean() for frames in (low, low[-1:])

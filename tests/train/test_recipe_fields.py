@@ -196,7 +196,8 @@ def test_the_field_decides_what_is_learnt(field, learn):
 @pytest.mark.parametrize("field", [field.name for field in dataclasses.fields(LiteShape)])
 def test_the_field_decides_the_shape(field):
     small = LiteShape(8, 8, 1, 8, 1, (16, 32), 8)
-    other = {"widths": (16, 48), "timestep": 100, "encoder_blocks": 2, "decoder_blocks": 2}.get(field, 16)
+    others = {"widths": (16, 48), "timestep": 100, "encoder_blocks": 2, "decoder_blocks": 2, "attention": False}
+    other = others.get(field, 16)
     one, two = (build_generator(shape) for shape in (small, dataclasses.replace(small, **{field: other})))
     if field == "timestep":
         assert (one.timestep, two.timestep) == (280, 100)

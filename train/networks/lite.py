@@ -29,7 +29,8 @@ def build_generator(config: LiteShape, cascade: bool = False) -> Generator:
     )
     if cascade:
         start_from_input(autoencoder)
-    unet = ConvUNet(ConvUNetConfig(config.latent_channels, config.widths)) if cascade else build_unet(config)
+    has_attention = config.attention and not cascade
+    unet = build_unet(config) if has_attention else ConvUNet(ConvUNetConfig(config.latent_channels, config.widths))
     return Generator(autoencoder, unet, alpha_bar(config.timestep), config.timestep)
 
 

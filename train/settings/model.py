@@ -8,6 +8,7 @@ class LiteShape:
     """Define the shape of the embedded model: its autoencoder, its UNet and its one timestep.
 
     widths: UNet channels by depth. prompt_width: of the one stored text embedding.
+    attention: False is the convolutional UNet, which a cascade always has.
     """
 
     latent_channels: int = 32
@@ -18,6 +19,7 @@ class LiteShape:
     widths: tuple[int, ...] = (64, 96, 128)
     prompt_width: int = 32
     timestep: int = 280
+    attention: bool = True
 
 
 @dataclass(frozen=True)

@@ -36,7 +36,7 @@ COMPACT_KEYS = {
 
 MAX_CASCADE_CROP_PX, MAX_CASCADE_FRAMES = 208, 8
 CASCADE_KEYS = COMPACT_KEYS | {
-    "lite": tuple(key.name for key in fields(LiteShape) if key.name != "prompt_width"),
+    "lite": tuple(key.name for key in fields(LiteShape) if key.name not in ("prompt_width", "attention")),
     "compact": (),
     "loss": (*COMPACT_KEYS["loss"], "lpips_px"),
     "data": (*COMPACT_KEYS["data"], "mixture"),
@@ -109,6 +109,8 @@ class Recipe:
             raise RecipeError(
                 "start.prior, [lite], loss.latent and data.latent are of the lite model; this recipe is of sd21"
             )
+        if not self.lite.attention and (self.start.prior or self.stage == "prior"):
+            raise RecipeError("a prior always has the UNet with attention; remove lite.attention")
         if self.model == "lite" and self.sd21 != Sd21Config():
             raise RecipeError("[sd21] does nothing in a recipe of the lite model; say model = 'sd21' or remove it")
 

@@ -197,7 +197,7 @@ def add_light_unet(bundle: Bundle, data: DataConfig, count: int, steps: int) -> 
     if not isinstance(generator.autoencoder, LiteAutoencoder):
         raise RecipeError(f"{bundle.path}: only models of the embedded kind have a light UNet")
     if isinstance(generator.unet, ConvUNet):
-        raise RecipeError(f"{bundle.path}: the UNet of a cascade has no light version")
+        raise RecipeError(f"{bundle.path}: a convolutional UNet has no light version")
     embedding = Prompts(bundle, next(generator.parameters()).device)(None)
     quick, _ = with_kernel(load_generator(bundle), lambda _: None)
     own = load_generator(bundle, light=True).unet if bundle.has_light_unet else new_light_unet(generator.unet.config)

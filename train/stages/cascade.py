@@ -10,6 +10,7 @@ from image_core.autoencoder import LATENT_PX, LiteAutoencoder
 from image_core.compact.rgb import TO_YUV
 from image_core.generator import Generator
 from train.batch import Batch
+from train.data.shots.doubled_samples import TEXT
 from train.losses.pixel import CHROMA_WEIGHT, gain_db, log_power
 from train.losses.warp import warp_tensor
 from train.networks.on_kernel import on_kernel
@@ -76,7 +77,8 @@ class CascadeStage:
         if self.lpips is not None:
             side_px = weights.lpips_px or image.shape[-1] - LATENT_PX
             parts = parts_of(replace(batch, frames=1), "lpips", side_px, image, truth)
-            used = nonzero(strength)
+            # LPIPS prefers a sharp wrong letter to a blurred right one
+            used = nonzero(strength.view(-1, 1) * strength.new_tensor([[name != TEXT] for name in batch.captions]))
             distances = self.lpips(*(part[used] for part in parts)) if len(used) else image.new_zeros(1)
             losses["lpips"] = weights.lpips * distances.sum() / len(image)
         return losses | guard_losses(weights, image, truth)

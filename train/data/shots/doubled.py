@@ -27,6 +27,9 @@ KEPT_FRAMES = 8
 
 FACTORS = {4.0: 0.76, 3.2: 0.1, 8 / 3: 0.06, 2.0: 0.08}
 
+TEXT_EVERY = 10
+"""Every tenth shot is a page of text."""
+
 
 class DoubledShot(NamedTuple):
     """Hold the ground truth and the doubled source, (T, H, W, 3) RGB, and on the source's grid the motion.
@@ -60,7 +63,7 @@ class DoubledPool:
     def __getitem__(self, number: int) -> DoubledShot:
         path = self.folder / f"{number:06d}.npy"
         if not path.is_file():
-            shot = self.make(np.random.default_rng((*self.scenes.seed, number)))
+            shot = self.make(np.random.default_rng((*self.scenes.seed, number)), is_text(number))
             layout = [(name, array.dtype, array.shape) for name, array in shot._asdict().items()]
             self.folder.mkdir(parents=True, exist_ok=True)
             with replacing(path) as part:
@@ -68,8 +71,9 @@ class DoubledPool:
         stored = np.load(path, mmap_mode="r")[0]
         return DoubledShot(*(stored[name] for name in DoubledShot._fields))
 
-    def make(self, rng: Generator) -> DoubledShot:
-        high = scenes.with_events(self.scenes.scene(rng), self.scenes.fonts, rng)
+    def make(self, rng: Generator, text: bool) -> DoubledShot:
+        scene = self.scenes.text_scene(rng) if text else self.scenes.scene(rng)
+        high = scenes.with_events(scene, self.scenes.fonts, rng)
         factor = float(rng.choice(list(FACTORS), p=list(FACTORS.values())))
         low = scaled(subsampled(softened(high, factor, rng)), pick(FILTERS, rng), factor)
         images = scenes.to_rgb(with_full_chroma(encoded(with_noise(low, rng), rng)))
@@ -79,6 +83,10 @@ class DoubledPool:
             if step.motion is not None:
                 field[:] = np.dstack([factor * step.motion.flow.clip(-WIDTH, WIDTH), step.motion.confidence])
         return DoubledShot(scenes.to_rgb(high[-KEPT_FRAMES:]), np.stack([step.source for step in steps]), motion)
+
+
+def is_text(number: int) -> bool:
+    return number % TEXT_EVERY == TEXT_EVERY - 1
 
 
 def find_doubler(data: DataConfig) -> Bundle:

@@ -17,9 +17,12 @@ from image_core.compact.rgb import double_image
 from image_core.errors import RecipeError
 from train.data.damage import KINDS, MATERIALS, damage
 from train.data.samples import Sample, draw_kind
-from train.data.shots.doubled import KEPT_FRAMES, DoubledPool, DoubledShot
+from train.data.shots.doubled import KEPT_FRAMES, DoubledPool, DoubledShot, is_text
 from train.data.shots.scenes import HEIGHT, WIDTH
 from train.settings.data import DataConfig
+
+TEXT = "text"
+"""The caption of a page of text."""
 
 HELD_OUT_SHOTS = 48
 MARGIN_PX = 24
@@ -47,12 +50,13 @@ class DoubledSamples(Dataset[Sample[str]]):
 
     def __getitem__(self, number: int) -> Sample[str]:
         rng, data = np.random.default_rng((self.seed, number)), self.data
-        shot, kind = self.pool[int(rng.integers(self.shots))], draw_kind(data, rng)
+        index = int(rng.integers(self.shots))
+        shot, kind = self.pool[index], draw_kind(data, rng)
         arrays = sequence(shot, data, rng) if kind == "video" else self.still(shot, kind, rng)
         start, motion, high = (torch.tensor(array).permute(0, 3, 1, 2) for array in arrays)
         start, motion, high = augmented(start, motion, high, rng)
         low = torch.cat([start / 127.5 - 1, motion], 1)
-        return Sample(padded(low, data.frames), padded(high[-2:] / 127.5 - 1, 2), "")
+        return Sample(padded(low, data.frames), padded(high[-2:] / 127.5 - 1, 2), TEXT if is_text(index) else "")
 
     def still(self, shot: DoubledShot, kind: str, rng: Generator) -> Arrays:
         side, frame = self.data.crop_px + 2 * MARGIN_PX, shot.high[rng.integers(KEPT_FRAMES)]

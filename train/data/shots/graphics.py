@@ -20,9 +20,7 @@ LETTERS = list("eeeeettttaaaooooiiinnnssshhrrddllcumwfgypb" + string.ascii_lette
 
 def graphic(photo: Rgb, fonts: Sequence[Path], rng: Generator) -> Rgb:
     """Return one drawn image of 384 x 384 pixels; some kinds are derived from `photo`."""
-    photo = cv2.resize(
-        photo[: min(photo.shape[:2]), : min(photo.shape[:2])], (SIDE, SIDE), interpolation=cv2.INTER_AREA
-    )
+    photo = square(photo)
     match rng.choice(5, p=[0.4, 0.27, 0.11, 0.1, 0.12]):
         case 0:
             return cartoon(photo, rng)
@@ -33,6 +31,11 @@ def graphic(photo: Rgb, fonts: Sequence[Path], rng: Generator) -> Rgb:
         case 3:
             return contour_page(SIDE, rng, lattices=0.4)
     return with_contours(photo, rng, int(rng.integers(1, 4)), lattices=0.4)
+
+
+def square(photo: Rgb) -> Rgb:
+    side = min(photo.shape[:2])
+    return cv2.resize(photo[:side, :side], (SIDE, SIDE), interpolation=cv2.INTER_AREA)
 
 
 def cartoon(photo: Rgb, rng: Generator) -> Rgb:

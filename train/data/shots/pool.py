@@ -18,7 +18,7 @@ from train.data.files import Sources, find_sources, list_files, read_training_im
 from train.data.shots import scenes
 from train.data.shots.compression import Yuv420, degraded, subsampled
 from train.data.shots.footage import Frames, cut_shot, draw_weights, reduced, resized
-from train.data.shots.graphics import graphic
+from train.data.shots.graphics import graphic, screen, square
 from train.data.shots.scenes import FRAMES, HEIGHT, WIDTH
 from train.settings.data import DataConfig
 
@@ -81,8 +81,15 @@ class ShotPool:
             frames = scenes.with_foreground(frames, self.animated(kind < self.data.drawn, rng), rng)
         return frames
 
+    def text_scene(self, rng: Generator) -> Frames:
+        page = screen(square(self.photo(rng)), self.fonts, rng)
+        return scenes.filmed(scenes.to_yuv(page), rng, still=0.35)
+
+    def photo(self, rng: Generator) -> NDArray[np.uint8]:
+        return read_training_image(self.sources.images[rng.integers(len(self.sources.images))])
+
     def animated(self, drawn: bool, rng: Generator) -> Frames:
-        photo = read_training_image(self.sources.images[rng.integers(len(self.sources.images))])
+        photo = self.photo(rng)
         if drawn:
             return scenes.filmed(scenes.to_yuv(graphic(photo, self.fonts, rng)), rng, still=0.35)
         scale = rng.uniform(0.6, 1.0)  # also hides the photograph's own JPEG artifacts
