@@ -35,9 +35,15 @@ class Muon(torch.optim.AdamW):
             momentum.lerp_(weight.grad, 1 - MOMENTUM)
             update = orthogonalized(weight.grad.lerp(momentum, MOMENTUM).flatten(1))
             weight.mul_(1 - group["lr"] * group["weight_decay"])
-            weight.sub_(update.reshape(weight.shape), alpha=group["lr"] * UPDATE_RMS * max(update.shape) ** 0.5)
+            rate = group["lr"] * getattr(weight, "muon_rate", 1.0)
+            weight.sub_(update.reshape(weight.shape), alpha=rate * UPDATE_RMS * max(update.shape) ** 0.5)
             weight.grad = None  # AdamW passes over it
         super().step(closure)
+
+
+def set_rate(weight: Tensor, factor: float) -> None:
+    """Multiply the learning rate that `Muon` gives the weight of one hidden layer."""
+    weight.muon_rate = factor  # type: ignore[attr-defined]
 
 
 def orthogonalized(matrix: Tensor) -> Tensor:

@@ -1,17 +1,14 @@
 """Run the compact network on single RGB images."""
 
-from collections.abc import Callable, Sequence
-from typing import cast
+from collections.abc import Callable
 
-import cv2
-import numpy as np
 import torch
 from torch import Tensor
 from torch.nn import functional as F
 
 from image_core.compact.doubler import Doubler, Floats, FrameInput, Neighbour
 from image_core.compact.step import bicubic
-from image_core.images import ImageArray, peak
+from image_core.images import ImageArray, to_images, to_tensor
 
 TO_YUV = ((46.559, 156.629, 15.812), (-25.664, -86.336, 112.0), (112.0, -101.73, -10.27))
 BLACK = (16.0, 128.0, 128.0)
@@ -27,38 +24,32 @@ def double_rgb(double: Callable[[Tensor, Tensor], Tensor], image: Tensor) -> Ten
     The network restores luma. Chroma is bicubic: the network reads 4:2:0, which has less of it than the image.
     """
     height, width = image.shape[-2:]
-    padded = F.pad(image, (0, 3, 0, 3), mode="replicate")[..., : (height + 3) // 4 * 4, : (width + 3) // 4 * 4]
-    planes = F.conv2d(padded, image.new_tensor(TO_YUV)[..., None, None], image.new_tensor(BLACK))
+    padded, planes = padded_planes(image)
     luma = planes[:, :1]
     detail = double(luma, F.avg_pool2d(planes[:, 1:], 2)) - bicubic(luma)
     return torch.clamp(bicubic(padded) + detail / sum(TO_YUV[0]), 0, 1)[..., : 2 * height, : 2 * width]
 
 
-def double_image(
-    doubler: Doubler, image: ImageArray, previous: Neighbour | None = None, following: Neighbour | None = None
-) -> tuple[ImageArray, Floats]:
-    """Do as `double_rgb` with an array and its neighbours. Also returns the luma that is the next `previous`."""
-    values, white = padded_values(image), peak(image)
-    luma, *chroma = yuv_planes(values, white)
-    halves = np.stack([cv2.resize(plane, None, fx=0.5, fy=0.5, interpolation=cv2.INTER_AREA) for plane in chroma])
-    doubled = doubler(FrameInput(luma, halves, previous, following), TILE_PX)[0]
-    gain, depth = white / sum(TO_YUV[0]), cv2.CV_8U if white == 255 else cv2.CV_16U
-    colour = cv2.scaleAdd(cv2.merge([luma] * 3), -gain, values)
-    colour = cv2.resize(colour, None, fx=2, fy=2, interpolation=cv2.INTER_CUBIC)
-    result = cv2.addWeighted(cv2.merge([doubled] * 3), gain, colour, 1, 0, dtype=depth)
-    return cast(ImageArray, np.ascontiguousarray(result[: 2 * image.shape[0], : 2 * image.shape[1]])), doubled
+def padded_planes(image: Tensor) -> tuple[Tensor, Tensor]:
+    """Return an image padded to multiples of 4, and its YUV."""
+    height, width = image.shape[-2:]
+    padded = F.pad(image, (0, 3, 0, 3), mode="replicate")[..., : (height + 3) // 4 * 4, : (width + 3) // 4 * 4]
+    return padded, F.conv2d(padded, image.new_tensor(TO_YUV)[..., None, None], image.new_tensor(BLACK))
 
 
 def network_luma(image: ImageArray) -> Floats:
-    return yuv_planes(padded_values(image), peak(image))[0]
+    return padded_planes(to_tensor([image]) / 2 + 0.5)[1][0, 0].contiguous().numpy()
 
 
-def padded_values(image: ImageArray) -> Floats:
-    """Return an image in float32, padded to multiples of 4."""
-    height, width = image.shape[:2]
-    return cv2.copyMakeBorder(image, 0, -height % 4, 0, -width % 4, cv2.BORDER_REPLICATE).astype(np.float32)
+def double_image(
+    doubler: Doubler, image: ImageArray, previous: Neighbour | None = None, following: Neighbour | None = None
+) -> tuple[ImageArray, Floats]:
+    """Return an image at twice its size, and the network's luma, which is `previous` for the next frame."""
+    lumas: list[Floats] = []
 
+    def double(luma: Tensor, chroma: Tensor) -> Tensor:
+        frame = FrameInput(luma[0, 0].contiguous().numpy(), chroma[0].contiguous().numpy(), previous, following)
+        lumas.append(doubler(frame, TILE_PX)[0])
+        return torch.from_numpy(lumas[0])[None, None]
 
-def yuv_planes(values: Floats, white: int) -> Sequence[Floats]:
-    matrix = np.column_stack([np.divide(TO_YUV, white), BLACK])
-    return cast(Sequence[Floats], cv2.split(cv2.transform(values, matrix)))
+    return to_images(double_rgb(double, to_tensor([image]) / 2 + 0.5) * 2 - 1, image.dtype)[0], lumas[0]

@@ -9,8 +9,6 @@ from PIL import Image
 
 from image_core.backends.external import ExternalUNet
 from image_core.backends.vulkan.gpus import find_gpu
-from image_core.compact.on_torch import luma_doubler
-from image_core.compact.rgb import double_image, double_rgb
 from image_core.errors import RecipeError
 from image_core.images import resize_bicubic, to_images, to_tensor
 from image_core.models.load import load_generator
@@ -31,11 +29,14 @@ from train.data.shots.doubled_samples import TEXT, DoubledSamples
 from train.export import export_run
 from train.item_random import ItemRandom
 from train.loop import run
+from train.losses.shift_tolerant import load_shift_tolerant
+from train.losses.texture import lpips_and_texture
 from train.losses.warp import warp_tensor
+from train.muon import Muon
 from train.settings.read import load_recipe
 from train.settings.recipe import MAX_CASCADE_FRAMES
 from train.stage import build_stage
-from train.stages.cascade import DEFAULT_BLEND, CascadeStage
+from train.stages.cascade import DEFAULT_BLEND, OUTPUT_RATE, CascadeStage
 from train.state import read_run
 
 RECIPE = ROOT / "train" / "recipes" / "lite-cascade.toml"
@@ -53,7 +54,7 @@ def small(tmp_path_factory):
         f"data.shots.doubler='{write_model(folder)}'", "data.holdout=1", "data.crop_px=48", "data.frames=3",
         "lite.latent_channels=16", "lite.encoder_width=16", "lite.decoder_width=16", "lite.decoder_blocks=1",
         "lite.widths=[16,32]", "loss.lpips_px=0", "loop.steps=3", "loop.batch=3", "loop.warmup_steps=0",
-        "loop.learning_rate=0.02", "loop.validate_every=3",
+        "loop.learning_rate=0.02", "loop.validate_every=3", "loss.perceptual_from_step=1",
     )  # fmt: skip
 
 
@@ -77,7 +78,7 @@ def test_a_cascade_resumes_to_the_same_bits_and_continues_from_its_bundle(small,
     whole, parts = (read_run(run)["modules"]["generator"] for run in (trained.with_name("run"), tmp_path / "parts"))
     assert all(torch.equal(whole[name], parts[name]) for name in whole)
     assert str(tmp_path.parent) not in (trained / "bundle.json").read_text()
-    start = f"start.generator='{trained}'", "loop.steps=1"
+    start = f"start.generator='{trained}'", "loop.steps=1", "loss.perceptual_from_step=0"
     assert run(load_recipe(RECIPE.with_stem("lite-cascade-faithful"), (*small, *start)), tmp_path / "more", print) == 1
 
 
@@ -103,20 +104,36 @@ def test_uncertainty_is_drawn_over_the_result_with_the_latent_blend_too(trained,
         assert np.abs(one - other).max() <= 1
 
 
-@pytest.mark.parametrize("dtype", [np.uint8, np.uint16])
-@pytest.mark.parametrize("size", [(1, 1), (18, 23)])
-def test_an_array_is_doubled_as_a_tensor_is(size, dtype):
-    doubler, image = load_upscaler("lite-x2").doubler, pan(1, *size)[0].astype(dtype) * (np.iinfo(dtype).max // 255)
-    expected = to_images(double_rgb(luma_doubler(doubler), to_tensor([image]) / 2 + 0.5) * 2 - 1, dtype)[0]
-    assert np.abs(double_image(doubler, image)[0].astype(int) - expected).max() <= 1
-
-
-def test_pages_of_text_get_no_perceptual_loss(small):
+def test_perceptual_losses_begin_at_their_step_and_leave_pages_of_text_alone(small):
     recipe = load_recipe(RECIPE, small)
     stage, (low, high, _) = build_stage(recipe, CPU), DoubledSamples(recipe.data, 0, 1)[0]
-    batches = (Batch(low, high, [caption], len(low), ItemRandom(0, range(1), CPU), 0) for caption in (TEXT, ""))
-    on_text, elsewhere = (stage.losses("generator", batch)["lpips"] for batch in batches)
-    assert on_text == 0 < elsewhere
+    early, on_text, usual = (
+        stage.losses("generator", Batch(low, high, [caption], len(low), ItemRandom(0, range(1), CPU), step))
+        for caption, step in (("", 0), (TEXT, 1), ("", 1))
+    )
+    assert usual.keys() - early.keys() >= {"lpips", "texture", "stipple"}
+    assert on_text["lpips"] == on_text["texture"] == 0 < min(usual["lpips"], usual["texture"])
+
+
+def test_the_output_layer_of_a_cascade_learns_more_slowly(small):
+    network = build_stage(load_recipe(RECIPE, small), CPU).network
+    output, hidden = (
+        network.generator.autoencoder.get_parameter(f"{n}.weight") for n in ("to_patch", "decoder.0.conv2")
+    )
+    for weight in (output, hidden):  # both start at zero
+        weight.grad = torch.randn_like(weight)
+    Muon(network.parameters(), 0.01, 0.0).step()
+    assert (output.std() / hidden.std()).item() == pytest.approx(OUTPUT_RATE, rel=0.3)
+
+
+def test_the_texture_loss_prefers_other_grain_to_none_by_more_than_lpips_does():
+    network, draw = load_shift_tolerant("alex"), torch.Generator().manual_seed(0)
+    truth, other = 0.1 * torch.randn(2, 1, 1, 112, 112, generator=draw).expand(-1, -1, 3, -1, -1)
+    (lpips, texture), (flat_lpips, flat_texture) = (
+        lpips_and_texture(network, one, truth) for one in (other, 0 * other)
+    )
+    assert torch.allclose(lpips, network(other, truth))
+    assert 0 < texture / flat_texture < 0.5 * lpips / flat_lpips
 
 
 def test_a_job_computes_what_was_trained(small, trained, tmp_path):
@@ -201,6 +218,7 @@ def test_the_doubler_must_be_a_compact_model(small):
     [
         ("lite.prompt_width=8", "does nothing"),
         ("data.shots.doubler=''", "need each other"),
+        ("loss.lpips=0", "need model = 'cascade' and loss.lpips"),
         ("data.frames=9", "at most 8"),
         ("data.crop_px=216", "at most 208"),
     ],

@@ -21,6 +21,11 @@ def log_power(errors: Tensor) -> Tensor:
     return (errors.square().flatten(1).mean(1) + ERROR_FLOOR).log().mean()
 
 
+def log_magnitude(errors: Tensor) -> Tensor:
+    """Do as `log_power` with the absolute error, which keeps edges crisper and flat areas cleaner. In code values."""
+    return 2 * ((errors.square() + 0.25).sqrt().flatten(1).mean(1) + 0.5).log().mean()
+
+
 def gain_db(output: Tensor, baseline: Tensor, truth: Tensor) -> float:
     before, after = (F.mse_loss(planes, truth) + 1 / 12 for planes in (baseline, output))  # as after rounding
     return float(10 * (before / after).log10())

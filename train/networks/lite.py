@@ -13,7 +13,8 @@ from image_core.unets.conv import ConvUNet, ConvUNetConfig
 from train.schedule import alpha_bar
 from train.settings.model import LiteShape
 
-DETAIL_GAIN = 7
+DETAIL_GAIN = 60
+"""With a gain of 7 the activations stay where SiLU is linear, and a cascade learns little more than to copy."""
 
 
 def build_generator(config: LiteShape, cascade: bool = False) -> Generator:

@@ -9,10 +9,13 @@ from torch.nn import functional as F
 from image_core.autoencoder import LATENT_PX, LiteAutoencoder
 from image_core.compact.rgb import TO_YUV
 from image_core.generator import Generator
+from image_core.perceptual import Perceptual
 from train.batch import Batch
 from train.data.shots.doubled_samples import TEXT
-from train.losses.pixel import CHROMA_WEIGHT, gain_db, log_power
+from train.losses.pixel import CHROMA_WEIGHT, gain_db, log_magnitude, log_power
+from train.losses.texture import lpips_and_texture
 from train.losses.warp import warp_tensor
+from train.muon import set_rate
 from train.networks.on_kernel import on_kernel
 from train.settings.recipe import Recipe
 from train.stages.generator import parts_of
@@ -23,6 +26,9 @@ BLENDED_PERCENT, MIN_BLEND_PERCENT, MAX_BLEND_PERCENT = 65, 50, 85
 """How many sequences have the latent blend, and its strength. The others are for `--temporal pixel`."""
 
 DEFAULT_BLEND = 0.7
+
+OUTPUT_RATE = 0.25
+"""Of the learning rate, for the decoder's last layer: it reads large activations and writes small corrections."""
 
 FAITHFUL_PERCENT = 10
 """Of samples that skip the UNet and the perceptual loss: so `--strength` goes from faithful to detailed."""
@@ -52,8 +58,9 @@ class BlendedGenerator(nn.Module):
 class CascadeStage:
     """Train on the last frame of each sequence. The earlier ones run without gradients, at a third of the cost."""
 
-    def __init__(self, recipe: Recipe, generator: Generator, device: torch.device, lpips: nn.Module | None) -> None:
+    def __init__(self, recipe: Recipe, generator: Generator, device: torch.device, lpips: Perceptual | None) -> None:
         self.network = BlendedGenerator(generator).to(device)
+        set_rate(generator.get_parameter("autoencoder.to_patch.weight"), OUTPUT_RATE)
         if device.type == "cpu":
             on_kernel(self.network)
         self.modules: dict[str, nn.Module] = {"generator": self.network}
@@ -70,17 +77,21 @@ class CascadeStage:
         image = self.modules[turn](low[:, -1], previous, blend, strength)
 
         error = code_values(image - truth)
-        losses = {"luma": log_power(error[:, :1]), "chroma": CHROMA_WEIGHT * log_power(error[:, 1:])}
+        losses = {"luma": log_magnitude(error[:, :1]), "chroma": CHROMA_WEIGHT * log_magnitude(error[:, 1:])}
         if weights.warp:  # flicker: how the error changes along the optical flow
             before = warp_tensor(code_values(previous - true_previous)[:, :1], low[:, -1, 3:5])
             losses["warp"] = weights.warp * log_power(low[:, -1, 5:] * (error[:, :1] - before))
+        if batch.step < weights.perceptual_from_step:
+            return losses
         if self.lpips is not None:
             side_px = weights.lpips_px or image.shape[-1] - LATENT_PX
             parts = parts_of(replace(batch, frames=1), "lpips", side_px, image, truth)
             # LPIPS prefers a sharp wrong letter to a blurred right one
             used = nonzero(strength.view(-1, 1) * strength.new_tensor([[name != TEXT] for name in batch.captions]))
-            distances = self.lpips(*(part[used] for part in parts)) if len(used) else image.new_zeros(1)
-            losses["lpips"] = weights.lpips * distances.sum() / len(image)
+            both = lpips_and_texture(self.lpips, *(part[used] for part in parts)) if len(used) else image.new_zeros(2)
+            losses["lpips"] = weights.lpips * both[0].sum() / len(image)
+            if weights.texture:
+                losses["texture"] = weights.texture * both[1].sum() / len(image)
         return losses | guard_losses(weights, image, truth)
 
     @torch.no_grad()

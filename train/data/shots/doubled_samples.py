@@ -15,7 +15,7 @@ from image_core.autoencoder import LATENT_PX
 from image_core.backends.bicubic import resize_with_kernel
 from image_core.compact.rgb import double_image
 from image_core.errors import RecipeError
-from train.data.damage import KINDS, MATERIALS, damage
+from train.data.damage import KINDS, MATERIALS, damage, jpeg
 from train.data.samples import Sample, draw_kind
 from train.data.shots.doubled import KEPT_FRAMES, DoubledPool, DoubledShot, is_text
 from train.data.shots.scenes import HEIGHT, WIDTH
@@ -62,7 +62,10 @@ class DoubledSamples(Dataset[Sample[str]]):
         side, frame = self.data.crop_px + 2 * MARGIN_PX, shot.high[rng.integers(KEPT_FRAMES)]
         high = np.array(frame[draw_crop(frame, side, 1, rng)])
         scale = 2 if kind in MATERIALS and rng.random() < 0.12 else 4
-        start = double_image(self.pool.model.doubler, damage(high, kind, scale, rng))[0]
+        low = damage(high, kind, scale, rng)
+        if kind == "clean" and rng.random() < 0.5:  # as images on the web
+            low = jpeg(low, (60, 97), rng)
+        start = double_image(self.pool.model.doubler, low)[0]
         inner = np.s_[None, MARGIN_PX:-MARGIN_PX, MARGIN_PX:-MARGIN_PX]
         return resize_with_kernel(start, side, side)[inner], np.zeros(high.shape, np.float32)[inner], high[inner]
 
