@@ -15,7 +15,7 @@ def lpips_and_texture(network: Perceptual, image: Tensor, target: Tensor) -> tup
     """Return LPIPS, and the same distance of the features' means over windows, (B,) each. Images: (B, 3, H, W)."""
     aligned = pooled = image.new_zeros(len(image))
     features = (network.net(network.scaling_layer(one)) for one in (image, target))
-    windows = tuple(max(1, side // WINDOW_PX) for side in image.shape[2:])
+    windows = max(1, image.shape[2] // WINDOW_PX), max(1, image.shape[3] // WINDOW_PX)
     for head, own, true in zip(network.lins, *features, strict=True):
         difference = unit_length(own) - unit_length(true)
         aligned = aligned + head(difference.square()).mean((1, 2, 3))
