@@ -82,6 +82,8 @@ def run(recipe: Recipe, out: Path, report: ReportStep, deadline: float = math.in
                 for group in optimizer.param_groups:
                     group["lr"] = stage.learning_rates[turn] * learning_rate_share(state.step, config)
                 losses = stage.losses(turn, batch)
+                if not losses:
+                    continue
                 total = torch.stack(list(losses.values())).sum()
                 accelerator.backward(total)
                 if accelerator.sync_gradients:

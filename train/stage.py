@@ -42,7 +42,7 @@ class Stage(Protocol):
     learning_rates: dict[str, float]
 
     def losses(self, turn: str, batch: Batch) -> dict[str, Tensor]:
-        """Return scalars whose sum is this turn's loss. Later turns of a step use what earlier ones left in `batch`."""
+        """Return scalars whose sum is this turn's loss, or none to skip it. A turn may leave results in `batch`."""
 
     def scores(self, validation: Validation) -> dict[str, float]:
         """Score the model on held-out images, by names that begin with "held_out/"."""

@@ -81,10 +81,14 @@ class TrainState:
     def content(self, recipe: Recipe) -> dict[str, Any]:
         """Return all of it on the CPU, without the names that wrappers add. In a group every process must call this."""
         options = StateDictOptions(full_state_dict=True, cpu_offload=True, ignore_frozen_params=True)
+        idle = [optimizer for optimizer in map(_plain, self.optimizers.values()) if not optimizer.state]
         states = {
             name: get_state_dict(module, _plain(self.optimizers[name]), options=options)
             for name, module in self.modules.items()
         }
+        for optimizer in idle:  # get_state_dict has made it take an empty step, which must not count
+            for state in optimizer.state.values():
+                state["step"].zero_()
         return {
             "format": RUN_FORMAT,
             "recipe": dataclasses.asdict(recipe),

@@ -5,7 +5,8 @@ from collections.abc import Mapping
 from functools import lru_cache
 from typing import Any
 
-from image_core.bundle import Bundle
+from image_core.bundle import Bundle, read_bundle
+from image_core.models.catalogue import EMBEDDED
 from image_core.models.identity import weights_digest
 from image_core.storage.files import sha256
 from image_core.upscaler import Upscaler
@@ -26,15 +27,24 @@ SHIPPED = {
 """Each bundled model, and the digests by which the jobs of releases know its predecessors."""
 
 
+def replaced_digests(identity: str) -> set[str]:
+    """Return the digests of a bundled model's predecessors; none for a user's model, even of the same name."""
+    name, digest = [*identity.split(" "), ""][:2]
+    if name not in SHIPPED:
+        return set()
+    bundle = read_bundle(EMBEDDED / name)
+    own = weights_digest(bundle), weights_digest(bundle, ranges=True), former_digest(bundle)
+    return SHIPPED[name] - {digest} if digest in own else set()
+
+
 def predecessors(identity: str) -> set[str]:
-    """Return the identities that releases recorded where a model of this name runs now, but for its own weights."""
-    name, digest, rest = [*identity.split(" ", 2), "", ""][:3]
-    return {f"{name} {former} {rest}" for former in SHIPPED.get(name, set()) - {digest}}
+    """Return the identities that releases recorded where this model runs now."""
+    return {identity.replace(identity.split(" ")[1], former, 1) for former in replaced_digests(identity)}
 
 
 def replaces(identity: str, recorded: str) -> bool:
     """Return whether a model has replaced the bundled weights that a job recorded, in any precision."""
-    return any(former.split(" ")[1] in recorded.split(" ") for former in predecessors(identity))
+    return not replaced_digests(identity).isdisjoint(recorded.split(" "))
 
 
 def former_digest(bundle: Bundle) -> str:

@@ -111,8 +111,25 @@ def test_perceptual_losses_begin_at_their_step_and_leave_pages_of_text_alone(sma
         stage.losses("generator", Batch(low, high, [caption], len(low), ItemRandom(0, range(1), CPU), step))
         for caption, step in (("", 0), (TEXT, 1), ("", 1))
     )
-    assert usual.keys() - early.keys() >= {"lpips", "texture", "stipple"}
-    assert on_text["lpips"] == on_text["texture"] == 0 < min(usual["lpips"], usual["texture"])
+    assert usual.keys() - early.keys() >= {"lpips", "texture", "adversarial", "stipple"}
+    assert all(on_text[name] == 0 < usual[name] for name in ("lpips", "texture", "adversarial"))
+    assert usual["text"] == 0 < on_text["text"]
+
+
+def test_the_discriminator_waits_for_its_step_and_learns_to_tell_the_output_from_the_truth(small):
+    recipe = load_recipe(RECIPE, small)
+    stage, (low, high, _) = build_stage(recipe, CPU), DoubledSamples(recipe.data, 0, 1)[0]
+    early, batch = (Batch(low, high, [""], len(low), ItemRandom(0, range(1), CPU), step) for step in (0, 1))
+    assert stage.losses("discriminator", early) == {}
+    stage.losses("generator", batch)
+    optimizer, losses = Muon(stage.discriminator.parameters(), 3e-3, 0.0), []
+    for _ in range(8):
+        losses.append(stage.losses("discriminator", batch)["discriminator"])
+        losses[-1].backward()
+        optimizer.step()
+        optimizer.zero_grad()
+    assert losses[-1] < 0.8 * losses[0]
+    assert all(parameter.grad is None for parameter in stage.network.parameters())
 
 
 def test_the_output_layer_of_a_cascade_learns_more_slowly(small):

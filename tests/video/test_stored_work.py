@@ -86,15 +86,17 @@ def test_other_settings_are_refused_and_the_work_stays_readable_for_its_release(
     assert before == {path.name: path.read_bytes() for path in path.parent.iterdir() if path.name != "lock"}
 
 
-@pytest.mark.parametrize(("recorded", "is_ours"), [("b0def1c5aba1222d", True), ("b5dedfcb551b738d", False)])
-def test_a_job_of_replaced_bundled_weights_keeps_its_segments_with_a_note(work, recorded, is_ours):
+@pytest.mark.parametrize("case", ["replaced", "was lite-faithful", "is the user's"])
+def test_a_job_of_replaced_bundled_weights_keeps_its_segments_with_a_note(work, case):
+    recorded = "b5dedfcb551b738d" if case == "was lite-faithful" else "9b8a051ed671706a"
+    digest = "0123456789abcdef" if case == "is the user's" else weights_digest(find_model("lite"))
     folder, model, said = work("0.2.0"), PlainResize(), []
     path = folder / "out.mkv.osediff" / "manifest.json"
     values = read_sealed(path)
     values["settings"]["model"] = f"lite {recorded} bfloat16"
     write_sealed(path, values)
-    model.identity, model.report = "lite 0123456789abcdef float32", said.append
-    if not is_ours:  # those of lite-faithful
+    model.identity, model.report = f"lite {digest} float32", said.append
+    if case != "replaced":
         with pytest.raises(OutputError, match="other settings"):
             go_on(folder, model)
         return

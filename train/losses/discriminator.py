@@ -13,7 +13,10 @@ from torch import Tensor, nn
 from torch.nn import functional as F
 from torch.nn.utils.parametrizations import spectral_norm
 
+from train.losses.contours import blurred
+
 PATCH_PX = 2
+DETAIL_GAIN, DETAIL_PX = 6.0, 1.5
 
 
 class PatchDiscriminator(nn.Module):
@@ -66,6 +69,20 @@ def hinge_generator(fake: Tensor, weight: Tensor) -> Tensor:
     fake: (B, 1, h, w). weight: (B,), how much each item counts.
     """
     return -(weight * fake.mean((1, 2, 3))).mean()
+
+
+def sharpened_grey(image: Tensor) -> Tensor:
+    """Return grey in three channels, its detail amplified: spectral normalization makes faint detail count little."""
+    grey = image.mean(1, keepdim=True)
+    return (grey + DETAIL_GAIN * (grey - blurred(grey, DETAIL_PX))).expand_as(image)
+
+
+def relativistic(higher: Tensor, lower: Tensor, weight: Tensor) -> Tensor:
+    """Return a scalar that falls as the verdicts `higher` rise above `lower` at the same places; log 2 for equal ones.
+
+    Content cancels in the difference (Jolicoeur-Martineau 2018, arXiv 1807.00734). weight: (B,), of each item.
+    """
+    return (weight * F.softplus(lower - higher).mean((1, 2, 3))).mean()
 
 
 def feature_matching(real: Sequence[Tensor], fake: Sequence[Tensor]) -> Tensor:

@@ -16,6 +16,9 @@ from train.settings.model import LiteShape
 DETAIL_GAIN = 60
 """With a gain of 7 the activations stay where SiLU is linear, and a cascade learns little more than to copy."""
 
+UNET_GAIN = 16
+"""The same for the UNet: its first layer starts this much larger, and its last one learns this much more slowly."""
+
 
 def build_generator(config: LiteShape, cascade: bool = False) -> Generator:
     """Build a generator with random weights whose noise prediction starts at zero."""
@@ -28,10 +31,11 @@ def build_generator(config: LiteShape, cascade: bool = False) -> Generator:
             config.decoder_blocks,
         )
     )
-    if cascade:
-        start_from_input(autoencoder)
     has_attention = config.attention and not cascade
     unet = build_unet(config) if has_attention else ConvUNet(ConvUNetConfig(config.latent_channels, config.widths))
+    if cascade:
+        start_from_input(autoencoder)
+        unet.conv_in.weight.data *= UNET_GAIN
     return Generator(autoencoder, unet, alpha_bar(config.timestep), config.timestep)
 
 

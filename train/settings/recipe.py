@@ -38,7 +38,7 @@ MAX_CASCADE_CROP_PX, MAX_CASCADE_FRAMES = 208, 8
 CASCADE_KEYS = COMPACT_KEYS | {
     "lite": tuple(key.name for key in fields(LiteShape) if key.name not in ("prompt_width", "attention")),
     "compact": (),
-    "loss": (*COMPACT_KEYS["loss"], "lpips_px", "texture", "perceptual_from_step"),
+    "loss": (*COMPACT_KEYS["loss"], "lpips_px", "texture", "adversarial", "perceptual_from_step"),
     "data": (*COMPACT_KEYS["data"], "mixture"),
 }
 

@@ -12,13 +12,16 @@ from image_core.generator import Generator
 from image_core.perceptual import Perceptual
 from train.batch import Batch
 from train.data.shots.doubled_samples import TEXT
+from train.losses.balance import balanced
+from train.losses.discriminator import PatchDiscriminator, relativistic, sharpened_grey
 from train.losses.pixel import CHROMA_WEIGHT, gain_db, log_magnitude, log_power
 from train.losses.texture import lpips_and_texture
 from train.losses.warp import warp_tensor
 from train.muon import set_rate
+from train.networks.lite import UNET_GAIN
 from train.networks.on_kernel import on_kernel
 from train.settings.recipe import Recipe
-from train.stages.generator import parts_of
+from train.stages.generator import frozen, parts_of
 from train.stages.guards import guard_losses
 from train.validation import SHOWN, Validation
 
@@ -29,6 +32,14 @@ DEFAULT_BLEND = 0.7
 
 OUTPUT_RATE = 0.25
 """Of the learning rate, for the decoder's last layer: it reads large activations and writes small corrections."""
+
+UNET_RATE = 0.4
+"""Of the learning rate, for the UNet. At the full rate its coarse level learns to switch itself off."""
+
+TEXT_WEIGHT = 3.0
+"""Of the luma loss that pages of text get in place of the perceptual losses."""
+
+DISCRIMINATOR_PX = 96
 
 FAITHFUL_PERCENT = 10
 """Of samples that skip the UNet and the perceptual loss: so `--strength` goes from faithful to detailed."""
@@ -61,20 +72,33 @@ class CascadeStage:
     def __init__(self, recipe: Recipe, generator: Generator, device: torch.device, lpips: Perceptual | None) -> None:
         self.network = BlendedGenerator(generator).to(device)
         set_rate(generator.get_parameter("autoencoder.to_patch.weight"), OUTPUT_RATE)
+        for name, weight in generator.unet.named_parameters():
+            set_rate(weight, UNET_RATE * {"conv_in.weight": UNET_GAIN, "conv_out.weight": 1 / UNET_GAIN}.get(name, 1))
         if device.type == "cpu":
             on_kernel(self.network)
         self.modules: dict[str, nn.Module] = {"generator": self.network}
-        self.learning_rates = {"generator": recipe.loop.learning_rate}
+        self.discriminator = PatchDiscriminator() if recipe.loss.adversarial else None
+        if self.discriminator is not None:
+            self.modules["discriminator"] = self.discriminator.to(device, memory_format=torch.channels_last)  # type: ignore[call-overload]
+        self.learning_rates = dict.fromkeys(self.modules, recipe.loop.learning_rate)
         self.weights, self.lpips = recipe.loss, lpips
 
     def losses(self, turn: str, batch: Batch) -> dict[str, Tensor]:
+        if turn == "generator":
+            return self.generator_losses(batch)
+        if batch.step < self.weights.perceptual_from_step:
+            return {}
+        real, fake = self.modules[turn](torch.cat(shown(batch, batch.made_image)))[0].float().chunk(2)
+        return {"discriminator": relativistic(real, fake, batch.judged)}
+
+    def generator_losses(self, batch: Batch) -> dict[str, Tensor]:
         weights, draws, low = self.weights, batch.draws, batch.low.unflatten(0, (-1, batch.frames))
         true_previous, truth = batch.high.unflatten(0, (-1, 2)).unbind(1)
         percent = draws.integers("blend", MIN_BLEND_PERCENT, MAX_BLEND_PERCENT + 1)
         blend = (percent / 100 * (draws.integers("blended", 0, 100) < BLENDED_PERCENT)).view(-1, 1, 1, 1)
         strength = (draws.integers("faithful", 0, 100) >= FAITHFUL_PERCENT).float().view(-1, 1, 1, 1)
         previous = self.previous_output(low, blend, strength)
-        image = self.modules[turn](low[:, -1], previous, blend, strength)
+        image = self.modules["generator"](low[:, -1], previous, blend, strength)
 
         error = code_values(image - truth)
         losses = {"luma": log_magnitude(error[:, :1]), "chroma": CHROMA_WEIGHT * log_magnitude(error[:, 1:])}
@@ -83,16 +107,26 @@ class CascadeStage:
             losses["warp"] = weights.warp * log_power(low[:, -1, 5:] * (error[:, :1] - before))
         if batch.step < weights.perceptual_from_step:
             return losses
+        # perceptual losses prefer a sharp wrong letter to a blurred right one
+        is_text = image.new_tensor([name == TEXT for name in batch.captions])
+        batch.made_image, batch.judged = image.detach(), strength.flatten() * (1 - is_text)
+        pages = error[is_text.bool(), :1]
+        losses["text"] = TEXT_WEIGHT * is_text.mean() * (log_magnitude(pages) if len(pages) else 0)
         if self.lpips is not None:
-            side_px = weights.lpips_px or image.shape[-1] - LATENT_PX
-            parts = parts_of(replace(batch, frames=1), "lpips", side_px, image, truth)
-            # LPIPS prefers a sharp wrong letter to a blurred right one
-            used = nonzero(strength.view(-1, 1) * strength.new_tensor([[name != TEXT] for name in batch.captions]))
-            both = lpips_and_texture(self.lpips, *(part[used] for part in parts)) if len(used) else image.new_zeros(2)
-            losses["lpips"] = weights.lpips * both[0].sum() / len(image)
-            if weights.texture:
-                losses["texture"] = weights.texture * both[1].sum() / len(image)
+            losses |= self.lpips_losses(self.lpips, batch, image)
+        if self.discriminator is not None:
+            true_part, own_part = shown(batch, image)
+            with frozen(self.discriminator):  # the bare module: no wrapper may wait for its gradients
+                loss = relativistic(self.discriminator(own_part)[0], self.discriminator(true_part)[0], batch.judged)
+            losses["adversarial"] = balanced(loss, losses["luma"], image, weights.adversarial)
         return losses | guard_losses(weights, image, truth)
+
+    def lpips_losses(self, lpips: Perceptual, batch: Batch, image: Tensor) -> dict[str, Tensor]:
+        weights, used = self.weights, nonzero(batch.judged[:, None])
+        parts = last_parts(batch, "lpips", weights.lpips_px or image.shape[-1] - LATENT_PX, image)
+        both = lpips_and_texture(lpips, parts[1][used], parts[0][used]) if len(used) else image.new_zeros(2)
+        terms = {"lpips": weights.lpips * both[0], "texture": weights.texture * both[1]}
+        return {name: term.sum() / len(image) for name, term in terms.items()}
 
     @torch.no_grad()
     def previous_output(self, low: Tensor, blend: Tensor, strength: Tensor) -> Tensor:
@@ -126,6 +160,17 @@ class CascadeStage:
     def samples(self, validation: Validation) -> list[list[Tensor]]:
         pairs = validation.pairs[:SHOWN]
         return [[low[-1, :3], self.restored(low.to(validation.device))[0].cpu(), high[-1]] for low, high in pairs]
+
+
+def last_parts(batch: Batch, name: str, side_px: int, image: Tensor) -> list[Tensor]:
+    """Return the same random square of each last ground truth frame and of its output."""
+    return parts_of(replace(batch, frames=1), name, side_px, batch.high[1::2], image)
+
+
+def shown(batch: Batch, image: Tensor) -> list[Tensor]:
+    """Return what the discriminator sees of the ground truth and of the output."""
+    side_px = min(DISCRIMINATOR_PX, image.shape[-1] - LATENT_PX)
+    return [sharpened_grey(part) for part in last_parts(batch, "discriminator", side_px, image)]
 
 
 def nonzero(tensor: Tensor) -> Tensor:

@@ -40,14 +40,14 @@ def parts_of(
         latent = generator.encode(image)
         clean = generator.as_clean(latent)
         work: dict[str, Callable[[], Any]] = {
+            "double": lambda: upscaler.start_of(images[0]),
             "enlarge": lambda: upsample(on_device(images, upscaler.device), size),
             "encode": lambda: generator.encode(image),
             "denoise": lambda: generator.denoise(latent, upscaler.embedding),
             "decode": lambda: generator.decode(clean, image),
             "whole": lambda: upscaler.forward(Batch([Request(images[0])], size, workload)),
         }
-        if not upscaler.options.runs_unet:
-            del work["denoise"]
+        work = {name: call for name, call in work.items() if name in ("enlarge", "whole", *gmac_512)}
         seconds = {name: median_seconds(call, upscaler.device, rounds) for name, call in work.items()}
         peaks = {kind: gmac_per_second(upscaler.device, kind) for kind in {dtype, autoencoder_dtype}}
     share = size[0] * size[1] / COUNTED_PX**2
