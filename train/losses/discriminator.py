@@ -16,7 +16,7 @@ from torch.nn.utils.parametrizations import spectral_norm
 from train.losses.contours import blurred
 
 PATCH_PX = 2
-DETAIL_GAIN, DETAIL_PX = 6.0, 1.5
+DETAIL_GAIN, DETAIL_PX = 12.0, 2.0
 
 
 class PatchDiscriminator(nn.Module):
@@ -71,10 +71,10 @@ def hinge_generator(fake: Tensor, weight: Tensor) -> Tensor:
     return -(weight * fake.mean((1, 2, 3))).mean()
 
 
-def sharpened_grey(image: Tensor) -> Tensor:
-    """Return grey in three channels, its detail amplified: spectral normalization makes faint detail count little."""
+def grey_detail(image: Tensor) -> Tensor:
+    """Return the high band of grey in three channels, amplified: spectral normalization makes faint detail count little."""
     grey = image.mean(1, keepdim=True)
-    return (grey + DETAIL_GAIN * (grey - blurred(grey, DETAIL_PX))).expand_as(image)
+    return (DETAIL_GAIN * (grey - blurred(grey, DETAIL_PX))).expand_as(image)
 
 
 def relativistic(higher: Tensor, lower: Tensor, weight: Tensor) -> Tensor:

@@ -30,7 +30,7 @@ class LossConfig:
     stipple: the same, relative to the target's detail.
     contours: edges less straight than the target's.
     texture: the distance of the local means of the features of LPIPS (cascade only).
-    A cascade's discriminator sees grey, and its weight is always a share of the luma loss's gradient.
+    A cascade's discriminator always sees the detail of grey.
     perceptual_from_step: before it, a cascade learns from the absolute error and warp alone.
     balance: the weights of LPIPS, VSD, adversarial and feature_matching are shares of the pixel loss's gradient,
     measured at every step where the two meet, instead of plain factors.

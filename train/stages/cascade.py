@@ -12,8 +12,7 @@ from image_core.generator import Generator
 from image_core.perceptual import Perceptual
 from train.batch import Batch
 from train.data.shots.doubled_samples import TEXT
-from train.losses.balance import balanced
-from train.losses.discriminator import PatchDiscriminator, relativistic, sharpened_grey
+from train.losses.discriminator import PatchDiscriminator, grey_detail, relativistic
 from train.losses.pixel import CHROMA_WEIGHT, gain_db, log_magnitude, log_power
 from train.losses.texture import lpips_and_texture
 from train.losses.warp import warp_tensor
@@ -118,7 +117,7 @@ class CascadeStage:
             true_part, own_part = shown(batch, image)
             with frozen(self.discriminator):  # the bare module: no wrapper may wait for its gradients
                 loss = relativistic(self.discriminator(own_part)[0], self.discriminator(true_part)[0], batch.judged)
-            losses["adversarial"] = balanced(loss, losses["luma"], image, weights.adversarial)
+            losses["adversarial"] = weights.adversarial * loss
         return losses | guard_losses(weights, image, truth)
 
     def lpips_losses(self, lpips: Perceptual, batch: Batch, image: Tensor) -> dict[str, Tensor]:
@@ -170,7 +169,7 @@ def last_parts(batch: Batch, name: str, side_px: int, image: Tensor) -> list[Ten
 def shown(batch: Batch, image: Tensor) -> list[Tensor]:
     """Return what the discriminator sees of the ground truth and of the output."""
     side_px = min(DISCRIMINATOR_PX, image.shape[-1] - LATENT_PX)
-    return [sharpened_grey(part) for part in last_parts(batch, "discriminator", side_px, image)]
+    return [grey_detail(part) for part in last_parts(batch, "discriminator", side_px, image)]
 
 
 def nonzero(tensor: Tensor) -> Tensor:
