@@ -65,6 +65,7 @@ class Prediction:
 
     source: the input, where it was uploaded to a GPU. With `keep_latent`: latent, the clean latent, and reencoded,
     the latent of the image, both (1, C, h, w); and mask, the weight of the model's result, (1, 1, h, w) or None for 1.
+    fallback: what gets the remaining weight in a cascade, (1, 3, H, W) in [-1, 1].
     """
 
     image: AnyImage
@@ -72,6 +73,7 @@ class Prediction:
     reencoded: "Tensor | None" = None
     source: "Tensor | None" = None
     mask: "Tensor | None" = None
+    fallback: "Tensor | None" = None
 
     def array(self) -> ImageArray:
         """Return the image in main memory."""

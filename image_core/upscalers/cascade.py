@@ -28,7 +28,7 @@ class CascadeUpscaler(OneStepUpscaler):
 
     def __init__(self, doubler: Doubler, *arguments: Any, **settings: Any) -> None:
         super().__init__(*arguments, **settings)
-        self.doubler, self.protects_detail = doubler, False
+        self.doubler = doubler
 
     def start_of(self, image: ImageArray) -> ImageArray:
         return double_image(self.doubler, image)[0]
@@ -39,14 +39,30 @@ class CascadeUpscaler(OneStepUpscaler):
         starts = [
             self.start_of(request.image) if request.start is None else request.start for request in batch.requests
         ]
+        size, sources = batch.size, on_device(starts, self.device)
+        upsampled, strength = upsample(sources, size), strength_map(batch.images, size, self.options)
+        padded, mask = self.padded(upsampled), self.mask_for(on_device(batch.images, self.device), size)
+        latents = self.clean_latent(padded, self.embedding, batch.workload, strength)
+        fallback = None if mask is None else self.fallback(batch, upsampled)
         if not batch.requests[0].keep_latent:
-            requests = [replace(request, start=start) for request, start in zip(batch.requests, starts, strict=True)]
-            return super().forward(replace(batch, requests=requests))
-        sources = on_device(starts, self.device)
-        upsampled, strength = upsample(sources, batch.size), strength_map(batch.images, batch.size, self.options)
-        latents = self.clean_latent(self.padded(upsampled), self.embedding, batch.workload, strength)
+            result = self.decode(latents, padded, size, batch.workload, mask, batch.color_stats, batch.check, fallback)
+            return predictions_of(quantize_with_kernel(result, peak(batch.images[0])), sources)
         predictions = predictions_of(quantize_with_kernel(upsampled, peak(batch.images[0])), sources)
-        return [replace(one, latent=latent) for one, latent in zip(predictions, latents.split(1), strict=True)]
+        return [
+            replace(one, latent=item(latents, number), mask=item(mask, number), fallback=item(fallback, number))
+            for number, one in enumerate(predictions)
+        ]
+
+    def fallback(self, batch: Batch, upsampled: Tensor) -> Tensor:
+        """Return what small text and faces get: bicubic, plus what the compact network took from other frames.
+
+        What it makes of a single frame is a guess, and turns letters into other letters.
+        """
+        bicubic = upsample(on_device(batch.images, self.device), batch.size)
+        if batch.requests[0].start is None:
+            return bicubic
+        alone = upsample(on_device([self.start_of(image) for image in batch.images], self.device), batch.size)
+        return bicubic.add_(upsampled - alone).clamp_(-1, 1)
 
     def decode_blended(
         self,
@@ -71,10 +87,15 @@ class CascadeUpscaler(OneStepUpscaler):
                 weight = F.interpolate(torch.from_numpy(previous[1])[None, None], latent.shape[2:], mode="area")
                 latent = torch.lerp(latent, carried, weight.to(latent.device))
             start = image.float() if isinstance(image, Tensor) else image.astype(np.float32)
-            result = self.decode(latent, self.padded(values_to_tensor(start, white)), size, workload, None, stats)
+            padded = self.padded(values_to_tensor(start, white))
+            result = self.decode(latent, padded, size, workload, prediction.mask, stats, fallback=prediction.fallback)
             return tensor_to_values(result, white)
 
         workers = self.workers
         with kernel_threads(workers.count * workers.threads if workers.is_active else 0):  # the workers wait meanwhile
             result = self.scheduler.run(call, size)
         return result if isinstance(image, Tensor) else result.cpu().numpy()
+
+
+def item(batch: Tensor | None, number: int) -> Tensor | None:
+    return None if batch is None else batch[number : number + 1]

@@ -216,12 +216,17 @@ class OneStepUpscaler(Upscaler):
         mask: Tensor | None,
         color_stats: Sequence[ColorStats] | None = None,
         check: Check = check_result,
+        fallback: Tensor | None = None,
     ) -> Tensor:
-        """Decode, crop to the output size and apply the colour fix. padded: the upsampled input."""
+        """Decode, crop to the output size and apply the colour fix.
+
+        padded: the upsampled input. fallback: takes its place where the mask is low.
+        """
         result = crop(self.decoded(latent, padded, workload), *size)
         check(result)  # one NaN would spread in the colour fix, and end as black
         reference = crop(padded, *size)
-        result = result if mask is None else with_less_of_model(result, reference, mask)
+        if mask is not None:
+            result = with_less_of_model(result, reference if fallback is None else fallback, mask)
         return fix_colors(result, reference, self.color_fix, color_stats, self.options.keep_tones)
 
     def embedding_for(self, image: Tensor) -> Tensor:

@@ -14,13 +14,15 @@ from image_core.images import resize_bicubic, to_images, to_tensor
 from image_core.models.load import load_generator
 from image_core.models.onnx_file import read_plain
 from image_core.options import Draws
+from image_core.upscaler import Request
 from image_core.upscalers.uncertainty import spread
-from osediff_video import Encoding, UpscaleOptions, VideoOptions, load_upscaler
+from osediff_video import Encoding, UpscaleOptions, VideoOptions, load_upscaler, upscale_frames
 from osediff_video.options import Order
 from osediff_video.plan import plan_video
 from osediff_video.run import pipeline_for
 from osediff_video.temporal.doubled import doubled_shot
 from osediff_video.temporal.flow import resize_motion
+from tests.image_core.test_small_print import letters
 from tests.support.tiny_compact import pan, write_clip, write_model
 from tests.support.train_recipes import ROOT
 from train.batch import Batch
@@ -105,7 +107,7 @@ def test_uncertainty_is_drawn_over_the_result_with_the_latent_blend_too(trained,
 
 
 def test_perceptual_losses_begin_at_their_step_and_leave_pages_of_text_alone(small):
-    recipe = load_recipe(RECIPE, small)
+    recipe = load_recipe(RECIPE, (*small, "loss.texture=1"))
     stage, (low, high, _) = build_stage(recipe, CPU), DoubledSamples(recipe.data, 0, 1)[0]
     early, on_text, usual = (
         stage.losses("generator", Batch(low, high, [caption], len(low), ItemRandom(0, range(1), CPU), step))
@@ -188,6 +190,23 @@ def test_an_image_starts_from_the_compact_network(trained, scale, dtype):
     assert spread(model, image, Draws(2)).levels.shape == result.shape[:2]
     model.start_of = lambda image: image
     assert not np.array_equal(model([image])[0], result)
+
+
+@pytest.mark.parametrize("temporal", ["pixel", "latent"])
+def test_small_text_stays_near_bicubic_with_either_blend(trained, temporal):
+    page, model = letters(), load_upscaler(str(trained), precision="fp32")
+    bicubic, distances = resize_bicubic(page, 4 * len(page), 4 * len(page)).astype(int), []
+    for model.protects_detail in (True, False):
+        (result,) = upscale_frames([page], model=model, video=VideoOptions(temporal=temporal))
+        distances.append(np.abs(result - bicubic).mean())
+    assert distances[0] < 0.5 * distances[1]
+
+
+def test_small_text_keeps_what_other_frames_added_to_the_start(trained):
+    page, model = letters() // 2, load_upscaler(str(trained), precision="fp32")
+    size, start = (4 * len(page), 4 * len(page)), model.start_of(page)
+    alone, brighter = (model.submit_batch([Request(page, start=start + step)], size)()[0].image for step in (0, 20))
+    assert np.median(brighter.astype(int) - alone) == pytest.approx(20, abs=2)
 
 
 @pytest.mark.parametrize("size", [(24, 32), (19, 33)])
