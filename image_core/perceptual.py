@@ -5,7 +5,6 @@ network below them is torchvision's, trained on ImageNet, and has to be on this 
 """
 
 import warnings
-from collections.abc import Iterable, Iterator
 from pathlib import Path
 from typing import Literal, Self
 
@@ -43,17 +42,11 @@ class Perceptual(nn.Module):
             raise ValueError(f"expected two (B, 3, H, W), got {tuple(first.shape)} and {tuple(second.shape)}")
         if min(first.shape[2:]) < LPIPS_LEAST_SIDE_PX:
             raise ValueError(f"LPIPS needs sides of {LPIPS_LEAST_SIDE_PX} at least, got {tuple(first.shape[2:])}")
-        return self.weighted(self.differences(first, second))
-
-    def differences(self, first: Tensor, second: Tensor) -> Iterator[Tensor]:
-        """Yield the difference of the normalized features of each layer, (B, C, h, w)."""
+        total = first.new_zeros(len(first), dtype=torch.float32)
         features = (self.net(self.scaling_layer(image)) for image in (first, second))
-        return (unit_length(a) - unit_length(b) for a, b in zip(*features, strict=True))
-
-    def weighted(self, differences: Iterable[Tensor]) -> Tensor:
-        """Return the distance, (B,), for the differences of all layers."""
-        layers = zip(self.lins, differences, strict=True)
-        return torch.stack([head(difference.square()).mean((1, 2, 3)) for head, difference in layers]).float().sum(0)
+        for head, a, b in zip(self.lins, *features, strict=True):
+            total = total + head((unit_length(a) - unit_length(b)).square()).mean((1, 2, 3))
+        return total
 
 
 def unit_length(features: Tensor) -> Tensor:

@@ -31,8 +31,6 @@ from train.data.shots.doubled_samples import TEXT, DoubledSamples
 from train.export import export_run
 from train.item_random import ItemRandom
 from train.loop import run
-from train.losses.shift_tolerant import load_shift_tolerant
-from train.losses.texture import lpips_and_texture
 from train.losses.warp import warp_tensor
 from train.muon import Muon
 from train.settings.read import load_recipe
@@ -107,14 +105,14 @@ def test_uncertainty_is_drawn_over_the_result_with_the_latent_blend_too(trained,
 
 
 def test_perceptual_losses_begin_at_their_step_and_leave_pages_of_text_alone(small):
-    recipe = load_recipe(RECIPE, (*small, "loss.texture=1"))
+    recipe = load_recipe(RECIPE, small)
     stage, (low, high, _) = build_stage(recipe, CPU), DoubledSamples(recipe.data, 0, 1)[0]
     early, on_text, usual = (
         stage.losses("generator", Batch(low, high, [caption], len(low), ItemRandom(0, range(1), CPU), step))
         for caption, step in (("", 0), (TEXT, 1), ("", 1))
     )
-    assert usual.keys() - early.keys() >= {"lpips", "texture", "adversarial", "stipple"}
-    assert all(on_text[name] == 0 < usual[name] for name in ("lpips", "texture", "adversarial"))
+    assert usual.keys() - early.keys() >= {"lpips", "adversarial", "stipple"}
+    assert all(on_text[name] == 0 < usual[name] for name in ("lpips", "adversarial"))
     assert usual["text"] == 0 < on_text["text"]
 
 
@@ -143,16 +141,6 @@ def test_the_output_layer_of_a_cascade_learns_more_slowly(small):
         weight.grad = torch.randn_like(weight)
     Muon(network.parameters(), 0.01, 0.0).step()
     assert (output.std() / hidden.std()).item() == pytest.approx(OUTPUT_RATE, rel=0.3)
-
-
-def test_the_texture_loss_prefers_other_grain_to_none_by_more_than_lpips_does():
-    network, draw = load_shift_tolerant("alex"), torch.Generator().manual_seed(0)
-    truth, other = 0.1 * torch.randn(2, 1, 1, 112, 112, generator=draw).expand(-1, -1, 3, -1, -1)
-    (lpips, texture), (flat_lpips, flat_texture) = (
-        lpips_and_texture(network, one, truth) for one in (other, 0 * other)
-    )
-    assert torch.allclose(lpips, network(other, truth))
-    assert 0 < texture / flat_texture < 0.5 * lpips / flat_lpips
 
 
 def test_a_job_computes_what_was_trained(small, trained, tmp_path):
@@ -254,7 +242,7 @@ def test_the_doubler_must_be_a_compact_model(small):
     [
         ("lite.prompt_width=8", "does nothing"),
         ("data.shots.doubler=''", "need each other"),
-        ("loss.lpips=0", "need model = 'cascade' and loss.lpips"),
+        ("loss.lpips=0", "needs model = 'cascade' and loss.lpips"),
         ("data.frames=9", "at most 8"),
         ("data.crop_px=216", "at most 208"),
     ],

@@ -83,7 +83,6 @@ ELSEWHERE = {
     "name": "test_runs_find_what_they_start_from_beside_themselves",
     "model": "test_the_full_model_becomes_a_bundle_and_the_published_layout",
     "stage": "test_each_lite_stage_starts_where_the_last_ended",
-    "loss.texture": "test_perceptual_losses_begin_at_their_step_and_leave_pages_of_text_alone",
     "loss.perceptual_from_step": "test_perceptual_losses_begin_at_their_step_and_leave_pages_of_text_alone",
     "start.generator": "test_each_lite_stage_starts_where_the_last_ended",
     "start.prior": "test_each_lite_stage_starts_where_the_last_ended",

@@ -72,7 +72,7 @@ def hinge_generator(fake: Tensor, weight: Tensor) -> Tensor:
 
 
 def grey_detail(image: Tensor) -> Tensor:
-    """Return the high band of grey in three channels, amplified: spectral normalization makes faint detail count little."""
+    """Return the high band of grey in three channels, amplified for a discriminator whose slope is bounded."""
     grey = image.mean(1, keepdim=True)
     return (DETAIL_GAIN * (grey - blurred(grey, DETAIL_PX))).expand_as(image)
 

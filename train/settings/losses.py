@@ -29,7 +29,6 @@ class LossConfig:
     beads: points on a lattice of such places. pattern: fine stripes and hatches, more regular than the target.
     stipple: the same, relative to the target's detail.
     contours: edges less straight than the target's.
-    texture: the distance of the local means of the features of LPIPS (cascade only).
     A cascade's discriminator always sees the detail of grey.
     perceptual_from_step: before it, a cascade learns from the absolute error and warp alone.
     balance: the weights of LPIPS, VSD, adversarial and feature_matching are shares of the pixel loss's gradient,
@@ -55,7 +54,6 @@ class LossConfig:
     stipple: float = 0.0
     contours: float = 0.0
     balance: bool = False
-    texture: float = 0.0
     perceptual_from_step: int = 0
 
     def __post_init__(self) -> None:

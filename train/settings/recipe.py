@@ -38,7 +38,7 @@ MAX_CASCADE_CROP_PX, MAX_CASCADE_FRAMES = 208, 8
 CASCADE_KEYS = COMPACT_KEYS | {
     "lite": tuple(key.name for key in fields(LiteShape) if key.name not in ("prompt_width", "attention")),
     "compact": (),
-    "loss": (*COMPACT_KEYS["loss"], "lpips_px", "texture", "adversarial", "perceptual_from_step"),
+    "loss": (*COMPACT_KEYS["loss"], "lpips_px", "grid", "adversarial", "feature_matching", "perceptual_from_step"),
     "data": (*COMPACT_KEYS["data"], "mixture"),
 }
 
@@ -124,8 +124,8 @@ class Recipe:
             raise RecipeError("VSD needs a frozen base: set start.prior to a run of train/recipes/lite-prior.toml")
         if (self.loop.validate_every or self.loop.sample_every) and not self.data.holdout:
             raise RecipeError("loop.validate_every and sample_every need images kept out: set data.holdout")
-        if (self.loss.texture or self.loss.perceptual_from_step) and not (self.model == "cascade" and self.loss.lpips):
-            raise RecipeError("loss.texture and loss.perceptual_from_step need model = 'cascade' and loss.lpips")
+        if self.loss.perceptual_from_step and not (self.model == "cascade" and self.loss.lpips):
+            raise RecipeError("loss.perceptual_from_step needs model = 'cascade' and loss.lpips")
         if self.loss.warp and self.data.frames < 2:
             raise RecipeError(f"loss.warp compares neighbouring frames; data.frames is {self.data.frames}")
         least_px = 40 if self.model in ("lite", "cascade") else 32  # of these it sees parts that are smaller by 8

@@ -12,9 +12,8 @@ from image_core.generator import Generator
 from image_core.perceptual import Perceptual
 from train.batch import Batch
 from train.data.shots.doubled_samples import TEXT
-from train.losses.discriminator import PatchDiscriminator, grey_detail, relativistic
+from train.losses.discriminator import PatchDiscriminator, feature_matching, grey_detail, relativistic
 from train.losses.pixel import CHROMA_WEIGHT, gain_db, log_magnitude, log_power
-from train.losses.texture import lpips_and_texture
 from train.losses.warp import warp_tensor
 from train.muon import set_rate
 from train.networks.lite import UNET_GAIN
@@ -76,7 +75,7 @@ class CascadeStage:
         if device.type == "cpu":
             on_kernel(self.network)
         self.modules: dict[str, nn.Module] = {"generator": self.network}
-        self.discriminator = PatchDiscriminator() if recipe.loss.adversarial else None
+        self.discriminator = PatchDiscriminator() if recipe.loss.adversarial or recipe.loss.feature_matching else None
         if self.discriminator is not None:
             self.modules["discriminator"] = self.discriminator.to(device, memory_format=torch.channels_last)  # type: ignore[call-overload]
         self.learning_rates = dict.fromkeys(self.modules, recipe.loop.learning_rate)
@@ -112,20 +111,21 @@ class CascadeStage:
         pages = error[is_text.bool(), :1]
         losses["text"] = TEXT_WEIGHT * is_text.mean() * (log_magnitude(pages) if len(pages) else 0)
         if self.lpips is not None:
-            losses |= self.lpips_losses(self.lpips, batch, image)
+            parts = last_parts(batch, "lpips", weights.lpips_px or image.shape[-1] - LATENT_PX, image)
+            used = nonzero(batch.judged[:, None])
+            distances = self.lpips(*(part[used] for part in parts)) if len(used) else image.new_zeros(1)
+            losses["lpips"] = weights.lpips * distances.sum() / len(image)
         if self.discriminator is not None:
-            true_part, own_part = shown(batch, image)
-            with frozen(self.discriminator):  # the bare module: no wrapper may wait for its gradients
-                loss = relativistic(self.discriminator(own_part)[0], self.discriminator(true_part)[0], batch.judged)
-            losses["adversarial"] = weights.adversarial * loss
+            losses |= self.adversarial_losses(self.discriminator, batch, image)
         return losses | guard_losses(weights, image, truth)
 
-    def lpips_losses(self, lpips: Perceptual, batch: Batch, image: Tensor) -> dict[str, Tensor]:
-        weights, used = self.weights, nonzero(batch.judged[:, None])
-        parts = last_parts(batch, "lpips", weights.lpips_px or image.shape[-1] - LATENT_PX, image)
-        both = lpips_and_texture(lpips, parts[1][used], parts[0][used]) if len(used) else image.new_zeros(2)
-        terms = {"lpips": weights.lpips * both[0], "texture": weights.texture * both[1]}
-        return {name: term.sum() / len(image) for name, term in terms.items()}
+    def adversarial_losses(self, discriminator: PatchDiscriminator, batch: Batch, image: Tensor) -> dict[str, Tensor]:
+        with frozen(discriminator):  # the bare module: no wrapper may wait for its gradients
+            (real, true_features), (fake, features) = (discriminator(part) for part in shown(batch, image))
+        return {
+            "adversarial": self.weights.adversarial * relativistic(fake, real, batch.judged),
+            "features": self.weights.feature_matching * feature_matching(true_features, features),
+        }
 
     @torch.no_grad()
     def previous_output(self, low: Tensor, blend: Tensor, strength: Tensor) -> Tensor:

@@ -2,11 +2,11 @@
 
 from torch import Tensor
 
-from train.losses.artifacts import beads, stipple
+from train.losses.artifacts import beads, block_grid, stipple
 from train.losses.contours import crookedness
 from train.settings.losses import LossConfig
 
-GUARDS = {"stipple": stipple, "beads": beads, "contours": crookedness}
+GUARDS = {"stipple": stipple, "beads": beads, "grid": block_grid, "contours": crookedness}
 
 
 def guard_losses(weights: LossConfig, image: Tensor, target: Tensor) -> dict[str, Tensor]:
