@@ -23,6 +23,9 @@ from image_core.unets.small import SmallUNet
 PRECISIONS = {torch.float32: "f32", torch.bfloat16: "bf16"}
 VERSION = openvino.__version__.split("-")[0]
 
+CORE = openvino.Core()
+"""The only one: each installs a signal stack, and if several are freed out of order, the next signal crashes."""
+
 
 class Graph:
     """Run a graph from any thread, on as many threads as torch has there: one in a worker, else all.
@@ -61,7 +64,7 @@ def compiled(model: Model, precision: str, threads: int) -> CompiledModel:
         "INFERENCE_NUM_THREADS": streams * threads,
         "PERFORMANCE_HINT": "THROUGHPUT",
     }
-    return openvino.Core().compile_model(model, "CPU", options)
+    return CORE.compile_model(model, "CPU", options)
 
 
 def rows_last(tensor: Tensor) -> Tensor:

@@ -230,3 +230,19 @@ def test_an_engine_is_chosen_by_name_and_else_by_what_was_measured_here(tmp_path
     assert read_tuned() is None and engine_for("auto", "cpu", "bf16", True) == "torch"
     (tmp_path / "tuned0.json").write_text("{}")
     assert read_tuned() is None
+
+
+def test_signals_are_still_handled_after_models_are_freed():
+    program = (
+        "import gc, signal, openvino, openvino.opset13 as ops\n"
+        "from image_core.backends.openvino_engine import compiled\n"
+        "source = ops.parameter([1])\n"
+        "models = [compiled(openvino.Model(ops.relu(source), [source]), 'f32', 1) for _ in range(3)]\n"
+        "while models:\n"
+        "    del models[0]\n"
+        "    gc.collect()\n"
+        "signal.signal(signal.SIGINT, lambda *_: print('handled'))\n"
+        "signal.raise_signal(signal.SIGINT)\n"
+    )
+    done = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, check=False)
+    assert (done.returncode, done.stdout) == (0, "handled\n"), done.stderr
