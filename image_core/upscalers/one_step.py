@@ -2,7 +2,6 @@
 
 import copy
 from collections.abc import Callable, Sequence
-from dataclasses import replace
 from typing import cast
 
 import torch
@@ -34,7 +33,7 @@ from image_core.prompts.embedding import Prompts
 from image_core.prompts.prompter import Prompter, negative_embedding
 from image_core.upscaler import Batch, Prediction, Upscaler
 from image_core.upscalers.load import LoadSpec
-from image_core.upscalers.tensors import Sources, on_device, predictions_of
+from image_core.upscalers.tensors import Sources, on_device, predictions_of, with_tensors
 
 DECODING_BEGINS = 0.43
 """Share of the multiplications of Stable Diffusion that lie before its decoder, at 512 px."""
@@ -49,6 +48,9 @@ class OneStepUpscaler(Upscaler):
     """
 
     has_latent = True
+    decodes_after_blend = False
+    """With `keep_latent`, stop before the decoder: the image of a prediction is then the upsampled start."""
+
     spec: LoadSpec | None = None
 
     def __init__(
@@ -100,26 +102,33 @@ class OneStepUpscaler(Upscaler):
         """Return what is upsampled to the model's input where a request names no start."""
         return image
 
+    def fallback(self, images: Sequence[ImageArray], upsampled: Tensor, is_multi_frame: bool) -> Tensor:  # noqa: ARG002
+        """Return what small text and faces get in place of the model's result. upsampled: the model's input."""
+        return upsampled
+
     @torch.inference_mode()
     def forward(self, batch: Batch) -> list[Prediction]:
         images, size, workload = batch.images, batch.size, batch.workload
-        starts = [request.start for request in batch.requests if request.start is not None]
+        starts = [self.start_of(one.image) if one.start is None else one.start for one in batch.requests]
         embeddings = [request.embedding for request in batch.requests if request.embedding is not None]
-        sources = on_device(starts or images, self.device)
+        sources = on_device(starts, self.device)
         upsampled = upsample(sources, size)
         padded = self.padded(upsampled)
         embedding = torch.cat(embeddings) if embeddings else self.embedding_for(upsampled)
         latent = self.clean_latent(padded, embedding, workload, strength_map(images, size, self.options))
-        mask = self.mask_for(on_device(images, self.device) if starts else sources, size)
-        result = self.decode(latent, padded, size, workload, mask, batch.color_stats, batch.check)
+        mask = self.mask_for(sources if starts[0] is images[0] else on_device(images, self.device), size)
+        fallback = None if mask is None else self.fallback(images, upsampled, batch.requests[0].start is not None)
+        keep_latent = batch.requests[0].keep_latent
+        if keep_latent and self.decodes_after_blend:
+            predictions = predictions_of(quantize_with_kernel(upsampled, peak(images[0])), sources)
+            return with_tensors(predictions, latent=latent, mask=mask, fallback=fallback)
+        result = self.decode(latent, padded, size, workload, mask, batch.color_stats, batch.check, fallback)
         rounded = quantize_with_kernel(result, peak(images[0]))
         predictions = predictions_of(rounded, sources)
-        if not batch.requests[0].keep_latent:
+        if not keep_latent:
             return predictions
         reencoded = self.latent_of(self.padded(dequantize(rounded)), workload)
-        masks = [None] * len(images) if mask is None else mask.split(1)
-        parts = zip(predictions, latent.split(1), reencoded.split(1), masks, strict=True)
-        return [replace(one, latent=own, reencoded=again, mask=weight) for one, own, again, weight in parts]
+        return with_tensors(predictions, latent=latent, mask=mask, reencoded=reencoded)
 
     def revise(
         self, prediction: Prediction, target: AnyValues, guide: AnyValues, color_stats: ColorStats | None = None

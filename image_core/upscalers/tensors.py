@@ -1,7 +1,8 @@
 """Move the images of a batch to the model's device, and wrap its results."""
 
 from collections.abc import Sequence
-from typing import cast
+from dataclasses import replace
+from typing import Any, cast
 
 import torch
 from torch import Tensor
@@ -26,3 +27,12 @@ def predictions_of(results: Tensor, sources: Sources) -> list[Prediction]:
     if isinstance(sources, Tensor):
         return [Prediction(one, source=source) for one, source in zip(results.unbind(), sources.unbind(), strict=True)]
     return [Prediction(one) for one in results.numpy()]
+
+
+def with_tensors(predictions: Sequence[Prediction], **batches: Tensor | None) -> list[Prediction]:
+    """Give each prediction its item, (1, ...), of each batch, as the field of that name."""
+
+    def items(number: int) -> dict[str, Any]:
+        return {name: batch[number : number + 1] for name, batch in batches.items() if batch is not None}
+
+    return [replace(one, **items(number)) for number, one in enumerate(predictions)]
