@@ -64,6 +64,7 @@ MATERIALS = {
     "camera": Material(
         blur=(0.5, 3.2), blurred=0.95, sharpened=0.4, noise=(0.3, 7), noisy=0.85, grain=(0, 0.8), compressed=0.6
     ),
+    "soft": Material(blur=(2.0, 4.5), blurred=1.0, sharpened=0.5, noise=(0.2, 2.5), noisy=0.9, compressed=0.25),
     "video": Material(
         blur=(0.3, 2.4), blurred=0.65, sharpened=0.25, noise=(0.3, 6), noisy=0.45, resampled=0.2, coded=1.0, again=0.25
     ),

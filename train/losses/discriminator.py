@@ -13,10 +13,11 @@ from torch import Tensor, nn
 from torch.nn import functional as F
 from torch.nn.utils.parametrizations import spectral_norm
 
+from image_core.compact.rgb import TO_YUV
 from train.losses.contours import blurred
 
 PATCH_PX = 2
-DETAIL_GAIN, DETAIL_PX = 12.0, 2.0
+DETAIL_GAIN, DETAIL_PX = 5.0, 4.0
 
 
 class PatchDiscriminator(nn.Module):
@@ -72,8 +73,8 @@ def hinge_generator(fake: Tensor, weight: Tensor) -> Tensor:
 
 
 def grey_detail(image: Tensor) -> Tensor:
-    """Return the high band of grey in three channels, amplified for a discriminator whose slope is bounded."""
-    grey = image.mean(1, keepdim=True)
+    """Return the high band of luma in three channels, amplified for a discriminator whose slope is bounded."""
+    grey = (image * image.new_tensor(TO_YUV[0])[:, None, None]).sum(1, keepdim=True) / sum(TO_YUV[0])
     return (DETAIL_GAIN * (grey - blurred(grey, DETAIL_PX))).expand_as(image)
 
 

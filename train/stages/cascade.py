@@ -9,7 +9,6 @@ from torch.nn import functional as F
 from image_core.autoencoder import LATENT_PX, LiteAutoencoder
 from image_core.compact.rgb import TO_YUV
 from image_core.generator import Generator
-from image_core.perceptual import Perceptual
 from train.batch import Batch
 from train.data.shots.doubled_samples import TEXT
 from train.losses.discriminator import PatchDiscriminator, feature_matching, grey_detail, relativistic
@@ -36,6 +35,12 @@ UNET_RATE = 0.4
 
 TEXT_WEIGHT = 3.0
 """Of the luma loss that pages of text get in place of the perceptual losses."""
+
+LOW_BAND_PX, LOW_BAND_WEIGHT = 4, 2.0
+"""Errors of means over such blocks count extra: LPIPS would change tones and colours, which the input has right."""
+
+FINE_CHROMA_WEIGHT = 1.5
+"""Of the rest of the chroma error. Without it, coloured patterns are a cheap substitute for texture."""
 
 DISCRIMINATOR_PX = 96
 
@@ -67,7 +72,7 @@ class BlendedGenerator(nn.Module):
 class CascadeStage:
     """Train on the last frame of each sequence. The earlier ones run without gradients, at a third of the cost."""
 
-    def __init__(self, recipe: Recipe, generator: Generator, device: torch.device, lpips: Perceptual | None) -> None:
+    def __init__(self, recipe: Recipe, generator: Generator, device: torch.device, lpips: nn.Module | None) -> None:
         self.network = BlendedGenerator(generator).to(device)
         set_rate(generator.get_parameter("autoencoder.to_patch.weight"), OUTPUT_RATE)
         for name, weight in generator.unet.named_parameters():
@@ -100,6 +105,10 @@ class CascadeStage:
 
         error = code_values(image - truth)
         losses = {"luma": log_magnitude(error[:, :1]), "chroma": CHROMA_WEIGHT * log_magnitude(error[:, 1:])}
+        coarse = F.avg_pool2d(error, LOW_BAND_PX)
+        losses["low_band"] = LOW_BAND_WEIGHT * (log_power(coarse[:, :1]) + CHROMA_WEIGHT * log_power(coarse[:, 1:]))
+        fine = error[:, 1:] - F.interpolate(coarse[:, 1:], scale_factor=LOW_BAND_PX, mode="bilinear")
+        losses["fine_chroma"] = FINE_CHROMA_WEIGHT * log_magnitude(fine)
         if weights.warp:  # flicker: how the error changes along the optical flow
             before = warp_tensor(code_values(previous - true_previous)[:, :1], low[:, -1, 3:5])
             losses["warp"] = weights.warp * log_power(low[:, -1, 5:] * (error[:, :1] - before))

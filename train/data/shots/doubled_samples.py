@@ -28,6 +28,9 @@ HELD_OUT_SHOTS = 48
 MARGIN_PX = 24
 """Around the crop of a single image, so that the compact network sees no border."""
 
+PHOTOGRAPHED, MAX_ZOOM = ("camera", "soft"), 1.7
+"""Their ground truth is enlarged: a camera's own pixels are softer than those of the reduced training images."""
+
 Arrays = tuple[NDArray[Any], NDArray[Any], NDArray[Any]]
 """The upsampled start, the motion and the ground truth, each (T, H, W, 3)."""
 
@@ -60,7 +63,8 @@ class DoubledSamples(Dataset[Sample[str]]):
 
     def still(self, shot: DoubledShot, kind: str, rng: Generator) -> Arrays:
         side, frame = self.data.crop_px + 2 * MARGIN_PX, shot.high[rng.integers(KEPT_FRAMES)]
-        high = np.array(frame[draw_crop(frame, side, 1, rng)])
+        zoom = rng.uniform(1, MAX_ZOOM) if kind in PHOTOGRAPHED else 1
+        high = resize_with_kernel(np.array(frame[draw_crop(frame, round(side / zoom), 1, rng)]), side, side)
         scale = 2 if kind in MATERIALS and rng.random() < 0.12 else 4
         low = damage(high, kind, scale, rng)
         if kind == "clean" and rng.random() < 0.5:  # as images on the web
