@@ -112,7 +112,7 @@ def test_perceptual_losses_begin_at_their_step_and_leave_pages_of_text_alone(sma
         for caption, step in (("", 0), (TEXT, 1), ("", 1))
     )
     assert usual.keys() - early.keys() >= {"lpips", "adversarial", "stipple"}
-    assert all(on_text[name] == 0 < usual[name] for name in ("lpips", "adversarial"))
+    assert all(on_text[name] == 0 < usual[name] for name in ("lpips", "adversarial", "features"))
     assert usual["text"] == 0 < on_text["text"]
 
 

@@ -33,6 +33,10 @@ OUTPUT_RATE = 0.25
 UNET_RATE = 0.4
 """Of the learning rate, for the UNet. At the full rate its coarse level learns to switch itself off."""
 
+PERCEPTUAL_SHARES = {TEXT: 0.0, "clean": 0.35, "video": 0.5}
+"""Of the perceptual losses, by kind of sample; 1 for others. They prefer a sharp wrong letter to a blurred right one,
+and the texture that they ask for flickers in video and spoils what was only reduced."""
+
 TEXT_WEIGHT = 3.0
 """Of the luma loss that pages of text get in place of the perceptual losses."""
 
@@ -114,16 +118,16 @@ class CascadeStage:
             losses["warp"] = weights.warp * log_power(low[:, -1, 5:] * (error[:, :1] - before))
         if batch.step < weights.perceptual_from_step:
             return losses
-        # perceptual losses prefer a sharp wrong letter to a blurred right one
         is_text = image.new_tensor([name == TEXT for name in batch.captions])
-        batch.made_image, batch.judged = image.detach(), strength.flatten() * (1 - is_text)
+        shares = image.new_tensor([PERCEPTUAL_SHARES.get(name, 1.0) for name in batch.captions])
+        batch.made_image, batch.judged = image.detach(), strength.flatten() * shares
         pages = error[is_text.bool(), :1]
         losses["text"] = TEXT_WEIGHT * is_text.mean() * (log_magnitude(pages) if len(pages) else 0)
         if self.lpips is not None:
             parts = last_parts(batch, "lpips", weights.lpips_px or image.shape[-1] - LATENT_PX, image)
             used = nonzero(batch.judged[:, None])
-            distances = self.lpips(*(part[used] for part in parts)) if len(used) else image.new_zeros(1)
-            losses["lpips"] = weights.lpips * distances.sum() / len(image)
+            distances = self.lpips(*(part[used] for part in parts)) if len(used) else image.new_zeros(0)
+            losses["lpips"] = weights.lpips * (batch.judged[used] * distances).sum() / len(image)
         if self.discriminator is not None:
             losses |= self.adversarial_losses(self.discriminator, batch, image)
         return losses | guard_losses(weights, image, truth)
@@ -131,9 +135,11 @@ class CascadeStage:
     def adversarial_losses(self, discriminator: PatchDiscriminator, batch: Batch, image: Tensor) -> dict[str, Tensor]:
         with frozen(discriminator):  # the bare module: no wrapper may wait for its gradients
             (real, true_features), (fake, features) = (discriminator(part) for part in shown(batch, image))
+        judged = batch.judged.view(-1, 1, 1, 1)
+        matched = ([judged * layer for layer in layers] for layers in (true_features, features))
         return {
             "adversarial": self.weights.adversarial * relativistic(fake, real, batch.judged),
-            "features": self.weights.feature_matching * feature_matching(true_features, features),
+            "features": self.weights.feature_matching * feature_matching(*matched),
         }
 
     @torch.no_grad()

@@ -40,6 +40,7 @@ class DoubledSamples(Dataset[Sample[str]]):
 
     low: (T, 6, H, W): the upsampled start in [-1, 1], the optical flow to the previous frame, and its confidence.
     Shorter sequences are padded with zeros in front. high: the last two frames, (2, 3, H, W) in [-1, 1].
+    caption: the kind of degradation, or `TEXT`.
     """
 
     def __init__(self, data: DataConfig, seed: int, length: int, held_out: bool = False) -> None:
@@ -59,7 +60,7 @@ class DoubledSamples(Dataset[Sample[str]]):
         start, motion, high = (torch.tensor(array).permute(0, 3, 1, 2) for array in arrays)
         start, motion, high = augmented(start, motion, high, rng)
         low = torch.cat([start / 127.5 - 1, motion], 1)
-        return Sample(padded(low, data.frames), padded(high[-2:] / 127.5 - 1, 2), TEXT if is_text(index) else "")
+        return Sample(padded(low, data.frames), padded(high[-2:] / 127.5 - 1, 2), TEXT if is_text(index) else kind)
 
     def still(self, shot: DoubledShot, kind: str, rng: Generator) -> Arrays:
         side, frame = self.data.crop_px + 2 * MARGIN_PX, shot.high[rng.integers(KEPT_FRAMES)]
