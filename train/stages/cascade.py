@@ -33,9 +33,9 @@ OUTPUT_RATE = 0.25
 UNET_RATE = 0.4
 """Of the learning rate, for the UNet. At the full rate its coarse level learns to switch itself off."""
 
-PERCEPTUAL_SHARES = {TEXT: 0.0, "clean": 0.35, "video": 0.5}
+PERCEPTUAL_SHARES = {TEXT: 0.0, "clean": 0.15, "video": 0.5, "old film": 0.3}
 """Of the perceptual losses, by kind of sample; 1 for others. They prefer a sharp wrong letter to a blurred right one,
-and the texture that they ask for flickers in video and spoils what was only reduced."""
+and the texture that they ask for flickers in video, keeps noise and spoils what was only reduced."""
 
 TEXT_WEIGHT = 3.0
 """Of the luma loss that pages of text get in place of the perceptual losses."""
