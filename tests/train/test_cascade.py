@@ -9,6 +9,7 @@ from PIL import Image
 
 from image_core.backends.external import ExternalUNet
 from image_core.backends.vulkan.gpus import find_gpu
+from image_core.compact.rgb import TO_YUV
 from image_core.errors import RecipeError
 from image_core.images import resize_bicubic, to_images, to_tensor
 from image_core.models.load import load_generator
@@ -31,6 +32,7 @@ from train.data.shots.doubled_samples import TEXT, DoubledSamples
 from train.export import export_run
 from train.item_random import ItemRandom
 from train.loop import run
+from train.losses.discriminator import grey_detail
 from train.losses.warp import warp_tensor
 from train.muon import Muon
 from train.settings.read import load_recipe
@@ -250,3 +252,20 @@ def test_the_doubler_must_be_a_compact_model(small):
 def test_what_a_cascade_cannot_use_is_refused(override, words):
     with pytest.raises(RecipeError, match=words):
         load_recipe(RECIPE, (override,))
+
+
+def test_video_gets_less_of_the_perceptual_losses_than_a_photograph(small):
+    recipe = load_recipe(RECIPE, small)
+    stage, (low, high, _) = build_stage(recipe, CPU), DoubledSamples(recipe.data, 0, 1)[0]
+    video, camera = (
+        stage.losses("generator", Batch(low, high, [kind], len(low), ItemRandom(0, range(1), CPU), 1))
+        for kind in ("video", "camera")
+    )
+    assert 0 < video["lpips"] < camera["lpips"] and video["luma"] == camera["luma"]
+
+
+def test_colours_cannot_stand_in_for_texture():
+    pattern = torch.randn(1, 1, 16, 16)
+    red, green, _ = TO_YUV[0]
+    assert grey_detail(pattern * torch.tensor([green, -red, 0])[:, None, None] / 255).abs().max() < 1e-4
+    assert grey_detail(pattern.expand(1, 3, 16, 16)).std() > 1

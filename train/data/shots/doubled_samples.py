@@ -65,7 +65,8 @@ class DoubledSamples(Dataset[Sample[str]]):
     def still(self, shot: DoubledShot, kind: str, rng: Generator) -> Arrays:
         side, frame = self.data.crop_px + 2 * MARGIN_PX, shot.high[rng.integers(KEPT_FRAMES)]
         zoom = rng.uniform(1, MAX_ZOOM) if kind in PHOTOGRAPHED else 1
-        high = resize_with_kernel(np.array(frame[draw_crop(frame, round(side / zoom), 1, rng)]), side, side)
+        part = np.array(frame[draw_crop(frame, round(side / zoom), 1, rng)])
+        high = np.asarray(resize_with_kernel(part, side, side), np.uint8)
         scale = 2 if kind in MATERIALS and rng.random() < 0.12 else 4
         low = damage(high, kind, scale, rng)
         if kind == "clean" and rng.random() < 0.5:  # as images on the web
