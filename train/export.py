@@ -105,7 +105,8 @@ def provenance(recipe: Recipe, content: Mapping[str, Any], commit: str) -> dict[
     for section, key in PATHS:
         settings[section][key] = Path(settings[section][key]).name
     shots = recipe.data.shots
-    settings["data"]["shots"] |= {"folder": "", "fonts": Path(shots.fonts).name, "doubler": Path(shots.doubler).name}
+    names = {name: Path(getattr(shots, name)).name for name in ("fonts", "doubler", "faces")}
+    settings["data"]["shots"] |= {"folder": "", **names}
     settings["data"]["lists"] = [Path(name).name for name in recipe.data.lists]
     return {
         "data": recipe.data.licence,

@@ -2,6 +2,7 @@
 
 import shutil
 
+import cv2
 import numpy as np
 import pytest
 import torch
@@ -28,7 +29,7 @@ from tests.support.tiny_compact import pan, write_clip, write_model
 from tests.support.train_recipes import ROOT
 from train.batch import Batch
 from train.data.shots.doubled import KEPT_FRAMES, DoubledPool
-from train.data.shots.doubled_samples import TEXT, DoubledSamples
+from train.data.shots.doubled_samples import FACES, TEXT, DoubledSamples
 from train.export import export_run
 from train.item_random import ItemRandom
 from train.loop import run
@@ -254,14 +255,14 @@ def test_what_a_cascade_cannot_use_is_refused(override, words):
         load_recipe(RECIPE, (override,))
 
 
-def test_video_gets_less_of_the_perceptual_losses_than_a_photograph(small):
+def test_video_gets_less_of_the_perceptual_losses_than_a_soft_photograph(small):
     recipe = load_recipe(RECIPE, small)
     stage, (low, high, _) = build_stage(recipe, CPU), DoubledSamples(recipe.data, 0, 1)[0]
-    video, camera = (
+    video, soft = (
         stage.losses("generator", Batch(low, high, [kind], len(low), ItemRandom(0, range(1), CPU), 1))
-        for kind in ("video", "camera")
+        for kind in ("video", "soft")
     )
-    assert 0 < video["lpips"] < camera["lpips"] and video["luma"] == camera["luma"]
+    assert 0 < video["lpips"] < soft["lpips"] and video["luma"] == soft["luma"]
 
 
 def test_colours_cannot_stand_in_for_texture():
@@ -269,3 +270,15 @@ def test_colours_cannot_stand_in_for_texture():
     red, green, _ = TO_YUV[0]
     assert grey_detail(pattern * torch.tensor([green, -red, 0])[:, None, None] / 255).abs().max() < 1e-4
     assert grey_detail(pattern.expand(1, 3, 16, 16)).std() > 1
+
+
+def test_a_table_of_faces_adds_samples_of_them(small, tmp_path):
+    cv2.imwrite(str(tmp_path / "face.png"), np.full((90, 90, 3), (0, 0, 250), np.uint8))
+    (table := tmp_path / "faces.csv").write_text(f"file,x,y,width\n{tmp_path / 'face.png'},45,45,40\n")
+    data = load_recipe(RECIPE, (*small, f"data.shots.faces='{table}'", "data.mixture={clean=1.0}")).data
+    samples = DoubledSamples(data, 0, 60)
+    faces = [high[-1] for _, high, caption in map(samples.__getitem__, range(60)) if caption == FACES]
+    assert 0 < len(faces) < 20 and all(face[0].min() > 0 and face[1:].max() == -1 for face in faces)
+    table.unlink()
+    with pytest.raises(RecipeError, match=r"faces\.csv: cannot read"):
+        DoubledSamples(data, 0, 1)

@@ -106,6 +106,7 @@ ELSEWHERE = {
     "data.pool.growth": "test_more_shards_take_part_as_a_run_goes_on",
     **{f"compact.{name}": "test_the_shape_is_the_recipes" for name in vars(CompactShape())},
     **{f"data.shots.{name}": "test_count_seed_and_fonts_decide_the_shots" for name in ("count", "seed", "fonts")},
+    "data.shots.faces": "test_a_table_of_faces_adds_samples_of_them",
     "data.shots.doubler": "test_the_doubler_must_be_a_compact_model",
     "data.shots.folder": "test_a_shot_depends_on_its_number_alone_and_held_out_sources_stay_out",
     "data.shots.holdout": "test_a_shot_depends_on_its_number_alone_and_held_out_sources_stay_out",

@@ -86,7 +86,8 @@ class ShotsConfig:
 
     count: number of different shots; each takes 2 to 3 MB in `folder`, which is the user's cache if empty.
     holdout: names of videos that are kept for validation. fonts: folder of TrueType fonts for drawn text.
-    doubler: for a cascade, the compact model whose output it starts from.
+    doubler: for a cascade, the compact model whose output it starts from. faces: for a cascade, a CSV file with the
+    columns file, x, y and width of faces in `data.folder`; some samples then show these.
     """
 
     count: int = 0
@@ -95,6 +96,7 @@ class ShotsConfig:
     fonts: str = ""
     seed: int = 0
     doubler: str = ""
+    faces: str = ""
 
 
 @dataclass(frozen=True)

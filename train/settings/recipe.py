@@ -87,6 +87,8 @@ class Recipe:
             raise RecipeError(f"the {self.model} model computes in code values, which need loop.precision = 'float32'")
         if bool(self.data.shots.doubler) != (self.model == "cascade"):
             raise RecipeError("model = 'cascade' and data.shots.doubler, such as lite-x2, need each other")
+        if self.data.shots.faces and self.model != "cascade":
+            raise RecipeError("data.shots.faces does nothing without model = 'cascade'")
 
     def _check_cascade(self) -> None:
         self._check_learns_from_shots(CASCADE_KEYS)

@@ -8,7 +8,6 @@ embedded models learnt from, model-labelled: by MediaPipe's BlazeFace, without i
 The result takes the place of image_core/local_strength/small_faces.safetensors.
 """
 
-import csv
 import sys
 from collections.abc import Sequence
 from pathlib import Path
@@ -22,6 +21,7 @@ from image_core.local_strength.finder import CELL_PX
 from image_core.local_strength.small_faces import SHAPE, luma_and_tints
 from image_core.storage.files import replacing
 from train.data.files import list_images, read_training_image
+from train.data.shots.faces import read_table
 from train.small_networks.face_pages import draw_crowd, head_at
 from train.small_networks.finder import learn, read_arguments
 from train.small_networks.shots import Values
@@ -29,11 +29,7 @@ from train.small_networks.shots import Values
 
 def read_heads(folder: Path, table: Path) -> tuple[list[Values], list[Path]]:
     """Return the heads that a table names, and the images without any. Raises RecipeError, OSError."""
-    try:
-        rows = csv.DictReader(table.read_text("utf-8-sig").splitlines())
-        faces = [(folder / row["file"], [float(row[name]) for name in ("x", "y", "width")]) for row in rows]
-    except (KeyError, TypeError, ValueError) as error:
-        raise RecipeError(f"{table}: each row needs a file and the numbers x, y and width ({error})") from error
+    faces = read_table(folder, table)
     others = sorted(set(list_images(folder)) - {path for path, _ in faces})
     if not (faces and others):
         raise RecipeError(f"{table} must name some of the images in {folder}, and not all")

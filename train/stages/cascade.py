@@ -10,7 +10,7 @@ from image_core.autoencoder import LATENT_PX, LiteAutoencoder
 from image_core.compact.rgb import TO_YUV
 from image_core.generator import Generator
 from train.batch import Batch
-from train.data.shots.doubled_samples import TEXT
+from train.data.shots.doubled_samples import FACES, TEXT
 from train.losses.discriminator import PatchDiscriminator, feature_matching, grey_detail, relativistic
 from train.losses.pixel import CHROMA_WEIGHT, gain_db, log_magnitude, log_power
 from train.losses.warp import warp_tensor
@@ -33,12 +33,13 @@ OUTPUT_RATE = 0.25
 UNET_RATE = 0.4
 """Of the learning rate, for the UNet. At the full rate its coarse level learns to switch itself off."""
 
-PERCEPTUAL_SHARES = {TEXT: 0.0, "clean": 0.15, "video": 0.5, "old film": 0.3}
-"""Of the perceptual losses, by kind of sample; 1 for others. They prefer a sharp wrong letter to a blurred right one,
+PERCEPTUAL_SHARES = {TEXT: 0.0, FACES: 0.0, "clean": 0.15, "old film": 0.3, "soft": 1.0}
+USUAL_SHARE = 0.55
+"""Of the perceptual losses, by kind of sample. They prefer a sharp wrong letter to a blurred right one,
 and the texture that they ask for flickers in video, keeps noise and spoils what was only reduced."""
 
 TEXT_WEIGHT = 3.0
-"""Of the luma loss that pages of text get in place of the perceptual losses."""
+"""Of the luma loss that text and faces get in place of the perceptual losses."""
 
 LOW_BAND_PX, LOW_BAND_WEIGHT = 4, 2.0
 """Errors of means over such blocks count extra: LPIPS would change tones and colours, which the input has right."""
@@ -118,8 +119,8 @@ class CascadeStage:
             losses["warp"] = weights.warp * log_power(low[:, -1, 5:] * (error[:, :1] - before))
         if batch.step < weights.perceptual_from_step:
             return losses
-        is_text = image.new_tensor([name == TEXT for name in batch.captions])
-        shares = image.new_tensor([PERCEPTUAL_SHARES.get(name, 1.0) for name in batch.captions])
+        is_text = image.new_tensor([name in (TEXT, FACES) for name in batch.captions])
+        shares = image.new_tensor([PERCEPTUAL_SHARES.get(name, USUAL_SHARE) for name in batch.captions])
         batch.made_image, batch.judged = image.detach(), strength.flatten() * shares
         pages = error[is_text.bool(), :1]
         losses["text"] = TEXT_WEIGHT * is_text.mean() * (log_magnitude(pages) if len(pages) else 0)

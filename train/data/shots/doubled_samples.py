@@ -1,5 +1,6 @@
 """Cut the training samples of a cascade from its shots: short sequences, and single images that are degraded anew."""
 
+from pathlib import Path
 from typing import Any
 
 import cv2
@@ -18,6 +19,7 @@ from image_core.errors import RecipeError
 from train.data.damage import KINDS, MATERIALS, damage, jpeg
 from train.data.samples import Sample, draw_kind
 from train.data.shots.doubled import KEPT_FRAMES, DoubledPool, DoubledShot, is_text
+from train.data.shots.faces import read_faces, tiled_faces
 from train.data.shots.scenes import HEIGHT, WIDTH
 from train.settings.data import DataConfig
 
@@ -27,6 +29,8 @@ TEXT = "text"
 HELD_OUT_SHOTS = 48
 MARGIN_PX = 24
 """Around the crop of a single image, so that the compact network sees no border."""
+
+FACES, FACE_SHARE, FACE_KINDS = "faces", 0.08, ("clean", "camera", "video")
 
 PHOTOGRAPHED, MAX_ZOOM = ("camera", "soft"), 1.7
 """Their ground truth is enlarged: a camera's own pixels are softer than those of the reduced training images."""
@@ -40,7 +44,7 @@ class DoubledSamples(Dataset[Sample[str]]):
 
     low: (T, 6, H, W): the upsampled start in [-1, 1], the optical flow to the previous frame, and its confidence.
     Shorter sequences are padded with zeros in front. high: the last two frames, (2, 3, H, W) in [-1, 1].
-    caption: the kind of degradation, or `TEXT`.
+    caption: the kind of degradation, `TEXT` or `FACES`.
     """
 
     def __init__(self, data: DataConfig, seed: int, length: int, held_out: bool = False) -> None:
@@ -48,6 +52,7 @@ class DoubledSamples(Dataset[Sample[str]]):
             raise RecipeError(f"data.mixture: unknown degradation {kind!r}; there are {', '.join(KINDS)}")
         self.pool, self.data, self.seed, self.length = DoubledPool(data, held_out), data, seed, length
         self.shots = min(HELD_OUT_SHOTS, data.shots.count) if held_out else data.shots.count
+        self.heads = read_faces(Path(data.folder), Path(data.shots.faces)) if data.shots.faces and not held_out else []
 
     def __len__(self) -> int:
         return self.length
@@ -56,24 +61,32 @@ class DoubledSamples(Dataset[Sample[str]]):
         rng, data = np.random.default_rng((self.seed, number)), self.data
         index = int(rng.integers(self.shots))
         shot, kind = self.pool[index], draw_kind(data, rng)
-        arrays = sequence(shot, data, rng) if kind == "video" else self.still(shot, kind, rng)
+        caption, side = TEXT if is_text(index) else kind, data.crop_px + 2 * MARGIN_PX
+        if self.heads and rng.random() < FACE_SHARE:
+            caption, arrays = FACES, self.still(tiled_faces(self.heads, side, rng), str(rng.choice(FACE_KINDS)), rng)
+        elif kind == "video":
+            arrays = sequence(shot, data, rng)
+        else:
+            arrays = self.still(still_of(shot, side, kind, rng), kind, rng)
         start, motion, high = (torch.tensor(array).permute(0, 3, 1, 2) for array in arrays)
-        start, motion, high = augmented(start, motion, high, rng)
+        start, motion, high = augmented(start, motion, high, rng, keeps_colors=caption == FACES)
         low = torch.cat([start / 127.5 - 1, motion], 1)
-        return Sample(padded(low, data.frames), padded(high[-2:] / 127.5 - 1, 2), TEXT if is_text(index) else kind)
+        return Sample(padded(low, data.frames), padded(high[-2:] / 127.5 - 1, 2), caption)
 
-    def still(self, shot: DoubledShot, kind: str, rng: Generator) -> Arrays:
-        side, frame = self.data.crop_px + 2 * MARGIN_PX, shot.high[rng.integers(KEPT_FRAMES)]
-        zoom = rng.uniform(1, MAX_ZOOM) if kind in PHOTOGRAPHED else 1
-        part = np.array(frame[draw_crop(frame, round(side / zoom), 1, rng)])
-        high = np.asarray(resize_with_kernel(part, side, side), np.uint8)
+    def still(self, high: NDArray[np.uint8], kind: str, rng: Generator) -> Arrays:
         scale = 2 if kind in MATERIALS and rng.random() < 0.12 else 4
         low = damage(high, kind, scale, rng)
         if kind == "clean" and rng.random() < 0.5:  # as images on the web
             low = jpeg(low, (60, 97), rng)
         start = double_image(self.pool.model.doubler, low)[0]
         inner = np.s_[None, MARGIN_PX:-MARGIN_PX, MARGIN_PX:-MARGIN_PX]
-        return resize_with_kernel(start, side, side)[inner], np.zeros(high.shape, np.float32)[inner], high[inner]
+        return resize_with_kernel(start, *high.shape[:2])[inner], np.zeros(high.shape, np.float32)[inner], high[inner]
+
+
+def still_of(shot: DoubledShot, side: int, kind: str, rng: Generator) -> NDArray[np.uint8]:
+    frame, zoom = shot.high[rng.integers(KEPT_FRAMES)], rng.uniform(1, MAX_ZOOM) if kind in PHOTOGRAPHED else 1
+    part = np.array(frame[draw_crop(frame, round(side / zoom), 1, rng)])
+    return np.asarray(resize_with_kernel(part, side, side), np.uint8)
 
 
 def sequence(shot: DoubledShot, data: DataConfig, rng: Generator) -> Arrays:
@@ -97,7 +110,9 @@ def draw_crop(image: NDArray[np.uint8], side: int, grid: int, rng: Generator) ->
     return max(crops, key=lambda crop: np.diff(image[crop][::2, ::2, 1].astype(np.int16)).std())
 
 
-def augmented(start: Tensor, motion: Tensor, high: Tensor, rng: Generator) -> tuple[Tensor, Tensor, Tensor]:
+def augmented(
+    start: Tensor, motion: Tensor, high: Tensor, rng: Generator, keeps_colors: bool
+) -> tuple[Tensor, Tensor, Tensor]:
     """Mirror, transpose and swap red with blue, each by chance."""
     for axis in (2, 3):
         if rng.random() < 0.5:
@@ -105,7 +120,7 @@ def augmented(start: Tensor, motion: Tensor, high: Tensor, rng: Generator) -> tu
             motion[:, 3 - axis] *= -1
     if rng.random() < 0.3:
         start, motion, high = start.mT, motion.mT[:, [1, 0, 2]], high.mT
-    if rng.random() < 0.2:
+    if rng.random() < 0.2 and not keeps_colors:
         start, high = start.flip(1), high.flip(1)
     return start, motion, high
 
