@@ -119,11 +119,10 @@ class CascadeStage:
             losses["warp"] = weights.warp * log_power(low[:, -1, 5:] * (error[:, :1] - before))
         if batch.step < weights.perceptual_from_step:
             return losses
-        is_text = image.new_tensor([name in (TEXT, FACES) for name in batch.captions])
         shares = image.new_tensor([PERCEPTUAL_SHARES.get(name, USUAL_SHARE) for name in batch.captions])
         batch.made_image, batch.judged = image.detach(), strength.flatten() * shares
-        pages = error[is_text.bool(), :1]
-        losses["text"] = TEXT_WEIGHT * is_text.mean() * (log_magnitude(pages) if len(pages) else 0)
+        exempt = shares == 0
+        losses["text"] = TEXT_WEIGHT * exempt.float().mean() * (log_magnitude(error[exempt, :1]) if exempt.any() else 0)
         if self.lpips is not None:
             parts = last_parts(batch, "lpips", weights.lpips_px or image.shape[-1] - LATENT_PX, image)
             used = nonzero(batch.judged[:, None])
