@@ -34,6 +34,7 @@ from train.export import export_run
 from train.item_random import ItemRandom
 from train.loop import run
 from train.losses.discriminator import grey_detail
+from train.losses.skin import with_true_skin
 from train.losses.warp import warp_tensor
 from train.muon import Muon
 from train.settings.read import load_recipe
@@ -263,6 +264,17 @@ def test_video_gets_less_of_the_perceptual_losses_than_a_soft_photograph(small):
         for kind in ("video", "soft")
     )
     assert 0 < video["lpips"] < soft["lpips"] and video["luma"] == soft["luma"]
+
+
+@pytest.mark.parametrize(
+    ("colour", "is_skin"),
+    [((224, 172, 140), True), ((150, 115, 100), True), ((80, 52, 40), True)]
+    + [(colour, False) for colour in ((128, 128, 128), (70, 120, 50), (110, 150, 220), (230, 60, 10))],
+)
+def test_the_perceptual_losses_see_little_of_the_error_on_skin(colour, is_skin):
+    truth = to_tensor([np.full((16, 16, 3), colour, np.uint8)])
+    seen = (with_true_skin(truth + 0.1, truth) - truth) / 0.1
+    assert seen.max() < 0.4 if is_skin else seen.min() > 0.99
 
 
 def test_colours_cannot_stand_in_for_texture():

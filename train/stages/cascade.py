@@ -13,6 +13,7 @@ from train.batch import Batch
 from train.data.shots.doubled_samples import FACES, TEXT
 from train.losses.discriminator import PatchDiscriminator, feature_matching, grey_detail, relativistic
 from train.losses.pixel import CHROMA_WEIGHT, gain_db, log_magnitude, log_power
+from train.losses.skin import with_true_skin
 from train.losses.warp import warp_tensor
 from train.muon import set_rate
 from train.networks.lite import UNET_GAIN
@@ -33,8 +34,8 @@ OUTPUT_RATE = 0.25
 UNET_RATE = 0.4
 """Of the learning rate, for the UNet. At the full rate its coarse level learns to switch itself off."""
 
-PERCEPTUAL_SHARES = {TEXT: 0.0, FACES: 0.0, "clean": 0.15, "old film": 0.3, "soft": 1.0}
-USUAL_SHARE = 0.55
+PERCEPTUAL_SHARES = {TEXT: 0.0, FACES: 0.0, "clean": 0.15, "old film": 0.3, "camera": 0.8, "soft": 1.3}
+USUAL_SHARE = 0.62
 """Of the perceptual losses, by kind of sample. They prefer a sharp wrong letter to a blurred right one,
 and the texture that they ask for flickers in video, keeps noise and spoils what was only reduced."""
 
@@ -120,16 +121,17 @@ class CascadeStage:
         if batch.step < weights.perceptual_from_step:
             return losses
         shares = image.new_tensor([PERCEPTUAL_SHARES.get(name, USUAL_SHARE) for name in batch.captions])
-        batch.made_image, batch.judged = image.detach(), strength.flatten() * shares
+        compared = with_true_skin(image, truth)
+        batch.made_image, batch.judged = compared.detach(), strength.flatten() * shares
         exempt = shares == 0
         losses["text"] = TEXT_WEIGHT * exempt.float().mean() * (log_magnitude(error[exempt, :1]) if exempt.any() else 0)
         if self.lpips is not None:
-            parts = last_parts(batch, "lpips", weights.lpips_px or image.shape[-1] - LATENT_PX, image)
+            parts = last_parts(batch, "lpips", weights.lpips_px or image.shape[-1] - LATENT_PX, compared)
             used = nonzero(batch.judged[:, None])
             distances = self.lpips(*(part[used] for part in parts)) if len(used) else image.new_zeros(0)
             losses["lpips"] = weights.lpips * (batch.judged[used] * distances).sum() / len(image)
         if self.discriminator is not None:
-            losses |= self.adversarial_losses(self.discriminator, batch, image)
+            losses |= self.adversarial_losses(self.discriminator, batch, compared)
         return losses | guard_losses(weights, image, truth)
 
     def adversarial_losses(self, discriminator: PatchDiscriminator, batch: Batch, image: Tensor) -> dict[str, Tensor]:
