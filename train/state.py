@@ -22,10 +22,8 @@ from train.settings.recipe import Recipe
 RUN_FORMAT = 1
 FREE = {
     "name",
-    *(
-        f"data.{name}"
-        for name in ("folder", "latent", "licence", "workers", "pool.folder", "shots.folder", "shots.fonts")
-    ),
+    *(f"data.{name}" for name in ("folder", "latent", "licence", "workers", "pool.folder")),
+    *(f"data.shots.{name}" for name in ("folder", "fonts", "faces")),
     *(f"loop.{name}" for name in ("batch", "accumulate", "device", "keep")),
     *(f"loop.{name}_every" for name in ("log", "checkpoint", "sample", "validate")),
 }
