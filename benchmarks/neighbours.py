@@ -5,7 +5,7 @@ python -m benchmarks.neighbours --data FOLDER [--model lite ...] [--sets calenda
 data: the folder with bench/, val/ and video/. Clips are made small by four, go through an encoder, and are enlarged
 again: as `upscale` does it, also with --no-fuse, and without a model. Prints one JSON line for each clip, coding and
 method, means over the last frames: psnr_y; flicker, the change of the error between neighbouring frames; seconds of the
-processor for a frame; vgg, the distance of the shift-tolerant LPIPS on VGG16 (of the last frame).
+processor for a frame; vgg, the distance of the shift-tolerant LPIPS on VGG16, halos and hatch (of the last frame).
 At the end come the means over the clips, which the page of results shows.
 """
 
@@ -28,7 +28,7 @@ from osediff_video import VideoOptions, load_upscaler, upscale_frames
 from osediff_video.images.image_file import read_image
 from osediff_video.media.probe import probe
 from osediff_video.media.reading.reader import VideoSource
-from osediff_video.metrics.artifacts import error_flicker
+from osediff_video.metrics.artifacts import error_flicker, halos, hatch
 from osediff_video.metrics.image import luma, psnr
 from train.data.encoders import encoder_options, transcode
 
@@ -112,7 +112,8 @@ def whole(name: str, fuse: bool) -> Method:
 
 def measured(results: Images, truths: Images) -> dict[str, float]:
     scores = [psnr(luma(result), luma(truth)) for result, truth in zip(results, truths, strict=True)]
-    return {"psnr_y": float(np.mean(scores)), "flicker": error_flicker(results, truths)}
+    artifacts = {score.__name__: score(results[-1], truths[-1]) for score in (halos, hatch)}
+    return {"psnr_y": float(np.mean(scores)), "flicker": error_flicker(results, truths), **artifacts}
 
 
 def main() -> None:

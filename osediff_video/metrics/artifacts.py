@@ -40,6 +40,13 @@ def chroma(image: ImageArray) -> NDArray[np.float32]:
     return image.astype(np.float32) @ weights.T
 
 
+def halos(result: ImageArray, reference: ImageArray) -> float:
+    """Return the mean overshoot, in 8-bit code values, beyond the range that the reference has within 4 px."""
+    near = np.ones((9, 9), np.uint8)
+    high, low = cv2.dilate(reference, near).astype(int), cv2.erode(reference, near).astype(int)
+    return float(np.maximum(np.maximum(result - high, low - result), 0).mean())
+
+
 def hatch(result: ImageArray, reference: ImageArray) -> float:
     """Return the amplitude, in levels of 255, of a fine regular pattern where the reference is flat. 0 without one.
 

@@ -9,6 +9,7 @@ import cv2
 import numpy as np
 import pytest
 
+from osediff_video.metrics.artifacts import halos
 from osediff_video.metrics.image import gradient, grid, luma, psnr, ssim
 from tests.support.embedded import MODELS, SCALE, embedded, plain, small
 
@@ -64,13 +65,6 @@ def dark():
     return (scene() * 0.06).astype(np.uint8)
 
 
-def overshoot(result, reference):
-    """Mean over pixels of how far the result leaves the range that the reference has nearby. Levels of 255."""
-    near = np.ones((9, 9), np.uint8)
-    high, low = cv2.dilate(reference, near).astype(int), cv2.erode(reference, near).astype(int)
-    return np.maximum(np.maximum(result - high, low - result), 0).mean()
-
-
 def mean_error(result, reference):
     return np.abs(result.astype(int) - reference).mean()
 
@@ -85,7 +79,7 @@ def test_letters_lines_scenes_and_faces_come_out_better_than_by_a_resize(model, 
     assert ssim(result, truth) > ssim(resized, truth)
     assert gradient(result) > gradient(resized)
     assert grid(result) < grid(resized)
-    assert overshoot(image, reference) < 2.5
+    assert halos(image, reference) < 2.5
 
 
 @pytest.mark.parametrize("draw", [dark, ramp], ids=lambda draw: draw.__name__)

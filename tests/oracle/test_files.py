@@ -12,8 +12,9 @@ from osediff_video.media.probe import probe
 from osediff_video.media.reading.reader import VideoSource
 from osediff_video.media.side_data import DOLBY_VISION, find_side_data
 from osediff_video.media.stream_plan import plan_streams
+from osediff_video.metrics.artifacts import halos
 from osediff_video.metrics.image import grid, image_scores, luma, psnr, ssim
-from tests.image_core.test_lite_guards import model, overshoot, plain, small  # noqa: F401 - model is a fixture
+from tests.image_core.test_lite_guards import model, plain, small  # noqa: F401 - model is a fixture
 from tests.support.media_files import copy
 from tests.train.test_clips import needs_decord
 from train.data.clips import index_video, read_frames, read_with_decord
@@ -26,7 +27,7 @@ def test_a_face_comes_out_better_than_by_a_resize(model, shared):  # noqa: F811
     assert psnr(result, truth) > psnr(resized, truth)
     assert ssim(result, truth) > ssim(resized, truth)
     assert grid(result) < grid(resized)
-    assert overshoot(model(low), reference) < 1
+    assert halos(model(low), reference) < 1
 
 
 def test_the_official_values_are_reproduced(shared):
