@@ -34,10 +34,10 @@ OUTPUT_RATE = 0.25
 UNET_RATE = 0.4
 """Of the learning rate, for the UNet. At the full rate its coarse level learns to switch itself off."""
 
-PERCEPTUAL_SHARES = {TEXT: 0.0, FACES: 0.0, "clean": 0.15, "old film": 0.3, "camera": 1.5, "soft": 2.2}
-USUAL_SHARE = 1.1
+PERCEPTUAL_SHARES = {TEXT: 0.0, FACES: 0.0, "clean": 0.15, "old film": 0.3, "video": 1.1, "soft": 1.3}
+USUAL_SHARE = 0.55
 """Of the perceptual losses, by kind of sample. They prefer a sharp wrong letter to a blurred right one,
-and the texture that they ask for flickers in video, keeps noise and spoils what was only reduced."""
+and the texture that they ask for keeps noise, and spoils what was only reduced or stored as JPEG."""
 
 TEXT_WEIGHT = 3.0
 """Of the luma loss that text and faces get in place of the perceptual losses."""

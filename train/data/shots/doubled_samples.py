@@ -30,7 +30,7 @@ HELD_OUT_SHOTS = 48
 MARGIN_PX = 24
 """Around the crop of a single image, so that the compact network sees no border."""
 
-FACES, FACE_SHARE, FACE_KINDS = "faces", 0.08, ("clean", "camera", "video")
+FACES, FACE_SHARE, FACE_KINDS = "faces", 0.13, ("clean", "camera", "video")
 
 PHOTOGRAPHED, MAX_ZOOM = ("camera", "soft"), 1.7
 """Their ground truth is enlarged: a camera's own pixels are softer than those of the reduced training images."""
