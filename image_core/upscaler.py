@@ -32,6 +32,7 @@ class Request:
 
     color_stats: temporal smoothing for the AdaIN colour fix. embedding: (1, L, D), in place of the model's own prompt.
     start: a larger image that is upsampled in its place. keep_latent: for the latent blend.
+    decode: False stops at the latent, and the image of the prediction is the upsampled start.
     """
 
     image: ImageArray
@@ -39,6 +40,7 @@ class Request:
     embedding: "Tensor | None" = None
     start: AnyImage | None = None
     keep_latent: bool = False
+    decode: bool = True
 
 
 @dataclass(frozen=True)
@@ -64,8 +66,8 @@ class Prediction:
     """Hold an upscaled image, on the model's device.
 
     source: the input, where it was uploaded to a GPU. With `keep_latent`: latent, the clean latent, and reencoded,
-    the latent of the image, both (1, C, h, w); and mask, the weight of the model's result, (1, 1, h, w) or None for 1.
-    fallback: what gets the remaining weight in a cascade, (1, 3, H, W) in [-1, 1].
+    the latent of the image, both (1, C, h, w); and fallback, what gets the rest of the mask's weight in a cascade,
+    (1, 3, H, W) in [-1, 1]. mask: the weight of the model's result, (1, 1, h, w) or None for 1.
     """
 
     image: AnyImage

@@ -1,8 +1,11 @@
 """Run the compact network on single RGB images."""
 
 from collections.abc import Callable
+from typing import Any
 
+import numpy as np
 import torch
+from numpy.typing import NDArray
 from torch import Tensor
 from torch.nn import functional as F
 
@@ -16,6 +19,9 @@ BLACK = (16.0, 128.0, 128.0)
 
 TILE_PX = 2048
 """Of the output of `double_image`: bounds the memory of the convolutions."""
+
+MARGIN_CELLS = 4
+"""Of `double_parts`. The network sees further, but takes almost nothing from there."""
 
 
 def double_rgb(double: Callable[[Tensor, Tensor], Tensor], image: Tensor) -> Tensor:
@@ -53,3 +59,19 @@ def double_image(
         return torch.from_numpy(lumas[0])[None, None]
 
     return to_images(double_rgb(double, to_tensor([image]) / 2 + 0.5) * 2 - 1, image.dtype)[0], lumas[0]
+
+
+def double_parts(doubler: Doubler, image: ImageArray, wanted: NDArray[np.bool_]) -> ImageArray:
+    """Double an image around the wanted cells of 4 x 4 pixels, and leave the rest black."""
+    result = np.zeros((2 * image.shape[0], 2 * image.shape[1], 3), image.dtype)
+    for top, bottom in spans(wanted.any(1)):
+        for left, right in spans(wanted[top:bottom].any(0)):
+            part = image[4 * top : 4 * bottom, 4 * left : 4 * right]
+            result[8 * top : 8 * bottom, 8 * left : 8 * right] = double_image(doubler, part)[0]
+    return result
+
+
+def spans(wanted: Any) -> NDArray[np.intp]:
+    """Return the start and end of each run of true values, widened by the margin, (N, 2)."""
+    near = np.convolve(wanted, np.ones(2 * MARGIN_CELLS + 1))[MARGIN_CELLS:-MARGIN_CELLS] > 0
+    return np.flatnonzero(np.diff(near, prepend=False, append=False)).reshape(-1, 2)

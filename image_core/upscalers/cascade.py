@@ -13,7 +13,7 @@ from image_core.backends.bicubic import upsample
 from image_core.backends.kernel.library import kernel_threads
 from image_core.color import ColorStats
 from image_core.compact.doubler import Doubler
-from image_core.compact.rgb import double_image
+from image_core.compact.rgb import double_image, double_parts
 from image_core.device.memory import Workload
 from image_core.images import AnyValues, ImageArray, tensor_to_values, values_to_tensor, white_of
 from image_core.upscaler import Prediction
@@ -24,7 +24,7 @@ from image_core.upscalers.tensors import on_device
 class CascadeUpscaler(OneStepUpscaler):
     """Upscale with a bundle that holds both networks. It is trained with the latent blend, see `decode_blended`."""
 
-    decodes_after_blend = True
+    left_on_text = 0.0  # even a tenth of its result costs legibility
 
     def __init__(self, doubler: Doubler, *arguments: Any, **settings: Any) -> None:
         super().__init__(*arguments, **settings)
@@ -33,16 +33,18 @@ class CascadeUpscaler(OneStepUpscaler):
     def start_of(self, image: ImageArray) -> ImageArray:
         return double_image(self.doubler, image)[0]
 
-    def fallback(self, images: Sequence[ImageArray], upsampled: Tensor, is_multi_frame: bool) -> Tensor:
+    def fallback(self, images: Sequence[ImageArray], upsampled: Tensor, mask: Tensor, has_start: bool) -> Tensor:
         """Return bicubic, plus what the compact network took from other frames.
 
         What it makes of a single frame is a guess, and turns letters into other letters.
         """
         size = upsampled.shape[2], upsampled.shape[3]
         bicubic = upsample(on_device(images, self.device), size)
-        if not is_multi_frame:
+        if not has_start:
             return bicubic
-        alone = upsample(on_device([self.start_of(image) for image in images], self.device), size)
+        wanted = (mask[:, 0] < 1).cpu().numpy()
+        parts = [double_parts(self.doubler, image, cells) for image, cells in zip(images, wanted, strict=True)]
+        alone = upsample(on_device(parts, self.device), size)
         return bicubic.add_(upsampled.to(alone.device) - alone).clamp_(-1, 1)
 
     def decode_blended(
@@ -51,7 +53,7 @@ class CascadeUpscaler(OneStepUpscaler):
         color_stats: ColorStats | None,
         previous: tuple[AnyValues, NDArray[np.float32]] | None = None,
     ) -> AnyValues:
-        """Decode a prediction that was made with `keep_latent`, to (H, W, 3) in its code values.
+        """Decode a prediction that was made without `decode`, to (H, W, 3) in its code values.
 
         previous: the last output, warped onto this frame, and the weight of its latent, (h, w) on any grid.
         Raises OutOfMemoryError or NotFiniteError.

@@ -27,7 +27,7 @@ from image_core.images import (
     white_of,
 )
 from image_core.local_strength.degradation import MIN_IMAGE_PX, strength_map
-from image_core.local_strength.spared import left_of_model, with_less_of_model
+from image_core.local_strength.spared import LEFT_ON_PRINT, left_of_model, with_less_of_model
 from image_core.options import UpscaleOptions
 from image_core.prompts.embedding import Prompts
 from image_core.prompts.prompter import Prompter, negative_embedding
@@ -48,9 +48,7 @@ class OneStepUpscaler(Upscaler):
     """
 
     has_latent = True
-    decodes_after_blend = False
-    """With `keep_latent`, stop before the decoder: the image of a prediction is then the upsampled start."""
-
+    left_on_text = LEFT_ON_PRINT
     spec: LoadSpec | None = None
 
     def __init__(
@@ -102,9 +100,9 @@ class OneStepUpscaler(Upscaler):
         """Return what is upsampled to the model's input where a request names no start."""
         return image
 
-    def fallback(self, images: Sequence[ImageArray], upsampled: Tensor, is_multi_frame: bool) -> Tensor:  # noqa: ARG002
-        """Return what small text and faces get in place of the model's result. upsampled: the model's input."""
-        return upsampled
+    def fallback(self, images: Sequence[ImageArray], upsampled: Tensor, mask: Tensor, has_start: bool) -> Tensor | None:  # noqa: ARG002
+        """Return what small text and faces get in place of the model's result; None for its input, `upsampled`."""
+        return None
 
     @torch.inference_mode()
     def forward(self, batch: Batch) -> list[Prediction]:
@@ -117,18 +115,17 @@ class OneStepUpscaler(Upscaler):
         embedding = torch.cat(embeddings) if embeddings else self.embedding_for(upsampled)
         latent = self.clean_latent(padded, embedding, workload, strength_map(images, size, self.options))
         mask = self.mask_for(sources if starts[0] is images[0] else on_device(images, self.device), size)
-        fallback = None if mask is None else self.fallback(images, upsampled, batch.requests[0].start is not None)
-        keep_latent = batch.requests[0].keep_latent
-        if keep_latent and self.decodes_after_blend:
+        fallback = None if mask is None else self.fallback(images, upsampled, mask, batch.requests[0].start is not None)
+        if not batch.requests[0].decode:
             predictions = predictions_of(quantize_with_kernel(upsampled, peak(images[0])), sources)
             return with_tensors(predictions, latent=latent, mask=mask, fallback=fallback)
         result = self.decode(latent, padded, size, workload, mask, batch.color_stats, batch.check, fallback)
         rounded = quantize_with_kernel(result, peak(images[0]))
         predictions = predictions_of(rounded, sources)
-        if not keep_latent:
-            return predictions
+        if not batch.requests[0].keep_latent:
+            return with_tensors(predictions, mask=mask)
         reencoded = self.latent_of(self.padded(dequantize(rounded)), workload)
-        return with_tensors(predictions, latent=latent, mask=mask, reencoded=reencoded)
+        return with_tensors(predictions, latent=latent, mask=mask, fallback=fallback, reencoded=reencoded)
 
     def revise(
         self, prediction: Prediction, target: AnyValues, guide: AnyValues, color_stats: ColorStats | None = None
@@ -147,7 +144,8 @@ class OneStepUpscaler(Upscaler):
             padded = self.padded(values_to_tensor(guide, white))
             moved = self.latent_of(self.padded(values_to_tensor(target, white)), workload)
             latent = prediction.latent + moved - prediction.reencoded
-            result = self.decode(latent, padded, (height, width), workload, prediction.mask, stats)
+            mask, fallback = prediction.mask, prediction.fallback
+            result = self.decode(latent, padded, (height, width), workload, mask, stats, fallback=fallback)
             return tensor_to_values(result, white)
 
         result = self.scheduler.run(call, (height, width))
@@ -244,4 +242,4 @@ class OneStepUpscaler(Upscaler):
 
     def mask_for(self, images: Sources, size: Size) -> Tensor | None:
         """Return the weight of the model's result, which is low on small text and small faces."""
-        return left_of_model(images, size) if self.protects_detail else None
+        return left_of_model(images, size, self.left_on_text) if self.protects_detail else None

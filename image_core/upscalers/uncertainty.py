@@ -113,7 +113,7 @@ def one_draw(
         share = strength_map([image], size, upscaler.options)
         latent = upscaler.clean_latent(padded, embedding, load, share, drawn)
         mask = upscaler.mask_for([image], size)
-        fallback = None if mask is None else upscaler.fallback([image], guide, is_multi_frame=True)  # keeps the noise
+        fallback = None if mask is None else upscaler.fallback([image], guide, mask, has_start=True)  # keeps the noise
         return upscaler.decode(latent, padded, size, load, mask, fallback=fallback).float().clamp(-1, 1).cpu()
 
     return upscaler.scheduler.run(work, size)

@@ -18,6 +18,9 @@ from osediff_video.types import Frame, ImageArray
 LEAD_FRAMES = WARMUP_FRAMES + 6
 """The recurrence restarts this many frames before each segment: six before the blend does."""
 
+MIN_CONFIDENCE = 0.1
+"""Mean over a frame, below which the recurrence restarts: after a flash or a missed cut it would leave a ghost."""
+
 Result = tuple[ImageArray, Floats]
 
 
@@ -41,15 +44,17 @@ def doubled(doubler: Doubler, step: ModelInput, following: ModelInput | None, la
     if last is not None and step.repeated:
         return last
     previous = ahead = None
-    if last is not None and step.motion is not None:
-        previous = Neighbour(last[1], cell_flow(step.motion))
-    if following is not None and following.motion is not None:
-        ahead = Neighbour(network_luma(following.frame.image), -cell_flow(following.motion))
+    if last is not None and (flow := cell_flow(step.motion)) is not None:
+        previous = Neighbour(last[1], flow)
+    if following is not None and (flow := cell_flow(following.motion)) is not None:
+        ahead = Neighbour(network_luma(following.frame.image), -flow)
     return double_image(doubler, step.frame.image, previous, ahead)
 
 
-def cell_flow(motion: Motion) -> Floats:
-    """Return the optical flow on the grid of the compact network."""
+def cell_flow(motion: Motion | None) -> Floats | None:
+    """Return the optical flow on the grid of the compact network; None between unrelated frames."""
+    if motion is None or motion.confidence.mean() < MIN_CONFIDENCE:
+        return None
     height, width = motion.flow.shape[:2]
     padded = cv2.copyMakeBorder(motion.flow, 0, -height % 4, 0, -width % 4, cv2.BORDER_REPLICATE)
     cells = cv2.resize(padded, None, fx=0.5, fy=0.5, interpolation=cv2.INTER_AREA)
