@@ -10,7 +10,7 @@ from PIL import Image
 
 from image_core.backends.external import ExternalUNet
 from image_core.backends.vulkan.gpus import find_gpu
-from image_core.compact.rgb import TO_YUV
+from image_core.compact.rgb import TO_YUV, double_image, double_parts
 from image_core.errors import RecipeError
 from image_core.images import resize_bicubic, to_images, to_tensor
 from image_core.models.load import load_generator
@@ -22,8 +22,9 @@ from osediff_video import Encoding, UpscaleOptions, VideoOptions, load_upscaler,
 from osediff_video.options import Order
 from osediff_video.plan import plan_video
 from osediff_video.run import pipeline_for
-from osediff_video.temporal.doubled import doubled_shot
-from osediff_video.temporal.flow import resize_motion
+from osediff_video.temporal.blend import weights_of
+from osediff_video.temporal.doubled import cell_flow, doubled_shot
+from osediff_video.temporal.flow import Motion, resize_motion
 from tests.image_core.test_small_print import letters
 from tests.support.tiny_compact import pan, write_clip, write_model
 from tests.support.train_recipes import ROOT
@@ -275,6 +276,27 @@ def test_the_perceptual_losses_see_little_of_the_error_on_skin(colour, is_skin):
     truth = to_tensor([np.full((16, 16, 3), colour, np.uint8)])
     seen = (with_true_skin(truth + 0.1, truth) - truth) / 0.1
     assert seen.max() < 0.4 if is_skin else seen.min() > 0.99
+
+
+def test_parts_are_doubled_as_in_the_whole_image():
+    doubler = load_upscaler("lite-x2", device="cpu").doubler
+    image = cv2.imread(str(ROOT / "samples" / "camera.png"))[40:219, 700:1017].copy()
+    wanted = np.zeros((45, 80), bool)
+    wanted[[0, 10, 20, 44], [0, 30, 38, 79]] = True
+    parts, whole = double_parts(doubler, image, wanted), double_image(doubler, image)[0]
+    assert np.abs(parts.astype(int) - whole)[wanted.repeat(8, 0).repeat(8, 1)[:358, :634]].max() <= 2
+    assert parts.any(2).mean() < 0.1
+
+
+def test_the_blend_is_weaker_in_motion_except_on_small_text():
+    still, moving = (Motion(np.full((8, 8, 2), px, np.float32), np.ones((8, 8), np.float32)) for px in (0, 1))
+    assert weights_of(moving, 0.7).max() < 0.7 < weights_of(still, 0.7).min()
+    assert np.array_equal(weights_of(moving, 0.7, torch.zeros(1, 1, 2, 2)), weights_of(still, 0.7))
+
+
+def test_the_recurrence_restarts_between_unrelated_frames():
+    flow, ones = np.zeros((8, 8, 2), np.float32), np.ones((8, 8), np.float32)
+    assert cell_flow(Motion(flow, 0.05 * ones)) is None and cell_flow(Motion(flow, ones)).shape == (2, 4, 4)
 
 
 def test_colours_cannot_stand_in_for_texture():
