@@ -183,6 +183,15 @@ def text() -> str:
     return table(["characters read", *ways.values()], body)
 
 
+def detectors() -> str:
+    """Small faces and small text with and without their detectors."""
+    body = [
+        [row["method"].replace("lite", "`lite`"), f"{row['faces_db']:.1f}", f"{100 * row['text']:.0f} %"]
+        for row in rows("detectors")
+    ]
+    return table(["", "faces of 8 to 15 px, dB", "characters read"], body)
+
+
 def neighbours() -> str:
     """Learned distance and PSNR without and with the neighbours, by coding."""
     found = {(row["coding"], row["method"]): f"{row['vgg']:.2f} ({row['psnr_y']:.1f})" for row in rows("neighbours")}
@@ -223,6 +232,7 @@ TABLES = {
     "strength": strength,
     "presets": presets,
     "text": text,
+    "detectors": detectors,
     "farm": farm,
 }
 
