@@ -77,6 +77,11 @@ class Prediction:
     mask: "Tensor | None" = None
     fallback: "Tensor | None" = None
 
+    @property
+    def is_decoded(self) -> bool:
+        """Return whether the image is the result, and not the generator's input; see `Request.decode`."""
+        return self.latent is None or self.reencoded is not None
+
     def array(self) -> ImageArray:
         """Return the image in main memory."""
         if isinstance(self.image, np.ndarray):

@@ -10,7 +10,7 @@ JSON line. `osediff-video upscale --engine openvino-int8` uses it.
 import argparse
 import json
 import sys
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from pathlib import Path
 
 import cv2
@@ -21,7 +21,7 @@ from image_core.autoencoder import LiteAutoencoder
 from image_core.backends.int8_ranges import measure_ranges, write_ranges
 from image_core.bundle import Bundle, read_bundle, write_config
 from image_core.errors import OseDiffError, RecipeError
-from image_core.images import ImageArray, resize_bicubic, to_tensor
+from image_core.images import resize_bicubic, to_tensor
 from image_core.models.load import load_generator
 from image_core.prompts.embedding import Prompts
 from image_core.upscalers.by_name import load_upscaler
@@ -34,9 +34,7 @@ SIDE_PX, SCALE = 256, 4
 QUALITY = (60.0, 95.0)
 
 
-def enlarged(
-    paths: Sequence[Path], start_of: Callable[[ImageArray], ImageArray] = lambda image: image
-) -> Iterator[Tensor]:
+def enlarged(paths: Sequence[Path], model: OneStepUpscaler | None = None) -> Iterator[Tensor]:
     """Yield the middle of each image, made small and enlarged again, (1, 3, 256, 256) in [-1, 1]; no small one."""
     rng = np.random.default_rng(0)
     for number, path in enumerate(paths):
@@ -47,8 +45,9 @@ def enlarged(
         part = image[top : top + SIDE_PX, left : left + SIDE_PX]
         small = cv2.resize(part, (SIDE_PX // SCALE, SIDE_PX // SCALE), interpolation=cv2.INTER_AREA)
         small = small.astype(np.uint8, copy=False)
-        start = start_of(jpeg(small, QUALITY, rng) if number % 2 else small)
-        yield to_tensor([resize_bicubic(start, SIDE_PX, SIDE_PX)])
+        low = jpeg(small, QUALITY, rng) if number % 2 else small
+        upsampled = to_tensor([resize_bicubic(low, SIDE_PX, SIDE_PX)])
+        yield model.start_of([low], upsampled) if model else upsampled
 
 
 def add_ranges(bundle: Bundle, images: Path, count: int) -> dict[str, float]:
@@ -58,7 +57,7 @@ def add_ranges(bundle: Bundle, images: Path, count: int) -> dict[str, float]:
         raise RecipeError(f"{bundle.path}: only models of the embedded kind run in 8 bits")
     paths = find_sources(DataConfig(folder=str(images), holdout=0))[0].images
     model = OneStepUpscaler.of(load_upscaler(str(bundle.path), device="cpu", engine="torch"), "int8")
-    parts = list(enlarged(paths[:: max(1, len(paths) // count)][:count], model.start_of))
+    parts = list(enlarged(paths[:: max(1, len(paths) // count)][:count], model))
     if not parts:
         raise RecipeError(f"{images}: none of the images has sides of {SIDE_PX} px")
     embedding = Prompts(bundle, next(generator.parameters()).device)(None)

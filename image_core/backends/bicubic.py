@@ -13,6 +13,7 @@ import numpy as np
 import torch
 from numpy.typing import NDArray
 from torch import Tensor
+from torch.nn import functional as F
 
 from image_core.backends.kernel.conversion import to_tensor_with_kernel
 from image_core.backends.kernel.usable import kernel
@@ -37,6 +38,18 @@ def resize_with_kernel(image: ImageArray, height: int, width: int) -> ImageArray
         return resize_bicubic(image, height, width)
     wide = library.stretch(transposed(image), *taps(columns, width))
     return library.stretch(transposed(wide), *taps(rows, height))
+
+
+def resize_plane(plane: Tensor, shape: Sequence[int]) -> Tensor:
+    """Resize floats, (1, 1, h, w), to a shape (1, C, H, W) whose channels are equal. Nothing is rounded."""
+    _, channels, height, width = shape
+    if plane.device.type != "cpu" or height < plane.shape[2] or width < plane.shape[3]:
+        return resize_values(resize_values(plane, width).mT, height).mT.expand(shape)
+    rows = plane[0, 0]
+    for target, copies in ((width, channels), (height, 1)):  # weighted sums of whole rows: F.interpolate is far slower
+        indices, whole = (torch.from_numpy(part.repeat(copies, 0)) for part in taps(rows.shape[1], target))
+        rows = F.embedding_bag(indices, rows.T.contiguous(), mode="sum", per_sample_weights=whole / ONE)
+    return rows.view(1, height, width, channels).permute(0, 3, 1, 2)
 
 
 def transposed(image: ImageArray) -> ImageArray:

@@ -14,7 +14,7 @@ from torch.nn import functional as F
 
 from image_core.backends.bicubic import cubic
 from image_core.bundle import COMPACT, Bundle
-from image_core.compact.rgb import double_rgb
+from image_core.compact.rgb import double_rgb, with_doubled_detail
 from image_core.compact.step import double
 from image_core.device.installation import import_complaint
 from image_core.errors import CheckpointError, ModelNotFoundError, OutputError
@@ -38,30 +38,43 @@ TOLERANCE = 1e-3
 """Between runtimes, of values from 0 to 1: a quarter of a level."""
 
 
+class Bicubic(nn.Module):
+    """Upsample by a whole factor with Pillow's filter, as a convolution."""
+
+    kernel: Tensor
+
+    def __init__(self, factor: int, channels: int) -> None:
+        super().__init__()
+        self.factor, self.channels = factor, channels
+        places = (torch.arange(factor) + 0.5) / factor - 0.5
+        steps = torch.arange(-REACH, REACH + 1)
+        weights = torch.from_numpy(cubic((steps - places[:, None]).double().numpy()).astype(np.float32))
+        kernel = torch.einsum("ay,bx->abyx", weights, weights).reshape(factor**2, 1, *2 * [2 * REACH + 1])
+        self.register_buffer("kernel", kernel.repeat(channels, 1, 1, 1))
+
+    def forward(self, planes: Tensor) -> Tensor:
+        padded = F.pad(planes, 4 * [REACH], mode="replicate")
+        return F.pixel_shuffle(F.conv2d(padded, self.kernel, groups=self.channels), self.factor)
+
+
 class Plain(nn.Module):
     """Enlarge images four times as `lite` does, in operations that every runtime has. doubler: of a cascade."""
 
     embedding: Tensor
-    kernel: Tensor
 
-    def __init__(self, generator: Generator, embedding: Tensor, doubler: nn.Module | None = None) -> None:
+    def __init__(self, generator: Generator, embedding: Tensor, doubler: "Compact | None" = None) -> None:
         super().__init__()
-        self.generator, self.doubler, self.factor = generator, doubler, SCALE if doubler is None else SCALE // 2
+        self.generator, self.doubler, self.upsample, self.twice = generator, doubler, Bicubic(SCALE, 3), Bicubic(2, 1)
         self.register_buffer("embedding", embedding)
-        places = (torch.arange(self.factor) + 0.5) / self.factor - 0.5
-        steps = torch.arange(-REACH, REACH + 1)
-        weights = torch.from_numpy(cubic((steps - places[:, None]).double().numpy()).astype(np.float32))
-        kernel = torch.einsum("ay,bx->abyx", weights, weights).reshape(self.factor**2, 1, *2 * [2 * REACH + 1])
-        self.register_buffer("kernel", kernel.repeat(3, 1, 1, 1))
 
     def forward(self, image: Tensor) -> Tensor:
         """Enlarge images. image: (B, 3, H, W) in [0, 1]. Returns (B, 3, 4 H, 4 W) in [0, 1]."""
         height, width = image.shape[-2:]
-        image, grown = (image, 1) if self.doubler is None else (self.doubler(image), 2)
-        even = [(side + 1) // 2 * 2 * grown for side in (height, width)]  # whole positions of the latent
-        padded = F.pad(image, (REACH, REACH + grown, REACH, REACH + grown), mode="replicate")
-        padded = padded[..., : even[0] + 2 * REACH, : even[1] + 2 * REACH]
-        large = F.pixel_shuffle(F.conv2d(padded, self.kernel, groups=3), self.factor).clamp(0, 1) * 2 - 1
+        # whole positions of the latent
+        even = F.pad(image, (0, 1, 0, 1), mode="replicate")[..., : (height + 1) // 2 * 2, : (width + 1) // 2 * 2]
+        large = self.upsample(even).clamp(0, 1) * 2 - 1
+        if self.doubler is not None:
+            large = with_doubled_detail(self.doubler.luma, even * 2 - 1, large, lambda plane, _: self.twice(plane))
         latent = self.generator.denoise(self.generator.encode(large), self.embedding)
         result = self.generator.autoencoder.decode_unclamped(latent, large)  # type: ignore[attr-defined]
         return (result / 2 + 0.5).clamp(0, 1)[..., : SCALE * height, : SCALE * width]
@@ -75,7 +88,10 @@ class Compact(nn.Module):
         self.network = network
 
     def forward(self, image: Tensor) -> Tensor:
-        return double_rgb(lambda luma, chroma: double(self.network, luma, chroma)[0], image)
+        return double_rgb(self.luma, image)
+
+    def luma(self, luma: Tensor, chroma: Tensor) -> Tensor:
+        return double(self.network, luma, chroma)[0]
 
 
 def read_plain(bundle: Bundle) -> nn.Module:

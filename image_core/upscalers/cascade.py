@@ -1,6 +1,5 @@
 """Run a cascade: the compact network doubles an image, and the one-step generator starts from its result."""
 
-from collections.abc import Sequence
 from typing import Any
 
 import numpy as np
@@ -9,16 +8,22 @@ from numpy.typing import NDArray
 from torch import Tensor
 from torch.nn import functional as F
 
-from image_core.backends.bicubic import upsample
 from image_core.backends.kernel.library import kernel_threads
 from image_core.color import ColorStats
 from image_core.compact.doubler import Doubler
-from image_core.compact.rgb import double_image, double_parts
+from image_core.compact.on_torch import luma_doubler
+from image_core.compact.rgb import with_doubled_detail
 from image_core.device.memory import Workload
-from image_core.images import AnyValues, ImageArray, tensor_to_values, values_to_tensor, white_of
+from image_core.images import AnyValues, dequantize, tensor_to_values, to_tensor, values_to_tensor, white_of
 from image_core.upscaler import Prediction
 from image_core.upscalers.one_step import OneStepUpscaler
-from image_core.upscalers.tensors import on_device
+from image_core.upscalers.tensors import Sources
+
+Previous = tuple[AnyValues, NDArray[np.float32]]
+"""The last output, warped onto this frame, and the weight of its latent, (h, w) on any grid."""
+
+TILE_PX = 2048
+"""Of the compact network's output: bounds the memory of its convolutions."""
 
 
 class CascadeUpscaler(OneStepUpscaler):
@@ -30,32 +35,20 @@ class CascadeUpscaler(OneStepUpscaler):
         super().__init__(*arguments, **settings)
         self.doubler = doubler
 
-    def start_of(self, image: ImageArray) -> ImageArray:
-        return double_image(self.doubler, image)[0]
-
-    def fallback(self, images: Sequence[ImageArray], upsampled: Tensor, mask: Tensor, has_start: bool) -> Tensor:
-        """Return bicubic, plus what the compact network took from other frames.
-
-        What it makes of a single frame is a guess, and turns letters into other letters.
-        """
-        size = upsampled.shape[2], upsampled.shape[3]
-        bicubic = upsample(on_device(images, self.device), size)
-        if not has_start:
-            return bicubic
-        wanted = (mask[:, 0] < 1).cpu().numpy()
-        parts = [double_parts(self.doubler, image, cells) for image, cells in zip(images, wanted, strict=True)]
-        alone = upsample(on_device(parts, self.device), size)
-        return bicubic.add_(upsampled.to(alone.device) - alone).clamp_(-1, 1)
+    def start_of(self, images: Sources, upsampled: Tensor) -> Tensor:
+        lows = dequantize(images) if isinstance(images, Tensor) else to_tensor(images)
+        pairs = zip(lows.to(upsampled.device).split(1), upsampled.split(1), strict=True)
+        starts = [with_doubled_detail(luma_doubler(self.doubler, TILE_PX), *pair) for pair in pairs]
+        return starts[0] if len(starts) == 1 else torch.cat(starts)
 
     def decode_blended(
         self,
         prediction: Prediction,
         color_stats: ColorStats | None,
-        previous: tuple[AnyValues, NDArray[np.float32]] | None = None,
+        previous: Previous | None = None,
     ) -> AnyValues:
         """Decode a prediction that was made without `decode`, to (H, W, 3) in its code values.
 
-        previous: the last output, warped onto this frame, and the weight of its latent, (h, w) on any grid.
         Raises OutOfMemoryError or NotFiniteError.
         """
         image, stats = prediction.image, None if color_stats is None else [color_stats]

@@ -17,7 +17,6 @@ from image_core.generator import Generator
 from image_core.images import (
     LATENT_PX,
     AnyValues,
-    ImageArray,
     crop,
     dequantize,
     pad_to_multiple,
@@ -96,36 +95,34 @@ class OneStepUpscaler(Upscaler):
         """Return whether the autoencoder alone restores too: its decoder sees the image."""
         return self.generator.autoencoder.decoder_sees_image
 
-    def start_of(self, image: ImageArray) -> ImageArray:
-        """Return what is upsampled to the model's input where a request names no start."""
-        return image
-
-    def fallback(self, images: Sequence[ImageArray], upsampled: Tensor, mask: Tensor, has_start: bool) -> Tensor | None:  # noqa: ARG002
-        """Return what small text and faces get in place of the model's result; None for its input, `upsampled`."""
-        return None
+    def start_of(self, images: Sources, upsampled: Tensor) -> Tensor:  # noqa: ARG002
+        """Return the generator's input. upsampled: bicubic or the requests' starts, (B, 3, H, W) in [-1, 1]."""
+        return upsampled
 
     @torch.inference_mode()
     def forward(self, batch: Batch) -> list[Prediction]:
         images, size, workload = batch.images, batch.size, batch.workload
-        starts = [self.start_of(one.image) if one.start is None else one.start for one in batch.requests]
+        starts = [one.image if one.start is None else one.start for one in batch.requests]
         embeddings = [request.embedding for request in batch.requests if request.embedding is not None]
         sources = on_device(starts, self.device)
         upsampled = upsample(sources, size)
-        padded = self.padded(upsampled)
+        originals = sources if starts[0] is images[0] else on_device(images, self.device)
+        start = self.start_of(originals, upsampled)
+        padded = self.padded(start)
         embedding = torch.cat(embeddings) if embeddings else self.embedding_for(upsampled)
         latent = self.clean_latent(padded, embedding, workload, strength_map(images, size, self.options))
-        mask = self.mask_for(sources if starts[0] is images[0] else on_device(images, self.device), size)
-        fallback = None if mask is None else self.fallback(images, upsampled, mask, batch.requests[0].start is not None)
+        mask = self.mask_for(originals, size)
+        fallback = None if mask is None else upsampled
         if not batch.requests[0].decode:
-            predictions = predictions_of(quantize_with_kernel(upsampled, peak(images[0])), sources)
+            predictions = predictions_of(quantize_with_kernel(start, peak(images[0])), sources)
             return with_tensors(predictions, latent=latent, mask=mask, fallback=fallback)
         result = self.decode(latent, padded, size, workload, mask, batch.color_stats, batch.check, fallback)
         rounded = quantize_with_kernel(result, peak(images[0]))
         predictions = predictions_of(rounded, sources)
         if not batch.requests[0].keep_latent:
-            return with_tensors(predictions, mask=mask)
+            return predictions
         reencoded = self.latent_of(self.padded(dequantize(rounded)), workload)
-        return with_tensors(predictions, latent=latent, mask=mask, fallback=fallback, reencoded=reencoded)
+        return with_tensors(predictions, latent=latent, mask=mask, reencoded=reencoded)
 
     def revise(
         self, prediction: Prediction, target: AnyValues, guide: AnyValues, color_stats: ColorStats | None = None
@@ -144,8 +141,7 @@ class OneStepUpscaler(Upscaler):
             padded = self.padded(values_to_tensor(guide, white))
             moved = self.latent_of(self.padded(values_to_tensor(target, white)), workload)
             latent = prediction.latent + moved - prediction.reencoded
-            mask, fallback = prediction.mask, prediction.fallback
-            result = self.decode(latent, padded, (height, width), workload, mask, stats, fallback=fallback)
+            result = self.decode(latent, padded, (height, width), workload, prediction.mask, stats)
             return tensor_to_values(result, white)
 
         result = self.scheduler.run(call, (height, width))
@@ -227,7 +223,7 @@ class OneStepUpscaler(Upscaler):
     ) -> Tensor:
         """Decode, crop to the output size and apply the colour fix.
 
-        padded: the upsampled input. fallback: takes its place where the mask is low.
+        padded: the generator's input. fallback: takes its place where the mask is low.
         """
         result = crop(self.decoded(latent, padded, workload), *size)
         check(result)  # one NaN would spread in the colour fix, and end as black

@@ -71,7 +71,7 @@ def spread(
     """
     upscaler = OneStepUpscaler.of(upscaler, "--uncertainty")
     size = size or scaled_size(image.shape[0], image.shape[1], upscaler.options.scale)
-    upsampled = resize_bicubic(upscaler.start_of(image) if start is None else start, *size)
+    upsampled = resize_bicubic(image if start is None else start, *size)
     embedding = upscaler.embedding_for(to_tensor([upsampled])) if embedding is None else embedding
     unsure = isinstance(upscaler.generator.autoencoder, Unsure)
     sigma = None if unsure else noise_level(image)
@@ -109,12 +109,11 @@ def one_draw(
 
     @torch.inference_mode()
     def work(load: Workload) -> Tensor:
-        padded = upscaler.padded(guide)
+        padded = upscaler.padded(upscaler.start_of([image], guide))
         share = strength_map([image], size, upscaler.options)
         latent = upscaler.clean_latent(padded, embedding, load, share, drawn)
         mask = upscaler.mask_for([image], size)
-        fallback = None if mask is None else upscaler.fallback([image], guide, mask, has_start=True)  # keeps the noise
-        return upscaler.decode(latent, padded, size, load, mask, fallback=fallback).float().clamp(-1, 1).cpu()
+        return upscaler.decode(latent, padded, size, load, mask, fallback=guide).float().clamp(-1, 1).cpu()
 
     return upscaler.scheduler.run(work, size)
 

@@ -98,7 +98,7 @@ class FramewiseRestorer:
 
     def blend_for(self, frame: Frame) -> Blend:
         scene = self.overrides.at(frame)
-        return choose_blend(scene.options, scene.upscaler, self.fuse)
+        return choose_blend(scene.options, scene.upscaler)
 
     def downloaded(self, results: Iterable[tuple[Predicted, AnyImage]]) -> Iterator[Frame]:
         between = max(TRIM_FRAMES, TRIM_BYTES // self.sizes.result)

@@ -4,13 +4,11 @@ from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from pathlib import Path
 
-from image_core.device.transfer import Download
 from image_core.options import Draws
-from image_core.upscalers.cascade import CascadeUpscaler
 from image_core.upscalers.uncertainty import Spread, spread
 from osediff_video.images.uncertainty_maps import write_map
 from osediff_video.shots.overrides import SceneOverrides
-from osediff_video.temporal.blend import rounded
+from osediff_video.temporal.blend import decoded
 from osediff_video.temporal.model_input import Predicted
 
 
@@ -32,13 +30,11 @@ def with_maps(
     measured: Spread | None = None
     for step in steps:
         if step.position >= first:
-            upscaler, image = overrides.at(step.frame).upscaler, Download(step.prediction.image).array()
+            upscaler = overrides.at(step.frame).upscaler
+            image = decoded(step, upscaler).prediction.array()
             if measured is None or not step.repeated or step.position % segment_frames == 0:
                 text = step.embedding if upscaler.prompter is not None else None
                 start = None if step.start is None else step.source
                 measured = spread(upscaler, step.frame.image, draws, image.shape[:2], text, start)
-            if step.prediction.latent is not None and isinstance(upscaler, CascadeUpscaler):  # not decoded yet
-                alone = upscaler.decode_blended(step.prediction, step.color_stats)
-                image = Download(rounded(alone, step.prediction.image)).array()
             write_map(folder / f"frame_{step.position + 1:08d}.png", image, measured, draws, upscaler.identity)
         yield step

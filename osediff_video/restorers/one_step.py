@@ -6,7 +6,6 @@ from pathlib import Path
 from image_core.images import LEAST_SCALE
 from image_core.options import Draws
 from image_core.upscaler import Upscaler
-from image_core.upscalers.cascade import CascadeUpscaler
 from osediff_video.job.folder import Job
 from osediff_video.plan import VideoPlan
 from osediff_video.restorers.framewise import FramewiseRestorer
@@ -16,9 +15,9 @@ from osediff_video.shots.overrides import fuses
 from osediff_video.shots.prompts import ShotPrompt, describe_shots, read_shots, with_embeddings, write_shots
 from osediff_video.shots.scenes import Scenes
 from osediff_video.suffixes import PIPE
-from osediff_video.temporal.doubled import with_doubled
+from osediff_video.temporal.hold import held_to_known
 from osediff_video.temporal.model_input import ModelInput, Predicted
-from osediff_video.temporal.neighbours import held_to_known, with_neighbours
+from osediff_video.temporal.neighbours import with_neighbours
 from osediff_video.types import Frame
 
 
@@ -32,7 +31,6 @@ class OneStepRestorer(FramewiseRestorer):
                 upscaler.require_latent(f"--{name}")
         self.fuse = fuses(options, upscaler) and min(plan.height / info.height, plan.width / info.width) >= LEAST_SCALE
         super().__init__(plan, upscaler, scenes, job)
-        self.lookahead_frames = int(self.fuse and isinstance(upscaler, CascadeUpscaler))
         self.prompts = scene_prompts(plan, upscaler, scenes, job)
 
     def inputs(self, frames: Iterable[Frame], first: int) -> Iterator[ModelInput]:
@@ -41,8 +39,6 @@ class OneStepRestorer(FramewiseRestorer):
             inputs = with_embeddings(inputs, self.prompts, upscaler.prompter, plan.height, plan.width)
         if not self.fuse:
             return inputs
-        if isinstance(upscaler, CascadeUpscaler):
-            return with_doubled(inputs, upscaler.doubler, plan.segment_frames)
         device = None if upscaler.device_type == "cpu" else upscaler.device
         return with_neighbours(inputs, plan.height, plan.width, plan.segment_frames, device, upscaler.name)
 

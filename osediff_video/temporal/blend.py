@@ -1,22 +1,22 @@
 """Reduce flicker: blend each output with the previous one, warped by the optical flow of the input."""
 
 from collections.abc import Callable, Iterable, Iterator
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from typing import cast
 
 import cv2
 import numpy as np
-from numpy.typing import NDArray
 from torch import Tensor
 
 from image_core.backends.bicubic import resize_on_device
 from image_core.images import AnyImage, AnyValues, resize_bicubic, strips
-from image_core.upscaler import Upscaler
-from image_core.upscalers.cascade import CascadeUpscaler
+from image_core.upscaler import Prediction, Upscaler
+from image_core.upscalers.cascade import CascadeUpscaler, Previous
 from image_core.upscalers.one_step import OneStepUpscaler
 from osediff_video.options import VideoOptions
 from osediff_video.temporal import on_device
 from osediff_video.temporal.flow import Motion, resize_motion, warp
+from osediff_video.temporal.hold import held_to_known
 from osediff_video.temporal.model_input import Predicted
 from osediff_video.temporal.moving import WarpMixer
 from osediff_video.types import Frame, ImageArray
@@ -25,12 +25,6 @@ WARMUP_FRAMES = 11
 """How far back the blend looks where a segment begins: what is older weighs 0.7^11, less than 2 %."""
 
 BANDS_SIGMA_PX = 1.5
-
-AT_REST, IN_MOTION, MOVED_PX = 1 / 3, 2.0, 0.2
-"""Exponents of the strength for multi-frame results, and the optical flow from which on a place is in motion."""
-
-QUIET, NOISY = 1.3, 2.4
-"""Noise, as `Motion` has it. In noisy video the blend is not weakened in motion."""
 
 
 @dataclass(frozen=True)
@@ -94,33 +88,6 @@ class PixelBlend:
 
 
 @dataclass(frozen=True)
-class MultiFrameBlend:
-    """Blend the results of a cascade with a recurrent start: more at rest, and less in motion; see `weights_of`."""
-
-    strength: float
-
-    def begin(self, step: Predicted) -> State:
-        return State(values_of(step))
-
-    def carry(self, state: State, step: Predicted) -> State:
-        assert step.motion is not None
-        weighted = replace(step.motion, confidence=weights_of(step.motion, self.strength, step.prediction.mask))
-        return PixelBlend(1, 1).carry(state, replace(step, motion=weighted))
-
-
-def weights_of(motion: Motion, strength: float, mask: Tensor | None = None) -> NDArray[np.float32]:
-    """Return the weight of the previous output. Warping blurs it, and in motion the starts already agree.
-
-    mask: see `Prediction`. Small text has only the frames' detail to go by, so it is blended as if at rest.
-    """
-    moved = np.minimum(cv2.magnitude(*cv2.split(motion.flow)) / MOVED_PX, 1)
-    if mask is not None:
-        moved *= cv2.resize(mask[0, 0].float().cpu().numpy(), moved.shape[::-1])
-    at_rest, in_motion = strength**AT_REST, strength ** float(np.interp(motion.noise, (QUIET, NOISY), (IN_MOTION, 1)))
-    return np.asarray(motion.confidence * (at_rest + (in_motion - at_rest) * moved), np.float32)
-
-
-@dataclass(frozen=True)
 class LatentBlend:
     """Bring the result of the pixel blend into the clean latent and decode it from there.
 
@@ -153,24 +120,32 @@ class LearntLatentBlend:
     upscaler: CascadeUpscaler
 
     def begin(self, step: Predicted) -> State:
-        return State(self.upscaler.decode_blended(step.prediction, step.color_stats))
+        return State(values_of(decoded(step, self.upscaler)))
 
     def carry(self, state: State, step: Predicted) -> State:
         assert step.motion is not None
         previous = PixelBlend(1, 1).carry(state, step).image, np.float32(self.strength) * step.motion.confidence
-        return State(self.upscaler.decode_blended(step.prediction, step.color_stats, previous))
+        return State(values_of(decoded(step, self.upscaler, previous)))
 
 
-Blend = PixelBlend | MultiFrameBlend | LatentBlend | LearntLatentBlend
+def decoded(step: Predicted, upscaler: Upscaler, previous: Previous | None = None) -> Predicted:
+    """Decode a cascade's prediction that stopped at its latent. Any other is returned as it is."""
+    if step.prediction.is_decoded:
+        return step
+    assert isinstance(upscaler, CascadeUpscaler)
+    values = upscaler.decode_blended(step.prediction, step.color_stats, previous)
+    return held_to_known(step.with_prediction(Prediction(rounded(values, step.prediction.image))))
+
+
+Blend = PixelBlend | LatentBlend | LearntLatentBlend
 """`begin` returns the state at the first frame of a scene, `carry` that after a frame with optical flow."""
 
 
-def choose_blend(options: VideoOptions, upscaler: Upscaler, is_multi_frame: bool = False) -> Blend:
+def choose_blend(options: VideoOptions, upscaler: Upscaler) -> Blend:
     """Return the blend for a `--temporal` other than off."""
     pixel = PixelBlend.of(options.temporal_strength, upscaler.generative)
     if options.temporal != "latent":
-        is_recurrent = is_multi_frame and isinstance(upscaler, CascadeUpscaler)
-        return MultiFrameBlend(options.temporal_strength) if is_recurrent else pixel
+        return pixel
     model = OneStepUpscaler.of(upscaler, "--temporal latent")
     if isinstance(model, CascadeUpscaler):
         return LearntLatentBlend(options.temporal_strength, model)

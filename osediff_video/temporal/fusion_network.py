@@ -25,8 +25,8 @@ from osediff_video.temporal.planes import from_blocks, loudness, resized, side_b
 WEIGHTS = Path(__file__).with_name("fusion.safetensors")
 
 MODELS = ("lite", "lite-faithful")
-"""Each sharpens in its own way, and is shown what suits that. Others are shown the same as the last, the gentler, and
-their images are held to nothing."""
+"""A head is trained through each. Both have learnt to start from the first head; other models get the last, the
+gentler, and no hold."""
 
 BLOCK_PX, GATE_PX = 4, 8
 """Side of what a filter sees as one, and of what the gating network does."""
@@ -109,7 +109,7 @@ def learnt(model: str, device: torch.device) -> FusionNetwork:
     every, weights = networks().requires_grad_(False), read_safetensors(WEIGHTS)
     for name, parameter in every.named_parameters():
         parameter.copy_(weights[name])
-    network = cast(FusionNetwork, every[model if model in MODELS else MODELS[-1]])
+    network = cast(FusionNetwork, every[MODELS[0] if model in MODELS else MODELS[-1]])
     if device.type == "cpu" and (library := kernel()):
         for name, part in list(network.named_modules()):
             if isinstance(part, nn.Sequential):

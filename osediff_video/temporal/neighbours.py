@@ -8,20 +8,19 @@ from dataclasses import replace
 import cv2
 import numpy as np
 import torch
-from torch import Tensor
 
 from image_core.backends.bicubic import resize_on_device, resize_with_kernel
 from image_core.device.transfer import upload
-from image_core.images import AnyImage, ImageArray, white_of
+from image_core.images import AnyImage, ImageArray
 from osediff_video.temporal.blend import WARMUP_FRAMES
 from osediff_video.temporal.clues import clues_of, same_scene
 from osediff_video.temporal.flow import Motion, dis_flow
-from osediff_video.temporal.fusion import MOST_SCALE, Estimate, carried, initial_estimate, towards
-from osediff_video.temporal.fusion_network import MODELS, FusionNetwork, learnt
-from osediff_video.temporal.luma import luma_of, with_change
-from osediff_video.temporal.model_input import ModelInput, Predicted, with_optical_flow
-from osediff_video.temporal.on_device import rounded
-from osediff_video.temporal.planes import as_array, as_planes, resized
+from osediff_video.temporal.fusion import MOST_SCALE, Estimate, carried, hold_for, initial_estimate
+from osediff_video.temporal.fusion_network import FusionNetwork, learnt
+from osediff_video.temporal.hold import luma_there, with_detail
+from osediff_video.temporal.luma import luma_of
+from osediff_video.temporal.model_input import ModelInput, with_optical_flow
+from osediff_video.temporal.planes import as_planes, resized
 from osediff_video.types import Frame
 
 LEAD_FRAMES = 2 * WARMUP_FRAMES
@@ -74,26 +73,20 @@ def with_neighbours(
             if WARMUP_FRAMES < left <= LEAD_FRAMES:
                 warm = following(warm)
             start = with_detail(plain, estimate.shown)
-        known = (estimate.luma, estimate.held) if estimate.held is not None and model in MODELS else None
+            known = hold_for(model, estimate, step.frame.image.shape[:2])
         yield replace(step, start=start, known=known, motion=step.motion and for_blend(step.motion, earlier))
         before, earlier = step.frame.image, step.motion
 
 
-def held_to_known(step: Predicted) -> Predicted:
-    """Pull the prediction towards the multi-frame upscale, where that has high confidence."""
-    if step.known is None:
-        return step
-    with torch.inference_mode():
-        made = luma_there(step.prediction.image)
-        known, held = (plane.to(made.device) for plane in step.known)  # a device short of memory keeps no prediction
-        image = with_detail(step.prediction.image, towards(known, held, made))
-    return replace(step, known=None, prediction=replace(step.prediction, image=image))
-
-
 def starts_of(shot: Iterable[ImageArray], height: int, width: int) -> list[ImageArray]:
     """Return what a model would start from for each image of one shot."""
+    return [step.source for step in fused_shot(shot, height, width)]
+
+
+def fused_shot(shot: Iterable[ImageArray], height: int, width: int, model: str = "") -> list[ModelInput]:
+    """Return the start and the optical flow of each image of one shot, as a job computes them."""
     inputs = with_optical_flow((Frame(image, number) for number, image in enumerate(shot)), 0, dis_flow, rough=True)
-    return [step.source for step in with_neighbours(inputs, height, width, segment_frames=sys.maxsize)]
+    return list(with_neighbours(inputs, height, width, sys.maxsize, model=model))
 
 
 def follower(
@@ -116,21 +109,3 @@ def upsampled(image: ImageArray, height: int, width: int, device: torch.device |
         return resize_with_kernel(image, height, width)
     there = upload([image], device)
     return resize_on_device(there, height, width)[0].permute(1, 2, 0).to(there.dtype)
-
-
-def luma_there(image: AnyImage) -> Tensor:
-    """Return the luma of an image where that is, (1, 1, H, W) from 0 to 255; in integer code values, as OpenCV's."""
-    if not isinstance(image, Tensor):
-        return as_planes(luma_of(image))
-    red, green, blue = image.float()[None, None].unbind(-1)
-    return (0.299 * red + 0.587 * green + 0.114 * blue).round() * (255 / white_of(image))
-
-
-def with_detail(plain: AnyImage, detail: Tensor | None) -> AnyImage:
-    """Return an image with more in its luma. detail: (1, 1, H, W) of any size, in 8-bit code values."""
-    if detail is None:
-        return plain
-    detail = resized(detail, plain.shape[:2])
-    if not isinstance(plain, Tensor):
-        return with_change(plain, as_array(detail))
-    return rounded(plain.float() + detail[0, 0, ..., None] * (white_of(plain) / 255), plain)

@@ -40,7 +40,7 @@ def parts_of(
         latent = generator.encode(image)
         clean = generator.as_clean(latent)
         work: dict[str, Callable[[], Any]] = {
-            "double": lambda: upscaler.start_of(images[0]),
+            "double": lambda: upscaler.start_of(images, image),
             "enlarge": lambda: upsample(on_device(images, upscaler.device), size),
             "encode": lambda: generator.encode(image),
             "denoise": lambda: generator.denoise(latent, upscaler.embedding),

@@ -1,4 +1,4 @@
-"""Make the shots that a cascade learns from: reduced by 2 to 4, encoded, and doubled by its compact network."""
+"""Make the shots that a cascade learns from: reduced by 2 to 4, encoded, then fused and doubled as in a job."""
 
 from typing import NamedTuple
 
@@ -7,23 +7,28 @@ import numpy as np
 from numpy.random import Generator
 from numpy.typing import NDArray
 
+from image_core.backends.kernel.conversion import quantize_with_kernel, to_tensor_with_kernel
 from image_core.bundle import COMPACT, Bundle
+from image_core.compact.on_torch import luma_doubler
+from image_core.compact.rgb import with_doubled_detail
 from image_core.errors import RecipeError
+from image_core.images import ImageArray
 from image_core.models.catalogue import find_model
 from image_core.models.identity import weights_digest
 from image_core.storage.files import replacing
 from image_core.upscalers.by_name import load_upscaler
 from image_core.upscalers.compact import CompactUpscaler
-from osediff_video.temporal.doubled import doubled_shot
+from osediff_video.temporal import fusion
+from osediff_video.temporal.neighbours import fused_shot
 from train.data.shots import scenes
 from train.data.shots.compression import FILTERS, Yuv420, encoded, pick, scaled, subsampled
 from train.data.shots.footage import Frames
 from train.data.shots.pool import ShotPool
-from train.data.shots.scenes import WIDTH
+from train.data.shots.scenes import HEIGHT, WIDTH
 from train.settings.data import DataConfig
 
 KEPT_FRAMES = 8
-"""The last ones of a shot: before them the compact network has little to remember."""
+"""The last ones of a shot: before them the fusion has little to remember."""
 
 FACTORS = {4.0: 0.76, 3.2: 0.1, 8 / 3: 0.06, 2.0: 0.08}
 
@@ -32,7 +37,7 @@ TEXT_EVERY = 10
 
 
 class DoubledShot(NamedTuple):
-    """Hold the ground truth and the doubled source, (T, H, W, 3) RGB, and on the source's grid the motion.
+    """Hold the ground truth and the generator's input, (T, H, W, 3) RGB, and on the source's grid the motion.
 
     motion: optical flow to the previous frame in pixels of the ground truth, right and down, and its confidence.
     """
@@ -47,7 +52,8 @@ class DoubledPool:
 
     def __init__(self, data: DataConfig, held_out: bool = False) -> None:
         self.scenes, self.bundle = ShotPool(data, held_out), find_doubler(data)
-        self.folder = self.scenes.folder.with_name(f"{self.scenes.folder.name}-{weights_digest(self.bundle)}")
+        networks = f"{weights_digest(self.bundle)}-{fusion.VERSION}"
+        self.folder = self.scenes.folder.with_name(f"{self.scenes.folder.name}-{networks}")
         self.loaded: CompactUpscaler | None = None
 
     def __getstate__(self) -> dict[str, object]:
@@ -77,12 +83,20 @@ class DoubledPool:
         factor = float(rng.choice(list(FACTORS), p=list(FACTORS.values())))
         low = scaled(subsampled(softened(high, factor, rng)), pick(FILTERS, rng), factor)
         images = scenes.to_rgb(with_full_chroma(encoded(with_noise(low, rng), rng)))
-        steps = doubled_shot(images, self.model.doubler)[-KEPT_FRAMES:]
+        return self.shot_of(images, scenes.to_rgb(high[-KEPT_FRAMES:]))
+
+    def shot_of(self, images: NDArray[np.uint8], high: NDArray[np.uint8]) -> DoubledShot:
+        """Compute the starts and the optical flow of degraded frames as a job does."""
+        steps, factor = fused_shot(images, HEIGHT, WIDTH, "lite")[-KEPT_FRAMES:], WIDTH / images.shape[2]
         motion = np.zeros((KEPT_FRAMES, *images.shape[1:]), np.float16)
         for field, step in zip(motion, steps, strict=True):
             if step.motion is not None:
                 field[:] = np.dstack([factor * step.motion.flow.clip(-WIDTH, WIDTH), step.motion.confidence])
-        return DoubledShot(scenes.to_rgb(high[-KEPT_FRAMES:]), np.stack([step.source for step in steps]), motion)
+        return DoubledShot(high, np.stack([self.start_of(step.frame.image, step.source) for step in steps]), motion)
+
+    def start_of(self, image: ImageArray, upsampled: ImageArray) -> ImageArray:
+        low, plain = (to_tensor_with_kernel([one]) for one in (image, upsampled))
+        return quantize_with_kernel(with_doubled_detail(luma_doubler(self.model.doubler), low, plain), 255)[0].numpy()
 
 
 def is_text(number: int) -> bool:

@@ -14,8 +14,8 @@ from torch.utils.data import Dataset
 
 from image_core.autoencoder import LATENT_PX
 from image_core.backends.bicubic import resize_with_kernel
-from image_core.compact.rgb import double_image
 from image_core.errors import RecipeError
+from train.data.contours import contour_page
 from train.data.damage import KINDS, MATERIALS, damage, jpeg
 from train.data.samples import Sample, draw_kind
 from train.data.shots.doubled import KEPT_FRAMES, DoubledPool, DoubledShot, is_text
@@ -30,7 +30,11 @@ HELD_OUT_SHOTS = 48
 MARGIN_PX = 24
 """Around the crop of a single image, so that the compact network sees no border."""
 
-FACES, FACE_SHARE, FACE_KINDS = "faces", 0.13, ("clean", "camera", "video")
+FACES, FACE_SHARE, FACE_KINDS = "faces", 0.1, ("clean", "camera", "video")
+LINES, LINE_SHARE, LINE_KINDS = "lines", 0.18, ("clean", "clean", "video")
+
+SINGLE_FRAME_SHARE = 0.25
+"""Of the video samples: one frame without fusion, as at a scene change or in a screenshot."""
 
 PHOTOGRAPHED, MAX_ZOOM = ("camera", "soft"), 1.7
 """Their ground truth is enlarged: a camera's own pixels are softer than those of the reduced training images."""
@@ -44,7 +48,7 @@ class DoubledSamples(Dataset[Sample[str]]):
 
     low: (T, 6, H, W): the upsampled start in [-1, 1], the optical flow to the previous frame, and its confidence.
     Shorter sequences are padded with zeros in front. high: the last two frames, (2, 3, H, W) in [-1, 1].
-    caption: the kind of degradation, `TEXT` or `FACES`.
+    caption: the kind of degradation, `TEXT`, `LINES` or `FACES`.
     """
 
     def __init__(self, data: DataConfig, seed: int, length: int, held_out: bool = False) -> None:
@@ -64,7 +68,9 @@ class DoubledSamples(Dataset[Sample[str]]):
         caption, side = TEXT if is_text(index) else kind, data.crop_px + 2 * MARGIN_PX
         if self.heads and rng.random() < FACE_SHARE:
             caption, arrays = FACES, self.still(tiled_faces(self.heads, side, rng), str(rng.choice(FACE_KINDS)), rng)
-        elif kind == "video":
+        elif rng.random() < LINE_SHARE:
+            caption, arrays = LINES, self.still(contour_page(side, rng), str(rng.choice(LINE_KINDS)), rng)
+        elif kind == "video" and rng.random() > SINGLE_FRAME_SHARE:
             arrays = sequence(shot, data, rng)
         else:
             arrays = self.still(still_of(shot, side, kind, rng), kind, rng)
@@ -78,9 +84,9 @@ class DoubledSamples(Dataset[Sample[str]]):
         low = damage(high, kind, scale, rng)
         if kind == "clean" and rng.random() < 0.5:  # as images on the web
             low = jpeg(low, (60, 97), rng)
-        start = double_image(self.pool.model.doubler, low)[0]
+        start = self.pool.start_of(low, resize_with_kernel(low, *high.shape[:2]))
         inner = np.s_[None, MARGIN_PX:-MARGIN_PX, MARGIN_PX:-MARGIN_PX]
-        return resize_with_kernel(start, *high.shape[:2])[inner], np.zeros(high.shape, np.float32)[inner], high[inner]
+        return start[inner], np.zeros(high.shape, np.float32)[inner], high[inner]
 
 
 def still_of(shot: DoubledShot, side: int, kind: str, rng: Generator) -> NDArray[np.uint8]:
@@ -95,12 +101,11 @@ def sequence(shot: DoubledShot, data: DataConfig, rng: Generator) -> Arrays:
     first = int(rng.integers(KEPT_FRAMES - count + 1))
     high, starts, motions = (array[first : first + count] for array in shot)
     crop = draw_crop(high[-1], data.crop_px, LATENT_PX, rng)
-    start = np.stack([resize_with_kernel(np.array(image), HEIGHT, WIDTH)[crop] for image in starts])
     motion = np.stack([cv2.resize(field.astype(np.float32), (WIDTH, HEIGHT))[crop] for field in motions])
     columns, rows = np.moveaxis(motion[..., :2], -1, 0) + np.indices(motion.shape[1:3], np.float32)[::-1, None]
     motion[..., 2] *= (np.minimum(columns, rows) >= 0) & (np.maximum(columns, rows) <= data.crop_px - 1)
     motion[0] = 0
-    return start, motion, high[:, crop[0], crop[1]]
+    return starts[:, crop[0], crop[1]], motion, high[:, crop[0], crop[1]]
 
 
 def draw_crop(image: NDArray[np.uint8], side: int, grid: int, rng: Generator) -> tuple[slice, slice]:
