@@ -8,9 +8,11 @@ import pytest
 import torch
 from PIL import Image
 
+from image_core.backends.bicubic import resize_plane
 from image_core.backends.external import ExternalUNet
 from image_core.backends.vulkan.gpus import find_gpu
-from image_core.compact.rgb import TO_YUV, double_image, double_parts
+from image_core.compact.on_torch import luma_doubler
+from image_core.compact.rgb import TO_YUV, with_doubled_detail
 from image_core.errors import RecipeError
 from image_core.images import resize_bicubic, to_images, to_tensor
 from image_core.models.load import load_generator
@@ -22,9 +24,8 @@ from osediff_video import Encoding, UpscaleOptions, VideoOptions, load_upscaler,
 from osediff_video.options import Order
 from osediff_video.plan import plan_video
 from osediff_video.run import pipeline_for
-from osediff_video.temporal.blend import weights_of
-from osediff_video.temporal.doubled import cell_flow, doubled_shot
-from osediff_video.temporal.flow import Motion, resize_motion
+from osediff_video.temporal.flow import resize_motion
+from osediff_video.temporal.neighbours import fused_shot
 from tests.image_core.test_small_print import letters
 from tests.support.tiny_compact import pan, write_clip, write_model
 from tests.support.train_recipes import ROOT
@@ -35,6 +36,7 @@ from train.export import export_run
 from train.item_random import ItemRandom
 from train.loop import run
 from train.losses.discriminator import grey_detail
+from train.losses.pixel import error_on_flat
 from train.losses.skin import with_true_skin
 from train.losses.warp import warp_tensor
 from train.muon import Muon
@@ -96,7 +98,7 @@ def test_a_recipe_without_a_shape_fine_tunes_a_cascade_and_outlives_its_start(sm
     shutil.rmtree(start)
     assert run(recipe, tmp_path / "run", print) == 2
     tuned, before = (load_upscaler(str(one)) for one in (export_run(tmp_path / "run", recipe, start), trained))
-    before.start_of, images = lambda image: image, pan(1, 18, 22)
+    before.start_of, images = lambda _, upsampled: upsampled, pan(1, 18, 22)
     assert not tuned.spec.bundle.is_cascade and np.abs(tuned(images)[0].astype(int) - before(images)[0]).mean() < 0.5
 
 
@@ -118,7 +120,7 @@ def test_perceptual_losses_begin_at_their_step_and_leave_pages_of_text_alone(sma
     )
     assert usual.keys() - early.keys() >= {"lpips", "adversarial", "stipple"}
     assert all(on_text[name] == 0 < usual[name] for name in ("lpips", "adversarial", "features"))
-    assert usual["text"] == 0 < on_text["text"]
+    assert "exact" not in usual and on_text["exact"] > 0
 
 
 def test_the_discriminator_waits_for_its_step_and_learns_to_tell_the_output_from_the_truth(small):
@@ -151,9 +153,10 @@ def test_the_output_layer_of_a_cascade_learns_more_slowly(small):
 def test_a_job_computes_what_was_trained(small, trained, tmp_path):
     images, model = pan(3, 24, 32), load_upscaler(str(trained))
     clip = write_clip(tmp_path / "in.mkv", images, "bgr0")
-    steps, low = doubled_shot(images, model.doubler), torch.zeros(3, 6, 96, 128)
+    steps, low = fused_shot(images, 96, 128), torch.zeros(3, 6, 96, 128)
     for frame, step in zip(low, steps, strict=True):
-        frame[:3] = to_tensor([resize_bicubic(step.start, 96, 128)])[0]
+        start = model.start_of([step.frame.image], to_tensor([step.start]))
+        frame[:3] = to_tensor(to_images(start, np.uint8))[0]
         if step.motion:
             motion = resize_motion(step.motion, 96, 128)
             frame[3:] = torch.from_numpy(np.dstack([motion.flow, motion.confidence])).permute(2, 0, 1)
@@ -181,7 +184,7 @@ def test_an_image_starts_from_the_compact_network(trained, scale, dtype):
     (result,) = model([image])
     assert result.shape == (18 * scale, 22 * scale, 3) and result.dtype == dtype
     assert spread(model, image, Draws(2)).levels.shape == result.shape[:2]
-    model.start_of = lambda image: image
+    model.start_of = lambda _, upsampled: upsampled
     assert not np.array_equal(model([image])[0], result)
 
 
@@ -197,7 +200,8 @@ def test_small_text_stays_near_bicubic_with_either_blend(trained, temporal):
 
 def test_small_text_keeps_what_other_frames_added_to_the_start(trained):
     page, model = letters() // 2, load_upscaler(str(trained), precision="fp32")
-    size, start = (4 * len(page), 4 * len(page)), model.start_of(page)
+    size = 4 * len(page), 4 * len(page)
+    start = resize_bicubic(page, *size)
     alone, brighter = (model.submit_batch([Request(page, start=start + step)], size)()[0].image for step in (0, 20))
     assert np.median(brighter.astype(int) - alone) == pytest.approx(20, abs=2)
 
@@ -227,6 +231,8 @@ def test_other_engines_agree_with_torch(trained, engine, package):
 def test_start_flow_and_ground_truth_stay_aligned(small, tmp_path, monkeypatch):
     monkeypatch.setattr("train.data.shots.pool.ShotPool.scene", lambda *_: np.stack(scene))
     monkeypatch.setattr("train.data.shots.scenes.with_events", lambda frames, *_: frames)
+    for share in ("LINE_SHARE", "SINGLE_FRAME_SHARE"):
+        monkeypatch.setattr(f"train.data.shots.doubled_samples.{share}", 0)
     scene = [resize_bicubic(image // 2 + 64, 256, 320) for image in pan(12, 64, 80)]
     data = load_recipe(RECIPE, (*small, f"data.shots.folder='{tmp_path}'", "data.mixture={video=1.0}")).data
     for number in range(12):
@@ -278,25 +284,16 @@ def test_the_perceptual_losses_see_little_of_the_error_on_skin(colour, is_skin):
     assert seen.max() < 0.4 if is_skin else seen.min() > 0.99
 
 
-def test_parts_are_doubled_as_in_the_whole_image():
-    doubler = load_upscaler("lite-x2", device="cpu").doubler
-    image = cv2.imread(str(ROOT / "samples" / "camera.png"))[40:219, 700:1017].copy()
-    wanted = np.zeros((45, 80), bool)
-    wanted[[0, 10, 20, 44], [0, 30, 38, 79]] = True
-    parts, whole = double_parts(doubler, image, wanted), double_image(doubler, image)[0]
-    assert np.abs(parts.astype(int) - whole)[wanted.repeat(8, 0).repeat(8, 1)[:358, :634]].max() <= 2
-    assert parts.any(2).mean() < 0.1
+def test_the_start_has_the_luma_of_the_compact_network():
+    model, image = load_upscaler("lite-x2", UpscaleOptions(2), device="cpu"), letters()[:61, :58] // 2 + 64
+    bicubic, expected = (to_tensor([resize_bicubic(one, 244, 232)]) for one in (image, model([image])[0]))
+    start = with_doubled_detail(luma_doubler(model.doubler), to_tensor([image]), bicubic)
+    assert (start - expected).abs().mean() < 0.25 * (bicubic - expected).abs().mean()
 
 
-def test_the_blend_is_weaker_in_motion_except_on_small_text():
-    still, moving = (Motion(np.full((8, 8, 2), px, np.float32), np.ones((8, 8), np.float32)) for px in (0, 1))
-    assert weights_of(moving, 0.7).max() < 0.7 < weights_of(still, 0.7).min()
-    assert np.array_equal(weights_of(moving, 0.7, torch.zeros(1, 1, 2, 2)), weights_of(still, 0.7))
-
-
-def test_the_recurrence_restarts_between_unrelated_frames():
-    flow, ones = np.zeros((8, 8, 2), np.float32), np.ones((8, 8), np.float32)
-    assert cell_flow(Motion(flow, 0.05 * ones)) is None and cell_flow(Motion(flow, ones)).shape == (2, 4, 4)
+def test_a_faint_pattern_counts_on_flat_ground_alone():
+    pattern = torch.tensor([1.0, -1.0]).repeat(1, 1, 32, 16)
+    assert error_on_flat(pattern, 0 * pattern) > 100 * error_on_flat(pattern, 8 * pattern.mT)
 
 
 def test_colours_cannot_stand_in_for_texture():
@@ -316,3 +313,10 @@ def test_a_table_of_faces_adds_samples_of_them(small, tmp_path):
     table.unlink()
     with pytest.raises(RecipeError, match=r"faces\.csv: cannot read"):
         DoubledSamples(data, 0, 1)
+
+
+@pytest.mark.parametrize("size", [(14, 18), (20, 9), (5, 31)])
+def test_a_plane_is_resized_as_by_pillow(size):
+    plane = torch.randn(1, 1, 7, 9)
+    expected = np.array(Image.fromarray(plane[0, 0].numpy()).resize(size[::-1], Image.Resampling.BICUBIC))
+    torch.testing.assert_close(resize_plane(plane, (1, 3, *size)), torch.from_numpy(expected).expand(1, 3, *size))

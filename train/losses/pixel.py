@@ -26,6 +26,15 @@ def log_magnitude(errors: Tensor) -> Tensor:
     return 2 * ((errors.square() + 0.25).sqrt().flatten(1).mean(1) + 0.5).log().mean()
 
 
+def error_on_flat(error: Tensor, truth: Tensor) -> Tensor:
+    """Return the fine error where the truth is smooth, which shows however faint. (B, 1, H, W) in code values."""
+
+    def roughness(plane: Tensor) -> Tensor:
+        return F.avg_pool2d((plane[..., 1:-1, 1:-1] - F.avg_pool2d(plane, 3, 1)).abs(), 7)
+
+    return (roughness(error) * (-roughness(truth)).exp()).mean()
+
+
 def gain_db(output: Tensor, baseline: Tensor, truth: Tensor) -> float:
     before, after = (F.mse_loss(planes, truth) + 1 / 12 for planes in (baseline, output))  # as after rounding
     return float(10 * (before / after).log10())

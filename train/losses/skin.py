@@ -14,7 +14,7 @@ SKIN_DEGREES, TOLERANCE_DEGREES = 128, 26
 MIN_CHROMA, MAX_CHROMA, CHROMA_RAMP = 4, 50, 6
 """In 8-bit code values. Nearer to grey the hue says nothing, and purer colours are paint."""
 
-HIDDEN = 0.78
+HIDDEN = 0.7
 """How much of the error on skin the losses do not see. The rest keeps the contours of eyes and lips."""
 
 BLOCK_PX = 8

@@ -10,9 +10,9 @@ from image_core.autoencoder import LATENT_PX, LiteAutoencoder
 from image_core.compact.rgb import TO_YUV
 from image_core.generator import Generator
 from train.batch import Batch
-from train.data.shots.doubled_samples import FACES, TEXT
+from train.data.shots.doubled_samples import FACES, LINES, TEXT
 from train.losses.discriminator import PatchDiscriminator, feature_matching, grey_detail, relativistic
-from train.losses.pixel import CHROMA_WEIGHT, gain_db, log_magnitude, log_power
+from train.losses.pixel import CHROMA_WEIGHT, error_on_flat, gain_db, log_magnitude, log_power
 from train.losses.skin import with_true_skin
 from train.losses.warp import warp_tensor
 from train.muon import set_rate
@@ -23,7 +23,7 @@ from train.stages.generator import frozen, parts_of
 from train.stages.guards import guard_losses
 from train.validation import SHOWN, Validation
 
-BLENDED_PERCENT, MIN_BLEND_PERCENT, MAX_BLEND_PERCENT = 65, 50, 85
+BLENDED_PERCENT, MIN_BLEND_PERCENT, MAX_BLEND_PERCENT = 25, 50, 85
 """How many sequences have the latent blend, and its strength. The others are for `--temporal pixel`."""
 
 DEFAULT_BLEND = 0.7
@@ -34,13 +34,24 @@ OUTPUT_RATE = 0.25
 UNET_RATE = 0.4
 """Of the learning rate, for the UNet. At the full rate its coarse level learns to switch itself off."""
 
-PERCEPTUAL_SHARES = {TEXT: 0.0, FACES: 0.0, "clean": 0.15, "old film": 0.3, "video": 1.1, "soft": 1.3}
+PERCEPTUAL_SHARES = {
+    TEXT: 0,
+    FACES: 0,
+    LINES: 1.5,
+    "clean": 0.15,
+    "old film": 0.3,
+    "camera": 0.8,
+    "video": 1.3,
+    "soft": 2.2,
+}
 USUAL_SHARE = 0.55
 """Of the perceptual losses, by kind of sample. They prefer a sharp wrong letter to a blurred right one,
 and the texture that they ask for keeps noise, and spoils what was only reduced or stored as JPEG."""
 
-TEXT_WEIGHT = 3.0
-"""Of the luma loss that text and faces get in place of the perceptual losses."""
+EXACT_WEIGHT = 3.0
+"""Of the squared error that text, faces and drawings get, or all samples without LPIPS. It keeps thin lines."""
+
+FLAT_WEIGHT = 2.0
 
 LOW_BAND_PX, LOW_BAND_WEIGHT = 4, 2.0
 """Errors of means over such blocks count extra: LPIPS would change tones and colours, which the input has right."""
@@ -123,8 +134,10 @@ class CascadeStage:
         shares = image.new_tensor([PERCEPTUAL_SHARES.get(name, USUAL_SHARE) for name in batch.captions])
         compared = with_true_skin(image, truth)
         batch.made_image, batch.judged = compared.detach(), strength.flatten() * shares
-        exempt = shares == 0
-        losses["text"] = TEXT_WEIGHT * exempt.float().mean() * (log_magnitude(error[exempt, :1]) if exempt.any() else 0)
+        exact = [not weights.lpips or name in (TEXT, FACES, LINES) for name in batch.captions]
+        if any(exact):
+            losses["exact"] = EXACT_WEIGHT * sum(exact) / len(exact) * log_power(error[exact, :1])
+        losses["flat"] = FLAT_WEIGHT * error_on_flat(error[:, :1], code_values(truth)[:, :1])
         if self.lpips is not None:
             parts = last_parts(batch, "lpips", weights.lpips_px or image.shape[-1] - LATENT_PX, compared)
             used = nonzero(batch.judged[:, None])
