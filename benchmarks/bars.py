@@ -31,6 +31,7 @@ from image_core.images import ImageArray, to_tensor
 from osediff_video.metrics.artifacts import chroma_rims, error_flicker, hatch
 from osediff_video.metrics.contours import contour_score
 from osediff_video.metrics.image import gradient, grid, luma, psnr, ssim
+from train.losses.fast_lpips import accelerated
 from train.losses.shift_tolerant import load_shift_tolerant
 
 Distance = Callable[[ImageArray, ImageArray], float]
@@ -38,7 +39,7 @@ DIGITS = 4
 
 
 def vgg_distance() -> Distance:
-    network = load_shift_tolerant("vgg")
+    network = accelerated(load_shift_tolerant("vgg"), torch.device("cpu"))
 
     @torch.inference_mode()
     def distance(result: ImageArray, truth: ImageArray) -> float:

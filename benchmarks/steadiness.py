@@ -22,10 +22,11 @@ import numpy as np
 
 from benchmarks.low_quality import NOISE, ImageArrays, good_frames, small_frames
 from image_core.options import UpscaleOptions
-from image_core.upscaler import Request, Upscaler
+from image_core.upscaler import Upscaler
 from image_core.upscalers.by_name import load_upscaler
 from osediff_video.metrics.video import VideoScores, dense_flow, warping_error
 from osediff_video.options import Temporal, VideoOptions
+from osediff_video.restorers.inference import request_of
 from osediff_video.temporal.blend import blend_frames, choose_blend
 from osediff_video.temporal.flow import dis_flow
 from osediff_video.temporal.model_input import Predicted, with_optical_flow
@@ -38,7 +39,7 @@ SLICE_PX = 480
 def drafted(small: ImageArrays, upscaler: Upscaler, keep_latent: bool) -> list[Predicted]:
     """Every frame with its motion and the model's image."""
     related = with_optical_flow([Frame(image, number) for number, image in enumerate(small)], 0, dis_flow)
-    return [s.with_prediction(upscaler.predict([Request(s.frame.image, keep_latent=keep_latent)])[0]) for s in related]
+    return [s.with_prediction(upscaler.predict([request_of(s, upscaler, keep_latent)])[0]) for s in related]
 
 
 def blended(
@@ -85,14 +86,14 @@ def row(
     """Return the scores of one clip. clean: those of the model alone on small frames without noise or H.264."""
     height, width = good[0].shape[:2]
     small = small_frames(good, NOISE, h264)
-    done = drafted(small, upscaler, latent)
+    done = drafted(small, upscaler, False)
     videos = {
         "bicubic": [cv2.resize(image, (width, height), interpolation=cv2.INTER_CUBIC) for image in small],
         "off": [step.prediction.image for step in done],
         "pixel": blended(done, upscaler, "pixel", strength, 10**9),
     }
     if latent:
-        videos["latent"] = blended(done, upscaler, "latent", strength, 10**9)
+        videos["latent"] = blended(drafted(small, upscaler, True), upscaler, "latent", strength, 10**9)
     actual = {name: scores(video, good) for name, video in videos.items()}
     off, gap = actual["off"], actual["off"]["e_warp"] - clean["e_warp"]
     for name in videos.keys() - {"bicubic", "off"}:
@@ -119,7 +120,7 @@ def main() -> None:
     parser.add_argument("--latent", action="store_true")
     parser.add_argument("--slices", type=Path)
     arguments = parser.parse_args()
-    upscaler = load_upscaler(arguments.model, UpscaleOptions(), engine="torch")
+    upscaler = load_upscaler(arguments.model, UpscaleOptions())
     for clip in arguments.clips:
         good = good_frames(clip, arguments.frames)
         clean = scores([step.prediction.image for step in drafted(small_frames(good, 0, False), upscaler, False)], good)
