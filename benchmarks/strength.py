@@ -68,9 +68,7 @@ def main() -> None:
     upscaler = load_bundle(bundle, UpscaleOptions(), device=device, dtype=dtype)
     curve = {s: upscaler.with_options(UpscaleOptions(strength=s))(low) for s in STRENGTHS}
     remaining, adapted = (
-        upscaler.with_options(each)(low)
-        for each in (UpscaleOptions(keep_tones=True), UpscaleOptions(adaptive=True))
-        for options in (UpscaleOptions(keep_tones=True), UpscaleOptions(adaptive=True))
+        upscaler.with_options(each)(low) for each in (UpscaleOptions(keep_tones=True), UpscaleOptions(adaptive=True))
     )
     line = {
         "benchmark": "strength",
