@@ -66,7 +66,7 @@ class Prediction:
     """Hold an upscaled image, on the model's device.
 
     source: the input, where it was uploaded to a GPU. With `keep_latent`: latent, the clean latent, and reencoded,
-    the latent of the image, both (1, C, h, w); and fallback, what gets the rest of the mask's weight in a cascade,
+    the latent of the image, both (1, C, h, w). Without `decode`: latent, and reference, the upsampled input,
     (1, 3, H, W) in [-1, 1]. mask: the weight of the model's result, (1, 1, h, w) or None for 1.
     """
 
@@ -75,7 +75,7 @@ class Prediction:
     reencoded: "Tensor | None" = None
     source: "Tensor | None" = None
     mask: "Tensor | None" = None
-    fallback: "Tensor | None" = None
+    reference: "Tensor | None" = None
 
     @property
     def is_decoded(self) -> bool:

@@ -64,7 +64,7 @@ class CascadeUpscaler(OneStepUpscaler):
                 latent = torch.lerp(latent, carried, weight.to(latent.device))
             start = image.float() if isinstance(image, Tensor) else image.astype(np.float32)
             padded = self.padded(values_to_tensor(start, white))
-            result = self.decode(latent, padded, size, workload, prediction.mask, stats, fallback=prediction.fallback)
+            result = self.decode(latent, padded, size, workload, prediction.mask, stats, reference=prediction.reference)
             return tensor_to_values(result, white)
 
         workers = self.workers

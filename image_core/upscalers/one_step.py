@@ -112,11 +112,10 @@ class OneStepUpscaler(Upscaler):
         embedding = torch.cat(embeddings) if embeddings else self.embedding_for(upsampled)
         latent = self.clean_latent(padded, embedding, workload, strength_map(images, size, self.options))
         mask = self.mask_for(originals, size)
-        fallback = None if mask is None else upsampled
         if not batch.requests[0].decode:
             predictions = predictions_of(quantize_with_kernel(start, peak(images[0])), sources)
-            return with_tensors(predictions, latent=latent, mask=mask, fallback=fallback)
-        result = self.decode(latent, padded, size, workload, mask, batch.color_stats, batch.check, fallback)
+            return with_tensors(predictions, latent=latent, mask=mask, reference=upsampled)
+        result = self.decode(latent, padded, size, workload, mask, batch.color_stats, batch.check, upsampled)
         rounded = quantize_with_kernel(result, peak(images[0]))
         predictions = predictions_of(rounded, sources)
         if not batch.requests[0].keep_latent:
@@ -219,17 +218,17 @@ class OneStepUpscaler(Upscaler):
         mask: Tensor | None,
         color_stats: Sequence[ColorStats] | None = None,
         check: Check = check_result,
-        fallback: Tensor | None = None,
+        reference: Tensor | None = None,
     ) -> Tensor:
         """Decode, crop to the output size and apply the colour fix.
 
-        padded: the generator's input. fallback: takes its place where the mask is low.
+        padded: the generator's input. reference: the upsampled input, if that differs; for the mask and the colour fix.
         """
         result = crop(self.decoded(latent, padded, workload), *size)
         check(result)  # one NaN would spread in the colour fix, and end as black
-        reference = crop(padded, *size)
+        reference = crop(padded, *size) if reference is None else reference.to(result.device)
         if mask is not None:
-            result = with_less_of_model(result, reference if fallback is None else fallback, mask)
+            result = with_less_of_model(result, reference, mask)
         return fix_colors(result, reference, self.color_fix, color_stats, self.options.keep_tones)
 
     def embedding_for(self, image: Tensor) -> Tensor:

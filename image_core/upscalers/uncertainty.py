@@ -113,7 +113,7 @@ def one_draw(
         share = strength_map([image], size, upscaler.options)
         latent = upscaler.clean_latent(padded, embedding, load, share, drawn)
         mask = upscaler.mask_for([image], size)
-        return upscaler.decode(latent, padded, size, load, mask, fallback=guide).float().clamp(-1, 1).cpu()
+        return upscaler.decode(latent, padded, size, load, mask, reference=guide).float().clamp(-1, 1).cpu()
 
     return upscaler.scheduler.run(work, size)
 
