@@ -28,6 +28,9 @@ AT_ONCE = 1 << 22
 MAPPED_AT_ONCE = 1 << 26
 """Bytes of a file that count as memory of this process before it is opened anew."""
 
+SCALE_SUFFIX = "/scale"
+"""Names the scales of a convolution that is stored in int8, one for each output channel; see train/quantize.py."""
+
 Change = Callable[[str, Tensor], Tensor]
 """A tensor's name and its value to the value to use instead."""
 
@@ -47,6 +50,11 @@ class TensorFile(Mapping[str, Tensor]):
                 self.shapes = {key: tuple(file.get_slice(key).get_shape()) for key in file.keys()}  # noqa: SIM118
         except (SafetensorError, OSError, ValueError) as error:
             raise CheckpointError(f"{path}: not a readable safetensors file: {error}") from error
+        self._quantized = {key for key in self.shapes if key + SCALE_SUFFIX in self.shapes}
+        for key in sorted(self._quantized):
+            shape = self.shapes.get(key, ())
+            if len(shape) != 4 or self.shapes.pop(key + SCALE_SUFFIX) != (shape[0], 1, 1, 1):
+                raise CheckpointError(f"{path}: the scales of {key} do not fit it, expected one per output channel")
         self._file: Any = None
         self._mapped = 0
 
@@ -59,6 +67,8 @@ class TensorFile(Mapping[str, Tensor]):
                 self._file, self._mapped = safe_open(self.path, "pt"), 0  # reads all names and shapes once more
             tensor = self._file.get_tensor(key).clone()
             self._mapped += tensor.nbytes
+            if key in self._quantized:
+                return tensor.float() * self._file.get_tensor(key + SCALE_SUFFIX).float()
             return tensor
         except (SafetensorError, OSError, ValueError) as error:
             raise CheckpointError(f"{self.path}: {key} cannot be read: {error}") from error
