@@ -11,10 +11,10 @@ import torch
 from torch import Tensor
 
 from image_core.images import crop, pad_to_multiple
-from osediff_video.temporal.fusion_network import GATE_PX, MODELS, REACH, REMEMBERED, FusionNetwork
+from osediff_video.temporal.fusion_network import CASCADE, GATE_PX, HEADS, REACH, REMEMBERED, FusionNetwork
 from osediff_video.temporal.planes import by_area, moved, moved_into, resized
 
-VERSION = "6"
+VERSION = "5"
 """Counted up when a change of the fusion or its weights changes images: an unfinished job says so when it goes on."""
 
 MOST_PX = 1920 * 1088
@@ -24,7 +24,7 @@ MOST_SCALE = 4
 """Frames tell of nothing finer than this part of their pixels."""
 
 TEXTURED_SCALE, TEXTURED_GAIN = 2, 2.5
-"""`lite` is held only up to this scale, and more firmly: the estimate has little above it, and would erase texture."""
+"""The cascade is held only up to this scale, and more firmly: above it the estimate would erase its texture."""
 
 SETTLING = 0.9
 """Decay of the motion activity per frame. Below 0.5 the estimate fades to bicubic: static frames add no information,
@@ -81,9 +81,9 @@ def carried(
 
 def hold_for(model: str, estimate: Estimate, source_size: Sequence[int]) -> tuple[Tensor, Tensor] | None:
     """Return the luma that a model's result is pulled towards, and how far; None where it is not."""
-    if estimate.held is None or model not in MODELS:
+    if estimate.held is None or model not in HEADS:
         return None
-    if model != "lite":
+    if model != CASCADE:
         return estimate.luma, estimate.held
     size = [min(side, TEXTURED_SCALE * low) for side, low in zip(estimate.luma.shape[2:], source_size, strict=True)]
     return by_area(estimate.luma, size), (TEXTURED_GAIN * estimate.held).clamp(max=1)

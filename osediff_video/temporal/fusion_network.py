@@ -25,8 +25,12 @@ from osediff_video.temporal.planes import from_blocks, loudness, resized, side_b
 WEIGHTS = Path(__file__).with_name("fusion.safetensors")
 
 MODELS = ("lite", "lite-faithful")
-"""A head is trained through each. Both have learnt to start from the first head; other models get the last, the
-gentler, and no hold."""
+"""Each sharpens in its own way, and is shown what suits that. Others are shown the same as the last, the gentler, and
+their images are held to nothing."""
+
+CASCADE = "lite-cascade"
+HEADS = {model: model for model in MODELS} | dict.fromkeys((CASCADE, f"{CASCADE}-faithful"), "lite")
+"""Whose head each model gets. Cascades are trained to start from that of `lite`."""
 
 BLOCK_PX, GATE_PX = 4, 8
 """Side of what a filter sees as one, and of what the gating network does."""
@@ -109,7 +113,7 @@ def learnt(model: str, device: torch.device) -> FusionNetwork:
     every, weights = networks().requires_grad_(False), read_safetensors(WEIGHTS)
     for name, parameter in every.named_parameters():
         parameter.copy_(weights[name])
-    network = cast(FusionNetwork, every[MODELS[0] if model in MODELS else MODELS[-1]])
+    network = cast(FusionNetwork, every[HEADS.get(model, MODELS[-1])])
     if device.type == "cpu" and (library := kernel()):
         for name, part in list(network.named_modules()):
             if isinstance(part, nn.Sequential):

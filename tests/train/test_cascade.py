@@ -150,10 +150,11 @@ def test_the_output_layer_of_a_cascade_learns_more_slowly(small):
     assert (output.std() / hidden.std()).item() == pytest.approx(OUTPUT_RATE, rel=0.3)
 
 
-def test_a_job_computes_what_was_trained(small, trained, tmp_path):
+def test_a_job_computes_what_was_trained(small, trained, tmp_path, monkeypatch):
+    monkeypatch.setattr("osediff_video.temporal.neighbours.hold_for", lambda *_: None)  # it follows the generator
     images, model = pan(3, 24, 32), load_upscaler(str(trained))
     clip = write_clip(tmp_path / "in.mkv", images, "bgr0")
-    steps, low = fused_shot(images, 96, 128), torch.zeros(3, 6, 96, 128)
+    steps, low = fused_shot(images, 96, 128, model.name), torch.zeros(3, 6, 96, 128)
     for frame, step in zip(low, steps, strict=True):
         start = model.start_of([step.frame.image], to_tensor([step.start]))
         frame[:3] = to_tensor(to_images(start, np.uint8))[0]

@@ -185,10 +185,11 @@ def test_a_scene_that_is_gone_leaves_no_ghost(page):
     assert np.ptp(started([*lows, *plain])[-2:]) <= 3
 
 
-def test_the_bundled_models_get_the_detail_that_they_were_trained_on(page):
+def test_each_model_is_shown_its_own_detail(page):
     lows = [small(truth) for truth in hand_held(page, 3)]
     lite, faithful, other = (started(lows, model=name)[-1] for name in (*fusion_network.MODELS, "my-own"))
-    assert np.array_equal(lite, faithful) and not np.array_equal(other, faithful)
+    assert not np.array_equal(lite, faithful) and np.array_equal(other, faithful)
+    assert np.array_equal(started(lows, model="lite-cascade")[-1], lite)
 
 
 def test_a_video_is_fused_for_the_model_that_makes_it(page, model):
@@ -210,16 +211,17 @@ def test_what_a_model_wipes_out_comes_back_as_far_as_the_frames_are_sure(page, s
     assert np.abs(held(step, torch.from_numpy(wiped)).numpy().astype(int) - result).max() <= deep
 
 
-def test_the_hold_leaves_the_finest_texture_to_lite_alone(page):
+def test_the_hold_leaves_the_finest_texture_to_the_cascade_alone(page):
     lows, kept = [small(truth) for truth in hand_held(page // 2 + 60)], {}
     texture = np.uint8(np.indices((HEIGHT, WIDTH, 1)).sum(0) % 2 * 20)
-    for name in fusion_network.MODELS:
+    for name in ("lite-cascade", "lite"):
         step = fused_steps(lows, model=name)[-1]
         kept[name] = np.std(held(step, step.start + texture).astype(int) - held(step, step.start + 10)) / texture.std()
-    assert kept["lite"] > 0.98 and kept["lite-faithful"] < 0.9
+    assert kept["lite-cascade"] > 0.98 and kept["lite"] < 0.9
 
 
-def test_the_latent_blend_holds_its_result_too(page, model):
+def test_the_latent_blend_holds_its_result_too(page):
+    model = load_upscaler("lite-cascade", precision="fp32")
     lows = [small(truth) for truth in hand_held(page, 4)]
     pixel, latent = (
         list(upscale_frames(lows, model=model, video=VideoOptions(temporal=name, temporal_strength=1e-4)))[-1]

@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 import torch
 
-from image_core.images import resize_bicubic, tensor_to_values, to_tensor
+from image_core.images import resize_bicubic
 from image_core.models.catalogue import find_model
 from image_core.options import UpscaleOptions
 from image_core.upscaler import Request
@@ -47,8 +47,7 @@ def test_a_image_revised_to_what_it_was_stays_as_it_was(name, tile, request):
     (draft,) = upscaler.predict([Request(image, keep_latent=True)])
     (plain,) = upscaler([image])
     assert np.array_equal(draft.image, plain) and draft.latent.shape == draft.reencoded.shape
-    start = upscaler.start_of([image], to_tensor([resize_bicubic(image, *plain.shape[:2])]))
-    guide = tensor_to_values(start, 255).numpy()
+    guide = resize_bicubic(image, *plain.shape[:2]).astype(np.float32)
     revised = upscaler.revise(draft, plain.astype(np.float32), guide)
     assert revised.shape == plain.shape and np.abs(revised - plain).max() <= 0.51  # the rounding of the image
 

@@ -8,8 +8,7 @@ from image_core.local_strength.degradation import luma_of, smooth
 from image_core.local_strength.spared import left_of_model, with_less_of_model
 from image_core.upscalers.by_name import load_upscaler
 from image_core.upscalers.one_step import OneStepUpscaler
-from osediff_video.temporal.fusion import Estimate, hold_for, towards
-from osediff_video.temporal.planes import resized
+from osediff_video.temporal.fusion import Estimate, towards
 from train.losses.shift_tolerant import load_shift_tolerant
 from train.small_networks.shot_pool import Moment
 
@@ -53,31 +52,25 @@ class ThroughModel:
     def __init__(self, model: str, looks: float) -> None:
         upscaler = OneStepUpscaler.of(load_upscaler(model, device="cpu", precision="fp32", engine="torch"), "training")
         self.generator, self.embedding = upscaler.generator.requires_grad_(False), upscaler.embedding.clone()
-        self.model, self.start_of = model, upscaler.start_of
         self.distance, self.looks = load_shift_tolerant("alex").to(memory_format=torch.channels_last), looks
 
     def __call__(self, estimate: Estimate, moment: Moment) -> Tensor:
         """Return the loss of what the model is shown of an estimate, and of how far it is held to that."""
-        hold, sources = (
-            hold_for(self.model, estimate, moment.source.shape[2:]),
-            moment.source.permute(0, 2, 3, 1).byte(),
-        )
-        assert estimate.shown is not None and hold is not None
+        assert estimate.shown is not None and estimate.held is not None
         height, width = moment.plain.shape[2:]
-        left = left_of_model(sources, (height, width))
+        left = left_of_model(moment.source.permute(0, 2, 3, 1).byte(), (height, width))
         left = torch.ones_like(moment.plain) if left is None else left
-        alone, made = (self.made(sources, start, left) for start in (moment.enlarged, moment.enlarged + estimate.shown))
-        fused = made + resized(towards(*hold, made), (height, width))
+        alone, made = (self.made(start, left) for start in (moment.enlarged, moment.enlarged + estimate.shown))
+        fused = made + towards(estimate.luma, estimate.held, made)
         more = self.errors(fused, moment.truth) - self.errors(alone, moment.truth)
         pixels, looks = torch.tensor([[1], [self.looks]]) * more + WORSE * (more + AIMED_AT).relu()
         looks = looks * left.mean((1, 2, 3)) ** 2  # print is there to be read
         return (pixels + looks + FINEST * finest_error(fused, moment.truth)).mean()
 
-    def made(self, sources: Tensor, start: Tensor, left: Tensor) -> Tensor:
+    def made(self, start: Tensor, left: Tensor) -> Tensor:
         """Return the luma of the model's image, in levels as `start` is, (B, 3, H, W). left: see `left_of_model`."""
         image = (start / 127.5 - 1).clamp(-1, 1)
-        result = self.generator(self.start_of(sources, image), self.embedding)
-        return (luma_of(with_less_of_model(result, image, left)) + 1) * 127.5
+        return (luma_of(with_less_of_model(self.generator(image, self.embedding), image, left)) + 1) * 127.5
 
     def errors(self, luma: Tensor, truth: Tensor) -> Tensor:
         """Return `pixel_error` and the distance, (2, B)."""

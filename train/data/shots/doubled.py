@@ -19,6 +19,7 @@ from image_core.storage.files import replacing
 from image_core.upscalers.by_name import load_upscaler
 from image_core.upscalers.compact import CompactUpscaler
 from osediff_video.temporal import fusion
+from osediff_video.temporal.fusion_network import CASCADE
 from osediff_video.temporal.neighbours import fused_shot
 from train.data.shots import scenes
 from train.data.shots.compression import FILTERS, Yuv420, encoded, pick, scaled, subsampled
@@ -87,7 +88,7 @@ class DoubledPool:
 
     def shot_of(self, images: NDArray[np.uint8], high: NDArray[np.uint8]) -> DoubledShot:
         """Compute the starts and the optical flow of degraded frames as a job does."""
-        steps, factor = fused_shot(images, HEIGHT, WIDTH, "lite")[-KEPT_FRAMES:], WIDTH / images.shape[2]
+        steps, factor = fused_shot(images, HEIGHT, WIDTH, CASCADE)[-KEPT_FRAMES:], WIDTH / images.shape[2]
         motion = np.zeros((KEPT_FRAMES, *images.shape[1:]), np.float16)
         for field, step in zip(motion, steps, strict=True):
             if step.motion is not None:
