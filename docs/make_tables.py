@@ -20,6 +20,11 @@ METHODS = {
     "x4plus": "x4plus",
     "lite-faithful": "`lite-faithful`",
     "lite": "`lite`",
+    "lite-cascade": "`lite-cascade`",
+}
+VARIANTS = {
+    "lite-cascade without the hold": "without the hold",
+    "lite-cascade --temporal latent": "`--temporal latent`",
 }
 GUARDED = "Set14, whole"
 """The set of which patterns are shown, not distances."""
@@ -186,7 +191,7 @@ def text() -> str:
 def detectors() -> str:
     """Small faces and small text with and without their detectors."""
     body = [
-        [row["method"].replace("lite", "`lite`"), f"{row['faces_db']:.1f}", f"{100 * row['text']:.0f} %"]
+        [re.sub(r"lite\S*", r"`\g<0>`", row["method"]), f"{row['faces_db']:.1f}", f"{100 * row['text']:.0f} %"]
         for row in rows("detectors")
     ]
     return table(["", "faces of 8 to 15 px, dB", "characters read"], body)
@@ -196,9 +201,27 @@ def neighbours() -> str:
     """Learned distance and PSNR without and with the neighbours, by coding."""
     found = {(row["coding"], row["method"]): f"{row['vgg']:.2f} ({row['psnr_y']:.1f})" for row in rows("neighbours")}
     codings = {"small": "uncompressed", "crf 22": "H.264 CRF 22", "crf 26": "H.264 CRF 26"}
-    methods = dict.fromkeys(method for _, method in found)
+    methods = dict.fromkeys(method for coding, method in found if coding == "small" and method not in VARIANTS)
     body = [[METHODS.get(one, f"`{one}`"), *(found[coding, one] for coding in codings)] for one in methods]
     return table(["video, x4", *codings.values()], body)
+
+
+def variants() -> str:
+    """What the fusion, the hold and the latent blend each change."""
+    found = {row["method"]: row for row in rows("neighbours") if row["coding"] == "crf 22"}
+    forms = {"vgg": ".3f", "psnr_y": ".2f", "flicker": ".2f", "halos": ".2f"}
+    titles = {"lite-cascade": "`lite-cascade`", "lite-cascade --no-fuse": "`--no-fuse`", **VARIANTS}
+    body = [[title, *(f"{found[one][key]:{form}}" for key, form in forms.items())] for one, title in titles.items()]
+    return table(["H.264 CRF 22", "LPIPS", "PSNR", "flicker", "halos"], body)
+
+
+def photographs() -> str:
+    """All real pairs, by method."""
+    body = [
+        [METHODS.get(row["method"], row["method"]), f"{row['vgg']:.3f}", f"{row['psnr_y']:.2f}"]
+        for row in rows("photographs")
+    ]
+    return table(["20 real photographs, x4", "LPIPS", "PSNR"], body)
 
 
 def farm() -> str:
@@ -224,6 +247,8 @@ TABLES = {
     "clean_sources": clean_sources,
     "x2_headline": x2_headline,
     "neighbours": neighbours,
+    "variants": variants,
+    "photographs": photographs,
     "headline": headline,
     "distances": distances,
     "guards": guards,
