@@ -39,6 +39,8 @@ FOREIGN_OPTIONS = {
     "--include-dashboard",
     "--data",
     "--each",
+    "--sets",
+    "--variants",
     "--kodak",
     "--vgg",
     "--cpu-time",

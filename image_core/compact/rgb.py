@@ -6,7 +6,6 @@ import torch
 from torch import Tensor
 from torch.nn import functional as F
 
-from image_core.backends.bicubic import resize_plane
 from image_core.compact.step import bicubic
 
 TO_YUV = ((46.559, 156.629, 15.812), (-25.664, -86.336, 112.0), (112.0, -101.73, -10.27))
@@ -37,10 +36,7 @@ def padded_planes(image: Tensor) -> tuple[Tensor, Tensor]:
 
 
 def with_doubled_detail(
-    double: DoubleLuma,
-    image: Tensor,
-    upsampled: Tensor,
-    resize: Callable[[Tensor, Sequence[int]], Tensor] = resize_plane,
+    double: DoubleLuma, image: Tensor, upsampled: Tensor, resize: Callable[[Tensor, Sequence[int]], Tensor]
 ) -> Tensor:
     """Add to an upsampled image what the network has more than bicubic. Both are (1, 3, H, W) in [-1, 1].
 

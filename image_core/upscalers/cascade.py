@@ -8,6 +8,7 @@ from numpy.typing import NDArray
 from torch import Tensor
 from torch.nn import functional as F
 
+from image_core.backends.bicubic import resize_plane
 from image_core.backends.kernel.library import kernel_threads
 from image_core.color import ColorStats
 from image_core.compact.doubler import Doubler
@@ -38,7 +39,7 @@ class CascadeUpscaler(OneStepUpscaler):
     def start_of(self, images: Sources, upsampled: Tensor) -> Tensor:
         lows = dequantize(images) if isinstance(images, Tensor) else to_tensor(images)
         pairs = zip(lows.to(upsampled.device).split(1), upsampled.split(1), strict=True)
-        starts = [with_doubled_detail(luma_doubler(self.doubler, TILE_PX), *pair) for pair in pairs]
+        starts = [with_doubled_detail(luma_doubler(self.doubler, TILE_PX), *pair, resize_plane) for pair in pairs]
         return starts[0] if len(starts) == 1 else torch.cat(starts)
 
     def decode_blended(

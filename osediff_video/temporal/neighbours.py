@@ -17,7 +17,7 @@ from osediff_video.temporal.clues import clues_of, same_scene
 from osediff_video.temporal.flow import Motion, dis_flow
 from osediff_video.temporal.fusion import MOST_SCALE, Estimate, carried, hold_for, initial_estimate
 from osediff_video.temporal.fusion_network import FusionNetwork, learnt
-from osediff_video.temporal.hold import luma_there, with_detail
+from osediff_video.temporal.hold import held_to_known, luma_there, with_detail  # noqa: F401 - the first was here
 from osediff_video.temporal.luma import luma_of
 from osediff_video.temporal.model_input import ModelInput, with_optical_flow
 from osediff_video.temporal.planes import as_planes, resized

@@ -10,7 +10,7 @@ from image_core.models.catalogue import find_model
 from image_core.storage.tensors import SCALE_SUFFIX, read_safetensors
 from osediff_video import load_upscaler
 from tests.support.tiny_compact import pan
-from train.quantize import main
+from train.networks.quantize import main
 
 
 def test_a_quantized_bundle_is_smaller_and_gives_nearly_the_same_image(tmp_path):

@@ -7,6 +7,7 @@ import numpy as np
 from numpy.random import Generator
 from numpy.typing import NDArray
 
+from image_core.backends.bicubic import resize_plane
 from image_core.backends.kernel.conversion import quantize_with_kernel, to_tensor_with_kernel
 from image_core.bundle import COMPACT, Bundle
 from image_core.compact.on_torch import luma_doubler
@@ -97,7 +98,8 @@ class DoubledPool:
 
     def start_of(self, image: ImageArray, upsampled: ImageArray) -> ImageArray:
         low, plain = (to_tensor_with_kernel([one]) for one in (image, upsampled))
-        return quantize_with_kernel(with_doubled_detail(luma_doubler(self.model.doubler), low, plain), 255)[0].numpy()
+        start = with_doubled_detail(luma_doubler(self.model.doubler), low, plain, resize_plane)
+        return quantize_with_kernel(start, 255)[0].numpy()
 
 
 def is_text(number: int) -> bool:
