@@ -29,7 +29,7 @@ MAPPED_AT_ONCE = 1 << 26
 """Bytes of a file that count as memory of this process before it is opened anew."""
 
 SCALE_SUFFIX = "/scale"
-"""Names the scales of a convolution that is stored in int8, one for each output channel; see train/networks/quantize.py."""
+"""Names the scales of a convolution that is stored in int8, one for each output channel."""
 
 Change = Callable[[str, Tensor], Tensor]
 """A tensor's name and its value to the value to use instead."""
