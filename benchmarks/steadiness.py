@@ -120,7 +120,7 @@ def main() -> None:
     parser.add_argument("--latent", action="store_true")
     parser.add_argument("--slices", type=Path)
     arguments = parser.parse_args()
-    upscaler = load_upscaler(arguments.model, UpscaleOptions())
+    upscaler = load_upscaler(arguments.model, UpscaleOptions(), engine="torch")
     for clip in arguments.clips:
         good = good_frames(clip, arguments.frames)
         clean = scores([step.prediction.image for step in drafted(small_frames(good, 0, False), upscaler, False)], good)

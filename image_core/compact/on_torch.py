@@ -29,7 +29,7 @@ class TorchDoubler:
 
     @torch.inference_mode()
     def __call__(self, frame: FrameInput, tile_px: int | None = None) -> Doubled:
-        device = next(self.network.parameters()).device
+        device, reach = next(self.network.parameters()).device, self.network.shape.reach
 
         def upload(array: Floats) -> Tensor:
             return torch.from_numpy(array).reshape(1, -1, *array.shape[-2:]).to(device)
@@ -37,14 +37,13 @@ class TorchDoubler:
         def warped(neighbour: Neighbour | None) -> Tensor | None:
             return None if neighbour is None else step.warp(*map(upload, neighbour))
 
-        tiled, neighbours = self.tiled(tile_px), (warped(frame.previous), warped(frame.following))
+        def tiled(features: Tensor) -> Tensor:
+            return in_tiles(self.convolutions, features, torch.empty_like, tile_px, reach)
+
+        neighbours = warped(frame.previous), warped(frame.following)
         luma, chroma = step.double(tiled, upload(frame.luma), upload(frame.chroma), *neighbours, frame.temporal_bias)
         check_result(luma)
         return luma[0, 0].cpu().numpy(), chroma[0].cpu().numpy()
-
-    def tiled(self, tile_px: int | None) -> step.Network:
-        reach = self.network.shape.reach
-        return lambda features: in_tiles(self.convolutions, features, torch.empty_like, tile_px, reach)
 
 
 def on_arrays(network: step.Network) -> Callable[[Floats], Floats]:
@@ -55,8 +54,6 @@ def luma_doubler(doubler: Doubler, tile_px: int | None = None) -> Callable[[Tens
     """Return what `double_rgb` needs, for a batch of one."""
 
     def double(luma: Tensor, chroma: Tensor) -> Tensor:
-        if isinstance(doubler, TorchDoubler) and luma.device.type != "cpu":  # a copy would wait for the GPU
-            return step.double(doubler.tiled(tile_px), luma, chroma)[0]
         frame = FrameInput(luma[0, 0].contiguous().cpu().numpy(), chroma[0].contiguous().cpu().numpy())
         return torch.from_numpy(doubler(frame, tile_px)[0])[None, None].to(luma.device)
 

@@ -27,7 +27,7 @@ def log_magnitude(errors: Tensor) -> Tensor:
 
 
 def error_on_flat(error: Tensor, truth: Tensor) -> Tensor:
-    """Return the fine error where the truth is smooth, which shows however faint. (B, 1, H, W) in code values."""
+    """Return the high-frequency error where the ground truth is smooth. (B, 1, H, W) in code values."""
 
     def roughness(plane: Tensor) -> Tensor:
         return F.avg_pool2d((plane[..., 1:-1, 1:-1] - F.avg_pool2d(plane, 3, 1)).abs(), 7)
