@@ -13,6 +13,7 @@ from av.video.stream import VideoStream
 from image_core.storage.text import AS_WINDOWS
 from osediff_video.images.record import find_record
 from osediff_video.media.container import open_container
+from osediff_video.media.yuv import black_frame
 
 STATISTICS = ("BPS", "DURATION", "NUMBER_OF_", "_STATISTICS_", "ENCODER", "ALPHA_MODE")
 """Tags that describe the encoding of the source and would lie about the result."""
@@ -114,7 +115,7 @@ def write_image(output: OutputContainer, tags: dict[str, str]) -> None:
     assert isinstance(stream, VideoStream)
     stream.width = stream.height = 16
     output.metadata.update(tags)
-    frame = av.VideoFrame(16, 16, "yuv420p")
+    frame = black_frame(16)
     frame.pts = 0
     output.mux(stream.encode(frame))
     output.mux(stream.encode(None))

@@ -22,6 +22,14 @@ def depth_of(pix_fmt: str) -> int:
     return max(component.bits for component in pixel_format.components)
 
 
+def black_frame(side_px: int) -> VideoFrame:
+    """Return a black square in yuv420p. `VideoFrame` alone leaves its memory uninitialized."""
+    frame = VideoFrame(side_px, side_px, "yuv420p")
+    for plane, value in zip(frame.planes, (16, 128, 128), strict=True):
+        plane.update(bytes([value]) * plane.buffer_size)
+    return frame
+
+
 def has_alpha(pix_fmt: str) -> bool:
     return any(component.is_alpha for component in VideoFormat(pix_fmt).components)
 

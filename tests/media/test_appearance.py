@@ -13,7 +13,7 @@ from osediff_video.media import deinterlace
 from osediff_video.media.probe import probe
 from osediff_video.media.reading import timeline
 from osediff_video.media.writing import assemble, encoder, samples, tags
-from osediff_video.media.yuv import Repacker
+from osediff_video.media.yuv import Repacker, black_frame
 from osediff_video.options import Order, VideoOptions
 from osediff_video.plain_resize import PlainResize
 from osediff_video.plan import plan_video
@@ -228,7 +228,7 @@ def test_dvd_subtitles_state_the_size_they_are_drawn_for(tmp_path):
 def test_a_second_video_stream_is_mentioned_before_the_work(tmp_path):
     def second(output):
         stream = output.add_stream("ffv1", rate=25, width=32, height=32)
-        return stream.encode(av.VideoFrame(32, 32)) + stream.encode(None)
+        return stream.encode(black_frame(32)) + stream.encode(None)
 
     source = with_more_streams(write_chart(tmp_path, Kind()), tmp_path / "in.mkv", second)
     notes = plan_video(Order(source, tmp_path / "out.mkv", 2)).notes

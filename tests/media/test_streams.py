@@ -9,6 +9,7 @@ from av.stream import Disposition
 from image_core.errors import OutputError
 from osediff_video.encoding import Encoding
 from osediff_video.media.stream_plan import plan_streams
+from osediff_video.media.yuv import black_frame
 from tests.support.media_files import copy, packets, read, read_times, sample_image, write_video
 from tests.support.rich_video import LINES, MILLISECOND, cover, write_rich
 
@@ -221,7 +222,7 @@ def test_the_last_sound_is_kept_where_the_source_gives_no_durations(source, suff
         video, sound = container.add_stream("ffv1", rate=25), container.add_stream(source, rate=48000, layout="stereo")
         video.width, video.height, video.pix_fmt = 16, 16, "yuv420p"
         for number in range(25):
-            container.mux(video.encode(av.VideoFrame(16, 16, "yuv420p")))
+            container.mux(video.encode(black_frame(16)))
             frame = av.AudioFrame("s16", "stereo", 1920)
             for plane in frame.planes:
                 plane.update(bytes(plane.buffer_size))

@@ -22,6 +22,7 @@ from osediff_video.media.stream_plan import StreamPlan, accepts
 from osediff_video.media.streams import OtherStreams
 from osediff_video.media.writing.assemble import has_free_keys, open_output
 from osediff_video.media.writing.encoder_log import words_of
+from osediff_video.media.yuv import black_frame
 from osediff_video.types import VideoInfo
 
 PLACES, PACKETS = (0, 0.25, 0.5, 0.75, 0.98), 200
@@ -111,7 +112,7 @@ def add_stand_in(output: OutputContainer, info: VideoInfo) -> VideoStream:
 
 
 def mux_stand_in(output: OutputContainer, stream: VideoStream, info: VideoInfo) -> None:
-    frame = av.VideoFrame(SIDE, SIDE, "yuv420p")
+    frame = black_frame(SIDE)
     frame.pts, frame.time_base = round((info.begins_s - info.zero_s) / info.time_base), info.time_base
     output.mux(stream.encode(frame))
     output.mux(stream.encode(None))
