@@ -10,13 +10,11 @@ from image_core.images import LEAST_SCALE, ImageArray, dequantize, strips, to_te
 from image_core.local_strength.small_faces import small_faces
 from image_core.local_strength.small_print import small_print
 
-LEFT_ON_PRINT, LEFT_ON_FACES = 0.1, 0.25
-"""How much of the model's result remains there."""
+LEFT_ON_PRINT, LEFT_ON_FACES = 0.0, 0.25
+"""How much of the model's result remains there. On text, even a tenth costs legibility."""
 
 
-def left_of_model(
-    images: Sequence[ImageArray] | Tensor, size: tuple[int, int], on_text: float = LEFT_ON_PRINT
-) -> Tensor | None:
+def left_of_model(images: Sequence[ImageArray] | Tensor, size: tuple[int, int]) -> Tensor | None:
     """Return how much of the model's result each place gets, (B, 1, H/4, W/4), or None for all of it everywhere.
 
     images: as they came, arrays, or a stack of them where the model is. size: of the result.
@@ -24,7 +22,7 @@ def left_of_model(
     image = dequantize(images) if isinstance(images, Tensor) else to_tensor(images)
     if min(size[0] / image.shape[-2], size[1] / image.shape[-1]) < LEAST_SCALE:
         return None
-    found = torch.maximum((1 - on_text) * small_print(image), (1 - LEFT_ON_FACES) * small_faces(image))
+    found = torch.maximum((1 - LEFT_ON_PRINT) * small_print(image), (1 - LEFT_ON_FACES) * small_faces(image))
     if image.device.type == "cpu" and not found.any():
         return None
     return 1 - found

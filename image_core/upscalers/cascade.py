@@ -30,8 +30,6 @@ TILE_PX = 2048
 class CascadeUpscaler(OneStepUpscaler):
     """Upscale with a bundle that holds both networks. It is trained with the latent blend, see `decode_blended`."""
 
-    left_on_text = 0.0  # even a tenth of its result costs legibility
-
     def __init__(self, doubler: Doubler, *arguments: Any, **settings: Any) -> None:
         super().__init__(*arguments, **settings)
         self.doubler = doubler

@@ -26,7 +26,7 @@ from image_core.images import (
     white_of,
 )
 from image_core.local_strength.degradation import MIN_IMAGE_PX, strength_map
-from image_core.local_strength.spared import LEFT_ON_PRINT, left_of_model, with_less_of_model
+from image_core.local_strength.spared import left_of_model, with_less_of_model
 from image_core.options import UpscaleOptions
 from image_core.prompts.embedding import Prompts
 from image_core.prompts.prompter import Prompter, negative_embedding
@@ -47,7 +47,6 @@ class OneStepUpscaler(Upscaler):
     """
 
     has_latent = True
-    left_on_text = LEFT_ON_PRINT
     spec: LoadSpec | None = None
 
     def __init__(
@@ -237,4 +236,4 @@ class OneStepUpscaler(Upscaler):
 
     def mask_for(self, images: Sources, size: Size) -> Tensor | None:
         """Return the weight of the model's result, which is low on small text and small faces."""
-        return left_of_model(images, size, self.left_on_text) if self.protects_detail else None
+        return left_of_model(images, size) if self.protects_detail else None
