@@ -52,7 +52,7 @@ def enlarged(paths: Sequence[Path], model: OneStepUpscaler | None = None) -> Ite
 
 def add_ranges(bundle: Bundle, images: Path, count: int) -> dict[str, float]:
     """Measure on images below `images`, and write. Returns the ranges. Raises RecipeError, CheckpointError."""
-    generator = load_generator(bundle)
+    generator = load_generator(bundle)  # the upscaler below has the light or folded UNet
     if not isinstance(generator.autoencoder, LiteAutoencoder):
         raise RecipeError(f"{bundle.path}: only models of the embedded kind run in 8 bits")
     paths = find_sources(DataConfig(folder=str(images), holdout=0))[0].images
