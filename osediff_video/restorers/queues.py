@@ -19,8 +19,8 @@ FLOW_BYTES = 12
 KNOWN_BYTES = 4
 """Of a pixel of the output, at most: the luma of the multi-frame upscale, float32."""
 
-LATENT_BYTES = 4
-"""Of a pixel of the output, at most: two latents of 32 channels a block of 8 x 8, float32."""
+LATENT_BYTES = 4 + 12 + KNOWN_BYTES
+"""Of a pixel of the output, at most: 64 latent channels a block of 8 x 8, and a cascade's reference and hold."""
 
 
 @dataclass(frozen=True)

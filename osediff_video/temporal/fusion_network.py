@@ -28,8 +28,8 @@ MODELS = ("lite", "lite-faithful")
 """Each sharpens in its own way, and is shown what suits that. Others are shown the same as the last, the gentler, and
 their images are held to nothing."""
 
-CASCADE = "lite-cascade"
-HEADS = {model: model for model in MODELS} | dict.fromkeys((CASCADE, f"{CASCADE}-faithful"), "lite")
+CASCADE, FAITHFUL_CASCADE = "lite-cascade", "lite-cascade-faithful"
+HEADS = {model: model for model in MODELS} | dict.fromkeys((CASCADE, FAITHFUL_CASCADE), "lite")
 """Whose head each model gets. Cascades are trained to start from that of `lite`."""
 
 BLOCK_PX, GATE_PX = 4, 8
