@@ -38,6 +38,7 @@ def sources():
     files |= {*kernel.glob("*.[ch]"), *(kernel / "built").iterdir()}
     files |= set((ROOT / "train" / "recipes").glob("*.toml"))
     files |= set((ROOT / "osediff_video" / "workflow" / "preset_files").glob("*.toml"))
+    files |= set((ROOT / "train" / "small_networks").glob("*.csv"))
     files |= set((ROOT / "page" / "static").iterdir())
     files |= {ROOT / package / "py.typed" for package in PACKAGES}
     return {path.relative_to(ROOT).as_posix() for path in files}
