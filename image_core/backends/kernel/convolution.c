@@ -80,10 +80,16 @@ INLINE void ask_ahead(const float *image, int height, int width, int channels, i
     }
 }
 
-// Turn sums, [position][padded outputs], into rows x columns results, add the bias, apply SiLU, and add `added`.
-INLINE void finish(const float *sums, int outputs, const float *bias, int with_silu, const float *added, float *output,
+// What follows the bias. PRELU: its slopes come after the bias. GATE: (x + added) * (sigmoid(x) - 1/2), SPAN's attention.
+enum { LINEAR, SILU, PRELU, GATE };
+
+INLINE lanes gate(lanes x, lanes added) { return (x + added) * (1 / inverse_sigmoid(x) - 0.5f); }
+
+// Turn sums, [position][padded outputs], into rows x columns results, add the bias, activate, and add `added`.
+INLINE void finish(const float *sums, int outputs, const float *bias, int activation, const float *added, float *output,
                    ptrdiff_t row, int rows, int columns) {
-    int later = with_silu && LANES < 16;  // only AVX-512's registers hold its constants beside those of `to_results`
+    // only AVX-512's registers hold the sigmoid's constants beside those of `to_results`
+    int later = (activation == SILU || activation == GATE) && LANES < 16, now = later ? LINEAR : activation;
     for (int k = 0; k < outputs; k += LANES) {
         lanes half[VALUES * RESULTS], line[VALUES], offset = load(bias + k);
         for (int j = 0; j < VALUES; j++) {
@@ -93,23 +99,26 @@ INLINE void finish(const float *sums, int outputs, const float *bias, int with_s
         for (int i = 0; i < rows; i++) {
             to_results(half + i * VALUES, line, 1);
             for (int j = 0; j < RESULTS; j++) line[j] += offset;
-            for (int j = 0; with_silu && !later && j < RESULTS; j++) line[j] = silu(line[j]);
+            for (int j = 0; now == SILU && j < RESULTS; j++) line[j] = silu(line[j]);
+            for (int j = 0; now == PRELU && j < RESULTS; j++) line[j] = line[j] < 0 ? line[j] * load(bias + outputs + k) : line[j];
             for (int j = 0; j < RESULTS; j++) {
                 ptrdiff_t place = i * row + j * outputs + k;
-                if (j < columns) store(output + place, added && !later ? line[j] + load(added + place) : line[j]);
+                if (j >= columns) continue;
+                if (added && !later) line[j] = now == GATE ? gate(line[j], load(added + place)) : line[j] + load(added + place);
+                store(output + place, line[j]);
             }
         }
     }
     for (int i = 0; later && i < rows; i++)
 #pragma unroll 4
         for (ptrdiff_t k = i * row; k < i * row + columns * outputs; k += LANES) {
-            lanes result = silu(load(output + k));
-            store(output + k, added ? result + load(added + k) : result);
+            lanes x = load(output + k);
+            store(output + k, activation == GATE ? gate(x, load(added + k)) : added ? silu(x) + load(added + k) : silu(x));
         }
 }
 
 INLINE void in_groups(const float *image, int height, int width, int inputs, int outputs, const float *weights,
-                      const float *bias, int with_silu, const float *added, float *output, int first, int last,
+                      const float *bias, int activation, const float *added, float *output, int first, int last,
                       float *scratch) {
     int across = (width + RESULTS - 1) / RESULTS, wide = padded(outputs), most = group(inputs, outputs);
     ptrdiff_t apart = room(inputs, wide);
@@ -125,6 +134,7 @@ INLINE void in_groups(const float *image, int height, int width, int inputs, int
             int i = position / VALUES, j = position % VALUES;
             if (j < RESULTS) ask_ahead(image, height, width, inputs, y + i - 1, x + most * RESULTS + j + 1, most);
             if (LANES < 16 && j < RESULTS && i >= 2) ask_ahead(output, height, width, outputs, y + i - 2, x + j, count);
+            if (activation == GATE && j < RESULTS && i >= 2) ask_ahead(added, height, width, outputs, y + i - 2, x + j, count);
             for (int k = 0; k < wide; k += panel_for(outputs))
                 for (int t = 0; t < count; t += ROWS)
                     multiply(tiles + t * apart + position * inputs, apart, weights + ((ptrdiff_t)position * wide + k) * inputs,
@@ -135,7 +145,7 @@ INLINE void in_groups(const float *image, int height, int width, int inputs, int
             int rows = height - at.top < RESULTS ? height - at.top : RESULTS;
             int columns = width - at.left < RESULTS ? width - at.left : RESULTS;
             ptrdiff_t place = (at.origin + (ptrdiff_t)at.top * width + at.left) * outputs;
-            finish(sums + t * apart, outputs, bias, with_silu, added ? added + place : 0, output + place,
+            finish(sums + t * apart, outputs, bias, activation, added ? added + place : 0, output + place,
                    (ptrdiff_t)width * outputs, rows, columns);
         }
     }
@@ -144,10 +154,10 @@ INLINE void in_groups(const float *image, int height, int width, int inputs, int
 // Compute the rows of tiles from `first` to before `last`. Past the end of an image they go on in the next of a batch.
 //
 // inputs, outputs: channels, multiples of 16. weights: at each position as product.h has them. added: like output, or NULL;
-// without SiLU it may be the output.
+// without SiLU or GATE it may be the output.
 void convolve(const float *image, int height, int width, int inputs, int outputs, const float *weights,
-              const float *bias, int with_silu, const float *added, float *output, float *scratch, int first, int last) {
-#define AS(in, out) in_groups(image, height, width, in, out, weights, bias, with_silu, added, output, first, last, scratch)
+              const float *bias, int activation, const float *added, float *output, float *scratch, int first, int last) {
+#define AS(in, out) in_groups(image, height, width, in, out, weights, bias, activation, added, output, first, last, scratch)
     // for the layers of the shipped models the compiler works out all places beforehand
     if (inputs == 48 && outputs == 48) AS(48, 48);
     else if (inputs == 64 && outputs == 64) AS(64, 64);

@@ -47,8 +47,8 @@ INLINE four fused_four(four a, four b, four c) { return FUSED(a, b, c); }
 INLINE whole as_whole(lanes x) { return __builtin_bit_cast(whole, x); }
 INLINE lanes as_lanes(whole x) { return __builtin_bit_cast(lanes, x); }
 
-// x / (1 + e^-x), to 1e-6 of its value; NaN stays NaN.
-INLINE lanes silu(lanes x) {
+// 1 + e^-x, to 1e-6 of its value.
+INLINE lanes inverse_sigmoid(lanes x) {
     // e^-x = 2^(n + rest). The limit keeps n within what a float can hold: beyond it e^-x, or 1 beside it, no longer counts
     lanes power = x * -1.44269504f, limit = 126;
     power = limit < power ? limit : power;
@@ -60,5 +60,8 @@ INLINE lanes silu(lanes x) {
     result = fused(result, rest, 2.4022120e-1f);
     result = fused(result, rest, 6.9314694e-1f);
     result = fused(result, rest, 1.0000001f);
-    return x / (1 + as_lanes(as_whole(result) + (as_whole(shifted) << 23)));
+    return 1 + as_lanes(as_whole(result) + (as_whole(shifted) << 23));
 }
+
+// NaN stays NaN.
+INLINE lanes silu(lanes x) { return x / inverse_sigmoid(x); }
