@@ -41,7 +41,7 @@ def list_models() -> None:
             continue
         config, tags = bundle.config, " Names tags." if bundle.has_tagger else ""
         tags += " Tiny decoder." if bundle.tiny_decoder else ""
-        write(f"{name}: {size:.1f} MB, {config.licence}. {config.card.get('summary', '')}{tags}".rstrip())
+        write(f"{name}: {size:.1f} MB, {config.licence}. {config.description}{tags}".rstrip())
     for name, known in KNOWN.items():
         if name not in here:
             plain, tagged = known.gigabytes
@@ -60,7 +60,13 @@ def show(name: str) -> None:
 
     bundle = find_model(name)
     config = bundle.config
-    facts: dict[str, object] = {"name": config.name, "licence": config.licence}
+    facts: dict[str, object] = {"name": config.name, "licence": config.licence, "kind": config.kind}
+    stated = {"networks": config.networks, "controls": config.controls, "partner up to x3": config.partner}
+    facts |= {key: value for key, value in stated.items() if value}
+    facts |= {
+        "precision": config.precision,
+        "needs PyTorch": "yes" if bundle.kind.needs_torch else "not for video on a CPU",
+    }
     if config.timestep:
         facts |= {"timestep": config.timestep}
     if bundle.tiny_decoder:
@@ -141,9 +147,9 @@ def import_model(
         raise click.UsageError("expected both --base and --weights, which the model is made of")
 
     from image_core.models.catalogue import models_folder
-    from image_core.models.official import Ingredients, make_bundle
+    from image_core.models.official import Ingredients, is_face_model, make_bundle
 
-    target = output or models_folder() / ("sd21-face" if "face" in weights.name else "sd21")
+    target = output or models_folder() / ("sd21-face" if is_face_model(weights) else "sd21")
     target.parent.mkdir(parents=True, exist_ok=True)
     parts = Ingredients(base, weights, vae, tokenizer, tagger, dape, tiny_decoder)
     bundle = make_bundle(parts, target, merge=merge, prompts=prompts, half=half)
@@ -222,7 +228,7 @@ def verify(names: tuple[str, ...]) -> None:
             say(f"Error: {error}")
             damaged += 1
         else:
-            if bundle.config.autoencoder == "none":
+            if not bundle.kind.is_folder:
                 say(f"{name}: readable; a file from elsewhere brings no hash to compare it with")
                 continue
             say(f"{bundle.path}: all {len(bundle.config.files)} files match their hashes")

@@ -6,7 +6,7 @@ autoencoder.json/.safetensors   AutoencoderKL ("kl") or LiteAutoencoder ("lite")
 prompts.safetensors    text embeddings under "0", "1", ..., each (1, L, D); the first is the default
 lora.unet.safetensors, lora.vae.safetensors     adapters that were not merged (optional)
 light_unet.json/.safetensors    LightUNet, which predicts the noise in place of the UNet (optional, of "lite" alone)
-network.json/.safetensors       CompactNetwork, whose result the model starts from (optional, of "lite" alone)
+network.json/.safetensors       CompactNetwork, whose result the model starts from (of a cascade)
 text_encoder/, tokenizer/                       for prompts that are not stored (optional)
 tagger/                                         says in tags what an image shows (optional)
 tiny_decoder/                                   decodes in place of the VAE (optional, may lie elsewhere)
@@ -21,15 +21,18 @@ import os
 import re
 import secrets
 import shutil
-from collections.abc import Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 from pathlib import Path, PurePosixPath
-from typing import Any
+from typing import Any, get_args
 
 from safetensors import SafetensorError
 
+from image_core.compat.bundles import described_by_name, kind_of
 from image_core.errors import CheckpointError, OutputError
+from image_core.kinds import CASCADE, CONTROLS, KINDS, LITE, Fusion, FusionHead, Hold, Kind
+from image_core.kinds import COMPACT as COMPACT
 from image_core.options import MAX_SCALE, MIN_SCALE, OWN_DECODER, UpscaleOptions
 from image_core.storage.files import sha256
 from image_core.storage.json_file import read_object
@@ -45,11 +48,7 @@ TAGGER_FILES = ("config.json", "model.safetensors", "ram_tag_list.txt", "ram_tag
 LIGHT_UNET = "light_unet"
 """Name of the two files of a light UNet."""
 
-NEEDED = ("unet.json", "unet.safetensors", "autoencoder.json", "autoencoder.safetensors", "prompts.safetensors")
-COMPACT, COMPACT_FILES = "compact", ("network.json", "network.safetensors")
-DIFFUSION = ("kl", "lite")
-KINDS = {"kl": "load_one_step", "lite": "load_one_step", COMPACT: "compact", "none": "community"}
-"""Kinds of model, each with its module in image_core/upscalers. "none" is a single file, without a bundle.json."""
+COMPACT_FILES = ("network.json", "network.safetensors")
 
 WITHOUT_DIFFUSION: Mapping[str, Any] = {"timestep": 0, "alpha_bar": 0.0, "latent_scale": 1.0, "prompts": ("",)}
 """What stands for the keys that the `bundle.json` of a compact model does not have."""
@@ -57,7 +56,14 @@ WITHOUT_DIFFUSION: Mapping[str, Any] = {"timestep": 0, "alpha_bar": 0.0, "latent
 RULES: Mapping[str, Rule] = {
     "format_version": one_of(FORMAT_VERSION),
     "name": Rule("a text of 1 to 200 characters", lambda value: isinstance(value, str) and 0 < len(value) <= 200),
-    "autoencoder": one_of(*(kind for kind in KINDS if kind != "none")),
+    "kind": one_of(*(name for name, kind in KINDS.items() if kind.is_folder)),
+    "autoencoder": one_of(*sorted({kind.autoencoder for kind in KINDS.values() if kind.is_folder})),
+    "networks": list_of(text(100), 1, 100),
+    "controls": list_of(one_of(*CONTROLS), 0, len(CONTROLS)),
+    "precision": one_of("half", "fp32"),
+    "partner": text(200),
+    "fusion_head": one_of(*get_args(FusionHead)),
+    "hold": one_of(*get_args(Hold)),
     "timestep": whole(0, 99_999),
     "alpha_bar": number(1e-6, 1 - 1e-6),  # 0 leaves no signal to scale up, 1 no noise to take away
     "latent_scale": number(1e-4, 1e4),
@@ -75,17 +81,20 @@ RULES: Mapping[str, Rule] = {
 }
 """What `bundle.json` may say."""
 
-OPTIONAL = ("scale", "tiny_decoder")
-"""What it need not say, and earlier versions do not know."""
+OPTIONAL = ("scale", "tiny_decoder", "partner", "fusion_head", "hold")
+"""Keys that are left out at their defaults."""
+
+SINCE_0_5_0 = ("kind", "networks", "controls", "precision")
 
 
 @dataclass(frozen=True)
 class BundleConfig:
-    """Hold what a bundle says of itself. files: relative path -> sha256, filled in by `write_bundle`.
+    """Hold the description of a model; docs/adding.md explains each key.
 
-    autoencoder: "kl" or "lite"; "compact" for the network of lite-x2, which has none; "none" of a file that others
-        made. scale: of the output, when the user names none.
-    prompts: the texts whose embeddings are stored. card: provenance, free of form.
+    kind: a key of `KINDS`; left empty, it follows from `autoencoder`. precision: "half" allows 16 bits by default; left
+        empty, it is the kind's. files (relative path -> sha256) and networks: filled in by `write_config`.
+    partner: the model that an automatic name takes for small factors. fusion_head, hold: see `Fusion`.
+    scale: the default factor. prompts: the texts whose embeddings are stored. card: summary and provenance.
     tiny_decoder: folder of the AutoencoderTiny that decodes, within the bundle or absolute; None is the VAE's own.
     """
 
@@ -102,20 +111,43 @@ class BundleConfig:
     format_version: int = FORMAT_VERSION
     scale: float = UpscaleOptions.scale
     tiny_decoder: str | None = None
+    kind: str = ""
+    networks: tuple[str, ...] = ()
+    controls: tuple[str, ...] = ()
+    precision: str = ""
+    partner: str | None = None
+    fusion_head: FusionHead = "faithful"
+    hold: Hold = "none"
+
+    def __post_init__(self) -> None:
+        object.__setattr__(self, "kind", self.kind or kind_of(self.autoencoder, self.files))
+        object.__setattr__(self, "precision", self.precision or KINDS[self.kind].precision)
+
+    @property
+    def description(self) -> str:
+        """Return what the model is for, as the manual, `models list` and the web UI print it."""
+        return str(self.card.get("summary", ""))
+
+    @property
+    def fusion(self) -> Fusion:
+        return Fusion(self.fusion_head, self.hold)
 
 
 @dataclass(frozen=True)
 class Bundle:
-    """Hold a folder and what it says of itself, checked. bears_half: it may compute in 16 bits unasked."""
+    """Hold a folder and its description, checked."""
 
     path: Path
     config: BundleConfig
-    bears_half: bool = True
+
+    @property
+    def kind(self) -> Kind:
+        return KINDS[self.config.kind]
 
     @property
     def names(self) -> tuple[str, ...]:
         """Return all files that make the model; the last tells of the others, if there are any."""
-        return (*self.config.files, *(() if self.config.autoencoder == "none" else ("bundle.json",)))
+        return (*self.config.files, *(("bundle.json",) if self.kind.is_folder else ()))
 
     def holds(self, name: str) -> bool:
         """Tell whether the model has this file: what `bundle.json` does not list is not part of it."""
@@ -124,14 +156,14 @@ class Bundle:
     @property
     def has_light_unet(self) -> bool:
         """Return whether the noise is predicted by a light UNet."""
-        files = (f"{LIGHT_UNET}.json", f"{LIGHT_UNET}.safetensors")
-        is_covered = self.config.autoencoder == "lite" and not (self.holds("lora.unet.safetensors") or self.is_cascade)
-        return is_covered and all(map(self.holds, files))
+        return (
+            self.config.kind == LITE and LIGHT_UNET in self.config.networks and not self.holds("lora.unet.safetensors")
+        )
 
     @property
     def is_cascade(self) -> bool:
         """Return whether a compact network runs before the one-step generator."""
-        return self.config.autoencoder == "lite" and all(map(self.holds, COMPACT_FILES))
+        return self.config.kind == CASCADE
 
     @property
     def has_tagger(self) -> bool:
@@ -151,9 +183,7 @@ class Bundle:
 
     def file(self, name: str) -> Path:
         """Return the path of a file that is listed. Raises CheckpointError for any other."""
-        if self.config.autoencoder == "none" or (
-            self.config.autoencoder not in DIFFUSION and name not in COMPACT_FILES
-        ):
+        if not self.kind.is_folder or not (self.kind.is_diffusion or self.holds(name)):
             raise CheckpointError(
                 f"{self.path / self.names[-1]}: is not a diffusion model; this needs a model such as lite"
             )
@@ -189,19 +219,32 @@ def new_bundle(path: Path) -> Iterator[Path]:
 def write_config(folder: Path, config: BundleConfig) -> BundleConfig:
     """Write `bundle.json`, with the hashes of all other files in the folder, and return what it says."""
     contents = (p for p in sorted(folder.rglob("*")) if p.is_file() and p != folder / "bundle.json")
-    config = dataclasses.replace(config, files={p.relative_to(folder).as_posix(): sha256(p) for p in contents})
+    files = {p.relative_to(folder).as_posix(): sha256(p) for p in contents}
+    config = dataclasses.replace(config, files=files, networks=networks_in(files))
     save_config(folder, config)
     return config
 
 
+def networks_in(files: Collection[str]) -> tuple[str, ...]:
+    """Return each NAME for which there are NAME.json and NAME.safetensors at the top of a bundle."""
+    stems = (name.removesuffix(".json") for name in files if name.endswith(".json") and "/" not in name)
+    return tuple(stem for stem in stems if f"{stem}.safetensors" in files)
+
+
 def save_config(folder: Path, config: BundleConfig) -> None:
     values = dataclasses.asdict(config)
+    values = {name: values[name] for name in RULES}
     for name in OPTIONAL:
         if values[name] == BundleConfig.__dataclass_fields__[name].default:
             del values[name]
-    if config.autoencoder not in DIFFUSION:
+    if not KINDS[config.kind].is_diffusion:
         values = {name: value for name, value in values.items() if name not in WITHOUT_DIFFUSION}
     (folder / "bundle.json").write_text(json.dumps(values, indent=1) + "\n", encoding="utf-8")
+
+
+def inherited(parent: BundleConfig) -> dict[str, Any]:
+    """Return the part of a description that passes to a model which is mixed or fine-tuned from `parent`."""
+    return {name: getattr(parent, name) for name in ("precision", "partner", "fusion_head", "hold")}
 
 
 def read_card(path: Path) -> dict[str, Any]:
@@ -220,24 +263,35 @@ def read_bundle(path: Path) -> Bundle:
             f"{file}: format version {shown(values.get('format_version'))}, this program reads {FORMAT_VERSION}; "
             "update osediff-video or import the model again"
         )
-    compact = values.get("autoencoder") not in (*DIFFUSION, None)
-    implied = WITHOUT_DIFFUSION if compact else {}
-    check(values, RULES, str(file), needed=[key for key in RULES if key not in (*OPTIONAL, *implied)])
-    values = {**values, **implied}
+    is_diffusion = values.get("autoencoder") in (None, *(k.autoencoder for k in KINDS.values() if k.is_diffusion))
+    implied = {} if is_diffusion else WITHOUT_DIFFUSION
+    check(values, RULES, str(file), needed=[key for key in RULES if key not in (*OPTIONAL, *SINCE_0_5_0, *implied)])
+    values = {"networks": networks_in(values["files"]), **values, **implied}
+    if "kind" not in values:
+        values = described_by_name(values["name"], kind_of(values["autoencoder"], values["files"])) | values
+    _check_files(values, file)
+    lists: dict[str, Any] = {key: tuple(value) for key, value in values.items() if isinstance(value, list)}
+    return Bundle(path, BundleConfig(**values | lists))
+
+
+def _check_files(values: Mapping[str, Any], file: Path) -> None:
+    """Refuse a description whose kind, networks and files contradict each other."""
+    kind = KINDS[values["kind"]]
+    if kind.autoencoder != values["autoencoder"]:
+        raise CheckpointError(f"{file}: the kind {values['kind']!r} needs the autoencoder {kind.autoencoder!r}")
     for name in values["files"]:
         if not is_inside(name):
             raise CheckpointError(f"{file}: {name!r} lies outside the bundle")
-    for name in COMPACT_FILES if compact else NEEDED:
+    for name in (*kind.files, *(f"{network}.safetensors" for network in values["networks"])):
         if name not in values["files"]:
-            raise CheckpointError(f"{file}: does not list {name}, which every model has")
+            raise CheckpointError(f"{file}: does not list {name}, which the model needs")
     if (tiny := values.get("tiny_decoder")) is not None:
         _check_tiny(tiny, values, file)
-    return Bundle(path, BundleConfig(**{**values, "prompts": tuple(values["prompts"])}), bears_half=not compact)
 
 
 def _check_tiny(tiny: str, values: Mapping[str, Any], file: Path) -> None:
     """Refuse a tiny decoder that is no part of the model, and one for a model that needs none."""
-    if values["autoencoder"] != "kl":
+    if not KINDS[values["kind"]].is_large:
         raise CheckpointError(f"{file}: names a tiny_decoder, but the model has a small decoder of its own")
     if Path(tiny).is_absolute():
         return  # looked at when it is read; its weights are part of what identifies the model

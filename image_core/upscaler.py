@@ -16,6 +16,7 @@ from image_core.device.scheduler import Pending, Scheduler
 from image_core.device.workers import Workers
 from image_core.errors import CheckpointError, NotFiniteError
 from image_core.images import AnyImage, ImageArray, factor_between, scaled_size
+from image_core.kinds import Fusion
 from image_core.options import UpscaleOptions, refuse_diffusion_settings
 
 if TYPE_CHECKING:
@@ -109,6 +110,13 @@ class Upscaler:
     """Version of the kernel that computes in torch's place."""
     default_color_fix = "none"
     has_latent = generative = is_recurrent = can_skip_unet = False
+    is_automatic = False
+    """Whether `for_factor` chooses among models."""
+    blends_latent = False
+    """Whether it is trained with the latent blend, and so decodes after that; see `Request.decode`."""
+    controls: tuple[str, ...] = ()
+    """The restoration controls that its bundle offers."""
+    fusion = Fusion()
     uses_torch = True
     prompter: "Prompter | None" = None
 
@@ -190,6 +198,11 @@ class Upscaler:
     def adjusts_output(self) -> bool:
         """Return whether the adaptive strength or a colour fix is on, which torch computes."""
         return self.options.adaptive or self.options.keep_tones or self.color_fix != "none"
+
+    @property
+    def needs_torch(self) -> bool:
+        """Return whether video frames pass through torch, with this backend and these options."""
+        return self.uses_torch or self.adjusts_output
 
     @property
     def device_type(self) -> str:

@@ -91,6 +91,11 @@ class VideoOptions:
     fuse: bool | None = None
     record: bool = True  # new fields go last: programs may pass these by position
 
+    @property
+    def needs_torch(self) -> bool:
+        """Return whether these settings need PyTorch with any model: single frames, or optical flow by RAFT."""
+        return self.fuse is False or self.flow != "dis"
+
     def __post_init__(self) -> None:
         if self.deinterlace not in (*DEINTERLACE, FORMER_AUTO):
             raise ValueError(f"deinterlace must be one of {', '.join(DEINTERLACE)}, got {self.deinterlace!r}")

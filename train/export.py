@@ -4,6 +4,7 @@ import dataclasses
 import shutil
 import tempfile
 from collections.abc import Mapping
+from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
@@ -11,9 +12,12 @@ import torch
 from torch import Tensor
 
 from image_core.autoencoder import LiteAutoencoder
-from image_core.bundle import COMPACT_FILES, Bundle, BundleConfig, save_config
+from image_core.bundle import COMPACT_FILES, Bundle, BundleConfig, inherited, save_config
 from image_core.compact.network import CompactNetwork
-from image_core.errors import OutputError, RecipeError
+from image_core.compat.bundles import described_by_name
+from image_core.errors import OseDiffError, OutputError, RecipeError
+from image_core.kinds import CASCADE, LITE
+from image_core.models.catalogue import find_model
 from image_core.models.compact import write_compact
 from image_core.models.official import import_official
 from image_core.models.official_layout import OfficialWeights, write_official
@@ -22,10 +26,11 @@ from train.data.shots.doubled import find_doubler
 from train.networks.adapters import adapters_below
 from train.networks.lite import build_generator
 from train.networks.restorer import Restorer
-from train.settings.model import LiteShape
+from train.settings.model import LiteShape, StartConfig
 from train.settings.read import build
 from train.settings.recipe import Recipe
-from train.state import averaged, load_partial, read_run
+from train.start import is_run
+from train.state import averaged, load_partial, read_run, with_starts
 
 LITE_SUMMARY = "Small, faithful and quick; invents no texture. For the full model: osediff-video models pull sd21."
 COMPACT_SUMMARY = "A compact network for factors up to 3; one pass, not a diffusion step."
@@ -57,14 +62,27 @@ def export_run(run: Path, recipe: Recipe, out: Path, commit: str = "", card: Map
     if recipe.model == "compact":
         network = CompactNetwork(recipe.compact)
         network.load_state_dict({key.removeprefix("network."): value for key, value in weights.items()})
-        return write_compact(out, network, recipe.name, LITE_LICENCE, {"summary": COMPACT_SUMMARY, **facts}).path
+        card = {"summary": COMPACT_SUMMARY, **facts}
+        return write_compact(out, network, recipe.name, LITE_LICENCE, card, parent_of(recipe, run)).path
     if recipe.model in ("lite", "cascade"):
-        return _lite_bundle(recipe, weights, out, facts).path
+        return _lite_bundle(recipe, weights, out, facts, parent_of(recipe, run)).path
     official = official_weights(weights)
     if out.suffix == ".pkl":
         write_official(official, out, facts)
         return out
     return _sd21_bundle(recipe, official, out, facts)
+
+
+def parent_of(recipe: Recipe, run: Path) -> Bundle | None:
+    """Return the bundle that a run fine-tunes, also through earlier runs; None from scratch, or if it is gone."""
+    start, seen = with_starts(recipe, run.parent).start.generator, set()
+    with suppress(OseDiffError):
+        while start and is_run(start) and start not in seen:
+            seen.add(start)
+            earlier = build(StartConfig, read_run(Path(start))["recipe"]["start"], start)
+            start = with_starts(dataclasses.replace(recipe, start=earlier), Path(start).parent).start.generator
+        return find_model(start) if start else None
+    return None
 
 
 def check_export(recipe: Recipe, out: Path) -> None:
@@ -125,7 +143,9 @@ def official_weights(tensors: dict[str, Tensor]) -> OfficialWeights:
     return OfficialWeights(conv_in, adapters_below(tensors, unet), adapters_below(tensors, vae))
 
 
-def _lite_bundle(recipe: Recipe, weights: dict[str, Tensor], out: Path, card: dict[str, Any]) -> Bundle:
+def _lite_bundle(
+    recipe: Recipe, weights: dict[str, Tensor], out: Path, card: dict[str, Any], parent: Bundle | None
+) -> Bundle:
     generator = build_generator(recipe.lite, recipe.model == "cascade")
     load_partial(Restorer(generator), weights, "checkpoint")
     config = BundleConfig(
@@ -138,7 +158,10 @@ def _lite_bundle(recipe: Recipe, weights: dict[str, Tensor], out: Path, card: di
         prompts=("",),
         licence=LITE_LICENCE,
         card={"summary": LITE_SUMMARY, **card},
+        kind=CASCADE if recipe.model == "cascade" else LITE,
     )
+    described = inherited(parent.config) if parent else described_by_name(config.name, config.kind)
+    config = dataclasses.replace(config, **described)
     generator.half()
     assert isinstance(generator.autoencoder, LiteAutoencoder)
     autoencoder, unet = generator.autoencoder, generator.unet

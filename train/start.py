@@ -10,6 +10,7 @@ from torch import nn
 from image_core.autoencoder import LATENT_PX, LiteAutoencoder
 from image_core.errors import RecipeError
 from image_core.generator import Generator, KLAutoencoder
+from image_core.kinds import CASCADE, LITE
 from image_core.lora import add_lora, unet_targets, vae_targets
 from image_core.models.base import check_base, load_unet, load_vae
 from image_core.models.catalogue import find_model
@@ -92,7 +93,7 @@ def with_start_shape(recipe: Recipe, run: Path) -> Recipe:
         shape = build(LiteShape, read_run(run)["recipe"]["lite"], f"{run}: lite")
         return replace(recipe, lite=replace(shape, timestep=recipe.lite.timestep))
     bundle = find_model(start)
-    generator = load_generator(bundle) if bundle.config.autoencoder == "lite" else None
+    generator = load_generator(bundle) if bundle.config.kind in (LITE, CASCADE) else None
     if generator is None or not isinstance(generator.unet, ConvUNet):
         return recipe
     assert isinstance(generator.autoencoder, LiteAutoencoder)
@@ -109,8 +110,8 @@ def _start_from_run(restorer: Restorer, run: Path) -> None:
 
 def _start_from_bundle(restorer: Restorer, name: str) -> None:
     bundle = find_model(name)
-    if bundle.config.autoencoder != "lite" or bundle.config.timestep != restorer.generator.timestep:
-        actual = f"a {bundle.config.autoencoder!r} model at t = {bundle.config.timestep}"
+    if bundle.config.kind not in (LITE, CASCADE) or bundle.config.timestep != restorer.generator.timestep:
+        actual = f"a {bundle.config.kind!r} model at t = {bundle.config.timestep}"
         raise RecipeError(f"{name}: {actual}; the recipe trains a 'lite' one at {restorer.generator.timestep}")
     source = load_generator(bundle).state_dict()
     load_partial(restorer, {f"generator.{key}": tensor for key, tensor in source.items()}, name)

@@ -60,7 +60,7 @@ def reads_no_text(values: Values) -> bool:
     from image_core.models.catalogue import find_model
 
     try:
-        return find_model(values["model"]).config.autoencoder != "kl"
+        return not find_model(values["model"]).kind.is_large
     except OseDiffError:  # loading it reports that
         return False
 

@@ -72,6 +72,11 @@ def find_model(name: str, report: Callable[[str], None] = lambda _: None, device
     )
 
 
+def pinned_name(bundle: Bundle) -> str:
+    """Return a name for what "auto" found here, which chooses the same on machines with other models and devices."""
+    return next((name for name, model in AUTOMATIC.items() if model == bundle.path.name), bundle.path.name)
+
+
 def advised_scale(name: str) -> float:
     """Return the scale that a model advises when none is named. Raises as `find_model`."""
     return find_model(name).config.scale
@@ -89,7 +94,7 @@ def best_model(known: Mapping[str, Path], report: Callable[[str], None], device:
         except CheckpointError as error:
             report(f"note: {name} is skipped: {error}")
             continue
-        if bundle.config.autoencoder == "lite" or choose_device_name(device) != "cpu":
+        if not bundle.kind.is_large or choose_device_name(device) != "cpu":
             return bundle
         report(f"note: {name} is left out: without a GPU it takes minutes for a frame; --model {name} uses it anyway")
     raise CheckpointError(f"{EMBEDDED}: no readable model is left; install the program again")

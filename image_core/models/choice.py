@@ -6,12 +6,11 @@ from dataclasses import dataclass
 from image_core.backends.choice import choose_engine, preferred_engine
 from image_core.backends.kernel.choice import find_kernel
 from image_core.backends.vulkan.gpus import find_gpu
-from image_core.bundle import COMPACT, Bundle
+from image_core.bundle import Bundle
 from image_core.device.choice import AUTOENCODER_NAMES, DTYPE_NAMES, choose_device_name, choose_precision
 from image_core.models.catalogue import AUTOMATIC, find_model, installed
 from image_core.options import INT8_FILE, Engine, Precision, UpscaleOptions, diffusion_settings
 
-COMPACT_OF = {"lite": "lite-x2", "lite-faithful": "lite-x2-faithful"}
 MAX_COMPACT_FACTOR = 3.05
 """Up to 3, and what rounding a size adds to that, the compact models measure better; see docs/results.md."""
 
@@ -31,7 +30,6 @@ class Choice:
     def __str__(self) -> str:
         """Say which model runs, and where, in a sentence."""
         config = self.bundle.config
-        summary = config.card.get("summary", "")
         engine = " through OpenVINO" if self.engine.startswith("openvino") else ""
         if self.engine == "kernel" and (kernel := find_kernel()):
             engine = f" with the kernel for {kernel.kind} CPUs"
@@ -40,7 +38,7 @@ class Choice:
         numbers = "int8" if self.engine == "openvino-int8" else DTYPE_NAMES[self.precision]
         if self.precision == "mixed":
             numbers += f" (its autoencoder in {AUTOENCODER_NAMES[self.precision]})"
-        return f"{config.name} on {self.device} in {numbers}{engine}. {summary}".strip()
+        return f"{config.name} on {self.device} in {numbers}{engine}. {config.description}".strip()
 
 
 def choose_model(
@@ -59,15 +57,15 @@ def choose_model(
     Raises ModelNotFoundError or CheckpointError.
     """
     bundle, device_name = find_model(str(model), report, device), choose_device_name(device, report)
-    kind, has_ranges = bundle.config.autoencoder, bundle.holds(INT8_FILE)
-    covered = kind == "lite" or (kind == COMPACT and not engine.startswith("openvino"))
+    kind, has_ranges = bundle.kind, bundle.holds(INT8_FILE)
+    covered = kind.has_backends and (kind.is_diffusion or not engine.startswith("openvino"))
     preferred = preferred_engine(engine, device_name, covered, fast, allow_gpu=device != "cpu")
-    if kind == COMPACT and engine == "auto" and preferred != "vulkan":
+    if not kind.is_diffusion and engine == "auto" and preferred != "vulkan":
         preferred = "auto"  # `bench --tune` measured lite
     if precision == "auto" and preferred in ("kernel", "vulkan", "openvino-int8"):
         # all that the first two have; beside 8 bits conversions to bfloat16 cost more than they spare
         precision = "fp32"
-    if precision == "auto" and not bundle.bears_half:
+    if precision == "auto" and bundle.config.precision == "fp32":
         precision = "fp32"
     chosen = choose_precision(precision, device_name, bundle.config.alpha_bar)
     how = choose_engine(engine, preferred, device_name, chosen, covered, has_ranges, in_parts=not covered)
@@ -83,8 +81,14 @@ def automatic_models(name: str, device: str = "auto") -> tuple[str, str] | None:
     """
     if name.lower() not in ("auto", *AUTOMATIC):
         return None
-    one_step = find_model(name, device=device).path.name
-    return (one_step, COMPACT_OF[one_step]) if COMPACT_OF.get(one_step) in installed() else None
+    bundle = find_model(name, device=device)
+    partner = bundle.config.partner
+    return (bundle.path.name, partner) if partner and partner in installed() else None
+
+
+def is_partner(name: str) -> bool:
+    """Return whether an automatic name takes this model for small factors."""
+    return any(find_model(automatic).config.partner == name for automatic in AUTOMATIC)
 
 
 def compact_suits(factor: float, options: UpscaleOptions, precision: Precision, engine: Engine) -> bool:

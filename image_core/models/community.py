@@ -41,9 +41,10 @@ def _described(path: Path, _size: int, _modified: int) -> Bundle:
         card={"summary": f"{network.architecture.name}, upscales {network.scale} times."},
         files={path.name: sha256(path)},
         scale=float(min(network.scale, MAX_SCALE)),
+        precision="half" if network.supports_half else "fp32",
         **WITHOUT_DIFFUSION,
     )
-    return Bundle(path.parent, config, bears_half=network.supports_half)
+    return Bundle(path.parent, config)
 
 
 def read_network(path: Path) -> "ImageModelDescriptor[nn.Module]":

@@ -67,7 +67,7 @@ def load_generator(
     settings, where = _described(bundle, noise)
     build_noise = build_light_unet if light else build_small_unet if is_small(settings) else build_unet
     unet = (build_conv_unet if "widths" in settings else build_noise)(settings, where, len(weights[noise]))
-    build_inner = build_lite if config.autoencoder == "lite" else build_vae
+    build_inner = build_vae if bundle.kind.is_large else build_lite
     inner = build_inner(*_described(bundle, "autoencoder"), len(weights["autoencoder"]))
     autoencoder = inner if isinstance(inner, LiteAutoencoder) else KLAutoencoder(inner, config.latent_scale)
     generator = Generator(autoencoder, unet, config.alpha_bar, config.timestep)

@@ -11,28 +11,28 @@ from typing import Any
 
 from safetensors.torch import save_file
 
-from image_core.bundle import COMPACT, LIGHT_UNET, Bundle, new_bundle, verify_bundle, write_config
+from image_core.bundle import LIGHT_UNET, Bundle, inherited, new_bundle, verify_bundle, write_config
 from image_core.errors import CheckpointError
 from image_core.options import INT8_FILE
 from image_core.storage.tensors import read_safetensors
 
-MIXED = ("autoencoder.safetensors", "unet.safetensors")
-ALIKE = ("autoencoder", "timestep", "alpha_bar", "latent_scale", "prompts", "licence")
+ALIKE = ("kind", "timestep", "alpha_bar", "latent_scale", "prompts", "licence")
 OF_ONE_MODEL = ("measured", "limits", "history")  # of the card: not true of a mixture
 
 
 def mix_models(first: Bundle, second: Bundle, share: float, out: Path, card: dict[str, Any] | None = None) -> Bundle:
     """Write the bundle `out`: (1 - share) times the weights of `first` and `share` times those of `second`.
 
-    share: any number; below 0 and above 1 it leads beyond one of them. What is no weight is that of `first`, its card
-    too, to which comes what was mixed in. card: more to keep. Raises CheckpointError for models that differ in shape
-    or licence, ValueError for a share that is no finite number, OutputError if `out` exists.
+    share: any number; below 0 and above 1 it extrapolates. Partner and fusion are those of the nearer model;
+    other files and the card are those of `first`. card: more to keep. Raises CheckpointError for models that differ in
+    shape or licence, ValueError for a share that is no finite number, OutputError if `out` exists.
     """
     if not math.isfinite(share):
         raise ValueError(f"share must be a finite number, got {share}")
-    mixed = ("network.safetensors",) if first.config.autoencoder == COMPACT else MIXED
+    mixed = [f"{name}.safetensors" for name in first.kind.networks if name not in first.kind.frozen]
     for bundle in (first, second):
-        bundle.file(mixed[-1])
+        if not bundle.kind.is_folder:
+            raise CheckpointError(f"{bundle.path / bundle.names[0]}: is a single file; only bundles can be mixed")
         verify_bundle(bundle)
         if any(name.startswith("lora.") for name in bundle.config.files):
             raise CheckpointError(f"{bundle.path}: has adapters beside its weights; import it again with --merge")
@@ -43,7 +43,7 @@ def mix_models(first: Bundle, second: Bundle, share: float, out: Path, card: dic
     out.parent.mkdir(parents=True, exist_ok=True)
     with new_bundle(out) as part:
         for name in first.config.files:  # nothing else: what is not listed was not verified
-            if name == INT8_FILE or name.startswith(f"{LIGHT_UNET}."):
+            if share != 0 and (name == INT8_FILE or name.startswith(f"{LIGHT_UNET}.")):
                 continue  # of other weights: train/int8.py and train/small_networks make those of the mixture
             (part / name).parent.mkdir(parents=True, exist_ok=True)
             shutil.copyfile(first.path / name, part / name)
@@ -53,7 +53,9 @@ def mix_models(first: Bundle, second: Bundle, share: float, out: Path, card: dic
         added = {"name": second.config.name, "share": share, "card": second.config.card}
         shared = {key: value for key, value in first.config.card.items() if key not in OF_ONE_MODEL}
         merged = shared | {"summary": summary, "mixed_with": added} | (card or {})
-        config = write_config(part, dataclasses.replace(first.config, name=out.name, card=merged))
+        nearer = (first if share <= 0.5 else second).config
+        config = dataclasses.replace(first.config, name=out.name, card=merged, **inherited(nearer))
+        config = write_config(part, config)
     return Bundle(out, config)
 
 

@@ -10,11 +10,13 @@ import torch
 from torch import Tensor, nn
 
 from image_core.bundle import Bundle, BundleConfig, new_bundle, write_config
+from image_core.compat.bundles import is_named_for_faces
 from image_core.errors import CheckpointError, OutputError
 from image_core.lora import LoraWeights, check_weights, merge_lora, merged, unet_targets, vae_targets
 from image_core.models.base import BaseFacts, check_base, load_vae, open_unet
 from image_core.models.licences import BASE_LICENCES, TAGGER_LICENCE, TINY_LICENCE
 from image_core.models.single_file import read_vae, unfold_single_file
+from image_core.models.sources import matches
 from image_core.models.tiny_decoder import copy_tiny
 from image_core.models.write_bundle import write_lora, write_network, write_prompts
 from image_core.options import UpscaleOptions
@@ -28,6 +30,9 @@ TOP_KEYS = {
     "rank_unet", "rank_vae", "unet_lora_encoder_modules", "unet_lora_decoder_modules", "unet_lora_others_modules",
     "vae_lora_encoder_modules", "state_dict_unet", "state_dict_vae",
 }  # fmt: skip
+FACE_BLOB_ID = "4465e04da247be8f9af700f8cafbbd906439430c"
+"""The git blob id of the published osediff_face.pkl."""
+
 SUMMARY = "The published OSEDiff: invents plausible detail; wants a GPU."
 FACE_SUMMARY = "The published OSEDiff for faces, trained on portraits: invents plausible detail; wants a GPU."
 
@@ -118,11 +123,16 @@ def _make(base: Path, parts: Ingredients, out: Path, merge: bool, prompts: Seque
     return Bundle(out, config)
 
 
+def is_face_model(weights: Path) -> bool:
+    """Return whether a file is the published face model, under any name, or is named like it."""
+    return is_named_for_faces(weights) or (weights.is_file() and matches(weights, FACE_BLOB_ID))
+
+
 def describe(name: str, facts: BaseFacts, parts: Ingredients, prompts: tuple[str, ...], merged: bool) -> BundleConfig:
     """Describe the bundle: settings of the one step, licence, and the files it was made of."""
     used = {"weights": parts.weights, "vae": parts.vae, "tagger": parts.tagger, "dape": parts.dape}
     used["tiny_decoder"] = parts.tiny_decoder
-    is_face = "face" in parts.weights.name
+    is_face = is_face_model(parts.weights)
     card: dict[str, Any] = {"summary": FACE_SUMMARY if is_face else SUMMARY}
     card |= {"base": parts.base.name, "merged": merged}
     for what, path in used.items():

@@ -13,12 +13,13 @@ from torch import Tensor, nn
 from torch.nn import functional as F
 
 from image_core.backends.bicubic import cubic
-from image_core.bundle import COMPACT, Bundle
+from image_core.bundle import Bundle
 from image_core.compact.rgb import double_rgb, with_doubled_detail
 from image_core.compact.step import double
 from image_core.device.installation import import_complaint
 from image_core.errors import CheckpointError, ModelNotFoundError, OutputError
 from image_core.generator import Generator
+from image_core.kinds import CASCADE, COMPACT, LITE
 from image_core.models.compact import read_compact
 from image_core.models.load import load_generator
 from image_core.storage.files import replacing
@@ -96,9 +97,9 @@ class Compact(nn.Module):
 
 def read_plain(bundle: Bundle) -> nn.Module:
     """Return the network that is exported. Raises CheckpointError for models of other kinds."""
-    if bundle.config.autoencoder == COMPACT:
+    if bundle.config.kind == COMPACT:
         return read_doubler(bundle)
-    if bundle.config.autoencoder != "lite":
+    if bundle.config.kind not in (LITE, CASCADE):
         raise CheckpointError(f"{bundle.config.name}: only small models such as lite and lite-x2 become ONNX")
     embedding = TensorFile(bundle.file("prompts.safetensors"))["0"].float()
     doubler = read_doubler(bundle) if bundle.is_cascade else None

@@ -37,6 +37,8 @@ class AutoUpscaler(Upscaler):
     any_factor: the scale says nothing, so the compact model is expected, which loads quickly, and is not announced.
     """
 
+    is_automatic = True
+
     def __init__(self, candidates: Candidates, options: UpscaleOptions, any_factor: bool) -> None:
         expected = candidates.choose(options, 1.0 if any_factor else options.scale, announce=not any_factor)
         super().__init__(options, expected.planner, expected.name, expected.identity, expected.report)

@@ -57,7 +57,7 @@ def load_upscaler(
 def load_choice(choice: Choice, options: UpscaleOptions, report: Callable[[str], None]) -> tuple[Upscaler, str]:
     """Return the model, and the line that says where it runs."""
     bundle, dtype, other = choice.bundle, DTYPE_NAMES[choice.precision], AUTOENCODER_NAMES[choice.precision]
-    if bundle.config.autoencoder == "kl" and choice.device == "cpu":
+    if bundle.kind.is_large and choice.device == "cpu":
         from image_core.device.estimate import cpu_minutes_per_megapixel
 
         minutes = cpu_minutes_per_megapixel(dtype, other, bundle.chosen_tiny_decoder(options.tiny_decoder) is not None)

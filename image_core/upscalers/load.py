@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from importlib import import_module
 from typing import TYPE_CHECKING
 
-from image_core.bundle import DIFFUSION, KINDS, Bundle
+from image_core.bundle import Bundle
 from image_core.device.free_memory import free_bytes
 from image_core.device.memory import attempt, empty_cache
 from image_core.errors import CheckpointError, ModelNotFoundError, OutOfMemoryError
@@ -49,8 +49,8 @@ def load_bundle(
     """
     main, other = (str(one).removeprefix("torch.") for one in (dtype, autoencoder_dtype or dtype))
     spec = LoadSpec(bundle, options, str(device), main, other, engine, report)
-    name, kind, device_type = bundle.config.name, bundle.config.autoencoder, spec.device.partition(":")[0]
-    if kind not in DIFFUSION:
+    name, kind, device_type = bundle.config.name, bundle.kind, spec.device.partition(":")[0]
+    if not kind.is_diffusion:
         refuse_diffusion_settings(options, name)
         if other != main:
             raise CheckpointError(f"{name} has no autoencoder to run in another precision; leave out --precision mixed")
@@ -63,7 +63,7 @@ def load_bundle(
 
         # TF32 has a mantissa of ten bits, as fp16 has; some containers turn it on for both
         torch.backends.cudnn.allow_tf32 = torch.backends.cuda.matmul.allow_tf32 = False
-    load: Callable[[LoadSpec], Upscaler] = import_module(f"image_core.upscalers.{KINDS[kind]}").load
+    load: Callable[[LoadSpec], Upscaler] = import_module(kind.module).load
     upscaler, _ = attempt(lambda: load(spec))
     if upscaler is None:
         empty_cache(device_type)
@@ -72,4 +72,5 @@ def load_bundle(
             f"the model {name} does not fit in the memory of {device} ({free_bytes(spec.device) / 1e9:.1f} GB free); "
             f"close other programs, or use {lighter}"
         )
+    upscaler.controls, upscaler.fusion = bundle.config.controls, bundle.config.fusion
     return upscaler

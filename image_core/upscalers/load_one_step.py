@@ -21,21 +21,20 @@ from image_core.upscalers.compact import CompactUpscaler
 from image_core.upscalers.load import LoadSpec
 from image_core.upscalers.one_step import OneStepUpscaler
 
-# Peak memory for each output pixel in float32, estimated with room to spare; half precision needs half
 BYTES_PER_PIXEL = {"lite": 600, "kl": 7000, "tiny": 5300}
-"""By the autoencoder; tiny: with a tiny decoder, beside which the VAE's encoder takes most."""
+"""Peak memory for each output pixel in float32, by the decoder, estimated with room to spare."""
 
 
 def load(spec: LoadSpec, light: bool = True) -> OneStepUpscaler:
     """Read weights and prompt. light: with the light UNet, where the bundle has one. Raises CheckpointError."""
     bundle, options, report, device = spec.bundle, spec.options, spec.report, torch.device(spec.device)
-    name, kind, dtype = bundle.config.name, bundle.config.autoencoder, getattr(torch, spec.dtype)
-    if options.fast and kind != "lite":
+    name, kind, dtype = bundle.config.name, bundle.kind, getattr(torch, spec.dtype)
+    if options.fast and kind.is_large:
         raise CheckpointError(
             f"{bundle.path}: the model {name} restores in its UNet alone, without which --fast "
             "runs; leave it out, or use --model lite"
         )
-    if options.tiny_decoder is not None and kind != "kl":
+    if options.tiny_decoder is not None and not kind.is_large:
         raise CheckpointError(f"{bundle.path}: {name} has a small decoder of its own; leave out --tiny-decoder")
     verify_bundle(bundle)
     stored = dtype if spec.engine == "torch" else torch.float32  # the other engines take that, and round by themselves
@@ -56,7 +55,6 @@ def load(spec: LoadSpec, light: bool = True) -> OneStepUpscaler:
         use_tiny_decoder(generator, folder)
         identity += f" {identify_tiny(folder)}"
         report(f"decoder: the AutoencoderTiny in {folder}")
-        kind = "tiny"
     generator, kernel, version = run_by(spec.engine, generator, bundle, dtype, report)
     if options.compile:
         from image_core.backends.compiled import compile_networks
@@ -69,10 +67,10 @@ def load(spec: LoadSpec, light: bool = True) -> OneStepUpscaler:
         generator,
         text,
         options,
-        bytes_per_pixel=BYTES_PER_PIXEL[kind] * dtype.itemsize // 4,
+        bytes_per_pixel=BYTES_PER_PIXEL["tiny" if folder else kind.autoencoder] * dtype.itemsize // 4,
         color_fix=bundle.config.color_fix,
         identity=identity + version,
-        generative=bundle.config.autoencoder == "kl",
+        generative=kind.is_large,
         prompter=prompter,
         prompts=prompts,
         negative=negative,
@@ -81,6 +79,6 @@ def load(spec: LoadSpec, light: bool = True) -> OneStepUpscaler:
     upscaler.kernel, upscaler.name, upscaler.spec = kernel, name, spec
     if spec.engine == "vulkan" and (gpu := find_gpu()):
         upscaler.planner.most_bytes = free_vram(gpu)
-    if kind == "lite" and (tuned := read_tuned(options.fast)) is not None:
+    if not kind.is_large and (tuned := read_tuned(options.fast)) is not None:
         upscaler.planner.most_workers = tuned.workers
     return upscaler

@@ -153,9 +153,8 @@ def manifest_of(plan: VideoPlan, upscaler: "Upscaler") -> Manifest:
     values["fuse"] = fuses(plan.options, upscaler)  # whatever another machine would choose
     decisive = {name: value for name, value in values.items() if name not in UNDECISIVE}
     settings = json.loads(json.dumps(decisive, default=str))
-    torch_stages = upscaler.adjusts_output or plan.options.fuse is False or plan.options.flow != "dis"
     computation = {
-        **computation_of(upscaler, upscaler.uses_torch or torch_stages),
+        **computation_of(upscaler, upscaler.needs_torch or plan.options.needs_torch),
         "threads": upscaler.scheduler.layout_for(plan.height, plan.width).threads,
         "workload": asdict(upscaler.scheduler.workload_for(plan.height, plan.width)),
         **later_features(upscaler),

@@ -11,11 +11,10 @@ from typing import Any
 
 from image_core.compat.jobs import as_recorded
 from image_core.device.memory import Workload
-from image_core.models.choice import COMPACT_OF
+from image_core.models.choice import is_partner
 from image_core.options import UpscaleOptions
 from image_core.storage.sealed import read_sealed
 from image_core.upscaler import Upscaler
-from image_core.upscalers.auto import AutoUpscaler
 from osediff_video.job.begin import find_earlier
 from osediff_video.job.finished import Finished
 from osediff_video.job.folder import MANIFEST, Job
@@ -115,12 +114,12 @@ def model_for(
 
     before: what `recorded` returns, where that work lies on another machine.
     """
-    if not isinstance(upscaler, AutoUpscaler):
+    if not upscaler.is_automatic:
         return upscaler
     if before is None:
         before = {} if plan.restart or PIPE in (plan.path, plan.target) else recorded(plan.target, finished)
     if before:
-        return upscaler.for_factor(1.0 if before["model"] in COMPACT_OF.values() else math.inf)
+        return upscaler.for_factor(1.0 if is_partner(before["model"]) else math.inf)
     return upscaler.for_factor(deciding_factor(plan))
 
 

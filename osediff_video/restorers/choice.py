@@ -1,5 +1,7 @@
 """Choose the restorer for a model."""
 
+from typing import cast
+
 from image_core.upscaler import Upscaler
 from image_core.upscalers.compact import CompactUpscaler
 from osediff_video.job.folder import Job
@@ -14,8 +16,9 @@ def restorer_for(plan: VideoPlan, upscaler: Upscaler, scenes: Scenes, job: Job |
     """Return what runs `upscaler` on the planned video. Raises MediaError or CheckpointError for unusable options."""
     options = plan.options
     single_frames = options.fuse is False and options.temporal != "off"
-    if isinstance(upscaler, CompactUpscaler) and not single_frames:
-        return (LiveRecurrentRestorer if options.realtime else RecurrentRestorer)(plan, upscaler, scenes)
+    if upscaler.is_recurrent and not single_frames:
+        compact = cast(CompactUpscaler, upscaler)
+        return (LiveRecurrentRestorer if options.realtime else RecurrentRestorer)(plan, compact, scenes)
     # the others import torch
     from osediff_video.restorers.framewise import FramewiseRestorer
     from osediff_video.restorers.one_step import OneStepRestorer

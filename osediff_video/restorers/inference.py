@@ -5,7 +5,6 @@ from itertools import compress
 
 from image_core.errors import NotFiniteError
 from image_core.upscaler import Prediction, Request, Upscaler
-from image_core.upscalers.cascade import CascadeUpscaler
 from osediff_video.plan import VideoPlan
 from osediff_video.prefetch import buffered
 from osediff_video.restorers.queues import QUEUE_BYTES
@@ -76,5 +75,5 @@ def is_resume_point(step: ModelInput, segment_frames: int) -> bool:
 
 def request_of(step: ModelInput, upscaler: Upscaler, keep_latent: bool = False) -> Request:
     embedding = None if upscaler.prompter is None else step.embedding  # a scene's own prompt replaces its tags
-    decodes_later = keep_latent and isinstance(upscaler, CascadeUpscaler)
+    decodes_later = keep_latent and upscaler.blends_latent
     return Request(step.frame.image, step.color_stats, embedding, step.start, keep_latent, not decodes_later)

@@ -6,7 +6,6 @@ from pathlib import Path
 from image_core.images import LEAST_SCALE
 from image_core.options import Draws
 from image_core.upscaler import Upscaler
-from image_core.upscalers.cascade import CascadeUpscaler
 from osediff_video.job.folder import Job
 from osediff_video.plan import VideoPlan
 from osediff_video.restorers.framewise import FramewiseRestorer
@@ -16,7 +15,6 @@ from osediff_video.shots.overrides import fuses
 from osediff_video.shots.prompts import ShotPrompt, describe_shots, read_shots, with_embeddings, write_shots
 from osediff_video.shots.scenes import Scenes
 from osediff_video.suffixes import PIPE
-from osediff_video.temporal.fusion_network import CASCADE, FAITHFUL_CASCADE
 from osediff_video.temporal.hold import held_to_known
 from osediff_video.temporal.model_input import ModelInput, Predicted
 from osediff_video.temporal.neighbours import with_neighbours
@@ -42,7 +40,7 @@ class OneStepRestorer(FramewiseRestorer):
         if not self.fuse:
             return inputs
         device = None if upscaler.device_type == "cpu" else upscaler.device
-        return with_neighbours(inputs, plan.height, plan.width, plan.segment_frames, device, fusion_model(upscaler))
+        return with_neighbours(inputs, plan.height, plan.width, plan.segment_frames, device, upscaler.fusion)
 
     def predicted(self, inputs: Iterable[ModelInput], start: int) -> Iterator[Predicted]:
         options, predicted = self.plan.options, (held_to_known(step) for step in super().predicted(inputs, start))
@@ -50,11 +48,6 @@ class OneStepRestorer(FramewiseRestorer):
             return predicted
         draws = Draws(options.draws, options.seed)
         return with_maps(predicted, Path(options.uncertainty), draws, self.overrides, start, self.plan.segment_frames)
-
-
-def fusion_model(upscaler: Upscaler) -> str:
-    """Return whose fusion head and hold a model gets. Every cascade is trained on one head, whatever it is named."""
-    return CASCADE if isinstance(upscaler, CascadeUpscaler) and upscaler.name != FAITHFUL_CASCADE else upscaler.name
 
 
 def scene_prompts(plan: VideoPlan, upscaler: Upscaler, scenes: Scenes, job: Job | None) -> list[ShotPrompt] | None:

@@ -132,8 +132,7 @@ def decoded(step: Predicted, upscaler: Upscaler, previous: Previous | None = Non
     """Decode a cascade's prediction that stopped at its latent. Any other is returned as it is."""
     if step.prediction.is_decoded:
         return step
-    assert isinstance(upscaler, CascadeUpscaler)
-    values = upscaler.decode_blended(step.prediction, step.color_stats, previous)
+    values = cast(CascadeUpscaler, upscaler).decode_blended(step.prediction, step.color_stats, previous)
     return held_to_known(step.with_prediction(Prediction(rounded(values, step.prediction.image))))
 
 
@@ -147,8 +146,8 @@ def choose_blend(options: VideoOptions, upscaler: Upscaler) -> Blend:
     if options.temporal != "latent":
         return pixel
     model = OneStepUpscaler.of(upscaler, "--temporal latent")
-    if isinstance(model, CascadeUpscaler):
-        return LearntLatentBlend(options.temporal_strength, model)
+    if model.blends_latent:
+        return LearntLatentBlend(options.temporal_strength, cast(CascadeUpscaler, model))
     return LatentBlend(pixel, model)
 
 

@@ -11,7 +11,8 @@ import torch
 from torch import Tensor
 
 from image_core.images import crop, pad_to_multiple
-from osediff_video.temporal.fusion_network import CASCADE, GATE_PX, HEADS, REACH, REMEMBERED, FusionNetwork
+from image_core.kinds import Hold
+from osediff_video.temporal.fusion_network import GATE_PX, REACH, REMEMBERED, FusionNetwork
 from osediff_video.temporal.planes import by_area, moved, moved_into, resized
 
 VERSION = "5"
@@ -24,7 +25,7 @@ MOST_SCALE = 4
 """Frames tell of nothing finer than this part of their pixels."""
 
 TEXTURED_SCALE, TEXTURED_GAIN = 2, 2.5
-"""The cascade is held only up to this scale, and more firmly: above it the estimate would erase its texture."""
+"""The low-band hold acts only up to this scale, and more firmly: above it the estimate would erase texture."""
 
 SETTLING = 0.9
 """Decay of the motion activity per frame. Below 0.5 the estimate fades to bicubic: static frames add no information,
@@ -79,11 +80,11 @@ def carried(
     return Estimate(luma, memory, activity, crop(shown, height, width), held * trust)
 
 
-def hold_for(model: str, estimate: Estimate, source_size: Sequence[int]) -> tuple[Tensor, Tensor] | None:
+def hold_for(hold: Hold, estimate: Estimate, source_size: Sequence[int]) -> tuple[Tensor, Tensor] | None:
     """Return the luma that a model's result is pulled towards, and how far; None where it is not."""
-    if estimate.held is None or model not in HEADS:
+    if estimate.held is None or hold == "none":
         return None
-    if model != CASCADE:
+    if hold == "full":
         return estimate.luma, estimate.held
     size = [min(side, TEXTURED_SCALE * low) for side, low in zip(estimate.luma.shape[2:], source_size, strict=True)]
     return by_area(estimate.luma, size), (TEXTURED_GAIN * estimate.held).clamp(max=1)

@@ -18,19 +18,17 @@ from image_core.autoencoder import ResidualBlock
 from image_core.backends.kernel.engine import replace_layers
 from image_core.backends.kernel.lite import KernelSequence
 from image_core.backends.kernel.usable import kernel
+from image_core.kinds import FusionHead
 from image_core.storage.tensors import read_safetensors
 from osediff_video.temporal.clues import SIGNS
 from osediff_video.temporal.planes import from_blocks, loudness, resized, side_by_side, to_blocks, weighed
 
 WEIGHTS = Path(__file__).with_name("fusion.safetensors")
 
-MODELS = ("lite", "lite-faithful")
-"""Each sharpens in its own way, and is shown what suits that. Others are shown the same as the last, the gentler, and
-their images are held to nothing."""
+HEADS = {"crisp": "lite", "faithful": "lite-faithful"}
+"""Each head, and the model that it is trained with, whose name is its key in the weights."""
 
-CASCADE, FAITHFUL_CASCADE = "lite-cascade", "lite-cascade-faithful"
-HEADS = {model: model for model in MODELS} | dict.fromkeys((CASCADE, FAITHFUL_CASCADE), "lite")
-"""Whose head each model gets. Cascades are trained to start from that of `lite`."""
+MODELS = tuple(HEADS.values())
 
 BLOCK_PX, GATE_PX = 4, 8
 """Side of what a filter sees as one, and of what the gating network does."""
@@ -108,12 +106,12 @@ def networks() -> nn.ModuleDict:
 
 
 @functools.cache
-def learnt(model: str, device: torch.device) -> FusionNetwork:
-    """Return the network for a model, by its name; on a processor the kernel computes it. Raises CheckpointError."""
+def load_network(head: FusionHead, device: torch.device) -> FusionNetwork:
+    """Return the network with this head; on a CPU the kernel computes it. Raises CheckpointError."""
     every, weights = networks().requires_grad_(False), read_safetensors(WEIGHTS)
     for name, parameter in every.named_parameters():
         parameter.copy_(weights[name])
-    network = cast(FusionNetwork, every[HEADS.get(model, MODELS[-1])])
+    network = cast(FusionNetwork, every[HEADS[head]])
     if device.type == "cpu" and (library := kernel()):
         for name, part in list(network.named_modules()):
             if isinstance(part, nn.Sequential):

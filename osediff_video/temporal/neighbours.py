@@ -12,11 +12,12 @@ import torch
 from image_core.backends.bicubic import resize_on_device, resize_with_kernel
 from image_core.device.transfer import upload
 from image_core.images import AnyImage, ImageArray
+from image_core.kinds import Fusion
 from osediff_video.temporal.blend import WARMUP_FRAMES
 from osediff_video.temporal.clues import clues_of, same_scene
 from osediff_video.temporal.flow import Motion, dis_flow
 from osediff_video.temporal.fusion import MOST_SCALE, Estimate, carried, hold_for, initial_estimate
-from osediff_video.temporal.fusion_network import FusionNetwork, learnt
+from osediff_video.temporal.fusion_network import FusionNetwork, load_network
 from osediff_video.temporal.hold import held_to_known, luma_there, with_detail  # noqa: F401 - the first was here
 from osediff_video.temporal.luma import luma_of
 from osediff_video.temporal.model_input import ModelInput, with_optical_flow
@@ -25,6 +26,8 @@ from osediff_video.types import Frame
 
 LEAD_FRAMES = 2 * WARMUP_FRAMES
 """Frames before a segment that its images depend on: for the estimate of the first one that the blend looks at."""
+
+GENTLE = Fusion()
 
 LESS_BLEND = 1 / 3
 """By how much the blend's weight falls where frames are fused: no more flicker, and sharper."""
@@ -52,14 +55,14 @@ def with_neighbours(
     width: int,
     segment_frames: int,
     device: torch.device | None = None,
-    model: str = "",
+    fusion: Fusion = GENTLE,
 ) -> Iterator[ModelInput]:
-    """Give every step its start, (height, width, 3): an array, or a tensor on a device. model: the name of who gets it.
+    """Give every step its start, (height, width, 3): an array, or a tensor on a device.
 
     Before every segment an estimate begins anew, some frames before it is used, so that a segment's images depend on
     nothing older, wherever reading began. It changes where the blend's warm-up begins, as whoever resumes sees it.
     """
-    network = learnt(model, device or torch.device("cpu"))
+    network = load_network(fusion.head, device or torch.device("cpu"))
     estimate = warm = earlier = None
     before: ImageArray | None = None
     for step in inputs:
@@ -73,7 +76,7 @@ def with_neighbours(
             if WARMUP_FRAMES < left <= LEAD_FRAMES:
                 warm = following(warm)
             start = with_detail(plain, estimate.shown)
-            known = hold_for(model, estimate, step.frame.image.shape[:2])
+            known = hold_for(fusion.hold, estimate, step.frame.image.shape[:2])
         yield replace(step, start=start, known=known, motion=step.motion and for_blend(step.motion, earlier))
         before, earlier = step.frame.image, step.motion
 
@@ -83,10 +86,10 @@ def starts_of(shot: Iterable[ImageArray], height: int, width: int) -> list[Image
     return [step.source for step in fused_shot(shot, height, width)]
 
 
-def fused_shot(shot: Iterable[ImageArray], height: int, width: int, model: str = "") -> list[ModelInput]:
+def fused_shot(shot: Iterable[ImageArray], height: int, width: int, fusion: Fusion = GENTLE) -> list[ModelInput]:
     """Return the start and the optical flow of each image of one shot, as a job computes them."""
     inputs = with_optical_flow((Frame(image, number) for number, image in enumerate(shot)), 0, dis_flow, rough=True)
-    return list(with_neighbours(inputs, height, width, sys.maxsize, model=model))
+    return list(with_neighbours(inputs, height, width, sys.maxsize, fusion=fusion))
 
 
 def follower(

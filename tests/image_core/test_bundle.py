@@ -71,7 +71,7 @@ def test_tensors_are_checked_both_ways(copied, change, words):
         ({"format_version": 2}, "format version 2"),
         ({"timestep": None}, "missing key 'timestep'"),
         ({"surprise": 1}, "unknown key 'surprise'"),
-        ({"autoencoder": "other"}, "autoencoder is 'other', expected one of 'kl', 'lite'"),
+        ({"autoencoder": "other"}, "autoencoder is 'other'"),
         ({"files": {"../outside": "0" * 64}}, "outside the bundle"),
         ({"files": {}}, r"does not list unet\.json"),
         ({"alpha_bar": 0.0}, "alpha_bar is 0.0, expected a number from"),

@@ -173,7 +173,7 @@ def test_what_it_does_not_have_is_refused(model, options):
 def test_what_takes_a_model_apart_says_what_it_needs(tmp_path, model):
     bundle = find_model(str(model))
     for work in (lambda: load_generator(bundle), lambda: mix_models(bundle, bundle, 0.5, tmp_path / "mixed")):
-        with pytest.raises(CheckpointError, match=r"4x my model\.pth: is not a diffusion model; this needs a model"):
+        with pytest.raises(CheckpointError, match=r"4x my model\.pth: is (not a diffusion model|a single file)"):
             work()
 
 

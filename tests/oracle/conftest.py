@@ -1,4 +1,4 @@
-"""What is compared with files of ../shared, which not every checkout has; tests/test_shared.py says so there."""
+"""What is compared with files of ../shared, which not every checkout has."""
 
 from tests.conftest import SHARED
 

@@ -154,7 +154,7 @@ def test_a_job_computes_what_was_trained(small, trained, tmp_path, monkeypatch):
     monkeypatch.setattr("osediff_video.temporal.neighbours.hold_for", lambda *_: None)  # it follows the generator
     images, model = pan(3, 24, 32), load_upscaler(str(trained))
     clip = write_clip(tmp_path / "in.mkv", images, "bgr0")
-    steps, low = fused_shot(images, 96, 128, model.name), torch.zeros(3, 6, 96, 128)
+    steps, low = fused_shot(images, 96, 128, model.fusion), torch.zeros(3, 6, 96, 128)
     for frame, step in zip(low, steps, strict=True):
         start = model.start_of([step.frame.image], to_tensor([step.start]))
         frame[:3] = to_tensor(to_images(start, np.uint8))[0]

@@ -8,6 +8,8 @@ import pytest
 import torch
 
 from image_core.images import resize_bicubic
+from image_core.kinds import Fusion
+from image_core.models.catalogue import find_model
 from image_core.upscaler import Prediction, Request
 from osediff_video import load_upscaler, upscale_frames
 from osediff_video.job.manifest import Manifest
@@ -43,8 +45,9 @@ def small(image):
 
 
 def fused_steps(images, segment=1000, first=0, cuts=(0,), size=(HEIGHT, WIDTH), device=None, model=""):
+    fusion = find_model(model).config.fusion if model else Fusion()
     frames = [Frame(image, n, cut=n in cuts) for n, image in enumerate(images, first)]
-    return list(with_neighbours(with_optical_flow(frames, first, dis_flow), *size, segment, device, model))
+    return list(with_neighbours(with_optical_flow(frames, first, dis_flow), *size, segment, device, fusion))
 
 
 def started(*given, **named):
@@ -187,7 +190,7 @@ def test_a_scene_that_is_gone_leaves_no_ghost(page):
 
 def test_each_model_is_shown_its_own_detail(page):
     lows = [small(truth) for truth in hand_held(page, 3)]
-    lite, faithful, other = (started(lows, model=name)[-1] for name in (*fusion_network.MODELS, "my-own"))
+    lite, faithful, other = (started(lows, model=name)[-1] for name in (*fusion_network.MODELS, ""))
     assert not np.array_equal(lite, faithful) and np.array_equal(other, faithful)
     assert np.array_equal(started(lows, model="lite-cascade")[-1], lite)
 
@@ -232,7 +235,7 @@ def test_the_latent_blend_holds_its_result_too(page):
 
 def test_nothing_is_held_at_rest_nor_of_an_unknown_model(page):
     lows, made = [small(truth) for truth in hand_held(page, 3)], np.full((HEIGHT, WIDTH, 3), 90, np.uint8)
-    for step in (fused_steps(lows, model="sd21")[-1], fused_steps([lows[0], lows[0] + 1], model="lite")[-1]):
+    for step in (fused_steps(lows, model="")[-1], fused_steps([lows[0], lows[0] + 1], model="lite")[-1]):
         assert np.array_equal(held(step, made), made)
 
 
@@ -247,7 +250,7 @@ def test_bands_of_a_large_frame_leave_no_seam(page, monkeypatch):
 def without_kernel(monkeypatch):
     for module in (fusion_network, moving, planes):
         monkeypatch.setattr(module, "kernel", lambda: None)
-    monkeypatch.setattr("osediff_video.temporal.neighbours.learnt", fusion_network.learnt.__wrapped__)
+    monkeypatch.setattr("osediff_video.temporal.neighbours.load_network", fusion_network.load_network.__wrapped__)
 
 
 def test_frames_are_fused_alike_without_the_kernel(page, monkeypatch):

@@ -33,7 +33,7 @@ def quantized(tensors: Mapping[str, Tensor]) -> dict[str, Tensor]:
 
 def write_quantized(bundle: Bundle, out: Path) -> None:
     """Write a copy of a bundle. Raises RecipeError for another kind of model, CheckpointError, OutputError."""
-    if bundle.config.autoencoder != "lite":
+    if bundle.kind.autoencoder != "lite":
         raise RecipeError(f"{bundle.path}: only small one-step models, such as lite, can be stored in int8")
     verify_bundle(bundle)
     with new_bundle(out) as part:

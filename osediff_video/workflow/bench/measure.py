@@ -8,8 +8,8 @@ from typing import Any
 import torch
 
 from image_core.backends.tuned import machine
-from image_core.bundle import COMPACT
 from image_core.device.choice import AUTOENCODER_NAMES, DTYPE_NAMES
+from image_core.kinds import COMPACT
 from image_core.models.choice import Choice, choose_model
 from image_core.options import Engine, Precision, UpscaleOptions
 from osediff_video.api import load_upscaler
@@ -53,7 +53,7 @@ def bench(
         open_source(source, VideoOptions())  # refused now, not after the parts
     model = "lite-x2" if model == "auto" and {"lanczos", "span"} & set(others) else model
     choice = choose_model(model, device, precision, report, engine, fast)
-    path, is_compact = str(choice.bundle.path), choice.bundle.config.autoencoder == COMPACT
+    path, is_compact = str(choice.bundle.path), choice.bundle.config.kind == COMPACT
     scale, (length, *shape) = (2, COMPACT_CLIP) if is_compact else (SCALE, (FRAMES, HEIGHT, WIDTH))
     row = model_facts(choice, fast, report)
     with tempfile.TemporaryDirectory() as name:
@@ -88,7 +88,7 @@ def model_facts(choice: Choice, fast: bool, report: Report) -> dict[str, Any]:
         "fast": fast,
         **size_of(choice.bundle, fast),
     }
-    if choice.bundle.config.autoencoder == COMPACT:
+    if choice.bundle.config.kind == COMPACT:
         return row
     report(f"measuring the parts of {row['model']} at {SCALE * WIDTH} x {SCALE * HEIGHT}")
     path, options = str(choice.bundle.path), UpscaleOptions(fast=fast)

@@ -6,9 +6,10 @@ import numpy as np
 import torch
 from torch.utils.flop_counter import FlopCounterMode
 
-from image_core.bundle import COMPACT, Bundle
+from image_core.bundle import Bundle
 from image_core.compact.weights import read_weights
 from image_core.generator import Generator
+from image_core.kinds import COMPACT
 from image_core.models.load import load_generator
 from image_core.storage.tensors import TensorFile
 
@@ -21,7 +22,7 @@ def size_of(bundle: Bundle, fast: bool = False) -> dict[str, Any]:
 
     fast: the multiplications are counted without the UNet.
     """
-    if bundle.config.autoencoder == COMPACT:
+    if bundle.config.kind == COMPACT:
         return compact_size(bundle)
     generator = load_generator(bundle, light=True)
     counted = gmac(generator)
@@ -34,7 +35,7 @@ def size_of(bundle: Bundle, fast: bool = False) -> dict[str, Any]:
         counted["double"] = weights.shape.multiply_adds * COUNTED_PX**2 / 16 / 1e9
     adapters = [name for name in bundle.config.files if name.startswith("lora.")]
     trained = sum(int(np.prod(shape)) for name in adapters for shape in TensorFile(bundle.file(name)).shapes.values())
-    if not adapters and bundle.config.autoencoder == "lite":
+    if not adapters and not bundle.kind.is_large:
         trained = parameters
     return {
         "parameters_m": round(parameters / 1e6, 2),

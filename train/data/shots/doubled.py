@@ -1,6 +1,6 @@
 """Make the shots that a cascade learns from: reduced by 2 to 4, encoded, then fused and doubled as in a job."""
 
-from typing import NamedTuple
+from typing import NamedTuple, cast
 
 import cv2
 import numpy as np
@@ -9,18 +9,18 @@ from numpy.typing import NDArray
 
 from image_core.backends.bicubic import resize_plane
 from image_core.backends.kernel.conversion import quantize_with_kernel, to_tensor_with_kernel
-from image_core.bundle import COMPACT, Bundle
+from image_core.bundle import Bundle
 from image_core.compact.on_torch import luma_doubler
 from image_core.compact.rgb import with_doubled_detail
 from image_core.errors import RecipeError
 from image_core.images import ImageArray
+from image_core.kinds import COMPACT, Fusion
 from image_core.models.catalogue import find_model
 from image_core.models.identity import weights_digest
 from image_core.storage.files import replacing
 from image_core.upscalers.by_name import load_upscaler
 from image_core.upscalers.compact import CompactUpscaler
 from osediff_video.temporal import fusion
-from osediff_video.temporal.fusion_network import CASCADE
 from osediff_video.temporal.neighbours import fused_shot
 from train.data.shots import scenes
 from train.data.shots.compression import FILTERS, Yuv420, encoded, pick, scaled, subsampled
@@ -33,6 +33,9 @@ KEPT_FRAMES = 8
 """The last ones of a shot: before them the fusion has little to remember."""
 
 FACTORS = {4.0: 0.76, 3.2: 0.1, 8 / 3: 0.06, 2.0: 0.08}
+
+FUSION = Fusion("crisp", "low-band")
+"""Every cascade is trained to start from this head."""
 
 TEXT_EVERY = 10
 """Every tenth shot is a page of text."""
@@ -63,10 +66,8 @@ class DoubledPool:
 
     @property
     def model(self) -> CompactUpscaler:
-        model = self.loaded or load_upscaler(str(self.bundle.path), device="cpu")
-        assert isinstance(model, CompactUpscaler)
-        self.loaded = model
-        return model
+        self.loaded = self.loaded or cast(CompactUpscaler, load_upscaler(str(self.bundle.path), device="cpu"))
+        return self.loaded
 
     def __getitem__(self, number: int) -> DoubledShot:
         path = self.folder / f"{number:06d}.npy"
@@ -89,7 +90,7 @@ class DoubledPool:
 
     def shot_of(self, images: NDArray[np.uint8], high: NDArray[np.uint8]) -> DoubledShot:
         """Compute the starts and the optical flow of degraded frames as a job does."""
-        steps, factor = fused_shot(images, HEIGHT, WIDTH, CASCADE)[-KEPT_FRAMES:], WIDTH / images.shape[2]
+        steps, factor = fused_shot(images, HEIGHT, WIDTH, FUSION)[-KEPT_FRAMES:], WIDTH / images.shape[2]
         motion = np.zeros((KEPT_FRAMES, *images.shape[1:]), np.float16)
         for field, step in zip(motion, steps, strict=True):
             if step.motion is not None:
@@ -109,7 +110,7 @@ def is_text(number: int) -> bool:
 def find_doubler(data: DataConfig) -> Bundle:
     """Return the compact model that a recipe names. Raises RecipeError for a model of another kind."""
     bundle = find_model(data.shots.doubler)
-    if bundle.config.autoencoder != COMPACT:
+    if bundle.config.kind != COMPACT:
         raise RecipeError(f"data.shots.doubler: {data.shots.doubler} is not a compact model, such as lite-x2")
     return bundle
 

@@ -1,0 +1,64 @@
+"""List the kinds of model, and what follows from each. Standard library only."""
+
+from dataclasses import dataclass
+from typing import Literal, NamedTuple
+
+CONTROLS = ("denoise", "deblur", "dehalo", "deblock")
+"""The restoration controls that a bundle may offer."""
+
+FusionHead = Literal["crisp", "faithful"]
+Hold = Literal["none", "full", "low-band"]
+
+
+class Fusion(NamedTuple):
+    """Say how a one-step model works with multi-frame super-resolution.
+
+    head: prepares the model's input. Each is trained for one degree of sharpening; "faithful" is the gentler.
+    hold: whether the result is pulled towards the multi-frame estimate; "low-band" leaves fine texture to the model.
+    """
+
+    head: FusionHead = "faithful"
+    hold: Hold = "none"
+
+
+@dataclass(frozen=True)
+class Kind:
+    """Describe what all models of one kind share.
+
+    module: its `load(spec)` returns the `Upscaler`. autoencoder: the value of that key in `bundle.json`.
+    networks: each is NAME.json and NAME.safetensors. frozen: those that training and mixing leave alone.
+    is_diffusion: it has a latent and a prompt. is_large: it generates texture, and needs a GPU to be practical.
+    has_backends: the kernel and Vulkan run all of it. needs_torch: also where the kernel runs it on video.
+    precision: the default of its bundles. is_folder: False for a single file without a `bundle.json`.
+    """
+
+    module: str
+    autoencoder: str
+    networks: tuple[str, ...]
+    frozen: tuple[str, ...] = ()
+    is_diffusion: bool = False
+    is_large: bool = False
+    has_backends: bool = False
+    needs_torch: bool = True
+    precision: Literal["half", "fp32"] = "half"
+    is_folder: bool = True
+
+    @property
+    def files(self) -> list[str]:
+        """Return the files that every bundle of this kind has."""
+        files = [f"{name}.{suffix}" for name in self.networks for suffix in ("json", "safetensors")]
+        return [*files, "prompts.safetensors"] if self.is_diffusion else files
+
+
+COMPACT, LITE, CASCADE, STABLE_DIFFUSION, COMMUNITY = "compact", "lite", "cascade", "stable-diffusion", "community"
+ONE_STEP, GENERATOR = "image_core.upscalers.load_one_step", ("unet", "autoencoder")
+
+KINDS = {
+    COMPACT: Kind(
+        "image_core.upscalers.compact", "compact", ("network",), has_backends=True, needs_torch=False, precision="fp32"
+    ),
+    LITE: Kind(ONE_STEP, "lite", GENERATOR, is_diffusion=True, has_backends=True),
+    CASCADE: Kind(ONE_STEP, "lite", (*GENERATOR, "network"), ("network",), is_diffusion=True, has_backends=True),
+    STABLE_DIFFUSION: Kind(ONE_STEP, "kl", GENERATOR, is_diffusion=True, is_large=True),
+    COMMUNITY: Kind("image_core.upscalers.community", "none", (), is_folder=False),
+}

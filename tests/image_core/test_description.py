@@ -1,0 +1,73 @@
+"""A model behaves as its bundle describes it, whatever its name."""
+
+import json
+import shutil
+
+import numpy as np
+import pytest
+
+from image_core.bundle import SINCE_0_5_0, inherited, read_bundle
+from image_core.errors import CheckpointError
+from image_core.models.catalogue import EMBEDDED, find_model
+from image_core.models.identity import weights_digest
+from image_core.models.mixing import mix_models
+from osediff_video import load_upscaler, upscale_frames
+
+BUNDLED = sorted(path.name for path in EMBEDDED.iterdir())
+
+
+def copy_of(model, folder, without=(), **changes):
+    shutil.copytree(EMBEDDED / model, folder)
+    values = json.loads((folder / "bundle.json").read_text()) | changes
+    (folder / "bundle.json").write_text(json.dumps({key: values[key] for key in values.keys() - set(without)}))
+    return folder
+
+
+def video_by(model):
+    scene = np.random.default_rng(0).integers(0, 256, (12, 16, 3), np.uint8).repeat(3, 0).repeat(3, 1)
+    frames = [np.ascontiguousarray(scene[:32, shift : shift + 40]) for shift in range(3)]
+    return list(upscale_frames(frames, model=load_upscaler(str(model), device="cpu", precision="fp32")))
+
+
+@pytest.mark.parametrize("model", BUNDLED)
+def test_a_renamed_copy_gives_the_same_bits(model, tmp_path):
+    assert np.array_equal(video_by(copy_of(model, tmp_path / "mine", name="mine")), video_by(model))
+
+
+def test_a_mix_without_the_second_model_is_the_first(tmp_path):
+    mixed = mix_models(find_model("lite"), find_model("lite-faithful"), 0, tmp_path / "mine")
+    assert np.array_equal(video_by(mixed.path), video_by("lite"))
+
+
+def test_a_mix_is_described_like_the_nearer_model(tmp_path):
+    mix_models(find_model("lite"), find_model("lite-faithful"), 0.8, tmp_path / "mine")
+    assert inherited(read_bundle(tmp_path / "mine").config) == inherited(find_model("lite-faithful").config)
+
+
+@pytest.mark.parametrize("model", BUNDLED)
+def test_a_bundle_of_an_earlier_release_is_described_as_it_behaved(model, tmp_path):
+    before = read_bundle(copy_of(model, tmp_path / "old", (*SINCE_0_5_0, "partner", "fusion_head", "hold")))
+    now = find_model(model)
+    assert (before.kind, inherited(before.config)) == (now.kind, inherited(now.config))
+    assert weights_digest(before) == weights_digest(now)
+
+
+@pytest.mark.parametrize(
+    ("change", "named"),
+    [
+        ({"kind": "lite"}, "autoencoder"),
+        ({"kind": "other"}, "kind"),
+        ({"networks": ["network", "absent"]}, "absent.safetensors"),
+        ({"controls": ["sharpen"]}, "controls"),
+        ({"hold": True}, "hold"),
+    ],
+)
+def test_a_wrong_description_is_refused(change, named, tmp_path):
+    with pytest.raises(CheckpointError, match=named):
+        read_bundle(copy_of("lite-x2-fast", tmp_path / "mine", **change))
+
+
+def test_a_bundle_lists_its_controls(tmp_path):
+    assert load_upscaler("lite-x2-fast").controls == ()
+    folder = copy_of("lite-x2-fast", tmp_path / "mine", controls=["denoise"])
+    assert read_bundle(folder).config.controls == ("denoise",)
