@@ -22,6 +22,7 @@ from cli.model_options import (
     seed_option,
     size_options,
 )
+from cli.presets import preset_settings
 from cli.printing import say
 from cli.video_options import on_done_option, overwrite_option, record_option
 from image_core.errors import OseDiffError, OutputError
@@ -128,7 +129,8 @@ def image(
 
         check_model(upscaler)
     report = report_json if as_json else report_line
-    settings, progress = settings_of(upscaler, size, record) if is_remembered else "", ImageProgress(paths[0])
+    settings = settings_of(upscaler, size, record, preset_settings().get("from_preset")) if is_remembered else []
+    progress = ImageProgress(paths[0])
     failed = finished = 0
     for path, target, map_path in zip(paths, targets, maps, strict=True):
         try:

@@ -64,13 +64,14 @@ def plan(
     make_folders(pairs, sources, output)
     for source, target in pairs:
         check_target(source, target, overwrite)
-    upscaler, failed = build_upscaler(images, say_model, options.size, **values), 0
+    upscaler, failed = build_upscaler(images, say_model, options.effective_size, **values), 0
     for source, target in pairs:
         teller = (JsonTeller if as_json else Teller)(source)
         try:
             order = Order(source, target, images.scale, how, options, overwrite, restart)
             backend = resumed_backend(order, upscaler, values)
-            chosen = build_upscaler(images, say_model, options.size, **(values | backend)) if backend else upscaler
+            size = options.effective_size
+            chosen = build_upscaler(images, say_model, size, **(values | backend)) if backend else upscaler
             teller.plan_done(plan_job(order, chosen, planned=teller.planned))
         except OseDiffError as error:
             if len(pairs) == 1:

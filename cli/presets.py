@@ -16,7 +16,8 @@ def take_defaults(ctx: click.Context, _: click.Parameter, name: str | None) -> N
 
     from osediff_video.workflow.presets import read_preset
 
-    given = dict(read_preset(name).given)
+    preset = read_preset(name)
+    given = dict(preset.given) | {"from_preset": preset.video.from_preset}
     pairs = given.pop("options", {})
     if pairs:
         given["encoder_options"] = [f"{key}={value}" for key, value in pairs.items()]
@@ -28,6 +29,16 @@ def yield_to_scale(ctx: click.Context, _: click.Parameter, size: str | None) -> 
     """Return the size, unless it is the preset's and the user typed a scale."""
     is_default = ctx.get_parameter_source("size") == ParameterSource.DEFAULT_MAP
     return None if is_default and ctx.get_parameter_source("scale") == ParameterSource.COMMANDLINE else size
+
+
+def preset_settings() -> dict[str, Any]:
+    """Return the settings of the running command's preset that have no option; a typed scale or size wins."""
+    ctx = click.get_current_context(silent=True)
+    if ctx is None or not ctx.default_map:
+        return {}
+    is_typed = ParameterSource.COMMANDLINE in map(ctx.get_parameter_source, ("scale", "size"))
+    auto_size = ctx.default_map.get("auto_size", False) and not is_typed
+    return {"auto_size": auto_size, "from_preset": ctx.default_map.get("from_preset")}
 
 
 preset_option: Any = option(

@@ -75,7 +75,7 @@ def preview(
     from osediff_video.sources.comparison import open_comparison
     from osediff_video.workflow.preview import make_sample
 
-    upscaler = build_upscaler(images, say_model, options.size, **values)
+    upscaler = build_upscaler(images, say_model, options.effective_size, **values)
     teller = Teller(source)
     with tempfile.TemporaryDirectory(dir=target.absolute().parent, prefix=".preview.") as folder:
         file = Path(folder) / "sample.mkv"

@@ -114,7 +114,7 @@ def upscale(
         from cli.jobs.progress import JsonTeller, Teller, is_well_done
         from osediff_video.job.begin import check_order, plan_run
 
-    pairs = library.chosen(pairs, images.scale, options.size, output)
+    pairs = library.chosen(pairs, images.scale, options, output)
     if not pairs:
         library.tell()
         return
@@ -159,7 +159,7 @@ def upscale(
             library.failed.append(order.source.name)
             continue
         if upscaler is None or backend:  # of the job before, and of no other
-            upscaler = build_upscaler(images, report, options.size, **values)
+            upscaler = build_upscaler(images, report, options.effective_size, **values)
 
         from osediff_video.farm.segment_range import make_range  # with torch, for which a refusal must not wait
         from osediff_video.job.resume import resumed_backend
@@ -169,7 +169,7 @@ def upscale(
         backend = resumed_backend(order, upscaler, values)
         try:
             if backend:  # with an engine that may be gone
-                upscaler = build_upscaler(images, report, options.size, **(values | backend))
+                upscaler = build_upscaler(images, report, options.effective_size, **(values | backend))
             progress, planned = library.watched(teller.progress, order), partial(announce, teller, upscaler)
             if segments is not None:
                 made = make_range(order, upscaler, segments, mixed=allow_mixed, progress=progress, planned=planned)

@@ -10,6 +10,7 @@ import click
 from cli.help import ENCODING, FARM, LIBRARY, OUTPUT, READING, SIZE, TEMPORAL, UNCERTAINTY, option, together
 from cli.jobs.value_types import EncoderOption, FrameRate, Segments, Time
 from cli.model_options import drawing_options
+from cli.presets import preset_settings
 from osediff_video.encoding import Encoding
 from osediff_video.farm.options import FarmOptions
 from osediff_video.options import DEINTERLACE, PIPE_FORMATS, TEMPORALS, VideoOptions, parse_size
@@ -222,7 +223,7 @@ def video_options(values: dict[str, Any]) -> VideoOptions:
     """
     names = [field.name for field in fields(VideoOptions) if field.name in values]
     try:
-        return VideoOptions(**{name: values.pop(name) for name in names})
+        return VideoOptions(**{name: values.pop(name) for name in names}, **preset_settings())
     except ValueError as error:
         raise click.UsageError(str(error)) from error
 

@@ -75,13 +75,13 @@ def watch(
     from osediff_video.sources.names import resolved_label
     from osediff_video.target import default_image_target, result_name
     from osediff_video.workflow.hours import TimeIsUpError
-    from osediff_video.workflow.library import version_name
+    from osediff_video.workflow.library import version_in
     from osediff_video.workflow.on_done import run_on_done
     from osediff_video.workflow.watch import check_watched, complete_files, place_in, shares_name
 
     check_watched(folder, output)
     output.mkdir(exist_ok=True)
-    loaded: Upscaler | None = build_upscaler(images, say_model, options.size, **values)
+    loaded: Upscaler | None = build_upscaler(images, say_model, options.effective_size, **values)
 
     def handle(source: Path, teller: "Teller", upscaler: "Upscaler") -> bool:
         """Upscale one file; return whether it is whole. Raises OseDiffError."""
@@ -105,7 +105,8 @@ def watch(
             def target_of(is_taken: bool = False) -> Path:
                 """Return where the result goes. is_taken: its usual name is that of another file's."""
                 if library.naming == "media-server" and info:
-                    return place_in(output, source, folder, version_name(source, info, images.scale, size, is_taken))
+                    place = place_in(output, source, folder, source.name)
+                    return version_in(place.parent, source, info, images.scale, options, is_taken)
                 place = place_in(output, source, folder, result_name(source, resolved_label(source, label)))
                 return named_in_full(source, place) if is_taken else place
 
@@ -113,7 +114,7 @@ def watch(
             if shares_name(source, lambda path: result_name(path, label)) and not is_made_of(target, source):
                 target = target_of(is_taken=True)
             if backend := resumed_backend(Order(source, target, images.scale), upscaler, values):
-                upscaler = build_upscaler(images, say_model, options.size, **(values | backend))
+                upscaler = build_upscaler(images, say_model, options.effective_size, **(values | backend))
             progress, planned = library.watched(teller.progress), teller.planned
             result = upscale_video(source, target, upscaler, how, options, progress=progress, planned=planned)
             is_well = is_well_done(teller, result, options.allow_damaged, on_done)
@@ -130,7 +131,7 @@ def watch(
             if not library.may_work():
                 loaded = None  # others have the memory meanwhile
                 library.wait()
-            loaded = loaded or build_upscaler(images, say_model, options.size, **values)
+            loaded = loaded or build_upscaler(images, say_model, options.effective_size, **values)
             try:
                 return handle(source, teller, loaded)
             except TimeIsUpError:

@@ -72,13 +72,14 @@ def upscale(
     Raises TypeError or ValueError for a wrong argument, and an `OseDiffError` for everything that the command refuses.
     """
     video, encoding = checked(video, VideoOptions, "video"), checked(encoding, Encoding, "encoding")
+    video = video if scale is None else replace(video, auto_size=False)
     settings = _settings(model, scale, options)
     origin = as_path(source, "source")
     label = video.size or f"x{settings.scale:g}"
     output = default_target(origin, resolved_label(origin, label)) if target is None else as_path(target, "target")
     order = Order(origin, output, settings.scale, encoding, video, overwrite, restart)
     plan, finished = plan_run(order)
-    upscaler = _upscaler(model, settings, device, precision, report, engine, video.size)
+    upscaler = _upscaler(model, settings, device, precision, report, engine, video.effective_size)
     if report and video.fps != VideoOptions.fps and not is_sequence(origin):
         report("note: fps: without effect, it is the rate of an image sequence; a video keeps its timestamps")
     asked = {"precision": precision, "engine": engine}

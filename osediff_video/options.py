@@ -67,6 +67,9 @@ class VideoOptions:
     allow_damaged: accept a truncated video (affects only the exit code), and unreadable frames in an image sequence.
     fuse: multi-frame super-resolution before the model; None enables it for the lite models.
     record: write provenance metadata to the comment tag: version, model and scale.
+    auto_size: where `size` is None, use "auto", and the scale only for the default name of the result. Presets set it;
+        the argument `scale` of a function overrides it.
+    from_preset: name of the bundled preset that these settings are based on; its jobs outlast changes to it.
     """
 
     size: str | None = None
@@ -90,6 +93,8 @@ class VideoOptions:
     allow_damaged: bool = False
     fuse: bool | None = None
     record: bool = True  # new fields go last: programs may pass these by position
+    auto_size: bool = False
+    from_preset: str | None = field(default=None, compare=False)
 
     @property
     def needs_torch(self) -> bool:
@@ -119,6 +124,11 @@ class VideoOptions:
             raise ValueError(f"end ({float(self.end_s):g} s) must be after start ({float(self.start_s or 0):g} s)")
         if self.size is not None:
             parse_size(self.size, 100, 100)
+
+    @property
+    def effective_size(self) -> str | None:
+        """Return the size of the result; None where the scale decides."""
+        return self.size or (AUTO_SIZE if self.auto_size else None)
 
 
 @dataclass(frozen=True)

@@ -200,7 +200,7 @@ def video_size(info: VideoInfo, order: Order) -> tuple[int, int]:
 
     Image sequences and GIF get square pixels. A scale gives even sides where chroma is subsampled.
     """
-    size, suffix, aspect = order.options.size, ending(order.target), info.sample_aspect_ratio
+    size, suffix, aspect = order.options.effective_size, ending(order.target), info.sample_aspect_ratio
     is_pictures = order.target != PIPE and suffix in ("", ".gif")
     if is_pictures and size is None:
         return square_size(info.height, info.width, aspect, order.scale)

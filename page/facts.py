@@ -44,7 +44,7 @@ def settings_of(preset: Preset) -> dict[str, Any]:
     video, crf = preset.video, preset.encoding.crf
     return {
         "model": preset.model,
-        "size": video.size or (f"x{preset.image.scale:g}" if "scale" in preset.given else "auto"),
+        "size": video.effective_size or (f"x{preset.image.scale:g}" if "scale" in preset.given else "auto"),
         "strength": preset.image.strength,
         "steadiness": 0 if video.temporal == "off" else video.temporal_strength,
         "deinterlace": video.deinterlace,

@@ -70,6 +70,7 @@ class Request:
         return replace(
             base,
             size=None if self.scale else self.size,
+            auto_size=False,
             temporal=temporal,
             temporal_strength=self.steadiness or base.temporal_strength,
             deinterlace=self.deinterlace,  # type: ignore[arg-type]  # checked on construction

@@ -101,7 +101,7 @@ VIDEO_LAYERS = [
 
 COMPAT_DOORS = """
 __init__ options job/begin job/finished job/folder job/manifest job/order job/record sources/comparison
-sources/interlacing
+sources/interlacing workflow/made_images
 """
 """Where arguments, stored jobs and results of earlier releases come in."""
 

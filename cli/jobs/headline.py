@@ -12,7 +12,7 @@ if TYPE_CHECKING:
 
 def size_warning(plan: "VideoPlan", summary: "Summary") -> list[str]:
     """Return a warning if a scale factor leads past 4K, else nothing."""
-    if plan.options.size is not None or not summary.above_4k:
+    if plan.options.effective_size is not None or not summary.above_4k:
         return []
 
     from osediff_video.options import AUTO_SIZE, parse_size
@@ -28,7 +28,8 @@ def preset_advice(summary: "Summary") -> list[str]:
     ctx = click.get_current_context(silent=True)
     if summary.preset is None or ctx is None or ctx.default_map:
         return []
-    return [f"this looks like {summary.detected}; --preset-file {summary.preset} has settings for it"]
+    size = "" if ctx.params.get("size") or ctx.params.get("scale") else " --size auto"  # names the output by its size
+    return [f"this looks like {summary.detected}; --preset-file {summary.preset}{size} has settings for it"]
 
 
 def bytes_of(path: Path) -> int | None:

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 from cli.printing import say
 
 if TYPE_CHECKING:
-    from osediff_video.options import Order
+    from osediff_video.options import Order, VideoOptions
     from osediff_video.run import Progress
     from osediff_video.types import VideoInfo
     from osediff_video.workflow.hours import Hours
@@ -62,14 +62,14 @@ class Library:
         return self.hours.checked(noted)
 
     def chosen(
-        self, pairs: list[tuple[Path, Path]], scale: float, size: str | None, output: Path | None
+        self, pairs: list[tuple[Path, Path]], scale: float, options: "VideoOptions", output: Path | None
     ) -> list[tuple[Path, Path]]:
         """Return the pairs that are to be made, with the names of results that were asked for.
 
         output: as the user named it; without one, versions for media servers go into the folders of their sources.
         """
         from image_core.errors import OseDiffError
-        from osediff_video.workflow.library import is_made, version_name
+        from osediff_video.workflow.library import is_made, version_in
 
         kept = []
         taken = set[Path]()
@@ -81,9 +81,9 @@ class Library:
                     continue
                 if self.naming == "media-server" and info and target != output:
                     place = source if output is None else target
-                    target = place.with_name(version_name(source, info, scale, size))
+                    target = version_in(place.parent, source, info, scale, options)
                     if target in taken:
-                        target = place.with_name(version_name(source, info, scale, size, is_taken=True))
+                        target = version_in(place.parent, source, info, scale, options, is_taken=True)
                     if target.exists() and not is_made(target):  # an original, which --overwrite is not meant for
                         self.skipped["there in that size"] += 1
                         continue

@@ -1,13 +1,14 @@
 """Fill in what earlier releases did not record of a job's settings."""
 
 import hashlib
+import itertools
 import json
 import re
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from typing import Any
 
 from image_core.compat.jobs import predecessors
-from osediff_video.compat.deinterlace import RECORDED
+from osediff_video.compat.deinterlace import FORMER_ANIMATION, RECORDED
 
 PROGRAMS = {1: "0.1.0", 3: "0.2.0"}
 """The releases that wrote the job formats without a version and without a list of defaulted settings."""
@@ -15,7 +16,7 @@ PROGRAMS = {1: "0.1.0", 3: "0.2.0"}
 FORMER_DEFAULTS = {"temporal_strength": 0.6}
 """Defaults that changed while jobs had no such list."""
 
-BEFORE_IT_EXISTED: dict[str, Any] = {"fuse": False}
+BEFORE_IT_EXISTED: dict[str, Any] = {"fuse": False, "auto_size": False, "from_preset": None}
 """Settings added since 0.2.0, each with the value that gives the former behaviour.
 
 Every new field of `UpscaleOptions`, `VideoOptions` and `EncoderPlan` needs an entry, whatever its default is.
@@ -23,6 +24,9 @@ Every new field of `UpscaleOptions`, `VideoOptions` and `EncoderPlan` needs an e
 
 COMPUTED_BEFORE: Mapping[str, Any] = {"spares_print": False, "light_unet": False}
 """The same for the parts of a computation that a resumed job keeps."""
+
+OPTIONS_OF_0_2_0 = {"libx264": {"threads": "8"}}
+"""What that release passed to an encoder unasked, besides the CRF and the encoder's own parameter string."""
 
 FORMER_CRF = {"libx264": 16, "libx265": 18, "libsvtav1": 20, "libvpx-vp9": 20}
 """The default CRF up to 0.3.0, by codec."""
@@ -35,21 +39,36 @@ def defaulted(settings: Mapping[str, Any], defaults: Mapping[str, Any]) -> list[
     return names + [f"option {name}" for name, value in settings["options"] if name != "crf" or value == crf]
 
 
-def former_fingerprints(settings: Mapping[str, Any], usual: Collection[str], model: str) -> set[str]:
+def former_fingerprints(
+    settings: Mapping[str, Any], usual: Collection[str], model: str, found: Mapping[str, Any] | None = None
+) -> set[str]:
     """Return the hashes by which 0.2.0 recorded a finished result with these settings, by any engine.
 
-    usual: the defaulted settings. model: its identity in 0.2.0. Empty where the user asks for a newer option.
+    usual: the defaulted settings. model: its identity in 0.2.0. found: defaulted settings as the result has them.
+    Empty where the user asks for a newer option.
     """
-    if any(settings[name] != value and name not in usual for name, value in BEFORE_IT_EXISTED.items()):
+    if any(settings.get(name, value) != value and name not in usual for name, value in BEFORE_IT_EXISTED.items()):
         return set()
     known = {name: value for name, value in settings.items() if name not in BEFORE_IT_EXISTED}
-    defaults = {"level": None, "preset": None, "crf": f"{FORMER_CRF.get(known['codec'], '')}"}
-    options = dict(known["options"]) | {name: value for name, value in defaults.items() if f"option {name}" in usual}
-    known["options"] = [[name, value] for name, value in options.items() if value is not None]
     models = {model, re.sub(r" \S+ \d+(\.\d+)+$", "", model)}
     models |= {former for name in models for former in predecessors(name)}
-    presets = ("auto", "on") if known["deinterlace"] in RECORDED.values() else (known["deinterlace"],)
-    return {fingerprint(known | {"model": m, "deinterlace": d}) for m in models for d in presets}
+    choices = {name: [known[name], value] for name, value in (found or {}).items() if known[name] != value}
+    choices["model"] = list(models)
+    if known["deinterlace"] in RECORDED.values():  # the presets for tapes and discs said "on", animation "off"
+        is_animation = known.get("temporal_strength") == FORMER_ANIMATION["temporal_strength"]
+        choices["deinterlace"] = ["auto", "on", *["off"] * is_animation]
+    variants = (known | dict(zip(choices, values, strict=True)) for values in itertools.product(*choices.values()))
+    return {fingerprint(one | {"options": options}) for one in variants for options in former_options(one, usual)}
+
+
+def former_options(settings: Mapping[str, Any], usual: Collection[str]) -> Iterator[list[list[str]]]:
+    """Yield the encoder options that 0.2.0 may have had for these settings."""
+    codec, present = settings["codec"], dict(settings["options"])
+    asked = {name: value for name, value in present.items() if f"option {name}" not in usual}
+    crf = {"crf": f"{FORMER_CRF[codec]}"} if "option crf" in usual and codec in FORMER_CRF else {}
+    key = f"{codec.removeprefix('lib')}-params"
+    for own in ({}, {key: present.get(key, "asm=avx2")}):
+        yield [list(pair) for pair in sorted((OPTIONS_OF_0_2_0.get(codec, {}) | crf | own | asked).items())]
 
 
 def fingerprint(settings: Mapping[str, Any]) -> str:

@@ -36,8 +36,11 @@ def plan_run(order: Order) -> tuple[VideoPlan, Finished | None]:
 
 
 def as_released(order: Order, finished: Finished | None = None) -> Order:
-    """Return the order with what `deinterlace="auto"` meant when its job was started. finished: an existing result."""
-    if order.restart or order.options.deinterlace != "auto":
+    """Return the order with the deinterlacing and the size that it meant when its job was started.
+
+    finished: an existing result.
+    """
+    if order.restart:
         return order
     if finished is None:
         path = resumable_folder(split_pattern(order.target)[0]) / MANIFEST
@@ -45,7 +48,12 @@ def as_released(order: Order, finished: Finished | None = None) -> Order:
     else:
         manifest = finished.manifest
         record = {"settings": {"deinterlace": "auto"} if isinstance(manifest, str) else manifest.settings}
-    return replace(order, options=replace(order.options, deinterlace=resumed_auto(record)))
+    options = order.options
+    if options.deinterlace == "auto":
+        options = replace(options, deinterlace=resumed_auto(record))
+    if options.from_preset and record and "auto_size" not in record.get("settings", {}):
+        options = replace(options, auto_size=False)
+    return replace(order, options=options)
 
 
 def find_earlier(order: Order) -> Finished | None:

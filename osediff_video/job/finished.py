@@ -2,6 +2,7 @@
 
 import hashlib
 import json
+import re
 from contextlib import suppress
 from dataclasses import asdict, dataclass
 from pathlib import Path
@@ -12,7 +13,8 @@ from image_core.errors import OseDiffError
 from image_core.storage.sealed import read_sealed, write_sealed
 from osediff_video.compat.settings import former_fingerprints
 from osediff_video.job.identity import Identity, is_unchanged, stamp_of
-from osediff_video.job.manifest import Manifest
+from osediff_video.job.manifest import Manifest, weights_of
+from osediff_video.media.probe import probe
 from osediff_video.plan import VideoPlan
 
 MOST_RECORDS = 5000
@@ -34,10 +36,29 @@ class Finished:
     def is_of(self, plan: VideoPlan, manifest: Manifest) -> bool:
         """Return whether `plan` would make this very result again. Raises MediaError for a missing source."""
         if isinstance(self.manifest, str):
-            is_same = self.manifest in former_fingerprints(manifest.settings, manifest.usual, manifest.former_model)
+            former = manifest.as_released()
+            found = {name: value for name, value in encoded_as(plan).items() if name in former.usual}
+            is_same = self.manifest in former_fingerprints(former.settings, former.usual, former.former_model, found)
         else:
-            is_same = not self.manifest.changed_settings(manifest)
+            changed = self.manifest.changed_settings(manifest)
+            # the precision that "auto" takes depends on the machine and on the release
+            is_same = all(name == "model" and in_any_precision(old, new) for name, old, new in changed)
         return is_same and is_unchanged(plan.sources, self.source)
+
+
+def in_any_precision(*models: str) -> bool:
+    """Return whether the identities of models differ by their precision alone."""
+    return len({re.sub(r" b?float\d+", "", weights_of(model)) for model in models}) == 1
+
+
+def encoded_as(plan: VideoPlan) -> dict[str, object]:
+    """Return those settings of the finished result whose rules have changed since 0.2.0. Raises MediaError."""
+    if not plan.is_video:
+        return {}
+    info = probe(plan.target)
+    codec = "libx264" if info.codec == "h264" else plan.encoder.codec
+    sizes = {"width": info.width, "height": info.height, "sample_aspect_ratio": str(info.sample_aspect_ratio)}
+    return sizes | {"codec": codec, "pix_fmt": info.pix_fmt}
 
 
 def record_file(target: Path) -> Path:

@@ -70,7 +70,7 @@ class Job:
     first_pass: what was found by reading the source once; None where nobody planned the job.
     segments: what was finished before, whole as it was written; only those of `indices`. Everything else
     is of an interrupted segment and is made again. Without a manifest nothing counts as finished.
-    notes: versions that were upgraded since the job began.
+    notes: versions that were upgraded since the job began. of_preset: the settings that are left to its preset.
     """
 
     def __init__(
@@ -89,6 +89,7 @@ class Job:
         self.segments: list[Segment] = []
         self.first_pass: FirstPass | None = None
         self.notes: list[str] = []
+        self.of_preset: set[str] = set()
         self.identity: Future[Identity]
         self.manifest: Manifest
         self._wanted, self._removed = manifest, False
@@ -153,7 +154,7 @@ class Job:
                 raise OutputError(f"{path}: is damaged; use --restart to start over")
             wanted = self._wanted or record.manifest
             self._check_settings(record, wanted)
-            self.manifest = record.manifest.completed(wanted)
+            self.manifest, self.of_preset = record.manifest.completed(wanted), record.manifest.left_to_preset(wanted)
             self.identity = Future()
             self.identity.set_result(record.source)
             if record.format == 1:

@@ -13,8 +13,10 @@ from image_core.errors import OutputError
 from image_core.options import UpscaleOptions
 from image_core.storage.files import sha256
 from osediff_video.compat.deinterlace import RECORDED
+from osediff_video.compat.presets import RELEASED_PRESETS
 from osediff_video.compat.settings import BEFORE_IT_EXISTED, COMPUTED_BEFORE
 from osediff_video.encoding import Encoding
+from osediff_video.job.preset import bundled_preset
 from osediff_video.options import VideoOptions
 from osediff_video.plan import VideoPlan
 from osediff_video.shots.overrides import fuses
@@ -72,7 +74,7 @@ class Manifest:
         """Return the name, the former and the present value of each setting that differs and is not taken over."""
         before, after = flat(self.settings), flat(now.settings)
         changed = []
-        for name in sorted(before.keys() | after.keys()):
+        for name in sorted((before.keys() | after.keys()) - self.left_to_preset(now) - {"from_preset"}):
             old, new = before.get(name, value_before(name)), after.get(name)
             is_left = (name in self.usual or name not in before) and (name in now.usual or name not in after)
             if name in DERIVED:
@@ -83,6 +85,35 @@ class Manifest:
             if old != new and not is_left:
                 changed.append((name, old, new))
         return changed
+
+    def left_to_preset(self, now: "Manifest") -> set[str]:
+        """Return the settings that both leave to the same bundled preset, which a release may have changed."""
+        if (present := now.settings.get("from_preset")) is None:
+            return set()
+        released = {"name": present["name"], "settings": RELEASED_PRESETS.get(present["name"])}
+        former = self.settings.get("from_preset", released)
+        if former is None or former["name"] != present["name"] or former["settings"] is None:
+            return set()
+        names = former["settings"].keys() | present["settings"].keys()
+        return {name for name in names if self.follows(former, name) and now.follows(present, name)}
+
+    def follows(self, preset: Mapping[str, Any], name: str) -> bool:
+        """Return whether a setting is what a preset says, or the default where that says nothing."""
+        values = flat(self.settings)
+        if name in values and name in preset["settings"]:
+            return bool(values[name] == preset["settings"][name])
+        return name not in values or name in self.usual
+
+    def as_released(self) -> "Manifest":
+        """Return it with the settings that its preset had before jobs recorded one."""
+        if (present := self.settings.get("from_preset")) is None:
+            return self
+        former = RELEASED_PRESETS.get(present["name"], {})
+        names = {name for name in former.keys() | present["settings"].keys() if self.follows(present, name)}
+        values = flat(self.settings) | {name: former.get(name, value_before(name)) for name in names}
+        options = [[name[7:], value] for name, value in values.items() if name.startswith("option ") and value]
+        settings = {name: values[name] for name in self.settings if name != "options"}
+        return replace(self, settings=settings | {"options": options, "from_preset": None})
 
     def has_replaced_weights(self, now: "Manifest") -> bool:
         """Return whether a release has given the bundled model other weights since."""
@@ -151,6 +182,7 @@ def manifest_of(plan: VideoPlan, upscaler: "Upscaler") -> Manifest:
                 raise OutputError(f"{values[name]}: cannot be read ({error})") from error
     values["deinterlace"] = RECORDED.get(values["deinterlace"], values["deinterlace"])
     values["fuse"] = fuses(plan.options, upscaler)  # whatever another machine would choose
+    values["from_preset"] = bundled_preset(plan.options.from_preset)
     decisive = {name: value for name, value in values.items() if name not in UNDECISIVE}
     settings = json.loads(json.dumps(decisive, default=str))
     computation = {

@@ -2,7 +2,7 @@
 
 import math
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import asdict, fields, replace
 from fractions import Fraction
@@ -35,7 +35,7 @@ def running_job(plan: VideoPlan, upscaler: Upscaler, job: Job) -> Iterator[tuple
     Threads and tiles are the job's too, whatever is free now: they decide how sums are rounded.
     """
     manifest, computation = job.manifest, job.manifest.computation
-    images, video = job_defaults(upscaler.options, manifest), job_defaults(plan.options, manifest)
+    images, video = (job_defaults(options, manifest, job.of_preset) for options in (upscaler.options, plan.options))
     with upscaler.scheduler.running(plan.height, plan.width, computation["threads"]):
         plan = replace(with_job_encoder(plan, manifest), options=replace(plan.options, **video))
         upscaler = upscaler.with_options(replace(upscaler.options, **images)) if images else upscaler
@@ -56,13 +56,17 @@ def with_job_encoder(plan: VideoPlan, manifest: Manifest) -> VideoPlan:
     return replace(plan, encoder=encoder, width=encoder.width, height=encoder.height)
 
 
-def job_defaults(options: UpscaleOptions | VideoOptions, manifest: Manifest) -> dict[str, Any]:
-    """Return the settings that are at their default here and were something else when the job began."""
+def job_defaults(
+    options: UpscaleOptions | VideoOptions, manifest: Manifest, of_preset: Collection[str] = ()
+) -> dict[str, Any]:
+    """Return the settings that are at their default or their preset's here, and differed when the job began."""
     found: dict[str, Any] = {}
     for field in fields(options):
         value = manifest.settings.get(field.name, value_before(field.name))
         is_left = field.name in manifest.usual or field.name not in manifest.settings
-        if is_left and getattr(options, field.name) == field.default and value != DEFAULTS[field.name]:
+        present = getattr(options, field.name)
+        has_new_default = is_left and present == field.default and value != DEFAULTS[field.name]
+        if has_new_default or (field.name in of_preset and present != value):
             found[field.name] = Fraction(value) if isinstance(field.default, Fraction) else value
     return found
 

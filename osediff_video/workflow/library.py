@@ -10,9 +10,10 @@ from pathlib import Path
 import psutil
 
 from osediff_video.job.finished import find_finished
+from osediff_video.job.folder import job_folder
 from osediff_video.media.file_tags import find_made
 from osediff_video.media.probe import probe
-from osediff_video.options import parse_size
+from osediff_video.options import VideoOptions, parse_size
 from osediff_video.plan import output_size
 from osediff_video.target import result_name
 from osediff_video.types import VideoInfo
@@ -58,6 +59,16 @@ def version_name(source: Path, info: VideoInfo, scale: float, size: str | None, 
     base = SIZE_LABEL.sub("", title)
     which = f" ({source.name.removeprefix(base).strip(' -.')})" if is_taken else ""
     return f"{base} - {lines}p{which}{mark}{Path(result_name(source, 'x')).suffix}"
+
+
+def version_in(
+    folder: Path, source: Path, info: VideoInfo, scale: float, options: VideoOptions, is_taken: bool = False
+) -> Path:
+    """Return the path of `version_name` in a folder; work begun when a preset went by its scale keeps that name."""
+    former = folder / version_name(source, info, scale, options.size, is_taken)
+    if find_finished(former) or job_folder(former).is_dir():
+        return former
+    return folder / version_name(source, info, scale, options.effective_size, is_taken)
 
 
 def copy_subtitles(source: Path, target: Path) -> list[Path]:

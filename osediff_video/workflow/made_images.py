@@ -2,7 +2,7 @@
 
 import hashlib
 import json
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from dataclasses import asdict, replace
 from pathlib import Path
@@ -10,8 +10,17 @@ from typing import TYPE_CHECKING
 
 import platformdirs
 
+from image_core.bundle import read_bundle
+from image_core.compat.jobs import SHIPPED
 from image_core.errors import MediaError, OutputError
+from image_core.models.catalogue import EMBEDDED
+from image_core.models.choice import COMPACT_OF
+from image_core.models.identity import weights_digest
+from image_core.options import UpscaleOptions
+from image_core.upscalers.auto import AutoUpscaler
+from osediff_video.compat.made_images import former_hashes
 from osediff_video.job.identity import stamp_of
+from osediff_video.workflow.presets import read_preset
 
 if TYPE_CHECKING:
     from image_core.upscaler import Upscaler
@@ -39,21 +48,21 @@ class Made:
         """Return whether an earlier run made what stands at `target`."""
         return target in self.found and target.is_file() and self.found[target][:1] == [stamp_of([target])]
 
-    def check(self, target: Path, source: Path, settings: str) -> None:
-        """Refuse a result of another source or other settings. Raises OutputError."""
-        if self.found[target][1:] != [stamp_of([source]), settings]:
+    def check(self, target: Path, source: Path, settings: Sequence[str]) -> None:
+        """Refuse a result of another source or other settings. settings: see `settings_of`. Raises OutputError."""
+        if self.found[target][1:] not in [[stamp_of([source]), one] for one in settings]:
             raise OutputError(
                 f"{target}: already exists, made of another source or with other settings; add --overwrite to replace "
                 "it"
             )
 
-    def add(self, target: Path, source: Path, settings: str) -> None:
+    def add(self, target: Path, source: Path, settings: Sequence[str]) -> None:
         """Remember a result."""
         with suppress(OSError, MediaError):
             file = journal(target.parent)
             file.parent.mkdir(parents=True, exist_ok=True)
             with file.open("a", encoding="utf-8") as lines:
-                lines.write(json.dumps([target.name, stamp_of([target]), stamp_of([source]), settings]) + "\n")
+                lines.write(json.dumps([target.name, stamp_of([target]), stamp_of([source]), settings[0]]) + "\n")
 
 
 def journal(folder: Path) -> Path:
@@ -62,7 +71,24 @@ def journal(folder: Path) -> Path:
     return platformdirs.user_state_path("osediff", appauthor=False) / "images" / f"{name}.jsonl"
 
 
-def settings_of(upscaler: "Upscaler", size: str | None, record: bool) -> str:
-    """Return the hash of all that decides a result besides its source."""
+def settings_of(upscaler: "Upscaler", size: str | None, record: bool, preset: str | None = None) -> list[str]:
+    """Return the hash of what the user asked for, and after it those by which releases knew the same.
+
+    Defaults, the settings of a bundled preset and the weights of a bundled model are left out: a release may change
+    them. preset: its name.
+    """
+    usual = asdict(read_preset(preset).image if preset else UpscaleOptions())
     options = asdict(replace(upscaler.options, batch=None))
-    return hashlib.sha256(json.dumps([options, size, record, upscaler.identity]).encode()).hexdigest()[:16]
+    asked = {name: value for name, value in options.items() if value != usual[name]}
+    names = bundled_names(upscaler)
+    text = json.dumps([asked, preset, size, record, names[:1] or upscaler.identity], sort_keys=True)
+    former = former_hashes(asked, preset, size, record, upscaler.identity, names)
+    return [hashlib.sha256(text.encode()).hexdigest()[:16], *former]
+
+
+def bundled_names(upscaler: "Upscaler") -> list[str]:
+    """Return the names of the bundled models that an upscaler may run; none for another model."""
+    if isinstance(upscaler, AutoUpscaler):
+        return [name for pair in COMPACT_OF.items() if upscaler.candidates.compact in pair for name in pair]
+    name, digest = [*upscaler.identity.split(" "), ""][:2]
+    return [name] if name in SHIPPED and digest == weights_digest(read_bundle(EMBEDDED / name)) else []

@@ -114,6 +114,8 @@ def read_preset(name: str | Path) -> Preset:
             except (ValueError, OverflowError) as error:
                 raise PresetError(f"{path}: [{key}]: {error}") from error
             given |= settings
+    if path.parent == SHIPPED:
+        preset = replace(preset, video=replace(preset.video, from_preset=path.stem))
     model = {"model": preset.model} if "model" in values else {}
     return replace(preset, given=model | given)
 
@@ -124,7 +126,7 @@ def read_table(table: Mapping[str, Any], kind: type, where: str, folder: Path) -
     folder: where a relative path of weights of RAFT begins. Raises PresetError.
     """
     hints = typing.get_type_hints(kind)
-    known = [field.name for field in fields(kind) if field.name not in OF_ONE_VIDEO]
+    known = [field.name for field in fields(kind) if field.name not in (*OF_ONE_VIDEO, "from_preset")]
     for key in table:
         if key in OF_ONE_VIDEO:
             raise PresetError(f"{where}: {key} is a matter of a single run; give it on the command line")

@@ -3,7 +3,7 @@
 from collections import deque
 from collections.abc import Iterator
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from fractions import Fraction
 from pathlib import Path
 
@@ -80,6 +80,7 @@ def probe(
     work.
     """
     origin, video = as_path(source, "source"), video or VideoOptions()
+    video = video if scale is None else replace(video, auto_size=False)
     scale, size = UpscaleOptions(scale or advised_scale(model)).scale, size or video.size
     output = None if target is None else as_path(target, "target")
     if is_single_image(origin):

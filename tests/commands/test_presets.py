@@ -1,5 +1,6 @@
 """Presets: those of the package are sound, what the user types wins, and every mistake in a file is one line."""
 
+import json
 from fractions import Fraction
 
 import pytest
@@ -7,6 +8,7 @@ import pytest
 from cli.main import cli
 from image_core.options import UpscaleOptions
 from osediff_video import Encoding, PresetError, VideoOptions, read_preset
+from osediff_video import probe as plan_of
 from osediff_video.media.probe import probe
 from osediff_video.workflow.presets import SHIPPED, preset_names, preset_text
 from tests.commands.test_cli import run
@@ -66,8 +68,29 @@ def test_a_preset_holds_until_the_user_says_otherwise(tmp_path):
 
 def test_the_result_is_that_of_the_preset(tmp_path):
     source = write_video(tmp_path / "in.mp4", [512 * n for n in range(3)], size=(16, 24))
-    assert "H.264, lite" in run("upscale", source, "--preset-file", "dvd", "-o", tmp_path / "out.mp4")
-    assert (probe(tmp_path / "out.mp4").width, probe(tmp_path / "out.mp4").height) == (48, 32)
+    assert "H.264, lite" in run("upscale", source, "--preset-file", "dvd", "--scale", 2)
+    assert (probe(tmp_path / "in_x2.mp4").width, probe(tmp_path / "in_x2.mp4").height) == (48, 32)
+
+
+@pytest.mark.parametrize(
+    ("words", "size", "name"),
+    [
+        ("dvd", [1920, 1080], "in_x2.mkv"),
+        ("animation", [1920, 1080], "in_x4.mkv"),
+        ("dvd --size auto", [1920, 1080], "in_1080p.mkv"),
+        ("dvd --scale 2", [1440, 960], "in_x2.mkv"),
+        ("archive", [1440, 960], "in_x2.mkv"),
+    ],
+)
+def test_presets_give_1080p_under_their_released_names(tmp_path, words, size, name):
+    source = write_video(tmp_path / "in.mkv", [0, 512], size=(480, 720), aspect=Fraction(32, 27))
+    plan = json.loads(run("probe", source, "--json", "--preset-file", *words.split()))
+    assert [plan["output"]["width"], plan["output"]["height"]] == size and plan["target"].endswith(name)
+
+
+def test_a_scale_in_python_overrides_the_size_of_a_preset(tmp_path):
+    source, video = write_video(tmp_path / "in.mkv", [0, 512], size=(16, 24)), read_preset("dvd").video
+    assert [plan_of(source, video=video, scale=scale).height for scale in (None, 3)] == [64, 48]
 
 
 @pytest.mark.parametrize(
