@@ -5,6 +5,7 @@ from datetime import datetime
 import pytest
 
 from cli.jobs.library import Library
+from osediff_video import VideoOptions
 from osediff_video.media.probe import probe
 from osediff_video.plain_resize import PlainResize
 from osediff_video.workflow import hours, library
@@ -69,11 +70,11 @@ def test_no_version_takes_the_place_of_another_or_of_an_original(shelf, tmp_path
     tape.write_bytes(film.read_bytes())
     pairs = [(path, path.with_name(f"{path.name}_x2.mkv")) for path in (film, again, tape)]
     asked = Library("4k", None, "media-server")
-    names = [target.name for _, target in asked.chosen(pairs, 2, None, None)]
+    names = [target.name for _, target in asked.chosen(pairs, 2, VideoOptions(), None)]
     assert names == [f"Small (1999) - 96p{which}.mkv" for which in ("", " (avi)", " (24p.mkv)")]
     assert looked == [film, again, tape]
     film.with_name("Small (1999) - 96p.mkv").write_bytes(film.read_bytes())
-    assert asked.chosen(pairs[:1], 2, None, None) == [] and asked.skipped == {"there in that size": 1}
+    assert asked.chosen(pairs[:1], 2, VideoOptions(), None) == [] and asked.skipped == {"there in that size": 1}
     named = [(film, tmp_path / "mine.mkv")]
     assert asked.chosen(named, 2, None, tmp_path / "mine.mkv") == named
 
@@ -167,7 +168,7 @@ def test_a_flat_folder_is_reported(tmp_path, capsys):
     (tmp_path / "Film").mkdir()
     for name, is_flat in (("Film", False), ("Making of-featurette", False), ("Another", True)):
         source = write_video(tmp_path / "Film" / f"{name}.mkv", [0])
-        Library(None, None, "media-server").chosen([(source, source.with_stem("x"))], 2, None, None)
+        Library(None, None, "media-server").chosen([(source, source.with_stem("x"))], 2, VideoOptions(), None)
         assert ("Jellyfin groups" in capsys.readouterr().err) == is_flat
 
 
