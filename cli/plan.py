@@ -10,6 +10,7 @@ from cli.jobs.sources import jobs, make_folders
 from cli.model_options import build_upscaler, image_options, model_options, say_model, size_options
 from cli.video_options import (
     check_named_files,
+    date_option,
     encoding,
     map_options,
     overwrite_option,
@@ -36,6 +37,7 @@ from osediff_video.options import Order
 @option(OUTPUT, "--restart", is_flag=True, help="Discard unfinished work and start over.")
 @strict_option
 @record_option
+@date_option
 @option(OUTPUT, "--json", "as_json", is_flag=True, help="Report as JSON events on standard output.")
 @size_options
 @range_options
@@ -52,7 +54,7 @@ def plan(
     options on any machine that sees the folder, then `assemble`. To see what a job would do, use `probe`.
     """
     images, options, how = image_options(values), video_options(values), encoding(values)
-    pairs = jobs(sources, output, options.size or f"x{images.scale:g}")
+    pairs = jobs(sources, output, options.size or f"x{images.scale:g}", options.crop)
     check_named_files(options)
 
     from cli.jobs.progress import JsonTeller, Teller

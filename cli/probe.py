@@ -82,7 +82,7 @@ def probe(
             shown = replace(image, target=new_folder / image.target.name) if new_folder else image
             tell_image(shown, measured(image.target), as_json)
             return
-    target = video_target(source, output, options.size or f"x{images.scale:g}", False)
+    target = video_target(source, output, options.size or f"x{images.scale:g}", False, options.crop)
     check_named_files(options)
 
     from image_core.models.choice import automatic_models, choose_model, compact_suits

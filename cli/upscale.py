@@ -16,6 +16,7 @@ from cli.model_options import build_upscaler, image_options, model_options, say_
 from cli.printing import say
 from cli.video_options import (
     check_named_files,
+    date_option,
     encoding,
     farm_options,
     library_options,
@@ -63,6 +64,7 @@ EXAMPLES = {
 @option(OUTPUT, "--restart", is_flag=True, help="Discard unfinished work and start over.")
 @strict_option
 @record_option
+@date_option
 @option(OUTPUT, "--json", "as_json", is_flag=True, help="Report progress as JSON events on standard output.")
 @on_done_option
 @size_options
@@ -91,7 +93,7 @@ def upscale(
     """
     library = pop_library(values)
     images, options, how = image_options(values), video_options(values), encoding(values)
-    pairs = jobs(sources, output, options.size or f"x{images.scale:g}")
+    pairs = jobs(sources, output, options.size or f"x{images.scale:g}", options.crop)
     several = len(pairs) > 1
     if as_json and any(target == PIPE for _, target in pairs):
         raise click.UsageError("--json and --output - would both write to standard output; leave one of them out")

@@ -21,6 +21,12 @@ range_options = together([
     option(SIZE, "--end", "end_s", type=Time(), help="End time, in seconds or h:mm:ss."),
 ])  # fmt: skip
 
+
+def crop_words(words: str | None) -> str | None:
+    """Return a crop as `VideoOptions` takes it; "none" overrides that of a preset."""
+    return None if words is None or words.lower() in ("none", "off") else words.strip().lower()
+
+
 reading_options = together([
     option(
         READING, "--fps", type=FrameRate(), default="25", show_default=True,
@@ -30,6 +36,11 @@ reading_options = together([
         READING, "--deinterlace", type=click.Choice(DEINTERLACE), default=VideoOptions.deinterlace, show_default=True,
         help="Deinterlacing: fields is double rate (bob), on is single rate, film is inverse telecine; auto detects "
         "which is needed.",
+    ),
+    option(
+        READING, "--crop", metavar="auto|WxH+X+Y", callback=lambda _, __, words: crop_words(words),
+        help="Part of the frame to keep: auto removes black bars; 720x360+0+60 is 720 wide and 360 high, 0 from the "
+        "left and 60 from the top.",
     ),
     option(
         READING, "--keep-rotation/--no-keep-rotation",
@@ -145,6 +156,9 @@ farm_options = together([
     ),
 ])  # fmt: skip
 
+date_option = option(
+    OUTPUT, "--keep-date/--no-keep-date", help="Give the output the modification time of the source file."
+)
 record_option = option(
     OUTPUT, "--record/--no-record", default=True, show_default=True,
     help="Write provenance metadata into the output: version, model and scale.",

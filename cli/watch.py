@@ -12,6 +12,7 @@ from cli.model_options import build_upscaler, image_options, model_options, say_
 from cli.printing import say
 from cli.video_options import (
     check_named_files,
+    date_option,
     encoding,
     library_options,
     on_done_option,
@@ -48,6 +49,7 @@ WATCHING = "Watching"
 @library_options
 @strict_option
 @record_option
+@date_option
 @size_options
 @model_options
 @reading_options
@@ -107,7 +109,9 @@ def watch(
                 if library.naming == "media-server" and info:
                     place = place_in(output, source, folder, source.name)
                     return version_in(place.parent, source, info, images.scale, options, is_taken)
-                place = place_in(output, source, folder, result_name(source, resolved_label(source, label)))
+                place = place_in(
+                    output, source, folder, result_name(source, resolved_label(source, label, options.crop))
+                )
                 return named_in_full(source, place) if is_taken else place
 
             target = target_of()

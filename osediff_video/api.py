@@ -17,10 +17,11 @@ from osediff_video.encoding import Encoding
 from osediff_video.job.begin import plan_run
 from osediff_video.job.resume import model_for, resumed_backend
 from osediff_video.media.writing.samples import rgb_of
-from osediff_video.options import Order, VideoOptions, exact_rate
+from osediff_video.options import AUTO_CROP, Order, VideoOptions, exact_rate
 from osediff_video.plan import VideoPlan, output_size, plan_pipe
 from osediff_video.run import Progress, Result, pipeline_for, upscale_planned
 from osediff_video.sources.arrays import ArraySource
+from osediff_video.sources.cropping import cropped_images
 from osediff_video.sources.folder import is_sequence
 from osediff_video.sources.names import resolved_label
 from osediff_video.suffixes import PIPE
@@ -76,7 +77,11 @@ def upscale(
     settings = _settings(model, scale, options)
     origin = as_path(source, "source")
     label = video.size or f"x{settings.scale:g}"
-    output = default_target(origin, resolved_label(origin, label)) if target is None else as_path(target, "target")
+    output = (
+        default_target(origin, resolved_label(origin, label, video.crop))
+        if target is None
+        else as_path(target, "target")
+    )
     order = Order(origin, output, settings.scale, encoding, video, overwrite, restart)
     plan, finished = plan_run(order)
     upscaler = _upscaler(model, settings, device, precision, report, engine, video.effective_size)
@@ -230,7 +235,9 @@ def upscale_frames(
         raise ValueError(f"fps: expected a number above 0, up to {MAX_FPS}, got {fps}")
     if video.realtime:
         raise ValueError("video: realtime is for videos written to standard output; frames in memory can wait")
-    source = ArraySource(frames, exact_rate(Fraction(fps)))
+    if video.crop == AUTO_CROP:
+        raise ValueError('video: crop "auto" has to look through a file first; for frames, give the part as WxH+X+Y')
+    source = cropped_images(ArraySource(frames, exact_rate(Fraction(fps))), video.crop)
     upscaler = _upscaler(model, settings, device, precision, report, engine, video.size)
     height, width = output_size(source.info.height, source.info.width, upscaler.options.scale, video.size)
     # planned as a pipe, which comes once too; what it would encode is not used

@@ -29,6 +29,9 @@ AUTO_SIZE = "auto"
 LEAST_AUTO_SCALE, MOST_AUTO_SCALE = Fraction(6, 5), Fraction(9, 2)
 """From 900 lines up 1080p gains too little; 240 lines are the least that fill it."""
 
+AUTO_CROP, LEAST_CROP_PX = "auto", 8
+CROP = re.compile(r"(\d{1,6})[x×](\d{1,6})\+(\d{1,6})\+(\d{1,6})", re.ASCII)
+
 HOURS = re.compile(
     r"(?:([\d.]+) ?(?:h|hrs?|hours?))? ?(?:([\d.]+) ?(?:m|min|minutes?))? ?(?:([\d.]+) ?(?:s|sec|seconds?))?", re.ASCII
 )
@@ -70,6 +73,9 @@ class VideoOptions:
     auto_size: where `size` is None, use "auto", and the scale only for the default name of the result. Presets set it;
         the argument `scale` of a function overrides it.
     from_preset: name of the bundled preset that these settings are based on; its jobs outlast changes to it.
+    crop: part of the upright frame to keep, in its pixels: "720x360+0+60" is 720 wide and 360 high, 0 from the left and
+        60 from the top. "auto" removes black bars. `size` and the scale apply to what is kept.
+    keep_date: give the result the modification time of the source.
     """
 
     size: str | None = None
@@ -95,6 +101,8 @@ class VideoOptions:
     record: bool = True  # new fields go last: programs may pass these by position
     auto_size: bool = False
     from_preset: str | None = field(default=None, compare=False)
+    crop: str | None = None
+    keep_date: bool = False
 
     @property
     def needs_torch(self) -> bool:
@@ -124,6 +132,8 @@ class VideoOptions:
             raise ValueError(f"end ({float(self.end_s):g} s) must be after start ({float(self.start_s or 0):g} s)")
         if self.size is not None:
             parse_size(self.size, 100, 100)
+        if self.crop not in (None, AUTO_CROP):
+            parse_crop(str(self.crop), " or auto")
 
     @property
     def effective_size(self) -> str | None:
@@ -189,6 +199,17 @@ def standard_size(height: int, width: int, aspect: Fraction | int = 1) -> str:
     scale = 4 if factors["4k"] > 1 else 1
     sides = width * max(Fraction(aspect), Fraction(1)), height / min(Fraction(aspect), Fraction(1))
     return "x".join(str(math.ceil(side * scale / 2) * 2) for side in sides)
+
+
+def parse_crop(words: str, others: str = "") -> tuple[int, int, int, int]:
+    """Return left, top, width and height of "300x120+640+200". others: for the message. Raises ValueError."""
+    match = CROP.fullmatch("".join(words.lower().split()))
+    if match is None or min(int(match[1]), int(match[2])) < LEAST_CROP_PX:
+        raise ValueError(
+            f"crop must be like 300x120+640+200{others}, at least {LEAST_CROP_PX} pixels a side, got {words[:40]!r}"
+        )
+    wide, high, left, top = map(int, match.groups())
+    return left, top, wide, high
 
 
 def nearest_even(side: Fraction) -> int:

@@ -11,6 +11,7 @@ from image_core.errors import OutputError
 from image_core.images import factor_between, scaled_size
 from image_core.options import MAX_SCALE, MIN_SCALE
 from osediff_video.encoding import Encoding
+from osediff_video.media.image_subtitles import MOVERS
 from osediff_video.media.stream_plan import StreamPlan, plan_streams
 from osediff_video.media.writing.encoder import EncoderPlan
 from osediff_video.media.writing.encoder_check import choose_encoder, try_encoder
@@ -19,10 +20,11 @@ from osediff_video.media.writing.rehearsal import rehearse
 from osediff_video.media.writing.stdout import MUXER
 from osediff_video.options import Order, VideoOptions, parse_size
 from osediff_video.sources.animation import AnimationSource
+from osediff_video.sources.cropping import CroppedSource
 from osediff_video.sources.open import open_source
 from osediff_video.suffixes import CONTAINERS, PIPE, ending, split_pattern
 from osediff_video.target import check_target
-from osediff_video.types import Source, VideoInfo
+from osediff_video.types import Remark, Source, VideoInfo
 
 DEFAULT_ENCODING = Encoding()
 LEAST_BYTES_PER_PIXEL = 0.005
@@ -69,6 +71,11 @@ class VideoPlan:
         """Return the frame rate of the file; `info` describes the frames after deinterlacing."""
         deinterlacer = getattr(self.source, "deinterlace", None)
         return self.info.frame_rate / (deinterlacer.rate if deinterlacer else 1)
+
+    @property
+    def warnings(self) -> tuple[str, ...]:
+        """Return the notes that are not routine."""
+        return tuple(note for note in self.notes if not isinstance(note, Remark))
 
     @property
     def suffix(self) -> str:
@@ -137,6 +144,7 @@ def plan_opened(
             notes.append("only the video stream is read from a pipe; give the file itself to keep audio and subtitles")
         elif is_video(source, opened):
             streams = [cut_timecode(stream, options) for stream in plan_streams(source, CONTAINERS[suffix])]
+            streams = [with_window(stream, info) for stream in streams]
             streams = rehearse(source, streams, CONTAINERS[suffix], info)
             notes += [str(stream) for stream in streams if (stream.kind, stream.action) == ("video", "copy")]
     elif is_video(source, opened):
@@ -169,9 +177,16 @@ def cut_timecode(stream: StreamPlan, options: VideoOptions) -> StreamPlan:
     return replace(stream, action="drop", reason="the cut begins at another timecode than the video")
 
 
+def with_window(stream: StreamPlan, info: VideoInfo) -> StreamPlan:
+    """Return the plan of a stream of image subtitles that have to follow a crop."""
+    if info.window is None or stream.action != "copy" or stream.codec not in MOVERS:
+        return stream
+    return replace(stream, action="rewrite", reason="moved into the cropped picture", window=info.window)
+
+
 def is_video(path: Path, opened: Source) -> bool:
     """Return whether there are other streams to carry over."""
-    return path.is_file() and not isinstance(opened, AnimationSource)
+    return path.is_file() and not isinstance(opened, AnimationSource | CroppedSource)
 
 
 def plan_pipe(source: Source, order: Order, height: int, width: int, notes: Sequence[str] = ()) -> VideoPlan:

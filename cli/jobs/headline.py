@@ -32,6 +32,15 @@ def preset_advice(summary: "Summary") -> list[str]:
     return [f"this looks like {summary.detected}; --preset-file {summary.preset}{size} has settings for it"]
 
 
+def crop_advice(summary: "Summary") -> list[str]:
+    """Return the option that removes black bars, where there are some and the running command has it."""
+    ctx = click.get_current_context(silent=True)
+    is_offered = ctx is not None and "crop" in ctx.params
+    return ["the picture has black bars; --crop auto removes them, which also saves time"] * (
+        summary.has_bars and is_offered
+    )
+
+
 def bytes_of(path: Path) -> int | None:
     """Return the size of a file, or of the frames in a folder; None for standard output."""
     if str(path) == "-" or not path.exists():

@@ -21,7 +21,7 @@ Rule = tuple[str, Callable[[Values], object], str]
 ENCODER = "codec crf preset pix_fmt encoder_options"
 OF_VIDEOS = (
     f"{ENCODER} start_s end_s deinterlace keep_rotation allow_damaged temporal temporal_strength fuse flow cuts shots "
-    "fps strict"
+    "fps strict crop"
 )
 
 
@@ -77,7 +77,8 @@ RULES: tuple[Rule, ...] = (
     ("scale", lambda v: v.get("size"), "--size decides"),
     ("pipe_format", lambda v: v["output"] != PIPE, "it is for --output -"),
     ("codec", lambda v: v.get("output") == PIPE and v.get("pipe_format") == "y4m", "y4m is uncompressed"),
-    ("overwrite restart record", lambda v: v.get("output") == PIPE, "--output - is a plain stream, not a file"),
+    ("overwrite restart record keep_date", lambda v: v.get("output") == PIPE,
+     "--output - is a plain stream, not a file"),
     ("draws", lambda v: not v.get("uncertainty", True), "it is for --uncertainty"),
     ("seed", lambda v: not (v.get("uncertainty", True) or v.get("as_published")), "it is for --uncertainty"),
     ("temporal_strength flow", lambda v: v.get("temporal") == "off", "--temporal is off"),

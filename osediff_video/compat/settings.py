@@ -16,7 +16,7 @@ PROGRAMS = {1: "0.1.0", 3: "0.2.0"}
 FORMER_DEFAULTS = {"temporal_strength": 0.6}
 """Defaults that changed while jobs had no such list."""
 
-BEFORE_IT_EXISTED: dict[str, Any] = {"fuse": False, "auto_size": False, "from_preset": None}
+BEFORE_IT_EXISTED: dict[str, Any] = {"fuse": False, "auto_size": False, "from_preset": None, "crop": None}
 """Settings added since 0.2.0, each with the value that gives the former behaviour.
 
 Every new field of `UpscaleOptions`, `VideoOptions` and `EncoderPlan` needs an entry, whatever its default is.

@@ -1,5 +1,6 @@
 """Turn finished segments into the result, check it, and let it appear by one rename."""
 
+import os
 from dataclasses import replace
 from fractions import Fraction
 from pathlib import Path
@@ -8,6 +9,7 @@ from image_core.errors import OutputError
 from osediff_video.images.record import describe
 from osediff_video.job.finished import Finished, record_finished
 from osediff_video.job.folder import Job
+from osediff_video.job.identity import files_of
 from osediff_video.media.appearance import level_differences, tag_differences, time_differences
 from osediff_video.media.cut import Cut
 from osediff_video.media.gif_tags import gif_tags, with_record
@@ -44,11 +46,12 @@ def finish_job(plan: VideoPlan, job: Job) -> tuple[Verification | None, list[str
     part, assembled = assemble_result(plan, job.folder, segments, cut, jumps, made)
     check = verify_result(plan, part, assembled.payloads, segments, cut, faults) if assembled else None
     job.check_sources()
+    notes = [*(assembled.notes if assembled else []), *(copy_date(plan.path, part) if plan.options.keep_date else [])]
     rename_to_target(plan, part)
     if faults.is_complete and (check is None or check.ok):
         record_finished(plan.target, Finished(count(segments), job.identity.result(), job.manifest))
     job.remove()
-    return check, assembled.notes if assembled else [], faults
+    return check, notes, faults
 
 
 def cut_of(plan: VideoPlan, segments: list[Segment]) -> Cut:
@@ -114,6 +117,19 @@ def verify_result(
         moved_s = check.shift_s - shift * plan.info.time_base
         differences += level_differences(source, result, segments, plan.encoder, moved_s)
     return replace(check, differences=tuple(differences))
+
+
+def copy_date(source: Path, part: Path) -> list[str]:
+    """Give a result the modification time of its source, of an image sequence its first frame's; return what failed."""
+    try:
+        status = files_of([source])[0].stat()
+        for path in (*(part.iterdir() if part.is_dir() else ()), part):
+            os.utime(path, ns=(status.st_atime_ns, status.st_mtime_ns))
+    except IndexError:
+        return ["--keep-date: without effect, a pipe has no date"]
+    except OSError as error:
+        return [f"--keep-date: the date could not be set ({error.strerror})"]
+    return []
 
 
 def rename_to_target(plan: VideoPlan, part: Path) -> None:

@@ -24,7 +24,18 @@ from osediff_video.shots.overrides import fuses
 if TYPE_CHECKING:
     from image_core.upscaler import Upscaler
 
-UNDECISIVE = {"batch", "strict", "record", "allow_damaged", "notes", "losses", "tiny_decoder", "latency_s", "siting"}
+UNDECISIVE = {
+    "batch",
+    "strict",
+    "record",
+    "allow_damaged",
+    "notes",
+    "losses",
+    "tiny_decoder",
+    "latency_s",
+    "siting",
+    "keep_date",
+}
 """Settings that say what is reported, follow from others, or are recorded as `computation` or with the model."""
 
 TAKEN_OVER = {"threads", "workload", *COMPUTED_BEFORE}

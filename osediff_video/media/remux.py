@@ -1,5 +1,6 @@
 """Remux one stream into the output: by stream copy, or by converting text subtitles."""
 
+import struct
 from fractions import Fraction
 
 import av
@@ -11,9 +12,10 @@ from av.subtitles.subtitle import AssSubtitle, SubtitleSet
 
 from image_core.storage.text import decode_text
 from osediff_video.media.cut import Cut
+from osediff_video.media.image_subtitles import MOVERS
 from osediff_video.media.stream_plan import add_copy
 from osediff_video.media.subtitle_lines import UNSAID_MS, Line, LineSplitter, in_letters, joined, text_of
-from osediff_video.types import MILLISECOND
+from osediff_video.types import MILLISECOND, Window
 
 LATE_S = 5
 """By how much a file may hold subtitles later than the audio of their time."""
@@ -85,6 +87,24 @@ class StreamCopy:
         return []
 
 
+class SubtitleMover(StreamCopy):
+    """Copy image subtitles onto the canvas of a cropped picture."""
+
+    def __init__(self, stream: Stream, output: OutputContainer, cut: Cut, window: Window) -> None:
+        super().__init__(stream, output, cut)
+        context = self.stream.codec_context
+        self.mover = MOVERS[stream.codec_context.name](window, context.extradata or b"")
+        context.extradata = self.mover.header or None
+
+    def convert(self, packet: Packet) -> list[Packet]:
+        try:
+            data = self.mover(bytes(packet))
+        except (IndexError, ValueError, struct.error):
+            self.unreadable += 1
+            return []
+        return super().convert(with_data(packet, data)) if data else []
+
+
 class SubtitleConverter(StreamCopy):
     """Convert subtitles from one text format to another."""
 
@@ -139,12 +159,15 @@ def in_utf8(packet: Packet, codec: str) -> Packet:
     """Return a packet of text in UTF-8, without which FFmpeg refuses it; MP4's own format begins with a length."""
     data = bytes(packet)
     text = data if codec == "mov_text" else decode_text(data).encode()
-    if text == data:
-        return packet
-    readable = Packet(text)
-    readable.pts, readable.dts, readable.duration = packet.pts, packet.dts, packet.duration
-    readable.time_base, readable.stream = packet.time_base, packet.stream
-    return readable
+    return packet if text == data else with_data(packet, text)
+
+
+def with_data(packet: Packet, data: bytes) -> Packet:
+    """Return a packet of the same stream and times with other content."""
+    other = Packet(data)
+    other.pts, other.dts, other.duration = packet.pts, packet.dts, packet.duration
+    other.time_base, other.stream, other.is_keyframe = packet.time_base, packet.stream, packet.is_keyframe
+    return other
 
 
 class SubtitleMerger(SubtitleConverter):

@@ -15,6 +15,7 @@ from image_core.storage.text import AS_WINDOWS
 from osediff_video.images.record import CREDENTIALS, CREDENTIALS_NAME
 from osediff_video.media.container import FILE, open_container, video_stream
 from osediff_video.media.file_tags import lost_tags
+from osediff_video.types import Window
 
 TEXT_SUBTITLE = {"mp4": "mov_text", "mov": "mov_text", "matroska": "srt", "webm": "webvtt"}
 """The text format that each container takes."""
@@ -42,6 +43,7 @@ class StreamPlan:
 
     action: "upscale", "copy", "convert" (to the codec `to`), "attach" (a cover as an attachment), "rewrite" (its
     content is written from elsewhere) or "drop". reason, remedy: why not a plain copy, and what would keep it.
+    window: the crop that image subtitles are rewritten for.
     """
 
     index: int
@@ -51,6 +53,7 @@ class StreamPlan:
     to: str = ""
     reason: str = ""
     remedy: str = ""
+    window: Window | None = None
 
     @property
     def lossy(self) -> bool:

@@ -21,7 +21,7 @@ from osediff_video.media.file_tags import carried_tags, timecode_at
 from osediff_video.media.payload import PayloadDigest, Payloads, is_content, numbered
 from osediff_video.media.reading.edits import Edits
 from osediff_video.media.reading.timeline import Timeline, frame_rate
-from osediff_video.media.remux import StreamCopy, SubtitleConverter, SubtitleMerger
+from osediff_video.media.remux import StreamCopy, SubtitleConverter, SubtitleMerger, SubtitleMover
 from osediff_video.media.stream_plan import StreamPlan, add_copy
 from osediff_video.types import Jump, number_of
 
@@ -72,6 +72,9 @@ class OtherStreams:
             self.remuxers[plan.index] = StreamCopy(stream, self.output, self.cut)
             added = self.remuxers[plan.index].stream
             self.digests[added.index] = PayloadDigest(stream)
+        elif plan.window is not None:
+            self.remuxers[plan.index] = SubtitleMover(stream, self.output, self.cut, plan.window)
+            added = self.remuxers[plan.index].stream
         elif plan.action == "convert":
             if isinstance(stream, SubtitleStream):
                 kind = SubtitleMerger if plan.to in ONE_AT_A_TIME else SubtitleConverter

@@ -9,7 +9,7 @@ from osediff_video.media.deinterlace import Deinterlacer
 from osediff_video.media.reading.fields import ENOUGH, Fields, find_fields
 from osediff_video.options import VideoOptions
 from osediff_video.suffixes import PIPE
-from osediff_video.types import VideoInfo
+from osediff_video.types import Remark, VideoInfo
 
 TALLEST_INTERLACED = 1088
 TELECINED_RATE = 29
@@ -60,7 +60,7 @@ def as_found(info: VideoInfo, fields: Fields) -> tuple[Deinterlacer | None, list
         if method.kind == "film"
         else f"double-rate deinterlacing to {rate}, which takes twice as long; --deinterlace on is single-rate"
     )
-    return method, [f"{what}{share}{FIRST[fields.first]}: {done}"]
+    return method, [Remark(f"{what}{share}{FIRST[fields.first]}: {done}")]
 
 
 def film_notes(info: VideoInfo) -> list[str]:

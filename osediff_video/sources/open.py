@@ -11,11 +11,12 @@ from osediff_video.media.reading.reader import VideoSource
 from osediff_video.media.side_data import DOLBY_VISION, find_side_data
 from osediff_video.options import VideoOptions
 from osediff_video.sources.animation import AnimationSource, is_animation
+from osediff_video.sources.cropping import choose_window, crop_notes, cropped_images, cropped_info
 from osediff_video.sources.folder import FolderSource, gaps, is_sequence
 from osediff_video.sources.interlacing import choose_deinterlacer, deinterlaced_info
 from osediff_video.sources.no_effect import without_effect
 from osediff_video.suffixes import PIPE, is_photo
-from osediff_video.types import Source, VideoInfo
+from osediff_video.types import Remark, Source, VideoInfo
 from osediff_video.types.color import UNSAID
 
 
@@ -28,10 +29,11 @@ def open_source(path: Path, options: VideoOptions) -> tuple[Source, list[str]]:
         )
         missing = gaps(source.paths)
         whole = replace(source.info, duration_s=float((source.first + len(source.paths)) / options.fps))
-        return source, [*source.notes, *([missing] if missing else []), *without_effect(whole, options, of_images=True)]
+        notes = [*source.notes, *([missing] if missing else []), *without_effect(whole, options, of_images=True)]
+        return with_crop(source, notes, options)
     if is_animation(path):
         animation = AnimationSource(path, options.start_s, options.end_s)
-        return animation, [*without_effect(animation.info, options, of_images=True)]
+        return with_crop(animation, [*without_effect(animation.info, options, of_images=True)], options)
     info = probe(path)
     is_still = is_photo(path) and info.container != "apng"
     if path != PIPE and (is_still or info.container.endswith("_pipe")):  # so FFmpeg calls files of one image
@@ -40,9 +42,11 @@ def open_source(path: Path, options: VideoOptions) -> tuple[Source, list[str]]:
     if path == PIPE and (options.start_s or 0) > 0:
         raise MediaError("standard input: --start needs a file")
     if path != PIPE and (made := find_made(path)):
-        notes.append(f"the file says: {made}")
+        notes.append(Remark(f"the file says: {made}"))
     deinterlacer, found = choose_deinterlacer(info, options)
-    notes += [*found, *without_effect(info, options)]
+    window = choose_window(info, options.crop)
+    notes += [*found, *crop_notes(window, options.crop), *without_effect(info, options)]
+    info = cropped_info(info, window)
     info = as_coded(info) if options.keep_rotation else info
     info = deinterlaced_info(info, deinterlacer) if deinterlacer else info
     info = replace(info, frame_count_estimate=frames_within(info, options))
@@ -58,6 +62,11 @@ def open_source(path: Path, options: VideoOptions) -> tuple[Source, list[str]]:
         info = replace(info, extras=extras, timecode=None if options.start_s else timecode)
     start_s, end_s = (None if time_s is None else time_s + info.begins_s for time_s in (options.start_s, options.end_s))
     return VideoSource(info, start_s=start_s, end_s=end_s, deinterlace=deinterlacer, strict=options.strict), notes
+
+
+def with_crop(images: Source, notes: list[str], options: VideoOptions) -> tuple[Source, list[str]]:
+    source = cropped_images(images, options.crop)
+    return source, [*notes, *crop_notes(source.info.window, options.crop)]
 
 
 def part_of_film(path: Path) -> str | None:

@@ -12,16 +12,20 @@ import numpy as np
 from image_core.images import ImageArray
 from osediff_video.types.color import ColorTags
 from osediff_video.types.frame import Frame
-from osediff_video.types.geometry import UNCROPPED, UPRIGHT, Crop, Orientation
+from osediff_video.types.geometry import UNCROPPED, UPRIGHT, Crop, Orientation, Window
 from osediff_video.types.planes import LEFT, Plane, Planes
 
 __all__ = [
     "MILLISECOND", "UPRIGHT", "Bookmark", "ColorTags", "Crop", "Faults", "Frame", "ImageArray", "Jump", "Light",
-    "Orientation", "Plane", "Planes", "Source", "VideoInfo", "checksum_of", "number_of",
+    "Orientation", "Plane", "Planes", "Remark", "Source", "VideoInfo", "Window", "checksum_of", "number_of",
 ]  # fmt: skip
 
 MILLISECOND = Fraction(1, 1000)
 """A time base, in seconds."""
+
+
+class Remark(str):
+    """Mark a note as routine: it reports what is done, and nothing that the user has to weigh."""
 
 
 @dataclass(frozen=True)
@@ -53,7 +57,7 @@ class VideoInfo:
     display_matrix: the file's own form of it.
     alpha: frames come with transparency.
     blank_alpha: the format has transparency, by which nothing would be seen: it is left out.
-    crop: what the container hides of the coded frames.
+    crop: what is hidden of the coded frames, by the container and by `window`.
     light: HDR10 static metadata.
     interlaced: frames are woven of two fields.
     begins_s: time of the first frame on the file's clock; what users name as a time counts from here.
@@ -62,6 +66,7 @@ class VideoInfo:
     timecode: SMPTE timecode of the first frame, if it has one.
     siting: position (x, y) of the first chroma sample of a coded frame, in luma pixels.
     view_aspect: display aspect ratio that Matroska states for one view of stereo 3D; None for other video.
+    window: the part of the picture that the user keeps, which `width` and `height` describe; None is all of it.
     """
 
     path: Path
@@ -95,6 +100,7 @@ class VideoInfo:
     timecode: str | None = None
     siting: tuple[float, float] = LEFT
     view_aspect: Fraction | None = None
+    window: Window | None = None
 
     @property
     def display_aspect(self) -> Fraction:

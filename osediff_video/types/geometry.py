@@ -45,5 +45,42 @@ class Crop:
         shown = image[self.top : height - self.bottom, self.left : width - self.right]
         return cast(Pixels, np.ascontiguousarray(shown))
 
+    def __add__(self, other: "Crop") -> "Crop":
+        return Crop(self.left + other.left, self.top + other.top, self.right + other.right, self.bottom + other.bottom)
+
+    def before(self, orientation: Orientation) -> "Crop":
+        """Return the margins of an upright image as they lie in the coded one."""
+        left, right = (self.right, self.left) if orientation.mirror_x else (self.left, self.right)
+        top, bottom = (self.bottom, self.top) if orientation.mirror_y else (self.top, self.bottom)
+        return Crop(top, left, bottom, right) if orientation.transpose else Crop(left, top, right, bottom)
+
 
 UNCROPPED = Crop()
+
+
+@dataclass(frozen=True)
+class Window:
+    """Hold the part of the upright picture that the user keeps.
+
+    width, height: of the whole picture. margins: what is removed. of_bars: they were detected, and should be black.
+    """
+
+    width: int
+    height: int
+    margins: Crop
+    of_bars: bool = False
+
+    @property
+    def size(self) -> tuple[int, int]:
+        """Return width and height of what is kept."""
+        return self.width - self.margins.left - self.margins.right, self.height - self.margins.top - self.margins.bottom
+
+    def __str__(self) -> str:
+        return f"{self.size[0]}x{self.size[1]}+{self.margins.left}+{self.margins.top}"
+
+    def on(self, width: int, height: int) -> "Window":
+        """Return the same part of a canvas of another size that is stretched over the picture."""
+        x, y, edges = width / self.width, height / self.height, self.margins
+        return Window(
+            width, height, Crop(*map(round, (edges.left * x, edges.top * y, edges.right * x, edges.bottom * y)))
+        )

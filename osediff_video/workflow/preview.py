@@ -148,12 +148,13 @@ def preview(
     Raises an `OseDiffError` for everything that `upscale` refuses.
     """
     origin, output = as_path(source, "source"), as_path(folder, "folder")
+    video = video or VideoOptions()
+    by_size = bool(video.effective_size)
     upscaler = (
         model
         if isinstance(model, Upscaler)
-        else load_upscaler(model, options, device=device, precision=precision, report=report)
+        else load_upscaler(model, options, device=device, precision=precision, report=report, any_factor=by_size)
     )
-    video = video or VideoOptions()
     if is_single_image(origin):
         return preview_image(origin, output, upscaler, video.size, suffix)
     is_video = suffix not in ("", ".gif")

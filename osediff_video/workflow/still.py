@@ -1,7 +1,6 @@
 """Make one image of a moment of a video, from as many frames around it as help."""
 
 import math
-import re
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 from fractions import Fraction
@@ -19,7 +18,7 @@ from osediff_video.images.grey import keep_grey
 from osediff_video.images.image_file import write_image
 from osediff_video.images.record import Record, describe
 from osediff_video.images.video_color import color_note, image_of
-from osediff_video.options import VideoOptions
+from osediff_video.options import VideoOptions, parse_crop
 from osediff_video.plan import square_size
 from osediff_video.sources.open import open_source
 from osediff_video.target import check_image_target
@@ -30,8 +29,7 @@ from osediff_video.workflow.probe import LONGEST_FRAME_S, is_single_image
 EACH_WAY = 7
 """Frames before the moment, and after it: more brought nothing."""
 
-MARGIN_PX, LEAST_CROP_PX, MOST_PX = 16, 8, 64_000_000
-CROP = re.compile(r"(\d{1,6})[x×](\d{1,6})\+(\d{1,6})\+(\d{1,6})", re.ASCII)
+MARGIN_PX, MOST_PX = 16, 64_000_000
 
 
 @dataclass(frozen=True)
@@ -120,17 +118,6 @@ def still(
 def cut(image: ImageArray, top: int, left: int, bottom: int, right: int) -> ImageArray:
     """Return a part of an image, as far as there is one."""
     return cast(ImageArray, np.ascontiguousarray(image[top:bottom, left:right]))
-
-
-def parse_crop(words: str) -> tuple[int, int, int, int]:
-    """Return left, top, width and height of "300x120+640+200". Raises ValueError."""
-    match = CROP.fullmatch(words.strip())
-    if match is None or min(int(match[1]), int(match[2])) < LEAST_CROP_PX:
-        raise ValueError(
-            f"crop must be like 300x120+640+200, at least {LEAST_CROP_PX} pixels a side, got {words[:40]!r}"
-        )
-    wide, high, left, top = map(int, match.groups())
-    return left, top, wide, high
 
 
 def around(path: Path, at_s: Fraction) -> tuple[list[ImageArray], int, float, VideoInfo]:

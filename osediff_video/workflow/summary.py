@@ -4,7 +4,9 @@ from dataclasses import dataclass
 from fractions import Fraction
 
 from osediff_video.media.container import open_container
+from osediff_video.media.reading.reader import VideoSource
 from osediff_video.plan import VideoPlan
+from osediff_video.sources.cropping import has_wide_bars
 from osediff_video.suffixes import ending
 
 CODEC_NAMES = {
@@ -28,6 +30,7 @@ class Summary:
     above_4k: the output has more pixels than 4096x2160.
     preset: name of the preset that fits the source; None where nothing was detected.
     detected: what the source looks like, where a preset fits.
+    has_bars: black bars were found, and no crop was asked for.
     """
 
     source: str
@@ -37,6 +40,7 @@ class Summary:
     above_4k: bool
     preset: str | None = None
     detected: str = ""
+    has_bars: bool = False
 
     def __str__(self) -> str:
         return f"{self.source} -> {self.output}, {self.codec}"
@@ -58,7 +62,14 @@ def summarize(plan: VideoPlan) -> Summary:
         codec,
         plan.width * plan.height > 4096 * 2160,
         *fitting_preset(plan),
+        has_bars(plan),
     )
+
+
+def has_bars(plan: VideoPlan) -> bool:
+    """Return whether an uncropped video file has black bars."""
+    is_file = isinstance(plan.source, VideoSource) and plan.path.is_file()
+    return is_file and plan.options.crop is None and has_wide_bars(plan.info)
 
 
 def resolution(width: int, height: int, pixel_aspect: Fraction = Fraction(1)) -> str:
@@ -79,9 +90,10 @@ def codec_name(codec: str) -> str:
 def fitting_preset(plan: VideoPlan) -> tuple[str | None, str]:
     """Return the preset that suits the source, and what the source looks like."""
     info = plan.info
-    if info.height <= TALLEST_SD and info.codec == "mpeg2video":
+    height = info.window.height if info.window else info.height
+    if height <= TALLEST_SD and info.codec == "mpeg2video":
         return "dvd", "a DVD or an SD broadcast"
-    if info.height <= TALLEST_SD and info.interlaced and info.codec in CAPTURE_CODECS:
+    if height <= TALLEST_SD and info.interlaced and info.codec in CAPTURE_CODECS:
         return "vhs", "a tape capture"
     if "mp4" in info.container and plan.path.is_file():
         with open_container(plan.path) as container:

@@ -11,6 +11,7 @@ from image_core.errors import MediaError
 from osediff_video.media.color import ColorConverter
 from osediff_video.media.probe import color_tags, is_transparent
 from osediff_video.media.reading.aspects import Aspects
+from osediff_video.media.reading.bars import shows_picture
 from osediff_video.media.side_data import CAPTIONS, captions_of, frame_side_data
 from osediff_video.media.yuv import Repacker
 from osediff_video.types import ColorTags, Faults, Frame, ImageArray, Plane, Planes, VideoInfo
@@ -93,6 +94,12 @@ class FrameConverter:
             self.changed.add(name)
             self.note(f"{name} begins, which is left out", pts)
 
+    def watch_bars(self, planes: Planes, pts: int) -> None:
+        """Note the first frame that shows something in bars which were black in all samples."""
+        if shows_picture(planes.y, self.info.crop, planes.bit_depth):
+            self.changed.add("bars")
+            self.note("--crop auto cuts off something that appears in the black bars", pts)
+
     def note(self, what: str, pts: int) -> None:
         """Add a sentence to the faults. Raises MediaError where nothing may be lost."""
         sentence = f"{what} at {float(pts * self.info.time_base):.2f} s"
@@ -124,6 +131,8 @@ class FrameConverter:
         planes = self.repacker.planes(frame, color, info.siting)
         if planes is None or planes.bit_depth != info.bit_depth:
             return None
+        if info.window and info.window.of_bars and "bars" not in self.changed:
+            self.watch_bars(planes, pts)
         return planes.cropped(info.crop).oriented(info.orientation)
 
     def to_rgb(self, frame: VideoFrame, tags: ColorTags, pts: int) -> tuple[ImageArray, Plane | None]:

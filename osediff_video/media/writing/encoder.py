@@ -27,7 +27,7 @@ from osediff_video.media.writing.samples import planes_of, rgb_of
 from osediff_video.media.writing.tags import encoded_aspect, encoded_color, encoded_siting, light_options, matrix_name
 from osediff_video.media.yuv import Repacker, depth_of, has_alpha, on_grid, planar_format, sampling_of
 from osediff_video.suffixes import FRAME_NAMES
-from osediff_video.types import ColorTags, Frame, VideoInfo
+from osediff_video.types import ColorTags, Frame, Remark, VideoInfo
 from osediff_video.types.color import HLG, PQ, RGB
 from osediff_video.types.planes import LEFT, TOP_LEFT
 
@@ -107,12 +107,12 @@ def plan_encoder(info: VideoInfo, width: int, height: int, encoding: Encoding, s
     if suffix == ".gif" and info.frame_rate > MOST_GIF_RATE:
         notes.append(f"a GIF shows at most {MOST_GIF_RATE} fps: extra frames are dropped")
     if info.color.guessed:
-        notes.append(f"the colour matrix is untagged: assuming {matrix_name(info.color.matrix)} for its size")
+        notes.append(Remark(f"the colour matrix is untagged: assuming {matrix_name(info.color.matrix)} for its size"))
     if info.blank_alpha:
         notes.append("transparency is 0 everywhere, by which nothing would be seen: taken as unused")
     if hdr:
         kind = "PQ" if info.color.transfer == PQ else "HLG"
-        notes.append(f"HDR ({kind}): the image is restored in its own signal, not in linear light")
+        notes.append(Remark(f"HDR ({kind}): the image is restored in its own signal, not in linear light"))
     if info.light.mastering or info.light.content:
         hdr_options = light_options(info, codec, options)
         if hdr_options is None:
