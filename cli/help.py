@@ -30,7 +30,7 @@ BRIEF_NAMES_WIDTH = 24
 
 COMMON = frozenset({
     "--output", "--overwrite", "--size", "--scale", "--start", "--end", "--preset-file", "--model", "--strength",
-    "--deinterlace", "--crop", "--codec", "--crf", "--at", "--seconds", "--format", "--settle", "--once", "--estimate",
+    "--deinterlace", "--codec", "--crf", "--at", "--seconds", "--format", "--settle", "--once", "--estimate",
     "--help", "--help-all",
 })  # fmt: skip
 """What --help shows of a command with more than `MANY` options."""

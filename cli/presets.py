@@ -17,7 +17,7 @@ def take_defaults(ctx: click.Context, _: click.Parameter, name: str | None) -> N
     from osediff_video.workflow.presets import read_preset
 
     preset = read_preset(name)
-    given = dict(preset.given) | {"from_preset": preset.video.from_preset}
+    given: dict[str, Any] = dict(preset.given) | {"from_preset": preset.video.from_preset}
     pairs = given.pop("options", {})
     if pairs:
         given["encoder_options"] = [f"{key}={value}" for key, value in pairs.items()]

@@ -45,8 +45,8 @@ def finish_job(plan: VideoPlan, job: Job) -> tuple[Verification | None, list[str
     made = describe(job.manifest.settings["model"], plan.info.height, plan.height) if plan.options.record else None
     part, assembled = assemble_result(plan, job.folder, segments, cut, jumps, made)
     check = verify_result(plan, part, assembled.payloads, segments, cut, faults) if assembled else None
-    job.check_sources()
     notes = [*(assembled.notes if assembled else []), *(copy_date(plan.path, part) if plan.options.keep_date else [])]
+    job.check_sources()
     rename_to_target(plan, part)
     if faults.is_complete and (check is None or check.ok):
         record_finished(plan.target, Finished(count(segments), job.identity.result(), job.manifest))

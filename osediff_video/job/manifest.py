@@ -24,18 +24,8 @@ from osediff_video.shots.overrides import fuses
 if TYPE_CHECKING:
     from image_core.upscaler import Upscaler
 
-UNDECISIVE = {
-    "batch",
-    "strict",
-    "record",
-    "allow_damaged",
-    "notes",
-    "losses",
-    "tiny_decoder",
-    "latency_s",
-    "siting",
-    "keep_date",
-}
+UNDECISIVE = {"batch", "strict", "record", "allow_damaged", "notes", "losses", "tiny_decoder", "latency_s", "siting"}
+UNDECISIVE |= {"keep_date"}
 """Settings that say what is reported, follow from others, or are recorded as `computation` or with the model."""
 
 TAKEN_OVER = {"threads", "workload", *COMPUTED_BEFORE}

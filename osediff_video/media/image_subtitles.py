@@ -12,7 +12,7 @@ from typing import Protocol
 from osediff_video.media.dvd_subtitles import moved_picture
 from osediff_video.types import Window
 
-Box = tuple[int, int, int, int]
+Box = tuple[int, ...]
 """Left, top, width and height."""
 
 

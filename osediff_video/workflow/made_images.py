@@ -13,8 +13,7 @@ import platformdirs
 from image_core.bundle import read_bundle
 from image_core.compat.jobs import SHIPPED
 from image_core.errors import MediaError, OutputError
-from image_core.models.catalogue import EMBEDDED
-from image_core.models.choice import COMPACT_OF
+from image_core.models.catalogue import EMBEDDED, find_model
 from image_core.models.identity import weights_digest
 from image_core.options import UpscaleOptions
 from image_core.upscalers.auto import AutoUpscaler
@@ -89,6 +88,10 @@ def settings_of(upscaler: "Upscaler", size: str | None, record: bool, preset: st
 def bundled_names(upscaler: "Upscaler") -> list[str]:
     """Return the names of the bundled models that an upscaler may run; none for another model."""
     if isinstance(upscaler, AutoUpscaler):
-        return [name for pair in COMPACT_OF.items() if upscaler.candidates.compact in pair for name in pair]
+        names = (
+            find_model(upscaler.candidates.one_step, device=upscaler.device_type).path.name,
+            upscaler.candidates.compact,
+        )
+        return [name for name in names if name in SHIPPED]
     name, digest = [*upscaler.identity.split(" "), ""][:2]
     return [name] if name in SHIPPED and digest == weights_digest(read_bundle(EMBEDDED / name)) else []

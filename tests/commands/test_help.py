@@ -89,6 +89,7 @@ def test_commands_that_share_options_share_their_definition():
         assert len(set(shared[name].values())) == 1, name
     job = {"--restart", "--overwrite", "--strict", "--pipe-format", "--json", "--uncertainty", "--draws", "--seed"}
     job |= {"--on-done", "--realtime", "--latency", "--record", "--only-below", "--between", "--background", "--name"}
+    job |= {"--keep-date"}
     several_machines = {"--segments", "--allow-mixed", "--workers", "--cluster", "--worker-cores"}
     several_machines |= {"--ship-input", "--allow-public"}
     for name in of_upscale - job - several_machines:

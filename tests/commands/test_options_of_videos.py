@@ -1,5 +1,6 @@
 """Every option of the commands for videos reaches the library, alone, under the right name and in the right unit."""
 
+import os
 from pathlib import Path
 
 import pytest
@@ -245,3 +246,10 @@ def test_an_exported_model_goes_where_it_is_asked_for(monkeypatch, tmp_path):
 
 def test_no_command_is_left_out():
     assert {command for command, options in OPTIONS.items() if options} == TESTED_HERE
+
+
+def test_crop_and_keep_date_arrive(here):
+    os.utime(here / "in.mkv", (1e9, 1e9))
+    words = ["upscale", "in.mkv", "--scale", 2, "--model", "lite-x2-fast", "--crop", "16X8+2+2", "--keep-date"]
+    assert "16x8 -> 32x16" in run(*words) and (here / "in_x2.mkv").stat().st_mtime == 1e9
+    assert "nothing to do" in run(*words)
