@@ -5,6 +5,7 @@ from pathlib import Path
 
 import pytest
 
+from tests.commands.test_cli import run
 from tests.support.recorded_calls import (
     MODEL_CALL,
     NOT_OF_PREVIEW,
