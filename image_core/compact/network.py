@@ -3,7 +3,7 @@
 from torch import Tensor, nn
 from torch.nn import functional as F
 
-from image_core.compact.shape import FEATURES, CompactShape
+from image_core.compact.shape import CompactShape
 
 
 class Layer(nn.Module):
@@ -12,9 +12,11 @@ class Layer(nn.Module):
     def __init__(self, width: int) -> None:
         super().__init__()
         self.conv = nn.Conv2d(width, width, 3, padding=1)
+        self.shift: Tensor | None = None  # training gives each sample its own bias, (B, width, 1, 1)
 
     def forward(self, features: Tensor) -> Tensor:
-        return features + F.silu(self.conv(features))
+        change = self.conv(features)
+        return features + F.silu(change if self.shift is None else change + self.shift)
 
 
 class CoarseLevel(nn.Module):
@@ -31,14 +33,14 @@ class CoarseLevel(nn.Module):
 
 
 class CompactNetwork(nn.Sequential):
-    """Map (B, 32, h, w) to the like, with even h and w; see step.py for the channels. Untrained it returns zeros."""
+    """Map (B, features, h, w) to the like, with even h and w; see step.py for the channels. Untrained it returns zeros."""
 
     def __init__(self, shape: CompactShape) -> None:
         body: list[nn.Module] = [Layer(shape.width) for _ in range(shape.layers)]
         if shape.coarse_layers:
             body.insert(shape.layers // 2, CoarseLevel(shape.width, shape.coarse_width, shape.coarse_layers))
-        last = nn.Conv2d(shape.width, FEATURES, 3, padding=1)
+        last = nn.Conv2d(shape.width, shape.features, 3, padding=1)
         for parameter in last.parameters():
             nn.init.zeros_(parameter)
-        super().__init__(nn.Conv2d(FEATURES, shape.width, 3, padding=1), *body, last)
+        super().__init__(nn.Conv2d(shape.features, shape.width, 3, padding=1), *body, last)
         self.shape = shape

@@ -5,18 +5,35 @@ from dataclasses import dataclass
 FEATURES = 32
 """Channels that the convolutions read and write for each 2 x 2 source pixels."""
 
+CHROMA_FEATURES = 16
+"""Further channels of a restoration network, for the chroma of neighbouring frames. Not all are used."""
+
+CONTROL_WIDTH = 32
+"""Hidden units between the controls and the biases that they shift."""
+
 
 @dataclass(frozen=True)
 class CompactShape:
     """Count channels and layers: on half the source's grid, and on a quarter of it.
 
     The coarse layers run between the first `layers // 2` fine layers and the others.
+    restoration: the controls shift the bias of every layer, and chroma is recurrent like luma.
     """
 
     width: int = 48
     layers: int = 4
     coarse_width: int = 96
     coarse_layers: int = 4
+    restoration: bool = False
+
+    @property
+    def features(self) -> int:
+        return FEATURES + CHROMA_FEATURES * self.restoration
+
+    @property
+    def shifted(self) -> dict[str, int]:
+        """Return the channels of each convolution whose bias the controls shift, in the order of use."""
+        return {name: sides[0] for name, sides in self.weights.items() if name.endswith("conv")}
 
     @property
     def weights(self) -> dict[str, tuple[int, int, int, int]]:
@@ -27,7 +44,7 @@ class CompactShape:
             layers = {f"layers.{number}.conv": (coarse, coarse, 3, 3) for number in range(self.coarse_layers)}
             body.insert(self.layers // 2, {"down": (coarse, 4 * fine, 1, 1), **layers, "up": (4 * fine, coarse, 1, 1)})
         inner = {f"{number}.{name}": shape for number, part in enumerate(body, 1) for name, shape in part.items()}
-        return {"0": (fine, FEATURES, 3, 3), **inner, str(len(body) + 1): (FEATURES, fine, 3, 3)}
+        return {"0": (fine, self.features, 3, 3), **inner, str(len(body) + 1): (self.features, fine, 3, 3)}
 
     @property
     def reach(self) -> int:
@@ -37,6 +54,6 @@ class CompactShape:
     @property
     def multiply_adds(self) -> float:
         """Return the multiply-adds of all convolutions for one source pixel."""
-        fine = 9 * self.width * (2 * FEATURES + self.layers * self.width)
+        fine = 9 * self.width * (2 * self.features + self.layers * self.width)
         coarse = self.coarse_width * (8 * self.width + 9 * self.coarse_layers * self.coarse_width)
         return fine / 4 + (coarse / 16 if self.coarse_layers else 0)

@@ -11,6 +11,8 @@ import torch
 from torch import Tensor
 from torch.nn import functional as F
 
+from image_core.compact.shape import FEATURES
+
 LUMA_GAIN, CHROMA_GAIN = 8, 4
 """Code values for one unit of the network's output."""
 
@@ -24,12 +26,14 @@ def double(
     previous: Tensor | None = None,
     following: Tensor | None = None,
     temporal_bias: float = 0.0,
+    other_chroma: tuple[Tensor | None, Tensor | None] | None = None,
 ) -> tuple[Tensor, Tensor]:
     """Return luma and chroma at twice the size.
 
     previous: the luma that was returned for the previous frame. following: the source luma of the next frame. Both
     are warped onto this frame; None where there is none.
     temporal_bias: from -1 to 1, moves the result away from `previous` or towards it, as far as the gate trusts it.
+    other_chroma: for a restoration network, the chroma that belongs to `previous` and to `following`.
     """
     base = bicubic(luma)
     if previous is None:
@@ -40,17 +44,29 @@ def double(
     ahead = F.pixel_unshuffle(torch.zeros_like(luma) if following is None else following - luma, 2)
     own = own_features(luma, chroma)
     inputs = [*own, *neighbour_features(squashed(mismatch), squashed(ahead))]
+    chroma_base, carried_chroma = bicubic(chroma), None
+    if other_chroma is not None:
+        carried_chroma = None if other_chroma[0] is None else F.pixel_unshuffle(other_chroma[0] - chroma_base, 2)
+        inputs.append(chroma_features(chroma, carried_chroma, other_chroma[1]))
     outputs = network(torch.cat(inputs, 1).contiguous(memory_format=torch.channels_last))
-    detail, colour, gate, guide = outputs.contiguous().split([16, 8, 4, 4], 1)
+    detail, colour, gate, guide, more = outputs.contiguous().split([16, 8, 4, 4, outputs.shape[1] - FEATURES], 1)
     change = LUMA_GAIN * detail
     if previous is not None:
         # a gate for each band: a sharp frame can renew what it has sampled and keep the detail between its samples
-        gate = 0.5 + 0.5 * F.softsign(gate - 1)
-        gate = gate + temporal_bias * gate * (1 - gate)
-        change = torch.lerp(change, carried, gate.repeat_interleave(4, 1))
+        change = gated(change, carried, gate, temporal_bias)
     luma = base + from_bands(change)
     guided = chroma_slope(16 * own[0].mean(1, keepdim=True), 4 * own[1])[:, :, None] * guide[:, None]
-    return luma, bicubic(chroma) + F.pixel_shuffle(CHROMA_GAIN * colour + LUMA_GAIN * guided.flatten(1, 2), 2)
+    change = CHROMA_GAIN * colour + LUMA_GAIN * guided.flatten(1, 2)
+    if carried_chroma is not None:
+        change = gated(change, carried_chroma, more[:, :2], temporal_bias)
+    return luma, chroma_base + F.pixel_shuffle(change, 2)
+
+
+def gated(new: Tensor, carried: Tensor, gate: Tensor, temporal_bias: float) -> Tensor:
+    """Mix what the network computed with what the previous frame brings; each gate serves four channels."""
+    gate = 0.5 + 0.5 * F.softsign(gate - 1)
+    gate = gate + temporal_bias * gate * (1 - gate)
+    return torch.lerp(new, carried, gate.repeat_interleave(4, 1))
 
 
 def to_bands(plane: Tensor) -> Tensor:
@@ -92,6 +108,14 @@ def neighbour_features(mismatch: Tensor, ahead: Tensor) -> list[Tensor]:
     return [mismatch, ahead, amounts[:, :1], local_mean(amounts)]
 
 
+def chroma_features(chroma: Tensor, carried: Tensor | None, following: Tensor | None) -> Tensor:
+    """Return 16 channels: how the chroma of the previous output and of the next frame differ from the frame's."""
+    zeros = torch.zeros_like(chroma)
+    differences = [zeros.repeat(1, 4, 1, 1) if carried is None else carried]
+    differences.append(zeros if following is None else following - chroma)
+    return torch.cat([squashed(2 * torch.cat(differences, 1)), zeros, zeros, zeros], 1)
+
+
 def squashed(difference: Tensor) -> Tensor:
     """Compress code values into (-4, 4): large differences are occlusions, whose size tells nothing."""
     return 4 * F.softsign(difference / 16)
@@ -108,7 +132,7 @@ def bicubic(planes: Tensor) -> Tensor:
 
 
 def warp(plane: Tensor, flow: Tensor) -> Tensor:
-    """Sample a plane, (B, 1, H, W), bicubically along a flow, (B, 2, h, w), with one vector for each cell."""
+    """Sample planes, (B, C, H, W), bicubically along a flow, (B, 2, h, w), with one vector for each cell."""
     height, width = plane.shape[2:]
     right, down = F.interpolate(flow, (height, width), mode="nearest-exact").unbind(1)
     columns, rows = (torch.arange(size, device=plane.device) + 0.5 for size in (width, height))

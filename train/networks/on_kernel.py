@@ -76,10 +76,17 @@ class Warp(torch.autograd.Function):
     @staticmethod
     def forward(ctx: Any, library: Library, plane: Tensor, flow: Tensor) -> Tensor:
         ctx.library, ctx.flow = library, flow
-        return library.warp(plane, flow)
+        return warp_planes(library, plane, flow)
 
     @staticmethod
     def backward(ctx: Any, gradient: Tensor) -> tuple[Tensor | None, ...]:
         # zeros around it, one cell wide: what was outside the image has no gradient
-        padded = F.pad(gradient, (4, 4, 4, 4)), F.pad(-ctx.flow, (1, 1, 1, 1), "replicate")
-        return None, ctx.library.warp(*padded)[..., 4:-4, 4:-4], None
+        side = gradient.shape[3] // ctx.flow.shape[3]
+        padded = F.pad(gradient, 4 * (side,)), F.pad(-ctx.flow, (1, 1, 1, 1), "replicate")
+        return None, warp_planes(ctx.library, *padded)[..., side:-side, side:-side], None
+
+
+def warp_planes(library: Library, planes: Tensor, flow: Tensor) -> Tensor:
+    if planes.shape[2:] == flow.shape[2:]:  # the kernel warps cells of 2 x 2 or 4 x 4 samples
+        return warp(planes, flow)
+    return torch.cat([library.warp(plane, flow) for plane in planes.split(1, 1)], 1)

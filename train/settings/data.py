@@ -86,8 +86,9 @@ class ShotsConfig:
 
     count: number of different shots; each takes 2 to 3 MB in `folder`, which is the user's cache if empty.
     holdout: names of videos that are kept for validation. fonts: folder of TrueType fonts for drawn text.
-    doubler: for a cascade, the compact model whose output it starts from. faces: for a cascade, a CSV file with the
-    columns file, x, y and width of faces in `data.folder`; some samples then show these.
+    doubler: for a cascade, the compact model whose output it starts from. faces: for a cascade or damaged shots, a CSV
+    file with the columns file, x, y and width of faces in `data.folder`; some samples then show these.
+    damaged: add noise, blur, halos, tape and old codecs, for a restoration network. At most 2,000 are on disk at once.
     """
 
     count: int = 0
@@ -97,6 +98,7 @@ class ShotsConfig:
     seed: int = 0
     doubler: str = ""
     faces: str = ""
+    damaged: bool = False
 
 
 @dataclass(frozen=True)

@@ -28,7 +28,7 @@ class LossConfig:
     warp: between neighbouring frames. grid: sharpness that depends on the place in a block of 8 x 8 pixels.
     beads: points on a lattice of such places. pattern: fine stripes and hatches, more regular than the target.
     stipple: the same, relative to the target's detail.
-    contours: edges less straight than the target's.
+    contours: edges less straight than the target's. gradient: the error's slopes (compact only).
     A cascade's discriminator always sees the detail of grey.
     perceptual_from_step: before it, a cascade learns from the absolute error and warp alone.
     balance: the weights of LPIPS, VSD, adversarial and feature_matching are shares of the pixel loss's gradient,
@@ -55,6 +55,7 @@ class LossConfig:
     contours: float = 0.0
     balance: bool = False
     perceptual_from_step: int = 0
+    gradient: float = 0.0
 
     def __post_init__(self) -> None:
         if self.honest and not self.spared:

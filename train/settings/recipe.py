@@ -12,7 +12,7 @@ from train.settings.losses import LossConfig, VsdConfig
 from train.settings.model import LiteShape, Sd21Config, StartConfig
 
 MAX_COMPACT_CROP_PX = 256
-COMPACT_KEYS = {
+SHOT_KEYS = {
     "start": ("generator",),
     "lite": (),
     "sd21": (),
@@ -32,14 +32,15 @@ COMPACT_KEYS = {
         "shots",
     ),
 }
+COMPACT_KEYS = SHOT_KEYS | {"loss": (*SHOT_KEYS["loss"], "pixel", "gradient")}
 """The keys that the compact model reads, of the tables that it does not read whole."""
 
 MAX_CASCADE_CROP_PX, MAX_CASCADE_FRAMES = 208, 8
-CASCADE_KEYS = COMPACT_KEYS | {
+CASCADE_KEYS = SHOT_KEYS | {
     "lite": tuple(key.name for key in fields(LiteShape) if key.name not in ("prompt_width", "attention")),
     "compact": (),
-    "loss": (*COMPACT_KEYS["loss"], "lpips_px", "grid", "adversarial", "feature_matching", "perceptual_from_step"),
-    "data": (*COMPACT_KEYS["data"], "mixture"),
+    "loss": (*SHOT_KEYS["loss"], "lpips_px", "grid", "adversarial", "feature_matching", "perceptual_from_step"),
+    "data": (*SHOT_KEYS["data"], "mixture"),
 }
 
 
@@ -87,8 +88,10 @@ class Recipe:
             raise RecipeError(f"the {self.model} model computes in code values, which need loop.precision = 'float32'")
         if bool(self.data.shots.doubler) != (self.model == "cascade"):
             raise RecipeError("model = 'cascade' and data.shots.doubler, such as lite-x2, need each other")
-        if self.data.shots.faces and self.model != "cascade":
-            raise RecipeError("data.shots.faces does nothing without model = 'cascade'")
+        if self.data.shots.faces and self.model != "cascade" and not self.data.shots.damaged:
+            raise RecipeError("data.shots.faces does nothing without model = 'cascade' or data.shots.damaged")
+        if self.data.shots.damaged != self.compact.restoration:
+            raise RecipeError("compact.restoration and data.shots.damaged need each other")
 
     def _check_cascade(self) -> None:
         self._check_learns_from_shots(CASCADE_KEYS)
@@ -128,6 +131,8 @@ class Recipe:
             raise RecipeError("loop.validate_every and sample_every need images kept out: set data.holdout")
         if self.loss.perceptual_from_step and not (self.model == "cascade" and self.loss.lpips):
             raise RecipeError("loss.perceptual_from_step needs model = 'cascade' and loss.lpips")
+        if self.loss.gradient and self.model != "compact":
+            raise RecipeError("loss.gradient does nothing without model = 'compact'")
         if self.loss.warp and self.data.frames < 2:
             raise RecipeError(f"loss.warp compares neighbouring frames; data.frames is {self.data.frames}")
         least_px = 40 if self.model in ("lite", "cascade") else 32  # of these it sees parts that are smaller by 8

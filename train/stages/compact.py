@@ -7,13 +7,15 @@ from torch import Tensor, nn
 
 from image_core.bundle import COMPACT
 from image_core.compact.network import CompactNetwork
+from image_core.compact.shape import CompactShape
 from image_core.compact.step import bicubic, double, warp
 from image_core.errors import RecipeError
 from image_core.models.catalogue import find_model
 from image_core.models.compact import read_compact
 from train.batch import Batch
-from train.data.shots.samples import unpack_high, unpack_low
-from train.losses.pixel import CHROMA_WEIGHT, gain_db, log_power
+from train.data.shots.samples import unpack_controls, unpack_high, unpack_low
+from train.losses.pixel import CHROMA_WEIGHT, gain_db, log_magnitude, log_power
+from train.networks.compact import ControlNetwork, grown
 from train.networks.on_kernel import on_kernel
 from train.settings.recipe import Recipe
 from train.stages.guards import guard_losses
@@ -26,17 +28,25 @@ class Unrolled(nn.Module):
 
     def __init__(self, network: CompactNetwork, device: torch.device) -> None:
         super().__init__()
+        self.controls = ControlNetwork(network.shape).to(device) if network.shape.restoration else None
         self.network = network.to(device, memory_format=torch.channels_last)  # type: ignore[call-overload]
         self.warp = on_kernel(network) if device.type == "cpu" else warp
 
     def forward(self, low: Tensor) -> tuple[Tensor, Tensor]:
         """Return luma and chroma, (B, T, C, H, W), for packed frames, (B, T + 1, 9, h, w)."""
         luma, chroma, flow, visible = unpack_low(low)
+        if self.controls is not None:
+            self.controls.shift(self.network, unpack_controls(low))
         outputs: list[tuple[Tensor, Tensor]] = []
+
+        def neighbours(index: int, source: Tensor, time: int) -> tuple[Tensor | None, Tensor]:
+            previous = self.warp(outputs[-1][index], flow[:, time]) if outputs else None
+            following = self.warp(source[:, time + 1], -flow[:, time + 1])
+            return previous, following.where(visible[:, time + 1], source[:, time])
+
         for time in range(low.shape[1] - 1):
-            previous = self.warp(outputs[-1][0], flow[:, time]) if outputs else None
-            following = self.warp(luma[:, time + 1], -flow[:, time + 1]).where(visible[:, time + 1], luma[:, time])
-            outputs.append(double(self.network, luma[:, time], chroma[:, time], previous, following))
+            colours = None if self.controls is None else neighbours(1, chroma, time)
+            outputs.append(double(self.network, luma[:, time], chroma[:, time], *neighbours(0, luma, time), 0, colours))
         lumas, chromas = zip(*outputs, strict=True)
         return torch.stack(lumas, 1), torch.stack(chromas, 1)
 
@@ -47,7 +57,7 @@ class CompactStage:
     def __init__(self, recipe: Recipe, device: torch.device, lpips: nn.Module | None) -> None:
         unrolled = Unrolled(CompactNetwork(recipe.compact), device)
         if start := recipe.start.generator:
-            load_partial(unrolled, start_weights(start), start)
+            load_partial(unrolled, start_weights(start, recipe.compact), start)
         self.modules: dict[str, nn.Module] = {"network": unrolled}
         self.learning_rates = {"network": recipe.loop.learning_rate}
         self.weights, self.lpips, self.warp = recipe.loss, lpips, unrolled.warp
@@ -57,10 +67,14 @@ class CompactStage:
         luma, chroma = self.modules[turn](low)
         true_luma, true_chroma = unpack_high(batch.high.unflatten(0, luma.shape[:2]))
         error = luma - true_luma
-        losses = {"luma": log_power(error), "chroma": CHROMA_WEIGHT * log_power(chroma - true_chroma)}
+        size = log_magnitude if weights.pixel == "charbonnier" else log_power
+        losses = {"luma": size(error), "chroma": CHROMA_WEIGHT * size(chroma - true_chroma)}
+        if weights.gradient:
+            slopes = torch.cat([error.diff(dim=axis).flatten(1) for axis in (-2, -1)], 1)
+            losses["gradient_error"] = weights.gradient * size(slopes)
         if weights.warp:  # flicker: how the error changes along the optical flow
             before = self.warp(error[:, :-1].flatten(0, 1), unpack_low(low[:, 1:-1])[2].flatten(0, 1))
-            losses["warp"] = weights.warp * log_power(error[:, 1:] - before.unflatten(0, (len(low), -1)))
+            losses["warp"] = weights.warp * size(error[:, 1:] - before.unflatten(0, (len(low), -1)))
         # the perceptual losses cost more than the network: they see one frame of each sequence
         chosen = torch.arange(len(low)), batch.draws.integers("perceptual frame", 0, luma.shape[1])
         image, target = (as_image(frames[chosen]) for frames in (luma, true_luma))
@@ -91,14 +105,16 @@ class CompactStage:
         return rows
 
 
-def start_weights(name: str) -> dict[str, Tensor]:
+def start_weights(name: str, shape: CompactShape) -> dict[str, Tensor]:
     """Return the weights of a training run or a model. Raises RecipeError for a model of another kind."""
     if find_checkpoint(Path(name)) or Path(name).suffix == ".pt":
         return averaged(read_run(Path(name)))
     bundle = find_model(name)
     if bundle.config.autoencoder != COMPACT:
         raise RecipeError(f"start.generator: {name} is not a compact model, such as lite-x2")
-    return {f"network.{key}": value for key, value in read_compact(bundle).state_dict().items()}
+    network = read_compact(bundle)
+    network = grown(network, shape) if shape.restoration else network
+    return {f"network.{key}": value for key, value in network.state_dict().items()}
 
 
 def as_image(luma: Tensor) -> Tensor:

@@ -28,6 +28,10 @@ QUALITY = {
 }
 """Best, most frequent and worst CRF or quantizer."""
 
+OLD_CODECS = {"libx264": 0.25, "mpeg4": 0.25, "mpeg2video": 0.2, "flv": 0.12, "mjpeg": 0.18}
+NEW_CODECS = {"libx264": 0.86, "libx265": 0.07, "libvpx-vp9": 0.07}
+CRF_RANGES = {"libx264": (14, 36), "libx265": (16, 36), "libvpx-vp9": (18, 52)}
+
 FILTERS = {"BICUBIC": 0.66, "LANCZOS": 0.16, "AREA": 0.12, "BILINEAR": 0.06}
 
 
@@ -76,6 +80,17 @@ def draw_options(codec: str, rng: Generator) -> dict[str, str]:
     return options
 
 
+def draw_generation(rng: Generator, harm: float, is_old: bool) -> tuple[str, dict[str, str]]:
+    """Draw an encoder and its options. harm: from 0, hardly visible, to 1."""
+    codec = pick(OLD_CODECS if is_old else NEW_CODECS, rng)
+    if codec not in CRF_RANGES:
+        quantizer = str(round(2 * 8**harm))
+        b_frames = str(rng.choice([0, 2])) if codec.startswith("mpeg") else "0"
+        return codec, {"qmin": quantizer, "qmax": quantizer, "bf": b_frames, "strict": "unofficial"}
+    preset = pick({"medium": 0.45, "veryfast": 0.43, "ultrafast": 0.12}, rng) if codec == "libx264" else "veryfast"
+    return codec, encoder_options(codec, round(np.interp(harm, (0, 1), CRF_RANGES[codec])), preset)
+
+
 def transcoded(shot: Yuv420, codec: str, options: dict[str, str]) -> Yuv420:
     """Encode and decode a shot."""
     os.environ.setdefault("SVT_LOG", "0")  # it writes to the terminal past FFmpeg's log
@@ -89,6 +104,6 @@ def transcoded(shot: Yuv420, codec: str, options: dict[str, str]) -> Yuv420:
         frame = VideoFrame.from_ndarray(planes, "yuv420p")
         frame.pts, frame.time_base = number, encoder.time_base
         packets += encoder.encode(frame)
-    frames = decode("libdav1d" if codec == AV1 else DECODERS[codec], packets + encoder.encode(None))
+    frames = decode("libdav1d" if codec == AV1 else DECODERS.get(codec, codec), packets + encoder.encode(None))
     assert len(frames) == len(shot)
     return np.stack([frame.to_ndarray() for frame in frames])

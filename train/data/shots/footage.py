@@ -68,12 +68,15 @@ def decode_reduced(video: Path) -> Frames:
     return np.stack([cv2.merge(list(frame)) for frame in planes[:-UNSAFE_TAIL]])
 
 
-def cut_shot(frames: Frames, count: int, height: int, width: int, rng: Generator) -> Frames:
-    """Return `count` frames of `height` x `width` from a random time, place and scale, preferring detail."""
+def cut_shot(frames: Frames, count: int, height: int, width: int, rng: Generator, zoom: float = 0.0) -> Frames:
+    """Return `count` frames of `height` x `width` from a random time and place, preferring detail.
+
+    zoom: by how much they are reduced, as far as the video allows; 0 is by chance.
+    """
     stride = 2 if rng.random() < 0.15 else 1
     first = rng.integers(max(1, len(frames) - stride * (count - 1)))
     times = np.minimum(first + stride * np.arange(count), len(frames) - 1)
-    zoom = rng.choice([1.0, rng.uniform(1.0, 1.6), rng.uniform(0.6, 1.0)], p=[0.45, 0.35, 0.2])
+    zoom = zoom or rng.choice([1.0, rng.uniform(1.0, 1.6), rng.uniform(0.6, 1.0)], p=[0.45, 0.35, 0.2])
     zoom = min(zoom, frames.shape[1] / height, frames.shape[2] / width)
     rows, columns = int(height * zoom), int(width * zoom)
     places = [(rng.integers(frames.shape[1] - rows + 1), rng.integers(frames.shape[2] - columns + 1)) for _ in range(2)]

@@ -63,6 +63,29 @@ def cartoon(photo: Rgb, rng: Generator) -> Rgb:
     return cv2.resize(canvas, (SIDE, SIDE), interpolation=cv2.INTER_AREA)
 
 
+def collage(photos: Sequence[Rgb], fonts: Sequence[Path], rng: Generator) -> Rgb:
+    """Pile up rotated boxes, discs and signs cut from photographs: clean contours between natural textures."""
+    side = 2 * SIDE  # averaged down at the end, for smooth edges
+    textures = [Image.fromarray(cv2.resize(photo, (side, side), interpolation=cv2.INTER_CUBIC)) for photo in photos]
+    page, tilt = textures[0].copy(), rng.normal(0, 12)
+    for size in np.sort(40 * 12 ** rng.random(rng.integers(10, 45)))[::-1]:
+        box = round(size), max(3, round(size * 30 ** -(rng.random() ** 2)))
+        left, top = (int(rng.integers(side - length + 1)) for length in box)
+        piece = textures[rng.integers(len(textures))].crop((left, top, left + box[0], top + box[1]))
+        piece = Image.blend(piece, Image.new("RGB", box, piece.getpixel((0, 0))), rng.random()).convert("RGBA")
+        if (kind := rng.random()) < 0.2:
+            mask = Image.new("L", box)
+            ImageDraw.Draw(mask).ellipse((0, 0, box[0] - 1, box[1] - 1), fill=255)
+            piece.putalpha(mask)
+        elif kind < 0.5:
+            text, font = "\n".join(words(rng) for _ in range(6)), draw_font(fonts, 26 * 4 ** rng.random(), rng)
+            ImageDraw.Draw(piece).text((4, 0), text.upper() if kind < 0.35 else text, draw_colour(rng), font)
+        angle = tilt + 90 * (kind > 0.75) if rng.random() < 0.6 else rng.uniform(-90, 90)
+        piece = piece.rotate(angle, Image.Resampling.BILINEAR, expand=True)
+        page.paste(piece, tuple((rng.integers(side, size=2) - np.array(piece.size) // 2).tolist()), piece)
+    return np.asarray(page.resize((SIDE, SIDE), Image.Resampling.BICUBIC))
+
+
 def screen(photo: Rgb, fonts: Sequence[Path], rng: Generator) -> Rgb:
     """Draw overlapping windows with lines of text and rules, on a plain background or a photograph."""
     page = Image.fromarray(photo) if rng.random() < 0.3 else Image.new("RGB", (SIDE, SIDE), draw_colour(rng))

@@ -32,15 +32,22 @@ LAYOUT = np.dtype(
 
 
 class Shot(NamedTuple):
-    """Hold the ground truth, its degraded half, and the optical flow from each degraded frame to the previous one."""
+    """Hold the ground truth, its degraded half, and the optical flow from each degraded frame to the previous one.
+
+    controls: that undo the damage, of a `DamagedPool`. is_measurable: the ground truth has no grain or blur of its own.
+    """
 
     high: Yuv420
     low: Yuv420
     flow: NDArray[np.float16]
+    controls: NDArray[np.float32] | None = None
+    is_measurable: bool = True
 
 
 class ShotPool:
     """Provide the shots of the training material, or of what is held out. Raises RecipeError for missing material."""
+
+    layout = LAYOUT
 
     def __init__(self, data: DataConfig, held_out: bool = False) -> None:
         self.data, self.sources = data, split_sources(data)[held_out]
@@ -54,21 +61,25 @@ class ShotPool:
         self.folder = self.cache / hashlib.sha256(identity.encode()).hexdigest()[:12]
 
     def __getitem__(self, number: int) -> Shot:
-        path = self.folder / f"{number:06d}.bin"
+        path = self.path(number)
         if not path.is_file():
             shot = self.make(np.random.default_rng((*self.seed, number)))
             self.folder.mkdir(parents=True, exist_ok=True)
             with replacing(path) as part:
-                np.array(tuple(shot), LAYOUT).tofile(part)
-        stored = np.memmap(path, LAYOUT, "r")[0]
-        return Shot(stored["high"], stored["low"], stored["flow"])
+                np.array(shot[: len(self.layout)], self.layout).tofile(part)
+        return Shot(*np.memmap(path, self.layout, "r")[0])
+
+    def path(self, number: int) -> Path:
+        return self.folder / f"{number:06d}.bin"
+
+    def draw(self, progress: float, rng: Generator) -> Shot:  # noqa: ARG002
+        """Return a random shot. progress: of the run, from 0 to 1."""
+        return self[int(rng.integers(self.data.shots.count))]
 
     def make(self, rng: Generator) -> Shot:
         high = subsampled(scenes.with_events(self.scene(rng), self.fonts, rng))
         low = degraded(high, rng)
-        images = [flow_image(frame[: HEIGHT // 2]) for frame in low]
-        flows = [coarse_flow(current, previous) for previous, current in pairwise(images)]
-        return Shot(high, low, np.stack([np.zeros_like(flows[0]), *flows]).astype(np.float16))
+        return Shot(high, low, flows_of(low))
 
     def scene(self, rng: Generator) -> Frames:
         """Return a piece of a video, or an animated photograph or drawing."""
@@ -95,6 +106,12 @@ class ShotPool:
         scale = rng.uniform(0.6, 1.0)  # also hides the photograph's own JPEG artifacts
         image = scenes.to_yuv(photo, full_range=rng.random() < 0.2)
         return scenes.filmed(resized(image, *(round(side * scale) for side in photo.shape[:2])), rng)
+
+
+def flows_of(low: Yuv420) -> NDArray[np.float16]:
+    images = [flow_image(frame[: HEIGHT // 2]) for frame in low]
+    flows = [coarse_flow(current, previous) for previous, current in pairwise(images)]
+    return np.stack([np.zeros_like(flows[0]), *flows]).astype(np.float16)
 
 
 def split_sources(data: DataConfig) -> tuple[Sources, Sources]:

@@ -10,6 +10,7 @@ from torch.utils.data import Dataset
 
 from train.data.samples import Sample
 from train.data.shots.compression import Yuv420
+from train.data.shots.damaged_pool import DamagedPool
 from train.data.shots.pool import Shot, ShotPool
 from train.data.shots.scenes import FRAMES, HEIGHT, WIDTH
 from train.settings.data import DataConfig
@@ -23,32 +24,44 @@ class ShotSamples(Dataset[Sample[str]]):
     """Provide `length` samples, each a function of the seed and its number. Raises RecipeError.
 
     A sample lies on half the source's grid; `unpack` names its channels. low: (T + 1, 9, h, w), since the last frame
-    looks ahead too. high: (T, 24, h, w).
+    looks ahead too; damaged shots have four more channels, their controls. high: (T, 24, h, w).
     """
 
     def __init__(self, data: DataConfig, seed: int, length: int) -> None:
-        self.pool, self.data, self.seed, self.length = ShotPool(data), data, seed, length
+        self.pool, self.data, self.seed, self.length = open_pool(data), data, seed, length
 
     def __len__(self) -> int:
         return self.length
 
     def __getitem__(self, number: int) -> Sample[str]:
         rng = np.random.default_rng((self.seed, number))
-        shot = self.pool[int(rng.integers(self.data.shots.count))]
+        shot = self.pool.draw(number / self.length, rng)
         times = draw_times(self.data.frames + 1, rng)
         low, high, flow = tracked_crop(shot, times, self.data.crop_px // 4, rng)
-        if rng.random() < ALIASED_SHARE:
+        if shot.controls is None and rng.random() < ALIASED_SHARE:
             low = [F.avg_pool2d(plane, 2).round() for plane in high]
         visible = rng.random(len(times)) > np.where(np.arange(len(times)) == 1, 0.45, 0.05)  # images have no next frame
-        return Sample(*pack(*augmented(low, high, flow, rng), torch.from_numpy(visible)), "")
+        frames = augmented(low, high, flow, rng, transposes=shot.controls is None)  # tape smears along its lines
+        controls = None if shot.controls is None else misjudged(shot.controls, rng)
+        return Sample(*pack(*frames, torch.from_numpy(visible), controls), "")
+
+
+def open_pool(data: DataConfig, held_out: bool = False) -> ShotPool:
+    return (DamagedPool if data.shots.damaged else ShotPool)(data, held_out)
+
+
+def misjudged(controls: NDArray[np.float32], rng: Generator) -> NDArray[np.float32]:
+    """Add errors like an estimator's, so that the network also looks at the picture."""
+    errors = controls * rng.normal(0, 0.12, 4) + rng.normal(0, 0.04, 4)
+    return np.clip(controls + errors, 0, 1).astype(np.float32)
 
 
 def held_out_shots(data: DataConfig) -> list[tuple[Tensor, Tensor]]:
     """Return low and high of whole shots of the held-out photographs and videos."""
-    pool, visible = ShotPool(data, held_out=True), torch.ones(FRAMES, dtype=torch.bool)
+    pool, visible = open_pool(data, held_out=True), torch.ones(FRAMES, dtype=torch.bool)
     shots = (pool[number] for number in range(min(HELD_OUT_SHOTS, data.shots.count)))
     return [
-        pack(tensors(*planes(shot.low)), tensors(*planes(shot.high)), torch.tensor(shot.flow).float(), visible)
+        pack(tensors(*planes(shot.low)), tensors(*planes(shot.high)), *tensors(shot.flow), visible, shot.controls)
         for shot in shots
     ]
 
@@ -99,14 +112,14 @@ def tracked_crop(
 
 
 def augmented(
-    low: list[Tensor], high: list[Tensor], flow: Tensor, rng: Generator
+    low: list[Tensor], high: list[Tensor], flow: Tensor, rng: Generator, transposes: bool = True
 ) -> tuple[list[Tensor], list[Tensor], Tensor]:
     """Mirror, transpose, change the hue and invert, each by chance. All of them commute with an encoder, nearly."""
     images = [*low, *high]
     for axis, signs in ((3, [-1, 1]), (2, [1, -1])):
         if rng.random() < 0.5:
             images, flow = [image.flip(axis) for image in images], flow.flip(axis) * torch.tensor(signs).view(2, 1, 1)
-    if rng.random() < 0.3:
+    if transposes and rng.random() < 0.3:
         images, flow = [image.mT for image in images], flow.mT.flip(1)
     if rng.random() < 0.2:
         images[1::2] = [chroma.flip(1) for chroma in images[1::2]]
@@ -117,17 +130,25 @@ def augmented(
     return images[:2], images[2:], flow
 
 
-def pack(low: list[Tensor], high: list[Tensor], flow: Tensor, visible: Tensor) -> tuple[Tensor, Tensor]:
+def pack(
+    low: list[Tensor], high: list[Tensor], flow: Tensor, visible: Tensor, controls: NDArray[np.float32] | None = None
+) -> tuple[Tensor, Tensor]:
     """Put everything on one grid. visible: whether the frame before may look ahead to this one, (T + 1,)."""
     flags = visible.view(-1, 1, 1, 1).expand_as(flow[:, :1])
-    packed = torch.cat([F.pixel_unshuffle(low[0], 2), low[1], flow, flags], 1)
+    told = [] if controls is None else [torch.tensor(controls).view(1, -1, 1, 1).expand(len(flow), -1, *flow.shape[2:])]
+    packed = torch.cat([F.pixel_unshuffle(low[0], 2), low[1], flow, flags, *told], 1)
     return packed, torch.cat([F.pixel_unshuffle(high[0][:-1], 4), F.pixel_unshuffle(high[1][:-1], 2)], 1)
 
 
 def unpack_low(low: Tensor) -> tuple[Tensor, Tensor, Tensor, Tensor]:
     """Return luma, chroma, the flow to the previous frame, and `visible` as (..., 1, 1, 1)."""
-    luma, chroma, flow, visible = low.split([4, 2, 2, 1], -3)
+    luma, chroma, flow, visible = low[..., :9, :, :].split([4, 2, 2, 1], -3)
     return F.pixel_shuffle(luma, 2), chroma, flow, visible[..., :1, :1] > 0
+
+
+def unpack_controls(low: Tensor) -> Tensor:
+    """Return the controls of a batch of sequences, (B, 4); (B, 0) for shots that are not damaged."""
+    return low[:, 0, 9:, 0, 0]
 
 
 def unpack_high(high: Tensor) -> tuple[Tensor, Tensor]:

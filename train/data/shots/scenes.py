@@ -66,11 +66,20 @@ def mixed(back: NDArray[np.uint8], front: NDArray[np.uint8], cover: NDArray[np.f
 
 def with_events(frames: Frames, fonts: Sequence[Path], rng: Generator) -> Frames:
     """Apply each effect with a small probability. May change `frames`."""
-    if rng.random() < 0.12:  # out of focus, or upscaled before
-        sigma = rng.uniform(0.5, 1.6)
-        frames = np.stack([cv2.GaussianBlur(frame, (0, 0), sigma) for frame in frames])
+    if rng.random() < 0.12:
+        frames = with_defocus(frames, rng)
     if rng.random() < 0.1:
         frames = with_grain(frames, rng)
+    return with_edits(frames, fonts, rng)
+
+
+def with_defocus(frames: Frames, rng: Generator) -> Frames:
+    sigma = rng.uniform(0.5, 1.6)
+    return np.stack([cv2.GaussianBlur(frame, (0, 0), sigma) for frame in frames])
+
+
+def with_edits(frames: Frames, fonts: Sequence[Path], rng: Generator) -> Frames:
+    """Apply the effects that leave a shot sharp and clean. May change `frames`."""
     if rng.random() < 0.06:
         frames = with_light(frames, rng)
     if rng.random() < 0.06:  # animation on twos or threes, or a converted frame rate
