@@ -9,17 +9,21 @@ from numpy.typing import NDArray
 
 Floats = NDArray[np.float32]
 Features = TypeVar("Features", bound=Any)
-"""An array or a tensor, (1, 32, rows, columns)."""
+"""An array or a tensor, (1, channels, rows, columns)."""
 
 Doubled = tuple[Floats, Floats]
 """Luma and chroma at twice the size."""
 
 
 class Neighbour(NamedTuple):
-    """Hold the luma of another frame, and where each cell of 2 x 2 source pixels is in it: (2, rows, columns)."""
+    """Hold the luma of another frame, and where each cell of 2 x 2 source pixels is in it: (2, rows, columns).
+
+    chroma: of the same frame; a restoration network needs it.
+    """
 
     luma: Floats
     flow: Floats
+    chroma: Floats | None = None
 
 
 @dataclass(frozen=True)

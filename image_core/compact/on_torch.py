@@ -35,13 +35,21 @@ class TorchDoubler:
             return torch.from_numpy(array).reshape(1, -1, *array.shape[-2:]).to(device)
 
         def warped(neighbour: Neighbour | None) -> Tensor | None:
-            return None if neighbour is None else step.warp(*map(upload, neighbour))
+            return None if neighbour is None else step.warp(upload(neighbour.luma), upload(neighbour.flow))
+
+        def warped_chroma(neighbour: Neighbour | None) -> Tensor | None:
+            if neighbour is None or neighbour.chroma is None:
+                return None
+            return step.warp(upload(neighbour.chroma), upload(neighbour.flow))
 
         def tiled(features: Tensor) -> Tensor:
             return in_tiles(self.convolutions, features, torch.empty_like, tile_px, reach)
 
         neighbours = warped(frame.previous), warped(frame.following)
-        luma, chroma = step.double(tiled, upload(frame.luma), upload(frame.chroma), *neighbours, frame.temporal_bias)
+        restores = self.network.shape.restoration
+        colours = (warped_chroma(frame.previous), warped_chroma(frame.following)) if restores else None
+        planes = upload(frame.luma), upload(frame.chroma)
+        luma, chroma = step.double(tiled, *planes, *neighbours, frame.temporal_bias, colours)
         check_result(luma)
         return luma[0, 0].cpu().numpy(), chroma[0].cpu().numpy()
 
@@ -50,11 +58,13 @@ def on_arrays(network: step.Network) -> Callable[[Floats], Floats]:
     return lambda features: network(torch.from_numpy(features)).numpy()
 
 
+def on_tensors(doubler: Doubler, luma: Tensor, chroma: Tensor, tile_px: int | None = None) -> tuple[Tensor, Tensor]:
+    """Double a batch of one frame that has no neighbours."""
+    frame = FrameInput(luma[0, 0].contiguous().cpu().numpy(), chroma[0].contiguous().cpu().numpy())
+    doubled_luma, doubled_chroma = map(torch.from_numpy, doubler(frame, tile_px))
+    return doubled_luma[None, None].to(luma.device), doubled_chroma[None]
+
+
 def luma_doubler(doubler: Doubler, tile_px: int | None = None) -> Callable[[Tensor, Tensor], Tensor]:
     """Return what `double_rgb` needs, for a batch of one."""
-
-    def double(luma: Tensor, chroma: Tensor) -> Tensor:
-        frame = FrameInput(luma[0, 0].contiguous().cpu().numpy(), chroma[0].contiguous().cpu().numpy())
-        return torch.from_numpy(doubler(frame, tile_px)[0])[None, None].to(luma.device)
-
-    return double
+    return lambda luma, chroma: on_tensors(doubler, luma, chroma, tile_px)[0]

@@ -28,6 +28,15 @@ def double_rgb(double: DoubleLuma, image: Tensor) -> Tensor:
     return torch.clamp(bicubic(padded) + detail / sum(TO_YUV[0]), 0, 1)[..., : 2 * height, : 2 * width]
 
 
+def restore_rgb(double: Callable[[Tensor, Tensor], tuple[Tensor, Tensor]], image: Tensor) -> Tensor:
+    """Do as `double_rgb` with a restoration network, whose chroma is used too: that of the image is damaged."""
+    planes, (height, width) = padded_planes(image)[1], image.shape[-2:]
+    luma, chroma = double(planes[:, :1], F.avg_pool2d(planes[:, 1:], 2))
+    doubled = torch.cat([luma, bicubic(chroma.to(luma.device))], 1) - image.new_tensor(BLACK)[:, None, None]
+    to_rgb = torch.tensor(TO_YUV).inverse().to(image)
+    return F.conv2d(doubled, to_rgb[..., None, None]).clamp(0, 1)[..., : 2 * height, : 2 * width]
+
+
 def padded_planes(image: Tensor) -> tuple[Tensor, Tensor]:
     """Return an image padded to multiples of 4, and its YUV."""
     height, width = image.shape[-2:]

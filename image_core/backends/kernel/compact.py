@@ -9,7 +9,7 @@ import numpy as np
 
 from image_core.backends.kernel.binding import CHANNELS, Binding, aligned, pointer
 from image_core.compact.doubler import Doubled, Floats, FrameInput, in_tiles
-from image_core.compact.shape import FEATURES, CompactShape
+from image_core.compact.shape import CompactShape
 from image_core.compact.weights import CompactWeights
 from image_core.errors import NotFiniteError
 
@@ -20,7 +20,7 @@ MOST_ROWS = 8
 class FramePointers(Structure):
     """Lay out `frame` of doubling.c."""
 
-    _fields_ = (("planes", c_void_p * 6), ("rows", c_int), ("columns", c_int))
+    _fields_ = (("planes", c_void_p * 8), ("rows", c_int), ("columns", c_int), ("channels", c_int))
 
 
 def is_covered(shape: CompactShape) -> bool:
@@ -45,16 +45,18 @@ class KernelDoubler:
 
     def __call__(self, frame: FrameInput, tile_px: int | None = None) -> Doubled:
         rows, columns = frame.chroma.shape[1:]
-        planes = frame.luma, frame.chroma, *(frame.previous or (None, None)), *(frame.following or (None, None))
-        pointers = FramePointers(tuple(None if plane is None else pointer(plane) for plane in planes), rows, columns)
+        planes = frame.luma, frame.chroma, *(frame.previous or 3 * [None]), *(frame.following or 3 * [None])
+        addresses, channels = tuple(None if plane is None else pointer(plane) for plane in planes), self.shape.features
+        assert not self.shape.restoration or all(n.chroma is not None for n in (frame.previous, frame.following) if n)
+        pointers = FramePointers(addresses, rows, columns, channels)
         luma, chroma = np.empty((4 * rows, 4 * columns), np.float32), np.empty((2, 2 * rows, 2 * columns), np.float32)
-        features = buffer(frame.buffers, "features", rows, columns, FEATURES)
+        features = buffer(frame.buffers, "features", rows, columns, channels)
         products = buffer(frame.buffers, "products", rows, columns, 4)
-        self.binding.by_rows("write_features", rows, 96 * columns, byref(pointers), features, luma, products)
+        self.binding.by_rows("write_features", rows, 112 * columns, byref(pointers), features, luma, chroma, products)
         network = self.external or partial(self.convolutions, buffers=frame.buffers)
         outputs = in_tiles(network, features.transpose(2, 0, 1)[None], np.empty_like, tile_px, self.shape.reach)
         arguments = byref(pointers), channels_last(outputs), products, c_float(frame.temporal_bias), luma, chroma
-        self.binding.by_rows("add_detail", rows, 24 * columns, *arguments)
+        self.binding.by_rows("add_detail", rows, 32 * columns, *arguments)
         if not np.isfinite(luma[::4].sum()):  # a row of every cell
             raise NotFiniteError(0)
         return luma, chroma

@@ -4,11 +4,13 @@
 #include "cubic.h"
 
 #define FEATURES 32
+#define CHROMA_FEATURES 16  // more of a restoration network
 
 // The planes of a frame, and those of its neighbours with the optical flow to them; a neighbour may be NULL.
+// channels: of the network's input and output. With more than FEATURES, the neighbours bring their chroma.
 typedef struct {
-    const float *luma, *chroma, *previous, *to_previous, *following, *to_following;
-    int rows, columns;
+    const float *luma, *chroma, *previous, *to_previous, *previous_chroma, *following, *to_following, *following_chroma;
+    int rows, columns, channels;
 } frame;
 
 typedef float eight __attribute__((ext_vector_type(8)));
@@ -82,7 +84,7 @@ static void bicubic(const float *plane, int height, int width, float *restrict r
 // Where LANES cells of a row are in another frame: whole pixels, and the bicubic weights for the rest.
 typedef struct { int32_t right[LANES], down[LANES]; float x[4][LANES], y[4][LANES]; } displacements;
 
-// Locate the cells from `column` on. flow: (2, rows, columns). side: pixels along a cell, 2 or 4.
+// Locate the cells from `column` on. flow: (2, rows, columns). side: pixels along a cell, 1, 2 or 4.
 INLINE void locate(const float *flow, int rows, int columns, int side, int row, int column, displacements *to) {
     flow += (ptrdiff_t)row * columns + column;
     lanes x = side * load_some(flow, columns - column), y = side * load_some(flow + (ptrdiff_t)rows * columns, columns - column);
@@ -98,6 +100,7 @@ INLINE void warp_cell(const float *plane, const float *flow, int rows, int colum
     if (!own) locate(flow, rows, columns, side, row, column, by);
     int left = side * column + by->right[own] - 1, top = side * row + by->down[own] - 1;
     eight near[7];
+    if (side == 1) near[4] = 0;  // two rows are computed, and one is used
     if (left >= 0 && left + 8 <= width && top >= 0 && top + side + 3 <= height)
         for (int i = 0; i < side + 3; i++) near[i] = *(const unaligned_eight *)(plane + (ptrdiff_t)(top + i) * width + left);
     else
@@ -142,7 +145,7 @@ static void cell_features(const frame *in, int row, float *features, float *carr
     int rows = in->rows, columns = in->columns;
     if (in->previous) bicubic(in->luma, 2 * rows, 2 * columns, base, 4 * row, 4 * row + 4, base + 16 * columns);
     displacements to_previous, to_following;
-    for (int column = 0; column < columns; column++, features += FEATURES, summary += 8) {
+    for (int column = 0; column < columns; column++, features += in->channels, summary += 8) {
         ptrdiff_t cell = (ptrdiff_t)row * columns + column;
         four own = cell_of(in->luma, row, column, columns), ahead = 0;
         sixteen mismatch = 0, warped, sampled, plain;
@@ -172,9 +175,9 @@ static void cell_features(const frame *in, int row, float *features, float *carr
 
 // Complete the features of a row with the means over 3 x 3 cells, from the summaries of three rows.
 // products: gets the local contrast of luma times itself and that of U and V.
-static void local_features(const float *above, const float *here, const float *below, int columns, float *features,
-                           float *products) {
-    for (int column = 0; column < columns; column++, features += FEATURES) {
+static void local_features(const float *above, const float *here, const float *below, int columns, int channels,
+                           float *features, float *products) {
+    for (int column = 0; column < columns; column++, features += channels) {
         four mean = 0, amounts = 0;
         for (int j = -1; j <= 1; j++) {
             int near = within(column + j, columns) * 8;
@@ -192,37 +195,73 @@ static void local_features(const float *above, const float *here, const float *b
     }
 }
 
-// Write rows of the network's input, of `carried`, which has the output's size, and of `products`, four for each cell.
-// scratch: 96 floats for each column.
-void write_features(const frame *in, float *features, float *carried, float *products, float *scratch, int first, int last) {
-    ptrdiff_t columns = in->columns;
-    float *summaries = scratch, *unused = scratch + 24 * columns, *base = scratch + 72 * columns;
-#define SUMMARY(row) (summaries + ((row) + 3) % 3 * 8 * columns)
-    for (int row = first - 1; row <= last; row++) {
-        int is_own = row >= first && row < last;  // the rows beside them are needed for the means
-        cell_features(in, within(row, in->rows), is_own ? features + row * columns * FEATURES : unused,
-                      is_own ? carried + row * columns * 16 : unused + columns * FEATURES, SUMMARY(row), base);
-        if (row <= first) continue;
-        ptrdiff_t start = (row - 1) * columns;
-        local_features(SUMMARY(row - 2), SUMMARY(row - 1), SUMMARY(row), columns, features + start * FEATURES, products + start * 4);
+// Write a row of `chroma_features` of step.py. carried: gets the warped previous chroma less bicubic.
+static void chroma_features(const frame *in, int row, float *features, float *carried, float *base) {
+    int rows = in->rows, columns = in->columns;
+    ptrdiff_t cells = (ptrdiff_t)rows * columns;
+    displacements by_previous, by_following;
+    sixteen warped;
+    for (int column = 0; column < columns; column++) *(unaligned_sixteen *)(features + column * in->channels) = 0;
+    for (int plane = 0; plane < 2; plane++) {
+        const float *own = in->chroma + plane * cells;
+        if (in->previous) bicubic(own, rows, columns, base, 2 * row, 2 * row + 2, base + 4 * columns);
+        for (int column = 0; column < columns; column++) {
+            float *to = features + column * in->channels;
+            if (in->previous) {
+                warp_cell(in->previous_chroma + 4 * plane * cells, in->to_previous, rows, columns, 2, row, column, &by_previous, &warped);
+                four difference = warped.s0145 - cell_of(base, 0, column, columns);
+                float *corner = carried + 4 * (plane * cells + (ptrdiff_t)row * columns) + 2 * column;
+                for (int k = 0; k < 4; k++) corner[k / 2 * 2 * columns + k % 2] = difference[k];
+                store_four(to + 4 * plane, SQUASHED(2 * difference));
+            }
+            if (in->following) {
+                warp_cell(in->following_chroma + plane * cells, in->to_following, rows, columns, 1, row, column, &by_following, &warped);
+                to[8 + plane] = SQUASHED(2 * (warped.s0 - own[(ptrdiff_t)row * columns + column]));
+            }
+        }
     }
 }
 
-// Write rows of the result: bicubic, the network's detail, and what its gates keep of `carried`, which `luma` holds.
+// Write rows of the network's input, of `carried` and `carried_chroma`, which have the output's size, and of `products`,
+// four for each cell. scratch: 112 floats for each column.
+void write_features(const frame *in, float *features, float *carried, float *carried_chroma, float *products,
+                    float *scratch, int first, int last) {
+    ptrdiff_t columns = in->columns, channels = in->channels;
+    float *summaries = scratch, *unused = scratch + 24 * columns, *base = scratch + 88 * columns;
+#define SUMMARY(row) (summaries + ((row) + 3) % 3 * 8 * columns)
+    for (int row = first - 1; row <= last; row++) {
+        int is_own = row >= first && row < last;  // the rows beside them are needed for the means
+        cell_features(in, within(row, in->rows), is_own ? features + row * columns * channels : unused,
+                      is_own ? carried + row * columns * 16 : unused + columns * channels, SUMMARY(row), base);
+        if (is_own && channels == FEATURES + CHROMA_FEATURES)
+            chroma_features(in, row, features + row * columns * channels + FEATURES, carried_chroma, base);
+        if (row <= first) continue;
+        ptrdiff_t start = (row - 1) * columns;
+        local_features(SUMMARY(row - 2), SUMMARY(row - 1), SUMMARY(row), columns, channels, features + start * channels, products + start * 4);
+    }
+}
+
+INLINE four gates_of(const float *outputs, float temporal_bias) {
+    four gates = 0.5f + 0.5f * softsign(load_four(outputs) - 1);
+    gates += temporal_bias * gates * (1 - gates);
+    return gates;
+}
+
+// Write rows of the result: bicubic, the network's detail, and what its gates keep of what `write_features` left in
+// `luma` and `chroma`. scratch: 32 floats for each column.
 void add_detail(const frame *in, const float *outputs, const float *products, float temporal_bias, float *luma,
                 float *chroma, float *scratch, int first, int last) {
     int rows = in->rows, columns = in->columns;
     ptrdiff_t cells = (ptrdiff_t)rows * columns;
-    float *base = scratch, *line = scratch + 16 * columns;
+    float *base = scratch, *u_base = scratch + 16 * columns, *v_base = u_base + 4 * columns, *line = v_base + 4 * columns;
     for (int row = first; row < last; row++) {
         float *y = luma + (ptrdiff_t)16 * row * columns, *u = chroma + (ptrdiff_t)4 * row * columns, *v = u + 4 * cells;
         bicubic(in->luma, 2 * rows, 2 * columns, base, 4 * row, 4 * row + 4, line);
-        bicubic(in->chroma, rows, columns, u, 2 * row, 2 * row + 2, line);
-        bicubic(in->chroma + cells, rows, columns, v, 2 * row, 2 * row + 2, line);
+        bicubic(in->chroma, rows, columns, u_base, 2 * row, 2 * row + 2, line);
+        bicubic(in->chroma + cells, rows, columns, v_base, 2 * row, 2 * row + 2, line);
         for (int column = 0; column < columns; column++) {
-            const float *own = outputs + ((ptrdiff_t)row * columns + column) * FEATURES;
-            four gates = 0.5f + 0.5f * softsign(load_four(own + 24) - 1), bands[4], change[4];
-            gates += temporal_bias * gates * (1 - gates);
+            const float *own = outputs + ((ptrdiff_t)row * columns + column) * in->channels;
+            four gates = gates_of(own + 24, temporal_bias), bands[4], change[4];
             for (int i = 0; i < 4; i++) {
                 bands[i] = 8 * load_four(own + 4 * i);
                 if (in->previous) bands[i] += gates[i] * (load_four(y + (i * columns + column) * 4) - bands[i]);
@@ -240,9 +279,13 @@ void add_detail(const frame *in, const float *outputs, const float *products, fl
             means *= 1.0f / 9;
             four slope = 2 * means / (2 * (means.x + 8) + __builtin_elementwise_abs(means)), guide = 8 * load_four(own + 28);
             four to_u = 4 * load_four(own + 16) + slope.y * guide, to_v = 4 * load_four(own + 20) + slope.z * guide;
+            if (in->previous && in->channels > FEATURES) {
+                gates = gates_of(own + FEATURES, temporal_bias);
+                to_u += gates.x * (cell_of(u, 0, column, columns) - to_u), to_v += gates.y * (cell_of(v, 0, column, columns) - to_v);
+            }
             for (int k = 0; k < 4; k++) {
                 int place = (k / 2 * columns + column) * 2 + k % 2;
-                u[place] += to_u[k], v[place] += to_v[k];
+                u[place] = u_base[place] + to_u[k], v[place] = v_base[place] + to_v[k];
             }
         }
     }

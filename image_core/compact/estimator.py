@@ -1,0 +1,105 @@
+"""Estimate the damage of a frame with a small network that looks at patches. NumPy alone, whatever runs the model."""
+
+from collections.abc import Mapping, Sequence
+from itertools import product
+
+import cv2
+import numpy as np
+from numpy.lib.stride_tricks import sliding_window_view
+
+from image_core.compact.doubler import Floats
+from image_core.controls import Controls, rounded
+
+PATCH_PX, SEARCH_PX = 48, 12
+GRID = 5, 6
+"""Patches of a frame at most, down and across."""
+
+LEAST_CONTRAST = 1.5
+"""In code values. Flatter patches, such as black bars and fades, say nothing about the source."""
+
+FEATURES, HEADS = 16, 4
+CONVOLUTIONS = ((FEATURES, 32, 3, 1), (32, 32, 3, 1), (32, 64, 2, 2), (64, 64, 3, 1), (64, 64, 3, 1))
+"""Inputs, outputs, kernel size and stride."""
+
+LINEAR = {"attention": (HEADS, 64), "hidden": (64, 64), "amounts": (len(Controls._fields), 64)}
+WEIGHTS = {f"conv{n}": (out, into, side, side) for n, (into, out, side, _) in enumerate(CONVOLUTIONS)} | LINEAR
+"""The shape of each layer's weights."""
+
+
+class DamageEstimator:
+    """Run the network that train/small_networks/damage_estimator.py defines and trains."""
+
+    def __init__(self, arrays: Mapping[str, Floats]) -> None:
+        self.arrays = arrays
+
+    def __call__(self, luma: Floats, chroma: Floats, following: Floats | None = None) -> Controls | None:
+        """Return the damage of a frame, or None if it is too small or too flat to tell.
+
+        The planes are as the compact network reads them. following: the next frame's luma, to tell noise from texture.
+        """
+        if min(luma.shape) < PATCH_PX:
+            return None
+        starts = [patch_starts(side, most) for side, most in zip(luma.shape, GRID, strict=True)]
+        patches = [patch_features(luma, chroma, following, top, left) for top, left in product(*starts)]
+        usable = [patch for patch in patches if patch is not None]
+        return rounded(Controls(*self.amounts(np.stack(usable)).tolist())) if usable else None
+
+    def amounts(self, patches: Floats) -> Floats:
+        """Return the four amounts for patches of one frame, (N, 24, 24, 16)."""
+        for number, (_, _, side, stride) in enumerate(CONVOLUTIONS):
+            windows = sliding_window_view(patches, (side, side), (1, 2))[:, ::stride, ::stride]
+            patches = np.maximum(self.layer(f"conv{number}", windows.reshape(*windows.shape[:3], -1)), 0)
+        embeddings = patches.mean((1, 2))
+        scores = self.layer("attention", embeddings)  # blur shows in the sharpest patches, noise in the flattest
+        weights = np.exp(scores - scores.max(0))
+        pooled = (embeddings.reshape(len(scores), HEADS, -1) * (weights / weights.sum(0))[..., None]).sum(0)
+        return self.layer("amounts", np.maximum(self.layer("hidden", pooled.ravel()), 0))
+
+    def layer(self, name: str, values: Floats) -> Floats:
+        weight, bias = self.arrays[f"{name}.weight"], self.arrays[f"{name}.bias"]
+        products = values.reshape(-1, values.shape[-1]) @ weight.reshape(len(bias), -1).T
+        return products.reshape(*values.shape[:-1], -1) + bias
+
+
+def patch_starts(side: int, most: int) -> list[int]:
+    """Spread patches along a side, on the grid of a codec's blocks."""
+    count = min(most, side // PATCH_PX)
+    return [int((side * (number + 0.5) / count - PATCH_PX / 2) // 8 * 8) for number in range(count)]
+
+
+def patch_features(luma: Floats, chroma: Floats, following: Floats | None, top: int, left: int) -> Floats | None:
+    """Return (24, 24, 16): local contrast at two gains, the change to the next frame, chroma, and brightness."""
+    own = luma[top : top + PATCH_PX, left : left + PATCH_PX]
+    if own.std() < LEAST_CONTRAST:
+        return None
+    colour = np.dstack(list(chroma[:, top // 2 : (top + PATCH_PX) // 2, left // 2 : (left + PATCH_PX) // 2]))
+    mean = cv2.blur(own, (5, 5))
+    change = np.zeros_like(own) if following is None else best_match(own, following, top, left) - own
+    planes = [squashed(own - mean), (own - mean) / 16, squashed(change)]
+    cells = [plane.reshape(len(colour), 2, -1, 2).transpose(0, 2, 1, 3).reshape(*colour.shape[:2], 4) for plane in planes]
+    has_change = np.full(colour.shape[:2], change.any(), np.float32)  # a repeated frame tells no more than none
+    return np.dstack([*cells, squashed(colour - cv2.blur(colour, (5, 5))), mean[::2, ::2] / 128 - 1, has_change])
+
+
+def best_match(patch: Floats, frame: Floats, top: int, left: int) -> Floats:
+    """Return the part of a frame near a place that is most like a patch."""
+    window = frame[max(0, top - SEARCH_PX) : top + PATCH_PX + SEARCH_PX]
+    window = window[:, max(0, left - SEARCH_PX) : left + PATCH_PX + SEARCH_PX]
+    # rounded to whole numbers, the sums of a float64 transform are the same on every CPU
+    a, b = np.rint(window).astype(np.float64), np.rint(patch).astype(np.float64)
+    rows, columns = (side - PATCH_PX + 1 for side in window.shape)
+    products = np.fft.irfft2(np.fft.rfft2(a) * np.fft.rfft2(b, a.shape).conj(), a.shape)[:rows, :columns]
+    sums = cv2.integral(a * a)
+    energy = sums[PATCH_PX:, PATCH_PX:] - sums[:rows, PATCH_PX:] - sums[PATCH_PX:, :columns] + sums[:rows, :columns]
+    down, right = divmod(int(np.argmin(energy - 2 * np.rint(products))), columns)
+    return window[down : down + PATCH_PX, right : right + PATCH_PX]
+
+
+def squashed(difference: Floats) -> Floats:
+    return 2 * difference / (4 + np.abs(difference))
+
+
+def typical(estimates: Sequence[Controls | None]) -> Controls | None:
+    """Return the median of the estimates of several frames."""
+    known = [estimate for estimate in estimates if estimate is not None]
+    return rounded(Controls(*np.median(known, 0).tolist())) if known else None
