@@ -20,11 +20,6 @@ class Controls(NamedTuple):
     def flags(self) -> str:
         return " ".join(f"--{name} {amount:g}" for name, amount in self._asdict().items())
 
-    def __str__(self) -> str:
-        """Describe the damage, such as "noise: strong, blur: slight"."""
-        found = [f"{kind}: {degree(amount)}" for kind, amount in zip(KINDS, self, strict=True) if amount]
-        return ", ".join(found) or "clean"
-
 
 KINDS = ("noise", "blur", "halos", "compression")
 
@@ -63,3 +58,10 @@ def chosen_controls(options: "UpscaleOptions", found: Controls) -> Controls:
     if options.deblock == "auto" and not any(chosen[:3]) and chosen.deblock <= ORDINARY_COMPRESSION:
         return Controls()
     return chosen
+
+
+def describe(options: "UpscaleOptions", found: Controls) -> str:
+    """Return the damage in words, such as "noise strong, blur slight", and the flags that repeat the choice."""
+    visible = chosen_controls(type(options)(), found)
+    words = [f"{kind} {degree(amount)}" for kind, amount in zip(KINDS, visible, strict=True) if amount]
+    return f"{', '.join(words) or 'a clean source'} ({chosen_controls(options, found).flags})"

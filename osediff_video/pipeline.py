@@ -9,6 +9,7 @@ from image_core.images import resize_bicubic
 from osediff_video.images.edges import extend_colors
 from osediff_video.plan import VideoPlan
 from osediff_video.restorers import Restorer
+from osediff_video.restorers.damage import DamageTracker
 from osediff_video.restorers.queues import prefetched
 from osediff_video.shots.scenes import Scenes
 from osediff_video.sources.bookmarks import Bookmarks
@@ -20,11 +21,12 @@ Numbered = tuple[int, Frame]
 
 @dataclass(frozen=True)
 class Pipeline:
-    """Decode, detect scene changes, restore."""
+    """Decode, detect scene changes and damage, restore."""
 
     plan: VideoPlan
     scenes: Scenes
     restorer: Restorer
+    damage: DamageTracker | None = None
 
     @property
     def lead_frames(self) -> int:
@@ -48,7 +50,9 @@ class Pipeline:
         if restorer.pace:
             decoded = restorer.pace.clock.arriving(decoded, plan.info.time_base)
         marked = self.scenes.marked(prefetched(with_extended_colors(decoded), plan), plan.info, begin)
-        needed = islice(marked, first - begin, None if last is None else last - begin)
+        marked = islice(marked, first - begin, None)
+        marked = self.damage.marked(marked, first, start) if self.damage else marked
+        needed = islice(marked, None if last is None else last - first)
         for position, frame in enumerate(restorer.restore(needed, first, start, end), start):
             yield position // plan.segment_frames, with_resized_alpha(frame, plan)
 

@@ -3,12 +3,13 @@
 from collections.abc import Mapping, Sequence
 from itertools import product
 
-import cv2
 import numpy as np
 from numpy.lib.stride_tricks import sliding_window_view
 
 from image_core.compact.doubler import Floats
+from image_core.compact.shape import BLACK, TO_YUV
 from image_core.controls import Controls, rounded
+from image_core.images import ImageArray
 
 PATCH_PX, SEARCH_PX = 48, 12
 GRID = 5, 6
@@ -73,12 +74,12 @@ def patch_features(luma: Floats, chroma: Floats, following: Floats | None, top: 
     if own.std() < LEAST_CONTRAST:
         return None
     colour = np.dstack(list(chroma[:, top // 2 : (top + PATCH_PX) // 2, left // 2 : (left + PATCH_PX) // 2]))
-    mean = cv2.blur(own, (5, 5))
+    mean = local_mean(own)
     change = np.zeros_like(own) if following is None else best_match(own, following, top, left) - own
     planes = [squashed(own - mean), (own - mean) / 16, squashed(change)]
     cells = [plane.reshape(len(colour), 2, -1, 2).transpose(0, 2, 1, 3).reshape(*colour.shape[:2], 4) for plane in planes]
     has_change = np.full(colour.shape[:2], change.any(), np.float32)  # a repeated frame tells no more than none
-    return np.dstack([*cells, squashed(colour - cv2.blur(colour, (5, 5))), mean[::2, ::2] / 128 - 1, has_change])
+    return np.dstack([*cells, squashed(colour - local_mean(colour)), mean[::2, ::2] / 128 - 1, has_change])
 
 
 def best_match(patch: Floats, frame: Floats, top: int, left: int) -> Floats:
@@ -89,10 +90,29 @@ def best_match(patch: Floats, frame: Floats, top: int, left: int) -> Floats:
     a, b = np.rint(window).astype(np.float64), np.rint(patch).astype(np.float64)
     rows, columns = (side - PATCH_PX + 1 for side in window.shape)
     products = np.fft.irfft2(np.fft.rfft2(a) * np.fft.rfft2(b, a.shape).conj(), a.shape)[:rows, :columns]
-    sums = cv2.integral(a * a)
+    sums = np.pad((a * a).cumsum(0).cumsum(1), (1, 0))
     energy = sums[PATCH_PX:, PATCH_PX:] - sums[:rows, PATCH_PX:] - sums[PATCH_PX:, :columns] + sums[:rows, :columns]
     down, right = divmod(int(np.argmin(energy - 2 * np.rint(products))), columns)
     return window[down : down + PATCH_PX, right : right + PATCH_PX]
+
+
+def local_mean(plane: Floats) -> Floats:
+    """Return the mean of 5 x 5 samples."""
+    for _ in range(2):
+        padded = np.concatenate([plane[2:0:-1], plane, plane[-2:-4:-1]])
+        plane = ((padded[:-4] + padded[1:-3] + padded[2:-2] + padded[3:-1] + padded[4:]) / 5).swapaxes(0, 1)
+    return plane
+
+
+def image_planes(image: ImageArray) -> tuple[Floats, Floats]:
+    """Return luma and 4:2:0 chroma of an RGB image."""
+    rgb, matrix = image[: len(image) // 2 * 2, : image.shape[1] // 2 * 2], np.float32(TO_YUV) / np.iinfo(image.dtype).max
+    cells = (rgb[::2, ::2].astype(np.float32) + rgb[1::2, ::2] + rgb[::2, 1::2] + rgb[1::2, 1::2]) / 4
+    luma, *chroma = (
+        sum((plane[..., channel] * weight for channel, weight in enumerate(row)), np.float32(black))
+        for plane, row, black in zip((rgb, cells, cells), np.asarray(matrix), BLACK, strict=True)
+    )
+    return np.asarray(luma), np.stack(chroma)
 
 
 def squashed(difference: Floats) -> Floats:

@@ -6,11 +6,8 @@ import torch
 from torch import Tensor
 from torch.nn import functional as F
 
+from image_core.compact.shape import BLACK, TO_YUV
 from image_core.compact.step import bicubic
-
-TO_YUV = ((46.559, 156.629, 15.812), (-25.664, -86.336, 112.0), (112.0, -101.73, -10.27))
-BLACK = (16.0, 128.0, 128.0)
-"""From RGB in [0, 1] to 8-bit BT.709 of limited range, as most of the training data is."""
 
 DoubleLuma = Callable[[Tensor, Tensor], Tensor]
 """From luma and chroma to the doubled luma."""

@@ -1,4 +1,4 @@
-"""Define the shape of the compact network."""
+"""Define the shape of the compact network, and the planes that it reads."""
 
 from dataclasses import dataclass
 
@@ -7,6 +7,10 @@ FEATURES = 32
 
 CHROMA_FEATURES = 16
 """Further channels of a restoration network, for the chroma of neighbouring frames. Not all are used."""
+
+TO_YUV = ((46.559, 156.629, 15.812), (-25.664, -86.336, 112.0), (112.0, -101.73, -10.27))
+BLACK = (16.0, 128.0, 128.0)
+"""From RGB in [0, 1] to 8-bit BT.709 of limited range, as most of the training data is."""
 
 CONTROL_WIDTH = 32
 """Hidden units between the controls and the biases that they shift."""

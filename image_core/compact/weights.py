@@ -1,6 +1,8 @@
 """Read the weights of a compact model as NumPy arrays. Needs no torch."""
 
+from collections.abc import Mapping
 from dataclasses import dataclass
+from pathlib import Path
 
 import numpy as np
 from safetensors import SafetensorError
@@ -8,34 +10,66 @@ from safetensors.numpy import load_file
 
 from image_core.bundle import Bundle, verify_bundle
 from image_core.compact.doubler import Floats
-from image_core.compact.shape import CompactShape
+from image_core.compact.estimator import WEIGHTS, DamageEstimator
+from image_core.compact.shape import CONTROL_WIDTH, CompactShape
+from image_core.controls import Controls
 from image_core.errors import CheckpointError
 from image_core.storage.json_file import read_object
 from image_core.storage.json_rules import check, whole
 
 SHAPE = {"width": whole(1, 1024), "layers": whole(0, 64), "coarse_width": whole(1, 1024), "coarse_layers": whole(0, 64)}
 
+CLEAN, RESTORATION, ESTIMATOR = "network", "restoration", "estimator"
+"""The names of a bundle's files. A model with controls has all three."""
+
 
 @dataclass(frozen=True)
 class CompactWeights:
-    """Hold the state dictionary of a `CompactNetwork`, in float32."""
+    """Hold the state dictionary of a `CompactNetwork`, in float32. A restoration network also has `controls.*`."""
 
     shape: CompactShape
     arrays: dict[str, Floats]
 
+    def folded(self, controls: Controls) -> "CompactWeights":
+        """Return a restoration network's weights for fixed controls, which then cost nothing per frame."""
+        # sums in float64 and without BLAS, so that every CPU rounds them to the same biases
+        hidden = (self.arrays["controls.hidden.weight"] * (4 * np.array(controls) - 1)).sum(1)
+        shifts = (self.arrays["controls.shifts.weight"] * (hidden + self.arrays["controls.hidden.bias"]).clip(0)).sum(1)
+        arrays = {key: value for key, value in self.arrays.items() if not key.startswith("controls.")}
+        for name, size in self.shape.shifted.items():
+            arrays[f"{name}.bias"], shifts = (arrays[f"{name}.bias"] + shifts[:size]).astype(np.float32), shifts[size:]
+        return CompactWeights(self.shape, arrays)
 
-def read_weights(bundle: Bundle) -> CompactWeights:
-    """Verify the files of a bundle and read them. Raises CheckpointError."""
+
+def read_weights(bundle: Bundle, name: str = CLEAN) -> CompactWeights:
+    """Verify the files of a bundle and read one of its networks. Raises CheckpointError."""
     verify_bundle(bundle)
-    settings = read_object(bundle.file("network.json"), "settings")
-    check(settings, SHAPE, str(bundle.path / "network.json"), needed=tuple(SHAPE))
-    shape, path = CompactShape(**settings), bundle.file("network.safetensors")
+    settings = read_object(bundle.file(f"{name}.json"), "settings")
+    check(settings, SHAPE, str(bundle.path / f"{name}.json"), needed=tuple(SHAPE))
+    shape = CompactShape(**settings, restoration=name == RESTORATION)
+    expected = with_biases(shape.weights)
+    if shape.restoration:
+        expected |= with_biases({"controls.hidden": (CONTROL_WIDTH, len(Controls._fields))})
+        expected["controls.shifts.weight"] = sum(shape.shifted.values()), CONTROL_WIDTH
+    return CompactWeights(shape, read_arrays(bundle.file(f"{name}.safetensors"), expected))
+
+
+def read_estimator(bundle: Bundle) -> DamageEstimator:
+    """Read the network that sets the automatic controls. Raises CheckpointError."""
+    return DamageEstimator(read_arrays(bundle.file(f"{ESTIMATOR}.safetensors"), with_biases(WEIGHTS)))
+
+
+def with_biases(layers: Mapping[str, tuple[int, ...]]) -> dict[str, tuple[int, ...]]:
+    weights = {f"{name}.weight": sides for name, sides in layers.items()}
+    return weights | {f"{name}.bias": sides[:1] for name, sides in layers.items()}
+
+
+def read_arrays(path: Path, expected: Mapping[str, tuple[int, ...]]) -> dict[str, Floats]:
+    """Read finite tensors of exactly these names and shapes. Raises CheckpointError."""
     try:
         arrays = {key: value.astype(np.float32) for key, value in load_file(path).items()}
     except (SafetensorError, OSError, TypeError, ValueError, AttributeError) as error:
         raise CheckpointError(f"{path}: not a readable safetensors file of float16 or float32: {error}") from error
-    expected: dict[str, tuple[int, ...]] = {f"{name}.weight": sides for name, sides in shape.weights.items()}
-    expected |= {f"{name}.bias": sides[:1] for name, sides in shape.weights.items()}
     for key in sorted(expected.keys() ^ arrays.keys()):
         raise CheckpointError(f"{path}: {'missing' if key in expected else 'unexpected'} tensor {key}")
     for key, value in arrays.items():
@@ -43,4 +77,4 @@ def read_weights(bundle: Bundle) -> CompactWeights:
             raise CheckpointError(f"{path}: {key} has shape {value.shape}, expected {expected[key]}")
         if not np.isfinite(value).all():
             raise CheckpointError(f"{path}: {key} holds values that are not finite")
-    return CompactWeights(shape, arrays)
+    return arrays

@@ -54,8 +54,8 @@ def output_frame(frame: Frame, planes: Planes, doubled: Doubled | None, plan: Vi
     targets = layout(size, size), *2 * [layout(chroma_shape, size, subsampling, siting)]
 
     restored = [] if doubled is None else [(doubled[0], layout(doubled[0].shape, twice))]
-    # the network's chroma would lose what 4:2:2 and 4:4:4 have; and flat chroma, as in black and white, stays flat
-    if doubled is not None and subsampled and (np.ptp(planes.u) or np.ptp(planes.v)):
+    # the network's chroma would lose what clean 4:2:2 and 4:4:4 have; flat chroma, as in black and white, stays flat
+    if doubled is not None and (subsampled or model.restores) and (np.ptp(planes.u) or np.ptp(planes.v)):
         restored += [(plane, layout(plane.shape, twice, (2, 2), CENTER)) for plane in doubled[1]]
     if model.options.strength < 1 or model.adjusts_output:
         pairs = [(resampled(*own, targets[i]), lanczos(planes, i, targets[i])) for i, own in enumerate(restored)]

@@ -5,6 +5,7 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from functools import partial
 from itertools import chain, pairwise
+from typing import cast
 
 import cv2
 import numpy as np
@@ -126,13 +127,15 @@ class RecurrentRestorer:
         """Double one frame. A repeated frame repeats the result within its segment, so that it cannot drift."""
         if last is not None and current.repeated:
             return last
-        previous = None if last is None or current.flow is None else Neighbour(last[0], current.flow)
-        # the negative of its flow is close to the forward flow
-        ahead = None if following is None or following.flow is None else Neighbour(following.luma, -following.flow)
-        bias = temporal_bias(self.overrides.at(current.frame).options)
-        frame = FrameInput(current.luma, current.chroma, previous, ahead, bias, self.buffers)
+        previous = None if last is None or current.flow is None else Neighbour(last[0], current.flow, last[1])
+        ahead = None
+        if following is not None and following.flow is not None:
+            # the negative of its flow is close to the forward flow
+            ahead = Neighbour(following.luma, -following.flow, following.chroma)
+        scene = self.overrides.at(current.frame)
+        frame = FrameInput(current.luma, current.chroma, previous, ahead, temporal_bias(scene.options), self.buffers)
         try:
-            return self.upscaler.double(frame, (self.plan.height, self.plan.width))
+            return cast(CompactUpscaler, scene.upscaler).double(frame, (self.plan.height, self.plan.width))
         except NotFiniteError as error:
             time_s = float(current.frame.pts * self.plan.info.time_base)
             raise NotFiniteError(0, f"frame {current.position + 1}, at {time_s:.3f} s") from error

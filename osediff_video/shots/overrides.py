@@ -1,6 +1,6 @@
 """Give each frame the model and the options of its scene, which a `--shots` file may override."""
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from image_core.errors import MediaError
 from image_core.upscaler import Upscaler
@@ -54,4 +54,5 @@ class SceneOverrides:
         return adain and self.usual.options.temporal != "off"
 
     def at(self, frame: Frame) -> Settings:
-        return self.usual if frame.settings_index is None else self.own[frame.settings_index]
+        scene = self.usual if frame.settings_index is None else self.own[frame.settings_index]
+        return replace(scene, upscaler=scene.upscaler.for_damage(frame.damage)) if scene.upscaler.estimator else scene

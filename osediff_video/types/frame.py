@@ -3,6 +3,7 @@
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from image_core.controls import Controls
 from image_core.images import ImageArray
 from osediff_video.types.planes import Plane, Planes
 
@@ -22,6 +23,7 @@ class Frame:
     captions: closed captions, three bytes for each pair of characters.
     original: the pixels that the frame was first made with, which `replace` hands on. The encoder takes from them
         what models lose: that a picture is grey, and values outside RGB.
+    damage: what was found in its scene, for the automatic controls; None where nothing is known.
     """
 
     pixels: ImageArray | Planes
@@ -32,6 +34,7 @@ class Frame:
     settings_index: int | None
     captions: bytes
     original: ImageArray | Planes
+    damage: Controls | None
 
     def __init__(
         self,
@@ -47,13 +50,14 @@ class Frame:
         pixels: ImageArray | Planes | None = None,
         original: ImageArray | Planes | None = None,
         treatment: int | None = None,
+        damage: Controls | None = None,
     ) -> None:
         settings_index = settings_index if treatment is None else treatment
         pixels = image if image is not None else planes or pixels
         if pixels is None or (image is not None and planes is not None):
             raise ValueError("a frame needs either an image or planes")
         vars(self).update(pixels=pixels, original=pixels if original is None else original, pts=pts, duration=duration)
-        vars(self).update(alpha=alpha, cut=cut, settings_index=settings_index, captions=captions)
+        vars(self).update(alpha=alpha, cut=cut, settings_index=settings_index, captions=captions, damage=damage)
 
     treatment = property(lambda self: self.settings_index)
 

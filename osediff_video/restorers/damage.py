@@ -1,0 +1,98 @@
+"""Find the damage of a video for the automatic controls: once for all of it, and anew for scenes that are unlike it."""
+
+import copy
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import suppress
+from dataclasses import replace
+from fractions import Fraction
+from functools import cached_property
+from itertools import islice
+
+from image_core.compact.estimator import DamageEstimator, typical
+from image_core.controls import Controls, chosen_controls, describe
+from image_core.errors import MediaError
+from image_core.options import UpscaleOptions
+from osediff_video.media.reading.reader import VideoSource
+from osediff_video.restorers.doubled_planes import network_input, planes_of
+from osediff_video.sources.folder import FolderSource
+from osediff_video.suffixes import PIPE
+from osediff_video.types import Frame, Source
+
+PLACES, SECONDS_PER_PLACE = (3, 9), 5
+"""A video is sampled in so many places, at least and at most."""
+
+DIFFERENCE = 0.3
+"""A scene gets its own estimate if an amount is further than this from the video's: one frame is a weak witness."""
+
+
+class DamageTracker:
+    """Mark frames with the damage of their scene, which is decided at its first frame and then holds.
+
+    carried: the damage that holds just before a frame number, where another run or process has decided it.
+    """
+
+    def __init__(
+        self,
+        source: Source,
+        estimator: DamageEstimator,
+        options: UpscaleOptions,
+        carried: Callable[[], Mapping[int, Controls | None]] = dict,
+        report: Callable[[str], None] = lambda _: None,
+    ) -> None:
+        self.source, self.estimator, self.options = source, estimator, options
+        self.carried, self.report, self.reported = carried, report, list[Controls]()
+
+    @cached_property
+    def usual(self) -> Controls | None:
+        """Return the damage of the whole file, also if only a part is upscaled: a preview then shows the same."""
+        found = typical([estimate(self.estimator, *pair) for pair in sample_pairs(self.source)])
+        self.announce(found, "found")
+        return found
+
+    def marked(self, frames: Iterator[Frame], first: int, start: int) -> Iterator[Frame]:
+        """Yield the frames from number `first` on. Those before number `start` are context."""
+        damage, held = self.carried().get(start) or self.usual, list[Frame]()
+        position = first
+        while frame := held.pop() if held else next(frames, None):
+            if position >= start and (frame.cut or damage is None):
+                held = list(islice(frames, 1))
+                damage = self.of_scene(frame, held[0] if held and not held[0].cut else None)
+            yield replace(frame, damage=damage)
+            position += 1
+
+    def of_scene(self, frame: Frame, following: Frame | None) -> Controls | None:
+        usual, own = self.usual, estimate(self.estimator, frame, following)
+        if own is None or (usual and max(abs(a - b) for a, b in zip(own, usual, strict=True)) <= DIFFERENCE + 1e-6):
+            return usual
+        self.announce(own, f"found in the scene at {float(self.source.info.since_start(frame.pts)):.1f} s")
+        return own
+
+    def announce(self, found: Controls | None, what: str) -> None:
+        """Report the video's damage, and that of the first scene that is treated otherwise."""
+        if found and len(self.reported) < 2 and (chosen := chosen_controls(self.options, found)) not in self.reported:
+            self.report(f"{what}: {describe(self.options, found)}{'; more may follow' if self.reported else ''}")
+            self.reported.append(chosen)
+
+
+def estimate(estimator: DamageEstimator, frame: Frame, following: Frame | None = None) -> Controls | None:
+    is_comparable = following is not None and planes_of(following).y.shape == planes_of(frame).y.shape
+    ahead = network_input(planes_of(following))[0] if following and is_comparable else None
+    return estimator(*network_input(planes_of(frame)), ahead)
+
+
+def sample_pairs(source: Source) -> Iterator[list[Frame]]:
+    """Yield one or two consecutive frames from evenly spread places; none of what can be read only once."""
+    info = source.info
+    if info.path == PIPE or not isinstance(source, VideoSource | FolderSource):
+        return
+    duration_s = Fraction(info.duration_s or 0)
+    count = min(max(PLACES[0], round(duration_s / SECONDS_PER_PLACE)), PLACES[1]) if duration_s else 1
+    for share in (Fraction(2 * place + 1, 2 * count) for place in range(count)):
+        own, skip = copy.copy(source), 0  # reading resets a source's count of faults
+        if isinstance(own, VideoSource):
+            own.start_s, own.end_s = info.begins_s + share * duration_s, None
+        else:
+            skip = int(share * len(own.paths))
+        with suppress(MediaError):  # the job reports it when it gets there
+            if pair := list(islice(own.frames(skip), 2)):
+                yield pair
