@@ -44,8 +44,7 @@ class DamageTracker:
 
     @cached_property
     def usual(self) -> Controls | None:
-        """Return the damage of the whole file, also if only a part is upscaled: a preview then shows the same."""
-        found = typical([estimate(self.estimator, *pair) for pair in sample_pairs(self.source)])
+        found = find_damage(self.source, self.estimator)
         self.announce(found, "found")
         return found
 
@@ -72,6 +71,11 @@ class DamageTracker:
         if found and len(self.reported) < 2 and (chosen := chosen_controls(self.options, found)) not in self.reported:
             self.report(f"{what}: {describe(self.options, found)}{'; more may follow' if self.reported else ''}")
             self.reported.append(chosen)
+
+
+def find_damage(source: Source, estimator: DamageEstimator) -> Controls | None:
+    """Return the damage of the whole file, also if only a part is upscaled: a preview then shows the same."""
+    return typical([estimate(estimator, *pair) for pair in sample_pairs(source)])
 
 
 def estimate(estimator: DamageEstimator, frame: Frame, following: Frame | None = None) -> Controls | None:

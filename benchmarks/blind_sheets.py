@@ -1,0 +1,109 @@
+"""Make sheets for a blind comparison at x2 on real clips, which have no ground truth.
+
+Each sheet shows one crop of one frame at 150 %: Lanczos, then the methods as A, B, C in an order shuffled for each clip.
+The order goes to KEY, which the reader must not see. Methods are named as in `benchmarks.restoration`. To save time
+only the crop is upscaled, with a margin, and with the controls that `auto` chooses for the whole clip.
+"""
+
+import argparse
+import json
+import random
+import tempfile
+from itertools import islice
+from pathlib import Path
+
+import av
+import numpy as np
+from PIL import Image, ImageDraw, ImageFont
+
+from benchmarks.encoded_clips import decoded, scaled
+from benchmarks.restoration import PEER, parse_method
+from osediff_video import Encoding, VideoOptions, load_upscaler, upscale
+from osediff_video.restorers.damage import find_damage
+from osediff_video.sources.open import open_source
+
+WIDTH, HEIGHT, MARGIN, FRAME, ZOOM = 200, 160, 16, 20, 3
+CORNERS = {
+    "cartoon_monkey_king.mp4": (112, 16),
+    "cctv_corridor.mp4": (112, 160),
+    "cctv_shop.mp4": (112, 0),
+    "film_holland.mp4": (208, 48),
+    "home_dog_walk.mp4": (192, 16),
+    "home_kitchen.mkv": (128, 0),
+    "tv_interlaced_studio.ts": (496, 32),
+    "tv_shopping.ts": (160, 80),
+    "web_baseball.avi": (16, 16),
+    "web_weightlifter.mp4": (0, 48),
+}
+"""Left and top of each crop, which has a face or lettering in it."""
+
+
+def write_crop(clip: Path, left: int, top: int, path: Path) -> None:
+    """Write the 13 deinterlaced frames up to the one after `FRAME` losslessly, cropped with the margin."""
+    with av.open(str(path), "w") as container:
+        stream = container.add_stream("ffv1", 25)
+        stream.width, stream.height = WIDTH + 2 * MARGIN, HEIGHT + 2 * MARGIN
+        for frame in islice(open_source(clip, VideoOptions())[0].frames(), FRAME - 11, FRAME + 2):
+            parts = [
+                np.pad(plane, 2 * MARGIN // step, "edge")[(top + MARGIN) // step :, (left + MARGIN) // step :]
+                [: stream.height // step, : stream.width // step].reshape(-1, stream.width)
+                for plane, step in ((frame.planes.y, 1), (frame.planes.u, 2), (frame.planes.v, 2))
+            ]  # fmt: skip
+            container.mux(stream.encode(av.VideoFrame.from_ndarray(np.concatenate(parts), "yuv420p")))
+        container.mux(stream.encode(None))
+
+
+def upscaled(method: str, clip: Path, crop: Path, data: Path) -> av.VideoFrame:
+    """Return the shown frame of a crop at twice its size."""
+    source, size = decoded(crop)[-2], (2 * WIDTH + 4 * MARGIN, 2 * HEIGHT + 4 * MARGIN)
+    if method == PEER:
+        (image,) = load_upscaler(str(data / "peers" / f"{PEER}.safetensors"))([rgb(source)])
+        source = av.VideoFrame.from_ndarray(np.array(image), "rgb24")
+    if method in (PEER, "Lanczos"):
+        return scaled([source], *size, "lanczos")[0]
+    model = load_upscaler(*parse_method(method))
+    if model.estimator:
+        model = model.for_damage(find_damage(open_source(clip, VideoOptions())[0], model.estimator))
+        print(clip.name, method, *(getattr(model.options, name) for name in model.controls))
+    encoding, video = Encoding("ffv1", pix_fmt="yuv420p"), VideoOptions(deinterlace="off")
+    result = upscale(crop, crop.with_name("result.mkv"), model=model, video=video, encoding=encoding, overwrite=True)
+    return decoded(result.target)[-2]
+
+
+def rgb(frame: av.VideoFrame) -> np.ndarray:
+    return scaled([frame], frame.width, frame.height, "bicubic", "gbrp")[0].to_ndarray(format="rgb24")
+
+
+def sheet(panels: dict[str, av.VideoFrame]) -> Image.Image:
+    width, height = ZOOM * WIDTH, ZOOM * HEIGHT
+    page = Image.new("RGB", (2 * width + 4, -(-len(panels) // 2) * (height + 4) - 4), "white")
+    for number, (label, frame) in enumerate(panels.items()):
+        inner = rgb(frame)[2 * MARGIN : -2 * MARGIN, 2 * MARGIN : -2 * MARGIN]
+        panel = Image.fromarray(inner).resize((width, height), Image.Resampling.BICUBIC)
+        ImageDraw.Draw(panel).text((6, height - 28), label, "yellow", ImageFont.load_default(22), stroke_width=1)
+        page.paste(panel, (number % 2 * (width + 4), number // 2 * (height + 4)))
+    return page
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("sheets", type=Path, help="folder for the sheets")
+    parser.add_argument("key", type=Path)
+    parser.add_argument("--data", type=Path, required=True, help="see benchmarks/README.md")
+    parser.add_argument("--methods", nargs="+", default=["lite-x2", "lite-x2,off", PEER])
+    parser.add_argument("--clips", nargs="+", choices=CORNERS, default=list(CORNERS))
+    arguments, key = parser.parse_args(), {}
+    arguments.sheets.mkdir(parents=True, exist_ok=True)
+    for name in arguments.clips:
+        clip = arguments.data / "video" / "real" / name
+        key[clip.stem] = dict(zip("ABCDE", random.sample(arguments.methods, len(arguments.methods)), strict=False))
+        with tempfile.TemporaryDirectory() as folder:
+            write_crop(clip, *CORNERS[name], crop := Path(folder, "crop.mkv"))
+            methods = {"source": "Lanczos", **key[clip.stem]}
+            panels = {label: upscaled(method, clip, crop, arguments.data) for label, method in methods.items()}
+        sheet(panels).save(arguments.sheets / f"{clip.stem}.png")
+    arguments.key.write_text(json.dumps(key, indent=1))
+
+
+if __name__ == "__main__":
+    main()
