@@ -4,6 +4,7 @@ Shared by every command that runs one.
 """
 
 from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import fields
 from typing import TYPE_CHECKING, Any
 
@@ -12,6 +13,7 @@ import click
 from cli.help import LOADING, MODEL, RESTORATION, SIZE, UNCERTAINTY, option, together
 from cli.presets import preset_option, yield_to_scale
 from cli.printing import say
+from image_core.controls import Control
 from image_core.options import (
     COLOR_FIXES,
     ENGINES,
@@ -67,6 +69,34 @@ fast_option = option(
     "--engine and --compile, this changes the look. Up to x3, --model lite-x2-fast is faster.",
 )  # fmt: skip
 
+
+class ControlValue(click.ParamType):
+    """Parse `auto` or a number from 0 to 1."""
+
+    name = "auto|0..1"
+
+    def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> Control:
+        if str(value).lower() == "auto":
+            return "auto"
+        with suppress(ValueError):
+            if 0 <= (number := float(value)) <= 1:
+                return number
+        self.fail(f"expected auto or a number from 0 to 1, such as 0.4, got {value!r}", param, ctx)
+
+
+CONTROL_HELP = {
+    "denoise": "Amount of noise to remove; 0 keeps film grain. auto estimates it from the source, like the next three. "
+    "A number selects lite-x2 at any factor.",
+    "deblur": "Amount of blur to remove.",
+    "dehalo": "Amount of halos to remove, which earlier sharpening left along edges.",
+    "deblock": "Amount of blocks and ringing to remove, which compression left.",
+}
+
+control_options = together([
+    option(RESTORATION, f"--{name}", type=ControlValue(), metavar="auto|0..1", default="auto", show_default=True, help=text)
+    for name, text in CONTROL_HELP.items()
+])  # fmt: skip
+
 model_options = together([
     choice_options,
     option(MODEL, "--prompt", help="Description of the content, for models that take a text prompt."),
@@ -76,6 +106,7 @@ model_options = together([
         "image, fixed is --prompt alone, auto is tags if the model has a tagger.",
     ),
     option(MODEL, "--negative-prompt", help="Text that --guidance steers away from.  [default: empty]"),
+    control_options,
     option(
         RESTORATION, "--strength", type=float, default=DEFAULT.strength, show_default=True,
         help="Amount of restoration, from 0 (least) to 1 (full).",

@@ -1,11 +1,15 @@
 """Define the restoration controls, and choose their values from what was found in a source. Standard library only."""
 
-from typing import TYPE_CHECKING, Literal, NamedTuple
-
-if TYPE_CHECKING:
-    from image_core.options import UpscaleOptions
+from typing import Literal, NamedTuple, Protocol
 
 Control = float | Literal["auto"]
+
+
+class Options(Protocol):
+    """Have an attribute for each control, as `UpscaleOptions` does."""
+
+    @property
+    def deblock(self) -> Control: ...
 
 
 class Controls(NamedTuple):
@@ -42,26 +46,27 @@ def rounded(estimate: Controls) -> Controls:
     return Controls(*(amount if amount >= least else 0.0 for amount, least in zip(steps, VISIBLE, strict=True)))
 
 
-def given_controls(options: "UpscaleOptions") -> dict[str, float]:
+def given_controls(options: Options) -> dict[str, float]:
     """Return the controls that are set to a number."""
     return {name: float(value) for name in Controls._fields if (value := getattr(options, name)) != "auto"}
 
 
-def is_automatic(options: "UpscaleOptions") -> bool:
+def is_automatic(options: Options) -> bool:
     """Return whether any control depends on the source."""
     return len(given_controls(options)) < len(Controls._fields)
 
 
-def chosen_controls(options: "UpscaleOptions", found: Controls) -> Controls:
+def chosen_controls(options: Options, found: Controls) -> Controls:
     """Return the options' numbers, and for those at auto what was found."""
     chosen = found._replace(**given_controls(options))
-    if options.deblock == "auto" and not any(chosen[:3]) and chosen.deblock <= ORDINARY_COMPRESSION:
-        return Controls()
-    return chosen
+    return Controls() if options.deblock == "auto" and is_clean(chosen) else chosen
 
 
-def describe(options: "UpscaleOptions", found: Controls) -> str:
+def is_clean(amounts: Controls) -> bool:
+    return not any(amounts[:3]) and amounts.deblock <= ORDINARY_COMPRESSION
+
+
+def describe(options: Options, found: Controls) -> str:
     """Return the damage in words, such as "noise strong, blur slight", and the flags that repeat the choice."""
-    visible = chosen_controls(type(options)(), found)
-    words = [f"{kind} {degree(amount)}" for kind, amount in zip(KINDS, visible, strict=True) if amount]
-    return f"{', '.join(words) or 'a clean source'} ({chosen_controls(options, found).flags})"
+    words = [f"{kind} {degree(amount)}" for kind, amount in zip(KINDS, found, strict=True) if amount]
+    return f"{'a clean source' if is_clean(found) else ', '.join(words)} ({chosen_controls(options, found).flags})"

@@ -3,7 +3,9 @@
 from dataclasses import dataclass
 from typing import Literal, NamedTuple
 
-CONTROLS = ("denoise", "deblur", "dehalo", "deblock")
+from image_core.controls import Controls
+
+CONTROLS = Controls._fields
 """The restoration controls that a bundle may offer."""
 
 FusionHead = Literal["crisp", "faithful"]

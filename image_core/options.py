@@ -1,9 +1,12 @@
 """Define settings for upscaling images. Standard library only, so that `--help` is instant."""
 
 import math
+from collections.abc import Collection
 from dataclasses import dataclass, fields
+from numbers import Real
 from typing import Literal, TypeVar, get_args
 
+from image_core.controls import Control, Controls, given_controls
 from image_core.errors import CheckpointError
 
 T = TypeVar("T")
@@ -51,6 +54,10 @@ class UpscaleOptions:
     prompt_mode: "tags" is a description of the image followed by the prompt, "tags+text" adds what is written in the
         image (extra ocr), "fixed" is the prompt alone, "none" the empty prompt; "auto" is "tags" where the model has a
         tagger.
+    denoise: how much noise and grain is removed, 0 to 1; "auto" is as much as is found in each scene or image.
+    deblur: how much blur is removed, 0 to 1 or "auto".
+    dehalo: how much of the halos of earlier sharpening is removed, 0 to 1 or "auto".
+    deblock: how much of the blocks and ringing of compression is removed, 0 to 1 or "auto".
     """
 
     scale: float = 4.0
@@ -69,8 +76,16 @@ class UpscaleOptions:
     fast: bool = False
     tiny_decoder: str | None = None
     prompt_mode: PromptMode = "auto"
+    denoise: Control = "auto"
+    deblur: Control = "auto"
+    dehalo: Control = "auto"
+    deblock: Control = "auto"
 
     def __post_init__(self) -> None:
+        for name in Controls._fields:
+            value = getattr(self, name)
+            if value != "auto" and (isinstance(value, bool) or not isinstance(value, Real) or not 0 <= float(value) <= 1):
+                raise ValueError(f"{name} must be auto or a number from 0 to 1, got {value!r}")
         if self.prompt_mode not in PROMPT_MODES:
             raise ValueError(f"prompt_mode must be one of {', '.join(PROMPT_MODES)}, got {self.prompt_mode!r}")
         if self.prompt_mode == "none" and self.prompt:
@@ -165,6 +180,13 @@ def refuse_diffusion_settings(options: UpscaleOptions, model: str) -> None:
     """Refuse the settings that only a one-step model has. Raises CheckpointError."""
     for flag in diffusion_settings(options):
         raise CheckpointError(f"{model} is not a diffusion model and does not support {flag}; leave it out")
+
+
+def refuse_missing_controls(options: UpscaleOptions, model: str, controls: Collection[str]) -> None:
+    """Refuse a number for a control that the model does not offer. Raises CheckpointError."""
+    for name in given_controls(options):
+        if name not in controls:
+            raise CheckpointError(f"{model} has no control --{name}; leave it out, or use --model lite-x2")
 
 
 def check_range(name: str, value: float, least: float, most: float) -> None:

@@ -4,12 +4,13 @@ import copy
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Self
 
 import numpy as np
 
 from image_core.backends.kernel.choice import NO_KERNEL
 from image_core.compat.former import keeps_released_constructor
+from image_core.controls import Controls, chosen_controls
 from image_core.device.memory import Planner, Size, Workload
 from image_core.device.precision import Check, check_result
 from image_core.device.scheduler import Pending, Scheduler
@@ -17,13 +18,14 @@ from image_core.device.workers import Workers
 from image_core.errors import CheckpointError, NotFiniteError
 from image_core.images import AnyImage, ImageArray, factor_between, scaled_size
 from image_core.kinds import Fusion
-from image_core.options import UpscaleOptions, refuse_diffusion_settings
+from image_core.options import UpscaleOptions, refuse_diffusion_settings, refuse_missing_controls
 
 if TYPE_CHECKING:
     import torch
     from torch import Tensor
 
     from image_core.color import ColorStats
+    from image_core.compact.estimator import DamageEstimator
     from image_core.prompts.prompter import Prompter
 
 
@@ -116,6 +118,8 @@ class Upscaler:
     """Whether it is trained with the latent blend, and so decodes after that; see `Request.decode`."""
     controls: tuple[str, ...] = ()
     """The restoration controls that its bundle offers."""
+    estimator: "DamageEstimator | None" = None
+    """Finds the values of the controls that are at auto."""
     fusion = Fusion()
     uses_torch = True
     prompter: "Prompter | None" = None
@@ -223,9 +227,21 @@ class Upscaler:
         """Return the same model, its weights shared, with other options. Raises CheckpointError if it lacks one."""
         if not self.has_latent:
             refuse_diffusion_settings(options, self.name)
+        refuse_missing_controls(options, self.name, self.controls)
         other = copy.copy(self)
         other.options = options
         return other
+
+    def for_damage(self, found: Controls | None) -> Self:
+        """Return the same model with numbers for the controls at auto: what its estimator found, else 0."""
+        other = copy.copy(self)
+        other.options = replace(self.options, **chosen_controls(self.options, found or Controls())._asdict())
+        return other
+
+    @property
+    def restores(self) -> bool:
+        """Return whether a restoration network runs, whose chroma is better than the source's."""
+        return False
 
     def for_factor(self, factor: float) -> "Upscaler":  # noqa: ARG002
         """Return the model for an upscale factor: this one, unless the choice is automatic."""

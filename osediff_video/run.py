@@ -25,6 +25,7 @@ from osediff_video.options import Order, VideoOptions
 from osediff_video.pipeline import Numbered, Pipeline
 from osediff_video.plan import VideoPlan
 from osediff_video.restorers.choice import restorer_for
+from osediff_video.restorers.damage import tracker_for
 from osediff_video.restorers.pace import InTime
 from osediff_video.shots.scenes import Scenes
 from osediff_video.sources.bookmarks import Bookmarks
@@ -200,7 +201,7 @@ def job_result(plan: VideoPlan, job: Job, resumed: int, started: float) -> Resul
 def pipeline_for(plan: VideoPlan, upscaler: Upscaler, job: Job | None = None) -> Pipeline:
     """Read the files that the options name, and connect the stages. Raises MediaError or CheckpointError."""
     scenes = Scenes(plan.options, job.first_pass.cuts if job and job.first_pass else None, upscaler.report)
-    return Pipeline(plan, scenes, restorer_for(plan, upscaler, scenes, job))
+    return Pipeline(plan, scenes, restorer_for(plan, upscaler, scenes, job), tracker_for(plan, upscaler, scenes, job))
 
 
 def make_segments(plan: VideoPlan, upscaler: Upscaler, job: Job, report: Callable[[int], None]) -> None:

@@ -44,6 +44,9 @@ PATHS = (
     ("start", "generator"),
     ("start", "prior"),
 )
+RESTORATION_PARENT = "lite-x2"
+"""Gives a restoration network that started elsewhere its estimator and its network for clean sources."""
+
 LITE_LICENCE = "Apache-2.0"
 SD21_LICENCE = "Stable Diffusion 2.1-base: CreativeML Open RAIL++-M"
 
@@ -60,10 +63,7 @@ def export_run(run: Path, recipe: Recipe, out: Path, commit: str = "", card: Map
     recipe = dataclasses.replace(recipe, lite=build(LiteShape, content["recipe"]["lite"], f"{run}: lite"))
     facts = provenance(recipe, content, commit) | dict(card or {})
     if recipe.model == "compact":
-        network = CompactNetwork(recipe.compact)
-        network.load_state_dict({key.removeprefix("network."): value for key, value in weights.items()})
-        card = {"summary": COMPACT_SUMMARY, **facts}
-        return write_compact(out, network, recipe.name, LITE_LICENCE, card, parent_of(recipe, run)).path
+        return _compact_bundle(recipe, weights, out, facts, parent_of(recipe, run)).path
     if recipe.model in ("lite", "cascade"):
         return _lite_bundle(recipe, weights, out, facts, parent_of(recipe, run)).path
     official = official_weights(weights)
@@ -141,6 +141,20 @@ def official_weights(tensors: dict[str, Tensor]) -> OfficialWeights:
     base = f"{unet}conv_in.base_layer."
     conv_in = {key.removeprefix(base): tensor for key, tensor in tensors.items() if key.startswith(base)}
     return OfficialWeights(conv_in, adapters_below(tensors, unet), adapters_below(tensors, vae))
+
+
+def _compact_bundle(
+    recipe: Recipe, weights: dict[str, Tensor], out: Path, card: dict[str, Any], parent: Bundle | None
+) -> Bundle:
+    own, controls = (
+        {key.removeprefix(prefix): value for key, value in weights.items() if key.startswith(prefix)}
+        for prefix in ("network.", "controls.")
+    )
+    network = CompactNetwork(recipe.compact)
+    network.load_state_dict(own)
+    if controls and not (parent and parent.config.controls):
+        parent = find_model(RESTORATION_PARENT)
+    return write_compact(out, network, recipe.name, LITE_LICENCE, {"summary": COMPACT_SUMMARY, **card}, parent, controls)
 
 
 def _lite_bundle(

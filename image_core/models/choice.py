@@ -7,6 +7,7 @@ from image_core.backends.choice import choose_engine, preferred_engine
 from image_core.backends.kernel.choice import find_kernel
 from image_core.backends.vulkan.gpus import find_gpu
 from image_core.bundle import Bundle
+from image_core.controls import given_controls
 from image_core.device.choice import AUTOENCODER_NAMES, DTYPE_NAMES, choose_device_name, choose_precision
 from image_core.models.catalogue import AUTOMATIC, find_model, installed
 from image_core.options import INT8_FILE, Engine, Precision, UpscaleOptions, diffusion_settings
@@ -92,6 +93,6 @@ def is_partner(name: str) -> bool:
 
 
 def compact_suits(factor: float, options: UpscaleOptions, precision: Precision, engine: Engine) -> bool:
-    """Return whether a compact model is the better one, and has everything that is asked for."""
+    """Return whether a compact model is the better one or the one with controls, and has everything that is asked for."""
     supported = precision != "mixed" and not engine.startswith("openvino") and not diffusion_settings(options)
-    return supported and factor <= MAX_COMPACT_FACTOR
+    return supported and (factor <= MAX_COMPACT_FACTOR or bool(given_controls(options)))

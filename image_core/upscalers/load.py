@@ -9,7 +9,7 @@ from image_core.bundle import Bundle
 from image_core.device.free_memory import free_bytes
 from image_core.device.memory import attempt, empty_cache
 from image_core.errors import CheckpointError, ModelNotFoundError, OutOfMemoryError
-from image_core.options import Engine, UpscaleOptions, refuse_diffusion_settings
+from image_core.options import Engine, UpscaleOptions, refuse_diffusion_settings, refuse_missing_controls
 from image_core.upscaler import Upscaler
 
 if TYPE_CHECKING:
@@ -50,6 +50,7 @@ def load_bundle(
     main, other = (str(one).removeprefix("torch.") for one in (dtype, autoencoder_dtype or dtype))
     spec = LoadSpec(bundle, options, str(device), main, other, engine, report)
     name, kind, device_type = bundle.config.name, bundle.kind, spec.device.partition(":")[0]
+    refuse_missing_controls(options, name, bundle.config.controls)
     if not kind.is_diffusion:
         refuse_diffusion_settings(options, name)
         if other != main:

@@ -6,6 +6,7 @@ from pathlib import Path
 
 import numpy as np
 
+from image_core.controls import Controls
 from image_core.errors import OutputError
 from image_core.upscaler import Upscaler
 from osediff_video.job.begin import as_released
@@ -17,6 +18,7 @@ from osediff_video.job.resume import model_for, running_job
 from osediff_video.options import Order
 from osediff_video.pipeline import Pipeline, with_extended_colors
 from osediff_video.plan import VideoPlan, plan_video
+from osediff_video.restorers.damage import DamageTracker
 from osediff_video.restorers.queues import prefetched
 from osediff_video.run import pipeline_for
 from osediff_video.shots.overrides import SceneOverrides
@@ -30,6 +32,7 @@ def run_first_pass(pipeline: Pipeline, upscaler: Upscaler, order: Order) -> Firs
     plan, scenes, length = pipeline.plan, pipeline.scenes, pipeline.plan.segment_frames
     bookmarks = Bookmarks(length, pipeline.restorer.context_frames)
     cuts: list[int] = []
+    damage: dict[int, Controls | None] = {}
 
     def noted(frames: Iterable[Frame]) -> Iterator[Frame]:
         for position, frame in enumerate(frames):
@@ -37,8 +40,14 @@ def run_first_pass(pipeline: Pipeline, upscaler: Upscaler, order: Order) -> Firs
                 cuts.append(position)
             yield frame
 
+    def with_damage(tracker: DamageTracker, frames: Iterator[Frame]) -> Iterator[Frame]:
+        for position, frame in enumerate(tracker.marked(frames, 0, 0)):
+            damage[position // length] = frame.damage
+            yield frame
+
     frames = prefetched(with_extended_colors(bookmarks.frames(plan.source, 0, None)), plan)
     marked = scenes.with_settings(noted(scenes.with_cuts(frames, plan.info)), plan.info)
+    marked = with_damage(pipeline.damage, marked) if pipeline.damage else marked
     if SceneOverrides(scenes.shots, plan.options, upscaler).smooths_color_stats:
         from osediff_video.temporal.color_stats import smooth_color_stats  # these import torch
         from osediff_video.temporal.model_input import with_optical_flow
@@ -48,7 +57,8 @@ def run_first_pass(pipeline: Pipeline, upscaler: Upscaler, order: Order) -> Firs
     else:
         stats, count = None, sum(1 for _ in marked)
     marks = tuple(bookmarks.take(first) for first in range(0, count, length))
-    return FirstPass(order, count, length, marks, tuple(cuts), stats, plan.source.faults, tuple(plan.source.jumps))
+    faults, jumps = plan.source.faults, tuple(plan.source.jumps)
+    return FirstPass(order, count, length, marks, tuple(cuts), stats, faults, jumps, tuple(damage.values()))
 
 
 @dataclass(frozen=True)

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 import numpy as np
 from numpy.typing import NDArray
 
+from image_core.controls import Controls
 from image_core.errors import OutputError
 from image_core.storage.files import replacing, sha256
 from image_core.storage.sealed import read_sealed, write_sealed
@@ -32,6 +33,7 @@ class FirstPass:
     cuts: positions of the frames that begin a scene, before `--shots` adds its own.
     color_stats: (frames, 2, 3), shift and gain of every frame for the colour fix; None where it needs none.
     faults, jumps: of the source as a whole.
+    damage: for each segment, what the automatic controls found in the scene of its last frame; empty without them.
     """
 
     order: Order
@@ -42,6 +44,7 @@ class FirstPass:
     color_stats: NDArray[np.float64] | None
     faults: Faults
     jumps: tuple[Jump, ...]
+    damage: tuple[Controls | None, ...] = ()
 
     @property
     def count(self) -> int:
@@ -81,6 +84,7 @@ def write_first_pass(folder: Path, first_pass: FirstPass) -> None:
             "tones": digest,
             "faults": asdict(first_pass.faults),
             "jumps": [[str(jump.at_s), str(jump.by_s)] for jump in first_pass.jumps],
+            "damage": list(first_pass.damage),
         }
         write_sealed(folder / FILE, values)
     except OSError as error:
@@ -107,6 +111,7 @@ def read_first_pass(folder: Path) -> FirstPass | None:
             color_stats,
             Faults(**values["faults"]),
             tuple(Jump(Fraction(at_s), Fraction(by_s)) for at_s, by_s in values["jumps"]),
+            tuple(amounts and Controls(*amounts) for amounts in values.get("damage", ())),
         )
     except (KeyError, TypeError, ValueError, OSError):
         return None

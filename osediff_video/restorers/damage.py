@@ -1,7 +1,7 @@
 """Find the damage of a video for the automatic controls: once for all of it, and anew for scenes that are unlike it."""
 
 import copy
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator
 from contextlib import suppress
 from dataclasses import replace
 from fractions import Fraction
@@ -9,11 +9,15 @@ from functools import cached_property
 from itertools import islice
 
 from image_core.compact.estimator import DamageEstimator, typical
-from image_core.controls import Controls, chosen_controls, describe
+from image_core.controls import Controls, chosen_controls, describe, is_automatic
 from image_core.errors import MediaError
 from image_core.options import UpscaleOptions
+from image_core.upscaler import Upscaler
+from osediff_video.job.folder import Job
 from osediff_video.media.reading.reader import VideoSource
+from osediff_video.plan import VideoPlan
 from osediff_video.restorers.doubled_planes import network_input, planes_of
+from osediff_video.shots.scenes import Scenes
 from osediff_video.sources.folder import FolderSource
 from osediff_video.suffixes import PIPE
 from osediff_video.types import Frame, Source
@@ -28,7 +32,7 @@ DIFFERENCE = 0.3
 class DamageTracker:
     """Mark frames with the damage of their scene, which is decided at its first frame and then holds.
 
-    carried: the damage that holds just before a frame number, where another run or process has decided it.
+    carried: returns the damage of the frame before a segment's first, by that frame's number, where it is stored.
     """
 
     def __init__(
@@ -36,7 +40,7 @@ class DamageTracker:
         source: Source,
         estimator: DamageEstimator,
         options: UpscaleOptions,
-        carried: Callable[[], Mapping[int, Controls | None]] = dict,
+        carried: Callable[[int], Controls | None] = lambda _: None,
         report: Callable[[str], None] = lambda _: None,
     ) -> None:
         self.source, self.estimator, self.options = source, estimator, options
@@ -50,7 +54,7 @@ class DamageTracker:
 
     def marked(self, frames: Iterator[Frame], first: int, start: int) -> Iterator[Frame]:
         """Yield the frames from number `first` on. Those before number `start` are context."""
-        damage, held = self.carried().get(start) or self.usual, list[Frame]()
+        damage, held = self.carried(start) or self.usual, list[Frame]()
         position = first
         while frame := held.pop() if held else next(frames, None):
             if position >= start and (frame.cut or damage is None):
@@ -71,6 +75,22 @@ class DamageTracker:
         if found and len(self.reported) < 2 and (chosen := chosen_controls(self.options, found)) not in self.reported:
             self.report(f"{what}: {describe(self.options, found)}{'; more may follow' if self.reported else ''}")
             self.reported.append(chosen)
+
+
+def tracker_for(plan: VideoPlan, upscaler: Upscaler, scenes: Scenes, job: Job | None = None) -> DamageTracker | None:
+    """Return what the automatic controls need, if any is on. Live video has no time for the restoration network."""
+    options = [upscaler.options, *(shot.images(upscaler.options) for shot in scenes.shots)]
+    if upscaler.estimator is None or plan.options.realtime or not any(map(is_automatic, options)):
+        return None
+
+    def carried(start: int) -> Controls | None:
+        if job is None:
+            return None
+        found = {segment.index: segment.damage for segment in job.segments}
+        found |= dict(enumerate(job.first_pass.damage if job.first_pass else ()))
+        return found.get(start // plan.segment_frames - 1)
+
+    return DamageTracker(plan.source, upscaler.estimator, upscaler.options, carried, upscaler.report)
 
 
 def find_damage(source: Source, estimator: DamageEstimator) -> Controls | None:

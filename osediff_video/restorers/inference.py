@@ -56,8 +56,8 @@ def batches(
     """Group frames that have the same settings, as many as the model takes at once for outputs of `size`."""
     batch: list[ModelInput] = []
     for step in inputs:
-        upscaler, index = overrides.at(step.frame).upscaler, step.frame.settings_index
-        if batch and (batch[0].frame.settings_index != index or is_resume_point(step, segment_frames)):
+        upscaler = overrides.at(step.frame).upscaler
+        if batch and (settings_of(batch[0]) != settings_of(step) or is_resume_point(step, segment_frames)):
             yield batch
             batch = []
         batch.append(step)
@@ -66,6 +66,10 @@ def batches(
             batch = []
     if batch:
         yield batch
+
+
+def settings_of(step: ModelInput) -> tuple[object, ...]:
+    return step.frame.settings_index, step.frame.damage
 
 
 def is_resume_point(step: ModelInput, segment_frames: int) -> bool:

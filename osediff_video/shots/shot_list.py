@@ -21,6 +21,7 @@ from fractions import Fraction
 from pathlib import Path
 from typing import Any
 
+from image_core.controls import Control, Controls
 from image_core.errors import MediaError
 from image_core.options import ColorFix, UpscaleOptions
 from image_core.storage.text import parse_toml, read_text
@@ -44,6 +45,10 @@ class ShotSettings:
     keep_tones: bool | None = None
     color_fix: ColorFix | None = None
     temporal_strength: float | None = None
+    denoise: Control | None = None
+    deblur: Control | None = None
+    dehalo: Control | None = None
+    deblock: Control | None = None
 
     def images(self, options: UpscaleOptions) -> UpscaleOptions:
         """Return `options` with the settings of the table. Raises ValueError for invalid values or combinations.
@@ -79,6 +84,7 @@ KINDS: dict[str, tuple[type, ...]] = {
     "keep_tones": (bool,),
     "color_fix": (str,),
     "temporal_strength": (int, Decimal),
+    **dict.fromkeys(Controls._fields, (int, Decimal, str)),
 }
 """What a table may say, and as what."""
 

@@ -9,6 +9,7 @@ from image_core.bundle import COMPACT
 from image_core.compact.network import CompactNetwork
 from image_core.compact.shape import CompactShape
 from image_core.compact.step import bicubic, double, warp
+from image_core.compact.weights import RESTORATION, read_weights
 from image_core.errors import RecipeError
 from image_core.models.catalogue import find_model
 from image_core.models.compact import read_compact
@@ -106,12 +107,20 @@ class CompactStage:
 
 
 def start_weights(name: str, shape: CompactShape) -> dict[str, Tensor]:
-    """Return the weights of a training run or a model. Raises RecipeError for a model of another kind."""
+    """Return the weights of a training run or a model. Raises RecipeError for a model of another kind.
+
+    A restoration network goes on from the model's own if that has its shape, else it grows from the other network.
+    """
     if find_checkpoint(Path(name)) or Path(name).suffix == ".pt":
         return averaged(read_run(Path(name)))
     bundle = find_model(name)
     if bundle.config.autoencoder != COMPACT:
         raise RecipeError(f"start.generator: {name} is not a compact model, such as lite-x2")
+    if shape.restoration and RESTORATION in bundle.config.networks:
+        stored = read_weights(bundle, RESTORATION)
+        names = {key: key if key.startswith("controls.") else f"network.{key}" for key in stored.arrays}
+        if stored.shape == shape:
+            return {names[key]: torch.from_numpy(value) for key, value in stored.arrays.items()}
     network = read_compact(bundle)
     network = grown(network, shape) if shape.restoration else network
     return {f"network.{key}": value for key, value in network.state_dict().items()}

@@ -7,6 +7,7 @@ from typing import Any
 
 import av
 
+from image_core.controls import Controls
 from image_core.errors import OutputError
 from image_core.storage.files import flush_to_disk, sha256
 from image_core.storage.sealed import read_sealed, write_sealed
@@ -24,6 +25,7 @@ class Segment:
     file's own times are Matroska's, rounded to milliseconds. last_duration: of the last frame, in the same units.
     bytes, sha256: of the file. bookmark: where the source is read from for the next segment, None is its beginning.
     change: by how much the model moved the levels of the frames that are verified; None in work of earlier releases.
+    damage: what the automatic controls found in the scene of its last frame, which may go on in the next segment.
     """
 
     index: int
@@ -33,6 +35,7 @@ class Segment:
     sha256: str
     bookmark: Bookmark | None = None
     change: float | None = None
+    damage: Controls | None = None
 
     @property
     def delay(self) -> int:
@@ -95,7 +98,8 @@ def parse_segment(values: dict[str, Any]) -> Segment | None:
     """Return the segment that a record describes; None for the record of another version."""
     try:
         bookmark = None if values["bookmark"] is None else Bookmark(**values["bookmark"])
-        return Segment(**{**values, "order": tuple(values["order"]), "bookmark": bookmark})
+        damage = Controls(*values["damage"]) if values.get("damage") else None
+        return Segment(**{**values, "order": tuple(values["order"]), "bookmark": bookmark, "damage": damage})
     except (KeyError, TypeError):
         return None
 
@@ -110,6 +114,7 @@ class SegmentWriter:
         self.count = 0
         self.order: list[int] = []
         self.last_duration, self.change = 0, 0.0
+        self.damage: Controls | None = None
         try:
             self.container = av.open(ffmpeg_name(self.part), "w", format="matroska")
             self.encoder = Encoder(add_video(self.container, plan), plan)
@@ -121,7 +126,7 @@ class SegmentWriter:
         if self.count in SAMPLED:
             self.change = max(self.change, model_change(frame))
         self.count += 1
-        self.last_duration = frame.duration
+        self.last_duration, self.damage = frame.duration, frame.damage
         try:
             self.mux(self.encoder.encode(frame))
         except (av.FFmpegError, OSError) as error:
@@ -144,7 +149,8 @@ class SegmentWriter:
                 packets = len(set(self.order))
                 raise OutputError(f"{self.path}: {self.plan.codec} made {packets} packets of {self.count} frames")
             content = self.path.stat().st_size, sha256(self.path)
-            segment = Segment(self.index, tuple(self.order), self.last_duration, *content, bookmark, self.change)
+            order = tuple(self.order)
+            segment = Segment(self.index, order, self.last_duration, *content, bookmark, self.change, self.damage)
             segment.save(self.folder)
         except (av.FFmpegError, OSError) as error:
             raise self.failed(error) from error
