@@ -29,7 +29,7 @@ from image_core.models.compact import read_compact
 from image_core.models.mixing import mix_models
 from image_core.options import UpscaleOptions
 from image_core.upscalers.by_name import load_upscaler
-from tests.support.tiny_compact import TINY, pan, random_network, write_model
+from tests.support.tiny_compact import TINY, TINY_RESTORATION, pan, random_network, write_model
 
 
 def planes(height=28, width=44):
@@ -48,13 +48,14 @@ def frame_input(height, width, neighbours=True):
     luma, chroma, previous, following = (plane.squeeze(0).squeeze(0).numpy() for plane in planes(height, width))
     flows = np.random.default_rng(0).normal(0, 2, (2, 2, height // 2, width // 2)).astype(np.float32)
     flows[:, :, 0, 0] = 1e6
-    beside = map(Neighbour, (previous, following), flows) if neighbours else (None, None)
+    colours = [np.stack([plane, 240 - plane]) for plane in (following[::-1], luma[::2, ::2])]
+    beside = map(Neighbour, (previous, following), flows, colours) if neighbours else (None, None)
     return FrameInput(luma, chroma, *beside, temporal_bias=0.4)
 
 
 @pytest.mark.parametrize("neighbours", [True, False])
 @pytest.mark.parametrize("size", [(4, 4), (28, 44)])
-@pytest.mark.parametrize("shape", [TINY, CompactShape(48, 1, 96, 2), CompactShape(32, 1, 16, 0)], ids=str)
+@pytest.mark.parametrize("shape", [TINY, TINY_RESTORATION, CompactShape(48, 1, 96, 2), CompactShape(32, 1, 16, 0)], ids=str)
 def test_the_kernel_computes_what_torch_does_on_any_number_of_threads(neighbours, size, shape):
     network, binding, frame = random_network(shape=shape), usable(Binding, pytest.fail), frame_input(*size, neighbours)
     doubler = KernelDoubler(CompactWeights(shape, {k: v.numpy() for k, v in network.state_dict().items()}), binding)

@@ -10,6 +10,7 @@ from image_core.compact.shape import CompactShape
 from image_core.models.compact import write_compact
 
 TINY = CompactShape(width=16, layers=2, coarse_width=16, coarse_layers=1)
+TINY_RESTORATION = CompactShape(width=32, layers=2, coarse_width=32, coarse_layers=2, restoration=True)
 
 
 def random_network(std=0.02, shape=TINY):
