@@ -19,10 +19,14 @@ LEAST_CONTRAST = 1.5
 """In code values. Flatter patches, such as black bars and fades, say nothing about the source."""
 
 FEATURES, HEADS = 16, 4
-CONVOLUTIONS = ((FEATURES, 32, 3, 1), (32, 32, 3, 1), (32, 64, 2, 2), (64, 64, 3, 1), (64, 64, 3, 1))
+CONVOLUTIONS = ((FEATURES, 32, 3, 1), (32, 64, 2, 2), (64, 64, 3, 1), (64, 64, 3, 1))
 """Inputs, outputs, kernel size and stride."""
 
-LINEAR = {"attention": (HEADS, 64), "hidden": (64, 64), "amounts": (len(Controls._fields), 64)}
+FLOOR = 0.01
+"""Added to a channel's mean before its logarithm, which turns ratios of energies, as blur changes them, into sums."""
+
+STATISTICS = sum(outputs for _, outputs, _, _ in CONVOLUTIONS)
+LINEAR = {"patch": (128, STATISTICS), "attention": (HEADS, 128), "hidden": (64, 128), "amounts": (4, 64)}
 WEIGHTS = {f"conv{n}": (out, into, side, side) for n, (into, out, side, _) in enumerate(CONVOLUTIONS)} | LINEAR
 """The shape of each layer's weights."""
 
@@ -47,10 +51,12 @@ class DamageEstimator:
 
     def amounts(self, patches: Floats) -> Floats:
         """Return the four amounts for patches of one frame, (N, 24, 24, 16)."""
+        means = []
         for number, (_, _, side, stride) in enumerate(CONVOLUTIONS):
             windows = sliding_window_view(patches, (side, side), (1, 2))[:, ::stride, ::stride]
             patches = np.maximum(self.layer(f"conv{number}", windows.reshape(*windows.shape[:3], -1)), 0)
-        embeddings = patches.mean((1, 2))
+            means.append(patches.mean((1, 2)))
+        embeddings = np.maximum(self.layer("patch", np.log(np.hstack(means) + FLOOR) + 2), 0)
         scores = self.layer("attention", embeddings)  # blur shows in the sharpest patches, noise in the flattest
         weights = np.exp(scores - scores.max(0))
         pooled = (embeddings.reshape(len(scores), HEADS, -1) * (weights / weights.sum(0))[..., None]).sum(0)

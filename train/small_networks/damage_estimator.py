@@ -1,6 +1,6 @@
 """Train the network that sets the automatic controls, on the damaged shots of a recipe.
 
-python -m train.small_networks.damage_estimator RECIPE OUT.safetensors [--set KEY=VALUE] [--shots 8000] [--steps 12000]
+python -m train.small_networks.damage_estimator RECIPE OUT.safetensors [--set KEY=VALUE]
 
 The result is the file estimator.safetensors of a bundle.
 """
@@ -8,6 +8,7 @@ The result is the file estimator.safetensors of a bundle.
 import argparse
 import sys
 from collections.abc import Sequence
+from itertools import islice
 from pathlib import Path
 from typing import NamedTuple
 
@@ -18,23 +19,30 @@ from numpy.typing import NDArray
 from safetensors.torch import save
 from torch import Tensor, nn
 
-from image_core.compact.estimator import CONVOLUTIONS, HEADS, LINEAR, PATCH_PX, patch_features
+from image_core.compact.estimator import CONVOLUTIONS, FLOOR, HEADS, LINEAR, PATCH_PX, patch_features
 from image_core.errors import OseDiffError
 from image_core.storage.files import replacing
+from train.data.shots.compression import Yuv420
+from train.data.shots.damage import damaged
 from train.data.shots.damaged_pool import DamagedPool
+from train.data.shots.doubled import with_full_chroma
 from train.data.shots.samples import planes
 from train.muon import Muon
 from train.settings.read import load_recipe
 
-TIMES = (0, 1, 5, 6, 9, 10)
-"""Three pairs of frames of each shot; the first is a keyframe, as at a scene change."""
+TIMES, PATCHES = (0, 4), 6
+"""The frames of a shot that are looked at, the first being a keyframe as at a scene change, and the patches of each."""
 
-BATCH, PATCHES, SINGLE_FRAME_SHARE, HELD_OUT = 12, 4, 0.3, 200
+BATCH, USED_PATCHES, SINGLE_FRAME_SHARE, HELD_OUT_SHARE = 16, 4, 0.3, 0.04
+CHANGE, SIGNED = [8, 9, 10, 11, 15], slice(0, 15)
+"""The channels of `patch_features` that need the next frame, and those that a negative of the frame inverts."""
 
 
-class Example(NamedTuple):
-    frames: NDArray[np.uint8]
-    controls: NDArray[np.float32]
+class Examples(NamedTuple):
+    """Hold patches, (N, PATCHES, 24, 24, 16), and their controls, (N, 4), in the order of the shots."""
+
+    patches: Tensor
+    controls: Tensor
 
 
 class EstimatorNetwork(nn.ModuleDict):
@@ -43,63 +51,80 @@ class EstimatorNetwork(nn.ModuleDict):
     def __init__(self) -> None:
         convolutions = {f"conv{number}": nn.Conv2d(*sizes) for number, sizes in enumerate(CONVOLUTIONS)}
         super().__init__(convolutions | {name: nn.Linear(*sides[::-1]) for name, sides in LINEAR.items()})
+        for layer in convolutions.values():
+            nn.init.kaiming_normal_(layer.weight)
 
     def forward(self, patches: Tensor) -> Tensor:
-        features = patches.flatten(0, 1).permute(0, 3, 1, 2)
-        for number in range(len(CONVOLUTIONS)):
-            features = self[f"conv{number}"](features).relu()
-        embeddings = features.mean((2, 3)).unflatten(0, patches.shape[:2])
+        features, means = patches.flatten(0, 1).permute(0, 3, 1, 2), []
+        with torch.autocast("cpu", torch.bfloat16, enabled=self.training and torch.cpu._is_avx512_bf16_supported()):
+            for number in range(len(CONVOLUTIONS)):
+                features = self[f"conv{number}"](features).relu()
+                means.append(features.mean((2, 3)).float())
+        embeddings = self["patch"]((torch.cat(means, 1) + FLOOR).log() + 2).relu().unflatten(0, patches.shape[:2])
         weights = self["attention"](embeddings).softmax(1)
         pooled = (embeddings.unflatten(2, (HEADS, -1)) * weights[..., None]).sum(1)
         return self["amounts"](self["hidden"](pooled.flatten(1)).relu())
 
 
-def read_examples(pool: DamagedPool, count: int) -> list[Example]:
-    shots = (pool[number] for number in range(count))
-    return [Example(shot.low[list(TIMES)], np.array(shot.controls)) for shot in shots if shot.is_measurable]
+def make_examples(pool: DamagedPool, shots: int, versions: int) -> Examples:
+    """Cut patches from each shot, and from further versions with other damage, which cost less than new scenes."""
+    found = []
+    for number in range(shots):
+        shot, rng = pool[number], np.random.default_rng(number)
+        for version in range(versions if shot.is_measurable else 0):
+            low, controls = damaged(with_full_chroma(shot.high[2:10]), rng) if version else (shot.low, shot.controls)
+            drawn = (draw_patches(low[time : time + 2], rng) for time in TIMES)
+            found += [(patches, np.array(controls, np.float32)) for patches in drawn if patches is not None]
+    return Examples(*(torch.from_numpy(np.stack(part)) for part in zip(*found, strict=True)))
 
 
-def draw_patches(example: Example, rng: Generator) -> NDArray[np.float32] | None:
-    """Return features of some patches of one frame, mirrored and inverted by chance; None if it is mostly flat."""
-    time, flips = 2 * rng.integers(len(TIMES) // 2), tuple(axis for axis in (2, 3) if rng.random() < 0.5)
-    luma, chroma = (np.flip(plane, flips).astype(np.float32) for plane in planes(example.frames[time : time + 2]))
-    luma, chroma = 255 - luma if rng.random() < 0.2 else luma, chroma[:, :: rng.choice([1, -1])]
-    following = None if rng.random() < SINGLE_FRAME_SHARE else luma[1, 0]
+def draw_patches(pair: Yuv420, rng: Generator) -> NDArray[np.float16] | None:
+    """Return the features of patches of the first of two frames; None if it is mostly flat."""
+    luma, chroma = (plane.astype(np.float32) for plane in planes(pair))
     grid = 8 if rng.random() < 0.8 else 2  # cropping moves a codec's blocks
-    patches = []
-    for place in rng.integers((np.array(luma.shape[2:]) - PATCH_PX) // grid + 1, size=(3 * PATCHES, 2)) * grid:
-        if (patch := patch_features(luma[0, 0], chroma[0], following, *place)) is not None:
-            patches.append(patch)
-        if len(patches) == PATCHES:
-            return np.stack(patches)
-    return None
+    places = rng.integers((np.array(luma.shape[2:]) - PATCH_PX) // grid + 1, size=(2 * PATCHES, 2)) * grid
+    patches = (patch_features(luma[0, 0], chroma[0], luma[1, 0], *place) for place in places)
+    usable = list(islice((patch for patch in patches if patch is not None), PATCHES))
+    return np.stack(usable).astype(np.float16) if len(usable) == PATCHES else None
 
 
-def errors_of(network: EstimatorNetwork, examples: Sequence[Example], rng: Generator) -> Tensor:
-    """Return the absolute errors, (B, 4). Where there is no damage, any estimate below 0 is right."""
-    drawn = [(patches, one.controls) for one in examples if (patches := draw_patches(one, rng)) is not None]
-    patches, controls = (torch.from_numpy(np.stack(part)) for part in zip(*drawn, strict=True))
-    errors = network(patches) - controls
-    return errors.where(controls > 0, errors.relu()).abs()
+def augmented(patches: Tensor, rng: Generator) -> Tensor:
+    patches = patches[:, rng.permutation(PATCHES)[:USED_PATCHES]].float()
+    for one in patches:
+        one[..., SIGNED] *= -1 if rng.random() < 0.25 else 1
+        if rng.random() < SINGLE_FRAME_SHARE:
+            one[..., CHANGE] = 0
+    if rng.random() < 0.5:  # upside down, also within each cell of 2 x 2 pixels
+        patches = patches.flip(2)[..., [*(channel ^ 2 for channel in range(12)), *range(12, 16)]]
+    return patches
 
 
-def learn(examples: Sequence[Example], steps: int) -> EstimatorNetwork:
+def errors_of(estimates: Tensor, controls: Tensor) -> Tensor:
+    """Return the absolute errors. Where there is no damage, any estimate below 0 is right."""
+    return (estimates - controls).where(controls > 0, estimates.relu()).abs()
+
+
+def learn(examples: Examples, steps: int) -> EstimatorNetwork:
     torch.manual_seed(0)
     rng, network = np.random.default_rng(0), EstimatorNetwork().to(memory_format=torch.channels_last)  # type: ignore[call-overload]
-    optimizer, held_out = Muon(network.parameters(), 0, 0.05), min(HELD_OUT, len(examples) // 4)
+    optimizer, held_out = Muon(network.parameters(), 0, 0.1), round(HELD_OUT_SHARE * len(examples.controls))
     for step in range(steps):
         for group in optimizer.param_groups:
-            group["lr"] = 3e-3 * min((step + 1) / 50, 1 - step / steps)
-        batch = [examples[number] for number in rng.integers(held_out, len(examples), size=BATCH)]
-        errors = errors_of(network, batch, rng)
+            group["lr"] = 2e-3 * min((step + 1) / 50, 1 - step / steps)
+        chosen = rng.integers(held_out, len(examples.controls), size=BATCH)
+        errors = errors_of(network.train()(augmented(examples.patches[chosen], rng)), examples.controls[chosen])
         optimizer.zero_grad()
-        (errors + 2 * errors**2).mean().backward()
+        (errors + 4 * errors**2).mean().backward()
         optimizer.step()
         if (step + 1) % 1000 == 0:
             with torch.no_grad():
-                errors = errors_of(network, examples[:held_out], np.random.default_rng(0))
+                errors = errors_of(network.eval()(examples.patches[:held_out].float()), examples.controls[:held_out])
             sys.stdout.write(f"step {step + 1}: mean absolute errors {errors.mean(0).numpy().round(3)}\n")
-    return network
+    return network.eval()
+
+
+def stored(network: EstimatorNetwork) -> bytes:
+    return save({key: value.half().contiguous() for key, value in network.state_dict().items()})
 
 
 def main(words: Sequence[str] | None = None) -> None:
@@ -107,14 +132,14 @@ def main(words: Sequence[str] | None = None) -> None:
     parser.add_argument("recipe", type=Path)
     parser.add_argument("out", type=Path)
     parser.add_argument("--set", action="append", default=[], dest="overrides")
-    parser.add_argument("--shots", type=int, default=8000)
+    parser.add_argument("--shots", type=int, default=2000)
+    parser.add_argument("--versions", type=int, default=4, help="of each shot, with different damage")
     parser.add_argument("--steps", type=int, default=12000)
     arguments = parser.parse_args(words)
     try:
         pool = DamagedPool(load_recipe(arguments.recipe, tuple(arguments.overrides)).data)
         with replacing(arguments.out) as part:  # first, so that a wrong path costs no time
-            network = learn(read_examples(pool, arguments.shots), arguments.steps)
-            part.write_bytes(save({key: value.half().contiguous() for key, value in network.state_dict().items()}))
+            part.write_bytes(stored(learn(make_examples(pool, arguments.shots, arguments.versions), arguments.steps)))
     except (OseDiffError, OSError) as error:
         sys.exit(f"error: {error}")
 
