@@ -1,6 +1,6 @@
 """Make sheets for a blind comparison at x2 on real clips, which have no ground truth.
 
-Each sheet shows one crop of one frame at 150 %: Lanczos, then the methods as A, B, C in an order shuffled for each clip.
+Each sheet shows one crop of one frame at 150 %: Lanczos, then the methods as A, B, C shuffled anew for each clip.
 The order goes to KEY, which the reader must not see. Methods are named as in `benchmarks.restoration`. To save time
 only the crop is upscaled, with a margin, and with the controls that `auto` chooses for the whole clip.
 """

@@ -103,7 +103,9 @@ def summary(ratios: dict[str, dict[str, float]]) -> dict[str, object]:
     for name in next(iter(ratios.values())):
         values = [units[name](own[name]) for own in ratios.values()]
         result[name] = {"mean": round(float(np.mean(values)), 2), "median": round(float(np.median(values)), 2)}
-    return result | {"luma_by_clip": {clip: round(float(units["luma"](own["luma"])), 2) for clip, own in ratios.items()}}
+    return result | {
+        "luma_by_clip": {clip: round(float(units["luma"](own["luma"])), 2) for clip, own in ratios.items()}
+    }
 
 
 def main() -> None:
@@ -116,7 +118,9 @@ def main() -> None:
     parser.add_argument("--found", action="store_true", help="add what the automatic controls chose")
     arguments, found = parser.parse_args(), list[str]()
     truths = {clip: ground_truth(arguments.data / CLIPS[clip]) for clip in arguments.clips}
-    methods = {name: peer(arguments.data / "peers") if name == PEER else ours(name, found) for name in arguments.methods}
+    methods = {
+        name: peer(arguments.data / "peers") if name == PEER else ours(name, found) for name in arguments.methods
+    }
     for source in arguments.sources:
         ratios: dict[str, dict] = {name: {} for name in methods}
         chosen: dict[str, dict] = {name: {} for name in methods}

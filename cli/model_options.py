@@ -81,7 +81,7 @@ class ControlValue(click.ParamType):
         with suppress(ValueError):
             if 0 <= (number := float(value)) <= 1:
                 return number
-        self.fail(f"expected auto or a number from 0 to 1, such as 0.4, got {value!r}", param, ctx)
+        return self.fail(f"expected auto or a number from 0 to 1, such as 0.4, got {value!r}", param, ctx)
 
 
 CONTROL_HELP = {
@@ -93,7 +93,8 @@ CONTROL_HELP = {
 }
 
 control_options = together([
-    option(RESTORATION, f"--{name}", type=ControlValue(), metavar="auto|0..1", default="auto", show_default=True, help=text)
+    option(RESTORATION, f"--{name}", type=ControlValue(), metavar="auto|0..1", default="auto", show_default=True,
+           help=text)
     for name, text in CONTROL_HELP.items()
 ])  # fmt: skip
 

@@ -23,7 +23,7 @@ from cli.video_options import (
     video_options,
     writing_options,
 )
-from image_core.options import UpscaleOptions
+from image_core.options import UpscaleOptions, refuse_missing_controls
 from osediff_video.options import Order
 from osediff_video.suffixes import is_photo
 
@@ -80,7 +80,7 @@ def probe(
         if is_single_image(source):
             image = plan_single_image(source, output, images.scale, options.size, overwrite=True)
             shown = replace(image, target=new_folder / image.target.name) if new_folder else image
-            tell_image(shown, measured(image.target), as_json)
+            tell_image(shown, found_damage(image, images, **loading) | measured(image.target), as_json)
             return
     target = video_target(source, output, options.size or f"x{images.scale:g}", False, options.crop)
     check_named_files(options)
@@ -101,14 +101,16 @@ def probe(
         plan = replace(plan, notes=(*plan.notes, f"{target} exists already: upscale replaces it with --overwrite only"))
     tiny = choice.bundle.chosen_tiny_decoder(images.tiny_decoder)
     chosen = f"{choice} It decodes by the AutoencoderTiny in {tiny}." if tiny else str(choice)
+    damage = found_damage(plan, images, **loading)
     if as_json:
-        click.echo(json.dumps(plan_facts(plan) | {"model": chosen} | measured(target), indent=1))
+        click.echo(json.dumps(plan_facts(plan) | {"model": chosen} | damage | measured(target), indent=1))
     else:
         summary = summarize(plan)
         write(f"{summary}, {choice.bundle.config.name}")
         for name, value in rows(plan).items():
             write(f"{name:10} {value}")
         write(f"{'model':10} {chosen.removeprefix('model: ')}")
+        tell_damage(damage)
         for stream in plan.streams:
             where = f"stream {stream.index}" if stream.index >= 0 else "video"
             write(f"{where:10} {stream.kind} {stream.codec}".rstrip() + f" {stream.fate}")
@@ -123,6 +125,29 @@ def measure(order: Order, images: UpscaleOptions, loading: dict[str, Any]) -> di
 
     made = quick_sample(order, build_upscaler(images, say_backend, **loading))
     return {"estimate": {"seconds": made.whole_s, "bytes": made.whole_bytes, "sample_frames": made.frames}}
+
+
+def found_damage(
+    plan: "VideoPlan | ImagePlan", images: UpscaleOptions, model: str, device: str, precision: Any, engine: Any
+) -> dict[str, Any]:
+    """Return what the automatic controls find and choose; nothing if the model has none. Raises OseDiffError."""
+    from image_core.controls import chosen_controls, describe
+    from image_core.models.catalogue import find_model
+    from image_core.models.choice import automatic_models, compact_suits
+    from osediff_video.workflow.damage import damage_in, factor_of
+
+    pair = automatic_models(model, device)
+    is_compact = pair and compact_suits(factor_of(plan), images, precision, engine)
+    bundle = find_model(pair[1] if pair and is_compact else model, device=device)
+    refuse_missing_controls(images, bundle.config.name, bundle.config.controls)
+    if (found := damage_in(plan, bundle)) is None:
+        return {}
+    return {"damage": {"found": describe(images, found), "controls": chosen_controls(images, found)._asdict()}}
+
+
+def tell_damage(facts: dict[str, Any]) -> None:
+    if damage := facts.get("damage"):
+        write(f"{'found':10} {damage['found']}")
 
 
 def tell_estimate(facts: dict[str, Any]) -> None:
@@ -141,6 +166,7 @@ def tell_image(plan: "ImagePlan", estimate: dict[str, Any], as_json: bool) -> No
         return
     write(f"{'size':10} {width} x {height}, {plan.bit_depth} bit{', with transparency' if plan.alpha else ''}")
     write(f"{'output':10} {plan.target} {plan.width} x {plan.height}")
+    tell_damage(estimate)
     for note in plan.notes:
         write(f"{'note':10} {note}")
     tell_estimate(estimate)

@@ -84,7 +84,9 @@ class UpscaleOptions:
     def __post_init__(self) -> None:
         for name in Controls._fields:
             value = getattr(self, name)
-            if value != "auto" and (isinstance(value, bool) or not isinstance(value, Real) or not 0 <= float(value) <= 1):
+            if value != "auto" and (
+                isinstance(value, bool) or not isinstance(value, Real) or not 0 <= float(value) <= 1
+            ):
                 raise ValueError(f"{name} must be auto or a number from 0 to 1, got {value!r}")
         if self.prompt_mode not in PROMPT_MODES:
             raise ValueError(f"prompt_mode must be one of {', '.join(PROMPT_MODES)}, got {self.prompt_mode!r}")

@@ -154,7 +154,9 @@ def _compact_bundle(
     network.load_state_dict(own)
     if controls and not (parent and parent.config.controls):
         parent = find_model(RESTORATION_PARENT)
-    return write_compact(out, network, recipe.name, LITE_LICENCE, {"summary": COMPACT_SUMMARY, **card}, parent, controls)
+    return write_compact(
+        out, network, recipe.name, LITE_LICENCE, {"summary": COMPACT_SUMMARY, **card}, parent, controls
+    )
 
 
 def _lite_bundle(

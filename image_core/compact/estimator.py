@@ -83,7 +83,9 @@ def patch_features(luma: Floats, chroma: Floats, following: Floats | None, top: 
     mean = local_mean(own)
     change = np.zeros_like(own) if following is None else best_match(own, following, top, left) - own
     planes = [squashed(own - mean), (own - mean) / 16, squashed(change)]
-    cells = [plane.reshape(len(colour), 2, -1, 2).transpose(0, 2, 1, 3).reshape(*colour.shape[:2], 4) for plane in planes]
+    cells = [
+        plane.reshape(len(colour), 2, -1, 2).transpose(0, 2, 1, 3).reshape(*colour.shape[:2], 4) for plane in planes
+    ]
     has_change = np.full(colour.shape[:2], change.any(), np.float32)  # a repeated frame tells no more than none
     return np.dstack([*cells, squashed(colour - local_mean(colour)), mean[::2, ::2] / 128 - 1, has_change])
 
@@ -112,7 +114,10 @@ def local_mean(plane: Floats) -> Floats:
 
 def image_planes(image: ImageArray) -> tuple[Floats, Floats]:
     """Return luma and 4:2:0 chroma of an RGB image."""
-    rgb, matrix = image[: len(image) // 2 * 2, : image.shape[1] // 2 * 2], np.float32(TO_YUV) / np.iinfo(image.dtype).max
+    rgb, matrix = (
+        image[: len(image) // 2 * 2, : image.shape[1] // 2 * 2],
+        np.float32(TO_YUV) / np.iinfo(image.dtype).max,
+    )
     cells = (rgb[::2, ::2].astype(np.float32) + rgb[1::2, ::2] + rgb[::2, 1::2] + rgb[1::2, 1::2]) / 4
     luma, *chroma = (
         sum((plane[..., channel] * weight for channel, weight in enumerate(row)), np.float32(black))

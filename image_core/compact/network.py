@@ -33,7 +33,7 @@ class CoarseLevel(nn.Module):
 
 
 class CompactNetwork(nn.Sequential):
-    """Map (B, features, h, w) to the like, with even h and w; see step.py for the channels. Untrained it returns zeros."""
+    """Map (B, C, h, w) to the like, with even h and w; step.py names the channels. Untrained it returns zeros."""
 
     def __init__(self, shape: CompactShape) -> None:
         body: list[nn.Module] = [Layer(shape.width) for _ in range(shape.layers)]

@@ -93,6 +93,6 @@ def is_partner(name: str) -> bool:
 
 
 def compact_suits(factor: float, options: UpscaleOptions, precision: Precision, engine: Engine) -> bool:
-    """Return whether a compact model is the better one or the one with controls, and has everything that is asked for."""
+    """Return whether a compact model has all that is asked for, and is better or needed for its controls."""
     supported = precision != "mixed" and not engine.startswith("openvino") and not diffusion_settings(options)
     return supported and (factor <= MAX_COMPACT_FACTOR or bool(given_controls(options)))

@@ -8,6 +8,7 @@ from collections.abc import Collection, Iterator, Mapping
 from typing import Any
 
 from image_core.compat.jobs import predecessors
+from image_core.controls import Controls
 from osediff_video.compat.deinterlace import FORMER_ANIMATION, RECORDED
 
 PROGRAMS = {1: "0.1.0", 3: "0.2.0"}
@@ -16,7 +17,13 @@ PROGRAMS = {1: "0.1.0", 3: "0.2.0"}
 FORMER_DEFAULTS = {"temporal_strength": 0.6}
 """Defaults that changed while jobs had no such list."""
 
-BEFORE_IT_EXISTED: dict[str, Any] = {"fuse": False, "auto_size": False, "from_preset": None, "crop": None}
+BEFORE_IT_EXISTED: dict[str, Any] = {
+    "fuse": False,
+    "auto_size": False,
+    "from_preset": None,
+    **Controls()._asdict(),
+    "crop": None,
+}
 """Settings added since 0.2.0, each with the value that gives the former behaviour.
 
 Every new field of `UpscaleOptions`, `VideoOptions` and `EncoderPlan` needs an entry, whatever its default is.

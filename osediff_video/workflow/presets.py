@@ -22,6 +22,7 @@ from pathlib import Path
 from types import NoneType
 from typing import Any, Literal
 
+from image_core.controls import Control
 from image_core.errors import PresetError
 from image_core.options import UpscaleOptions
 from image_core.storage.text import parse_toml, read_text
@@ -148,6 +149,8 @@ def nearest(key: str, known: list[str]) -> str:
 
 def checked(value: Any, declared: Any, where: str) -> Any:
     """Return a value of TOML as the type that a setting declares. Raises PresetError."""
+    if declared == Control:
+        return value  # the options check it
     choices = [kind for kind in typing.get_args(declared) or (declared,) if kind is not NoneType]
     if typing.get_origin(declared) is Literal or typing.get_origin(choices[0]) is Literal:
         choices = list(typing.get_args(choices[0]) or choices)

@@ -53,7 +53,7 @@ IMAGE_ELSEWHERE = {
     "--output", "--overwrite", "--json", "--size", "--model", "--device", "--batch", "--preset-file", "--prompt-mode",
     "--uncertainty", "--draws", "--seed", "--engine", "--on-done", "--as-published", "--fast",
     "--format", "--record",
-    "--tiny-decoder", "--compile",
+    "--tiny-decoder", "--compile", "--denoise", "--deblur", "--dehalo", "--deblock",
 }  # fmt: skip
 """Tested below, or in test_cli.py, test_as_published.py, test_tiny_decoder.py and test_compiled.py, by what they write,
 refuse, or must not change.

@@ -55,7 +55,9 @@ def frame_input(height, width, neighbours=True):
 
 @pytest.mark.parametrize("neighbours", [True, False])
 @pytest.mark.parametrize("size", [(4, 4), (28, 44)])
-@pytest.mark.parametrize("shape", [TINY, TINY_RESTORATION, CompactShape(48, 1, 96, 2), CompactShape(32, 1, 16, 0)], ids=str)
+@pytest.mark.parametrize(
+    "shape", [TINY, TINY_RESTORATION, CompactShape(48, 1, 96, 2), CompactShape(32, 1, 16, 0)], ids=str
+)
 def test_the_kernel_computes_what_torch_does_on_any_number_of_threads(neighbours, size, shape):
     network, binding, frame = random_network(shape=shape), usable(Binding, pytest.fail), frame_input(*size, neighbours)
     doubler = KernelDoubler(CompactWeights(shape, {k: v.numpy() for k, v in network.state_dict().items()}), binding)

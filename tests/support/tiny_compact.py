@@ -1,12 +1,17 @@
 """A tiny random compact model, and clips in any pixel format for it."""
 
+from dataclasses import replace
+
 import av
 import cv2
 import numpy as np
 import torch
 
+from image_core.bundle import Bundle, write_config
 from image_core.compact.network import CompactNetwork
 from image_core.compact.shape import CompactShape
+from image_core.controls import Controls
+from image_core.models.catalogue import find_model
 from image_core.models.compact import write_compact
 
 TINY = CompactShape(width=16, layers=2, coarse_width=16, coarse_layers=1)
@@ -24,6 +29,19 @@ def random_network(std=0.02, shape=TINY):
 def write_model(folder, std=0.02):
     """With `std` 0 the model is a bicubic resize, mixed with its previous output."""
     return str(write_compact(folder / "tiny", random_network(std), "tiny", "none", {}).path)
+
+
+def write_restoration_model(folder):
+    """A model with all four controls; they and its estimator are random too."""
+    from train.networks.compact import ControlNetwork
+    from train.small_networks.damage_estimator import EstimatorNetwork, stored
+
+    clean, controls = find_model(write_model(folder)), ControlNetwork(TINY_RESTORATION)
+    (clean.path / "estimator.safetensors").write_bytes(stored(EstimatorNetwork()))
+    parent = Bundle(clean.path, write_config(clean.path, replace(clean.config, controls=Controls._fields)))
+    network, weights = random_network(shape=TINY_RESTORATION), controls.state_dict()
+    weights["shifts.weight"].normal_(std=0.5)
+    return str(write_compact(folder / "restoring", network, "restoring", "none", {}, parent, weights).path)
 
 
 def pan(count, height, width, step=1):

@@ -157,7 +157,9 @@ def record_on_tape(signal: Signal, rng: Generator, noisy: bool) -> None:
         signal.filter(resizer(height, round(width * rng.uniform(0.33, 0.75)), "lanczos"))
         signal.filter(resizer(height, width, draw_scaler(rng, aliasing=False)))
     smear = gaussian(rng.uniform(0.6, 3), rng.uniform(0, 1))
-    delay = np.array([[1, 0, rng.uniform(0, 2) * (rng.random() < 0.7)], [0, 1, rng.uniform(0, 1) * (rng.random() < 0.4)]])
+    delay = np.array(
+        [[1, 0, rng.uniform(0, 2) * (rng.random() < 0.7)], [0, 1, rng.uniform(0, 1) * (rng.random() < 0.4)]]
+    )
     size, border = (width // 2, height // 2), cv2.BORDER_REPLICATE
     signal.chroma = each(signal.chroma, lambda plane: cv2.warpAffine(smear(plane), delay, size, borderMode=border))
     if rng.random() < 0.6:

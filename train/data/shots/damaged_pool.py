@@ -57,7 +57,7 @@ class DamagedPool(ShotPool):
         return Shot(subsampled(frames), low, flows_of(low), np.float32(controls), not (keeps_grain or keeps_blur))
 
     def sharp_scene(self, rng: Generator) -> Frames:
-        """Return a scene as `scene` does, with more faces, lettering and straight edges, and with video more reduced."""
+        """Return a scene as `scene` does, with more faces, lettering and straight edges, and sharper video."""
         kind, videos = rng.random(), self.sources.videos
         if videos and kind < self.data.clip_share:
             video = reduced(videos[rng.choice(len(videos), p=self.weights)], self.cache / "videos")

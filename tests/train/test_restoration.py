@@ -1,0 +1,100 @@
+"""Training of the restoration network and its estimator: the damage, its labels, and the way to a bundle."""
+
+import numpy as np
+import pytest
+import torch
+from safetensors.torch import load_file
+
+from image_core.compact.doubler import FrameInput
+from image_core.compact.estimator import DamageEstimator, best_match, patch_features
+from image_core.compact.network import CompactNetwork
+from image_core.compact.on_torch import TorchDoubler, build_network
+from image_core.compact.step import double
+from image_core.compact.weights import RESTORATION, read_weights
+from image_core.controls import Controls
+from image_core.models.catalogue import find_model
+from tests.support.tiny_compact import TINY_RESTORATION, pan, random_network, write_restoration_model
+from tests.train.test_compact import RECIPE, small  # noqa: F401
+from train.data.shots import damage
+from train.data.shots.scenes import HEIGHT, WIDTH, to_yuv
+from train.export import export_run
+from train.loop import run
+from train.networks.compact import grown
+from train.settings.read import load_recipe
+from train.small_networks import damage_estimator
+from train.stages.compact import Unrolled, start_weights
+
+
+def measured(step=lambda _: None):
+    signal = damage.Signal(np.stack([to_yuv(frame) for frame in pan(3, HEIGHT, WIDTH)]))
+    signal.resize(HEIGHT // 2, WIDTH // 2, "bicubic")
+    step(signal)
+    return signal.controls()
+
+
+STEPS = {
+    "denoise": lambda s, x: s.add(8 * x * damage.noise(s.luma.shape, 0, 0, np.random.default_rng(0))),
+    "deblur": lambda s, x: s.filter(damage.gaussian(0.7 * x, 0.7 * x)),
+    "dehalo": lambda s, x: s.filter(lambda plane: plane + 0.5 * x * (plane - damage.gaussian(1.5, 1.5)(plane))),
+    "deblock": lambda s, x: s.encode("mpeg4", {"qmin": str(4 * x), "qmax": str(4 * x)}),
+}
+
+
+@pytest.mark.parametrize("name", STEPS)
+def test_each_kind_of_damage_raises_its_own_control_alone(name):
+    assert max(measured()) < 0.01
+    some, more = (measured(lambda signal, x=x: STEPS[name](signal, x))._asdict() for x in (1, 2))
+    assert 0.1 < some.pop(name) < more.pop(name) and max(more.values()) < 0.05
+
+
+@pytest.mark.parametrize("seed", range(12))
+def test_damage_moves_nothing_and_keeps_the_brightness(seed):
+    frames = np.full((4, HEIGHT, WIDTH, 3), (70, 128, 128), np.uint8)
+    frames[:, 96:160, 128:192, 0] = 170
+    luma = damage.damaged(frames, np.random.default_rng(seed), noisy=False)[0][2, : HEIGHT // 2] - 70.0
+    square = luma[32:96, 48:112]
+    centre = [(square.sum(1 - axis) * np.arange(64)).sum() / square.sum() for axis in (0, 1)]
+    assert np.allclose(centre, 31.5, atol=0.4) and abs(square.mean() - 25) < 1.5
+
+
+def test_a_grown_network_computes_what_the_small_one_does():
+    network, features = random_network(0.1), torch.randn(1, 48, 8, 8)
+    made = grown(network, TINY_RESTORATION)(features)
+    assert torch.allclose(made[:, :32], network(features[:, :32]), atol=1e-5) and not made[:, 32:].any()
+
+
+def test_folded_weights_compute_what_training_does(tmp_path):
+    model, controls = write_restoration_model(tmp_path), Controls(0.3, 0, 0.8, 0.5)
+    unrolled = Unrolled(CompactNetwork(TINY_RESTORATION), torch.device("cpu"))
+    unrolled.load_state_dict(start_weights(model, TINY_RESTORATION))
+    unrolled.controls.shift(unrolled.network, torch.tensor([controls]))
+    luma, chroma = 255 * torch.rand(1, 1, 16, 16), 255 * torch.rand(1, 2, 8, 8)
+    folded = build_network(read_weights(find_model(model), RESTORATION).folded(controls))
+    made = TorchDoubler(folded)(FrameInput(luma[0, 0].numpy(), chroma[0].numpy()))[0]
+    expected = double(unrolled.network, luma, chroma, other_chroma=(None, None))[0]
+    assert np.abs(made - expected[0, 0].detach().numpy()).max() < 0.01
+
+
+def test_a_run_becomes_a_model_with_controls(small, tmp_path):  # noqa: F811
+    start = write_restoration_model(tmp_path)
+    shape = [f"compact.{name}={size}" for name, size in vars(TINY_RESTORATION).items() if name != "restoration"]
+    settings = (*small, *shape, f"start.generator='{start}'", "loop.steps=2", "loop.validate_every=2")
+    recipe = load_recipe(RECIPE.with_name("lite-x2-restoration.toml"), settings)
+    run(recipe, tmp_path / "run", lambda _: None)
+    before, after = (find_model(str(path)) for path in (start, export_run(tmp_path / "run", recipe, tmp_path / "out")))
+    changed = {name for name, digest in after.config.files.items() if before.config.files[name] != digest}
+    assert changed == {"restoration.safetensors"} and after.config.controls == Controls._fields
+
+
+def test_the_estimator_computes_in_numpy_what_it_was_trained_to(small, tmp_path):  # noqa: F811
+    overrides = [word for setting in small for word in ("--set", setting)]
+    out = tmp_path / "estimator.safetensors"
+    damage_estimator.main(["lite-x2-restoration", str(out), "--shots=2", "--versions=2", "--steps=2", *overrides])
+    network = damage_estimator.EstimatorNetwork().eval()
+    network.load_state_dict(load_file(out))
+    first, second = (to_yuv(frame).astype(np.float32) for frame in pan(2, 64, 128, step=3))
+    chroma = first[::2, ::2, 1:].transpose(2, 0, 1)
+    patches = np.stack([patch_features(first[..., 0], chroma, second[..., 0], 8, left) for left in (0, 32, 64)])
+    made = DamageEstimator({key: value.numpy() for key, value in network.state_dict().items()}).amounts(patches)
+    assert np.allclose(made, network(torch.from_numpy(patches)[None])[0].detach(), atol=1e-4)
+    assert np.array_equal(best_match(first[8:56, 32:80, 0], second[..., 0], 8, 32), first[8:56, 32:80, 0])

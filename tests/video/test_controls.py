@@ -1,0 +1,146 @@
+"""The restoration controls on a random model: they arrive, hold for a scene, and survive a resume and workers."""
+
+import json
+
+import numpy as np
+import pytest
+from PIL import Image
+
+from image_core.controls import Controls, chosen_controls, rounded
+from image_core.errors import CheckpointError, MediaError, PresetError
+from osediff_video import Encoding, UpscaleOptions, VideoOptions, load_upscaler, read_preset, upscale, upscale_image
+from osediff_video.farm.joining import assemble_job
+from osediff_video.farm.planning import plan_job
+from osediff_video.farm.segment_range import make_range
+from osediff_video.options import Order, parse_segments
+from osediff_video.plan import plan_video
+from osediff_video.run import pipeline_for, upscale_video
+from tests.commands.test_cli import run
+from tests.support.media_files import packets
+from tests.support.tiny_compact import pan, write_clip, write_model, write_restoration_model
+
+EXACT, OFF = Encoding("ffv1"), Controls()._asdict()
+BRIGHT_FRAMES = range(18, 30)
+"""A short scene across the first boundary of segments, which have 24 frames."""
+
+
+@pytest.fixture(scope="module")
+def model(tmp_path_factory):
+    return write_restoration_model(tmp_path_factory.mktemp("controls"))
+
+
+@pytest.fixture(scope="module")
+def clip(tmp_path_factory):
+    """Dark frames around a bright scene, which gets darker as it goes."""
+    frames = [frame // 4 for frame in pan(56, 48, 64)]
+    for number in BRIGHT_FRAMES:
+        frames[number] = frames[number][::-1] + np.uint8(230 - 3 * number)
+    return write_clip(tmp_path_factory.mktemp("clip") / "in.mkv", frames)
+
+
+def by_brightness(model, report=lambda _: None, **controls):
+    """Load the model with an estimator that takes brightness for noise, so that it differs from frame to frame."""
+    upscaler = load_upscaler(model, UpscaleOptions(2, **controls), report=report)
+    upscaler.estimator = lambda luma, *_: rounded(Controls(denoise=float(luma.mean()) / 200))
+    return upscaler
+
+
+def frames_of(clip, upscaler, **video):
+    plan = plan_video(Order(clip, clip.with_name("unused.mkv"), 2, EXACT, VideoOptions(**video)))
+    return [frame for _, frame in pipeline_for(plan, upscaler).frames()]
+
+
+@pytest.mark.parametrize("name", Controls._fields)
+def test_each_control_changes_an_image_through_the_command_as_through_python(model, tmp_path, name):
+    (image,) = pan(1, 24, 32)
+    Image.fromarray(image).save(tmp_path / "in.png")
+    run("image", tmp_path / "in.png", "-o", tmp_path / "out.png", "--model", model, f"--{name}", "0.7")
+    some, more = (upscale_image(image, model=model, options=UpscaleOptions(2, **{name: x})) for x in (0.6, 0.7))
+    assert np.array_equal(Image.open(tmp_path / "out.png"), more) and not np.array_equal(some, more)
+
+
+def test_all_at_zero_is_the_network_for_clean_sources(model, clip, tmp_path):
+    ours, plain = frames_of(clip, by_brightness(model, **OFF)), frames_of(clip, load_upscaler(write_model(tmp_path)))
+    assert all(np.array_equal(a.image, b.image) for a, b in zip(ours, plain, strict=True))
+
+
+@pytest.mark.parametrize("video", [{}, {"fuse": False}], ids=str)
+def test_auto_holds_for_a_scene_and_changes_only_for_one_that_is_unlike_the_video(model, clip, video):
+    said = []
+    found = [frame.damage.denoise for frame in frames_of(clip, by_brightness(model, said.append), **video)]
+    bright, dark = ({x for n, x in enumerate(found) if (n in BRIGHT_FRAMES) == is_bright} for is_bright in (1, 0))
+    assert len(bright) == len(dark) == 1 and min(bright) > min(dark) + 0.3
+    assert [line.partition(":")[0] for line in said[1:]] == ["found", "found in the scene at 3.0 s"]
+
+
+def test_the_reported_flags_repeat_the_result(model, clip):
+    said = []
+    automatic = frames_of(clip, by_brightness(model, said.append, deblur=0.2), end_s=2)
+    words = said[-1].partition("(")[2].removesuffix(")").split()
+    flags = {flag[2:]: float(value) for flag, value in zip(words[::2], words[1::2], strict=True)}
+    repeated = frames_of(clip, by_brightness(model, **flags), end_s=2)
+    assert flags["deblur"] == 0.2 and flags["denoise"] > 0
+    assert all(np.array_equal(a.image, b.image) for a, b in zip(automatic, repeated, strict=True))
+
+
+def test_a_resumed_job_and_workers_give_the_bits_of_one_run(model, clip, tmp_path):
+    def stop_in_the_bright_scene(progress):
+        if progress.kept == 24:
+            raise KeyboardInterrupt
+
+    whole = upscale_video(clip, tmp_path / "whole.mkv", by_brightness(model), EXACT)
+    with pytest.raises(KeyboardInterrupt):
+        upscale_video(clip, tmp_path / "resumed.mkv", by_brightness(model), EXACT, progress=stop_in_the_bright_scene)
+    resumed = upscale_video(clip, tmp_path / "resumed.mkv", by_brightness(model), EXACT)
+    order = Order(clip, tmp_path / "joined.mkv", 2, EXACT, VideoOptions())
+    plan_job(order, by_brightness(model))
+    for segment in "210":
+        make_range(order, by_brightness(model), parse_segments(segment))
+    assert resumed.resumed == 24
+    for other in (resumed, assemble_job(order.target)):
+        assert packets(other.target, "video") == packets(whole.target, "video")
+
+
+def test_a_shot_file_sets_controls_for_its_scene(model, clip, tmp_path):
+    (shots := tmp_path / "shots.toml").write_text('[[shot]]\nnumber = 2\ndeblur = 0.5\ndenoise = "auto"\n')
+    plain, own = (frames_of(clip, by_brightness(model, **OFF), shots=file) for file in (None, str(shots)))
+    differ = [n for n, (a, b) in enumerate(zip(plain, own, strict=True)) if not np.array_equal(a.image, b.image)]
+    assert differ == list(BRIGHT_FRAMES)
+    shots.write_text("[[shot]]\nnumber = 2\ndeblur = 5\n")
+    with pytest.raises(MediaError, match="deblur"):
+        frames_of(clip, by_brightness(model), shots=str(shots))
+
+
+def test_a_preset_sets_controls(tmp_path):
+    (file := tmp_path / "own.toml").write_text('[image]\ndenoise = 0\ndeblur = "auto"\ndehalo = 0.5\n')
+    assert chosen_controls(read_preset(file).image, Controls(1, 1, 1, 1)) == (0, 1, 0.5, 1)
+    file.write_text('[image]\ndenoise = "strong"\n')
+    with pytest.raises(PresetError, match="denoise"):
+        read_preset(file)
+
+
+@pytest.mark.parametrize("count", [1, 3])
+@pytest.mark.parametrize("level", [0, 128])
+def test_flat_and_very_short_videos_work(model, tmp_path, count, level):
+    clip = write_clip(tmp_path / "in.mkv", [np.full((48, 64, 3), level, np.uint8)] * count)
+    assert upscale(clip, model=model, encoding=EXACT).frames == count
+
+
+@pytest.mark.parametrize("value", [-0.1, 1.5, float("nan"), "strong", True, None])
+def test_a_value_out_of_range_is_refused(value):
+    with pytest.raises(ValueError, match="dehalo"):
+        UpscaleOptions(dehalo=value)
+
+
+def test_a_model_without_a_control_refuses_it():
+    with pytest.raises(CheckpointError, match="--denoise"):
+        load_upscaler("lite-x2-fast", UpscaleOptions(denoise=0))
+    with pytest.raises(CheckpointError, match="--deblur"):
+        load_upscaler("lite-x2-fast").with_options(UpscaleOptions(deblur=0.5))
+
+
+def test_probe_reports_the_controls_that_the_job_takes(model, clip):
+    facts = json.loads(run("probe", clip, "--model", model, "--deblur", "0.4", "--json"))["damage"]
+    said = []
+    frames_of(clip, load_upscaler(model, UpscaleOptions(2, deblur=0.4), report=said.append), end_s=1)
+    assert f"found: {facts['found']}" in said and facts["controls"]["deblur"] == 0.4
