@@ -116,12 +116,12 @@ def image_planes(image: ImageArray) -> tuple[Floats, Floats]:
     """Return luma and 4:2:0 chroma of an RGB image."""
     rgb, matrix = (
         image[: len(image) // 2 * 2, : image.shape[1] // 2 * 2],
-        np.float32(TO_YUV) / np.iinfo(image.dtype).max,
+        np.array(TO_YUV, np.float32) / np.iinfo(image.dtype).max,
     )
     cells = (rgb[::2, ::2].astype(np.float32) + rgb[1::2, ::2] + rgb[::2, 1::2] + rgb[1::2, 1::2]) / 4
     luma, *chroma = (
         sum((plane[..., channel] * weight for channel, weight in enumerate(row)), np.float32(black))
-        for plane, row, black in zip((rgb, cells, cells), np.asarray(matrix), BLACK, strict=True)
+        for plane, row, black in zip((rgb, cells, cells), matrix, BLACK, strict=True)
     )
     return np.asarray(luma), np.stack(chroma)
 

@@ -1,9 +1,11 @@
 """Build what the training of a restoration network needs besides its convolutions."""
 
+from typing import Any
+
 import torch
 from torch import Tensor, nn
 
-from image_core.compact.network import CompactNetwork, Layer
+from image_core.compact.network import CoarseLevel, CompactNetwork, Layer
 from image_core.compact.shape import CONTROL_WIDTH, CompactShape
 from image_core.controls import Controls
 from image_core.errors import RecipeError
@@ -44,10 +46,10 @@ def grown(small: CompactNetwork, shape: CompactShape) -> CompactNetwork:
     return large
 
 
-def convolutions(network: CompactNetwork) -> list[list[nn.Module]]:
+def convolutions(network: CompactNetwork) -> list[list[Any]]:
     """Return the convolutions by place: first and last, fine ones before and after the coarse level, and its own."""
     first, *body, last = network
     fine, half = [part.conv for part in body if isinstance(part, Layer)], network.shape.layers // 2
-    coarse = [part for part in body if not isinstance(part, Layer)]
+    coarse = [part for part in body if isinstance(part, CoarseLevel)]
     inner = [layer.conv for level in coarse for layer in level.layers]
     return [[first, last], fine[:half], fine[half:], [end for level in coarse for end in (level.down, level.up)], inner]

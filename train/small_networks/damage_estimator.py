@@ -106,7 +106,7 @@ def errors_of(estimates: Tensor, controls: Tensor) -> Tensor:
 
 def learn(examples: Examples, steps: int) -> EstimatorNetwork:
     torch.manual_seed(0)
-    rng, network = np.random.default_rng(0), EstimatorNetwork().to(memory_format=torch.channels_last)  # type: ignore[call-overload]
+    rng, network = np.random.default_rng(0), EstimatorNetwork().to(memory_format=torch.channels_last)
     optimizer, held_out = Muon(network.parameters(), 0, 0.1), round(HELD_OUT_SHARE * len(examples.controls))
     for step in range(steps):
         for group in optimizer.param_groups:

@@ -54,7 +54,9 @@ class DamagedPool(ShotPool):
             frames = with_particles(frames, rng)
         frames = scenes.with_edits(frames, self.fonts, rng)
         low, controls = damaged(frames, rng, noisy=not keeps_grain)
-        return Shot(subsampled(frames), low, flows_of(low), np.float32(controls), not (keeps_grain or keeps_blur))
+        return Shot(
+            subsampled(frames), low, flows_of(low), np.array(controls, np.float32), not (keeps_grain or keeps_blur)
+        )
 
     def sharp_scene(self, rng: Generator) -> Frames:
         """Return a scene as `scene` does, with more faces, lettering and straight edges, and sharper video."""

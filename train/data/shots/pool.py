@@ -66,7 +66,7 @@ class ShotPool:
             shot = self.make(np.random.default_rng((*self.seed, number)))
             self.folder.mkdir(parents=True, exist_ok=True)
             with replacing(path) as part:
-                np.array(shot[: len(self.layout)], self.layout).tofile(part)
+                np.array(shot[: len(self.layout.descr)], self.layout).tofile(part)
         return Shot(*np.memmap(path, self.layout, "r")[0])
 
     def path(self, number: int) -> Path:

@@ -61,7 +61,7 @@ def held_out_shots(data: DataConfig) -> list[tuple[Tensor, Tensor]]:
     pool, visible = open_pool(data, held_out=True), torch.ones(FRAMES, dtype=torch.bool)
     shots = (pool[number] for number in range(min(HELD_OUT_SHOTS, data.shots.count)))
     return [
-        pack(tensors(*planes(shot.low)), tensors(*planes(shot.high)), *tensors(shot.flow), visible, shot.controls)
+        pack(tensors(*planes(shot.low)), tensors(*planes(shot.high)), tensors(shot.flow)[0], visible, shot.controls)
         for shot in shots
     ]
 
