@@ -21,7 +21,7 @@ BEFORE_IT_EXISTED: dict[str, Any] = {
     "fuse": False,
     "auto_size": False,
     "from_preset": None,
-    **Controls()._asdict(),
+    **dict.fromkeys(Controls._fields, "auto"),
     "crop": None,
 }
 """Settings added since 0.2.0, each with the value that gives the former behaviour.

@@ -210,6 +210,7 @@ OTHER_VIDEO = {
     "--uncertainty", "--draws", "--seed", "--engine", "--on-done", "--segments", "--allow-mixed", "--workers",
     "--cluster", "--worker-cores", "--ship-input", "--allow-public", "--tiny-decoder", "--compile",
     "--realtime", "--latency", "--only-below", "--between", "--background", "--name", "--crop", "--keep-date",
+    "--denoise", "--deblur", "--dehalo", "--deblock",
 }  # fmt: skip
 """Shared with `image` by one definition, or tested by what they read and write: test_cli, test_in_time, test_job,
 test_shot_list, test_watch, test_options_of_videos.
