@@ -12,14 +12,16 @@ import pytest
 from cli.main import cli
 from image_core.models.catalogue import find_model
 from osediff_video import VideoOptions
+from page.queue import read_entry
 from tests.releases.list_offers import NOT_REPORTED, commands, positions, public_names, recipe_words, reported
+from tests.releases.write_queue import routes
 from tests.support.media_files import write_video
 from train.config import DataConfig, Recipe
 from train.recipe import build
 
 ROOT = Path(__file__).parents[1]
-RELEASES = ("0.1.0", "0.2.0", "0.3.0")
-"""0.3.0 is commit 0fdfca2, which reports itself as 0.2.0."""
+RELEASES = ("0.1.0", "0.2.0", "0.3.0", "0.4.0")
+"""0.3.0 is commit 0fdfca2, which reports itself as 0.2.0; 0.4.0 is commit 447d705."""
 
 
 @pytest.fixture(params=RELEASES)
@@ -86,6 +88,19 @@ def test_video_options_take_the_positions_of_every_release(offers, changed):
     values = [getattr(wanted, name) for name in names]
     for count in range(len(names)):
         assert VideoOptions(*values[: count + 1], **dict(list(zip(names, values, strict=True))[count + 1 :])) == wanted
+
+
+def test_the_web_ui_keeps_its_routes():
+    pytest.importorskip("starlette")
+    assert set(json.loads((ROOT / "tests/releases/0.4.0/routes.json").read_text())) <= set(routes())
+
+
+def test_a_stored_queue_opens_with_all_that_was_asked():
+    files = sorted((ROOT / "tests/releases/0.4.0/queue").iterdir())
+    assert [read_entry(file).state for file in files] == ["done", "paused", "waiting"]
+    for file in files:
+        request = read_entry(file).request
+        assert json.loads(file.read_text())["request"].items() <= vars(request).items() and request.words()
 
 
 def test_the_version_is_not_that_of_a_release():

@@ -8,6 +8,7 @@ import torch
 from torch import nn
 
 from image_core.autoencoder import LATENT_PX, LiteAutoencoder
+from image_core.bundle import Bundle
 from image_core.errors import RecipeError
 from image_core.generator import Generator, KLAutoencoder
 from image_core.kinds import CASCADE, LITE
@@ -92,13 +93,18 @@ def with_start_shape(recipe: Recipe, run: Path) -> Recipe:
     if find_checkpoint(run):
         shape = build(LiteShape, read_run(run)["recipe"]["lite"], f"{run}: lite")
         return replace(recipe, lite=replace(shape, timestep=recipe.lite.timestep))
-    bundle = find_model(start)
+    bundle = find_start(start)
     generator = load_generator(bundle) if bundle.config.kind in (LITE, CASCADE) else None
     if generator is None or not isinstance(generator.unet, ConvUNet):
         return recipe
     assert isinstance(generator.autoencoder, LiteAutoencoder)
     sizes = {name: size for name, size in vars(generator.autoencoder.config).items() if name != "skip_px"}
     return replace(recipe, lite=replace(recipe.lite, **sizes, widths=generator.unet.config.widths, attention=False))
+
+
+def find_start(name: str) -> Bundle:
+    """Return a start bundle. Retired recipes name lite-faithful of 0.1.0, for which the present one stands in."""
+    return find_model("lite-faithful" if name == "lite-0.1.0" and not Path(name).exists() else name)
 
 
 def _start_from_run(restorer: Restorer, run: Path) -> None:
@@ -109,7 +115,7 @@ def _start_from_run(restorer: Restorer, run: Path) -> None:
 
 
 def _start_from_bundle(restorer: Restorer, name: str) -> None:
-    bundle = find_model(name)
+    bundle = find_start(name)
     if bundle.config.kind not in (LITE, CASCADE) or bundle.config.timestep != restorer.generator.timestep:
         actual = f"a {bundle.config.kind!r} model at t = {bundle.config.timestep}"
         raise RecipeError(f"{name}: {actual}; the recipe trains a 'lite' one at {restorer.generator.timestep}")

@@ -1,7 +1,7 @@
 """Predict noise as the UNet of an embedded model does, in a small part of the time.
 
 What a UNet says of a single position hardly shows in the image. So a plain filter reads every position here, and only
-blocks of them are seen by a UNet. It learns from the larger one: train/small_networks/light_unet.py.
+blocks of them are seen by a UNet. It was distilled from the larger one.
 """
 
 import torch

@@ -84,7 +84,13 @@ def resumed_backend(order: Order, upscaler: Upscaler, asked: Mapping[str, str]) 
 
     asked: what the user says of them; only "auto" gives way, so that a release may choose otherwise for new work.
     """
-    return backend_changes(recorded_backend(order), upscaler, asked)
+    before = recorded_backend(order)
+    return backend_changes(before, recorded_model(upscaler, before) if before else upscaler, asked)
+
+
+def recorded_model(upscaler: Upscaler, before: Mapping[str, str]) -> Upscaler:
+    """Return the model that an automatic name stood for in earlier work. before: as `recorded` returns it."""
+    return upscaler.for_factor(1.0 if is_partner(before["model"]) else math.inf)
 
 
 def recorded_backend(order: Order) -> dict[str, str]:
@@ -122,9 +128,7 @@ def model_for(
         return upscaler
     if before is None:
         before = {} if plan.restart or PIPE in (plan.path, plan.target) else recorded(plan.target, finished)
-    if before:
-        return upscaler.for_factor(1.0 if is_partner(before["model"]) else math.inf)
-    return upscaler.for_factor(deciding_factor(plan))
+    return recorded_model(upscaler, before) if before else upscaler.for_factor(deciding_factor(plan))
 
 
 def backend_changes(before: Mapping[str, str], upscaler: Upscaler, asked: Mapping[str, str]) -> dict[str, str]:

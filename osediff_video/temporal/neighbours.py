@@ -81,11 +81,6 @@ def with_neighbours(
         before, earlier = step.frame.image, step.motion
 
 
-def starts_of(shot: Iterable[ImageArray], height: int, width: int) -> list[ImageArray]:
-    """Return what a model would start from for each image of one shot."""
-    return [step.source for step in fused_shot(shot, height, width)]
-
-
 def fused_shot(shot: Iterable[ImageArray], height: int, width: int, fusion: Fusion = GENTLE) -> list[ModelInput]:
     """Return the start and the optical flow of each image of one shot, as a job computes them."""
     inputs = with_optical_flow((Frame(image, number) for number, image in enumerate(shot)), 0, dis_flow, rough=True)

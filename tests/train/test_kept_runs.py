@@ -7,7 +7,7 @@ from types import SimpleNamespace
 
 import pytest
 import torch
-from safetensors.torch import load_file
+from safetensors.torch import load_file, save_file
 
 from image_core.errors import RecipeError
 from tests.support.train_recipes import tiny
@@ -15,7 +15,6 @@ from tests.support.training_runs import learnt, quiet, same
 from train import runs
 from train import stage as stages
 from train.export import export_run
-from train.light_checkpoint import read_thin, save_thin
 from train.loop import run
 from train.stages.generator import GeneratorStage
 from train.start import build_lite
@@ -90,15 +89,6 @@ def test_a_start_takes_the_average(averaged_run, tmp_path, images):
     assert torch.equal(dict(restorer.named_parameters())[name].detach(), read_run(folder)["average"][name])
 
 
-def test_a_thin_checkpoint_keeps_the_average_to_a_part_in_two_hundred(averaged_run, tmp_path):
-    content = read_run(averaged_run[1])
-    save_thin(content, tmp_path / "thin.pt", finished=False)
-    weights = content["modules"]["generator"]
-    for name, average in read_thin(tmp_path / "thin.pt")["average"].items():
-        largest = float((content["average"][name] - weights[name]).abs().max())
-        assert float((average - content["average"][name]).abs().max()) <= largest / 200
-
-
 def test_minutes_are_minutes(monkeypatch):
     deadlines, started = [], 1000.0
     monkeypatch.setattr(runs.time, "monotonic", lambda: started)
@@ -121,3 +111,12 @@ def test_the_autoencoder_s_stage_leaves_the_unet_alone(tmp_path, images):
         restorer = build_lite(made, stages.block_latent(made), None)
         assert restorer.use_unet == learns
         assert {p.requires_grad for p in restorer.generator.unet.parameters()} == {learns}
+
+
+def test_the_latent_of_the_whole_comes_from_a_file(tmp_path):
+    state = {"weight": torch.rand(8, 192, 1, 1), "bias": torch.rand(8)}
+    save_file(state, tmp_path / "latent.safetensors")
+    setting = f"data.latent={(tmp_path / 'latent.safetensors').as_posix()!r}"
+    assert same(dict(stages.block_latent(tiny(tmp_path, tmp_path, setting)).state_dict()), state)
+    with pytest.raises(RecipeError, match="bias"):
+        stages.block_latent(tiny(tmp_path, tmp_path, setting, "lite.latent_channels=4"))

@@ -10,19 +10,15 @@ import typing
 from fractions import Fraction
 from pathlib import Path
 
-import numpy as np
 import pytest
-import torch
 
 from image_core.compact.shape import CompactShape
 from tests.support.media_files import write_video
 from tests.support.train_recipes import tiny, tiny_sd21, write_images
 from tests.support.training_runs import learnt, learnt_parts, quiet, same
-from train.data.material import open_material
-from train.data.pool import make_pool, pool_folder
 from train.loop import run
 from train.networks.lite import build_generator
-from train.settings.data import DataConfig, PoolConfig
+from train.settings.data import PoolConfig
 from train.settings.model import LiteShape
 from train.settings.recipe import Recipe
 
@@ -101,9 +97,6 @@ ELSEWHERE = {
     "data.workers": "test_items_do_not_depend_on_workers_or_on_where_a_run_starts",
     "data.cache_mb": "test_the_cache_is_bounded_forgets_the_oldest_and_stays_at_home",
     "loop.device": "test_two_processes_with_batch_2_are_one_with_batch_4",
-    "data.pool.folder": "test_a_pool_is_the_same_on_every_run_and_an_interrupted_one_is_completed",
-    "data.pool.shards": "test_more_shards_take_part_as_a_run_goes_on",
-    "data.pool.growth": "test_more_shards_take_part_as_a_run_goes_on",
     **{f"compact.{name}": "test_the_shape_is_the_recipes" for name in vars(CompactShape())},
     **{f"data.shots.{name}": "test_count_seed_and_fonts_decide_the_shots" for name in ("count", "seed", "fonts")},
     "data.shots.faces": "test_a_table_of_faces_adds_samples_of_them",
@@ -114,27 +107,6 @@ ELSEWHERE = {
 """Fields that decide no weight, or need more than a run of the smallest lite model: the test that would notice."""
 
 WRITTEN = {"checkpoint_every", "keep", "log_every", "sample_every", "validate_every"}
-POOL = {
-    "mixture": {"mixture": {"heavy": 1.0}},
-    "crops": {"crops": 1},
-    "overlays": {"overlays": 1},
-    "pages": {"pages": 1},
-    "moments": {"moments": 1},
-    "recoloured": {"recoloured": 1.0},
-    "squeezed": {"squeezed": 1.0},
-    "half": {"half": 1.0},
-    "seed": {"seed": 1},
-}
-SHARES = {
-    # field: what is there on both sides
-    "overlay_share": {"overlays": 1},
-    "page_share": {"pages": 1},
-    "moment_share": {"moments": 1},
-    "stored": {"pages": 1, "page_share": 1.0},
-    "lattices": {"pages": 3, "page_share": 1.0},
-    "combed": {},
-    "untouched": {},
-}
 
 
 def leaves(kind, prefix=""):
@@ -148,7 +120,7 @@ def leaves(kind, prefix=""):
 
 def test_every_field_has_a_row():
     rows = set(LEARNT) | set(ELSEWHERE) | leaves(LiteShape, "lite.") | {f"loop.{name}" for name in WRITTEN}
-    rows |= {f"data.pool.{name}" for name in (*POOL, *SHARES)}
+    rows |= leaves(PoolConfig, "data.pool.")  # retired: see test_released_recipes.py
     assert leaves(Recipe) == rows
 
 
@@ -228,37 +200,3 @@ def test_draws_from_the_posterior_are_learnt_from_unless_switched_off(places, ti
         run(recipe, folder / f"sd21-{draw}", quiet)
         states.append(learnt(folder / f"sd21-{draw}"))
     assert not same(*states)
-
-
-@pytest.fixture(scope="module")
-def pooled(places):
-    """Settings of a pool of one image, and a function that returns what pool others make."""
-    folder = places[0]
-    monkeypatch = pytest.MonkeyPatch()  # a real one takes a second: see test_pool.py
-    monkeypatch.setattr("train.data.pool.draw_moment", lambda _, rng: rng.integers(0, 256, (2, 384, 384, 3), np.uint8))
-    large = write_images(folder / "large", count=2, size=1024)
-    plain = DataConfig(
-        folder=str(large),
-        holdout=1,
-        crop_px=64,
-        pool=PoolConfig(shards=1, folder=str(folder / "pools"), mixture={"clean": 1.0}),
-    )
-
-    def made(changes):
-        data = dataclasses.replace(plain, pool=dataclasses.replace(plain.pool, **changes))
-        make_pool(data)
-        return data, [path.read_bytes() for path in sorted(pool_folder(data).iterdir())]
-
-    yield made
-    monkeypatch.undo()
-
-
-@pytest.mark.parametrize("field", POOL)
-def test_the_field_decides_the_pool(field, pooled):
-    assert pooled({})[1] != pooled(POOL[field])[1]
-
-
-@pytest.mark.parametrize("field", SHARES)
-def test_the_share_decides_which_sample_is_drawn(field, pooled):
-    samples = [open_material(pooled(SHARES[field] | share)[0], 0, 8) for share in ({}, {field: 1.0})]
-    assert any(not torch.equal(samples[0][n].low, samples[1][n].low) for n in range(8))

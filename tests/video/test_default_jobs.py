@@ -9,14 +9,15 @@ import pytest
 from image_core.storage.sealed import read_sealed
 from tests.releases.write_default_jobs import ARGUMENTS, run
 
-RELEASE = Path(__file__).parents[1] / "releases" / "0.3.0"
+RELEASES = Path(__file__).parents[1] / "releases"
 
 
 @pytest.mark.parametrize("name", ARGUMENTS)
-def test_a_default_job_of_0_3_0_resumes(name, tmp_path, monkeypatch):
-    folder = Path(shutil.copytree(RELEASE, tmp_path / "jobs"))
+@pytest.mark.parametrize("release", ["0.3.0", "0.4.0"])
+def test_a_default_job_resumes(release, name, tmp_path, monkeypatch):
+    folder = Path(shutil.copytree(RELEASES / release, tmp_path / "jobs"))
     begun = read_sealed(folder / f"{name}_out.mp4.osediff" / "manifest.json")
-    monkeypatch.setattr("torch.backends.cpu.get_cpu_capability", lambda: begun["computation"]["processor"])
+    monkeypatch.setattr("torch.backends.cpu.get_cpu_capability", lambda: begun["computation"].get("processor", "AVX2"))
     result = run(folder, name)
     assert (result.frames, result.resumed) == (30, 24) and result.verification.ok
     with av.open(str(result.target)) as container:

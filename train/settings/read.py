@@ -2,6 +2,7 @@
 
 import dataclasses
 import difflib
+import logging
 import tomllib
 import typing
 from pathlib import Path
@@ -9,6 +10,7 @@ from typing import Any, Literal, TypeVar
 
 from image_core.errors import RecipeError
 from image_core.storage.text import parse_toml, read_text
+from train.compat.recipes import RENAMED, RETIRED, retired_recipe
 from train.settings.data import DataConfig
 from train.settings.recipe import Recipe
 
@@ -16,9 +18,6 @@ T = TypeVar("T")
 
 FORMER_DAMAGES = {"film": "video"}
 """Words of 0.1.0 for degradations in data.mixture."""
-
-SUCCESSORS = {"lite.toml": "lite-one-stage.toml", "lite-vivid.toml": "lite-crisp.toml"}
-"""Recipes that came with 0.1.0."""
 
 SHIPPED = Path(__file__).parents[1] / "recipes"
 
@@ -28,11 +27,11 @@ def find_recipe(path: Path) -> Path:
     if path.is_file():
         return path
     file = f"{path.name.lower().removesuffix('.toml')}.toml"
-    is_name = path.parent in (Path(), Path("train/recipes"))  # as the manual writes it, also outside the repository
+    is_name = path.parent in (Path(), Path("train/recipes"), SHIPPED)  # also outside the repository
     if is_name and (SHIPPED / file).is_file():
         return SHIPPED / file
-    if file in SUCCESSORS:
-        raise RecipeError(f"{path}: came with version 0.1.0 alone; its successor is {path.with_name(SUCCESSORS[file])}")
+    if is_name and (former := file.removesuffix(".toml")) in (*RETIRED, *RENAMED):
+        return SHIPPED / f"{former}.toml"  # no file: see `read_tables`
     names = sorted(recipe.stem for recipe in SHIPPED.glob("*.toml"))
     near = difflib.get_close_matches(path.stem, names, 1)
     hint = f"did you mean {near[0]!r}?" if near else f"expected a TOML file, or one of {', '.join(names)}"
@@ -42,13 +41,22 @@ def find_recipe(path: Path) -> Path:
 def load_recipe(path: Path, overrides: tuple[str, ...] = ()) -> Recipe:
     """Read a recipe. overrides: `section.key=value`, the value in TOML. Raises RecipeError for anything unknown."""
     path = find_recipe(path)
-    try:
-        tables = parse_toml(read_text(path))
-    except (OSError, ValueError) as error:
-        raise RecipeError(f"{path}: cannot read this recipe: {error}") from error
+    tables = read_tables(path)
     for override in overrides:
         _override(tables, override)
     return build(Recipe, tables, str(path))
+
+
+def read_tables(path: Path) -> dict[str, Any]:
+    if not path.is_file():
+        logging.getLogger(__name__).warning(
+            "note: the recipe %s is retired; lite-cascade trains a new x4 model", path.stem
+        )
+        return read_tables(path.with_stem(RENAMED[path.stem])) if path.stem in RENAMED else retired_recipe(path.stem)
+    try:
+        return parse_toml(read_text(path))
+    except (OSError, ValueError) as error:
+        raise RecipeError(f"{path}: cannot read this recipe: {error}") from error
 
 
 def _override(tables: dict[str, Any], override: str) -> None:

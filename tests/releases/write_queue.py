@@ -1,0 +1,39 @@
+"""Write the web UI's routes and a queue of a release: run it in a checkout of that release.
+
+    git worktree add --detach OLD v0.4.0 && cd OLD && python HERE/write_queue.py HERE/0.4.0
+
+The queue's requests name in.mkv and their targets relative to the working folder.
+"""
+
+import json
+import sys
+from pathlib import Path
+from types import SimpleNamespace
+
+sys.path.insert(0, "")
+from page.queue import Entry, write_entry
+from page.request import Request
+
+ENTRIES = {
+    "done": {"size": "x2"},
+    "paused": {"size": "1080p", "preset": "dvd", "model": "lite-faithful", "crf": 20.0, "start": "1", "end": "2.5"},
+    "running": {"size": "x2", "model": "lite-x2-fast", "strength": 0.5, "steadiness": 0.0, "codec": "h264"},
+}
+
+
+def routes() -> list[str]:
+    """Return each route as its method and path."""
+    from page.routes import api_routes, file_routes
+
+    views = SimpleNamespace(folder=Path())
+    every = [*api_routes(None, views, True), *file_routes(None, views)]
+    return sorted(f"{method} {route.path}" for route in every for method in getattr(route, "methods", ["GET"]))
+
+
+if __name__ == "__main__":
+    out = Path(sys.argv[1])
+    (out / "routes.json").write_text(json.dumps(routes(), indent=1) + "\n")
+    (out / "queue").mkdir(exist_ok=True)
+    for number, (state, controls) in enumerate(ENTRIES.items(), 1):
+        entry = Entry(number, Request("in.mkv", f"{state}.mp4", **controls), (0, 0), state, ok=state == "done")
+        write_entry(out / "queue" / f"{number:06d}.json", entry)

@@ -1,0 +1,1 @@
+"""Keep the recipes, recipe keys and commands of earlier releases running."""
