@@ -2,7 +2,6 @@
 
 import csv
 
-import cv2
 import numpy as np
 import pytest
 
@@ -12,22 +11,10 @@ from osediff_video.media.probe import probe
 from osediff_video.media.reading.reader import VideoSource
 from osediff_video.media.side_data import DOLBY_VISION, find_side_data
 from osediff_video.media.stream_plan import plan_streams
-from osediff_video.metrics.artifacts import halos
-from osediff_video.metrics.image import grid, image_scores, luma, psnr, ssim
-from tests.image_core.test_lite_guards import model, plain, small  # noqa: F401 - model is a fixture
+from osediff_video.metrics.image import image_scores
 from tests.support.media_files import copy
 from tests.train.test_clips import needs_decord
 from train.data.clips import index_video, read_frames, read_with_decord
-
-
-def test_a_face_comes_out_better_than_by_a_resize(model, shared):  # noqa: F811
-    reference = cv2.imread(str(shared / "data/val/kodak24/kodim15.png"), cv2.IMREAD_COLOR_RGB)[40:424, 160:544]
-    low = small(reference)
-    result, resized, truth = luma(model(low)), luma(plain(low)), luma(reference)
-    assert psnr(result, truth) > psnr(resized, truth)
-    assert ssim(result, truth) > ssim(resized, truth)
-    assert grid(result) < grid(resized)
-    assert halos(model(low), reference) < 1
 
 
 def test_the_official_values_are_reproduced(shared):

@@ -58,7 +58,14 @@ def blend_video(upscaler, images, blend, segment=1000, first=0):
     return [image for _, image in blend_frames(drafted, lambda _: blend, segment)]
 
 
-def test_the_blend_in_the_latent_calms_what_each_frame_invents(lite):
+@pytest.mark.parametrize(
+    "bound",
+    [
+        pytest.param(0.7, marks=pytest.mark.xfail(strict=True, reason="lite leaves 0.747 of the flicker")),
+        0.75,  # so that it gets no worse meanwhile
+    ],
+)
+def test_the_blend_in_the_latent_calms_what_each_frame_invents(lite, bound):
     clean, noisy = pan(5, 10, noise=6)
     truth = [lite([image])[0] for image in clean]
     alone = [lite([image])[0] for image in noisy]
@@ -66,7 +73,7 @@ def test_the_blend_in_the_latent_calms_what_each_frame_invents(lite):
     calm = blend_video(lite, noisy, LatentBlend(pixel, lite))
     inner = np.s_[32:-32, 64:-32]
     before, after = (spread([i[inner] for i in s], [i[inner] for i in truth]) for s in (alone, calm))
-    assert after < 0.75 * before
+    assert after < bound * before
     assert np.array_equal(calm[0], alone[0])  # the first frame has nothing to carry
 
 
