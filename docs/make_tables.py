@@ -23,11 +23,14 @@ METHODS = {
     "lite-cascade": "`lite-cascade`",
 }
 VARIANTS = {
-    "lite-cascade without the hold": "without the hold",
+    "lite-cascade without the hold": "`hold` off",
     "lite-cascade --temporal latent": "`--temporal latent`",
 }
 GUARDED = "Set14, whole"
 """The set of which patterns are shown, not distances."""
+
+REAL = "real pairs"
+"""The set that has a table of its own."""
 
 MACHINES = ("bfloat16", "AVX-512", "AVX2")
 CLIPS = {
@@ -70,7 +73,7 @@ def headline() -> str:
         for name, title in (("H.264 CRF 28", "compressed video"), ("real pairs", "photographs"))
     ]
     measured = {(row["what"], row["machine"]): f"{row['value']:.1f}" for row in rows("speed")}
-    ours, other = "`lite`, from 320x180 to 1280x720", "realesr-animevideov3 in ncnn, the same"
+    ours, other = "`lite`, from 320x180 to 1280x720", "realesr-animevideov3 in ncnn, from 320x180 to 1280x720"
     for title, machine in FIGURES:
         body.append([f"fps, {title}", "", measured[other, machine], measured[ours, machine]])
     return table(["", *(METHODS[one] for one in shown)], body)
@@ -119,11 +122,9 @@ def distances() -> str:
     """Learned distance and PSNR by set and method."""
     body = []
     for name, found in by_set().items():
-        if name == GUARDED:
+        if name in (GUARDED, REAL):
             continue
         body.append([name, *(f"{found[one]['vgg']:.2f} ({found[one]['psnr_y']:.1f})" for one in METHODS)])
-        if published := found.get("OSEDiff (published)"):
-            body[-1][0] += f" (OSEDiff, published: {published['vgg']:.2f})"
     return table(["images, x4", *METHODS.values()], body)
 
 
@@ -216,12 +217,26 @@ def variants() -> str:
 
 
 def photographs() -> str:
-    """All real pairs, by method."""
+    """Real pairs, by method: all of them, and the crops that the slow peers were run on."""
+    every, crops = {row["method"]: row for row in rows("photographs")}, by_set()[REAL]
     body = [
-        [METHODS.get(row["method"], row["method"]), f"{row['vgg']:.3f}", f"{row['psnr_y']:.2f}"]
-        for row in rows("photographs")
+        [
+            METHODS.get(name, name),
+            *(f"{one[name]['vgg']:.3f} ({one[name]['psnr_y']:.1f})" if name in one else "" for one in (every, crops)),
+        ]
+        for name in crops
     ]
-    return table(["20 real photographs, x4", "LPIPS", "PSNR"], body)
+    return table(["real photographs, x4", "all 20 pairs", "three most detailed crops"], body)
+
+
+def models() -> str:
+    """The bundled models, as their bundles describe them."""
+    body = []
+    for file in (ROOT / "image_core" / "weights").glob("*/bundle.json"):
+        bundle = json.loads(file.read_text(encoding="utf-8"))
+        megabytes = sum((file.parent / name).stat().st_size for name in bundle["files"]) / 1e6
+        body.append((bundle.get("scale", 4), bundle["name"], bundle["card"]["summary"], f"{megabytes:.1f}"))
+    return table(["model", "use", "MB"], [[f"`{name}`", *rest] for _, name, *rest in sorted(body)], text_columns=2)
 
 
 def farm() -> str:
@@ -242,6 +257,7 @@ def encoders() -> str:
 
 
 TABLES = {
+    "models": models,
     "encoders": encoders,
     "small_factors": small_factors,
     "clean_sources": clean_sources,

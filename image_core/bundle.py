@@ -56,8 +56,8 @@ WITHOUT_DIFFUSION: Mapping[str, Any] = {"timestep": 0, "alpha_bar": 0.0, "latent
 RULES: Mapping[str, Rule] = {
     "format_version": one_of(FORMAT_VERSION),
     "name": Rule("a text of 1 to 200 characters", lambda value: isinstance(value, str) and 0 < len(value) <= 200),
-    "kind": one_of(*(name for name, kind in KINDS.items() if kind.is_folder)),
-    "autoencoder": one_of(*sorted({kind.autoencoder for kind in KINDS.values() if kind.is_folder})),
+    "kind": Rule("a kind that this version knows", lambda value: value in list(_bundled_kinds())),
+    "autoencoder": Rule("that of a known kind", lambda value: value in _bundled_kinds().values()),
     "networks": list_of(text(100), 1, 100),
     "controls": list_of(one_of(*CONTROLS), 0, len(CONTROLS)),
     "precision": one_of("half", "fp32"),
@@ -272,6 +272,10 @@ def read_bundle(path: Path) -> Bundle:
     _check_files(values, file)
     lists: dict[str, Any] = {key: tuple(value) for key, value in values.items() if isinstance(value, list)}
     return Bundle(path, BundleConfig(**values | lists))
+
+
+def _bundled_kinds() -> dict[str, str]:
+    return {name: kind.autoencoder for name, kind in KINDS.items() if kind.is_folder}
 
 
 def _check_files(values: Mapping[str, Any], file: Path) -> None:

@@ -36,7 +36,7 @@ def sources():
     files |= {path for path in (ROOT / "image_core" / "weights").rglob("*") if path.is_file()}
     kernel = ROOT / "image_core" / "backends" / "kernel"
     files |= {*kernel.glob("*.[ch]"), *(kernel / "built").iterdir()}
-    files |= set((ROOT / "train" / "recipes").glob("*.toml"))
+    files |= set((ROOT / "train").glob("*/*.toml"))
     files |= set((ROOT / "osediff_video" / "workflow" / "preset_files").glob("*.toml"))
     files |= set((ROOT / "train" / "small_networks").glob("*.csv"))
     files |= set((ROOT / "page" / "static").iterdir())
