@@ -32,7 +32,7 @@ SHOT_KEYS = {
         "shots",
     ),
 }
-COMPACT_KEYS = SHOT_KEYS | {"loss": (*SHOT_KEYS["loss"], "pixel", "gradient")}
+COMPACT_KEYS = SHOT_KEYS | {"loss": (*SHOT_KEYS["loss"], "pixel", "gradient", "adversarial", "feature_matching")}
 """The keys that the compact model reads, of the tables that it does not read whole."""
 
 MAX_CASCADE_CROP_PX, MAX_CASCADE_FRAMES = 208, 8
