@@ -11,6 +11,7 @@ from typing import Any
 
 from image_core.compat.jobs import as_recorded
 from image_core.device.memory import Workload
+from image_core.kinds import CONTROLS
 from image_core.models.choice import is_partner
 from image_core.options import UpscaleOptions
 from image_core.storage.sealed import read_sealed
@@ -36,6 +37,7 @@ def running_job(plan: VideoPlan, upscaler: Upscaler, job: Job) -> Iterator[tuple
     """
     manifest, computation = job.manifest, job.manifest.computation
     images, video = (job_defaults(options, manifest, job.of_preset) for options in (upscaler.options, plan.options))
+    images = {name: value for name, value in images.items() if name not in CONTROLS or name in upscaler.controls}
     with upscaler.scheduler.running(plan.height, plan.width, computation["threads"]):
         plan = replace(with_job_encoder(plan, manifest), options=replace(plan.options, **video))
         upscaler = upscaler.with_options(replace(upscaler.options, **images)) if images else upscaler

@@ -99,6 +99,8 @@ ELSEWHERE = {
     "loop.device": "test_two_processes_with_batch_2_are_one_with_batch_4",
     **{f"compact.{name}": "test_the_shape_is_the_recipes" for name in vars(CompactShape())},
     **{f"data.shots.{name}": "test_count_seed_and_fonts_decide_the_shots" for name in ("count", "seed", "fonts")},
+    "data.shots.damaged": "test_a_run_becomes_a_model_with_controls",
+    "loss.gradient": "test_each_loss_of_the_restoration_network_moves_its_weights",
     "data.shots.faces": "test_a_table_of_faces_adds_samples_of_them",
     "data.shots.doubler": "test_the_doubler_must_be_a_compact_model",
     "data.shots.folder": "test_a_shot_depends_on_its_number_alone_and_held_out_sources_stay_out",

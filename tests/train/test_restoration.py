@@ -1,5 +1,7 @@
 """Training of the restoration network and its estimator: the damage, its labels, and the way to a bundle."""
 
+from functools import partial
+
 import numpy as np
 import pytest
 import torch
@@ -22,7 +24,9 @@ from train.loop import run
 from train.networks.compact import grown
 from train.settings.read import load_recipe
 from train.small_networks import damage_estimator
+from train.stages import compact
 from train.stages.compact import Unrolled, start_weights
+from train.state import read_run
 
 
 def measured(step=lambda _: None):
@@ -75,11 +79,27 @@ def test_folded_weights_compute_what_training_does(tmp_path):
     assert np.abs(made - expected[0, 0].detach().numpy()).max() < 0.01
 
 
+def tiny_recipe(start, *settings):
+    shape = [f"compact.{name}={size}" for name, size in vars(TINY_RESTORATION).items() if name != "restoration"]
+    return load_recipe(RECIPE.with_name("lite-x2-restoration.toml"), (*settings, *shape, f"start.generator='{start}'"))
+
+
+def test_each_loss_of_the_restoration_network_moves_its_weights(small, tmp_path, monkeypatch):  # noqa: F811
+    monkeypatch.setattr(compact, "FrozenFeatures", partial(compact.FrozenFeatures, pretrained=False))
+    start, names, results = write_restoration_model(tmp_path), ("gradient", "adversarial", "feature_matching"), set()
+    for used in ("none", *names):
+        losses = (f"loss.{name}={float(name == used)}" for name in names)
+        recipe = tiny_recipe(start, *small, *losses, "data.crop_px=64", "loop.steps=1")
+        run(recipe, tmp_path / used, lambda _: None)
+        modules = read_run(tmp_path / used)["modules"]
+        assert ("discriminator" in modules) == (used == "adversarial")
+        results.add(modules["network"]["network.0.weight"].numpy().tobytes())
+    assert len(results) == 4
+
+
 def test_a_run_becomes_a_model_with_controls(small, tmp_path):  # noqa: F811
     start = write_restoration_model(tmp_path)
-    shape = [f"compact.{name}={size}" for name, size in vars(TINY_RESTORATION).items() if name != "restoration"]
-    settings = (*small, *shape, f"start.generator='{start}'", "loop.steps=2", "loop.validate_every=2")
-    recipe = load_recipe(RECIPE.with_name("lite-x2-restoration.toml"), settings)
+    recipe = tiny_recipe(start, *small, "loop.steps=2", "loop.validate_every=2")
     run(recipe, tmp_path / "run", lambda _: None)
     before, after = (find_model(str(path)) for path in (start, export_run(tmp_path / "run", recipe, tmp_path / "out")))
     changed = {name for name, digest in after.config.files.items() if before.config.files[name] != digest}

@@ -29,7 +29,8 @@ class LossConfig:
     beads: points on a lattice of such places. pattern: fine stripes and hatches, more regular than the target.
     stipple: the same, relative to the target's detail.
     contours: edges less straight than the target's. gradient: the error's slopes (compact only).
-    A cascade's discriminator always sees the detail of grey.
+    A cascade's discriminator always sees the detail of grey. The compact network's sees frozen ResNet-18 features, and
+    its two weights are always shares as with `balance`.
     perceptual_from_step: before it, a cascade learns from the absolute error and warp alone.
     balance: the weights of LPIPS, VSD, adversarial and feature_matching are shares of the pixel loss's gradient,
     measured at every step where the two meet, instead of plain factors.

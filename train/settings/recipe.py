@@ -11,7 +11,7 @@ from train.settings.loop import LoopConfig
 from train.settings.losses import LossConfig, VsdConfig
 from train.settings.model import LiteShape, Sd21Config, StartConfig
 
-MAX_COMPACT_CROP_PX = 256
+MIN_JUDGED_CROP_PX, MAX_COMPACT_CROP_PX = 48, 256
 SHOT_KEYS = {
     "start": ("generator",),
     "lite": (),
@@ -103,6 +103,8 @@ class Recipe:
         self._check_learns_from_shots(COMPACT_KEYS)
         if self.data.crop_px > MAX_COMPACT_CROP_PX:
             raise RecipeError(f"data.crop_px is {self.data.crop_px}; shots are {MAX_COMPACT_CROP_PX} px high")
+        if (self.loss.adversarial or self.loss.feature_matching) and self.data.crop_px < MIN_JUDGED_CROP_PX:
+            raise RecipeError(f"data.crop_px is {self.data.crop_px}; the discriminator needs {MIN_JUDGED_CROP_PX}")
         if min(self.compact.width, self.compact.coarse_width) < 1 or min(astuple(self.compact)) < 0:
             raise RecipeError(f"[compact]: widths must be at least 1 and layers at least 0, got {self.compact}")
 
