@@ -9,7 +9,7 @@ from typing import Literal, get_args
 
 from image_core.compat.former import keep_names
 from image_core.options import Draws, check_range
-from osediff_video.compat.deinterlace import FORMER_AUTO
+from osediff_video.compat.deinterlace import BY_FIELDMATCH, FORMER_AUTO
 from osediff_video.compat.names import accepts_positions_of_0_3_0
 from osediff_video.encoding import Encoding
 
@@ -110,7 +110,7 @@ class VideoOptions:
         return self.fuse is False or self.flow != "dis"
 
     def __post_init__(self) -> None:
-        if self.deinterlace not in (*DEINTERLACE, FORMER_AUTO):
+        if self.deinterlace not in (*DEINTERLACE, FORMER_AUTO, *BY_FIELDMATCH.values()):
             raise ValueError(f"deinterlace must be one of {', '.join(DEINTERLACE)}, got {self.deinterlace!r}")
         if self.temporal not in TEMPORALS:
             raise ValueError(f"temporal must be one of {', '.join(TEMPORALS)}, got {self.temporal!r}")

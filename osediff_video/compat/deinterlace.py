@@ -6,7 +6,10 @@ from typing import Any
 FORMER_AUTO: Any = "flagged"
 """Stands for "auto" as it was up to 0.2.0, single rate where the file is flagged as interlaced; see flagged_fields."""
 
-RECORDED = {"auto": "found", FORMER_AUTO: "auto"}
+BY_FIELDMATCH: dict[str, Any] = {"auto": "found", "film": "matched"}
+"""Stand for these values in jobs up to 0.4.0, whose film has other frames; see film."""
+
+RECORDED = {"auto": "found", FORMER_AUTO: "auto", "matched": "film"}
 """How the option is stored, so that a stored "auto" keeps its old meaning."""
 
 FIRST_FORMAT = 4

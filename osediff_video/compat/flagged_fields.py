@@ -9,7 +9,7 @@ from av.filter import Graph
 from av.video.frame import VideoFrame
 
 from osediff_video.media.container import UnreadableError, open_container, readable_packets, video_stream
-from osediff_video.media.deinterlace import pulled
+from osediff_video.media.interlace.frames import pulled
 
 SAMPLE_FRAMES = 200
 

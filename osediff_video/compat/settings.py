@@ -9,7 +9,7 @@ from typing import Any
 
 from image_core.compat.jobs import predecessors
 from image_core.controls import Controls
-from osediff_video.compat.deinterlace import FORMER_ANIMATION, RECORDED
+from osediff_video.compat.deinterlace import FORMER_ANIMATION
 
 PROGRAMS = {1: "0.1.0", 3: "0.2.0"}
 """The releases that wrote the job formats without a version and without a list of defaulted settings."""
@@ -61,7 +61,7 @@ def former_fingerprints(
     models |= {former for name in models for former in predecessors(name)}
     choices = {name: [known[name], value] for name, value in (found or {}).items() if known[name] != value}
     choices["model"] = list(models)
-    if known["deinterlace"] in RECORDED.values():  # the presets for tapes and discs said "on", animation "off"
+    if known["deinterlace"] in ("found", "auto"):  # the presets for tapes and discs said "on", animation "off"
         is_animation = known.get("temporal_strength") == FORMER_ANIMATION["temporal_strength"]
         choices["deinterlace"] = ["auto", "on", *["off"] * is_animation]
     variants = (known | dict(zip(choices, values, strict=True)) for values in itertools.product(*choices.values()))

@@ -3,7 +3,7 @@
 from dataclasses import replace
 
 from image_core.storage.sealed import read_sealed
-from osediff_video.compat.deinterlace import resumed_auto
+from osediff_video.compat.deinterlace import BY_FIELDMATCH, resumed_auto
 from osediff_video.compat.first_release import read_manifest
 from osediff_video.job.finished import Finished, find_finished
 from osediff_video.job.folder import MANIFEST
@@ -51,8 +51,9 @@ def as_released(order: Order, finished: Finished | None = None) -> Order:
     options = order.options
     if options.deinterlace == "auto":
         options = replace(options, deinterlace=resumed_auto(record))
-    if options.from_preset and record and "auto_size" not in record.get("settings", {}):
-        options = replace(options, auto_size=False)
+    if record and "auto_size" not in record.get("settings", {}):  # of a release up to 0.4.0
+        deinterlace = BY_FIELDMATCH.get(options.deinterlace, options.deinterlace)
+        options = replace(options, deinterlace=deinterlace, auto_size=options.auto_size and not options.from_preset)
     return replace(order, options=options)
 
 

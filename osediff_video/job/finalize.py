@@ -51,7 +51,7 @@ def finish_job(plan: VideoPlan, job: Job) -> tuple[Verification | None, list[str
     if faults.is_complete and (check is None or check.ok):
         record_finished(plan.target, Finished(count(segments), job.identity.result(), job.manifest))
     job.remove()
-    return check, notes, faults
+    return check, notes + combing_notes(plan), faults
 
 
 def cut_of(plan: VideoPlan, segments: list[Segment]) -> Cut:
@@ -117,6 +117,14 @@ def verify_result(
         moved_s = check.shift_s - shift * plan.info.time_base
         differences += level_differences(source, result, segments, plan.encoder, moved_s)
     return replace(check, differences=tuple(differences))
+
+
+def combing_notes(plan: VideoPlan) -> list[str]:
+    """Return where this run has deinterlaced a video that was planned as progressive."""
+    if not isinstance(plan.source, VideoSource) or plan.source.combed is None:
+        return []
+    first_s, last_s = (float(plan.info.since_start(pts)) for pts in plan.source.combed)
+    return [f"interlaced parts between {first_s:.2f} and {last_s:.2f} s were deinterlaced at single rate"]
 
 
 def copy_date(source: Path, part: Path) -> list[str]:

@@ -3,7 +3,8 @@
 from collections import Counter
 from dataclasses import replace
 
-from osediff_video.compat.deinterlace import FORMER_AUTO
+from osediff_video.compat.deinterlace import BY_FIELDMATCH, FORMER_AUTO
+from osediff_video.compat.film import FormerFilm
 from osediff_video.compat.flagged_fields import is_flagged_and_combed
 from osediff_video.media.deinterlace import Deinterlacer
 from osediff_video.media.reading.fields import ENOUGH, Fields, find_fields
@@ -11,7 +12,7 @@ from osediff_video.options import VideoOptions
 from osediff_video.suffixes import PIPE
 from osediff_video.types import Remark, VideoInfo
 
-TALLEST_INTERLACED = 1088
+LEAST_LINES, TALLEST_INTERLACED = 64, 1088
 TELECINED_RATE = 29
 """Film becomes 30 fps by pulldown; for 25 fps it is only sped up."""
 
@@ -23,22 +24,34 @@ def choose_deinterlacer(info: VideoInfo, options: VideoOptions) -> tuple[Deinter
 
     Raises MediaError.
     """
-    option, is_piped = options.deinterlace, info.path == PIPE
-    is_detected = option in ("auto", FORMER_AUTO)
-    if option == "off" or (is_detected and (is_piped or info.height > TALLEST_INTERLACED)):
+    former = {value: name for name, value in BY_FIELDMATCH.items()}
+    option, is_former = former.get(options.deinterlace, options.deinterlace), options.deinterlace in former
+    if option == "off" or (option in ("auto", FORMER_AUTO) and not may_be_interlaced(info)):
         return None, []
     if option == FORMER_AUTO:
         return (Deinterlacer("frames") if is_flagged_and_combed(info.path) else None), []
-    fields = Fields() if is_piped else find_fields(info)
+    fields = Fields() if info.path == PIPE else find_fields(info)
     if option == "auto":
-        return as_found(info, fields)
-    if option == "film":
-        return Deinterlacer("film", fields.first, repeats=info.frame_rate > TELECINED_RATE), film_notes(info)
-    return Deinterlacer("fields" if option == "fields" else "frames", fields.first), []
+        method, notes = as_found(info, fields, matches=not is_former or info.bit_depth <= 8)
+    elif option == "film":
+        method, notes = Deinterlacer("film", fields.first, repeats=info.frame_rate > TELECINED_RATE), []
+    else:
+        method, notes = Deinterlacer("fields" if option == "fields" else "frames", fields.first), []
+    return (FormerFilm(**vars(method)) if is_former and method and method.kind == "film" else method), notes
 
 
-def as_found(info: VideoInfo, fields: Fields) -> tuple[Deinterlacer | None, list[str]]:
-    """Return the deinterlacer for the detected field pattern, and a note that reports it."""
+def may_be_interlaced(info: VideoInfo) -> bool:
+    """Return whether "auto" looks at the fields of a video."""
+    return info.path != PIPE and info.height <= TALLEST_INTERLACED
+
+
+def follows_combs(info: VideoInfo, options: VideoOptions) -> bool:
+    """Return whether a video that was found progressive is watched for interlaced parts."""
+    return options.deinterlace == "auto" and may_be_interlaced(info) and info.height >= LEAST_LINES
+
+
+def as_found(info: VideoInfo, fields: Fields, matches: bool = True) -> tuple[Deinterlacer | None, list[str]]:
+    """Return the deinterlacer for the detected field pattern, and a note on it. matches: fields may be matched."""
     # with too little motion to tell, the file's flag decides
     kinds = fields.kinds or Counter({"video" if info.interlaced else "whole": 1})
     places = kinds.total()
@@ -49,8 +62,8 @@ def as_found(info: VideoInfo, fields: Fields) -> tuple[Deinterlacer | None, list
     method = Deinterlacer("film", fields.first, repeats=bool(kinds["film"]) and info.frame_rate > TELECINED_RATE)
     what = "telecined film" if method.repeats else "field-shifted video"
     if kinds["video"] * 2 >= places:
-        method, what = Deinterlacer("fields", fields.first), "interlaced video"
-    elif film_notes(info):
+        method, what = Deinterlacer("fields", fields.first, adapts=True), "interlaced video"
+    elif not matches:
         method, what = Deinterlacer("fields", fields.first), f"{what} of more than 8 bits"
     largest = kinds.most_common(1)[0][1]
     share = f" in {largest} of {places} places" if largest < places else ""
@@ -61,11 +74,6 @@ def as_found(info: VideoInfo, fields: Fields) -> tuple[Deinterlacer | None, list
         else f"double-rate deinterlacing to {rate}, which takes twice as long; --deinterlace on is single-rate"
     )
     return method, [Remark(f"{what}{share}{FIRST[fields.first]}: {done}")]
-
-
-def film_notes(info: VideoInfo) -> list[str]:
-    """Return what is lost where fields are matched."""
-    return [f"--deinterlace film reads 8 of {info.bit_depth} bits"] if info.bit_depth > 8 else []
 
 
 def deinterlaced_info(info: VideoInfo, method: Deinterlacer) -> VideoInfo:

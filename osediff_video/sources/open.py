@@ -13,7 +13,7 @@ from osediff_video.options import VideoOptions
 from osediff_video.sources.animation import AnimationSource, is_animation
 from osediff_video.sources.cropping import choose_window, crop_notes, cropped_images, cropped_info
 from osediff_video.sources.folder import FolderSource, gaps, is_sequence
-from osediff_video.sources.interlacing import choose_deinterlacer, deinterlaced_info
+from osediff_video.sources.interlacing import choose_deinterlacer, deinterlaced_info, follows_combs
 from osediff_video.sources.no_effect import without_effect
 from osediff_video.suffixes import PIPE, is_photo
 from osediff_video.types import Remark, Source, VideoInfo
@@ -44,6 +44,7 @@ def open_source(path: Path, options: VideoOptions) -> tuple[Source, list[str]]:
     if path != PIPE and (made := find_made(path)):
         notes.append(Remark(f"the file says: {made}"))
     deinterlacer, found = choose_deinterlacer(info, options)
+    watched = follows_combs(info, options)
     window = choose_window(info, options.crop)
     notes += [*found, *crop_notes(window, options.crop), *without_effect(info, options)]
     info = cropped_info(info, window)
@@ -61,7 +62,10 @@ def open_source(path: Path, options: VideoOptions) -> tuple[Source, list[str]]:
             timecode = timecode_at(timecode, info.frame_rate / deinterlacer.rate, info.frame_rate)
         info = replace(info, extras=extras, timecode=None if options.start_s else timecode)
     start_s, end_s = (None if time_s is None else time_s + info.begins_s for time_s in (options.start_s, options.end_s))
-    return VideoSource(info, start_s=start_s, end_s=end_s, deinterlace=deinterlacer, strict=options.strict), notes
+    video = VideoSource(
+        info, start_s=start_s, end_s=end_s, deinterlace=deinterlacer, strict=options.strict, follows_combs=watched
+    )
+    return video, notes
 
 
 def with_crop(images: Source, notes: list[str], options: VideoOptions) -> tuple[Source, list[str]]:

@@ -194,7 +194,7 @@ def test_the_rule_of_earlier_releases_is_known(tmp_path, make, flag, decision):
 def test_the_shortest_videos_come_out_whole(tmp_path, count):
     source = write_woven(tmp_path / "in.mkv", moments(6)[:count])
     found = {kind: len(images_of(source, deinterlace=kind)[0]) for kind in ("auto", "on", "fields", "film")}
-    assert found == {"auto": count, "on": count, "fields": 2 * count, "film": count - count // 5}
+    assert found == {"auto": count, "on": count, "fields": 2 * count, "film": count}  # none repeats another
 
 
 def test_probe_tells_the_source_rate_from_the_deinterlaced_one(tmp_path):

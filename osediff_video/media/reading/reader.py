@@ -1,5 +1,6 @@
 """Read all frames of a video, upright, each with its exact time; damage is skipped and reported."""
 
+import itertools
 import math
 import time
 from collections.abc import Generator, Iterable, Iterator
@@ -22,7 +23,8 @@ from osediff_video.media.container import (
     ticks,
     video_stream,
 )
-from osediff_video.media.deinterlace import Deinterlacer, Timed, deinterlaced
+from osediff_video.media.deinterlace import CONTEXT_FRAMES, Deinterlacer, without_combs
+from osediff_video.media.interlace.stretch import Timed
 from osediff_video.media.probe import ALPHA_DECODER
 from osediff_video.media.reading.aspects import Aspects
 from osediff_video.media.reading.file_end import FileEnd
@@ -40,6 +42,8 @@ class VideoSource:
 
     info: its unit of time is the file's or a part of it. deinterlace: how to make images of fields; None leaves frames
     as they are. strict: what changes in mid-video is an error.
+    follows_combs: without `deinterlace`, sections that are interlaced all the same are deinterlaced at single rate.
+    combed: times of the first and the last frame that this has changed.
     jumps: where times start again, found while reading. last_sign: see `Source`.
     """
 
@@ -51,9 +55,12 @@ class VideoSource:
         end_s: Fraction | None = None,
         deinterlace: Deinterlacer | None = None,
         strict: bool = False,
+        follows_combs: bool = False,
     ) -> None:
         self.info, self.faults = info, Faults()
         self.start_s, self.end_s, self.deinterlace, self.strict = start_s, end_s, deinterlace, strict
+        self.follows_combs = follows_combs
+        self.combed: tuple[int, int] | None = None
         self.jumps: list[Jump] = []
         self.aspects = Aspects()
         self.last_sign = math.inf
@@ -143,23 +150,34 @@ class VideoSource:
 
     def from_start(self, start_s: Fraction | None, seek: bool) -> Iterator[Timed]:
         """Yield all frames, or with `seek` at least those from `start_s` on."""
-        jump = seek and start_s is not None and start_s > 2 * SEEK_MARGIN_S
+        # what becomes of a frame depends on those before it, at any rate that fields come in
+        context_s = Fraction(CONTEXT_FRAMES, 20) if self.deinterlace or self.follows_combs else 0
+        jump = seek and start_s is not None and start_s > 2 * SEEK_MARGIN_S + context_s
         with open_container(self.info.path) as container:
             stream = video_stream(container, self.info.path)
             frames = self.decode(container, stream, start_s, sought=jump)
             if jump and start_s is not None:
                 first = None
                 with suppress(av.FFmpegError):  # a raw stream has no times to look for
-                    container.seek(int((start_s - SEEK_MARGIN_S) * 1_000_000))
+                    container.seek(int((start_s - context_s - SEEK_MARGIN_S) * 1_000_000))
                     first = next(frames, None)
-                landed = first is not None and first[1] is not None and first[1] * self.info.time_base <= start_s
-                if not landed:  # no index, or one that lies: read from the beginning instead
+                if first is None or first[1] is None or first[1] * self.info.time_base > start_s - context_s:
+                    # no index, or one that lies: read from the beginning instead
                     frames.close()
                     yield from self.from_start(start_s, seek=False)
                     return
-                assert first is not None
-                yield first
-            yield from deinterlaced(frames, self.deinterlace, self.info) if self.deinterlace else frames
+                yield from self.progressive(itertools.chain([first], frames))
+            else:
+                yield from self.progressive(frames)
+
+    def progressive(self, frames: Iterator[Timed]) -> Iterator[Timed]:
+        def found(pts: int | None) -> None:
+            times = (*(self.combed or ()), pts or 0)
+            self.combed = min(times), max(times)
+
+        if self.deinterlace:
+            return self.deinterlace(frames, self.info)
+        return without_combs(frames, found) if self.follows_combs else frames
 
     def decode(
         self, container: InputContainer, stream: VideoStream, start_s: Fraction | None = None, sought: bool = False

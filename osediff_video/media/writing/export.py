@@ -18,8 +18,8 @@ from osediff_video.images.image_file import write_image
 from osediff_video.images.video_color import image_of, is_like_srgb, to_srgb
 from osediff_video.media.color import rgb_layout
 from osediff_video.media.container import ffmpeg_name, open_container, reason
-from osediff_video.media.deinterlace import pulled
 from osediff_video.media.gif_tags import GifTags, write_comment
+from osediff_video.media.interlace.frames import pulled
 from osediff_video.media.writing.encoder import EncoderPlan
 from osediff_video.media.writing.segment import Segment
 from osediff_video.suffixes import frame_name

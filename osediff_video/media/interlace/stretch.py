@@ -1,0 +1,65 @@
+"""Walk through frames of one size and format with their neighbours at hand, and make progressive frames of them."""
+
+from collections.abc import Iterator
+
+from av.video.frame import VideoFrame
+
+from osediff_video.media.interlace.evidence import Evidence
+from osediff_video.media.interlace.frames import Interpolator, patch, woven
+from osediff_video.media.reading.luma import LumaReader
+
+Timed = tuple[VideoFrame, int | None]
+"""A decoded frame and its presentation time."""
+
+MOST_PATCHED = 0.6
+"""A frame with more combs is interpolated as a whole."""
+
+
+class Stretch:
+    """Iterate over the numbers of frames; each is yielded once those `reach` after it are read.
+
+    first: the field that comes first where motion does not tell. frames, times: by number, from a cycle back on.
+    """
+
+    BEHIND = 6
+
+    def __init__(self, source: Iterator[Timed], first: str, reach: int) -> None:
+        self.source, self.reach = source, reach
+        self.frames: dict[int, VideoFrame] = {}
+        self.times: dict[int, int | None] = {}
+        self.evidence, self.interpolate = Evidence(first), Interpolator(self.frames)
+
+    def __iter__(self) -> Iterator[int]:
+        luma, count = LumaReader(fine=True), 0
+        for count, (frame, pts) in enumerate(self.source, 1):
+            self.frames[count - 1], self.times[count - 1] = frame, pts
+            self.evidence.add(count - 1, luma(frame))
+            if (number := count - 1 - self.reach) >= 0:
+                yield number
+                self.evidence.forget(number - self.reach - self.BEHIND)
+                self.frames.pop(number - self.BEHIND, None)
+                self.times.pop(number - self.BEHIND, None)
+        yield from range(max(0, count - self.reach), count)
+
+    def bobbed(self, number: int) -> list[VideoFrame]:
+        """Return a frame for each field, with the missing rows interpolated."""
+        return list(self.interpolate(number, self.evidence.first(number)))
+
+    def matched(self, number: int, place: int = 0) -> VideoFrame:
+        """Return the first (0) or second (1) field with the one of its moment; what stays combed is interpolated.
+
+        A progressive frame is returned itself for its first field.
+        """
+        evidence, frames = self.evidence, self.frames
+        side, other = evidence.leans(number)[place].side, number + (1 if place else -1)
+        partner = other if (-side if place else side) > 0.25 and other in frames else number
+        top, bottom = (number, partner) if place == (evidence.first(number) == "bff") else (partner, number)
+        region = evidence.combed_region(number, top, bottom)
+        if region.mean() > MOST_PATCHED or frames[number].format.has_palette:
+            return self.bobbed(number)[place]
+        if partner == number and not place and not region.any():
+            return frames[number]
+        frame = woven(frames[top], frames[bottom])
+        if region.any():
+            patch(frame, self.bobbed(number)[place], region)
+        return frame
