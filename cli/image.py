@@ -264,7 +264,7 @@ def tell_uncertainty(upscaler: "Upscaler", image: "ImageArray", result: "ImageAr
     from image_core.upscalers.uncertainty import spread
     from osediff_video.images.uncertainty_maps import overlay_path, write_map
 
-    measured = spread(upscaler, image, draws)
+    measured = spread(upscaler, upscaler.prefilter([image])[0] if upscaler.prefilter else image, draws)
     write_map(path, result, measured, draws, upscaler.identity)
     say(f"{path}, {overlay_path(path)}: {measured}")
 

@@ -47,7 +47,7 @@ size_options = together([
 choice_options = together([
     option(
         MODEL, "--model", default="auto", show_default=True, metavar="NAME|FOLDER|FILE",
-        help="Model name (see `models list`), model folder, or weights file (.safetensors, .pth).",
+        help="Model name (see `models list`), model folder, or file (.safetensors, .pth, .onnx).",
     ),
     option(MODEL, "--device", default="auto", show_default=True, help="Hardware to run on: cpu, cuda, cuda:1 or mps."),
     option(
@@ -58,8 +58,8 @@ choice_options = together([
     option(
         LOADING, "--engine", type=click.Choice(ENGINES), default="auto", show_default=True,
         help="Backend that runs the model when --device is the CPU: kernel is built in (fp32), vulkan uses any GPU, "
-        "openvino-int8 is quantized; the others match torch within one 8-bit code value. auto is what bench "
-        "--tune found fastest, else vulkan, kernel or torch.",
+        "openvino-int8 is quantized, onnxruntime runs ONNX files; the others match torch within one 8-bit code value. "
+        "auto is what bench --tune found fastest, else vulkan, kernel or torch.",
     ),
 ])  # fmt: skip
 
@@ -100,6 +100,10 @@ control_options = together([
 
 model_options = together([
     choice_options,
+    option(
+        MODEL, "--prefilter", metavar="NAME|FILE",
+        help="An x1 model, such as a denoiser or deblocker, that runs before --model.",
+    ),
     option(MODEL, "--prompt", help="Description of the content, for models that take a text prompt."),
     option(
         MODEL, "--prompt-mode", type=click.Choice(PROMPT_MODES), default=DEFAULT.prompt_mode, show_default=True,

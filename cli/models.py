@@ -1,13 +1,20 @@
 """Define the commands `osediff-video models ...`."""
 
+import sys
 from collections.abc import Iterator, Mapping
+from dataclasses import asdict
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 import click
 
 from cli.help import OUTPUT, Group, command, option, together
 from cli.jobs.sources import in_folder
 from cli.printing import printable, say, write
+
+if TYPE_CHECKING:
+    from image_core.bundle import Bundle
+    from image_core.community.catalogue import Entry
 
 HERE = click.Path(path_type=Path)
 FORMER = {"--out": "--output"}
@@ -25,39 +32,41 @@ bundle_options = together([
 
 @command("list")
 def list_models() -> None:
-    """Show every model on this machine with size, licence and use, and those that can be pulled."""
-    from image_core.bundle import check_presence, read_bundle
-    from image_core.errors import CheckpointError
-    from image_core.models.catalogue import installed, models_folder
+    """Show what each model is for, its scale, size, speed and licence: those installed, then those to download."""
+    from image_core.models.catalogue import models_folder
     from image_core.models.downloads import KNOWN
+    from osediff_video.workflow.models import list_models as listed
 
-    here = installed()
-    for name, folder in here.items():
-        try:
-            bundle = read_bundle(folder)
-            size = check_presence(bundle) / 1e6
-        except CheckpointError as error:
-            write(f"{name}: damaged. {error}")
-            continue
-        config, tags = bundle.config, " Names tags." if bundle.has_tagger else ""
-        tags += " Tiny decoder." if bundle.tiny_decoder else ""
-        write(f"{name}: {size:.1f} MB, {config.licence}. {config.description}{tags}".rstrip())
+    infos = listed()
+    for installed, title in ((True, "Installed"), (False, "To download with osediff-video models pull NAME")):
+        write(title)
+        for model in (one for one in infos if one.installed == installed):
+            if model.damage:
+                write(f"{model.name}: damaged. {model.damage}")
+                continue
+            speed = "" if model.speed is None else f"speed {model.speed:g}"
+            write(f"{model.name + ':':19} x{model.scale:<2g} {model.bytes / 1e6:6.1f} MB  {speed:11}  {model.licence}")
+            write(f"    {model.description}")
+        click.echo("\n" * installed, nl=False)
     for name, known in KNOWN.items():
-        if name not in here:
+        if name not in (model.name for model in infos):
             plain, tagged = known.gigabytes
-            write(
-                f"{name}: not installed; osediff-video models pull {name} downloads {plain:g} GB, {tagged:g} with "
-                f"--tagger. {known.licence}. {known.summary}"
-            )
-    say(f"models are kept in {models_folder()}")
+            write(f"{name + ':':19} {plain:g} GB, {tagged:g} with --tagger. {known.licence}")
+            write(f"    {known.summary[0].upper()}{known.summary[1:]}.")
+    say(f"Speed is the frame rate on a CPU relative to realesr-general. Models are kept in {models_folder()}")
 
 
 @command()
 @click.argument("name")
 def show(name: str) -> None:
     """Show the model card of NAME: data, recipe, measurements, limits."""
-    from image_core.models.catalogue import find_model
+    from image_core.community.catalogue import entries
+    from image_core.models.catalogue import find_model, installed
 
+    if name not in installed() and (entry := entries().get(name)):
+        for line in _lines(asdict(entry) | {"licence": entry.terms, "installed": "no"}, ""):
+            write(line)
+        return
     bundle = find_model(name)
     config = bundle.config
     facts: dict[str, object] = {"name": config.name, "licence": config.licence, "kind": config.kind}
@@ -82,7 +91,7 @@ def _lines(facts: Mapping[str, object], indent: str) -> Iterator[str]:
             yield from _lines(value, indent + "  ")
         elif isinstance(value, list | tuple):
             yield f"{indent}{name}: {', '.join(map(str, value))}"
-        else:
+        elif value is not None:
             yield f"{indent}{name}: {value}"
 
 
@@ -92,27 +101,43 @@ def _lines(facts: Mapping[str, object], indent: str) -> Iterator[str]:
 @option(PARTS, "--offline", is_flag=True, help="Use only files that were downloaded before.")
 @bundle_options
 def pull(name: str, tagger: bool, offline: bool, output: Path | None, merge: bool, prompts: tuple[str, ...]) -> None:
-    """Download the model NAME from the Hugging Face Hub or its mirrors.
+    """Download the model NAME: from its author's address, or sd21 from the Hugging Face Hub and its mirrors.
 
-    Every file is checked against its hash. Interrupted at any time, the same command resumes. HF_ENDPOINT, HF_TOKEN and
-    HF_HUB_OFFLINE are honoured.
+    The licence is shown first, and every file is checked against its hash. Interrupted at any time, the same command
+    resumes. HF_HUB_OFFLINE is honoured, and for sd21 HF_ENDPOINT and HF_TOKEN.
     """
-    import sys
-
     from huggingface_hub.utils import disable_progress_bars
 
+    from image_core.community.catalogue import entries
     from image_core.models.catalogue import models_folder
     from image_core.models.downloads import pull as pull_model
 
     if not sys.stderr.isatty():
         disable_progress_bars()
-    target = output or models_folder() / name
+    name = name.lower()
+    target, entry = output or models_folder() / name, entries().get(name)
+    if entry and (tagger or merge or prompts):
+        raise click.UsageError(f"--tagger, --merge and --prompt are for sd21; leave them out for {name}")
     try:
-        bundle = pull_model(name, target, tagger=tagger, merge=merge, prompts=prompts, offline=offline, report=say)
+        if entry:
+            bundle = pull_entry(entry, target, offline)
+        else:
+            bundle = pull_model(name, target, tagger=tagger, merge=merge, prompts=prompts, offline=offline, report=say)
     except KeyboardInterrupt:
         say("stopped; downloaded files are kept. Run the same command again to resume.")
         raise SystemExit(1) from None
     say(f"{bundle.path}: ready, use it with --model {bundle.path if output else name}")
+
+
+def pull_entry(entry: "Entry", target: Path, offline: bool) -> "Bundle":
+    say(f"{entry.title} by {entry.author}, {entry.page}")
+    say(f"licence: {entry.terms}")
+    from image_core.community.install import install
+
+    for file in () if offline or target.exists() else entry.files.values():
+        say(f"downloading {file.download_bytes / 1e6:.1f} MB from {file.url}")
+    with click.progressbar(length=entry.download_bytes, file=sys.stderr, hidden=not sys.stderr.isatty()) as bar:
+        return install(entry, target, offline, lambda done, _: bar.update(done - bar.pos))
 
 
 @command("import", former=FORMER)

@@ -8,6 +8,8 @@ import re
 from pathlib import Path
 from typing import Any
 
+from image_core.community.catalogue import entries, relative_speed
+
 ROOT = Path(__file__).parent.parent
 RESULTS = ROOT / "benchmarks" / "results"
 PAGES = [ROOT / "README.md", *sorted((ROOT / "docs").glob("*.md"))]
@@ -256,8 +258,47 @@ def encoders() -> str:
     return table(["encoder", "preset", "CRF", "CPU ms per frame", "Mbit/s", "VMAF"], body, text_columns=2)
 
 
+def catalogue() -> str:
+    """The models that can be downloaded."""
+    body = [
+        [
+            f"`{name}`", f"[{one.title}]({one.page}), {one.author}", one.use, one.licence, f"x{one.scale}",
+            f"{one.download_bytes / 1e6:.0f}", f"{relative_speed(name):g}",
+        ]
+        for name, one in entries().items()
+    ]  # fmt: skip
+    return table(["name", "original", "use", "licence", "scale", "MB", "speed"], body, text_columns=4)
+
+
+def community_flicker() -> str:
+    """What the temporal blend does to single-image models."""
+
+    def cell(scores: Row | None) -> str:
+        return f"{scores['mean']:.3f} ({scores['median']:.3f})" if scores else ""
+
+    keys = ("flicker", "gradient", "lpips", "ghost")
+    body = [[row["model"], row["set"], *(cell(row.get(key)) for key in keys)] for row in rows("community_flicker")]
+    return table(["model", "clips", "flicker", "sharpness", "LPIPS", "ghosting"], body, text_columns=2)
+
+
+def community_speed() -> str:
+    """Community models on the kernel against their usual runtimes."""
+    body = [
+        [
+            row["model"], *(f"{seconds:.2f}" for seconds in row["network_s"].values()), str(row["frames"]),
+            f"{row['ours_s']:.0f}", f"{row['loop_s']:.0f}", f"{row['ratio']:.2f}", f"{row['ratio_after_first']:.2f}",
+        ]
+        for row in rows("community_speed")
+    ]  # fmt: skip
+    head = ["model", "one frame: kernel", "ncnn", "onnxruntime", "frames", "`upscale`", "plain loop", "ratio"]
+    return table([*head, "after the first frame"], body)
+
+
 TABLES = {
     "models": models,
+    "catalogue": catalogue,
+    "community_flicker": community_flicker,
+    "community_speed": community_speed,
     "encoders": encoders,
     "small_factors": small_factors,
     "clean_sources": clean_sources,

@@ -53,6 +53,7 @@ class Kind:
 
 
 COMPACT, LITE, CASCADE, STABLE_DIFFUSION, COMMUNITY = "compact", "lite", "cascade", "stable-diffusion", "community"
+PULLED, ONNX = "community-bundle", "onnx"
 ONE_STEP, GENERATOR = "image_core.upscalers.load_one_step", ("unet", "autoencoder")
 
 KINDS = {
@@ -63,4 +64,6 @@ KINDS = {
     CASCADE: Kind(ONE_STEP, "lite", (*GENERATOR, "network"), ("network",), is_diffusion=True, has_backends=True),
     STABLE_DIFFUSION: Kind(ONE_STEP, "kl", GENERATOR, is_diffusion=True, is_large=True),
     COMMUNITY: Kind("image_core.upscalers.community", "none", (), is_folder=False),
+    PULLED: Kind("image_core.upscalers.community", "none", ("model",)),
+    ONNX: Kind("image_core.upscalers.community", "none", (), precision="fp32", is_folder=False),
 }

@@ -13,7 +13,7 @@ T = TypeVar("T")
 ColorFix = Literal["auto", "adain", "wavelet", "none"]
 PromptMode = Literal["auto", "tags", "tags+text", "fixed", "none"]
 Precision = Literal["auto", "fp32", "fp16", "bf16", "mixed"]
-Engine = Literal["auto", "torch", "kernel", "vulkan", "openvino", "openvino-int8"]
+Engine = Literal["auto", "torch", "kernel", "vulkan", "openvino", "openvino-int8", "onnxruntime"]
 
 COLOR_FIXES: tuple[str, ...] = get_args(ColorFix)
 PROMPT_MODES: tuple[str, ...] = get_args(PromptMode)
@@ -58,6 +58,7 @@ class UpscaleOptions:
     deblur: how much blur is removed, 0 to 1 or "auto".
     dehalo: how much of the halos of earlier sharpening is removed, 0 to 1 or "auto".
     deblock: how much of the blocks and ringing of compression is removed, 0 to 1 or "auto".
+    prefilter: an x1 model, by name or file, that each image or frame passes through first, such as a denoiser.
     """
 
     scale: float = 4.0
@@ -80,6 +81,7 @@ class UpscaleOptions:
     deblur: Control = "auto"
     dehalo: Control = "auto"
     deblock: Control = "auto"
+    prefilter: str | None = None
 
     def __post_init__(self) -> None:
         for name in Controls._fields:

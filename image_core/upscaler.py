@@ -110,6 +110,10 @@ class Upscaler:
 
     kernel = NO_KERNEL
     """Version of the kernel that computes in torch's place."""
+    provider = ""
+    """The execution provider, where onnxruntime computes."""
+    prefilter: "Upscaler | None" = None
+    """The x1 model that the options name. `__call__` applies it; `predict` does not."""
     default_color_fix = "none"
     has_latent = generative = is_recurrent = can_skip_unet = False
     is_automatic = False
@@ -150,6 +154,7 @@ class Upscaler:
         Raises OutOfMemoryError when not even the smallest tile fits.
         """
         model = self.for_factor(factor_between(images[0].shape, size) if size and images else self.options.scale)
+        images = model.prefilter(images) if model.prefilter else images
         return [prediction.array() for prediction in model.predict([Request(image) for image in images], size)]
 
     def predict(self, requests: Sequence[Request], size: Size | None = None) -> list[Prediction]:
@@ -228,6 +233,8 @@ class Upscaler:
         if not self.has_latent:
             refuse_diffusion_settings(options, self.name)
         refuse_missing_controls(options, self.name, self.controls)
+        if options.prefilter != self.options.prefilter:
+            raise CheckpointError(f"{self.name} was loaded with another prefilter; load it again with these options")
         other = copy.copy(self)
         other.options = options
         return other

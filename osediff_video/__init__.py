@@ -32,6 +32,7 @@ if TYPE_CHECKING:
     from osediff_video.plan import VideoPlan
     from osediff_video.run import Progress, Result
     from osediff_video.sources.names import output_name
+    from osediff_video.workflow.models import ModelInfo, list_models, pull_model
     from osediff_video.workflow.presets import Preset, preset_names, read_preset
     from osediff_video.workflow.preview import Preview, browser_clip, preview
     from osediff_video.workflow.probe import ImagePlan, model_names, probe, read_frame
@@ -48,6 +49,7 @@ __all__ = [
     "ImageError",
     "ImagePlan",
     "MediaError",
+    "ModelInfo",
     "ModelNotFoundError",
     "OseDiffError",
     "OutOfMemoryError",
@@ -66,12 +68,14 @@ __all__ = [
     "__version__",
     "browser_clip",
     "discard_unfinished",
+    "list_models",
     "load_upscaler",
     "model_names",
     "output_name",
     "preset_names",
     "preview",
     "probe",
+    "pull_model",
     "read_frame",
     "read_preset",
     "still",
@@ -86,6 +90,7 @@ _MODULES = {
     "AsPublished": "image_core.options",
     "Encoding": "osediff_video.encoding",
     "ImagePlan": "osediff_video.workflow.probe",
+    "ModelInfo": "osediff_video.workflow.models",
     "Preset": "osediff_video.workflow.presets",
     "Preview": "osediff_video.workflow.preview",
     "Progress": "osediff_video.run",
@@ -98,12 +103,14 @@ _MODULES = {
     "VideoPlan": "osediff_video.plan",
     "browser_clip": "osediff_video.workflow.preview",
     "discard_unfinished": "osediff_video.job.folder",
+    "list_models": "osediff_video.workflow.models",
     "load_upscaler": "osediff_video.api",
     "model_names": "osediff_video.workflow.probe",
     "output_name": "osediff_video.sources.names",
     "preset_names": "osediff_video.workflow.presets",
     "preview": "osediff_video.workflow.preview",
     "probe": "osediff_video.workflow.probe",
+    "pull_model": "osediff_video.workflow.models",
     "read_frame": "osediff_video.workflow.probe",
     "read_preset": "osediff_video.workflow.presets",
     "still": "osediff_video.workflow.still",

@@ -14,9 +14,12 @@ from click.testing import CliRunner
 from PIL import Image
 
 from cli.main import COMMANDS, cli
+from image_core.community.catalogue import entries
+from image_core.community.install import write_bundle
+from image_core.models import catalogue
 from tests.image_core.test_models import published  # noqa: F401 - a fixture
 from tests.image_core.test_tiny_decoder import write_tiny
-from tests.support.community_models import compact, write_model
+from tests.support.community_models import compact, write_model, write_onnx
 from tests.support.media_files import sample_image, write_video
 from tests.test_docs import PAGES, ROOT, blocks, commands_of, read
 
@@ -33,6 +36,7 @@ ADDED = {
 NOT_RUN = {
     r"^gui": "serves until it is interrupted, or writes to the desktop: see tests/page",
     r"--cluster|--workers": "needs Ray: see tests/farm",
+    r"^models pull (?!sd21)": "downloads from the model's author: see tests/image_core/test_catalogue.py",
     r"^bench": "takes minutes: see tests/commands/test_bench.py",
     r"^eval .*--(paper|also)": "downloads the weights of its metrics",
     r"^train (?!.*lite-one-stage)": "needs data sets or earlier stages: see tests/train",
@@ -71,8 +75,14 @@ def prepare(words, request):
     """Provide what only some commands need."""
     line = " ".join(words)
     if "4x-UltraSharp.pth" in words:
-        pytest.importorskip("spandrel")
         write_model(Path("4x-UltraSharp.pth"), compact())
+    if "2x-model.onnx" in words:
+        pytest.importorskip("onnxruntime")
+        write_onnx(Path("2x-model.onnx"), compact(2))
+    for entry in (entry for name, entry in entries().items() if name in words and name not in catalogue.installed()):
+        files = {role: write_model(Path(f"{role}.pth"), compact(entry.scale)) for role in entry.files}
+        catalogue.models_folder().mkdir(parents=True, exist_ok=True)
+        write_bundle(entry, files, catalogue.models_folder() / entry.name)
     if line.startswith("models export"):
         pytest.importorskip("onnxscript")
     if "taesd" in words:

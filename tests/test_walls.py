@@ -115,7 +115,7 @@ CORE_LAYERS = [
     {"device", "bundle", "architecture", "autoencoder", "generator", "unets", "lora", "perceptual"},
     {"compact", "local_strength", "prompts"},
     {"backends"},
-    {"color", "models"},
+    {"color", "models", "community"},
     {"upscaler"},
     {"upscalers"},
     {"compat", "__init__"},

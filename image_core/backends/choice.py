@@ -56,6 +56,8 @@ def engine_obstacle(engine: Engine, device: str, precision: Precision, covered: 
     """Return why an engine cannot be used, and what helps; None where it can."""
     if engine == "torch":
         return None
+    if engine == "onnxruntime":
+        return "it runs only ONNX files"
     if not covered:
         return "it runs only models with the architecture of lite, lite-faithful and (not in OpenVINO) lite-x2"
     if device != "cpu":

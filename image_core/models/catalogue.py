@@ -8,11 +8,12 @@ from pathlib import Path
 import platformdirs
 
 from image_core.bundle import Bundle, check_presence, read_bundle
+from image_core.community.catalogue import entries
 from image_core.device.choice import choose_device_name
 from image_core.errors import CheckpointError, ModelNotFoundError, OutputError
 
 EMBEDDED = Path(__file__).parent.parent / "weights"
-MODEL_FILES = (".safetensors", ".sft", ".pth", ".pt", ".ckpt")
+MODEL_FILES = (".safetensors", ".sft", ".pth", ".pt", ".ckpt", ".onnx")
 """How models of others are called, which are one file of weights."""
 
 BEST_FIRST = ("sd21", "lite")
@@ -58,6 +59,11 @@ def find_model(name: str, report: Callable[[str], None] = lambda _: None, device
     if name in SUCCESSORS:
         report(f"note: {name} came with version 0.1.0 alone; its successor {SUCCESSORS[name]} runs")
         return find_model(SUCCESSORS[name], report, device)
+    if entry := entries().get(name.lower()):
+        raise ModelNotFoundError(
+            f"{name}: is not on this machine; osediff-video models pull {entry.name} downloads it "
+            f"({entry.download_bytes / 1e6:.1f} MB, {entry.terms})"
+        )
     from image_core.models.downloads import KNOWN
 
     if name.lower() in KNOWN:

@@ -7,8 +7,11 @@ from image_core.backends.choice import choose_engine, preferred_engine
 from image_core.backends.kernel.choice import find_kernel
 from image_core.backends.vulkan.gpus import find_gpu
 from image_core.bundle import Bundle
+from image_core.community.providers import gpu_providers
 from image_core.controls import given_controls
 from image_core.device.choice import AUTOENCODER_NAMES, DTYPE_NAMES, choose_device_name, choose_precision
+from image_core.errors import ModelNotFoundError
+from image_core.kinds import ONNX
 from image_core.models.catalogue import AUTOMATIC, find_model, installed
 from image_core.options import INT8_FILE, Engine, Precision, UpscaleOptions, diffusion_settings
 
@@ -21,12 +24,14 @@ class Choice:
     """Hold what runs. device: torch's name of it, such as cpu or cuda:0. precision: fp32, fp16, bf16 or mixed.
 
     engine: any but auto. The precision beside openvino-int8 is that of what is not convolution.
+    gpu: the number of the GPU that onnxruntime may use; its tensors stay on the CPU.
     """
 
     bundle: Bundle
     device: str
     precision: Precision
     engine: Engine = "torch"
+    gpu: int | None = None
 
     def __str__(self) -> str:
         """Say which model runs, and where, in a sentence."""
@@ -36,6 +41,10 @@ class Choice:
             engine = f" with the kernel for {kernel.kind} CPUs"
         if self.engine == "vulkan" and (gpu := find_gpu()):
             engine = f" through Vulkan on {gpu.name} ({gpu.kind})"
+        if self.engine == "onnxruntime":
+            return (
+                f"{config.name} on {'cpu' if self.gpu is None else 'a GPU'} through onnxruntime. {config.description}"
+            )
         numbers = "int8" if self.engine == "openvino-int8" else DTYPE_NAMES[self.precision]
         if self.precision == "mixed":
             numbers += f" (its autoencoder in {AUTOENCODER_NAMES[self.precision]})"
@@ -57,7 +66,10 @@ def choose_model(
     takes minutes for a frame on this device, and for a GPU that cannot be used.
     Raises ModelNotFoundError or CheckpointError.
     """
-    bundle, device_name = find_model(str(model), report, device), choose_device_name(device, report)
+    bundle = find_model(str(model), report, device)
+    if bundle.config.kind == ONNX:
+        return choose_for_onnx(bundle, device, precision, engine)
+    device_name = choose_device_name(device, report)
     kind, has_ranges = bundle.kind, bundle.holds(INT8_FILE)
     covered = kind.has_backends and (kind.is_diffusion or not engine.startswith("openvino"))
     preferred = preferred_engine(engine, device_name, covered, fast, allow_gpu=device != "cpu")
@@ -73,6 +85,25 @@ def choose_model(
     if engine == "auto" and device_name == "cpu" and covered and how == "torch" and find_kernel() is None:
         report("note: the kernel was not built for this CPU, so torch computes, more slowly")
     return Choice(bundle, device_name, chosen, how)
+
+
+def choose_for_onnx(bundle: Bundle, device: str, precision: Precision, engine: Engine) -> Choice:
+    """Choose a GPU provider of onnxruntime if one is installed; else the kernel, which takes what it recognises."""
+    name, (kind, _, number) = bundle.config.name, device.partition(":")
+    if precision not in ("auto", "fp32"):
+        raise ModelNotFoundError(f"{name}: an ONNX file decides its own precision; leave out --precision")
+    if engine not in ("auto", "kernel", "onnxruntime"):
+        raise ModelNotFoundError(f"engine {engine!r} cannot run an ONNX file; use auto, kernel or onnxruntime")
+    if kind not in ("auto", "cpu", "cuda", "mps") or not (number or "0").isdecimal():
+        raise ModelNotFoundError(f"there is no device {device!r}: expected auto, cpu, cuda, cuda:1 or mps")
+    if kind != "cpu" and engine != "kernel" and gpu_providers():
+        return Choice(bundle, "cpu", "fp32", "onnxruntime", int(number or 0))
+    if kind not in ("auto", "cpu"):
+        raise ModelNotFoundError(
+            f"{name} cannot run on {device}: that needs --engine auto, and onnxruntime-gpu or onnxruntime-directml in "
+            "place of onnxruntime"
+        )
+    return Choice(bundle, "cpu", "fp32", "kernel" if engine != "onnxruntime" and find_kernel() else "onnxruntime")
 
 
 def automatic_models(name: str, device: str = "auto") -> tuple[str, str] | None:

@@ -8,6 +8,7 @@ from pathlib import Path
 import platformdirs
 
 from image_core.bundle import Bundle
+from image_core.community.catalogue import entries
 from image_core.errors import ModelNotFoundError, OutputError
 from image_core.models.licences import LICENCE
 from image_core.models.sources import SPACE, Download, amount
@@ -135,7 +136,7 @@ def pull(
     Raises ModelNotFoundError, OutputError, DownloadError, or CheckpointError for files of another kind than expected.
     """
     if name not in KNOWN:
-        raise ModelNotFoundError(f"no model {name!r} can be pulled: expected one of {', '.join(KNOWN)}")
+        raise ModelNotFoundError(f"no model {name!r} can be pulled: expected one of {', '.join([*entries(), *KNOWN])}")
     if out.exists():
         raise OutputError(f"{out}: exists already; remove it, or choose another --output")
     # with torch and diffusers, for which a list must not wait
@@ -145,6 +146,7 @@ def pull(
     known, fetcher = KNOWN[name], Fetcher(downloads_folder(), offline, endpoint, report)
     check_room(known, tagger, fetcher.root, out)
     report(sum_up(name, known, tagger, fetcher.root, out))
+    report(f"licence: {known.licence}")
     weights = fetcher.fetch(OSEDIFF[known.weights]) / known.weights
     parts = Ingredients(fetcher.fetch(known.base), weights)
     if tagger:

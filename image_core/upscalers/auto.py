@@ -43,6 +43,7 @@ class AutoUpscaler(Upscaler):
         expected = candidates.choose(options, 1.0 if any_factor else options.scale, announce=not any_factor)
         super().__init__(options, expected.planner, expected.name, expected.identity, expected.report)
         self.candidates, self.workers, self.kernel = candidates, expected.workers, expected.kernel
+        self.prefilter = expected.prefilter
 
     def with_options(self, options: UpscaleOptions) -> Upscaler:
         other = AutoUpscaler(self.candidates, options, any_factor=True)

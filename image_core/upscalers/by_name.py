@@ -5,6 +5,7 @@ from dataclasses import replace
 
 from image_core.backends.kernel.choice import NO_KERNEL
 from image_core.device.choice import AUTOENCODER_NAMES, DTYPE_NAMES
+from image_core.errors import CheckpointError
 from image_core.models.choice import Choice, automatic_models, choose_model
 from image_core.options import Engine, Precision, UpscaleOptions, checked
 from image_core.upscaler import Upscaler
@@ -24,7 +25,7 @@ def load_upscaler(
 ) -> Upscaler:
     """Load a model once, for many calls.
 
-    model: a name, a bundle folder, or a community weights file; "auto" is sd21 where it is
+    model: a name, a bundle folder, or a community model (PyTorch weights or ONNX); "auto" is sd21 where it is
         installed and has a GPU, else lite-x2 up to a factor of 3 and lite above. "auto-crisp" never takes sd21, and
         "auto-faithful" takes the faithful models.
     options: settings for each image, the scale among them.
@@ -42,16 +43,34 @@ def load_upscaler(
     report = report or (lambda _: None)
     if given.compile and engine == "auto":
         engine = "torch"
+    prefilter = None if given.prefilter is None else load_prefilter(given, device, report)
 
     def load_named(name: str, settings: UpscaleOptions | None) -> tuple[Upscaler, str]:
         choice = choose_model(name, device, precision, report, engine, given.fast)
-        return load_choice(choice, settings or UpscaleOptions(choice.bundle.config.scale), report)
+        upscaler, announcement = load_choice(choice, settings or UpscaleOptions(choice.bundle.config.scale), report)
+        if prefilter is not None:
+            # no estimate of the damage: it is made on the source, and the prefilter has removed what it would find
+            upscaler.prefilter, upscaler.estimator = prefilter, None
+            upscaler.identity += f" after{prefilter.identity.removeprefix(prefilter.name)}"
+        return upscaler, announcement
 
     if (pair := automatic_models(str(model), device)) is not None:
         return AutoUpscaler(Candidates(model, pair[1], precision, engine, load_named), given, any_factor)
     upscaler, announcement = load_named(model, options)
     report(announcement)
     return upscaler
+
+
+def load_prefilter(options: UpscaleOptions, device: str, report: Callable[[str], None]) -> Upscaler:
+    """Load the x1 model that the options name. Raises as `load_upscaler`."""
+    choice = choose_model(str(options.prefilter), device, report=report)
+    config = choice.bundle.config
+    if config.scale != 1:
+        raise CheckpointError(f"--prefilter: {config.name} upscales {config.scale:g} times; expected an x1 model")
+    own = UpscaleOptions(1, tile_px=options.tile_px, tile_overlap_px=options.tile_overlap_px)
+    prefilter, announcement = load_choice(choice, own, report)
+    report(f"prefilter: {announcement.removeprefix('model: ').removesuffix(f'. {config.description}')}")
+    return prefilter
 
 
 def load_choice(choice: Choice, options: UpscaleOptions, report: Callable[[str], None]) -> tuple[Upscaler, str]:
@@ -66,8 +85,14 @@ def load_choice(choice: Choice, options: UpscaleOptions, report: Callable[[str],
             "pixels of the output; --model lite is made for CPUs"
         )
     upscaler = load_bundle(
-        bundle, options, device=choice.device, dtype=dtype, autoencoder_dtype=other, report=report, engine=choice.engine
-    )
+        bundle, options, device=choice.device, dtype=dtype, autoencoder_dtype=other, report=report,
+        engine=choice.engine, gpu=choice.gpu,
+    )  # fmt: skip
+    if upscaler.provider:
+        return (
+            upscaler,
+            f"model: {upscaler.name} on {upscaler.provider} through onnxruntime. {bundle.config.description}",
+        )
     if choice.engine == "kernel" and upscaler.kernel == NO_KERNEL:  # it could not be used, which was reported
         choice = replace(choice, engine="torch")
     return upscaler, f"model: {choice}"

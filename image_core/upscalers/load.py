@@ -18,7 +18,10 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, eq=False)
 class LoadSpec:
-    """Hold the argument of each kind's `load`. device and the dtypes are torch's names, such as cuda:0 and float16."""
+    """Hold the argument of each kind's `load`. device and the dtypes are torch's names, such as cuda:0 and float16.
+
+    gpu: the number of the GPU that onnxruntime may use.
+    """
 
     bundle: Bundle
     options: UpscaleOptions
@@ -27,6 +30,7 @@ class LoadSpec:
     autoencoder_dtype: str
     engine: Engine
     report: Callable[[str], None]
+    gpu: int | None = None
 
     def identity(self, digest: str) -> str:
         """Return the identity of the model with these weights."""
@@ -42,13 +46,14 @@ def load_bundle(
     autoencoder_dtype: "torch.dtype | str | None" = None,
     report: Callable[[str], None] = lambda _: None,
     engine: Engine = "torch",
+    gpu: int | None = None,
 ) -> Upscaler:
     """Read a model, ready to run. autoencoder_dtype: None is `dtype`. engine: a usable one, not auto.
 
     Raises CheckpointError for damaged files or options that the model lacks, OutOfMemoryError for too small a device.
     """
     main, other = (str(one).removeprefix("torch.") for one in (dtype, autoencoder_dtype or dtype))
-    spec = LoadSpec(bundle, options, str(device), main, other, engine, report)
+    spec = LoadSpec(bundle, options, str(device), main, other, engine, report, gpu)
     name, kind, device_type = bundle.config.name, bundle.kind, spec.device.partition(":")[0]
     refuse_missing_controls(options, name, bundle.config.controls)
     if not kind.is_diffusion:

@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from image_core.upscaler import Upscaler
 
 UNDECISIVE = {"batch", "strict", "record", "allow_damaged", "notes", "losses", "tiny_decoder", "latency_s", "siting"}
-UNDECISIVE |= {"keep_date"}
+UNDECISIVE |= {"prefilter", "keep_date"}
 """Settings that say what is reported, follow from others, or are recorded as `computation` or with the model."""
 
 TAKEN_OVER = {"threads", "workload", *COMPUTED_BEFORE}

@@ -8,12 +8,18 @@ from osediff_video.job.folder import Job
 from osediff_video.plan import VideoPlan
 from osediff_video.restorers import Restorer
 from osediff_video.restorers.live_recurrent import LiveRecurrentRestorer
+from osediff_video.restorers.prefiltered import PrefilteredRestorer
 from osediff_video.restorers.recurrent import RecurrentRestorer
 from osediff_video.shots.scenes import Scenes
 
 
 def restorer_for(plan: VideoPlan, upscaler: Upscaler, scenes: Scenes, job: Job | None = None) -> Restorer:
     """Return what runs `upscaler` on the planned video. Raises MediaError or CheckpointError for unusable options."""
+    restorer = model_restorer(plan, upscaler, scenes, job)
+    return restorer if upscaler.prefilter is None else PrefilteredRestorer(plan, upscaler.prefilter, restorer)
+
+
+def model_restorer(plan: VideoPlan, upscaler: Upscaler, scenes: Scenes, job: Job | None) -> Restorer:
     options = plan.options
     single_frames = options.fuse is False and options.temporal != "off"
     if upscaler.is_recurrent and not single_frames:

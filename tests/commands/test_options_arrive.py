@@ -53,7 +53,7 @@ IMAGE_ELSEWHERE = {
     "--output", "--overwrite", "--json", "--size", "--model", "--device", "--batch", "--preset-file", "--prompt-mode",
     "--uncertainty", "--draws", "--seed", "--engine", "--on-done", "--as-published", "--fast",
     "--format", "--record",
-    "--tiny-decoder", "--compile", "--denoise", "--deblur", "--dehalo", "--deblock",
+    "--tiny-decoder", "--compile", "--denoise", "--deblur", "--dehalo", "--deblock", "--prefilter",
 }  # fmt: skip
 """Tested below, or in test_cli.py, test_as_published.py, test_tiny_decoder.py and test_compiled.py, by what they write,
 refuse, or must not change.
@@ -210,7 +210,7 @@ OTHER_VIDEO = {
     "--uncertainty", "--draws", "--seed", "--engine", "--on-done", "--segments", "--allow-mixed", "--workers",
     "--cluster", "--worker-cores", "--ship-input", "--allow-public", "--tiny-decoder", "--compile",
     "--realtime", "--latency", "--only-below", "--between", "--background", "--name", "--crop", "--keep-date",
-    "--denoise", "--deblur", "--dehalo", "--deblock",
+    "--denoise", "--deblur", "--dehalo", "--deblock", "--prefilter",
 }  # fmt: skip
 """Shared with `image` by one definition, or tested by what they read and write: test_cli, test_in_time, test_job,
 test_shot_list, test_watch, test_options_of_videos.

@@ -147,7 +147,6 @@ def broken():
 @pytest.mark.parametrize(
     ("content", "reason"),
     [
-        (lambda: compact(scale=1).state_dict(), "Compact, a model for Restoration with 3 channels"),
         (lambda: compact(channels=1).state_dict(), "Compact, a model for SR with 1 channels"),
         (lambda: {"weight": torch.zeros(2)}, "of no architecture that spandrel knows"),
         (lambda: {"params": RunsCode()}, "not a file of weights"),

@@ -127,7 +127,7 @@ def test_a_pull_that_fails_leaves_no_model(published, tmp_path):
         "could not be downloaded from any of 3 sources" in messages and "Manojb/stable-diffusion-2-1-base" in messages
     )
     assert "By hand: get Stable Diffusion 2.1-base" in messages and not (tmp_path / "sd21").exists()
-    with pytest.raises(ModelNotFoundError, match="no model 'sd3' can be pulled: expected one of sd21, sd21-face"):
+    with pytest.raises(ModelNotFoundError, match=r"no model 'sd3' can be pulled: expected one of .*sd21-face"):
         pull("sd3", tmp_path / "sd3")
     with pytest.raises(OutputError, match="exists already"):
         pull("sd21", tmp_path)
@@ -159,7 +159,7 @@ def test_import_knows_faces_takes_every_part_and_half_precision(
         and "Names tags." in listed
         and "RAM and DAPE: Apache-2.0" in listed
     )
-    assert "sd21: not installed; osediff-video models pull sd21 downloads 2.6 GB, 8.3 with --tagger" in listed
+    assert "sd21: 2.6 GB, 8.3 with --tagger" in " ".join(listed.partition("models pull NAME")[2].split())
     assert command("models", "verify").count("match their hashes") == 7
     assert "samples_seen: " in command("models", "show", "lite")
     folder = tmp_path / "models" / "sd21-face"

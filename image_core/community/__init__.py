@@ -1,0 +1,1 @@
+"""Obtain and run single-image models that others trained: the catalogue, its downloads, spandrel and ONNX."""

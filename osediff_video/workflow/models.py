@@ -1,0 +1,72 @@
+"""List the models that are installed or can be downloaded, and download one."""
+
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass
+from pathlib import Path
+
+from image_core.bundle import check_presence, read_bundle
+from image_core.community.catalogue import entries, relative_speed
+from image_core.errors import CheckpointError, ModelNotFoundError
+from image_core.models import catalogue
+
+
+@dataclass(frozen=True)
+class ModelInfo:
+    """Describe a model for someone who chooses among them.
+
+    name: what `model` takes.
+    description: what it is for.
+    licence: its licence; one that forbids commercial use says so.
+    scale: its default upscale factor; 1 for a model that only restores.
+    bytes: its size on disk, or that of the download.
+    speed: frame rate on a CPU as a multiple of realesr-general's; None where it was not measured.
+    installed: it is on this machine. Otherwise `pull_model` downloads it.
+    damage: why an installed model cannot be read; None if it can.
+    """
+
+    name: str
+    description: str = ""
+    licence: str = ""
+    scale: float = 0
+    bytes: int = 0
+    speed: float | None = None
+    installed: bool = True
+    damage: str | None = None
+
+
+def list_models() -> list[ModelInfo]:
+    """Return the installed models, then those of the catalogue that are not. Needs no network."""
+    here = catalogue.installed()
+    absent = [
+        ModelInfo(name, one.use, one.terms, one.scale, one.download_bytes, relative_speed(name), installed=False)
+        for name, one in entries().items()
+        if name not in here
+    ]
+    return [*_described(here), *absent]
+
+
+def _described(folders: dict[str, Path]) -> Iterator[ModelInfo]:
+    for name, folder in folders.items():
+        try:
+            bundle = read_bundle(folder)
+            size, config = check_presence(bundle), bundle.config
+        except CheckpointError as error:
+            yield ModelInfo(name, damage=str(error))
+            continue
+        parts = " Names tags." * bundle.has_tagger + " Tiny decoder." * bool(bundle.tiny_decoder)
+        yield ModelInfo(name, config.description + parts, config.licence, config.scale, size, relative_speed(name))
+
+
+def pull_model(name: str, progress: Callable[[int, int], None] = lambda *_: None) -> Path:
+    """Download a model of the catalogue from its author's address, check and install it, and return its folder.
+
+    name: one that `list_models` gives as not installed; read its licence there first.
+    progress: called with the bytes so far and in all. What it raises stops the download, and the next call resumes.
+
+    Raises ModelNotFoundError for another name, OutputError if it is installed, DownloadError or CheckpointError.
+    """
+    if name not in entries():
+        raise ModelNotFoundError(f"no model {name!r} is in the catalogue: expected one of {', '.join(entries())}")
+    from image_core.community.install import install
+
+    return install(entries()[name], catalogue.models_folder() / name, progress=progress).path
