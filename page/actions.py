@@ -45,6 +45,7 @@ class Controls:
     codec: str = ""
     container: str = ""
     image_format: str = ""
+    crop: str = ""
 
 
 def controls_from(values: dict[str, Any]) -> Controls:
@@ -90,12 +91,13 @@ class Actions:
             start=seconds(controls.start) if controls.only_stretch else None,
             end=seconds(controls.end) if controls.only_stretch else None,
             codec=controls.codec or None,
+            crop=controls.crop.strip().lower() or None,
         )
         with arguments_checked():
             scale, video = request.image_options().scale, request.video_options()
             plan = probe(
                 source,
-                self.target(output_name(source, scale, video.size), controls),
+                self.target(output_name(source, scale, video.size, video.crop), controls),
                 model=request.model,
                 scale=scale,
                 overwrite=True,  # `add` refuses an existing file

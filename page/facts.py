@@ -13,9 +13,12 @@ from page.units import clock, size_of
 
 CONTROLS = {
     "--codec x265": "choose the codec HEVC",
+    "--deinterlace on is single-rate": 'Deinterlace "Single rate" avoids that',
     "--deinterlace on": 'Deinterlace "Single rate"',
     "--deinterlace film": "inverse telecine",
     "--size": "resolution",
+    "--crop auto": "automatic crop",
+    "--crop ": "crop ",
     "run the same command again": "click Retry",
 }
 """Messages name options of the command; the web UI has controls for them."""
@@ -55,8 +58,14 @@ def settings_of(preset: Preset) -> dict[str, Any]:
 def plan_facts(plan: VideoPlan | ImagePlan, preset: str, folders: Folders) -> dict[str, Any]:
     """Return the formats, streams and warnings of a plan. preset: the one that is chosen."""
     facts = image_facts(plan) if isinstance(plan, ImagePlan) else video_facts(plan, preset)
-    warnings = [shortened(text, folders) for text in (*facts["warnings"], *plan.notes)]
-    return facts | {"name": plan.target.name, "warnings": [text[0].upper() + text[1:] for text in warnings]}
+    warnings = plan.notes if isinstance(plan, ImagePlan) else plan.warnings
+    lists = {"warnings": [*facts["warnings"], *warnings], "notes": [one for one in plan.notes if one not in warnings]}
+    shown = {name: [sentence(shortened(text, folders)) for text in texts] for name, texts in lists.items()}
+    return facts | shown | {"name": plan.target.name}
+
+
+def sentence(text: str) -> str:
+    return text[0].upper() + text[1:]
 
 
 def image_facts(plan: ImagePlan) -> dict[str, Any]:
@@ -81,15 +90,18 @@ def video_facts(plan: VideoPlan, preset: str) -> dict[str, Any]:
     streams = [("Video", f"{info.pix_fmt} becomes {plan.encoder.pix_fmt}")]
     streams += [(stream.kind.capitalize(), f"{stream.codec} {stream.fate}") for stream in others]
     warnings = ["the output is larger than 4K, which is slow; Resolution Auto stays within 4K"] * summary.above_4k
+    whole = info.window or info  # the viewer shows the source's frames without the crop
+    shown = plan.width * whole.width / info.width, plan.height * whole.height / info.height
     suggests = summary.preset and preset == NO_PRESET
     return {
         "is_image": False,
         "source_format": f"{summary.source}, {summary.source_codec}{length}",
         "output_format": f"{summary.output}, {summary.codec}{container}, {float(info.frame_rate):.4g}\u00a0fps",
-        "display_size": [round(plan.width * plan.encoder.sample_aspect_ratio), plan.height],
+        "display_size": [round(shown[0] * plan.encoder.sample_aspect_ratio), round(shown[1])],
         "streams": streams,
         "warnings": warnings + [str(stream) for stream in others if stream.lossy],
         "suggestion": {"preset": summary.preset, "text": f"Looks like {summary.detected}."} if suggests else None,
+        "has_bars": summary.has_bars,
         "timeline": timeline_of(info.duration_s),
     }
 

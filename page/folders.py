@@ -1,5 +1,6 @@
 """Decide which files the page may read, and where its results go."""
 
+import os
 from dataclasses import dataclass
 from itertools import count
 from pathlib import Path
@@ -31,9 +32,11 @@ class Folders:
     def readable(self, words: str) -> Path:
         """Return the file or folder that a user named, links resolved. Raises MediaError for one outside the roots."""
         words = words.strip()
+        if len(words) > 1 and words[0] == words[-1] in "\"'" and not os.path.lexists(self.roots[0] / words):
+            words = words[1:-1]  # as Windows copies a path
         if not words or "\0" in words:
             raise MediaError("enter the path of a video, an image or an image sequence, or drop a file")
-        path = self.roots[0] / Path(words).expanduser()
+        path = self.roots[0] / os.path.expanduser(words)  # noqa: PTH111 - leaves ~clip.mp4 alone, where pathlib raises
         try:
             place = path.resolve()
         except (OSError, RuntimeError) as error:  # a circle of links, a name too long

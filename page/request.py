@@ -25,6 +25,7 @@ class Request:
     crf: quality of the encoder; None is the preset's, or visually lossless.
     start, end: seconds of the stretch, as decimal numbers; None is all.
     codec: as in `Encoding`; None is the preset's, or the default.
+    crop: as in `VideoOptions`.
     """
 
     source: str
@@ -40,6 +41,7 @@ class Request:
     start: str | None = None
     end: str | None = None
     codec: str | None = None
+    crop: str | None = None
 
     @property
     def base(self) -> Preset:
@@ -71,6 +73,7 @@ class Request:
             base,
             size=None if self.scale else self.size,
             auto_size=False,
+            crop=self.crop,
             temporal=temporal,
             temporal_strength=self.steadiness or base.temporal_strength,
             deinterlace=self.deinterlace,  # type: ignore[arg-type]  # checked on construction
@@ -102,6 +105,7 @@ class Request:
         if self.crf is not None and self.crf != base.encoding.crf:
             words += ["--crf", f"{self.crf:g}"]
         words += ["--codec", self.codec] if self.codec else []
+        words += ["--crop", self.crop] if self.crop else []
         words += ["--start", self.start] if self.start else []
         return words + (["--end", self.end] if self.end else [])
 

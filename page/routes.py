@@ -2,13 +2,14 @@
 
 import json
 import mimetypes
+import re
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
+from urllib.parse import parse_qsl
 
 from starlette.applications import Starlette
 from starlette.concurrency import run_in_threadpool
-from starlette.middleware.trustedhost import TrustedHostMiddleware
 from starlette.requests import ClientDisconnect, Request
 from starlette.responses import FileResponse, Response
 from starlette.routing import BaseRoute, Mount, Route
@@ -20,7 +21,7 @@ from page.actions import STATIC, Actions, controls_from
 from page.facts import setup_facts, shortened
 from page.views import Views, picture_of
 
-LOCAL_HOSTS = ["127.0.0.1", "localhost", "::1", "[::1]"]
+LOCAL_HOSTS = re.compile(rb"(127\.0\.0\.1|localhost|\[::1\])(:\d+)?", re.IGNORECASE)
 HEADERS = [
     (b"content-security-policy", b"default-src 'self'; img-src 'self' data:; object-src 'none'"),
     (b"x-content-type-options", b"nosniff"),
@@ -40,9 +41,7 @@ def build_app(actions: Actions, views: Views, is_local: bool) -> Starlette:
 
     routes = [*api_routes(actions, views, is_local), *file_routes(actions, views)]
     app = Starlette(routes=routes, exception_handlers=dict.fromkeys((OseDiffError, OSError, ValueError), refuse))
-    app.add_middleware(SameOriginOnly)
-    if is_local:  # against DNS rebinding
-        app.add_middleware(TrustedHostMiddleware, allowed_hosts=LOCAL_HOSTS, www_redirect=False)
+    app.add_middleware(SameOriginOnly, is_local=is_local)
     return app
 
 
@@ -109,7 +108,9 @@ def file_routes(actions: Actions, views: Views) -> list[BaseRoute]:
     """Return the routes of the UI itself, frames, previews, and the sources and results of finished jobs."""
 
     def picture(request: Request) -> Response:
-        query = request.query_params
+        query = dict(
+            parse_qsl(request.scope["query_string"].decode("latin-1"), keep_blank_values=True, errors="surrogateescape")
+        )
         path = actions.folders.readable(query.get("path", ""))
         data = picture_of(path, path.stat().st_mtime_ns, float(query.get("at", 0)), "large" in query)
         return Response(data, media_type="image/jpeg")
@@ -133,24 +134,36 @@ def file_routes(actions: Actions, views: Views) -> list[BaseRoute]:
 
 def send(path: Path, download_as: str | None = None) -> Response:
     """Return a file; an image sequence is a folder and cannot be sent."""
-    return FileResponse(path, filename=download_as) if path.is_file() else Response(status_code=404)
+    name = download_as and re.sub("[\ud800-\udfff]", "_", download_as)  # bytes of a name that are not UTF-8
+    return FileResponse(path, filename=name) if path.is_file() else Response(status_code=404)
+
+
+def refusal(headers: dict[bytes, bytes], is_local: bool) -> Response | None:
+    """Return the answer to a request that another site makes; None for one of the web UI itself."""
+    if is_local and not LOCAL_HOSTS.fullmatch(headers.get(b"host", b"")):  # against DNS rebinding
+        return answer({"error": "this web UI answers to localhost only; a proxy has to send that as Host"}, 400)
+    site, origin = headers.get(b"sec-fetch-site"), headers.get(b"origin")  # "null" is another origin too
+    is_crossed = site == b"cross-site" and headers.get(b"sec-fetch-mode") != b"navigate"
+    # a proxy may rewrite Host; a page of another site can set neither of the other two headers
+    hosts = headers.get(b"host"), headers.get(b"x-forwarded-host", b"").partition(b",")[0] or None
+    if is_crossed or (origin and site != b"same-origin" and origin.partition(b"://")[2] not in hosts):
+        text = "requests from other sites are refused; a proxy has to keep Host, or to set X-Forwarded-Host"
+        return answer({"error": text}, 403)
+    return None
 
 
 class SameOriginOnly:
     """Refuse requests that pages of other sites make, and tell the browser to load nothing from outside."""
 
-    def __init__(self, app: Any) -> None:
-        self.app = app
+    def __init__(self, app: Any, is_local: bool = False) -> None:
+        self.app, self.is_local = app, is_local
 
     async def __call__(self, scope: Any, receive: Any, send: Any) -> None:
         if scope["type"] != "http":
             await self.app(scope, receive, send)
             return
-        headers = {name.lower(): value for name, value in scope["headers"]}
-        crossed = headers.get(b"sec-fetch-site") == b"cross-site" and headers.get(b"sec-fetch-mode") != b"navigate"
-        origin = headers.get(b"origin")  # "null" is another origin too
-        if crossed or (origin and origin.partition(b"://")[2] != headers.get(b"host")):
-            await Response("requests from other sites are refused", 403)(scope, receive, send)
+        if refused := refusal({name.lower(): value for name, value in scope["headers"]}, self.is_local):
+            await refused(scope, receive, send)
             return
 
         async def send_with_headers(message: Any) -> None:

@@ -1,6 +1,7 @@
 """Make what the viewer shows: frames of a source, previews, stills, and excerpts that any browser plays."""
 
 import io
+import os
 import secrets
 import shutil
 import threading
@@ -92,7 +93,7 @@ class Views:
         finally:
             self.previews.pop(client, None)
         pair = {"before": address(made.before), "after": address(made.after)}
-        model = next((line[7:].partition(" on ")[0] for line in told if line.startswith("model: ")), None)
+        model = next((line[7:].partition(" on ")[0] for line in reversed(told) if line.startswith("model: ")), None)
         if request.is_image and size_of_image(made.after) != (looked.plan.width, looked.plan.height):
             pair["label"] = "Source, centre crop"
         return pair | {"video": not request.is_image, "begins": start, "estimate": estimate_of(made), "model": model}
@@ -133,8 +134,10 @@ class Views:
         version = f"?v={target.stat().st_mtime_ns}"  # job numbers are used again
         pair = {"before": f"source/{number}{version}", "after": f"result/{number}{version}"}
         if request.is_image:  # browsers read neither HEIC nor TIFF
-            pair["before"] = f"picture?path={quote(request.source)}&large"
-            pair["after"] = pair["after"] if target.suffix != ".tif" else f"picture?path={quote(request.target)}&large"
+            pair["before"] = f"picture?path={quote(os.fsencode(request.source))}&large"
+            pair["after"] = (
+                pair["after"] if target.suffix != ".tif" else f"picture?path={quote(os.fsencode(request.target))}&large"
+            )
         times = {"offset": offset, "begins": offset, "duration": duration}
         names = {"name": target.name, "summary": entry.summary, "download": f"result/{number}?download"}
         return pair | times | names | {"video": not request.is_image}

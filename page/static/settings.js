@@ -24,9 +24,9 @@ export function read() {
   return { ...values, size: values.size || custom || 'auto' };
 }
 
-export function usePreset(name) {
-  fields.preset.value = name;
-  fields.preset.dispatchEvent(new Event('change', { bubbles: true }));
+export function set(name, value) {
+  fields[name].value = value;
+  fields[name].dispatchEvent(new Event('change', { bubbles: true }));
 }
 
 export function showKind(isImage) {

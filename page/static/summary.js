@@ -7,7 +7,8 @@ export function show(plan, estimate) {
   for (const id of ['summary', 'details', 'command-box']) $(id).hidden = !plan;
   $('still-box').hidden = !plan?.timeline;
   $('suggestion').hidden = !plan?.suggestion;
-  $('warnings').replaceChildren(...(plan?.warnings ?? []).map((text) => element('li', text)));
+  $('bars').hidden = !plan?.has_bars;
+  for (const id of ['notes', 'warnings']) $(id).replaceChildren(...(plan?.[id] ?? []).map((text) => element('li', text)));
   if (!plan) return;
   $('source-format').textContent = plan.source_format;
   $('output-format').textContent = plan.output_format;
@@ -17,8 +18,10 @@ export function show(plan, estimate) {
   $('streams').replaceChildren(...plan.streams.flatMap(([name, text]) => [element('dt', name), element('dd', text)]));
   $('command').value = plan.command;
   $('suggestion').firstElementChild.textContent = plan.suggestion?.text ?? '';
-  $('suggestion').lastElementChild.onclick = () => settings.usePreset(plan.suggestion.preset);
+  $('suggestion').lastElementChild.onclick = () => settings.set('preset', plan.suggestion.preset);
 }
+
+$('bars').lastElementChild.onclick = () => settings.set('crop', 'auto');
 
 $('copy').onclick = async () => {
   $('command').select();

@@ -43,6 +43,7 @@ def parsed(request):
 CHOICES = {
     "preset": ["none", *preset_names()],
     "model": ["auto", "lite-faithful"],
+    "crop": [None, "auto", "16x16+2+2"],
     "size": ["x2", "x1.5", "1080p", "auto"],
     "codec": [None, "x265"],
     "strength": [1.0, 0.35],
