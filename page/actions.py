@@ -46,6 +46,7 @@ class Controls:
     container: str = ""
     image_format: str = ""
     crop: str = ""
+    prefilter: str = ""
 
 
 def controls_from(values: dict[str, Any]) -> Controls:
@@ -92,6 +93,7 @@ class Actions:
             end=seconds(controls.end) if controls.only_stretch else None,
             codec=controls.codec or None,
             crop=controls.crop.strip().lower() or None,
+            prefilter=self.folders.model(controls.prefilter) if controls.prefilter else None,
         )
         with arguments_checked():
             scale, video = request.image_options().scale, request.video_options()

@@ -5,7 +5,17 @@ import re
 from pathlib import Path
 from typing import Any
 
-from osediff_video import ImagePlan, Preset, Preview, VideoPlan, model_names, preset_names, read_preset, summarize
+from osediff_video import (
+    ImagePlan,
+    Preset,
+    Preview,
+    VideoPlan,
+    list_models,
+    model_names,
+    preset_names,
+    read_preset,
+    summarize,
+)
 from page.folders import AUTOMATIC, Folders
 from page.queue import Entry
 from page.request import NO_PRESET
@@ -27,12 +37,14 @@ CONTROLS = {
 def setup_facts(folders: Folders, largest_upload: int) -> dict[str, Any]:
     """Return what the web UI offers when it loads."""
     presets = [Preset(NO_PRESET, "None"), *map(read_preset, preset_names())]
+    restorers = [model.name for model in list_models() if model.installed and model.scale == 1]
     limit = size_of(largest_upload)
     return {
         "presets": [
             {"name": one.name, "label": one.summary.partition(":")[0], "settings": settings_of(one)} for one in presets
         ],
         "models": [*AUTOMATIC.items(), *((name, name) for name in model_names()), *folders.model_files()],
+        "prefilters": [*((name, name) for name in restorers), *folders.model_files()],
         "folder": str(folders.roots[0]),
         "files": folders.names(),
         "output": str(folders.output),

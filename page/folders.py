@@ -7,7 +7,7 @@ from pathlib import Path
 
 from osediff_video import MediaError, OutputError, model_names
 
-MODEL_FILES = (".safetensors", ".pth")
+MODEL_FILES = (".safetensors", ".pth", ".onnx")
 """Endings of models that others trained."""
 
 AUTOMATIC = {"Auto": "auto", "Auto, crisp": "auto-crisp", "Auto, faithful": "auto-faithful"}

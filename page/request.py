@@ -26,6 +26,7 @@ class Request:
     start, end: seconds of the stretch, as decimal numbers; None is all.
     codec: as in `Encoding`; None is the preset's, or the default.
     crop: as in `VideoOptions`.
+    prefilter: as in `UpscaleOptions`.
     """
 
     source: str
@@ -42,6 +43,7 @@ class Request:
     end: str | None = None
     codec: str | None = None
     crop: str | None = None
+    prefilter: str | None = None
 
     @property
     def base(self) -> Preset:
@@ -63,7 +65,7 @@ class Request:
     def image_options(self) -> UpscaleOptions:
         """Return the settings of each image. Raises ValueError."""
         base = self.base.image
-        return replace(base, strength=self.strength, scale=self.scale or base.scale)
+        return replace(base, strength=self.strength, scale=self.scale or base.scale, prefilter=self.prefilter)
 
     def video_options(self) -> VideoOptions:
         """Return the settings of the video. Raises ValueError."""
@@ -93,6 +95,7 @@ class Request:
         words += [] if self.preset == NO_PRESET else ["--preset-file", self.preset]
         words += ["--scale", f"{self.scale:g}"] if self.scale else ["--size", self.size]
         words += [] if self.model == base.model else ["--model", self.model]
+        words += ["--prefilter", self.prefilter] if self.prefilter else []
         words += [] if self.strength == base.image.strength else ["--strength", f"{self.strength:g}"]
         return words if self.is_image else words + self._video_words(base)
 

@@ -19,6 +19,7 @@ from osediff_video import OseDiffError
 from page import uploads
 from page.actions import STATIC, Actions, controls_from
 from page.facts import setup_facts, shortened
+from page.models import Models
 from page.views import Views, picture_of
 
 LOCAL_HOSTS = re.compile(rb"(127\.0\.0\.1|localhost|\[::1\])(:\d+)?", re.IGNORECASE)
@@ -61,6 +62,7 @@ def post(path: str, action: Callable[[Body], Any]) -> Route:
 
 def api_routes(actions: Actions, views: Views, is_local: bool) -> list[BaseRoute]:
     """Return the routes that answer in JSON. is_local: the browser runs on this machine."""
+    models = Models()
 
     def jobs() -> Body:
         return {"jobs": actions.listed(is_local)}
@@ -74,7 +76,8 @@ def api_routes(actions: Actions, views: Views, is_local: bool) -> list[BaseRoute
         return jobs()
 
     def status(request: Request) -> Response:
-        return answer(jobs() | {"preview": views.progress(request.query_params.get("client", ""))})
+        previewing = views.progress(request.query_params.get("client", ""))
+        return answer(jobs() | {"preview": previewing, "downloads": models.progress()})
 
     async def upload(request: Request) -> Response:
         try:
@@ -91,6 +94,9 @@ def api_routes(actions: Actions, views: Views, is_local: bool) -> list[BaseRoute
         Route("/api/setup", lambda _: answer(setup_facts(actions.folders, uploads.LARGEST_BYTES))),
         Route("/api/status", status),
         Route("/api/upload", upload, methods=["POST"]),
+        Route("/api/models", lambda _: answer(models.listed())),
+        post("models/pull", lambda body: models.pull(body["name"])),
+        post("models/stop", lambda body: models.stop(body["name"])),
         post("sample", lambda _: {"source": str(actions.sample())}),
         post("open", lambda body: actions.open(body["source"])),
         post("inspect", lambda body: actions.inspect(body["source"], controls_from(body["controls"]))),

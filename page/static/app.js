@@ -1,5 +1,6 @@
 // The open files and what the buttons do with them. The server owns the queue; this tab remembers files and settings.
 import { $, Offline, api, clock, element, say } from './common.js';
+import * as models from './models.js';
 import * as queue from './queue.js';
 import * as settings from './settings.js';
 import * as summary from './summary.js';
@@ -10,20 +11,22 @@ import * as viewer from './viewer.js';
 const POLL_MS = 1000, client = String(Math.random()).slice(2);
 const saved = JSON.parse(sessionStorage.getItem('workspace') ?? '{}');
 const files = saved.files ?? [];  // each {source, label, name, start, end, trim, preview}
-let file = files[saved.current], plan = null, result = null, busy = false, inspections = 0, shownKey = null, finished = null;
+let file = files[saved.current], plan = null, result = null, busy = false, inspections = 0, shownKey = null, finished = null, step = '';
 
 const controlsOf = (one) => ({ ...settings.read(), name: one.name ?? '', only_stretch: Boolean(one.trim), start: one.start, end: one.end });
 const requestOf = (one) => ({ source: one.source, controls: controlsOf(one), client });
-/** Everything that a preview and its estimate depend on. */
-const keyOf = (one) => JSON.stringify([settings.read(), one.trim ? [one.start, one.end] : null]);
+/** Everything that a preview and its estimate depend on. A comparison of models does not depend on the chosen one. */
+const keyOf = (one, compared) => JSON.stringify([{ ...settings.read(), ...compared && { model: '' } }, one.trim ? [one.start, one.end] : null]);
 
 function complain(text) { say('notice', [$('notice').textContent, text].filter(Boolean).join('\n')); }
 
 function render() {
   sessionStorage.setItem('workspace', JSON.stringify({ files, current: files.indexOf(file), settings: settings.read() }));
-  const stale = Boolean(file?.preview) && file.preview.key !== keyOf(file);
+  const stale = Boolean(file?.preview) && file.preview.key !== keyOf(file, file.preview.compared);
   const valid = plan && !plan.refused;
-  summary.show(valid ? plan : null, stale ? null : file?.preview?.estimate);
+  const chosen = file?.preview?.compared?.find((made) => made.value === settings.read().model);
+  summary.show(valid ? plan : null, stale ? null : (chosen ?? file?.preview)?.estimate);
+  models.showChosen(Boolean(valid) && !busy);
   settings.showKind(Boolean(plan?.is_image));
   timeline.show(file, result ? null : plan?.timeline);
   $('stale').hidden = !stale || Boolean(result) || !previewOf(file);
@@ -40,7 +43,7 @@ function render() {
 function previewOf(one) {
   if (!one?.preview || one.preview.start !== one.start) return null;  // elsewhere on the timeline, the source is shown
   const failed = () => { one.preview = null; render(); };  // previews are deleted when the server stops
-  return { ...one.preview, name: one.label, failed };
+  return { ...one.preview, name: one.label, failed, use: models.use };
 }
 
 function sourceOf(one) {
@@ -118,6 +121,24 @@ function preview() {
   }, true);
 }
 
+/** Preview the selection with each model in turn. What is finished is shown even if a later one fails or is stopped. */
+function compareModels(chosen) {
+  const one = file, key = keyOf(one, true), request = requestOf(one), { start } = one, compared = [];
+  work('Loading the model', async () => {
+    for (const [number, { value, label }] of chosen.entries()) {
+      step = `${label} (${number + 1} of ${chosen.length}). `;
+      $('busy-text').textContent = step + 'Loading the model';
+      $('busy-bar').removeAttribute('value');
+      const made = await api('preview', { ...request, controls: { ...request.controls, model: value } })
+        .catch((error) => complain(error.message));
+      if (made && !made.after) break;
+      if (made) compared.push({ ...made, value, model: label });
+    }
+    step = '';
+    if (compared.length) [one.preview, result] = [{ ...compared[0], estimate: null, compared, key, start }, null];
+  }, true);
+}
+
 function showResult(shown) {
   result = shown;
   $('result-name').textContent = shown.name;
@@ -158,8 +179,9 @@ async function poll() {
   try {
     const status = await api('status?client=' + client), done = status.jobs.filter((job) => job.state === 'done').length;
     queue.show(status.jobs);
+    models.showProgress(status.downloads);
     if (status.preview && busy) {
-      $('busy-text').textContent = status.preview.text;
+      $('busy-text').textContent = step + status.preview.text;
       if (status.preview.share) $('busy-bar').value = status.preview.share;
     }
     // A finished job takes its file name, and a restart may have ended an error.
@@ -174,8 +196,8 @@ const setup = await api('setup');
 $('path').placeholder = `or open a file in ${setup.folder}`;
 $('known-files').append(...setup.files.map((name) => new Option(name)));
 $('limit').textContent = setup.limit;
-$('output-folder').textContent = `Output folder: ${setup.output}`;
 settings.start(setup, saved.settings, () => { if (file) file.name = $('name').value; inspect(); });
+await models.start(setup, compareModels);
 let first = true;  // of several files that are dropped together, the first is shown
 uploads.start(setup, {
   began: () => { say('notice'); first = true; },
@@ -193,5 +215,6 @@ $('upscale-all').onclick = () => upscale([...files]);
 $('still').onclick = () => work('Merging frames', async () => showResult(await api('still', { source: file.source, at: viewer.position() })));
 $('result-close').onclick = () => { result = null; render(); };
 addEventListener('pagehide', () => { if (busy) navigator.sendBeacon('api/preview/stop', JSON.stringify({ client })); });
+$('output-folder').textContent = `Output folder: ${setup.output}`;
 select(file);
 poll();

@@ -9,6 +9,7 @@ export function start(setup, saved, changed) {
   presets = Object.fromEntries(setup.presets.map((preset) => [preset.name, preset.settings]));
   fields.preset.append(...setup.presets.map((preset) => new Option(preset.label, preset.name)));
   fields.model.append(...setup.models.map(([label, value]) => new Option(label, value)));
+  fields.prefilter.append(...setup.prefilters.map(([label, value]) => new Option(label, value)));
   write(presets.none);
   write(saved ?? {});
   form.onsubmit = (event) => event.preventDefault();

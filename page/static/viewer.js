@@ -1,28 +1,32 @@
-// Source and result in one place: wipe or side by side, zoom and pan, and two videos played in sync.
-import { $, clock } from './common.js';
+// Source and result in one place: wipe, side by side or a grid of models, zoom and pan, and videos played in sync.
+import { $, clock, element } from './common.js';
 
 const view = $('view'), after = view.querySelector('.after'), before = view.querySelector('.before');
 const lead = after.querySelector('video'), follow = before.querySelector('video'), image = after.querySelector('img');
-const NEAR_S = 0.008, FAR_S = 0.12, PAN_PX = 60;
+const NEAR_S = 0.008, FAR_S = 0.12, PAN_PX = 60, GRID_PANES = 4;
 let shown = null, zoom = 0, split = 50, centre = [0.5, 0.5], frameRequest = 0, playing = false;
 
 /**
  * Show a pair {before, after}, a single picture {after, label}, or nothing.
  * video: both are videos. offset: seconds by which `before` is ahead. begins: time of the first frame in the source.
  * size: the pixels at 100%, where they are not the file's. name: for saved frames. failed: called if it cannot be shown.
+ * compared: the results of several models, each {after, model, value, estimate}. use: called with the value of one.
  */
 export function show(media) {
   shown = media;
   view.hidden = $('toolbar').hidden = !media;
   $('empty').hidden = Boolean(media);
-  for (const video of [lead, follow]) { video.removeAttribute('src'); video.load(); }
+  for (const video of view.querySelectorAll('video')) { video.removeAttribute('src'); video.load(); }
+  for (const part of view.querySelectorAll('.other, .caption')) part.remove();
   if (!media) return;
+  if (media.compared) addPanes(media);
+  view.classList.toggle('grid', Boolean(media.compared));
   view.classList.toggle('still', !media.video);
-  view.classList.toggle('alone', !media.before);
+  view.classList.toggle('alone', !media.before || media.compared?.length >= GRID_PANES);
   view.querySelector('.tag.left').textContent = media.label ?? 'Source';
   view.querySelector('.tag.right').textContent = media.model ? `Upscaled, ${media.model}` : 'Upscaled';
   $('transport').hidden = !media.video;
-  $('layouts').hidden = $('save-frame').hidden = !media.before;
+  $('layouts').hidden = $('save-frame').hidden = !media.before || Boolean(media.compared);
   if (media.video) {
     lead.src = media.after; follow.src = media.before;
     lead.muted = $('audio').ariaPressed !== 'true';
@@ -33,6 +37,22 @@ export function show(media) {
   }
   place();
 }
+
+/** Give each compared model a pane with a caption. The source takes a pane that is left over. */
+function addPanes(media) {
+  before.append(Object.assign(element('div', media.label ?? 'Source'), { className: 'caption' }));
+  for (const [number, made] of media.compared.entries()) {
+    const pane = number ? view.appendChild(Object.assign(element('div'), { className: 'pane other' })) : after;
+    const picture = media.video ? { muted: true, playsInline: true, preload: 'auto', ariaLabel: made.model } : { alt: made.model };
+    if (number) pane.append(Object.assign(element(media.video ? 'video' : 'img'), picture, { src: made.after, onerror: fail }));
+    const caption = Object.assign(element('div'), { className: 'caption' });
+    const use = Object.assign(element('button', 'Use'), { type: 'button', ariaLabel: 'Use ' + made.model, onclick: () => media.use(made.value) });
+    caption.append(element('strong', made.model), `: ${made.estimate}`, use);
+    pane.append(caption);
+  }
+}
+
+const followers = () => [follow, ...view.querySelectorAll('.other video')];
 
 /** Return the time in the source of the frame that is shown. */
 export const position = () => (shown.begins ?? 0) + (shown.video ? lead.currentTime : 0);
@@ -83,7 +103,7 @@ function play() {
   playing = true;
   $('play').textContent = 'Pause';
   // A file that cannot be played is reported by its error event.
-  for (const video of [lead, follow]) video.play().catch(() => {});
+  for (const video of [lead, ...followers()]) video.play().catch(() => {});
   cancelAnimationFrame(frameRequest);
   frameRequest = requestAnimationFrame(keepInSync);
 }
@@ -91,23 +111,26 @@ function play() {
 function pause() {
   playing = false;
   $('play').textContent = 'Play';
-  lead.pause(); follow.pause();
+  for (const video of [lead, ...followers()]) video.pause();
   seek(lead.currentTime);
 }
 
 function seek(time) {
   lead.currentTime = time;
-  follow.currentTime = wanted();
+  for (const video of followers()) video.currentTime = time + (shown?.offset ?? 0);
 }
 
-/** The result leads. The source makes up small differences by its speed, large ones by a jump, for which the result waits. */
+/** The result leads. The others make up small differences by their speed, large ones by a jump, for which all wait. */
 function keepInSync() {
   if (!playing || !shown?.video) return;
-  const behind = wanted() - follow.currentTime;
-  if (Math.abs(behind) > FAR_S && !follow.seeking) follow.currentTime = wanted();
-  lead.playbackRate = follow.readyState < follow.HAVE_FUTURE_DATA && !follow.ended ? 0 : 1;
-  follow.playbackRate = Math.abs(behind) < NEAR_S ? 1 : behind > 0 ? 1.06 : 0.94;
-  if (follow.paused && !follow.ended) follow.play().catch(() => {});
+  const waits = followers().some((video) => video.readyState < video.HAVE_FUTURE_DATA && !video.ended);
+  for (const video of followers()) {
+    const behind = wanted() - video.currentTime;
+    if (Math.abs(behind) > FAR_S && !video.seeking) video.currentTime = wanted();
+    video.playbackRate = waits && video.readyState >= video.HAVE_FUTURE_DATA ? 0 : Math.abs(behind) < NEAR_S ? 1 : behind > 0 ? 1.06 : 0.94;
+    if (video.paused && !video.ended) video.play().catch(() => {});
+  }
+  lead.playbackRate = waits ? 0 : 1;
   frameRequest = requestAnimationFrame(keepInSync);
 }
 
@@ -131,7 +154,7 @@ function fail() {
 }
 
 view.addEventListener('pointerdown', (down) => {
-  if (down.button) return;
+  if (down.button || down.target.matches('button')) return;
   const wipes = down.target === $('wipe') || !zoom, box = view.getBoundingClientRect();
   let last = down;
   view.setPointerCapture(down.pointerId);
@@ -143,12 +166,15 @@ view.addEventListener('pointerdown', (down) => {
   view.onlostpointercapture = () => { view.onpointermove = null; };
 });
 view.addEventListener('dblclick', (event) => {
+  if (event.target.matches('button')) return;
   const box = (shown.video ? lead : image).getBoundingClientRect();
-  const x = event.clientX + (event.clientX < after.getBoundingClientRect().left ? after.offsetLeft : 0);
-  centre = [(x - box.left) / box.width, (event.clientY - box.top) / box.height];
+  const pane = document.elementsFromPoint(event.clientX, event.clientY).find((one) => one.matches('.pane')) ?? after;
+  const x = event.clientX + after.offsetLeft - pane.offsetLeft, y = event.clientY + after.offsetTop - pane.offsetTop;
+  centre = [(x - box.left) / box.width, (y - box.top) / box.height];
   setZoom((zoom + 1) % 3);
 });
 view.addEventListener('keydown', (event) => {
+  if (event.target.matches('button')) return;
   const step = { ArrowLeft: [-1, 0], ArrowRight: [1, 0], ArrowUp: [0, -1], ArrowDown: [0, 1] }[event.key];
   if (event.key === ' ' && shown.video) $('play').click();
   else if (!step) return;

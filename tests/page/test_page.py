@@ -45,6 +45,7 @@ CHOICES = {
     "model": ["auto", "lite-faithful"],
     "crop": [None, "auto", "16x16+2+2"],
     "size": ["x2", "x1.5", "1080p", "auto"],
+    "prefilter": [None, "deh264"],
     "codec": [None, "x265"],
     "strength": [1.0, 0.35],
     "steadiness": [0.7, 0.3, 0],

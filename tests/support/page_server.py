@@ -4,12 +4,14 @@ SECONDS: by which each frame in the queue takes longer, so that there is time to
 """
 
 import functools
+import os
 import sys
 import time
 from pathlib import Path
 
 import page.serve
 import page.uploads
+from image_core.community import catalogue
 from page.work import carry_out
 
 folder, outside, slower_s = Path(sys.argv[1]), Path(sys.argv[2]), float(sys.argv[3])
@@ -33,6 +35,7 @@ def slowly(request, progress):
 
 
 sys.addaudithook(note)
+catalogue.FILE = Path(os.environ.get("TEST_CATALOGUE", catalogue.FILE))
 page.uploads.LARGEST_BYTES = 1_000_000
 page.serve.carry_out = slowly
 page.serve.serve((folder,), port=int(sys.argv[4]), ready=functools.partial(print, flush=True))

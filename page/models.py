@@ -1,0 +1,68 @@
+"""Describe the models for the web UI, and download those of the catalogue."""
+
+from dataclasses import dataclass, field
+from typing import Any
+
+from osediff_video import DownloadError, ModelInfo, list_models, pull_model
+from page.queue import StoppedError
+from page.units import size_of
+
+
+@dataclass
+class Download:
+    """Hold the state of a download that is under way."""
+
+    share: float = 0.0
+    stopped: bool = False
+
+
+@dataclass
+class Models:
+    """Download models for all browser tabs. A download goes on when its tab is closed."""
+
+    downloads: dict[str, Download] = field(default_factory=dict)
+
+    def listed(self) -> dict[str, Any]:
+        return {"models": [model_facts(model) for model in list_models()]}
+
+    def pull(self, name: str) -> dict[str, Any]:
+        """Download a model until it is installed or stopped, and return the new list. Raises OseDiffError."""
+        download = Download()
+        if self.downloads.setdefault(name, download) is not download:
+            raise DownloadError(f"{name}: is being downloaded already")
+
+        def report(done: int, total: int) -> None:
+            download.share = min(1.0, done / total)
+            if download.stopped:
+                raise StoppedError
+
+        try:
+            pull_model(name, report)
+        except StoppedError:
+            pass
+        finally:
+            del self.downloads[name]
+        return self.listed()
+
+    def stop(self, name: str) -> None:
+        if download := self.downloads.get(name):
+            download.stopped = True
+
+    def progress(self) -> dict[str, float]:
+        """Return the finished share of each download."""
+        return {name: download.share for name, download in list(self.downloads.items())}
+
+
+def model_facts(model: ModelInfo) -> dict[str, Any]:
+    """Return one row of the list of models."""
+    if model.damage:
+        return {"name": model.name, "description": f"Damaged: {model.damage}", "state": "damaged"}
+    return {
+        "name": model.name,
+        "description": model.description,
+        "scale": f"{model.scale:g}x",
+        "size": size_of(model.bytes),
+        "licence": model.licence,
+        "speed": "" if model.speed is None else f"{model.speed:g}",
+        "state": "installed" if model.installed else "absent",
+    }

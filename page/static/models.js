@@ -1,0 +1,100 @@
+// The list of models: what each is for, downloads, and the choice of up to four to compare.
+import { $, api, say } from './common.js';
+import * as settings from './settings.js';
+
+const MOST_COMPARED = 4, dialog = $('models'), { model: select, prefilter } = $('settings').elements, rows = new Map();
+let models = [], files = [], downloads = {}, canCompare = false;
+const pulling = new Set();  // asked for by this tab, and perhaps not yet in the server's status
+
+/** compare: called with the models that are ticked, each {value, label}. */
+export async function start(setup, compare) {
+  const named = new Set(['auto', 'auto-crisp', 'auto-faithful']);
+  await reload();
+  files = setup.models.filter(([label, value]) => label !== value && !named.has(value))
+    .map(([label, value]) => ({ name: value, label, description: 'Your own file.', state: 'installed' }));
+  render();
+  $('models-open').onclick = () => { dialog.showModal(); reload().catch((error) => say('models-error', error.message)); };
+  $('models-close').onclick = () => dialog.close();
+  $('models-compare').onclick = () => { dialog.close(); compare(ticked()); };
+}
+
+export function use(name) {
+  settings.set('model', name);
+}
+
+/** Describe the chosen model below its field. ready: a file is open that can be previewed. */
+export function showChosen(ready) {
+  const model = models.find((one) => one.name === select.value);
+  const facts = [model?.size, model?.licence, model?.speed && `relative speed ${model.speed}`].filter(Boolean).join(', ');
+  $('model-about').textContent = model ? `${model.description} ${facts}` : '';
+  canCompare = ready;
+  showButtons();
+}
+
+/** shares: how far each download is, by name. */
+export function showProgress(shares) {
+  const ended = Object.keys(downloads).some((name) => !(name in shares));
+  downloads = shares;
+  if (ended) reload().catch(() => {}); else render();
+}
+
+async function reload() {
+  ({ models } = await api('models'));
+  render();
+}
+
+const boxOf = (name) => rows.get(name).querySelector('input');
+const ticked = () => [...models, ...files].filter((model) => rows.has(model.name) && boxOf(model.name).checked)
+  .map((model) => ({ value: model.name, label: model.label ?? model.name }));
+
+function render() {
+  const all = [...models, ...files];
+  for (const [name, row] of rows) {
+    if (!all.some((model) => model.name === name)) { row.remove(); rows.delete(name); }
+  }
+  for (const model of all) {  // rows keep their place, and with it the keyboard focus
+    if (!rows.has(model.name)) rows.set(model.name, $('model-rows').appendChild($('model-row').content.firstElementChild.cloneNode(true)));
+    fill(rows.get(model.name), model);
+    for (const list of model.scale === '1x' ? [select, prefilter] : [select]) {
+      const offered = [...list.options].some((option) => option.value === model.name);
+      if (model.state === 'installed' && !offered) list.append(new Option(model.name, model.name));
+    }
+  }
+  $('prefilter').hidden = prefilter.length < 2;
+  showButtons();
+}
+
+function fill(row, model) {
+  const part = (selector) => row.querySelector(selector), label = model.label ?? model.name;
+  const loading = model.state === 'absent' && (pulling.has(model.name) || model.name in downloads);
+  for (const [name, text] of Object.entries({ ...model, name: label })) {
+    const cell = part('.' + name);
+    if (cell && cell.textContent !== text) cell.textContent = text;
+  }
+  row.dataset.state = model.state;
+  Object.assign(part('input'), { ariaLabel: 'Compare ' + label, onchange: showButtons });
+  Object.assign(part('progress'), { ariaLabel: 'Download of ' + label, hidden: !loading, value: downloads[model.name] ?? 0 });
+  const [text, onclick] = loading ? ['Stop', () => api('models/stop', { name: model.name }).catch(() => {})]
+    : model.state === 'absent' ? ['Download', () => pull(model.name)] : ['Use', () => { use(model.name); dialog.close(); }];
+  Object.assign(part('button'), { textContent: text, ariaLabel: `${text} ${label}`, onclick, hidden: model.state === 'damaged' });
+}
+
+function showButtons() {
+  const count = ticked().length;
+  for (const row of rows.values()) {
+    const box = row.querySelector('input');
+    box.disabled = row.dataset.state !== 'installed' || (!box.checked && count >= MOST_COMPARED);
+  }
+  $('models-compare').disabled = count < 2 || !canCompare;
+  $('models-hint').textContent = canCompare ? 'Tick two to four models to preview them side by side.' : 'Open a file to compare models on it.';
+}
+
+async function pull(name) {
+  say('models-error');
+  pulling.add(name);
+  render();
+  try { ({ models } = await api('models/pull', { name })); } catch (error) { say('models-error', error.message); }
+  pulling.delete(name);
+  delete downloads[name];
+  render();
+}
