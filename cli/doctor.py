@@ -67,13 +67,13 @@ def doctor() -> None:
 
 ENCODERS = (
     "libx264", "libx265", "libsvtav1", "libvpx-vp9", "prores_ks", "ffv1", "qtrle", "png", "h264_nvenc", "hevc_nvenc",
-    "av1_nvenc", "h264_qsv", "hevc_qsv", "av1_qsv", "h264_videotoolbox", "hevc_videotoolbox", "h264_vaapi",
-    "h264_amf", "hevc_amf",
+    "av1_nvenc", "h264_qsv", "hevc_qsv", "av1_qsv", "h264_videotoolbox", "hevc_videotoolbox", "h264_amf",
+    "hevc_amf", "av1_amf",
 )  # fmt: skip
 FEATURES = ("avx2", "avx512f", "avx512_vnni", "avx512_bf16", "amx_bf16", "amx_int8")
 """Of a processor: what the speed of a model hangs on."""
 
-HARDWARE = ("nvenc", "qsv", "amf", "videotoolbox", "vaapi")
+HARDWARE = ("nvenc", "qsv", "amf", "videotoolbox")
 
 
 def gpus() -> dict[str, str]:

@@ -6,6 +6,7 @@ from pathlib import Path
 from typing import Any
 
 import click
+from click.core import ParameterSource
 
 from cli.help import ENCODING, FARM, LIBRARY, OUTPUT, READING, SIZE, TEMPORAL, UNCERTAINTY, option, together
 from cli.jobs.value_types import EncoderOption, FrameRate, Segments, Time
@@ -105,8 +106,12 @@ writing_options = together([
         help="Constant quality; lower is better and larger.  [default: visually lossless]",
     ),
     option(
+        ENCODING, "--bitrate", metavar="RATE",
+        help="Average video bitrate instead of --crf, such as 5M or 800k. The video is encoded as a whole at the end.",
+    ),
+    option(
         ENCODING, "--preset", callback=encoder_preset,
-        help="Encoder speed preset, such as slow. For dvd or vhs, see --preset-file.  [default: x264 faster, av1 10]",
+        help="Encoder speed preset, such as slow. For dvd or vhs, see --preset-file.  [default: x264 faster, av1 8]",
     ),
     option(ENCODING, "--pix-fmt", help="Pixel format of the output.  [default: the source's bit depth; av1 10]"),
     option(
@@ -243,14 +248,19 @@ def video_options(values: dict[str, Any]) -> VideoOptions:
 
 
 def encoding(values: dict[str, Any]) -> Encoding:
-    """Take out of `values` what `writing_options` added to it."""
-    return Encoding(
-        values.pop("codec"),
-        values.pop("crf"),
-        values.pop("preset"),
-        values.pop("pix_fmt"),
-        dict(values.pop("encoder_options")),
-    )
+    """Take out of `values` what `writing_options` added to it. Raises UsageError."""
+    ctx = click.get_current_context(silent=True)
+    typed = {
+        name for name in ("crf", "bitrate") if ctx and ctx.get_parameter_source(name) == ParameterSource.COMMANDLINE
+    }
+    if len(typed) > 1:
+        raise click.UsageError("--crf and --bitrate both set the size of the file; leave one of them out")
+    named = {name: values.pop(name) for name in ("codec", "crf", "preset", "pix_fmt", "bitrate")}
+    named["bitrate"] = None if "crf" in typed else named["bitrate"]  # a preset's
+    try:
+        return Encoding(**named, options=dict(values.pop("encoder_options")))
+    except ValueError as error:
+        raise click.UsageError(str(error)) from error
 
 
 def check_named_files(options: VideoOptions) -> None:

@@ -160,3 +160,11 @@ def pad_to_multiple(tensor: "Tensor", multiple: int, least: int = 0) -> "Tensor"
 def crop(tensor: "Tensor", height: int, width: int) -> "Tensor":
     """Return the top left `height` x `width` of (B, C, H, W)."""
     return tensor[..., :height, :width]
+
+
+def grey_as(source: ImageArray, result: ImageArray) -> ImageArray:
+    """Return the luma of an RGB result in all channels where the source is exactly grey, else the result."""
+    if not (np.array_equal(source[..., 0], source[..., 1]) and np.array_equal(source[..., 1], source[..., 2])):
+        return result
+    luma = np.rint(result @ np.array([0.299, 0.587, 0.114], np.float32)).astype(result.dtype)
+    return cast(ImageArray, np.repeat(luma[..., None], 3, 2))

@@ -16,7 +16,7 @@ from image_core.device.precision import Check, check_result
 from image_core.device.scheduler import Pending, Scheduler
 from image_core.device.workers import Workers
 from image_core.errors import CheckpointError, NotFiniteError
-from image_core.images import AnyImage, ImageArray, factor_between, scaled_size
+from image_core.images import AnyImage, ImageArray, factor_between, grey_as, scaled_size
 from image_core.kinds import Fusion
 from image_core.options import UpscaleOptions, refuse_diffusion_settings, refuse_missing_controls
 
@@ -155,7 +155,8 @@ class Upscaler:
         """
         model = self.for_factor(factor_between(images[0].shape, size) if size and images else self.options.scale)
         images = model.prefilter(images) if model.prefilter else images
-        return [prediction.array() for prediction in model.predict([Request(image) for image in images], size)]
+        predictions = model.predict([Request(image) for image in images], size)
+        return [grey_as(image, one.array()) for image, one in zip(images, predictions, strict=True)]
 
     def predict(self, requests: Sequence[Request], size: Size | None = None) -> list[Prediction]:
         """Return a prediction for each request, in as many batches as memory requires."""

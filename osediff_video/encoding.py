@@ -2,12 +2,13 @@
 
 import re
 from collections.abc import Mapping
+from contextlib import suppress
 from dataclasses import dataclass, field
 
 DEFAULT_CRF = {"libx264": 16, "libx265": 16, "libsvtav1": 20, "libvpx-vp9": 20}
 """Visually lossless, by codec."""
 
-DEFAULT_PRESET = {"libx264": "faster", "libx265": "medium", "libsvtav1": "10"}
+DEFAULT_PRESET = {"libx264": "faster", "libx265": "medium", "libsvtav1": "8"}
 """The fastest that reach a VMAF of 99 without a much larger file or banding; see docs/results.md."""
 
 HARDWARE = ("nvenc", "qsv", "amf", "videotoolbox")
@@ -15,9 +16,18 @@ HARDWARE = ("nvenc", "qsv", "amf", "videotoolbox")
 
 ANY_HARDWARE = "hardware"
 HARDWARE_CRF = {f"{standard}_{api}": 18 for standard in ("h264", "hevc") for api in HARDWARE}
+HARDWARE_CRF |= {f"av1_{api}": 18 for api in ("nvenc", "qsv", "amf")}
+WIDEST_H264 = 4096
+"""Where the H.264 encoders and decoders of graphics cards end."""
 
 OTHER_QUALITY = {"b", "qp", "cq", "crf", "global_quality", "qp_i", "rc"}
 """Encoder options that set the quality themselves: with one of them there is no default CRF."""
+
+BITRATES = range(1000, 2_000_000_001)
+BITRATE = re.compile(r"(\d{1,10}(?:[.,]\d{1,6})?) ?([kmg]?)(?:bps|b(?:its?)?(?:/s)?)?", re.ASCII)
+PREFIXES = {"": 1, "k": 10**3, "m": 10**6, "g": 10**9}
+WITHOUT_BITRATE = re.compile(r"ffv1|ffvhuff|huffyuv|prores|rawvideo|qtrle|png|utvideo|magicyuv|dnxhd|v210|gif")
+"""Encoders whose size follows from the pictures or from a profile."""
 
 SAME_ON_ANY_MACHINE = {"libx264": {"threads": "4", "thread_type": "0"}}
 """Encoder options, by codec, that would otherwise follow the number of cores and decide bits with it.
@@ -43,12 +53,13 @@ class Encoding:
     codec: encoder by its common name (x264, x265, av1, vp9, prores, ffv1) or FFmpeg's; None is x264, or x265 for HDR
         and more than 8 bits; in WebM VP9, or AV1 for more than 8 bits; and one with alpha where the source has
         alpha and the container can hold it. nvenc, qsv, amf and videotoolbox are hardware encoders of H.264, or of
-        HEVC for HDR and more than 8 bits; "hardware" is the first that opens, else the default.
+        HEVC for HDR, more than 8 bits or 4096 pixels; "hardware" is the first that opens, else the default.
     crf: quality, lower is better; None is visually lossless.
     preset: encoder preset, such as "slow"; None is a fast one for x264 and AV1, else the encoder's own.
     pix_fmt: pixel format; None keeps the source's bit depth, but AV1 gets 10 bits.
     options: extra encoder options, by the encoder's own names.
     frames: file name pattern of an image sequence, such as "%06d.tif"; None is frame_%08d.png.
+    bitrate: average bitrate of the video in bits a second, or such as "5M" or "800 kbit/s"; it overrides `crf`.
     """
 
     codec: str | None = None
@@ -57,18 +68,36 @@ class Encoding:
     pix_fmt: str | None = None
     options: Mapping[str, str] = field(default_factory=dict)
     frames: str | None = None
+    bitrate: str | int | None = None
+
+    def __post_init__(self) -> None:
+        if self.bitrate is not None:
+            parse_bitrate(str(self.bitrate))
+
+    def bitrate_for(self, codec: str) -> int | None:
+        """Return the bits a second that the video has to have, by `bitrate` or by the encoder's option b."""
+        if WITHOUT_BITRATE.match(codec):
+            return None
+        if self.bitrate is not None:
+            return parse_bitrate(str(self.bitrate))
+        is_cap = codec == "libvpx-vp9" and self.crf is not None  # its constrained quality
+        with suppress(ValueError):  # FFmpeg reads more, and 0
+            return None if is_cap or "crf" in self.options else parse_bitrate(self.options.get("b", ""))
+        return None
 
     @property
     def wants_any_hardware(self) -> bool:
         """Return whether the encoder is the first hardware encoder that opens."""
         return (self.codec or "").lower() == ANY_HARDWARE
 
-    def codec_for(self, suffix: str, *, alpha: bool = False, hdr: bool = False, deep: bool = False) -> str:
-        """Return the encoder for a file with this suffix."""
+    def codec_for(
+        self, suffix: str, *, alpha: bool = False, hdr: bool = False, deep: bool = False, side: int = 0
+    ) -> str:
+        """Return the encoder for a file with this suffix. side: the longer one, in pixels."""
         suffix = suffix.lower()
         if self.codec and self.codec.lower() in HARDWARE:
             is_deep = deep if self.pix_fmt is None else bool(re.search(r"p0?1[026]", self.pix_fmt))
-            return f"{'hevc' if hdr or is_deep else 'h264'}_{self.codec.lower()}"
+            return f"{'hevc' if hdr or is_deep or side > WIDEST_H264 else 'h264'}_{self.codec.lower()}"
         if self.codec and not self.wants_any_hardware:
             return SHORT_NAMES.get(self.codec.lower(), self.codec)
         if suffix == ".gif":
@@ -84,9 +113,26 @@ class Encoding:
 
     def options_for(self, codec: str) -> dict[str, str]:
         """Return the options passed to FFmpeg's encoder."""
-        crf = self.crf
-        if crf is None and not self.options.keys() & OTHER_QUALITY:
+        bitrate = self.bitrate_for(codec)
+        crf = None if bitrate or "qp" in self.options else self.crf
+        if crf is None and not bitrate and not self.options.keys() & OTHER_QUALITY:
             crf = (DEFAULT_CRF | HARDWARE_CRF).get(codec)
         chosen = {"crf": None if crf is None else f"{crf:g}", "preset": self.preset or DEFAULT_PRESET.get(codec)}
+        chosen["b"] = None if self.bitrate is None or not bitrate else str(bitrate)
+        if codec in ("libx264", "libx265"):  # they ignore a highest rate without a buffer; this one holds a second
+            chosen["bufsize"] = self.options.get("maxrate")
         given = {key: value for key, value in chosen.items() if value is not None}
         return {**SAME_ON_ANY_MACHINE.get(codec, {}), **given, **self.options}
+
+
+def parse_bitrate(words: str) -> int:
+    """Return the bits a second of "5M", "800k", "5 Mbps" or "2500 kbit/s". Raises ValueError."""
+    match = BITRATE.fullmatch(words.strip().lower())
+    if match is None or (re.search(r"B(/s|ps)", words) and not words.isupper()):
+        raise ValueError(f"bitrate must be in bits a second, like 5M, 800k or 5 Mbps, got {words[:40]!r}")
+    bits = round(float(match[1].replace(",", ".")) * PREFIXES[match[2]])
+    if not match[2] and 0 < bits < 100 * BITRATES.start:
+        raise ValueError(f"bitrate {words} needs its unit: {match[1]}k for kbit/s, {match[1]}M for Mbit/s")
+    if bits not in BITRATES:
+        raise ValueError(f"bitrate must be from 1k to 2G, got {words[:40]!r}")
+    return bits

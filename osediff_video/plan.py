@@ -140,6 +140,8 @@ def plan_opened(
     streams: list[StreamPlan] = []
     if suffix not in ("", ".gif"):
         notes += try_encoder(encoder, CONTAINERS[suffix], encoding)
+        if encoder.bitrate:
+            notes.append(Remark("for a bitrate, frames are kept nearly lossless and encoded together at the end"))
         if source == PIPE:
             notes.append("only the video stream is read from a pipe; give the file itself to keep audio and subtitles")
         elif is_video(source, opened):

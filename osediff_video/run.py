@@ -9,6 +9,7 @@ from pathlib import Path
 from image_core.device.memory import trim_heap
 from image_core.errors import OutputError
 from image_core.upscaler import Upscaler
+from osediff_video.awake import staying_awake
 from osediff_video.encoding import Encoding
 from osediff_video.job.begin import plan_run
 from osediff_video.job.finalize import count, finish_job
@@ -149,7 +150,8 @@ def upscale_planned(
     if finished is not None:
         return earlier_result(plan, finished, manifest_of(plan, upscaler))
     planned(plan)
-    return (run_pipe if plan.is_piped else run_job)(plan, upscaler, progress)
+    with staying_awake():
+        return (run_pipe if plan.is_piped else run_job)(plan, upscaler, progress)
 
 
 def earlier_result(plan: VideoPlan, finished: Finished, manifest: Manifest) -> Result:

@@ -12,6 +12,7 @@ from contextlib import suppress
 from pathlib import Path
 
 from image_core.errors import ImageError, MediaError, OutputError
+from osediff_video.disc import refuse_disc
 from osediff_video.suffixes import (
     CONTAINERS,
     FRAME_NAMES,
@@ -49,6 +50,7 @@ def check_target(sources: Path | Sequence[Path], target: Path, overwrite: bool, 
     for source in sources:
         if source != PIPE and not (source.exists() or is_pattern(source)):
             raise MediaError(f"{source}: no such file{unreadable([source])}")
+        refuse_disc(source)
     keep_sources(sources, target)
     if names is None and not ending(target) and not any(source.is_dir() or is_pattern(source) for source in sources):
         raise OutputError(f"{target}: has no file extension; expected one of {' '.join(CONTAINERS)}{OR_FOLDER}")

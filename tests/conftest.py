@@ -15,6 +15,8 @@ import pytest
 
 SHARED = Path(__file__).parent.parent.parent / "shared"
 
+os.environ.setdefault("WAKEPY_FAKE_SUCCESS", "1")  # a long test asks nothing of the desktop
+
 
 @pytest.fixture(autouse=True, scope="session")
 def _one_thread():

@@ -137,3 +137,11 @@ def test_a_frame_unlike_the_first_is_named():
     frames = [sample_image(0, 16, 24), sample_image(1, 16, 24), sample_image(2, 16, 32)]
     with pytest.raises(MediaError, match="frame 2: is 32 x 16"):
         list(upscale_frames(frames, model=PlainResize(2.0), video=VideoOptions(temporal="off")))
+
+
+@pytest.mark.parametrize("grey", [np.zeros((32, 32), np.uint8), np.arange(1024, dtype=np.uint16).reshape(32, 32) * 60])
+def test_a_loaded_model_and_upscale_image_agree_on_a_grey_image(grey):
+    upscaler = osediff_video.load_upscaler("lite-faithful", osediff_video.UpscaleOptions(scale=2, strength=0.8))
+    image = np.dstack([grey] * 3)
+    result = upscaler([image])[0]
+    assert np.array_equal(result, osediff_video.upscale_image(image, model=upscaler)) and not np.ptp(result, 2).any()

@@ -79,7 +79,7 @@ def test_train_reaches_into_video_only_for_media_flow_and_metrics():
 
 
 VIDEO_LAYERS = [
-    "suffixes types encoding prefetch",
+    "suffixes types encoding prefetch awake disc",
     "target",
     "images",
     "media",

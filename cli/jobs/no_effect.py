@@ -18,7 +18,7 @@ Values = Mapping[str, Any]
 Rule = tuple[str, Callable[[Values], object], str]
 """Names of parameters, when they have no effect, and why."""
 
-ENCODER = "codec crf preset pix_fmt encoder_options"
+ENCODER = "codec crf bitrate preset pix_fmt encoder_options"
 OF_VIDEOS = (
     f"{ENCODER} start_s end_s deinterlace keep_rotation allow_damaged temporal temporal_strength fuse flow cuts shots "
     "fps strict crop"

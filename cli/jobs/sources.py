@@ -9,6 +9,7 @@ import click
 from cli.jobs.typed import names_folder
 from cli.printing import say
 from image_core.errors import OutputError
+from osediff_video.disc import disc_advice, refuse_disc
 from osediff_video.sources.kinds import folders_below, kind_of, left_out
 from osediff_video.sources.names import resolved_label
 from osediff_video.suffixes import CONTAINERS, PIPE, is_image, is_pattern
@@ -126,15 +127,28 @@ def sources_below(folder: Path, root: Path) -> list[Path]:
     """
     found: list[Path] = []
     others: list[Path] = []
+    discs: list[Path] = []
     for inner, files in folders_below(folder, root.resolve()):
         kinds = {path: kind_of(path) for path in files}
+        if disc_advice(inner):
+            discs.append(inner)
+            continue
+        discs += [
+            path
+            for path in files
+            if kinds[path] == "other" and path.suffix.lower() in (".iso", ".img") and disc_advice(path)
+        ]
         if any(map(is_image, files)) and "video" not in kinds.values():
             found.append(inner)
             others += [path for path in files if kinds[path] == "unreadable"]
         else:
             found += [path for path in files if kinds[path] == "video"]
             others += [path for path in files if kinds[path] != "video"]
-    note = left_out(others)
+    for disc in discs[: None if found else -1]:
+        say(f"note: left out: {disc}: {disc_advice(disc)}")
+    if discs and not found:
+        refuse_disc(discs[-1])
+    note = left_out(path for path in others if path not in discs)
     if not found:
         raise click.UsageError(f"{folder}: holds neither images nor videos{note and f', but {note}'}")
     if note:

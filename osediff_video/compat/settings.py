@@ -23,6 +23,7 @@ BEFORE_IT_EXISTED: dict[str, Any] = {
     "from_preset": None,
     **dict.fromkeys(Controls._fields, "auto"),
     "crop": None,
+    "bitrate": None,
 }
 """Settings added since 0.2.0, each with the value that gives the former behaviour.
 

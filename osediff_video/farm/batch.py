@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 from image_core.device.installation import import_complaint
 from image_core.device.processor import cores
 from image_core.errors import OseDiffError, OutputError
+from osediff_video.awake import staying_awake
 from osediff_video.farm.driver import Driver, Tell
 from osediff_video.farm.options import CORES_EACH, FarmOptions
 from osediff_video.farm.video_job import plan_video_job
@@ -48,7 +49,7 @@ def upscale_batch(
             tell.failed(order.source, str(error))
     if videos:
         choice = replace(choice, factor=max(deciding_factor(video.plan) for video in videos))
-        with ExitStack() as held:
+        with staying_awake(), ExitStack() as held:
             driver = Driver(videos, settings, tell, held)
             driver.run(held.enter_context(open_pool(choice, settings, place)))
 

@@ -5,6 +5,7 @@ from dataclasses import replace
 from pathlib import Path
 
 from image_core.errors import OutputError
+from osediff_video.awake import staying_awake
 from osediff_video.job.begin import as_released
 from osediff_video.job.finalize import count
 from osediff_video.job.first_pass import read_first_pass
@@ -29,7 +30,7 @@ def assemble_job(target: Path, *, source: Path | None = None, overwrite: bool = 
         )
     order = replace(first_pass.order, source=source or first_pass.order.source, overwrite=overwrite)
     plan = plan_video(as_released(order))
-    with Job(plan.target, plan.sources, None) as job:
+    with staying_awake(), Job(plan.target, plan.sources, None) as job:
         assert job.first_pass is not None
         check_all_there(job.folder, job.gaps(), job.first_pass.count)
         return job_result(with_job_encoder(plan, job.manifest), job, count(job.segments), started)

@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from image_core.upscaler import Upscaler
+from osediff_video.awake import staying_awake
 from osediff_video.job.begin import as_released
 from osediff_video.job.finalize import count
 from osediff_video.job.folder import Job
@@ -42,7 +43,8 @@ def make_range(
     """
     plan = plan_video(as_released(order), room=False)
     planned(plan)
-    return make_planned(plan, upscaler, segments, mixed=mixed, progress=progress)
+    with staying_awake():
+        return make_planned(plan, upscaler, segments, mixed=mixed, progress=progress)
 
 
 def make_planned(

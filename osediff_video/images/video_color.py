@@ -1,6 +1,7 @@
 """Make images of HDR and wide-gamut video: PNG states their colours (cICP), other formats get them in sRGB."""
 
 from contextlib import suppress
+from dataclasses import replace
 from pathlib import Path
 from typing import Any, cast
 
@@ -55,13 +56,28 @@ def image_of(image: ImageArray, alpha: Plane | None, color: ColorTags, suffix: s
 
 def stated_color(path: Path) -> ColorTags:
     """Return the colours of an image file as a frame: sRGB, unless it is a PNG whose cICP says HDR or wide gamut."""
-    found: dict[bytes, bytes] = {}
-    with suppress(OSError, ValueError), path.open("rb") as file:  # damage is reported when the frame is read
-        if file.read(len(png.SIGNATURE)) == png.SIGNATURE:
-            found.update(png.chunks(path.read_bytes()))
-    chunk = b"" if b"iCCP" in found else found.get(b"cICP", b"")  # with a profile, frames are converted to sRGB
-    color = ColorTags(RGB, chunk[0], chunk[1], True) if len(chunk) == 4 else None
-    return ColorTags(RGB, BT709, SRGB, True) if color is None or is_like_srgb(color) else color
+    color = tagged_color(path)
+    return (
+        ColorTags(RGB, BT709, SRGB, True) if color is None or is_like_srgb(color) else replace(color, full_range=True)
+    )
+
+
+def tagged_color(path: Path) -> ColorTags | None:
+    """Return what the cICP chunk of a PNG says, which overrides a profile (PNG, third edition, 4.3); None without."""
+    with suppress(OSError), path.open("rb") as file:  # damage is reported when the frame is read
+        is_png = file.read(len(png.SIGNATURE)) == png.SIGNATURE
+        while is_png and (head := file.read(8))[4:] not in (b"", b"IDAT"):
+            if head == b"\0\0\0\4cICP" and len(chunk := file.read(4)) == 4:
+                return ColorTags(RGB, chunk[0], chunk[1], bool(chunk[3]))
+            file.seek(int.from_bytes(head[:4]) + 4, 1)
+    return None
+
+
+def to_full_range(image: ImageArray) -> ImageArray:
+    """Return RGB whose black and white lie at 16 and 235 of 256 with them at the ends of its dtype."""
+    top = np.iinfo(image.dtype).max
+    levels = (np.arange(top + 1) / ((top + 1) / 256) - 16) / 219
+    return cast(ImageArray, np.rint(levels.clip(0, 1) * top).astype(image.dtype)[image])
 
 
 def primaries_of(color: ColorTags) -> int:

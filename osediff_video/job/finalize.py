@@ -10,6 +10,7 @@ from osediff_video.images.record import describe
 from osediff_video.job.finished import Finished, record_finished
 from osediff_video.job.folder import Job
 from osediff_video.job.identity import files_of
+from osediff_video.job.track import Track, video_track
 from osediff_video.media.appearance import level_differences, tag_differences, time_differences
 from osediff_video.media.cut import Cut
 from osediff_video.media.gif_tags import gif_tags, with_record
@@ -17,8 +18,9 @@ from osediff_video.media.payload import Payloads
 from osediff_video.media.probe import as_coded, probe
 from osediff_video.media.reading.reader import VideoSource
 from osediff_video.media.verify import Verification, verify
-from osediff_video.media.writing.assemble import Assembled, Assembly, assemble
+from osediff_video.media.writing.assemble import Assembly, assemble
 from osediff_video.media.writing.export import export_folder, export_gif
+from osediff_video.media.writing.headers import decoding_differences
 from osediff_video.media.writing.segment import Segment
 from osediff_video.plan import VideoPlan
 from osediff_video.suffixes import PIPE
@@ -43,9 +45,18 @@ def finish_job(plan: VideoPlan, job: Job) -> tuple[Verification | None, list[str
     segments = job.segments
     cut = cut_of(plan, segments)
     made = describe(job.manifest.settings["model"], plan.info.height, plan.height) if plan.options.record else None
-    part, assembled = assemble_result(plan, job.folder, segments, cut, jumps, made)
-    check = verify_result(plan, part, assembled.payloads, segments, cut, faults) if assembled else None
-    notes = [*(assembled.notes if assembled else []), *(copy_date(plan.path, part) if plan.options.keep_date else [])]
+    part = job.folder / f"result{plan.suffix}"
+    if plan.is_video:
+        track, notes = video_track(plan, job.folder, segments)
+        assembled = assemble(assembly_of(plan, track, cut, jumps, made), part, plan.suffix)
+        check, notes = (
+            verify_result(plan, part, assembled.payloads, track, segments, cut, faults),
+            notes + assembled.notes,
+        )
+    else:
+        export_images(plan, job.folder, segments, part, made)
+        check, notes = None, []
+    notes += copy_date(plan.path, part) if plan.options.keep_date else []
     job.check_sources()
     rename_to_target(plan, part)
     if faults.is_complete and (check is None or check.ok):
@@ -63,25 +74,21 @@ def cut_of(plan: VideoPlan, segments: list[Segment]) -> Cut:
     return Cut(min(segments[0].order) * Fraction(info.time_base), end_s)
 
 
-def assemble_result(
-    plan: VideoPlan, folder: Path, segments: list[Segment], cut: Cut, jumps: tuple[Jump, ...], made: str | None = None
-) -> tuple[Path, Assembled | None]:
-    """Put the segments in `folder` together there; return None for a folder of frames or a GIF, which are decoded.
-
-    made: what was done, as the result will say. Raises OutputError or MediaError; the segments stay.
-    """
-    part = folder / f"result{plan.suffix}"
-    if plan.suffix == ".gif":
+def export_images(plan: VideoPlan, folder: Path, segments: list[Segment], part: Path, made: str | None) -> None:
+    """Decode the segments to a GIF or a folder of frames. made: what was done. Raises OutputError or MediaError."""
+    if plan.suffix:
         export_gif(folder, segments, plan.encoder, part, with_record(gif_tags(plan.path), made))
-        return part, None
-    if not plan.suffix:
+    else:
         export_folder(folder, segments, plan.encoder, part)
-        return part, None
-    assembly = Assembly(
-        segments=segments,
-        folder=folder,
-        time_base=plan.info.time_base,
-        rate=plan.info.frame_rate,
+
+
+def assembly_of(plan: VideoPlan, track: Track, cut: Cut, jumps: tuple[Jump, ...], made: str | None) -> Assembly:
+    """Return what a video is put together from. made: what was done, as the result will say."""
+    return Assembly(
+        segments=track.segments,
+        folder=track.folder,
+        time_base=track.time_base,
+        rate=track.rate,
         source=plan.path if plan.streams else None,
         streams=list(plan.streams),
         alpha=plan.encoder.alpha,
@@ -93,16 +100,18 @@ def assemble_result(
         sample_aspect_ratio=plan.encoder.sample_aspect_ratio,
         view_aspect=plan.info.view_aspect,
     )
-    return part, assemble(assembly, part, plan.suffix)
 
 
 def verify_result(
-    plan: VideoPlan, part: Path, payloads: Payloads, segments: list[Segment], cut: Cut, faults: Faults
+    plan: VideoPlan, part: Path, payloads: Payloads, track: Track, segments: list[Segment], cut: Cut, faults: Faults
 ) -> Verification:
-    """Compare the video `part` with what was encoded, and with the source. Raises OutputError where images differ."""
-    shift = cut.shift(plan.info.time_base)
-    times = sorted(pts - shift for segment in segments for pts in segment.order)
-    check = verify(plan.path, plan.info.time_base, part, times, plan.streams, cut, payloads)
+    """Compare the video `part` with what was encoded, and with the source.
+
+    segments: of the job, with the source's times. Raises OutputError where images differ.
+    """
+    shift = cut.shift(track.time_base)
+    times = sorted(pts - shift for segment in track.segments for pts in segment.order)
+    check = verify(plan.path, track.time_base, part, times, plan.streams, cut, payloads)
     if not check.same_images:
         raise OutputError(
             f"{part}: holds other frames than were encoded; the disk or the memory of this machine may be faulty. All "
@@ -110,11 +119,11 @@ def verify_result(
         )
     source, result = plan.source, probe(part)
     result = as_coded(result) if plan.options.keep_rotation else result
-    differences = list(tag_differences(plan.info, result))
+    differences = [*tag_differences(plan.info, result), *decoding_differences(part, track.segments, track.folder)]
     if plan.path != PIPE and isinstance(source, VideoSource) and not faults.moved:
         differences += time_differences(source, segments, faults.is_complete and cut.end_s is None)
     if plan.path != PIPE and check.ok and not faults:  # a damaged source need not decode the same way twice
-        moved_s = check.shift_s - shift * plan.info.time_base
+        moved_s = check.shift_s - shift * track.time_base - track.earlier_s
         differences += level_differences(source, result, segments, plan.encoder, moved_s)
     return replace(check, differences=tuple(differences))
 

@@ -25,6 +25,10 @@ class SizeForecast:
 
     def whole_bytes(self, segments: Sequence[Segment], total: int | None) -> int | None:
         """Return the expected size of `total` frames; None while too few are encoded, and for images or a GIF."""
+        if total and self.plan.encoder.bitrate:
+            return round(
+                total * (self.plan.encoder.bitrate / 8 / self.plan.info.frame_rate + self.audio_bytes_per_frame)
+            )
         frames = sum(len(segment.order) for segment in segments)
         if not total or not self.plan.is_video or (frames < total * ENOUGH_SHARE and len(segments) < ENOUGH_SEGMENTS):
             return None

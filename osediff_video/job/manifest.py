@@ -34,7 +34,7 @@ TAKEN_OVER = {"threads", "workload", *COMPUTED_BEFORE}
 VERSIONS = {"torch", "opencv", "av", "kernel", "fusion", "moving"}
 """Parts of a computation that an upgrade changes. A job goes on with others, which is said; new ones go in here too."""
 
-ASKED = ("codec", "pix_fmt", "frames")
+ASKED = ("codec", "pix_fmt", "frames", "bitrate")
 """What can be asked of an encoder, besides its options."""
 
 DERIVED = ("width", "height", "sample_aspect_ratio", "color")
@@ -78,6 +78,8 @@ class Manifest:
         for name in sorted((before.keys() | after.keys()) - self.left_to_preset(now) - {"from_preset"}):
             old, new = before.get(name, value_before(name)), after.get(name)
             is_left = (name in self.usual or name not in before) and (name in now.usual or name not in after)
+            if name == "option crf" and "option b" in before and after.get("bitrate"):
+                is_left = True  # releases up to 0.4.0 passed both
             if name in DERIVED:
                 is_left = name in now.usual
             if name == "model":
@@ -202,7 +204,7 @@ def manifest_of(plan: VideoPlan, upscaler: "Upscaler") -> Manifest:
 
 def unasked(encoding: Encoding, options: Iterable[tuple[str, str]]) -> list[str]:
     """Return which settings of the encoder the user left to the program."""
-    asked = {"crf": encoding.crf, "preset": encoding.preset, **encoding.options}
+    asked = {"crf": encoding.crf, "preset": encoding.preset, "b": encoding.bitrate, **encoding.options}
     chosen = [f"option {name}" for name, _ in options if asked.get(name) is None]
     chosen += ["codec"] if encoding.wants_any_hardware else []
     return chosen + [name for name in ASKED if getattr(encoding, name) is None]

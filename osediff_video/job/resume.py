@@ -53,6 +53,7 @@ def with_job_encoder(plan: VideoPlan, manifest: Manifest) -> VideoPlan:
         options=tuple((name, value) for name, value in settings["options"]),
         color=ColorTags(**settings["color"]),
         sample_aspect_ratio=Fraction(settings["sample_aspect_ratio"]),
+        bitrate=manifest.settings.get("bitrate"),
         **{name: settings[name] for name in ("codec", "pix_fmt", "width", "height")},
     )
     return replace(plan, encoder=encoder, width=encoder.width, height=encoder.height)

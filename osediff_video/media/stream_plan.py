@@ -15,6 +15,7 @@ from image_core.storage.text import AS_WINDOWS
 from osediff_video.images.record import CREDENTIALS, CREDENTIALS_NAME
 from osediff_video.media.container import FILE, open_container, video_stream
 from osediff_video.media.file_tags import lost_tags
+from osediff_video.media.matroska import unread_features
 from osediff_video.types import Window
 
 TEXT_SUBTITLE = {"mp4": "mov_text", "mov": "mov_text", "matroska": "srt", "webm": "webvtt"}
@@ -33,6 +34,8 @@ TRANSPORT_STREAM = {
 
 HEAD_BYTES = 1 << 20
 """Of a file, in which its Content Credentials begin."""
+
+OF_THE_FILE = {CREDENTIALS_NAME: CREDENTIALS_NAME, "chapters": "the list of chapters", "tags": "some metadata"}
 
 COVER_MIME = {"mjpeg": "image/jpeg", "png": "image/png", "bmp": "image/bmp", "gif": "image/gif", "webp": "image/webp"}
 
@@ -66,7 +69,7 @@ class StreamPlan:
     def name(self) -> str:
         """Return what the stream is, in words."""
         if self.index < 0:
-            return self.kind if self.kind == CREDENTIALS_NAME else f"the list of {self.kind}"
+            return OF_THE_FILE.get(self.kind, f"the {self.kind}")
         return f"stream {self.index} ({self.kind}, {self.codec or 'unknown codec'})"
 
     @property
@@ -99,7 +102,10 @@ def plan_streams(path: Path, container_format: str) -> list[StreamPlan]:
 def plan_file(container: InputContainer, target: str) -> list[StreamPlan]:
     """Return what of the file itself, besides its streams, is left out."""
     lost = []
-    with Path(container.name.removeprefix(FILE)).open("rb") as file:
+    path = Path(container.name.removeprefix(FILE))
+    if "matroska" in container.format.name:
+        lost += [StreamPlan(-1, name, "", "drop", "", result) for name, result in unread_features(path)]
+    with path.open("rb") as file:
         if CREDENTIALS in file.read(HEAD_BYTES):
             lost.append(StreamPlan(-1, CREDENTIALS_NAME, "", "drop", "", "it vouches for the file as it was"))
     if container.chapters() and target in ("mpegts", "gif"):

@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from fractions import Fraction
 from pathlib import Path
 
-from osediff_video.media.audio_offset import audio_offset, audio_stream
+from osediff_video.media.audio_offset import audio_offset, audio_stream, part_offset
 from osediff_video.media.container import open_container, readable_packets, ticks, video_stream
 from osediff_video.media.cut import WHOLE, Cut
 from osediff_video.media.payload import PayloadDigest, Payloads, is_content, numbered
@@ -18,7 +18,7 @@ SOUND_TOLERANCE_S = Fraction(3, 2000)
 """Containers that count milliseconds round a time on both ways, sound and first frame."""
 
 HEARD_TOLERANCE_S = Fraction(1, 200)
-"""Sound that was encoded anew is compared by ear, which notices ten times as much."""
+"""Sound that was encoded anew or trimmed is compared by ear, which notices ten times as much."""
 
 IMAGES = ("video", 0)
 """The upscaled video is the first that is written."""
@@ -111,20 +111,25 @@ def verify(
     error = max((abs(f - e - shift) for f, e in pairs), default=Fraction(0))
     sound = next((s for s in streams if s.kind == "audio" and s.action in ("copy", "convert")), None)
     sound_error = None
-    if sound is not None and not cut.is_part and found and expected:
+    if sound is not None and found and expected:
         moved_s = found[0] - expected[0] - cut.shift(time_base) * time_base
-        sound_error = sound_moved(source, target, sound, moved_s)
+        sound_error = sound_moved(source, target, sound, moved_s, cut.is_part)
         if sound_error is not None and abs(sound_error) <= tolerance:
             sound_error = Fraction(0)  # both times are rounded by the container
-    sound_tolerance = HEARD_TOLERANCE_S if sound is not None and sound.action == "convert" else SOUND_TOLERANCE_S
+    is_heard = sound is not None and (sound.action == "convert" or cut.is_part)
+    sound_tolerance = HEARD_TOLERANCE_S if is_heard else SOUND_TOLERANCE_S
     wrong = [name for name, payload in (payloads or {}).items() if held.get(name) != payload]
     changed = tuple(f"{kind} {number + 1}" for kind, number in wrong if (kind, number) != IMAGES)
     times = len(expected), len(found), error, tolerance, shift
     return Verification(*times, sound_error, IMAGES not in wrong, changed, sound_tolerance)
 
 
-def sound_moved(source: Path, target: Path, sound: StreamPlan, moved_s: Fraction) -> Fraction | None:
+def sound_moved(
+    source: Path, target: Path, sound: StreamPlan, moved_s: Fraction, is_part: bool = False
+) -> Fraction | None:
     """Return by how many seconds the sound came to lie later against the images, which moved by `moved_s`."""
+    if is_part:
+        return part_offset(source, sound.index, target, moved_s, HEARD_TOLERANCE_S)
     if sound.action == "convert":
         return audio_offset(source, sound.index, target, moved_s, SOUND_TOLERANCE_S)
     before, after = copied_sound(source, sound.index), copied_sound(target, None)

@@ -42,7 +42,9 @@ class LiveScheduler:
     def __call__(self, inputs: Iterable[ModelInput]) -> Iterator[Predicted]:
         """Add a prediction to each frame, in order. A frame that misses its deadline is resized instead."""
         was_resized, upscaler = False, self.overrides.usual.upscaler
-        for step, pending, mode in prefetch(self.submitted(inputs), self.pace.workers + 1):
+        submitted = self.submitted(inputs)
+        is_serial = upscaler.device_type == "mps"  # two threads in torch end the process there, in torch 2.14
+        for step, pending, mode in submitted if is_serial else prefetch(submitted, self.pace.workers + 1):
             if pending and wait([pending.future], max(0.0, self.pace.time_left(step.position))).not_done:
                 self.pace.missed(mode)
                 pending = None

@@ -16,7 +16,7 @@ import numpy as np
 from image_core.errors import ImageError, MediaError
 from image_core.images import resize_bicubic, to_eight_bit
 from osediff_video.images.image_file import read_image
-from osediff_video.images.video_color import stated_color
+from osediff_video.images.video_color import stated_color, tagged_color, to_full_range
 from osediff_video.sources.frame_headers import FrameHeader, main_size, named, read_header
 from osediff_video.suffixes import IMAGES, frame_name, is_image, is_pattern, is_video, numbered, unreadable
 from osediff_video.types import Bookmark, ColorTags, Faults, Frame, ImageArray, Plane, VideoInfo
@@ -121,7 +121,7 @@ class FolderSource:
         if len(formats) > 1:
             counts = ", ".join(f"{count} {suffix}" for suffix, count in formats.most_common())
             self.notes.append(f"files of several formats are read as one sequence: {counts}")
-        if not all(header.in_srgb for header in headers):
+        if not all(header.in_srgb or tagged_color(header.path) for header in headers):
             self.notes.append("frames are converted from their colour profile to sRGB")
         self.info = VideoInfo(
             path=folder,
@@ -172,12 +172,13 @@ class FolderSource:
     def read(self, number: int) -> Frame:
         """Return one frame of the size and depth of all. Raises ImageError."""
         info, path = self.info, self.paths[number]
-        file = read_image(path)
+        file, tagged = read_image(path), tagged_color(path)
         try:
-            file = file.in_srgb()
+            file = file if tagged else file.in_srgb()
         except ValueError as error:
             raise ImageError(f"{path}: {error}") from error
         image, alpha = file.image, file.alpha if info.alpha else None
+        image = to_full_range(image) if tagged and not tagged.full_range else image
         if info.bit_depth > 8 and image.dtype == np.uint8:
             image = cast(ImageArray, image.astype(np.uint16) * np.uint16(257))
             alpha = None if alpha is None else cast(Plane, alpha.astype(np.uint16) * np.uint16(257))

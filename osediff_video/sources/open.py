@@ -1,10 +1,10 @@
 """Open whatever a user names as a source of frames."""
 
-import re
 from dataclasses import replace
 from pathlib import Path
 
 from image_core.errors import MediaError
+from osediff_video.disc import part_advice, refuse_disc
 from osediff_video.media.file_tags import find_made, timecode_at
 from osediff_video.media.probe import as_coded, probe
 from osediff_video.media.reading.reader import VideoSource
@@ -22,6 +22,7 @@ from osediff_video.types.color import UNSAID
 
 def open_source(path: Path, options: VideoOptions) -> tuple[Source, list[str]]:
     """Open what the user points at; return it with what the user should know of how it is read. Raises MediaError."""
+    refuse_disc(path)
     if is_sequence(path):
         mixed, damaged = options.size is not None, options.allow_damaged
         source = FolderSource(
@@ -38,7 +39,7 @@ def open_source(path: Path, options: VideoOptions) -> tuple[Source, list[str]]:
     is_still = is_photo(path) and info.container != "apng"
     if path != PIPE and (is_still or info.container.endswith("_pipe")):  # so FFmpeg calls files of one image
         raise MediaError(f"{path}: is an image, not a video; use osediff-video image")
-    notes = [part] if (part := part_of_film(path)) else []
+    notes = [part] if (part := part_advice(path)) else []
     if path == PIPE and (options.start_s or 0) > 0:
         raise MediaError("standard input: --start needs a file")
     if path != PIPE and (made := find_made(path)):
@@ -71,21 +72,6 @@ def open_source(path: Path, options: VideoOptions) -> tuple[Source, list[str]]:
 def with_crop(images: Source, notes: list[str], options: VideoOptions) -> tuple[Source, list[str]]:
     source = cropped_images(images, options.crop)
     return source, [*notes, *crop_notes(source.info.window, options.crop)]
-
-
-def part_of_film(path: Path) -> str | None:
-    """Return what to do with one of several files that a DVD cuts a film into, wherever an image happens to lie."""
-    match = re.fullmatch(r"(VTS_\d\d_)[1-9](\.VOB)", path.name, re.IGNORECASE)
-    if match is None:
-        return None
-    names = re.compile(rf"{match[1]}[1-9]\{match[2]}", re.IGNORECASE)
-    parts = sorted(other.name for other in path.parent.iterdir() if names.fullmatch(other.name))
-    if len(parts) < 2:
-        return None
-    return (
-        f"{path.name} is one of {len(parts)} parts of a DVD title, and frames at their ends are lost: join them first "
-        f"(cat {' '.join(parts)} > film.vob) and upscale film.vob"
-    )
 
 
 def frames_within(info: VideoInfo, options: VideoOptions) -> int | None:

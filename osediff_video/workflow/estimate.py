@@ -27,6 +27,8 @@ def whole_bytes(plan: VideoPlan, sample: Result, whole: VideoOptions, frames: in
     target = sample.target
     size = sum(file.stat().st_size for file in (target.iterdir() if target.is_dir() else [target])) / sample.frames
     audio = min(size, audio_bytes_per_s(plan.path, plan.streams) / plan.info.frame_rate)
+    if plan.encoder.bitrate:
+        return round(frames * (plan.encoder.bitrate / 8 / plan.info.frame_rate + audio))
     of_sample = trial(plan, plan.options.start_s or Fraction(0), sample.frames)
     trials = [trial(plan, start_s, min(frames, plan.segment_frames)) for start_s in starts(plan, whole, frames)]
     weight = fmean(filter(None, trials)) / of_sample if of_sample and any(trials) else 1.0

@@ -161,7 +161,7 @@ def checked(value: Any, declared: Any, where: str) -> Any:
         if isinstance(value, dict) and all(isinstance(item, str | int | float) for item in value.values()):
             return {key: str(item) for key, item in value.items()}
         raise PresetError(f"{where} must be a table of the encoder's options, got {value!r:.60}")
-    (kind,) = choices
+    kind = type(value) if type(value) in choices else choices[0]
     if kind is Fraction and isinstance(value, int | float | str) and not isinstance(value, bool):
         try:
             return parse_rate(str(value))

@@ -209,7 +209,8 @@ OTHER_VIDEO = {
     "--deinterlace", "--keep-rotation", "--allow-damaged", "--fuse", "--flow", "--cuts", "--shots", "--pipe-format",
     "--uncertainty", "--draws", "--seed", "--engine", "--on-done", "--segments", "--allow-mixed", "--workers",
     "--cluster", "--worker-cores", "--ship-input", "--allow-public", "--tiny-decoder", "--compile",
-    "--realtime", "--latency", "--only-below", "--between", "--background", "--name", "--crop", "--keep-date",
+    "--realtime", "--latency", "--only-below", "--between", "--background", "--name",
+    "--crop", "--keep-date", "--bitrate",
     "--denoise", "--deblur", "--dehalo", "--deblock", "--prefilter",
 }  # fmt: skip
 """Shared with `image` by one definition, or tested by what they read and write: test_cli, test_in_time, test_job,

@@ -38,13 +38,13 @@ def test_a_short_name_is_h264_or_hevc_by_bit_depth(api, pix_fmt):
         ("h264_nvenc", {"rc": "vbr", "cq": "20", "b": "0", "preset": "p7"}),
         ("hevc_qsv", {"global_quality": "20", "preset": "slow"}),
         ("hevc_amf", {"rc": "cqp", "qp_i": "20", "qp_p": "20", "quality": "quality"}),
-        ("h264_videotoolbox", {"flags": "+qscale", "global_quality": "8260", "prio_speed": "0"}),
+        ("h264_videotoolbox", {"flags": "+qscale", "global_quality": "8260", "prio_speed": "0", "g": "250"}),
         ("libx264", {"crf": "20", "preset": "slow"}),
     ],
 )
 def test_crf_and_preset_are_translated(codec, expected):
     assert native_options(codec, {"crf": "20", "preset": "slow"}) == expected
-    assert native_options(codec, {"preset": "p5", "cq": "30"}) == {"preset": "p5", "cq": "30"}
+    assert native_options(codec, {"preset": "p5", "cq": "30", "g": "9"}) == {"preset": "p5", "cq": "30", "g": "9"}
 
 
 def refuse(*_):

@@ -187,14 +187,14 @@ def test_a_segment_lasts_four_seconds(rate, frames):
 
 
 def test_a_source_that_changes_while_its_sound_is_copied_gives_no_result(video, tmp_path, monkeypatch):
-    real = finalize.assemble_result
+    real = finalize.assemble
 
     def assemble(*words):
         result = real(*words)
         write_video(video, [512 * n for n in range(9)], size=(16, 24))
         return result
 
-    monkeypatch.setattr(finalize, "assemble_result", assemble)
+    monkeypatch.setattr(finalize, "assemble", assemble)
     with pytest.raises(MediaError, match="changed during the work"):
         upscale_video(video, tmp_path / "out.mkv", PlainResize(), FAST, OFF)
     assert not (tmp_path / "out.mkv").exists()

@@ -64,6 +64,8 @@ def elements(data: bytes) -> Iterator[Element]:
     while at < len(data) and data[at]:
         length = 9 - data[at].bit_length()
         kind, at = int.from_bytes(data[at : at + length]), at + length
+        if at >= len(data):
+            return
         length = 9 - data[at].bit_length()
         size = int.from_bytes(data[at : at + length]) & (1 << 7 * length) - 1
         at += length

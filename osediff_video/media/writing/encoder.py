@@ -1,6 +1,7 @@
 """Plan the encoder before work starts: codec, pixel format, colour tags, and what cannot be kept."""
 
 import os
+import re
 from dataclasses import dataclass, replace
 from fractions import Fraction
 from pathlib import Path
@@ -55,6 +56,7 @@ class EncoderPlan:
     losses: those of them that say what is lost.
     frames: names of the frames where the result is a folder.
     siting: of the encoded chroma, as for 4:2:0.
+    bitrate: bits a second; the segments of a job are then an `intermediate`, which is encoded as a whole at the end.
     """
 
     codec: str
@@ -71,13 +73,26 @@ class EncoderPlan:
     losses: tuple[str, ...] = ()
     frames: str = FRAME_NAMES
     siting: tuple[float, float] = LEFT
+    bitrate: int | None = None
+
+    @property
+    def intermediate(self) -> "EncoderPlan":
+        """Return how segments are encoded: with a bitrate nearly lossless, since rate control needs the whole video."""
+        if self.bitrate is None:
+            return self
+        pix_fmt = {"nv12": "yuv420p", "p010le": "yuv420p10le"}.get(self.pix_fmt, self.pix_fmt)
+        fits_x264 = re.fullmatch(r"yuvj?4(20|22|44)p(10le)?", pix_fmt) and not (self.width % 2 or self.height % 2)
+        codec, options = ("libx264", Encoding(crf=12, preset="veryfast").options_for("libx264"))
+        options |= {"x264-params": own} if (own := repeatable(codec)) else {}
+        codec, options = (codec, options) if fits_x264 else ("ffv1", {})
+        return replace(self, codec=codec, pix_fmt=pix_fmt, options=tuple(options.items()), bitrate=None)
 
 
 def plan_encoder(info: VideoInfo, width: int, height: int, encoding: Encoding, suffix: str) -> EncoderPlan:
     """Plan for output frames of `width` x `height` in a file with the suffix `suffix`. Raises OutputError."""
     hdr = info.color.transfer in (PQ, HLG)
     deep = info.bit_depth > 8 and (suffix == ".webm" or (width in X265_SIDES and height in X265_SIDES))
-    codec = encoding.codec_for(suffix, alpha=info.alpha, hdr=hdr, deep=deep)
+    codec = encoding.codec_for(suffix, alpha=info.alpha, hdr=hdr, deep=deep, side=max(width, height))
     if suffix in ("", ".gif"):
         # frames and GIF are made of lossless RGB at the end
         info = replace(info, color=replace(info.color, matrix=RGB, guessed=False))
@@ -86,7 +101,7 @@ def plan_encoder(info: VideoInfo, width: int, height: int, encoding: Encoding, s
         check_codec(codec)
         options = encoding.options_for(codec)
         options |= level_option(codec, options, width, height, info.frame_rate)
-    notes = unused_settings(encoding, suffix)
+    notes = unused_settings(encoding, suffix, codec)
     losses: list[str] = []
     alpha = info.alpha and codec in HOLDS_ALPHA and (encoding.pix_fmt is None or "a" in encoding.pix_fmt)
     if info.alpha and not alpha:
@@ -136,6 +151,7 @@ def plan_encoder(info: VideoInfo, width: int, height: int, encoding: Encoding, s
         losses=tuple(losses),
         frames=encoding.frames or FRAME_NAMES,
         siting=encoded_siting(info, codec),
+        bitrate=encoding.bitrate_for(codec),
     )
 
 
@@ -165,8 +181,9 @@ def add_video(container: OutputContainer, plan: EncoderPlan) -> VideoStream:
     """Add the planned video stream and open its encoder. Raises FFmpegError, ValueError or OverflowError."""
     # rate is a hint for rate control only; the frames' own times go into the file
     siting = {"chroma_sample_location": "topleft" if plan.siting == TOP_LEFT else "left"}
+    pixel_rate = round(plan.width * plan.height * plan.rate)
     stream = container.add_stream(
-        plan.codec, rate=plan.rate, options=siting | native_options(plan.codec, dict(plan.options))
+        plan.codec, rate=plan.rate, options=siting | native_options(plan.codec, dict(plan.options), pixel_rate)
     )
     assert isinstance(stream, VideoStream)
     context = stream.codec_context

@@ -9,7 +9,7 @@ import psutil
 
 from image_core.device.free_memory import free_ram
 from image_core.errors import OutOfMemoryError, OutputError
-from osediff_video.encoding import HARDWARE, HARDWARE_CRF, Encoding
+from osediff_video.encoding import HARDWARE, HARDWARE_CRF, WIDEST_H264, Encoding
 from osediff_video.media.writing.encoder import EXTENDED, EncoderPlan, add_video, plan_encoder
 from osediff_video.media.writing.encoder_log import refusing_ignored, words_of
 from osediff_video.types import VideoInfo
@@ -47,6 +47,11 @@ def choose_encoder(
 
 def check_size(plan: EncoderPlan) -> None:
     """Raise OutputError for a size that the encoder ends below."""
+    if plan.codec in HARDWARE_CRF and plan.codec.startswith("h264") and max(plan.width, plan.height) > WIDEST_H264:
+        raise OutputError(
+            f"{plan.width} x {plan.height}: hardware H.264 ends at {WIDEST_H264} pixels a side; use --codec "
+            f"{plan.codec.replace('h264', 'hevc')}, or a smaller --size"
+        )
     most = LARGEST_SIDE.get(plan.codec)
     if most is not None and max(plan.width, plan.height) > most:
         remedy = "a smaller --scale or --size, or --codec ffv1 with a .mkv file"

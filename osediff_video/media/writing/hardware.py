@@ -3,15 +3,23 @@
 PRESETS = ("ultrafast", "superfast", "veryfast", "faster", "fast", "medium", "slow", "slower", "veryslow", "placebo")
 QP2LAMBDA = 118
 """FFmpeg's unit of `global_quality` under the flag `qscale`."""
+AV1_SCALES = {"nvenc": 63, "amf": 255}
+"""The worst quality of AV1 in these, where H.264 and HEVC have 51."""
+KEYFRAME_INTERVAL = "250"
+"""As x264's; VideoToolbox would get FFmpeg's general default of 12."""
+NVENC_CEILINGS = (20_000_000, 240_000_000)
+"""Between these the ceiling is a bit for each pixel: 62 Mbit/s at 1080p30, which level 4.1 allows."""
 
 
-def native_options(codec: str, options: dict[str, str]) -> dict[str, str]:
-    """Return the options as this encoder names them. Its own names are passed on, and win."""
+def native_options(codec: str, options: dict[str, str], pixel_rate: int = 0) -> dict[str, str]:
+    """Return the options as this encoder names them. Its own names are passed on, and win. pixel_rate: a second."""
     standard, _, api = codec.partition("_")
-    if standard not in ("h264", "hevc"):
+    if standard not in ("h264", "hevc", "av1"):
         return options
     others = dict(options)
-    native: dict[str, str] = {}
+    native = {"g": KEYFRAME_INTERVAL} if api == "videotoolbox" else {}
+    if api == "nvenc" and pixel_rate and options.keys() & {"crf", "cq"}:  # else the driver chooses a low ceiling
+        native["maxrate"] = str(min(max(pixel_rate, NVENC_CEILINGS[0]), NVENC_CEILINGS[1]))
     if "crf" in options and (quality := quality_options(standard, api, float(options["crf"]))):
         native |= quality
         del others["crf"]
@@ -24,6 +32,8 @@ def native_options(codec: str, options: dict[str, str]) -> dict[str, str]:
 def quality_options(standard: str, api: str, crf: float) -> dict[str, str]:
     """Return the constant-quality mode of an API."""
     level = str(max(1, round(crf)))  # 0 means unset
+    if standard == "av1" and api in AV1_SCALES:
+        level = str(max(1, round(crf * AV1_SCALES[api] / 51)))
     return {
         "nvenc": {"rc": "vbr", "cq": level, "b": "0"},
         "qsv": {"global_quality": level},  # ICQ

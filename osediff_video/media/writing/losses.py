@@ -12,13 +12,15 @@ from osediff_video.types import VideoInfo
 DYNAMIC = ("Dolby Vision", "HDR10+", "HDR Vivid")
 
 
-def unused_settings(encoding: Encoding, suffix: str) -> list[str]:
-    """Return a sentence if settings of a video encoder are given for images, which are written without one."""
-    given = [f"--{name}" for name in ("codec", "crf", "preset") if getattr(encoding, name) is not None]
+def unused_settings(encoding: Encoding, suffix: str, codec: str) -> list[str]:
+    """Return a sentence on settings that the encoder has no use for; images are written without one."""
+    given = [f"--{name}" for name in ("codec", "crf", "bitrate", "preset") if getattr(encoding, name) is not None]
     given += ["--encoder-option"] if encoding.options else []
-    if suffix not in ("", ".gif") or not given:
-        return []
-    return [f"{', '.join(given)}: without effect on {'a GIF' if suffix else 'an image sequence'}"]
+    if suffix in ("", ".gif") and given:
+        return [f"{', '.join(given)}: without effect on {'a GIF' if suffix else 'an image sequence'}"]
+    if encoding.bitrate is not None and encoding.bitrate_for(codec) is None:
+        return [f"--bitrate {encoding.bitrate}: without effect, {codec} has no such setting"]
+    return []
 
 
 def extras_losses(info: VideoInfo, codec: str, suffix: str) -> list[str]:

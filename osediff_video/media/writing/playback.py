@@ -3,12 +3,9 @@
 import math
 from fractions import Fraction
 
-from osediff_video.encoding import Encoding
+from osediff_video.encoding import WIDEST_H264, Encoding
 from osediff_video.media.writing.pixel_formats import needs_full_chroma
 from osediff_video.media.yuv import depth_of
-
-WIDEST_H264 = 4096
-"""Where the decoders of graphics cards end."""
 
 H264_LEVELS = {"4.1": (8192, 245_760), "4.2": (8704, 522_240), "5.1": (36_864, 983_040), "5.2": (36_864, 2_073_600)}
 """The levels of HD and 4K players, with macroblocks per frame and per second (H.264, table A-1)."""
@@ -27,7 +24,7 @@ def level_option(codec: str, options: dict[str, str], width: int, height: int, r
 
 
 def playback_notes(encoding: Encoding, codec: str, pix_fmt: str, width: int, height: int) -> list[str]:
-    """Return a sentence for each reason why many players will not show the result."""
+    """Return a sentence for each reason why many players will not show the result, or not well."""
     notes = []
     if encoding.pix_fmt is None and needs_full_chroma(codec, width, height):
         notes.append(
@@ -40,4 +37,6 @@ def playback_notes(encoding: Encoding, codec: str, pix_fmt: str, width: int, hei
         )
     if codec == "libx264" and depth_of(pix_fmt) > 8:
         notes.append("few televisions, phones and browsers play 10-bit H.264: use --codec x265 or --pix-fmt yuv420p")
+    if codec == "libsvtav1" and (encoding.preset or "").isdigit() and int(encoding.preset or 0) >= 10:
+        notes.append(f"--preset {encoding.preset}: SVT-AV1 warns of visible artifacts from preset 10 on")
     return notes

@@ -108,6 +108,7 @@ class SegmentWriter:
     """Encode frames to `folder`/INDEX.mkv; the segment counts once `finish` has written INDEX.json beside it."""
 
     def __init__(self, folder: Path, index: int, plan: EncoderPlan) -> None:
+        plan = plan.intermediate
         self.folder, self.index, self.plan = folder, index, plan
         self.path = segment_file(folder, index)
         self.part = self.path.with_name(self.path.name + ".part")
