@@ -167,4 +167,5 @@ def grey_as(source: ImageArray, result: ImageArray) -> ImageArray:
     if not (np.array_equal(source[..., 0], source[..., 1]) and np.array_equal(source[..., 1], source[..., 2])):
         return result
     luma = np.rint(result @ np.array([0.299, 0.587, 0.114], np.float32)).astype(result.dtype)
-    return cast(ImageArray, np.repeat(luma[..., None], 3, 2))
+    grey: ImageArray = np.repeat(luma[..., None], 3, 2)
+    return grey
