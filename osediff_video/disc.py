@@ -51,7 +51,7 @@ def part_advice(path: Path) -> str | None:
         return None
     return (
         f"{path.name} is one of {len(parts)} parts of a DVD title, and frames at their ends are lost: join them first "
-        f"({join_command(parts)}) and upscale film.vob"
+        f"({join_command([Path(part.name) for part in parts])}) and upscale film.vob"
     )
 
 

@@ -9,7 +9,7 @@ import pytest
 
 from osediff_video.encoding import Encoding
 from osediff_video.images.grey import keep_grey
-from osediff_video.media import deinterlace
+from osediff_video.media.interlace import frames
 from osediff_video.media.probe import probe
 from osediff_video.media.reading import timeline
 from osediff_video.media.writing import assemble, encoder, samples, tags
@@ -65,8 +65,8 @@ def test_deinterlacing_keeps_colours(tmp_path, kind, how):
 
 
 def test_colours_shifted_by_deinterlacing_are_caught(tmp_path, monkeypatch):
-    arguments = deinterlace.buffer_arguments
-    monkeypatch.setattr(deinterlace, "buffer_arguments", lambda frame: arguments(frame).split(":colorspace")[0])
+    chain = frames.chain
+    monkeypatch.setattr(frames, "chain", lambda buffer, *filters: chain(buffer, ("negate", ""), *filters))
     source = write_chart(tmp_path, INTERLACED[0][0], image=np.full((96, 128, 3), COLORS[0], np.uint8))
     assert "luma off" in failure(copy(source, tmp_path / "out.mp4", deinterlace="fields"))
 

@@ -53,7 +53,7 @@ def manifest(source, model=None, **options):
 def test_every_setting_that_decides_bits_is_in_the_manifest(video, generator):
     decisive = names(UpscaleOptions) | names(VideoOptions) | names(EncoderPlan) | {"model", "segment_frames"}
     apart = {"batch", "strict", "record", "allow_damaged", "notes", "losses", "tiny_decoder", "latency_s", "siting"}
-    assert apart == UNDECISIVE  # reported, recorded apart, or in no job
+    assert apart | {"keep_date", "prefilter"} == UNDECISIVE  # reported, recorded apart, or in no job
     assert set(manifest(video).settings) == decisive - UNDECISIVE
     plain, other = (manifest(video, upscaler(generator, strength=strength)) for strength in (1.0, 0.5))
     assert plain.changes(other) == ["strength was 1.0, is 0.5"] and plain.settings != other.settings
