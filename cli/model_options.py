@@ -58,8 +58,8 @@ choice_options = together([
     option(
         LOADING, "--engine", type=click.Choice(ENGINES), default="auto", show_default=True,
         help="Backend that runs the model when --device is the CPU: kernel is built in (fp32), vulkan uses any GPU, "
-        "openvino-int8 is quantized, onnxruntime runs ONNX files; the others match torch within one 8-bit code value. "
-        "auto is what bench --tune found fastest, else vulkan, kernel or torch.",
+        "and both match torch within one 8-bit code value; onnxruntime runs ONNX files; the openvino names mean "
+        "kernel. auto is what bench --tune found fastest, else vulkan, kernel or torch.",
     ),
 ])  # fmt: skip
 

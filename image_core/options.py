@@ -24,7 +24,7 @@ OWN_DECODER = "own"
 """Stable Diffusion's decoder, also where a model names a tiny one."""
 
 INT8_FILE = "int8.json"
-"""In a model's folder, what the engine openvino-int8 needs."""
+"""In bundles up to 0.4.0, the ranges for OpenVINO; no longer read."""
 
 MIN_SCALE, MAX_SCALE = 1.0, 8.0
 MAX_GUIDANCE, MAX_LORA_SCALE, MAX_DRAWS = 20.0, 2.0, 256

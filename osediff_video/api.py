@@ -63,8 +63,8 @@ def upscale(
     device: "auto", "cpu", "cuda", "cuda:1" or "mps".
     precision: "auto", "fp32", "fp16", "bf16", or "mixed": the autoencoder in bf16, the UNet in fp32.
     engine: backend when the device is the CPU: "torch", "kernel" (lite in fp32), "vulkan" (lite on a GPU that torch
-        does not support), "openvino" (lite), "openvino-int8" (quantized), or "auto": what `bench --tune` found
-        fastest, else "vulkan" or "kernel" where they can be used.
+        does not support), or "auto": what `bench --tune` found fastest, else "vulkan" or "kernel" where they can be
+        used. "openvino" and "openvino-int8" are former names, which choose "kernel".
     restart: discard the unfinished work of an earlier call.
     planned: called with the plan (size, encoder, streams, notes) before the work begins.
     report: called with messages about the model and memory fallbacks.

@@ -1,1 +1,1 @@
-"""Compute networks by other means than eager PyTorch: C kernels, Vulkan, OpenVINO, torch.compile."""
+"""Compute networks by other means than eager PyTorch: C kernels, Vulkan, torch.compile."""

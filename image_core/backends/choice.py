@@ -1,13 +1,11 @@
 """Choose the backend that runs a model when the device is the CPU."""
 
-import importlib.util
-
 from image_core.backends.kernel.choice import find_kernel
 from image_core.backends.tuned import read_tuned
 from image_core.backends.vulkan.gpus import find_gpu
 from image_core.device.installation import complaint
 from image_core.errors import ModelNotFoundError
-from image_core.options import ENGINES, INT8_FILE, Engine, Precision
+from image_core.options import ENGINES, Engine, Precision
 
 
 def preferred_engine(engine: Engine, device: str, covered: bool, fast: bool = False, allow_gpu: bool = True) -> Engine:
@@ -31,35 +29,33 @@ def choose_engine(
     device: str,
     precision: Precision,
     covered: bool,
-    has_ranges: bool = False,
     in_parts: bool = False,
 ) -> Engine:
     """Choose what multiplies; "auto" is `preferred`, which `preferred_engine` said of it, else the kernel.
 
-    covered: it is a model of the embedded kind. has_ranges: those of int8 were measured. in_parts: it is of any other
-    kind, of which the kernel may compute layer by layer. "auto" is never int8, and torch where nothing else can be
-    used. Raises ModelNotFoundError for an engine that cannot be used.
+    covered: it is a model of the embedded kind. in_parts: it is of any other kind, of which the kernel may compute
+    layer by layer. "auto" is torch where nothing else can be used. Raises ModelNotFoundError for an unusable engine.
     """
     if engine not in ENGINES:
         raise ValueError(f"engine must be one of {', '.join(ENGINES)}, got {engine!r}")
     wanted: Engine = "kernel" if preferred == "auto" else preferred
     covered = covered or (in_parts and wanted == "kernel")
-    obstacle = engine_obstacle(wanted, device, precision, covered, has_ranges)
+    obstacle = engine_obstacle(wanted, device, precision, covered)
     if obstacle and engine == "auto":  # such as a GPU that is gone since it was measured
-        wanted, obstacle = "kernel", engine_obstacle("kernel", device, precision, covered, has_ranges)
+        wanted, obstacle = "kernel", engine_obstacle("kernel", device, precision, covered)
     if obstacle and engine != "auto":
         raise ModelNotFoundError(f"engine {engine!r} cannot be used here: {obstacle}")
     return "torch" if obstacle else wanted
 
 
-def engine_obstacle(engine: Engine, device: str, precision: Precision, covered: bool, has_ranges: bool) -> str | None:
+def engine_obstacle(engine: Engine, device: str, precision: Precision, covered: bool) -> str | None:
     """Return why an engine cannot be used, and what helps; None where it can."""
     if engine == "torch":
         return None
     if engine == "onnxruntime":
         return "it runs only ONNX files"
     if not covered:
-        return "it runs only models with the architecture of lite, lite-faithful and (not in OpenVINO) lite-x2"
+        return "it runs only models with the architecture of the bundled ones"
     if device != "cpu":
         place = "on GPUs that torch does not support" if engine == "vulkan" else "on a CPU"
         return f"it runs {place}, not on {device}; add --device cpu"
@@ -68,12 +64,4 @@ def engine_obstacle(engine: Engine, device: str, precision: Precision, covered: 
     if engine == "vulkan":
         missing = "no Vulkan driver finds a GPU; use --engine kernel"
         return None if find_gpu() else complaint("vulkan") or missing
-    if engine == "kernel":
-        return None if find_kernel() else "no library was built for this CPU; use --engine torch"
-    if precision in ("fp16", "mixed"):
-        return "it computes in fp32 or bf16; leave --precision at auto"
-    if importlib.util.find_spec("openvino") is None:
-        return complaint("openvino")
-    if engine == "openvino-int8" and not has_ranges:
-        return f"the model holds no {INT8_FILE}; make it with python -m train.int8"
-    return None
+    return None if find_kernel() else "no library was built for this CPU; use --engine torch"

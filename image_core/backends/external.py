@@ -1,4 +1,4 @@
-"""Give the functions of another runtime, such as OpenVINO or Vulkan, the interface of the embedded model's networks."""
+"""Give the functions of another runtime, such as Vulkan, the interface of the embedded model's networks."""
 
 from collections.abc import Callable
 

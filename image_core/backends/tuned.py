@@ -33,7 +33,7 @@ def tuned_file(fast: bool = False) -> Path:
 def machine() -> dict[str, str | int]:
     """Return what the measurement hangs on: on any other machine, or with other libraries, it is not used."""
     versions = {}
-    for name in ("torch", "openvino", "ncnn"):
+    for name in ("torch", "ncnn"):
         with suppress(metadata.PackageNotFoundError):
             versions[name] = metadata.version(name)
     kernel = find_kernel()

@@ -13,7 +13,10 @@ OF_0_1_0 = "is of version 0.1.0; see upscale and load_upscaler in osediff_video"
 
 
 def keep_module(name: str, moved: Mapping[str, str], advice: str = "") -> None:
-    """Let the former module `name` be imported; see `keep_names`."""
+    """Let the former module `name` be imported; see `keep_names`.
+
+    Only for osediff_video.upscale: importing a file of that name would replace the function `osediff_video.upscale`.
+    """
     sys.modules.setdefault(name, ModuleType(name, "Hold names of earlier releases."))
     keep_names(name, moved, advice)
 

@@ -37,7 +37,7 @@ def replaced_digests(identity: str) -> set[str]:
     if name not in SHIPPED:
         return set()
     bundle = read_bundle(EMBEDDED / name)
-    own = weights_digest(bundle), weights_digest(bundle, ranges=True), former_digest(bundle)
+    own = weights_digest(bundle), former_digest(bundle)
     return SHIPPED[name] - {digest} if digest in own else set()
 
 
@@ -49,6 +49,11 @@ def predecessors(identity: str) -> set[str]:
 def replaces(identity: str, recorded: str) -> bool:
     """Return whether a model has replaced the bundled weights that a job recorded, in any precision."""
     return not replaced_digests(identity).isdisjoint(recorded.split(" "))
+
+
+def without_openvino(identity: str) -> str:
+    """Return a recorded identity as it reads for the backend that took OpenVINO's place."""
+    return identity.partition(" openvino")[0]
 
 
 def former_digest(bundle: Bundle) -> str:
@@ -64,7 +69,7 @@ def former_identity(upscaler: Upscaler) -> str:
     """Return what releases up to 0.2.0 recorded as the model's identity."""
     if (spec := getattr(upscaler, "spec", None)) is None:
         return getattr(upscaler, "former_identity", upscaler.identity)
-    digest = weights_digest(spec.bundle, ranges=spec.engine == "openvino-int8")
+    digest = weights_digest(spec.bundle)
     return upscaler.identity.replace(digest, former_digest(spec.bundle), 1)
 
 

@@ -13,7 +13,6 @@ from functools import partial
 from importlib import import_module
 from typing import TypeVar
 
-from image_core.compat.former import keep_names
 from image_core.device.processor import default_threads
 
 T = TypeVar("T")
@@ -129,4 +128,4 @@ class Workers:
         return done
 
 
-keep_names(__name__, {"Crew": f"{__name__}:WorkerLayout"})
+Crew = WorkerLayout  # its name up to 0.3.0

@@ -13,7 +13,7 @@ from image_core.device.choice import AUTOENCODER_NAMES, DTYPE_NAMES, choose_devi
 from image_core.errors import ModelNotFoundError
 from image_core.kinds import ONNX
 from image_core.models.catalogue import AUTOMATIC, find_model, installed
-from image_core.options import INT8_FILE, Engine, Precision, UpscaleOptions, diffusion_settings
+from image_core.options import Engine, Precision, UpscaleOptions, diffusion_settings
 
 MAX_COMPACT_FACTOR = 3.05
 """Up to 3, and what rounding a size adds to that, the compact models measure better; see docs/results.md."""
@@ -23,8 +23,7 @@ MAX_COMPACT_FACTOR = 3.05
 class Choice:
     """Hold what runs. device: torch's name of it, such as cpu or cuda:0. precision: fp32, fp16, bf16 or mixed.
 
-    engine: any but auto. The precision beside openvino-int8 is that of what is not convolution.
-    gpu: the number of the GPU that onnxruntime may use; its tensors stay on the CPU.
+    engine: any but auto. gpu: the number of the GPU that onnxruntime may use; its tensors stay on the CPU.
     """
 
     bundle: Bundle
@@ -36,7 +35,7 @@ class Choice:
     def __str__(self) -> str:
         """Say which model runs, and where, in a sentence."""
         config = self.bundle.config
-        engine = " through OpenVINO" if self.engine.startswith("openvino") else ""
+        engine = ""
         if self.engine == "kernel" and (kernel := find_kernel()):
             engine = f" with the kernel for {kernel.kind} CPUs"
         if self.engine == "vulkan" and (gpu := find_gpu()):
@@ -45,7 +44,7 @@ class Choice:
             return (
                 f"{config.name} on {'cpu' if self.gpu is None else 'a GPU'} through onnxruntime. {config.description}"
             )
-        numbers = "int8" if self.engine == "openvino-int8" else DTYPE_NAMES[self.precision]
+        numbers = DTYPE_NAMES[self.precision]
         if self.precision == "mixed":
             numbers += f" (its autoencoder in {AUTOENCODER_NAMES[self.precision]})"
         return f"{config.name} on {self.device} in {numbers}{engine}. {config.description}".strip()
@@ -69,19 +68,20 @@ def choose_model(
     bundle = find_model(str(model), report, device)
     if bundle.config.kind == ONNX:
         return choose_for_onnx(bundle, device, precision, engine)
-    device_name = choose_device_name(device, report)
-    kind, has_ranges = bundle.kind, bundle.holds(INT8_FILE)
-    covered = kind.has_backends and (kind.is_diffusion or not engine.startswith("openvino"))
+    device_name, kind, covered = choose_device_name(device, report), bundle.kind, bundle.kind.has_backends
+    if engine.startswith("openvino"):
+        usable = device_name == "cpu" and precision in ("auto", "fp32") and find_kernel()
+        engine = "kernel" if usable else "torch"
+        report(f"note: the OpenVINO backend is retired; --engine {engine} runs in its place")
     preferred = preferred_engine(engine, device_name, covered, fast, allow_gpu=device != "cpu")
     if not kind.is_diffusion and engine == "auto" and preferred != "vulkan":
         preferred = "auto"  # `bench --tune` measured lite
-    if precision == "auto" and preferred in ("kernel", "vulkan", "openvino-int8"):
-        # all that the first two have; beside 8 bits conversions to bfloat16 cost more than they spare
+    if precision == "auto" and preferred in ("kernel", "vulkan"):
         precision = "fp32"
     if precision == "auto" and bundle.config.precision == "fp32":
         precision = "fp32"
     chosen = choose_precision(precision, device_name, bundle.config.alpha_bar)
-    how = choose_engine(engine, preferred, device_name, chosen, covered, has_ranges, in_parts=not covered)
+    how = choose_engine(engine, preferred, device_name, chosen, covered, in_parts=not covered)
     if engine == "auto" and device_name == "cpu" and covered and how == "torch" and find_kernel() is None:
         report("note: the kernel was not built for this CPU, so torch computes, more slowly")
     return Choice(bundle, device_name, chosen, how)

@@ -11,10 +11,10 @@ NUMBERS = ("autoencoder", "timestep", "alpha_bar", "latent_scale", "color_fix", 
 """What a bundle says of itself that shapes every result."""
 
 
-def weights_digest(bundle: Bundle, *, ranges: bool = False, light: bool = True) -> str:
+def weights_digest(bundle: Bundle, *, light: bool = True) -> str:
     """Return 16 hexadecimal digits that change with every weight and number that shapes a result.
 
-    ranges: those for 8 bits do. light: the light UNet does.
+    light: count the light UNet.
     """
     numbers = {name: getattr(bundle.config, name) for name in NUMBERS}
     tiny = PurePosixPath(bundle.config.tiny_decoder or "tiny_decoder")
@@ -22,7 +22,7 @@ def weights_digest(bundle: Bundle, *, ranges: bool = False, light: bool = True) 
     files = {
         name: digest
         for name, digest in bundle.config.files.items()
-        if (ranges or name != INT8_FILE)
+        if name != INT8_FILE
         and (light or not name.startswith(f"{LIGHT_UNET}."))
         and tiny not in PurePosixPath(name).parents
     }

@@ -13,7 +13,6 @@ from safetensors.torch import save_file
 
 from image_core.bundle import LIGHT_UNET, Bundle, inherited, new_bundle, verify_bundle, write_config
 from image_core.errors import CheckpointError
-from image_core.options import INT8_FILE
 from image_core.storage.tensors import read_safetensors
 
 ALIKE = ("kind", "timestep", "alpha_bar", "latent_scale", "prompts", "licence")
@@ -43,8 +42,8 @@ def mix_models(first: Bundle, second: Bundle, share: float, out: Path, card: dic
     out.parent.mkdir(parents=True, exist_ok=True)
     with new_bundle(out) as part:
         for name in first.config.files:  # nothing else: what is not listed was not verified
-            if share != 0 and (name == INT8_FILE or name.startswith(f"{LIGHT_UNET}.")):
-                continue  # of other weights: train/int8.py and train/small_networks make those of the mixture
+            if share != 0 and name.startswith(f"{LIGHT_UNET}."):
+                continue  # distilled from other weights
             (part / name).parent.mkdir(parents=True, exist_ok=True)
             shutil.copyfile(first.path / name, part / name)
         for name in mixed:

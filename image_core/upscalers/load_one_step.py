@@ -50,12 +50,12 @@ def load(spec: LoadSpec, light: bool = True) -> OneStepUpscaler:
     for embedding in (text, negative):
         if embedding is not None and embedding.shape[-1] != (width := generator.unet.config.cross_attention_dim):
             raise CheckpointError(f"{bundle.path}: its prompts are {embedding.shape[-1]} wide, its UNet reads {width}")
-    identity = spec.identity(weights_digest(bundle, ranges=spec.engine == "openvino-int8"))
+    identity = spec.identity(weights_digest(bundle))
     if folder := bundle.chosen_tiny_decoder(options.tiny_decoder):
         use_tiny_decoder(generator, folder)
         identity += f" {identify_tiny(folder)}"
         report(f"decoder: the AutoencoderTiny in {folder}")
-    generator, kernel, version = run_by(spec.engine, generator, bundle, dtype, report)
+    generator, kernel = run_by(spec.engine, generator, report)
     if options.compile:
         from image_core.backends.compiled import compile_networks
 
@@ -69,7 +69,7 @@ def load(spec: LoadSpec, light: bool = True) -> OneStepUpscaler:
         options,
         bytes_per_pixel=BYTES_PER_PIXEL["tiny" if folder else kind.autoencoder] * dtype.itemsize // 4,
         color_fix=bundle.config.color_fix,
-        identity=identity + version,
+        identity=identity,
         generative=kind.is_large,
         prompter=prompter,
         prompts=prompts,

@@ -8,7 +8,7 @@ from dataclasses import asdict, dataclass, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from image_core.compat.jobs import former_identity, later_features, replaces
+from image_core.compat.jobs import former_identity, later_features, replaces, without_openvino
 from image_core.errors import OutputError
 from image_core.options import UpscaleOptions
 from image_core.storage.files import sha256
@@ -170,7 +170,7 @@ def value_before(name: str) -> Any:
 
 def weights_of(model: str) -> str:
     """Return what tells models apart in `Upscaler.identity`, without their names and the version of an engine."""
-    return re.sub(r"^.*? (?=[0-9a-f]{16} )|(?<=[a-z\d]) \d+(\.\d+)+$", "", model)
+    return re.sub(r"^.*? (?=[0-9a-f]{16} )|(?<=[a-z\d]) \d+(\.\d+)+$", "", without_openvino(model))
 
 
 def manifest_of(plan: VideoPlan, upscaler: "Upscaler") -> Manifest:

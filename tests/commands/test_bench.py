@@ -116,20 +116,20 @@ def test_the_fastest_that_is_exact_is_written_for_later_runs(monkeypatch):
     class Fake:
         def __init__(self, options, engine, precision="auto", **_):
             assert options.fast == FAST[0]
-            self.engine, self.off = engine, 0 if precision == "fp32" else {"torch": 1, "openvino": OFF[0]}[engine]
+            self.engine, self.off = engine, 0 if precision == "fp32" else {"torch": 1, "kernel": OFF[0]}[engine]
 
         def __call__(self, images):
             return [images[0] // 2 + self.off]
 
-    rates = {("torch", 1): 3.0, ("torch", 2): 5.0, ("openvino", 1): 4.0, ("openvino", 2): 7.0}
+    rates = {("torch", 1): 3.0, ("torch", 2): 5.0, ("kernel", 1): 4.0, ("kernel", 2): 7.0}
     monkeypatch.setattr(tune, "load_upscaler", lambda _, options, **named: Fake(options, **named))
     monkeypatch.setattr(tune, "rate_of", lambda upscaler, workers: rates[upscaler.engine, workers])
     monkeypatch.setattr(tune, "cores", lambda: 2)
-    monkeypatch.setattr(tune, "engines", lambda: ["torch", "openvino"])
+    monkeypatch.setattr(tune, "engines", lambda: ["torch", "kernel"])
     OFF, FAST = [1], [False]
-    assert tune.tune()["engine"] == "openvino" and read_tuned() == Tuned("openvino", 2)
+    assert tune.tune()["engine"] == "kernel" and read_tuned() == Tuned("kernel", 2)
     FAST[0] = True
-    assert tune.tune(fast=True)["fast"] and read_tuned(fast=True) == Tuned("openvino", 2)
+    assert tune.tune(fast=True)["fast"] and read_tuned(fast=True) == Tuned("kernel", 2)
     FAST[0], OFF[0] = False, 2
     said = []
     assert tune.tune(report=said.append)["tried_fps"] == {"torch 1": 3.0, "torch 2": 5.0}

@@ -378,7 +378,7 @@ def test_workers_compute_as_the_job_was_begun(run, whole, tmp_path, monkeypatch)
     def load(*_, engine, **__):
         model = PlainResize(2.0)
         engine = usual if engine == "auto" else engine
-        model.identity = "lite 0123456789abcdef float32" + " openvino 2026.1" * (engine == "openvino")
+        model.identity = "lite 0123456789abcdef float32" + " other 2026.1" * (engine == "other")
         loaded.append(engine)
         return model
 
@@ -386,11 +386,11 @@ def test_workers_compute_as_the_job_was_begun(run, whole, tmp_path, monkeypatch)
     with pytest.raises(KeyboardInterrupt):
         run("a.mkv", befall=stop_at_the_fourth_segment)
     assert set(loaded) == {"torch"}
-    usual = "openvino"
+    usual = "other"
     outcome = run("a.mkv")
     assert outcome.results[0].resumed and everything(tmp_path / "a.mkv") == whole
     loaded.clear()
-    assert run("a.mkv").results[0].already_finished and set(loaded) == {"torch", "openvino"}
+    assert run("a.mkv").results[0].already_finished and set(loaded) == {"torch", "other"}
 
 
 def test_what_workers_cannot_do_is_refused(run, tmp_path):

@@ -52,7 +52,6 @@ def test_lite_predicts_nearly_the_noise_that_its_own_unet_does():
     [
         ("torch", {"engine": "kernel"}),
         ("torch", {"engine": "torch", "precision": "bf16"}),
-        ("openvino", {"engine": "openvino"}),
         ("ncnn", {"engine": "vulkan"}),
     ],
     ids=str,

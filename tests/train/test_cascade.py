@@ -216,7 +216,7 @@ def test_the_kernel_and_the_network_for_onnx_agree_with_torch(trained, size):
     assert np.abs(quick([image])[0] - expected).mean() < 0.05 and np.abs(exported - expected).mean() < 1.5
 
 
-@pytest.mark.parametrize(("engine", "package"), [("openvino", "openvino"), ("vulkan", "ncnn")])
+@pytest.mark.parametrize(("engine", "package"), [("vulkan", "ncnn")])
 def test_other_engines_agree_with_torch(trained, engine, package):
     pytest.importorskip(package, reason=f"the extra {engine} is not installed")
     if engine == "vulkan" and find_gpu() is None:

@@ -94,5 +94,5 @@ def model_facts(choice: Choice, fast: bool, report: Report) -> dict[str, Any]:
     path, options = str(choice.bundle.path), UpscaleOptions(fast=fast)
     upscaler = load_upscaler(path, options, device=choice.device, precision=choice.precision, engine=choice.engine)
     dtype, autoencoder_dtype = (getattr(torch, names[choice.precision]) for names in (DTYPE_NAMES, AUTOENCODER_NAMES))
-    counted = choice.engine in ("torch", "openvino")
+    counted = choice.engine == "torch"
     return row | {"parts": parts_of(upscaler, dtype, autoencoder_dtype, row[f"gmac_{COUNTED_PX}_of"], counted=counted)}

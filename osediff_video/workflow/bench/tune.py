@@ -1,6 +1,5 @@
 """Find what is fastest on this machine, and let later runs use it."""
 
-import importlib.util
 import time
 from collections.abc import Callable
 from typing import Any
@@ -62,7 +61,6 @@ def engines() -> list[Engine]:
     found: list[tuple[Engine, object]] = [
         ("kernel", find_kernel()),
         ("vulkan", card is not None and card.kind != "software"),
-        ("openvino", importlib.util.find_spec("openvino")),
     ]
     return ["torch", *(name for name, there in found if there)]
 

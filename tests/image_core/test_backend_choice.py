@@ -1,0 +1,52 @@
+"""A backend is chosen by name, else by what was measured here. The names of OpenVINO choose the kernel."""
+
+import pytest
+
+from image_core.backends import tuned
+from image_core.backends.tuned import Tuned, read_tuned, write_tuned
+from image_core.models.choice import choose_model
+from image_core.storage.sealed import read_sealed, write_sealed
+from osediff_video import UpscaleOptions, load_upscaler, upscale
+from tests.support.tiny_compact import pan, write_clip
+
+
+def test_a_measurement_holds_on_its_own_machine_alone(tmp_path, monkeypatch):
+    monkeypatch.setattr(tuned, "tuned_file", lambda fast: tmp_path / f"tuned{fast:d}.json")
+    write_tuned(Tuned("torch", 1))
+    assert [choose_model("lite", "cpu", "fp32", fast=fast).engine for fast in (False, True)] == ["torch", "kernel"]
+    assert load_upscaler("lite", device="cpu").planner.most_workers == 1
+    assert load_upscaler("lite", UpscaleOptions(fast=True), device="cpu").planner.most_workers is None
+    monkeypatch.setattr(tuned, "processor", lambda: "another")
+    assert read_tuned() is None
+    (tmp_path / "tuned0.json").write_text("{}")
+    assert read_tuned() is None
+
+
+@pytest.mark.parametrize("engine", ["openvino", "openvino-int8"])
+@pytest.mark.parametrize(("precision", "expected"), [("auto", "kernel"), ("bf16", "torch")])
+def test_the_names_of_openvino_still_run(engine, precision, expected):
+    notes = []
+    assert choose_model("lite", "cpu", precision, notes.append, engine).engine == expected
+    assert "OpenVINO" in notes[0]
+
+
+@pytest.mark.parametrize(
+    "model",
+    [
+        "lite 453ea4038fbf5ea1 float32 openvino 2026.2.0",
+        "lite 453ea4038fbf5ea1 bfloat16 openvino 2026.2.0",
+        "lite 515f9b635f9c01ca float32 openvino-int8 2026.2.0",
+    ],
+)
+def test_a_job_that_openvino_began_goes_on(model, tmp_path):
+    def stop(progress):
+        if progress.frames == 25:
+            raise KeyboardInterrupt
+
+    clip, target = write_clip(tmp_path / "in.mkv", pan(26, 8, 8)), tmp_path / "out.mkv"
+    with pytest.raises(KeyboardInterrupt):
+        upscale(clip, target, model="lite", device="cpu", engine="kernel", progress=stop)
+    values = read_sealed(manifest := tmp_path / "out.mkv.osediff" / "manifest.json")
+    values["settings"]["model"], values["computation"]["kernel"], values["program"] = model, "none", "0.4.0"
+    write_sealed(manifest, values)
+    assert upscale(clip, target, model="lite", device="cpu", engine=model.split()[3]).resumed == 24
