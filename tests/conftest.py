@@ -17,6 +17,35 @@ SHARED = Path(__file__).parent.parent.parent / "shared"
 
 os.environ.setdefault("WAKEPY_FAKE_SUCCESS", "1")  # a long test asks nothing of the desktop
 
+INTEGRATION = {
+    "": "installation start",
+    "commands": "bench exit_codes headline options_arrive shortages",
+    "farm": "*",
+    "guards": "*",
+    "image_core": """as_published backend_choice fold hostile_bundles hub layouts memory mixing models onnx_models
+        precision prompts tagger tiny_decoder""",
+    "media": "changing_fields fields hardware_encoders media_time sound source_truth streams",
+    "oracle": "*",
+    "page": "queue",
+    "train": """cascade clips compact data kept_runs models recipe_fields released_recipes restoration runs
+        shift_tolerant training""",
+    "video": """combinations default_jobs fusion job job_folder latent_blend lite_x2 metrics prefilter raft stored_work
+        workers workflow""",
+}
+"""By folder, the files whose tests run whole jobs or trainings, and take over 0.15 s each on average."""
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_collection_modifyitems(config, items):
+    """Leave integration tests to `-m integration`, unless files or folders are named."""
+    if [Path(path).name for path in config.args] != ["tests"]:
+        return
+    for item in items:
+        names = INTEGRATION.get("" if item.path.parent.name == "tests" else item.path.parent.name, "").split()
+        is_listed = names == ["*"] or item.path.stem.removeprefix("test_") in names
+        if is_listed and not any(map(item.get_closest_marker, ("slow", "browser", "gpu", "weights"))):
+            item.add_marker("integration")
+
 
 @pytest.fixture(autouse=True, scope="session")
 def _one_thread():

@@ -1,6 +1,7 @@
 """The arrows of the architecture: who may import whom."""
 
 import ast
+from functools import cache
 from pathlib import Path
 
 import pytest
@@ -44,6 +45,11 @@ def imports(tree: ast.AST) -> set[str]:
     return names
 
 
+@cache
+def parsed(path):
+    return ast.parse(path.read_text())
+
+
 def sources(package: str) -> list[Path]:
     return sorted((ROOT / package).rglob("*.py"))
 
@@ -51,13 +57,13 @@ def sources(package: str) -> list[Path]:
 @pytest.mark.parametrize("package", PACKAGES)
 def test_no_import_crosses_a_wall(package):
     for path in sources(package):
-        crossed = imports(ast.parse(path.read_text())) & FORBIDDEN[package]
+        crossed = imports(parsed(path)) & FORBIDDEN[package]
         assert not crossed, f"{path.relative_to(ROOT)} imports {crossed}"
 
 
 def test_commands_import_heavy_libraries_inside_their_bodies():
     for path in sources("cli"):
-        tree = ast.parse(path.read_text())
+        tree = parsed(path)
         outside = [node for node in tree.body if isinstance(node, ast.Import | ast.ImportFrom)]
         heavy = imports(ast.Module(outside, [])) & HEAVY
         assert not heavy, f"{path.name} imports {heavy} before it is run"
@@ -68,12 +74,12 @@ def test_the_page_goes_through_the_public_door_and_only_its_command_knows_it():
         inner = {module for module in imported_modules(path) if (module or "").startswith("osediff_video.")}
         assert not inner, f"{path.relative_to(ROOT)} imports {inner}"
     for path in sources("cli"):
-        assert path.name == "gui.py" or "page" not in imports(ast.parse(path.read_text())), path
+        assert path.name == "gui.py" or "page" not in imports(parsed(path)), path
 
 
 def test_train_reaches_into_video_only_for_media_flow_and_metrics():
     for path in sources("train"):
-        for node in ast.walk(ast.parse(path.read_text())):
+        for node in ast.walk(parsed(path)):
             if isinstance(node, ast.ImportFrom) and (node.module or "").startswith("osediff_video"):
                 assert (node.module or "").split(".")[1:2] in (["media"], ["temporal"], ["metrics"], ["suffixes"])
 
@@ -107,7 +113,7 @@ sources/interlacing workflow/made_images
 
 
 def imported_modules(path):
-    return {node.module for node in ast.walk(ast.parse(path.read_text())) if isinstance(node, ast.ImportFrom)}
+    return {node.module for node in ast.walk(parsed(path)) if isinstance(node, ast.ImportFrom)}
 
 
 CORE_LAYERS = [
@@ -228,6 +234,6 @@ def in_circles(arrows: dict[str, set[str]]) -> list[str]:
 def test_nothing_imports_benchmarks_or_tests():
     for package in PACKAGES:
         for path in sources(package):
-            assert not imports(ast.parse(path.read_text())) & {"benchmarks", "tests"}, path
+            assert not imports(parsed(path)) & {"benchmarks", "tests"}, path
     for path in sorted((ROOT / "tests").rglob("*.py")):
-        assert "benchmarks" not in imports(ast.parse(path.read_text())), path
+        assert "benchmarks" not in imports(parsed(path)), path

@@ -6,7 +6,7 @@ from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from dataclasses import asdict, replace
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, cast
 
 import platformdirs
 
@@ -87,11 +87,9 @@ def settings_of(upscaler: "Upscaler", size: str | None, record: bool, preset: st
 
 def bundled_names(upscaler: "Upscaler") -> list[str]:
     """Return the names of the bundled models that an upscaler may run; none for another model."""
-    if isinstance(upscaler, AutoUpscaler):
-        names = (
-            find_model(upscaler.candidates.one_step, device=upscaler.device_type).path.name,
-            upscaler.candidates.compact,
-        )
+    if upscaler.is_automatic:
+        candidates = cast(AutoUpscaler, upscaler).candidates
+        names = find_model(candidates.one_step, device=upscaler.device_type).path.name, candidates.compact
         return [name for name in names if name in SHIPPED]
     name, digest = [*upscaler.identity.split(" "), ""][:2]
     return [name] if name in SHIPPED and digest == weights_digest(read_bundle(EMBEDDED / name)) else []

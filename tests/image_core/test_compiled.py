@@ -109,7 +109,7 @@ def test_a_failure_is_said_once_and_memory_is_left_to_the_planner(monkeypatch):
 def test_other_engines_are_not_compiled(monkeypatch):
     monkeypatch.setattr("image_core.backends.choice.importlib.util.find_spec", lambda _: True)
     with pytest.raises(ModelNotFoundError, match="is not compiled by torch; leave out --compile"):
-        load_upscaler("lite", UpscaleOptions(compile=True), device="cpu", precision="fp32", engine="openvino")
+        load_upscaler("lite", UpscaleOptions(compile=True), device="cpu", precision="fp32", engine="kernel")
 
 
 def test_it_is_asked_for_by_an_option(as_it_is):

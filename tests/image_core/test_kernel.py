@@ -270,7 +270,9 @@ def test_auto_takes_it_for_float32_and_where_it_was_measured_to_be_fastest(monke
         choose_model("lite", "cpu", "bf16", engine="kernel")
 
 
-@pytest.mark.parametrize("others", [False, pytest.param(True, marks=pytest.mark.slow)])
+@pytest.mark.parametrize(
+    "others", [pytest.param(False, marks=pytest.mark.integration), pytest.param(True, marks=pytest.mark.slow)]
+)
 def test_the_libraries_are_what_the_sources_make(tmp_path, others):
     """Those of this system quickly, those of the others slowly."""
     pytest.importorskip("ziglang", reason="the extra kernel is not installed")

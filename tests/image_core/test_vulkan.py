@@ -140,6 +140,7 @@ def test_a_full_card_gets_less_at_once_until_nothing_fits(part):
 def test_auto_takes_a_card_of_its_own_where_torch_has_no_device(monkeypatch, tmp_path):
     monkeypatch.setattr(tuned, "tuned_file", lambda fast: tmp_path / f"{fast}.json")
     monkeypatch.setattr(choice, "may_have_gpu", lambda: False)
+    monkeypatch.setattr(choice, "processor_features", set)
     for kind, engine in zip(KINDS, ("vulkan", "kernel", "kernel", "kernel"), strict=True):
         monkeypatch.setattr(backends.choice, "find_gpu", lambda kind=kind: Gpu(0, "card", kind))
         assert choose_model("lite").engine == engine_for("auto", "cpu", "fp32", True) == engine

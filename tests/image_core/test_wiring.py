@@ -3,6 +3,7 @@
 import copy
 import dataclasses
 import shutil
+from types import SimpleNamespace
 
 import numpy as np
 import pytest
@@ -151,7 +152,7 @@ def test_float32_on_a_gpu_is_float32(tiny_bundle, monkeypatch):
     """Not the ten bits of TF32, which convolutions have there unless told."""
     monkeypatch.setattr(torch.backends.cudnn, "allow_tf32", True)
     torch.backends.cuda.matmul.allow_tf32 = True  # loading restores the default
-    monkeypatch.setattr("image_core.upscalers.load_one_step.load", lambda *_: "loaded")
+    monkeypatch.setattr("image_core.upscalers.load_one_step.load", lambda *_: SimpleNamespace())
     load_bundle(tiny_bundle, UpscaleOptions(), device=torch.device("cpu"), dtype=torch.float32)
     assert torch.backends.cudnn.allow_tf32
     load_bundle(tiny_bundle, UpscaleOptions(), device=torch.device("cuda"), dtype=torch.float16)

@@ -25,7 +25,7 @@ class PoolSamples(Samples):
     def __init__(self, data: DataConfig, seed: int, length: int) -> None:
         for kind in data.pool.mixture.keys() - KINDS:
             raise RecipeError(f"data.pool.mixture: unknown kind {kind!r}; expected {', '.join(KINDS)}")
-        logging.getLogger(__name__).warning(NOTE)
+        logging.getLogger(__name__).error(NOTE)  # the command hides the warnings of libraries
         self.crop_px = data.crop_px
         super().__init__(find_sources(data)[0], replace(data, crop_px=max(data.crop_px, LEAST_SIDE_PX)), seed, length)
 

@@ -1,4 +1,4 @@
-"""The doors of the library: its defaults, what is handed on to a job, what is refused, and what files hold."""
+"""The library's defaults, what reaches a job, what is refused, and what files hold."""
 
 import dataclasses
 import shutil

@@ -1,4 +1,4 @@
-"""Commands hand on what was asked, refuse before the model is loaded, and end with the right exit code."""
+"""Commands refuse before the model is loaded, and end with the right exit code."""
 
 import json
 import signal
@@ -18,11 +18,10 @@ from cli.jobs.progress import JsonTeller
 from cli.jobs.sources import sources_below
 from cli.main import cli
 from image_core.errors import MediaError
-from image_core.options import Draws, UpscaleOptions
-from osediff_video import Encoding, VideoOptions
+from image_core.options import UpscaleOptions
+from osediff_video import VideoOptions
 from osediff_video.media.verify import Verification
 from osediff_video.metrics.video import dense_flow
-from osediff_video.options import Order
 from osediff_video.plain_resize import PlainResize
 from osediff_video.run import Result
 from osediff_video.types import Faults
@@ -54,30 +53,6 @@ def no_model(monkeypatch):
         raise AssertionError("a model of gigabytes was loaded first")
 
     monkeypatch.setattr("osediff_video.api.load_upscaler", load)
-
-
-def test_upscale_hands_on_what_was_asked(video, tmp_path, loaded, monkeypatch):
-    planned, done = [], []
-
-    def plan_run(order):
-        planned.append(order)
-        return "the plan", None
-
-    def upscale_planned(*words, **_):
-        done.append(words)
-        return Result(tmp_path / "out.mkv", 7, 0, 1.0, (), Faults(), None)
-
-    monkeypatch.setattr("osediff_video.job.begin.plan_run", plan_run)
-    monkeypatch.setattr("osediff_video.run.upscale_planned", upscale_planned)
-    run("upscale", video, "-o", tmp_path / "out.mkv", "--restart", "--overwrite", "--model", "lite", "--device", "cpu",
-        "--precision", "bf16", "--scale", 3, "--strength", 0.4, "--temporal", "off", "--crf", 20, "--preset", "slow",
-        "--pix-fmt", "yuv444p", "--codec", "x265", "--encoder-option", "g=5")  # fmt: skip
-    assert loaded == [("lite", UpscaleOptions(scale=3.0, strength=0.4), "cpu", "bf16")]
-    how, options = Encoding("x265", 20.0, "slow", "yuv444p", {"g": "5"}), VideoOptions(temporal="off")
-    assert planned[0] == Order(video, tmp_path / "out.mkv", 3.0, how, options, overwrite=True, restart=True)
-    assert done[0][0] == "the plan" and done[0][2] is None
-    run("upscale", video, "-o", tmp_path / "out.mkv")
-    assert planned[1] == Order(video, tmp_path / "out.mkv", 4.0)
 
 
 @pytest.mark.usefixtures("loaded")
@@ -144,18 +119,6 @@ def test_an_image_keeps_what_its_file_held(tmp_path):
 
 
 @pytest.mark.usefixtures("loaded")
-def test_maps_of_an_image_are_drawn_as_asked(tmp_path, monkeypatch):
-    drawn, written = [], []
-    monkeypatch.setattr(PlainResize, "has_latent", True)
-    monkeypatch.setattr("image_core.upscalers.uncertainty.spread", lambda *words: drawn.append(words[2]) or "measured")
-    monkeypatch.setattr("osediff_video.images.uncertainty_maps.write_map", lambda *words: written.append(words))
-    Image.fromarray(sample_image(0, 16, 16)).save(tmp_path / "in.png")
-    words = ("--uncertainty", tmp_path / "map.png", "--draws", 3, "--seed", 9)
-    run("image", tmp_path / "in.png", "-o", tmp_path / "out.png", *words)
-    assert drawn == [Draws(3, 9)] and written[0][0] == tmp_path / "map.png"
-
-
-@pytest.mark.usefixtures("loaded")
 def test_hidden_files_are_left_alone(tmp_path):
     folder = tmp_path / "in"
     (folder / ".trash").mkdir(parents=True)
@@ -186,26 +149,6 @@ def test_no_two_results_share_a_name(tmp_path, command, suffix):
     assert "would both be written to" in run(command, *sources, "-o", tmp_path / "out", code=2)
 
 
-def test_models_import_and_pull_hand_on_what_was_asked(tmp_path, monkeypatch):
-    made, pulled = [], []
-    done = SimpleNamespace(path=tmp_path / "made")
-    monkeypatch.setattr("image_core.models.official.make_bundle", lambda *w, **n: made.append((w, n)) or done)
-    monkeypatch.setattr("image_core.models.downloads.pull", lambda *w, **n: pulled.append((w, n)) or done)
-    out = tmp_path / "out"
-    names = ("base", "weights", "vae", "tokenizer", "tagger", "dape", "tiny_decoder")
-    parts = {name: tmp_path / name for name in names}
-    words = [word for name, path in parts.items() for word in (f"--{name.replace('_', '-')}", path)]
-    run("models", "import", *words, "--half", "--merge", "--prompt", "a cat", "-o", out)
-    ((given, named),) = made
-    assert vars(given[0]) == parts and given[1] == out
-    assert named == {"merge": True, "prompts": ("a cat",), "half": True}
-    run("models", "pull", "sd21", "--tagger", "--offline", "--prompt", "a cat", "-o", out)
-    ((given, named),) = pulled
-    report = named.pop("report")
-    assert callable(report) and given == ("sd21", out)
-    assert named == {"tagger": True, "merge": False, "prompts": ("a cat",), "offline": True}
-
-
 def test_a_damaged_model_is_an_exit_code(tmp_path, monkeypatch):
     monkeypatch.setattr("image_core.models.catalogue.models_folder", lambda: tmp_path)
     run("models", "verify", "lite", code=0)
@@ -214,34 +157,6 @@ def test_a_damaged_model_is_an_exit_code(tmp_path, monkeypatch):
     assert "mine" in run("models", "verify", "mine", "lite", code=1)
     output = run("doctor", code=1)
     assert "PROBLEM: " in output and "mine" in output
-
-
-@pytest.mark.usefixtures("loaded")
-def test_a_preview_begins_where_it_was_asked(video, monkeypatch):
-    asked = []
-
-    def make_sample(*words):
-        asked.append(words)
-        raise MediaError("enough")
-
-    monkeypatch.setattr("osediff_video.workflow.preview.make_sample", make_sample)
-    run("preview", video, "--at", "0.1", "--seconds", "2", "--crf", "20", "--temporal", "off", code=1)
-    source, _, _, how, options, at_s, seconds, _ = asked[0]
-    assert (source, at_s, seconds) == (video, Fraction(1, 10), 2)
-    assert (how, options) == (Encoding(crf=20.0), VideoOptions(temporal="off"))
-
-
-def test_probe_plans_what_upscale_would_make(video, tmp_path, monkeypatch):
-    asked = []
-
-    def plan_video(order):
-        asked.append(order)
-        raise MediaError("enough")
-
-    monkeypatch.setattr("osediff_video.plan.plan_video", plan_video)
-    run("probe", video, "-o", tmp_path / "o.mkv", "--scale", "3", "--crf", "20", "--end", "5", "--strict", code=1)
-    options = VideoOptions(end_s=Fraction(5), strict=True)
-    assert asked == [Order(video, tmp_path / "o.mkv", 3.0, Encoding(crf=20.0), options, overwrite=True)]
 
 
 def test_events_tell_the_truth(capsys):
@@ -291,14 +206,6 @@ def test_train_hands_on_what_was_asked(tmp_path, monkeypatch):
     assert exported == [(one.folder, one.recipe, tmp_path / "bundle", "abc", None)]
 
 
-def test_a_table_is_not_replaced_unasked(tmp_path):
-    for name in ("a", "b"):
-        Image.fromarray(sample_image(0, 16, 16)).save(tmp_path / f"{name}.png")
-    (tmp_path / "t.csv").write_text("theirs")
-    words = ("eval", tmp_path / "a.png", tmp_path / "b.png", "--csv", tmp_path / "t.csv")
-    assert "--overwrite" in run(*words, code=1) and (tmp_path / "t.csv").read_text() == "theirs"
-
-
 def test_eval_takes_the_motion_asked_for(monkeypatch):
     monkeypatch.setattr("osediff_video.temporal.raft.load_raft", lambda path: f"raft of {path}")
     assert find_estimator("dis") is dense_flow and find_estimator("x.pth") == "raft of x.pth"
@@ -320,20 +227,6 @@ def test_compare_shows_the_first_on_the_left(tmp_path, video, monkeypatch):
     other = write_video(tmp_path / "other.mp4", [512 * n for n in range(7)], size=(16, 24))
     run("compare", video, other, "-o", tmp_path / "c.mp4", "--layout", "wipe", code=1)
     assert asked == [(video, other, "wipe")]
-
-
-def test_mixing_takes_the_share_of_the_second(tmp_path, monkeypatch):
-    mixed = []
-
-    def mix_models(*words):
-        mixed.append(words)
-        return SimpleNamespace(path=tmp_path / "out")
-
-    monkeypatch.setattr("image_core.models.mixing.mix_models", mix_models)
-    run("models", "mix", "lite", "lite-faithful", "--share", "0.25", "-o", tmp_path / "out")
-    first, second, share, out, card = mixed[0]
-    assert (first.config.name, second.config.name, share, out) == ("lite", "lite-faithful", 0.25, tmp_path / "out")
-    assert card is None
 
 
 @pytest.mark.usefixtures("loaded")
@@ -365,15 +258,3 @@ def test_pressing_ctrl_c_twice_at_once_is_one_wish(monkeypatch):
             assert ended == [130]
     finally:
         signal.signal(signal.SIGINT, usual)
-
-
-def test_probe_names_the_model_that_would_run(video, monkeypatch):
-    asked = []
-
-    def choose_model(*words, **_):
-        asked.append(words)
-        raise MediaError("enough")
-
-    monkeypatch.setattr("image_core.models.choice.choose_model", choose_model)
-    run("probe", video, "--model", "lite", "--device", "cuda:7", "--precision", "bf16", code=1)
-    assert asked == [("lite", "cuda:7", "bf16")]
