@@ -137,6 +137,7 @@ SHARED = {
     "--seed": Row(["--seed", "9"], video("seed", 9)),
     "--codec": Row(["--codec", "x265"], {f"{ENCODING}.codec": "x265"}),
     "--crf": Row(["--crf", "40"], {f"{ENCODING}.crf": 40.0}),
+    "--bitrate": Row(["--bitrate", "2M"], {f"{ENCODING}.bitrate": "2M"}),
     "--preset": Row(["--preset", "slow"], {f"{ENCODING}.preset": "slow"}),
     "--pix-fmt": Row(["--pix-fmt", "yuv444p"], {f"{ENCODING}.pix_fmt": "yuv444p"}),
     "--encoder-option": Row(["--encoder-option", "g=2"], {f"{ENCODING}.options": {"g": "2"}}),

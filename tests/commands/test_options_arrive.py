@@ -105,7 +105,7 @@ def test_what_decides_no_pixel_of_an_image_arrives(photo, tiny_bundle, tmp_path)
     assert "'cuda:7' cannot be used" in run("image", photo, "-o", tmp_path / "x.png", "--device", "cuda:7", code=1)
     assert "tag" in run("image", photo, "-o", tmp_path / "x.png", "--model", model, "--prompt-mode", "tags", code=1)
     assert "use --model lite" in run("image", photo, "-o", tmp_path / "x.png", "--model", model, "--fast", code=1)
-    words = ["--model", model, "--engine", "openvino"]
+    words = ["--model", model, "--engine", "vulkan"]
     assert "only models with the architecture of" in run("image", photo, "-o", tmp_path / "x.png", *words, code=1)
     facts = json.loads(run("image", photo, "-o", tmp_path / "j.png", "--model", model, "--json").splitlines()[-1])
     assert facts["target"] == str(tmp_path / "j.png")

@@ -106,8 +106,7 @@ def test_a_failure_is_said_once_and_memory_is_left_to_the_planner(monkeypatch):
     assert said == ["note: the model cannot be compiled here and runs as it is (no g++)"]
 
 
-def test_other_engines_are_not_compiled(monkeypatch):
-    monkeypatch.setattr("image_core.backends.choice.importlib.util.find_spec", lambda _: True)
+def test_other_engines_are_not_compiled():
     with pytest.raises(ModelNotFoundError, match="is not compiled by torch; leave out --compile"):
         load_upscaler("lite", UpscaleOptions(compile=True), device="cpu", precision="fp32", engine="kernel")
 
