@@ -30,11 +30,23 @@ KINDS = ("noise", "blur", "halos", "compression")
 STEP = 0.05
 """Estimates are rounded to it, so that short flags repeat them exactly."""
 
-VISIBLE = Controls(denoise=0.1, deblur=0.15, dehalo=0.15, deblock=0.1)
+VISIBLE = Controls(denoise=0.15, deblur=0.15, dehalo=0.15, deblock=0.1)
 """Smaller estimates count as 0."""
 
 ORDINARY_COMPRESSION = 0.55
 """Up to this, and without other damage, a source counts as clean: the network for clean sources removes as much."""
+
+SD_PIXELS = 500_000
+SLIGHT_IN_HD = Controls(denoise=0.2, deblur=0.4, dehalo=0.3, deblock=0.7)
+SLIGHT_IN_IMAGES = Controls(denoise=0.2, deblur=0.2, dehalo=0.4, deblock=ORDINARY_COMPRESSION)
+"""Up to these, larger videos and images count as clean: most are a little soft, grainy or sharpened by nature."""
+
+
+def beyond(found: Controls | None, slight: Controls) -> Controls | None:
+    """Return what was found, or only ordinary compression if no amount is more than slight."""
+    if found is None or any(amount > limit for amount, limit in zip(found, slight, strict=True)):
+        return found
+    return Controls(deblock=min(found.deblock, ORDINARY_COMPRESSION))
 
 
 def degree(amount: float) -> str:

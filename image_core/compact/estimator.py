@@ -8,7 +8,7 @@ from numpy.lib.stride_tricks import sliding_window_view
 
 from image_core.compact.doubler import Floats
 from image_core.compact.shape import BLACK, TO_YUV
-from image_core.controls import Controls, rounded
+from image_core.controls import SLIGHT_IN_IMAGES, Controls, beyond, rounded
 from image_core.images import ImageArray
 
 PATCH_PX, SEARCH_PX = 48, 12
@@ -110,6 +110,10 @@ def local_mean(plane: Floats) -> Floats:
         padded = np.concatenate([plane[2:0:-1], plane, plane[-2:-4:-1]])
         plane = ((padded[:-4] + padded[1:-3] + padded[2:-2] + padded[3:-1] + padded[4:]) / 5).swapaxes(0, 1)
     return plane
+
+
+def image_damage(estimator: DamageEstimator, image: ImageArray) -> Controls | None:
+    return beyond(estimator(*image_planes(image)), SLIGHT_IN_IMAGES)
 
 
 def image_planes(image: ImageArray) -> tuple[Floats, Floats]:

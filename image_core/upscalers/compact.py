@@ -8,7 +8,7 @@ from image_core.backends.kernel.binding import Binding
 from image_core.backends.kernel.compact import KernelDoubler, is_covered
 from image_core.backends.kernel.usable import usable
 from image_core.compact.doubler import Doubled, Doubler, FrameInput
-from image_core.compact.estimator import image_planes
+from image_core.compact.estimator import image_damage
 from image_core.compact.weights import RESTORATION, CompactWeights, read_estimator, read_weights
 from image_core.controls import Controls, chosen_controls, describe, given_controls, is_automatic
 from image_core.device.memory import Size, TilePlanner
@@ -97,7 +97,7 @@ class CompactUpscaler(Upscaler):
 
     def damage_of(self, image: ImageArray) -> Controls | None:
         """Estimate what the automatic controls need to know of a single image, and report damage."""
-        found = self.estimator(*image_planes(image)) if self.estimator and is_automatic(self.options) else None
+        found = image_damage(self.estimator, image) if self.estimator and is_automatic(self.options) else None
         if found and any(chosen_controls(self.options, found)):
             self.report(f"found: {describe(self.options, found)}")
         return found

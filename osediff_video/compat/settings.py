@@ -21,7 +21,7 @@ BEFORE_IT_EXISTED: dict[str, Any] = {
     "fuse": False,
     "auto_size": False,
     "from_preset": None,
-    **dict.fromkeys(Controls._fields, "auto"),
+    **Controls()._asdict(),
     "crop": None,
     "bitrate": None,
 }

@@ -9,7 +9,7 @@ from functools import cached_property
 from itertools import islice
 
 from image_core.compact.estimator import DamageEstimator, typical
-from image_core.controls import Controls, chosen_controls, describe, is_automatic
+from image_core.controls import SD_PIXELS, SLIGHT_IN_HD, Controls, beyond, chosen_controls, describe, is_automatic
 from image_core.errors import MediaError
 from image_core.options import UpscaleOptions
 from image_core.upscaler import Upscaler
@@ -47,8 +47,12 @@ class DamageTracker:
         self.carried, self.report, self.reported = carried, report, list[Controls]()
 
     @cached_property
+    def surveyed(self) -> Controls | None:
+        return survey(self.source, self.estimator)
+
+    @cached_property
     def usual(self) -> Controls | None:
-        found = find_damage(self.source, self.estimator)
+        found = notable(self.surveyed, self.source)
         self.announce(found, "found")
         return found
 
@@ -64,9 +68,10 @@ class DamageTracker:
             position += 1
 
     def of_scene(self, frame: Frame, following: Frame | None) -> Controls | None:
-        usual, own = self.usual, estimate(self.estimator, frame, following)
+        usual, own = self.surveyed, estimate(self.estimator, frame, following)
         if own is None or (usual and max(abs(a - b) for a, b in zip(own, usual, strict=True)) <= DIFFERENCE + 1e-6):
-            return usual
+            return self.usual
+        own = notable(own, self.source)
         self.announce(own, f"found in the scene at {float(self.source.info.since_start(frame.pts)):.1f} s")
         return own
 
@@ -95,6 +100,14 @@ def tracker_for(plan: VideoPlan, upscaler: Upscaler, scenes: Scenes, job: Job | 
 
 def find_damage(source: Source, estimator: DamageEstimator) -> Controls | None:
     """Return the damage of the whole file, also if only a part is upscaled: a preview then shows the same."""
+    return notable(survey(source, estimator), source)
+
+
+def notable(found: Controls | None, source: Source) -> Controls | None:
+    return beyond(found, SLIGHT_IN_HD) if source.info.height * source.info.width > SD_PIXELS else found
+
+
+def survey(source: Source, estimator: DamageEstimator) -> Controls | None:
     return typical([estimate(estimator, *pair) for pair in sample_pairs(source)])
 
 

@@ -1,7 +1,7 @@
 """Tell what the automatic controls will find in a planned video or image, without loading the model."""
 
 from image_core.bundle import Bundle
-from image_core.compact.estimator import image_planes
+from image_core.compact.estimator import image_damage
 from image_core.compact.weights import RESTORATION, read_estimator
 from image_core.controls import Controls
 from image_core.images import factor_between
@@ -17,7 +17,7 @@ def damage_in(plan: VideoPlan | ImagePlan, bundle: Bundle) -> Controls | None:
         return None
     estimator = read_estimator(bundle)
     if isinstance(plan, ImagePlan):
-        return estimator(*image_planes(read_image(plan.source).image))
+        return image_damage(estimator, read_image(plan.source).image)
     return find_damage(plan.source, estimator)
 
 
