@@ -15,7 +15,7 @@ from osediff_video import ImagePlan, OutputError, VideoPlan, output_name, probe,
 from page.facts import entry_facts, plan_facts
 from page.folders import Folders
 from page.queue import Entry, Queue
-from page.request import NO_PRESET, Request
+from page.request import NO_PRESET, RESTORATION_CONTROLS, Request
 
 STATIC = Path(__file__).parent / "static"
 SAMPLE = STATIC / "sample.mp4"
@@ -47,6 +47,15 @@ class Controls:
     image_format: str = ""
     crop: str = ""
     prefilter: str = ""
+    denoise: str = "auto"
+    deblur: str = "auto"
+    dehalo: str = "auto"
+    deblock: str = "auto"
+
+    @property
+    def restoration(self) -> dict[str, float]:
+        """Return the restoration controls that are set to a number. Raises ValueError."""
+        return {name: float(text) for name in RESTORATION_CONTROLS if (text := getattr(self, name)) != "auto"}
 
 
 def controls_from(values: dict[str, Any]) -> Controls:
@@ -96,6 +105,7 @@ class Actions:
             prefilter=self.folders.model(controls.prefilter) if controls.prefilter else None,
         )
         with arguments_checked():
+            request = replace(request, restoration=controls.restoration)
             scale, video = request.image_options().scale, request.video_options()
             plan = probe(
                 source,

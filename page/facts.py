@@ -18,7 +18,7 @@ from osediff_video import (
 )
 from page.folders import AUTOMATIC, Folders
 from page.queue import Entry
-from page.request import NO_PRESET
+from page.request import NO_PRESET, RESTORATION_CONTROLS
 from page.units import clock, size_of
 
 CONTROLS = {
@@ -61,6 +61,7 @@ def settings_of(preset: Preset) -> dict[str, Any]:
         "model": preset.model,
         "size": video.effective_size or (f"x{preset.image.scale:g}" if "scale" in preset.given else "auto"),
         "strength": preset.image.strength,
+        **{name: getattr(preset.image, name) for name in RESTORATION_CONTROLS},
         "steadiness": 0 if video.temporal == "off" else video.temporal_strength,
         "deinterlace": video.deinterlace,
         "crf": "" if crf is None else f"{crf:g}",

@@ -1,13 +1,14 @@
 """Hold what a user asked for on the page, as options of the API and as the words of the equal command."""
 
 import json
-from dataclasses import asdict, dataclass, fields, replace
+from dataclasses import asdict, dataclass, field, fields, replace
 from fractions import Fraction
 from typing import Any
 
 from osediff_video import Encoding, Preset, UpscaleOptions, VideoOptions, read_preset
 
 NO_PRESET = "none"
+RESTORATION_CONTROLS = ("denoise", "deblur", "dehalo", "deblock")
 
 
 @dataclass(frozen=True)
@@ -27,6 +28,7 @@ class Request:
     codec: as in `Encoding`; None is the preset's, or the default.
     crop: as in `VideoOptions`.
     prefilter: as in `UpscaleOptions`.
+    restoration: the restoration controls that are not at auto, by name.
     """
 
     source: str
@@ -44,6 +46,7 @@ class Request:
     codec: str | None = None
     crop: str | None = None
     prefilter: str | None = None
+    restoration: dict[str, float] = field(default_factory=dict)
 
     @property
     def base(self) -> Preset:
@@ -65,7 +68,9 @@ class Request:
     def image_options(self) -> UpscaleOptions:
         """Return the settings of each image. Raises ValueError."""
         base = self.base.image
-        return replace(base, strength=self.strength, scale=self.scale or base.scale, prefilter=self.prefilter)
+        amounts: dict[str, Any] = {name: self.restoration.get(name, "auto") for name in RESTORATION_CONTROLS}
+        scale = self.scale or base.scale
+        return replace(base, strength=self.strength, scale=scale, prefilter=self.prefilter, **amounts)
 
     def video_options(self) -> VideoOptions:
         """Return the settings of the video. Raises ValueError."""
@@ -95,6 +100,9 @@ class Request:
         words += [] if self.preset == NO_PRESET else ["--preset-file", self.preset]
         words += ["--scale", f"{self.scale:g}"] if self.scale else ["--size", self.size]
         words += [] if self.model == base.model else ["--model", self.model]
+        for name in RESTORATION_CONTROLS:
+            if (amount := self.restoration.get(name, "auto")) != getattr(base.image, name):
+                words += [f"--{name}", str(amount)]
         words += ["--prefilter", self.prefilter] if self.prefilter else []
         words += [] if self.strength == base.image.strength else ["--strength", f"{self.strength:g}"]
         return words if self.is_image else words + self._video_words(base)

@@ -22,6 +22,7 @@ export function start(setup, saved, changed) {
 
 export function read() {
   const { custom, ...values } = Object.fromEntries(new FormData(form));
+  for (const slider of form.querySelectorAll('.auto')) if (slider.value < 0) values[slider.name] = 'auto';
   return { ...values, size: values.size || custom || 'auto' };
 }
 
@@ -37,7 +38,7 @@ export function showKind(isImage) {
 function write(values) {
   for (const [name, value] of Object.entries(values)) {
     const field = fields[name], offered = !field?.options || [...field.options].some((option) => option.value === value);
-    if (field && offered) field.value = value;
+    if (field && offered) field.value = value === 'auto' && field.matches('.auto') ? field.min : value;
     else if (name === 'size') { field.value = ''; fields.custom.value = value; }
   }
   showValues();
@@ -45,5 +46,7 @@ function write(values) {
 
 function showValues() {
   $('custom').hidden = fields.size.value !== '';
-  for (const slider of form.querySelectorAll('[type=range]')) slider.nextElementSibling.value = Number(slider.value).toFixed(2);
+  for (const slider of form.querySelectorAll('[type=range]')) {
+    slider.nextElementSibling.value = slider.value < 0 ? 'Auto' : Number(slider.value).toFixed(2);
+  }
 }

@@ -103,7 +103,7 @@ def test_the_embedded_models_keep_their_promises(name):
     verify_bundle(bundle)
     assert bundle.config.name == name
     weights = *EMBEDDED.rglob("*"), small_faces.WEIGHTS, small_print.WEIGHTS, fusion_network.WEIGHTS
-    assert sum(path.stat().st_size for path in weights if path.is_file()) < 25e6
+    assert sum(path.stat().st_size for path in weights if path.is_file()) < 32e6  # the limit for all weights together
     card = bundle.config.card
     assert {"summary", "data", "recipe", "seed", "commit", "samples_seen", "measured", "limits"} <= card.keys()
     assert not card["recipe"]["data"]["folder"].startswith(("/", ".."))

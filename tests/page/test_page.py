@@ -48,6 +48,7 @@ CHOICES = {
     "prefilter": [None, "deh264"],
     "codec": [None, "x265"],
     "strength": [1.0, 0.35],
+    "restoration": [{}, {"denoise": 0.0, "dehalo": 0.45}],
     "steadiness": [0.7, 0.3, 0],
     "deinterlace": ["auto", "fields", "on", "off"],
     "crf": [None, 21.0],

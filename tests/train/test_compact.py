@@ -133,7 +133,7 @@ def test_muon_evens_out_singular_values(shape):
 @pytest.mark.parametrize(
     ("override", "words"),
     [
-        ("loss.adversarial=1", "loss.adversarial does nothing"),
+        ("loss.latent=1", "loss.latent does nothing"),
         ("data.shots.count=0", "data.shots.count"),
         ("data.crop_px=264", "256 px"),
         ("compact.width=0", "widths"),

@@ -8,6 +8,7 @@ import pytest
 import torch
 
 from image_core.errors import CheckpointError, MediaError
+from image_core.kinds import CONTROLS
 from image_core.options import UpscaleOptions
 from image_core.upscaler import Workload
 from image_core.upscalers.load import load_bundle
@@ -184,7 +185,7 @@ def test_every_key_of_a_table_changes_its_shot_alone(video, model, key):
 
 
 def test_no_key_is_left_out():
-    assert set(KINDS) == set(KEYS) | {"number", "start"}
+    assert set(KINDS) == set(KEYS) | {"number", "start", *CONTROLS}, "test_controls.py has the controls"
 
 
 def test_a_batch_is_treated_alike(video, generator):
