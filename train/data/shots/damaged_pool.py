@@ -19,7 +19,7 @@ from train.settings.data import DataConfig
 VERSION = 2
 """Counts up when shots change, so that cached ones are not used."""
 
-WINDOW = 1000
+WINDOW = 4000
 """Shots that are in use at one time. A run moves this window over all its shots and deletes those behind it."""
 
 FACE_SHARE, COLLAGE_SHARE, TEXT_SHARE = 0.1, 0.1, 0.05
