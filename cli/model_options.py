@@ -52,12 +52,12 @@ choice_options = together([
     option(MODEL, "--device", default="auto", show_default=True, help="Hardware to run on: cpu, cuda, cuda:1 or mps."),
     option(
         MODEL, "--precision", type=click.Choice(PRECISIONS), default="auto", show_default=True,
-        help="Floating-point precision. auto is fp16 on a GPU that is fast at it, bf16 where the CPU and the model "
-        "support it, else fp32; mixed runs the autoencoder in bf16 and the UNet in fp32.",
+        help="Arithmetic precision. auto is fp16 on a GPU that is fast at it, int16 or bf16 where the CPU and the "
+        "model support it, else fp32; mixed runs the autoencoder in bf16 and the UNet in fp32.",
     ),
     option(
         LOADING, "--engine", type=click.Choice(ENGINES), default="auto", show_default=True,
-        help="Backend that runs the model when --device is the CPU: kernel is built in (fp32), vulkan uses any GPU, "
+        help="Backend that runs the model when --device is the CPU: kernel is built in, vulkan uses any GPU, "
         "and both match torch within one 8-bit code value; onnxruntime runs ONNX files; the openvino names mean "
         "kernel. auto is what bench --tune found fastest, else vulkan, kernel or torch.",
     ),

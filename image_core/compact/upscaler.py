@@ -41,8 +41,11 @@ class CompactUpscaler(Upscaler):
         self.reach = max(shape.reach for shape in shapes)
         self.binding = usable(Binding, spec.report) if spec.engine != "torch" and all(map(is_covered, shapes)) else None
         if self.binding:
+            self.binding.int16 = spec.int16
             self.kernel, self.uses_torch = self.binding.version, False
         self.placement = spec.device, spec.dtype
+        # a frame whose half precision may overflow has to be checked, and computed again, before the next one
+        self.stays_on_gpu = spec.device != "cpu" and (spec.dtype != "float16" or bundle.config.precision == "half")
         self.doubler = self.build(weights)
         self.doubler_for = lru_cache(2)(self.build_for)  # the video's controls, and those of one scene
 

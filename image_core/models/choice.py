@@ -4,7 +4,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 
 from image_core.backends.choice import choose_engine, preferred_engine
-from image_core.backends.kernel.choice import find_kernel
+from image_core.backends.kernel.choice import find_kernel, has_int16
 from image_core.backends.vulkan.gpus import find_gpu
 from image_core.bundle import Bundle
 from image_core.community.providers import gpu_providers
@@ -24,6 +24,7 @@ class Choice:
     """Hold what runs. device: torch's name of it, such as cpu or cuda:0. precision: fp32, fp16, bf16 or mixed.
 
     engine: any but auto. gpu: the number of the GPU that onnxruntime may use; its tensors stay on the CPU.
+    int16: the kernel may multiply in 16-bit integers.
     """
 
     bundle: Bundle
@@ -31,6 +32,7 @@ class Choice:
     precision: Precision
     engine: Engine = "torch"
     gpu: int | None = None
+    int16: bool = False
 
     def __str__(self) -> str:
         """Say which model runs, and where, in a sentence."""
@@ -45,6 +47,8 @@ class Choice:
                 f"{config.name} on {'cpu' if self.gpu is None else 'a GPU'} through onnxruntime. {config.description}"
             )
         numbers = DTYPE_NAMES[self.precision]
+        if self.int16 and self.engine == "kernel":
+            numbers = "int16"
         if self.precision == "mixed":
             numbers += f" (its autoencoder in {AUTOENCODER_NAMES[self.precision]})"
         return f"{config.name} on {self.device} in {numbers}{engine}. {config.description}".strip()
@@ -76,6 +80,7 @@ def choose_model(
     preferred = preferred_engine(engine, device_name, covered, fast, allow_gpu=device != "cpu")
     if not kind.is_diffusion and engine == "auto" and preferred != "vulkan":
         preferred = "auto"  # `bench --tune` measured lite
+    int16 = precision == "auto" and not kind.is_diffusion  # the one step would multiply its errors
     if precision == "auto" and preferred in ("kernel", "vulkan"):
         precision = "fp32"
     if precision == "auto" and bundle.config.precision == "fp32":
@@ -84,7 +89,7 @@ def choose_model(
     how = choose_engine(engine, preferred, device_name, chosen, covered, in_parts=not covered)
     if engine == "auto" and device_name == "cpu" and covered and how == "torch" and find_kernel() is None:
         report("note: the kernel was not built for this CPU, so torch computes, more slowly")
-    return Choice(bundle, device_name, chosen, how)
+    return Choice(bundle, device_name, chosen, how, int16=int16 and how == "kernel" and has_int16())
 
 
 def choose_for_onnx(bundle: Bundle, device: str, precision: Precision, engine: Engine) -> Choice:
@@ -103,7 +108,9 @@ def choose_for_onnx(bundle: Bundle, device: str, precision: Precision, engine: E
             f"{name} cannot run on {device}: that needs --engine auto, and onnxruntime-gpu or onnxruntime-directml in "
             "place of onnxruntime"
         )
-    return Choice(bundle, "cpu", "fp32", "kernel" if engine != "onnxruntime" and find_kernel() else "onnxruntime")
+    if engine == "onnxruntime" or not find_kernel():
+        return Choice(bundle, "cpu", "fp32", "onnxruntime")
+    return Choice(bundle, "cpu", "fp32", "kernel", int16=precision == "auto" and has_int16())
 
 
 def automatic_models(name: str, device: str = "auto") -> tuple[str, str] | None:

@@ -89,7 +89,7 @@ def load_choice(choice: Choice, options: UpscaleOptions, report: Callable[[str],
         )
     upscaler = load_bundle(
         bundle, options, device=choice.device, dtype=dtype, autoencoder_dtype=other, report=report,
-        engine=choice.engine, gpu=choice.gpu,
+        engine=choice.engine, gpu=choice.gpu, int16=choice.int16,
     )  # fmt: skip
     if upscaler.provider:
         return (
@@ -98,4 +98,5 @@ def load_choice(choice: Choice, options: UpscaleOptions, report: Callable[[str],
         )
     if choice.engine == "kernel" and upscaler.kernel == NO_KERNEL:  # it could not be used, which was reported
         choice = replace(choice, engine="torch")
+    choice = replace(choice, int16=upscaler.kernel.endswith("int16"))  # not every network gets it
     return upscaler, f"model: {choice}"

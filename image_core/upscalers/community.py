@@ -83,8 +83,8 @@ def load_torch(spec: LoadSpec, denoise: float) -> Loaded:
     if spec.dtype == "float16" and not network.supports_half:
         raise CheckpointError(f"{name} ({network.architecture}) does not work in fp16; leave out --precision")
     if spec.engine == "kernel" and (library := usable_library(spec.report)):
-        if whole := whole_on_kernel(network, library):
-            return Loaded(whole, network.scale, whole.bytes_per_pixel, kernel=library.version)
+        if whole := whole_on_kernel(network, library, spec.int16):
+            return Loaded(whole, network.scale, whole.bytes_per_pixel, kernel=whole.network.binding.version)
         if layers_on_kernel(network, library):
             kernel = library.version
         else:
@@ -110,8 +110,8 @@ def read_mixed(bundle: Bundle, denoise: float) -> TorchNetwork:
 def load_onnx(spec: LoadSpec, _denoise: float) -> Loaded:
     network = OnnxNetwork(spec.bundle.path / spec.bundle.names[0], spec.gpu)
     library = usable_library(spec.report) if spec.engine == "kernel" else None
-    if library and (whole := whole_on_kernel(network, library)):
-        return Loaded(whole, network.scale, whole.bytes_per_pixel, kernel=library.version)
+    if library and (whole := whole_on_kernel(network, library, spec.int16)):
+        return Loaded(whole, network.scale, whole.bytes_per_pixel, kernel=whole.network.binding.version)
     if spec.gpu is not None and network.provider == CPU:
         spec.report("note: no GPU provider of onnxruntime starts, so the CPU is used; check its drivers and libraries")
     provider = short_name(network.provider)

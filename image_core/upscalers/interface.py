@@ -33,7 +33,7 @@ if TYPE_CHECKING:
 class LoadSpec:
     """Hold the argument of each kind's `load`. device and the dtypes are torch's names, such as cuda:0 and float16.
 
-    gpu: the number of the GPU that onnxruntime may use.
+    gpu: the number of the GPU that onnxruntime may use. int16: the kernel may multiply in 16-bit integers.
     """
 
     bundle: Bundle
@@ -44,6 +44,7 @@ class LoadSpec:
     engine: Engine
     report: Callable[[str], None]
     gpu: int | None = None
+    int16: bool = False
 
     def identity(self, digest: str) -> str:
         """Return the identity of the model with these weights."""

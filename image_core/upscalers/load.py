@@ -26,13 +26,14 @@ def load_bundle(
     report: Callable[[str], None] = lambda _: None,
     engine: Engine = "torch",
     gpu: int | None = None,
+    int16: bool = False,
 ) -> Upscaler:
     """Read a model, ready to run. autoencoder_dtype: None is `dtype`. engine: a usable one, not auto.
 
     Raises CheckpointError for damaged files or options that the model lacks, OutOfMemoryError for too small a device.
     """
     main, other = (str(one).removeprefix("torch.") for one in (dtype, autoencoder_dtype or dtype))
-    spec = LoadSpec(bundle, options, str(device), main, other, engine, report, gpu)
+    spec = LoadSpec(bundle, options, str(device), main, other, engine, report, gpu, int16)
     name, kind, device_type = bundle.config.name, bundle.kind, spec.device.partition(":")[0]
     refuse_missing_controls(options, name, bundle.config.controls)
     if kind.needs_torch:

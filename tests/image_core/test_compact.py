@@ -147,8 +147,13 @@ def test_strips_of_an_image_leave_no_seam(model, monkeypatch):
 
 @pytest.mark.parametrize("engine", ["kernel", "torch"])
 def test_tiles_leave_no_seam(model, engine):
-    doubler, frame = load_upscaler(model, engine=engine).doubler, frame_input(96, 160)
+    doubler, frame = load_upscaler(model, engine=engine, precision="fp32").doubler, frame_input(96, 160)
     assert np.abs(doubler(frame)[0] - doubler(frame, 128)[0]).max() < 1e-3
+
+
+def test_tiles_round_otherwise_in_int16_by_far_less_than_a_code_value(model):
+    doubler, frame = load_upscaler(model, engine="kernel").doubler, frame_input(96, 160)
+    assert np.abs(doubler(frame)[0] - doubler(frame, 128)[0]).max() < 0.1
 
 
 def test_what_the_network_does_not_have_is_refused(model):

@@ -230,6 +230,7 @@ def test_a_processor_gets_the_best_kind_that_it_can_run(monkeypatch):
         (set(), "plain"),
         (NEEDED["avx2"], "avx2"),
         (NEEDED["avx512"], "avx512"),
+        (NEEDED["avx512"] | {"avx512_vnni"}, "avx512vnni"),
         ({"avx2"}, "plain"),
     ):
         monkeypatch.setattr(choice, "processor_features", lambda features=features: features)

@@ -184,7 +184,7 @@ def test_resampling_is_pillows_lanczos_with_and_without_the_kernel(seed, monkeyp
     arguments = plane, layout(old, old), layout(new, new), 1, depth
     expected = np.array(Image.fromarray(plane.astype(np.float32)).resize(tuple(new[::-1]), Image.Resampling.LANCZOS))
     made = resampled(*arguments)
-    monkeypatch.setattr(resampling, "_binding", lambda: None)
+    monkeypatch.setattr(resampling, "shared_binding", lambda: None)
     assert made.dtype == plane.dtype and np.abs(made.astype(float) - resampled(*arguments)).max() <= (
         1 if depth else 1e-3
     )

@@ -1,12 +1,13 @@
 """Load a library of the kernel, and call it on NumPy arrays. Needs no torch."""
 
+import copy
 import ctypes
 import os
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor, wait
 from functools import cache
 from itertools import pairwise
-from typing import Any
+from typing import Any, Self
 
 import numpy as np
 from numpy.typing import NDArray
@@ -16,7 +17,7 @@ from image_core.device.processor import default_threads
 
 Floats = NDArray[np.float32]
 
-VERSION = 2
+VERSION = 3
 """Counts up with every change of a bit of the results."""
 
 CHANNELS = 16
@@ -42,20 +43,38 @@ WEIGHTS_TO_PRODUCTS = np.array(
 ALL_TO_PRODUCTS = np.kron(WEIGHTS_TO_PRODUCTS, WEIGHTS_TO_PRODUCTS)
 """G on both sides of 3x3 weights, as one matrix for all nine."""
 
+LARGEST_INPUT = 16383
+"""Of fixed_point.h."""
+
 
 class Binding:
-    """Call one library. Raises OSError for a file that is none. threads: returns how many share one call."""
+    """Call one library. Raises OSError for a file that is none.
+
+    threads: returns how many share one call. int16: `prepared` rounds 3x3 weights to 16-bit integers.
+    """
 
     def __init__(self, kernel: Kernel) -> None:
         self.kind, self.functions = kernel.kind, ctypes.CDLL(str(kernel.path))
-        self.functions.scratch.restype = ctypes.c_ssize_t
+        self.functions.scratch.restype = self.functions.flow_scratch.restype = ctypes.c_ssize_t
         self.scratch = cache(self.functions.scratch)
         self.threads: Callable[[], int] = default_threads
+        self.int16 = False
 
     @property
     def version(self) -> str:
         """Return what decides how it rounds."""
-        return f"{VERSION} plain" if self.kind == "plain" else str(VERSION)
+        return f"{VERSION}{' plain' * (self.kind == 'plain')}{' int16' * self.int16}"
+
+    def with_int16(self) -> Self:
+        """Return a binding that convolves in 16-bit integers."""
+        other = copy.copy(self)
+        other.int16 = True
+        return other
+
+    @property
+    def convolution(self) -> str:
+        """Return the name of the function for the 3x3 weights from `prepared`."""
+        return "convolve_fixed" if self.int16 else "convolve"
 
     def in_parts(self, work: Callable[[int, int, int], None], images: int, count: int) -> None:
         """Do `work(number, first, last)` for each image on what it has, `count`, spread over the threads.
@@ -100,6 +119,8 @@ class Binding:
         packed = self.packed(weights)
         values = packed.reshape(len(packed), -1)
         values = values if len(packed) == 1 else ALL_TO_PRODUCTS @ values
+        if self.int16 and len(packed) > 1:
+            values = fixed_point(values.reshape(-1, *packed.shape[2:]).astype(np.float32))
         result = aligned(values.size).reshape(values.shape)
         result[:] = values
         return result
@@ -108,7 +129,7 @@ class Binding:
         """Write a 3x3 convolution of (H, W, C) to `output`; with `residual` its SiLU plus the image."""
         (height, width, inputs), outputs = image.shape, len(bias)
         arguments = image, height, width, inputs, outputs, weights, bias, residual, image if residual else None, output
-        self.by_rows("convolve", -(-height // RESULTS), self.scratch(inputs, outputs), *arguments)
+        self.by_rows(self.convolution, -(-height // RESULTS), self.scratch(inputs, outputs), *arguments)
 
     def check(self) -> None:
         """Compute one layer and compare it with NumPy's. Raises ArithmeticError for a library that computes wrong."""
@@ -117,9 +138,20 @@ class Binding:
         image = np.cos(values[: 80 * CHANNELS] * 9).reshape(8, 10, CHANNELS)
         windows = np.lib.stride_tricks.sliding_window_view(np.pad(image, ((1, 1), (1, 1), (0, 0))), (3, 3), (0, 1))
         output = np.zeros_like(image)
-        self.convolve_array(image, self.prepared(weights), bias, output, residual=False)
-        if not np.allclose(output, np.einsum("yxcij,kcij->yxk", windows, weights) + bias, atol=1e-3):
-            raise ArithmeticError("it computes wrong results")
+        for binding, tolerance in ((self, 1e-3), (self.with_int16(), 0.1)):
+            binding.convolve_array(image, binding.prepared(weights), bias, output, residual=False)
+            if not np.allclose(output, np.einsum("yxcij,kcij->yxk", windows, weights) + bias, atol=tolerance):
+                raise ArithmeticError("it computes wrong results")
+
+
+def fixed_point(panels: Floats) -> Floats:
+    """Round panels of weights, (count, inputs, outputs), for fixed_point.h; the result only has the type of floats."""
+    count, inputs, outputs = panels.shape
+    sizes, most = np.abs(panels).astype(np.float64), (2**31 - 1) // LARGEST_INPUT - inputs  # rounding may add to it
+    units = np.maximum(np.maximum(sizes.max(1) / 32766, sizes.sum(1) / most), 1e-15).astype(np.float32)[:, None]
+    integers = np.rint(panels / units).astype(np.int16).reshape(count, -1, 2, CHANNELS // 2, outputs)
+    pairs = np.ascontiguousarray(np.moveaxis(integers, 2, -1)).view(np.int32).reshape(count, -1, outputs)
+    return np.concatenate([pairs, units.view(np.int32)], 1).view(np.float32)
 
 
 def part_ends(count: int, threads: int) -> list[int]:

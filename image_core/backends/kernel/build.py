@@ -24,9 +24,11 @@ SYSTEMS: Mapping[str, tuple[str, str, tuple[str, ...]]] = {
 """What Python calls `platform.system()` and `platform.machine()`, the compiler's name of it, the ending of a library,
 and what else is needed there. macOS 14 is the oldest that torch runs on."""
 
+AVX512 = "-mcpu=x86_64+avx2+fma+avx512f+avx512bw+avx512dq+avx512vl"
 KINDS: Mapping[str, Mapping[str, tuple[str, ...]]] = {
     "x86_64": {
-        "avx512": ("-mcpu=x86_64+avx2+fma+avx512f+avx512bw+avx512dq+avx512vl", "-DLANES=16", "-DROWS=8"),
+        "avx512vnni": (f"{AVX512}+avx512vnni", "-DLANES=16", "-DROWS=8"),
+        "avx512": (AVX512, "-DLANES=16", "-DROWS=8"),
         "avx2": ("-mcpu=x86_64+avx2+fma", "-DLANES=8", "-DROWS=6"),
         "plain": ("-mcpu=x86_64", "-DLANES=4", "-DROWS=6"),
     },

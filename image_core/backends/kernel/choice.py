@@ -14,6 +14,7 @@ NO_KERNEL = "none"
 
 BUILT = Path(__file__).parent / "built"
 NEEDED: Mapping[str, set[str]] = {
+    "avx512vnni": {"avx2", "fma", "avx512f", "avx512bw", "avx512dq", "avx512vl", "avx512_vnni"},
     "avx512": {"avx2", "fma", "avx512f", "avx512bw", "avx512dq", "avx512vl"},
     "avx2": {"avx2", "fma"},
     "neon": set(),
@@ -37,3 +38,8 @@ def find_kernel() -> Kernel | None:
         machine = sysconfig.get_platform().removeprefix("win-")
     kinds = [kind for kind, needed in NEEDED.items() if needed <= features]
     return next((Kernel(path, kind) for kind in kinds for path in BUILT.glob(f"{system}-{machine}-{kind}.*")), None)
+
+
+def has_int16() -> bool:
+    """Return whether this CPU's library convolves faster in 16-bit integers."""
+    return (kernel := find_kernel()) is not None and kernel.kind.startswith("avx")

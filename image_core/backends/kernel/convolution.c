@@ -2,8 +2,8 @@
 //
 // Tiles of 6x6 results are taken in groups small enough that all between input and output stays in the cache:
 // `gather` turns each tile's 8x8 values into what is multiplied, `multiply` is 64 products of matrices (tiles x inputs
-// by inputs x outputs), `finish` turns their sums into results.
-#include "product.h"
+// by inputs x outputs), `finish` turns their sums into results. The products may be of 16-bit integers.
+#include "fixed_point.h"
 #include "winograd.h"
 
 #define LINE 16     // floats that memory sends at once
@@ -23,7 +23,7 @@ static ptrdiff_t room(int inputs, int wide) { return lead(inputs, wide) + POSITI
 
 // Floats that `convolve` needs for itself.
 ptrdiff_t scratch(int inputs, int outputs) {
-    return group(inputs, outputs) * room(inputs, padded(outputs)) + POSITIONS * inputs;
+    return group(inputs, outputs) * (room(inputs, padded(outputs)) + POSITIONS) + 2 * POSITIONS * inputs;
 }
 
 // Turn 8x8 values, whose rows lie `row` apart, into [position][inputs].
@@ -133,15 +133,19 @@ INLINE void finish_tile(const float *sums, int height, int width, int outputs, c
 
 INLINE void in_groups(const float *image, int height, int width, int inputs, int outputs, const float *weights,
                       const float *bias, int activation, const float *added, float *output, int first, int last,
-                      float *scratch) {
+                      float *scratch, bool is_fixed) {
     int across = (width + RESULTS - 1) / RESULTS, wide = padded(outputs), most = group(inputs, outputs);
-    ptrdiff_t apart = room(inputs, wide);
-    float *sums = scratch, *tiles = sums + lead(inputs, wide), *copy = sums + most * apart;
+    int words = is_fixed ? inputs / 2 : inputs;  // of a tile at one position
+    ptrdiff_t apart = room(words, wide) + is_fixed * POSITIONS;
+    float *sums = scratch, *tiles = sums + lead(words, wide), *units = tiles + POSITIONS * words;
+    float *copy = sums + most * apart, *floats = copy + POSITIONS * inputs;
     ptrdiff_t end = (ptrdiff_t)last * across;
     for (ptrdiff_t start = (ptrdiff_t)first * across; start < end; start += most) {
         int count = end - start < most ? (int)(end - start) : most;
-        for (int t = 0; t < count; t++)
-            gather_tile(image, height, width, inputs, tile_at(start + t, height, width), tiles + t * apart, copy);
+        for (int t = 0; t < count; t++) {
+            gather_tile(image, height, width, inputs, tile_at(start + t, height, width), is_fixed ? floats : tiles + t * apart, copy);
+            if (is_fixed) quantize(floats, inputs, tiles + t * apart, units + t * apart);
+        }
         int y = (int)(start / across) * RESULTS, x = (int)(start % across) * RESULTS;
         for (int position = 0; position < POSITIONS; position++) {
             // a little at each position: what the next group gathers and this one has not, and where this one ends
@@ -150,9 +154,13 @@ INLINE void in_groups(const float *image, int height, int width, int inputs, int
             if (j < RESULTS && i >= 2) ask_ahead(output, height, width, outputs, y + i - 2, x + j, count);
             if (activation == GATE && j < RESULTS && i >= 2) ask_ahead(added, height, width, outputs, y + i - 2, x + j, count);
             for (int k = 0; k < wide; k += panel_for(outputs))
-                for (int t = 0; t < count; t += ROWS)
-                    multiply(tiles + t * apart + position * inputs, apart, weights + ((ptrdiff_t)position * wide + k) * inputs,
-                             inputs, outputs, k, sums + t * apart + position * wide + k, apart);
+                for (int t = 0; t < count; t += ROWS) {
+                    const float *rows = tiles + t * apart + position * words;
+                    const float *panel = weights + ((ptrdiff_t)position * wide + k) * (words + is_fixed);
+                    float *to = sums + t * apart + position * wide + k;
+                    if (is_fixed) multiply_fixed(rows, units + t * apart + position, apart, panel, words, outputs, k, to);
+                    else multiply(rows, apart, panel, inputs, outputs, k, to, apart);
+                }
         }
         for (int t = 0; t < count; t++)
             finish_tile(sums + t * apart, height, width, outputs, bias, activation, added, output, tile_at(start + t, height, width));
@@ -165,7 +173,7 @@ INLINE void in_groups(const float *image, int height, int width, int inputs, int
 // without SiLU or GATE it may be the output.
 void convolve(const float *image, int height, int width, int inputs, int outputs, const float *weights,
               const float *bias, int activation, const float *added, float *output, float *scratch, int first, int last) {
-#define AS(in, out) in_groups(image, height, width, in, out, weights, bias, activation, added, output, first, last, scratch)
+#define AS(in, out) in_groups(image, height, width, in, out, weights, bias, activation, added, output, first, last, scratch, false)
     // for the layers of the shipped models the compiler works out all places beforehand
     if (inputs == 48 && outputs == 48) AS(48, 48);
     else if (inputs == 64 && outputs == 64) AS(64, 64);
@@ -174,6 +182,19 @@ void convolve(const float *image, int height, int width, int inputs, int outputs
     else if (inputs == 32 && outputs == 48) AS(32, 48);
     else if (inputs == 48 && outputs == 32) AS(48, 32);
     else AS(inputs, outputs);
+}
+
+// As `convolve`, with weights as fixed_point.h has them.
+void convolve_fixed(const float *image, int height, int width, int inputs, int outputs, const float *weights,
+                    const float *bias, int activation, const float *added, float *output, float *scratch, int first, int last) {
+#define FIXED(in, out) in_groups(image, height, width, in, out, weights, bias, activation, added, output, first, last, scratch, true)
+    if (inputs == 48 && outputs == 48) FIXED(48, 48);
+    else if (inputs == 64 && outputs == 64) FIXED(64, 64);
+    else if (inputs == 96 && outputs == 96) FIXED(96, 96);
+    else if (inputs == 128 && outputs == 128) FIXED(128, 128);
+    else if (inputs == 32 && outputs == 48) FIXED(32, 48);
+    else if (inputs == 48 && outputs == 32) FIXED(48, 32);
+    else FIXED(inputs, outputs);
 }
 
 // For training: transform `count` tiles of an input and of the gradient of its output, from tile `first` on, each to

@@ -67,7 +67,7 @@ class Feedforward:
         height, width, inputs = image.shape
         arguments = image, height, width, inputs, layer.outputs, layer.weights, layer.bias, layer.activation, added
         scratch = self.binding.scratch(inputs, layer.outputs)
-        self.binding.by_rows("convolve", -(-height // RESULTS), scratch, *arguments, output)
+        self.binding.by_rows(self.binding.convolution, -(-height // RESULTS), scratch, *arguments, output)
         return output
 
     def buffer(self, name: str, *shape: int) -> Floats:

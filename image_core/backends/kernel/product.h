@@ -1,6 +1,7 @@
 // Multiply rows of inputs by a matrix of weights.
 //
 // Weights are laid out in panels of two or three vectors of outputs: [outputs / panel][inputs][panel], filled up with zeros.
+#pragma once
 #include "lanes.h"
 
 #ifndef ROWS

@@ -1,14 +1,13 @@
 """Resample a plane onto another grid, with the kernel or, with the same weights, with NumPy."""
 
 from ctypes import Structure, byref, c_float, c_int, c_void_p
-from functools import cache
 from typing import Any, NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
 
-from image_core.backends.kernel.binding import Binding, Floats, pointer
-from image_core.backends.kernel.usable import usable
+from image_core.backends.kernel.binding import Floats, pointer
+from image_core.backends.kernel.usable import shared_binding
 
 
 class Filter(NamedTuple):
@@ -37,7 +36,7 @@ def filtered(plane: NDArray[Any], down: Filter, across: Filter, gain: float, bit
     """
     dtype = np.float32 if bit_depth is None else np.uint8 if bit_depth == 8 else np.uint16
     peak = (1 << (bit_depth or 0)) - 1
-    if (binding := _binding()) is None:
+    if (binding := shared_binding()) is None:
         values = gain * along_rows(along_rows(plane, down).T, across).T
         return np.ascontiguousarray(values if bit_depth is None else values.clip(0, peak) + 0.5, dtype)
     plane = plane if plane.strides[1] == plane.itemsize else np.ascontiguousarray(plane)
@@ -58,8 +57,3 @@ def along_rows(plane: NDArray[Any], axis: Filter) -> Floats:
     for tap, weights in enumerate(axis.weights.T):
         result += weights[:, None] * plane.take(axis.starts + tap, axis=0, mode="clip")
     return result
-
-
-@cache
-def _binding() -> Binding | None:
-    return usable(Binding, lambda _: None)

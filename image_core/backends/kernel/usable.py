@@ -39,3 +39,9 @@ def usable_library(report: Callable[[str], None]) -> "Library | None":
 def kernel() -> "Library | None":
     """Return the library of this machine, or None; who computes a model with it says what is wrong."""
     return None if is_small() else usable_library(lambda _: None)
+
+
+@functools.cache
+def shared_binding() -> Binding | None:
+    """Return the same for arrays."""
+    return usable(Binding, lambda _: None)
