@@ -48,6 +48,8 @@ def weave(top: Luma, bottom: Luma) -> Luma:
 def block_means(values: NDArray[np.float32], rows: int = BLOCK[0]) -> Blocks:
     """Return the means of blocks, (H / rows, W / 16)."""
     size = max(1, values.shape[1] // BLOCK[1]), max(1, values.shape[0] // rows)
+    if values.shape[1] % BLOCK[1] == 0:  # the same means; OpenCV is slow where a factor is not a whole number
+        values = cast(Blocks, cv2.reduce(values.reshape(-1, BLOCK[1]), 1, cv2.REDUCE_AVG).reshape(len(values), -1))
     return cast(Blocks, cv2.resize(values, size, interpolation=cv2.INTER_AREA))
 
 
@@ -67,7 +69,7 @@ def misfit(luma: Luma) -> Blocks:
 def may_be_combed(luma: Luma) -> bool:
     """Return whether `combing` could find anything; this is all that most progressive frames cost."""
     near, far = second_difference(luma), cast(NDArray[np.float32], cv2.filter2D(luma, cv2.CV_32F, NEXT_BUT_ONE))
-    teeth, detail = block_means(near * near), block_means(far * far)
+    teeth, detail = block_means(np.square(near, out=near)), block_means(np.square(far, out=far))
     return touch((teeth - detail > COMB_ENERGY) | (teeth - TEXT_RATIO * detail > TEXT_ENERGY))
 
 
