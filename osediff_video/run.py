@@ -12,6 +12,7 @@ from image_core.upscalers.interface import Upscaler
 from osediff_video.awake import staying_awake
 from osediff_video.encoding import Encoding
 from osediff_video.job.begin import plan_run
+from osediff_video.job.encoder_pace import could_use_hardware, with_encoder_hint
 from osediff_video.job.finalize import count, finish_job
 from osediff_video.job.finished import Finished
 from osediff_video.job.folder import Job
@@ -235,7 +236,9 @@ def make_segments(plan: VideoPlan, upscaler: Upscaler, job: Job, report: Callabl
                 bookmark = first_pass.bookmarks[first]
             bookmarks = Bookmarks(length, pipeline.lead_frames, bookmark)
             with closing(pipeline.frames(begin, end, bookmarks)) as results:
-                write_segments(results, job, plan, bookmarks, report)
+                hints = could_use_hardware(plan, upscaler.device_type)
+                frames = with_encoder_hint(results, upscaler.report) if hints else results
+                write_segments(frames, job, plan, bookmarks, report)
         damaged = job.drop_damaged()
         if damaged is None:
             return

@@ -16,6 +16,7 @@ from osediff_video.compat.deinterlace import RECORDED
 from osediff_video.compat.presets import RELEASED_PRESETS
 from osediff_video.compat.settings import BEFORE_IT_EXISTED, COMPUTED_BEFORE
 from osediff_video.encoding import Encoding
+from osediff_video.job.encoder_pace import encoder_for_device
 from osediff_video.job.preset import bundled_preset
 from osediff_video.options import VideoOptions
 from osediff_video.plan import VideoPlan
@@ -175,7 +176,8 @@ def weights_of(model: str) -> str:
 
 def manifest_of(plan: VideoPlan, upscaler: "Upscaler") -> Manifest:
     """Return what decides the result of `plan`. Raises OutputError for a file of settings that cannot be read."""
-    images, video, encoder = (asdict(part) for part in (upscaler.options, plan.options, plan.encoder))
+    images, video = asdict(upscaler.options), asdict(plan.options)
+    encoder = asdict(encoder_for_device(plan, upscaler.device_type))
     values = {**images, **video, **encoder, "model": upscaler.identity, "segment_frames": plan.segment_frames}
     for name in ("cuts", "flow", "shots"):  # what a file says counts, not its name
         if values[name] and Path(values[name]).is_file():

@@ -1,0 +1,44 @@
+"""Keep the encoder from limiting a model on a GPU."""
+
+import time
+from collections.abc import Callable, Iterable, Iterator
+from dataclasses import replace
+from typing import TypeVar
+
+from osediff_video.media.writing.encoder import EncoderPlan
+from osediff_video.plan import VideoPlan
+
+T = TypeVar("T")
+
+X264_THREADS_WITH_GPU = "16"
+"""A fixed number, since it decides bits. The usual four keep up with a model on a CPU, and take less memory."""
+
+PATIENCE_S, LIMITING_SHARE = 20.0, 0.7
+
+
+def encoder_for_device(plan: VideoPlan, device_type: str) -> EncoderPlan:
+    """Return the encoder of a new job whose model runs on this kind of device."""
+    encoder = plan.encoder
+    if device_type == "cpu" or encoder.codec != "libx264" or "threads" in plan.encoding.options:
+        return encoder
+    return replace(encoder, options=tuple(sorted((dict(encoder.options) | {"threads": X264_THREADS_WITH_GPU}).items())))
+
+
+def could_use_hardware(plan: VideoPlan, device_type: str) -> bool:
+    """Return whether a GPU runs the model, and the user left the codec to the program, which chose one for the CPU."""
+    return device_type != "cpu" and plan.encoding.codec is None and plan.encoder.codec in ("libx264", "libx265")
+
+
+def with_encoder_hint(
+    frames: Iterable[T], report: Callable[[str], None], clock: Callable[[], float] = time.monotonic
+) -> Iterator[T]:
+    """Yield the frames to the encoder, and report once if it takes most of the time."""
+    began, encoding_s, is_reported = clock(), 0.0, False
+    for frame in frames:
+        before = clock()
+        yield frame
+        now = clock()
+        encoding_s += now - before
+        if not is_reported and now - began > PATIENCE_S and encoding_s > LIMITING_SHARE * (now - began):
+            report("note: the GPU waits for the encoder; --codec hardware is faster, at a larger file size")
+            is_reported = True
