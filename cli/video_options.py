@@ -67,6 +67,11 @@ reading_options = together([
         help="Amount of flicker reduction: the weight of the previous frame in --temporal, between 0 and 1.",
     ),
     option(
+        TEMPORAL, "--reuse/--no-reuse", default=VideoOptions.reuse, show_default=True,
+        help="With the x2 models, keep the result for frames and regions that differ only by codec noise: faster on "
+        "animation, lectures and fixed cameras.",
+    ),
+    option(
         TEMPORAL, "--flow", default=VideoOptions.flow, show_default=True, metavar="dis|FILE",
         help="Optical flow method for --temporal and --fuse: dis needs no weights, FILE holds RAFT weights.",
     ),

@@ -76,6 +76,7 @@ class VideoOptions:
     crop: part of the upright frame to keep, in its pixels: "720x360+0+60" is 720 wide and 360 high, 0 from the left and
         60 from the top. "auto" removes black bars. `size` and the scale apply to what is kept.
     keep_date: give the result the modification time of the source.
+    reuse: the x2 models keep their result for frames and regions that differ only by codec noise.
     """
 
     size: str | None = None
@@ -103,6 +104,7 @@ class VideoOptions:
     from_preset: str | None = field(default=None, compare=False)
     crop: str | None = None
     keep_date: bool = False
+    reuse: bool = True
 
     @property
     def needs_torch(self) -> bool:

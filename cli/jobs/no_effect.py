@@ -21,7 +21,7 @@ Rule = tuple[str, Callable[[Values], object], str]
 ENCODER = "codec crf bitrate preset pix_fmt encoder_options"
 OF_VIDEOS = (
     f"{ENCODER} start_s end_s deinterlace keep_rotation allow_damaged temporal temporal_strength fuse flow cuts shots "
-    "fps strict crop"
+    "fps strict crop reuse"
 )
 
 
@@ -81,7 +81,7 @@ RULES: tuple[Rule, ...] = (
      "--output - is a plain stream, not a file"),
     ("draws", lambda v: not v.get("uncertainty", True), "it is for --uncertainty"),
     ("seed", lambda v: not (v.get("uncertainty", True) or v.get("as_published")), "it is for --uncertainty"),
-    ("temporal_strength flow", lambda v: v.get("temporal") == "off", "--temporal is off"),
+    ("temporal_strength flow reuse", lambda v: v.get("temporal") == "off", "--temporal is off"),
     ("cuts", ignores_cuts, "--temporal is off"),
     ("prompt prompt_mode negative_prompt guidance lora_scale adaptive denoise deblur dehalo deblock",
      lambda v: v.get("strength") == 0, "--strength is 0"),

@@ -29,6 +29,7 @@ class FrameInput:
     """Hold the arguments of `double` in step.py for one frame, without a batch axis and before warping.
 
     buffers: memory that an engine may keep for the next frame of the same video.
+    on_device: all planes are tensors on the model's device. So is the result, which is then not checked for NaN.
     """
 
     luma: Floats
@@ -37,6 +38,7 @@ class FrameInput:
     following: Neighbour | None = None
     temporal_bias: float = 0.0
     buffers: dict[str, Floats] = field(default_factory=dict)
+    on_device: bool = False
 
 
 class Doubler(Protocol):

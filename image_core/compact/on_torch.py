@@ -1,6 +1,7 @@
 """Run the compact network with torch, on any device. This is the reference for the other engines."""
 
 from collections.abc import Callable
+from typing import Any, cast
 
 import torch
 from torch import Tensor
@@ -31,8 +32,9 @@ class TorchDoubler:
     def __call__(self, frame: FrameInput, tile_px: int | None = None) -> Doubled:
         device, reach = next(self.network.parameters()).device, self.network.shape.reach
 
-        def upload(array: Floats) -> Tensor:
-            return torch.from_numpy(array).reshape(1, -1, *array.shape[-2:]).to(device)
+        def upload(plane: Any) -> Tensor:
+            tensor = plane if frame.on_device else torch.from_numpy(plane).to(device)
+            return tensor.reshape(1, -1, *plane.shape[-2:])
 
         def warped(neighbour: Neighbour | None) -> Tensor | None:
             return None if neighbour is None else step.warp(upload(neighbour.luma), upload(neighbour.flow))
@@ -50,6 +52,8 @@ class TorchDoubler:
         colours = (warped_chroma(frame.previous), warped_chroma(frame.following)) if restores else None
         planes = upload(frame.luma), upload(frame.chroma)
         luma, chroma = step.double(tiled, *planes, *neighbours, frame.temporal_bias, colours)
+        if frame.on_device:
+            return cast(Doubled, (luma[0, 0], chroma[0]))
         check_result(luma)
         return luma[0, 0].cpu().numpy(), chroma[0].cpu().numpy()
 
@@ -60,9 +64,12 @@ def on_arrays(network: step.Network) -> Callable[[Floats], Floats]:
 
 def on_tensors(doubler: Doubler, luma: Tensor, chroma: Tensor, tile_px: int | None = None) -> tuple[Tensor, Tensor]:
     """Double a batch of one frame that has no neighbours."""
-    frame = FrameInput(luma[0, 0].contiguous().cpu().numpy(), chroma[0].contiguous().cpu().numpy())
+    if luma.device.type != "cpu":
+        planes = doubler(FrameInput(*cast(Doubled, (luma[0, 0], chroma[0])), on_device=True), tile_px)
+        return cast(Tensor, planes[0])[None, None], cast(Tensor, planes[1])[None]
+    frame = FrameInput(luma[0, 0].contiguous().numpy(), chroma[0].contiguous().numpy())
     doubled_luma, doubled_chroma = map(torch.from_numpy, doubler(frame, tile_px))
-    return doubled_luma[None, None].to(luma.device), doubled_chroma[None]
+    return doubled_luma[None, None], doubled_chroma[None]
 
 
 def luma_doubler(doubler: Doubler, tile_px: int | None = None) -> Callable[[Tensor, Tensor], Tensor]:

@@ -1,6 +1,7 @@
 """Run the compact network on single RGB images."""
 
 from collections.abc import Callable, Sequence
+from functools import cache
 
 import torch
 from torch import Tensor
@@ -38,7 +39,17 @@ def padded_planes(image: Tensor) -> tuple[Tensor, Tensor]:
     """Return an image padded to multiples of 4, and its YUV."""
     height, width = image.shape[-2:]
     padded = F.pad(image, (0, 3, 0, 3), mode="replicate")[..., : (height + 3) // 4 * 4, : (width + 3) // 4 * 4]
-    return padded, F.conv2d(padded, image.new_tensor(TO_YUV)[..., None, None], image.new_tensor(BLACK))
+    # a GPU would wait for their copy; on the CPU an export may trace this, and its tensors must not be kept
+    weights = to_yuv if image.device.type == "cpu" else kept_to_yuv
+    return padded, F.conv2d(padded, *weights(image.device, image.dtype))
+
+
+def to_yuv(device: torch.device, dtype: torch.dtype) -> tuple[Tensor, Tensor]:
+    """Return the weights and the bias of a convolution from RGB to YUV."""
+    return torch.tensor(TO_YUV).to(device, dtype)[..., None, None], torch.tensor(BLACK).to(device, dtype)
+
+
+kept_to_yuv = cache(to_yuv)
 
 
 def with_doubled_detail(

@@ -24,6 +24,7 @@ BEFORE_IT_EXISTED: dict[str, Any] = {
     **Controls()._asdict(),
     "crop": None,
     "bitrate": None,
+    "reuse": False,
 }
 """Settings added since 0.2.0, each with the value that gives the former behaviour.
 

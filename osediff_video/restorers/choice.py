@@ -25,7 +25,11 @@ def model_restorer(plan: VideoPlan, upscaler: Upscaler, scenes: Scenes, job: Job
     single_frames = options.fuse is False and options.temporal != "off"
     if upscaler.is_recurrent and not single_frames:
         compact = cast(CompactUpscaler, upscaler)
-        return (LiveRecurrentRestorer if options.realtime else RecurrentRestorer)(plan, compact, scenes)
+        if options.realtime or not compact.stays_on_gpu:
+            return (LiveRecurrentRestorer if options.realtime else RecurrentRestorer)(plan, compact, scenes)
+        from osediff_video.restorers.recurrent_on_gpu import GpuRecurrentRestorer
+
+        return GpuRecurrentRestorer(plan, compact, scenes)
     if not (upscaler.uses_torch or upscaler.is_recurrent):
         return PlainRestorer(plan, upscaler)
     # the others import torch

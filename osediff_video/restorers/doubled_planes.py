@@ -1,6 +1,6 @@
 """Bring a frame of any format to the 4:2:0 planes that the compact network reads, and its result to the output."""
 
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
@@ -46,28 +46,56 @@ def network_input(planes: Planes) -> tuple[Floats, Floats]:
     return lanczos(planes, 0, layout(padded, size)), np.stack([lanczos(planes, index, cells) for index in (1, 2)])
 
 
+@dataclass(frozen=True)
+class OutputGrid:
+    """Place Y, U and V of a frame of the output size."""
+
+    layouts: tuple[Layout, ...]
+    subsampling: tuple[int, int]
+    siting: tuple[float, float]
+
+    @classmethod
+    def of(cls, planes: Planes, plan: VideoPlan) -> "OutputGrid":
+        size, subsampled = (plan.height, plan.width), min(planes.subsampling) >= 2
+        subsampling, siting = ((2, 2), plan.encoder.siting) if subsampled else (planes.subsampling, planes.siting)
+        chroma_shape = [-(-side // step) for side, step in zip(size, subsampling[::-1], strict=True)]
+        return cls((layout(size, size), *2 * [layout(chroma_shape, size, subsampling, siting)]), subsampling, siting)
+
+    def frame(self, source: Frame, planes: Planes, finished: list[NDArray[Any]]) -> Frame:
+        """Return the output frame. finished: its first planes; the others are resampled from the source's `planes`."""
+        depth = planes.bit_depth
+        y, u, v = finished + [lanczos(planes, index, self.layouts[index], depth) for index in range(len(finished), 3)]
+        made = Planes(y, u, v, depth, planes.color, self.subsampling, self.siting)
+        if source.planes is not None:
+            return replace(source, planes=made)
+        return replace(source, image=to_eight_bit(made.rgb) if source.image.dtype == np.uint8 else made.rgb)
+
+
+def restored_planes(planes: Planes, doubled: Doubled | None, model: "Upscaler") -> list[tuple[Any, Layout]]:
+    """Return those of the network's planes that the output gets: luma, and usually chroma."""
+    if doubled is None:
+        return []
+    twice = [2 * side for side in planes.y.shape]
+    restored = [(doubled[0], layout(doubled[0].shape, twice))]
+    # the network's chroma would lose what clean 4:2:2 and 4:4:4 have; flat chroma, as in black and white, stays flat
+    if (min(planes.subsampling) >= 2 or model.restores) and (np.ptp(planes.u) or np.ptp(planes.v)):
+        restored += [(plane, layout(plane.shape, twice, (2, 2), CENTER)) for plane in doubled[1]]
+    return restored
+
+
+def is_adjusted(model: "Upscaler") -> bool:
+    return model.options.strength < 1 or model.adjusts_output
+
+
 def output_frame(frame: Frame, planes: Planes, doubled: Doubled | None, plan: VideoPlan, model: "Upscaler") -> Frame:
     """Return a frame of the output size: the network's result, or Lanczos without one. planes: from `planes_of`."""
-    size, twice, depth = (plan.height, plan.width), [2 * side for side in planes.y.shape], planes.bit_depth
-    subsampled = min(planes.subsampling) >= 2
-    subsampling, siting = ((2, 2), plan.encoder.siting) if subsampled else (planes.subsampling, planes.siting)
-    chroma_shape = [-(-side // step) for side, step in zip(size, subsampling[::-1], strict=True)]
-    targets = layout(size, size), *2 * [layout(chroma_shape, size, subsampling, siting)]
-
-    restored = [] if doubled is None else [(doubled[0], layout(doubled[0].shape, twice))]
-    # the network's chroma would lose what clean 4:2:2 and 4:4:4 have; flat chroma, as in black and white, stays flat
-    if doubled is not None and (subsampled or model.restores) and (np.ptp(planes.u) or np.ptp(planes.v)):
-        restored += [(plane, layout(plane.shape, twice, (2, 2), CENTER)) for plane in doubled[1]]
-    if model.options.strength < 1 or model.adjusts_output:
+    grid, restored = OutputGrid.of(planes, plan), restored_planes(planes, doubled, model)
+    targets = grid.layouts
+    if is_adjusted(model):
         pairs = [(resampled(*own, targets[i]), lanczos(planes, i, targets[i])) for i, own in enumerate(restored)]
-        restored = list(zip(adjusted(pairs, planes, subsampling, model), targets, strict=False))
-    results = [resampled(*own, targets[index], unit_of(planes), depth) for index, own in enumerate(restored)]
-    y, u, v = results + [lanczos(planes, index, targets[index], depth) for index in range(len(results), 3)]
-
-    made = Planes(y, u, v, depth, planes.color, subsampling, siting)
-    if frame.planes is not None:
-        return replace(frame, planes=made)
-    return replace(frame, image=to_eight_bit(made.rgb) if frame.image.dtype == np.uint8 else made.rgb)
+        restored = list(zip(adjusted(pairs, planes, grid.subsampling, model), targets, strict=False))
+    finished = [resampled(*own, targets[i], unit_of(planes), planes.bit_depth) for i, own in enumerate(restored)]
+    return grid.frame(frame, planes, finished)
 
 
 def adjusted(

@@ -42,4 +42,4 @@ class LiveRecurrentRestorer(RecurrentRestorer):
             if last is not None and not current.repeated:
                 pace.took(FULL, clock.now() - began, 0)
             clock.predicted(current.position)
-            yield current, last
+            yield current, None if last is None else last.doubled

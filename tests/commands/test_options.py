@@ -58,6 +58,7 @@ SHARED = {
     "--keep-rotation": Row(["--keep-rotation"], video("keep_rotation", True)),
     "--allow-damaged": Row(["--allow-damaged"], video("allow_damaged", True)),
     "--temporal": Row(["--temporal", "latent"], video("temporal", "latent")),
+    "--reuse": Row(["--no-reuse"], video("reuse", False)),
     "--temporal-strength": Row(["--temporal-strength", "0.2"], video("temporal_strength", 0.2)),
     "--fuse": Row(["--fuse"], video("fuse", True)),
     "--flow": Row(["--flow", "RAFT"], video("flow", "RAFT")),

@@ -59,7 +59,8 @@ def test_a_mix_takes_in_every_network_that_both_models_have(tmp_path):
 def test_a_bundle_of_an_earlier_release_is_described_as_it_behaved(model, tmp_path):
     before = read_bundle(copy_of(model, tmp_path / "old", (*SINCE_0_5_0, "partner", "fusion_head", "hold")))
     now = find_model(model)
-    assert (before.kind, inherited(before.config)) == (now.kind, inherited(now.config))
+    formerly = {"precision": "fp32"} if "x2" in model else {}  # only the bundled ones are known to bear fp16
+    assert (before.kind, inherited(before.config)) == (now.kind, inherited(now.config) | formerly)
     assert weights_digest(before) == weights_digest(now)
 
 

@@ -89,6 +89,19 @@ def test_every_way_gives_the_images_of_the_cpu(kind, folder):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("kind", KINDS)
+def test_a_frame_of_a_bundled_model_comes_down_once(kind, folder):
+    results = measured(kind, "bundled", folder)
+    check(results, "video")
+    assert all(value[0] <= 1 for name, value in results.items() if name.startswith("half")), results
+    crossings = {name: value for name, value in results.items() if name.startswith("crossing")}
+    assert len(crossings) == 6
+    for name, crossed in crossings.items():
+        assert crossed["up"] <= (1 if "x2" in name else 6) and crossed["down"] <= 1, results
+        assert crossed["wait"] <= 1 + (crossed["up"] if kind == "mps" else 0), results
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("kind", KINDS)
 def test_shortage_of_memory_in_any_words_steps_down(kind, folder):
     results = measured(kind, "shortage", folder)
     assert len(results) == 9

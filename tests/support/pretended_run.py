@@ -1,10 +1,11 @@
 """Runs every way of the program on the CPU and on a pretended device, in one process, and compares.
 
-python -m tests.support.pretended_run cuda|mps quick|pictures|shortage|training    in a folder; prints one JSON object
+python -m tests.support.pretended_run cuda|mps PART    one of PARTS, in a folder; prints one JSON object
 
 The folder holds tiny/ and tagging/ (bundles), in.png, in.mkv, raft.safetensors and images/ (to train on).
 """
 
+import collections
 import contextlib
 import functools
 import json
@@ -27,6 +28,7 @@ from PIL import Image  # noqa: E402
 
 from cli.main import cli  # noqa: E402
 from image_core.generator import Generator  # noqa: E402
+from image_core.models.catalogue import EMBEDDED  # noqa: E402
 from osediff_video.restorers import inference  # noqa: E402
 from tests.support.media_files import read  # noqa: E402
 from tests.support.train_recipes import tiny, tiny_sd21  # noqa: E402
@@ -49,6 +51,11 @@ VIDEO_WAYS = {
     "maps": ["--uncertainty", "maps", "--draws", "2"], "tags": ["--model", "tagging"],
     "lite latent": ["--model", "lite", "--temporal", "latent", "--no-fuse"],
 }  # fmt: skip
+X2_WAYS = {
+    "resized": ["--scale", "2.5"],
+    "adjusted": ["--strength", "0.5"],
+    "clean": ["--denoise", "0", "--deblock", "0"],
+}
 OUT_OF_MEMORY: dict[str, Callable[[], Exception]] = {
     "torch": lambda: torch.OutOfMemoryError("CUDA out of memory. Tried to allocate 2 GiB"),
     "driver": lambda: RuntimeError("CUDA error: out of memory"),
@@ -159,6 +166,27 @@ def images_and_videos() -> dict[str, object]:
     return results
 
 
+def bundled() -> dict[str, object]:
+    """Every bundled model: what crosses for each further frame, and for the x2 models how the frames differ."""
+    results: dict[str, object] = {}
+    for model in sorted(path.name for path in EMBEDDED.iterdir()):
+        words, counts = ["--model", model, "--temporal", "pixel"], []
+        for more in ([], ["--end", "0.11"], []):  # the first fills the caches
+            transfers()
+            frames = video([*words, *more], KIND)
+            counts.append(collections.Counter())
+            for line, count in transfers().items():
+                counts[-1][line.split()[0]] += count
+        results[f"crossing {model}"] = {way: (counts[2][way] - counts[1][way]) / 2 for way in ("up", "down", "wait")}
+        if "x2" in model:
+            results[f"video {model}"] = differing(of_the_cpu(video, words), frames)
+            results[f"half {model}"] = differing(frames, video([*words, "--precision", "fp16"], KIND))
+    for name, words in X2_WAYS.items():
+        words = ["--model", "lite-x2", *words]
+        results[f"video {name}"] = differing(of_the_cpu(video, words), video(words, KIND))
+    return results
+
+
 def fail_above(most: int, error: Callable[[], Exception], name: str, tensors: tuple[torch.Tensor, ...]) -> None:
     """Raise where a convolution sees an image of more pixels."""
     if name == "conv2d" and tensors[0].shape[1] == 3 and tensors[0].numel() > 3 * most:
@@ -207,6 +235,7 @@ def training(folder: Path, runs: Path) -> dict[str, object]:
 PARTS: dict[str, Callable[[], dict[str, object]]] = {
     "quick": quick,
     "pictures": images_and_videos,
+    "bundled": bundled,
     "shortage": shortage,
     "training": lambda: training(Path.cwd(), Path(tempfile.mkdtemp(dir=Path.cwd()))),
 }
