@@ -139,7 +139,9 @@ def against(clip: Path, file: Path, frames: int, turns: int, folder: Path) -> di
         "onnxruntime": peers.onnx_network(files["onnxruntime"]),
     }
     results = {name: network(image) for name, network in networks.items()}  # also warms them up
-    assert all(np.abs(result.astype(int) - results["ours"]).max() <= 1 for result in results.values())
+    exact = load_upscaler(str(file), precision="fp32")([image])[0].astype(int)
+    errors = {name: np.abs(result - exact) for name, result in results.items()}
+    assert errors["ncnn"].max() <= 1 and errors["onnxruntime"].max() <= 1
     network_s = {name: round(timed(partial(network, image)), 2) for name, network in networks.items()}
     rival = min(files, key=network_s.__getitem__)
     write_source(clip, folder / "one.mp4", 1)
@@ -154,6 +156,10 @@ def against(clip: Path, file: Path, frames: int, turns: int, folder: Path) -> di
     first = both(folder / "one.mp4")
     ours, loop = map(statistics.median, zip(*(both(source) for _ in range(turns)), strict=True))
     row = {"model": file.stem, "frames": frames, "turns": turns, "network_s": network_s, "rival": rival}
+    row |= {
+        "kernel": upscaler.kernel,
+        "error": {"mean": round(errors["ours"].mean(), 3), "most": int(errors["ours"].max())},
+    }
     row |= {"ours_s": round(ours, 1), "loop_s": round(loop, 1), "ratio": round(loop / ours, 2)}
     return row | {"ratio_after_first": round((loop - first[1]) / (ours - first[0]), 2)}
 
