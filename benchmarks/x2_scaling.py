@@ -38,15 +38,16 @@ def by_cores(clip: Path) -> dict[str, Any]:
     }
 
 
-def by_length(clip: Path, size: str) -> dict[str, Any]:
+def by_length(clip: Path, size: str, model: str) -> dict[str, Any]:
     peaks = {}
     with tempfile.TemporaryDirectory() as folder:
         for frames in (300, 3000):
             source = Path(folder, f"{frames}.mp4")
             looped = ["-stream_loop", "-1", "-i", str(clip), "-frames:v", str(frames), "-s", size]
             subprocess.run(["ffmpeg", "-v", "error", *looped, "-preset", "veryfast", str(source)], check=True)
-            peaks[frames] = whole_process(upscale_command(source, Path(folder, "out.mp4"), ["--scale", "2"])).peak_mb
-    return {"size": size, "peak_mb": peaks}
+            flags = ["--scale", "2", "--model", model]
+            peaks[frames] = whole_process(upscale_command(source, Path(folder, "out.mp4"), flags)).peak_mb
+    return {"size": size, "model": model, "peak_mb": peaks}
 
 
 def main() -> None:
@@ -54,10 +55,11 @@ def main() -> None:
     parser.add_argument("by", choices=("cores", "length"))
     parser.add_argument("clip", type=Path)
     parser.add_argument("--size", default="256x144", help="of the source, for length")
+    parser.add_argument("--model", default="lite-x2", help="for length")
     given = parser.parse_args()
     if given.by == "cores" and len(os.sched_getaffinity(0)) < 2:
         parser.error("this process may use only one core")
-    print(json.dumps(by_cores(given.clip) if given.by == "cores" else by_length(given.clip, given.size)))
+    print(json.dumps(by_cores(given.clip) if given.by == "cores" else by_length(given.clip, given.size, given.model)))
 
 
 if __name__ == "__main__":

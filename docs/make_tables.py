@@ -5,6 +5,7 @@ A row stands for one figure and is current: who measures it again replaces it. E
 
 import json
 import re
+import statistics
 from pathlib import Path
 from typing import Any
 
@@ -335,7 +336,18 @@ def community_speed() -> str:
     return table([*head, "after the first frame"], body)
 
 
+def reuse() -> str:
+    """What the x2 models save where a video does not change."""
+    body = [
+        [row["video"], f"{row['computed']:.0%}", f"{statistics.median(row['speedup']):.2f}", f"{row['db'] + 0:+.2f}",
+         f"{row['worst_db'] + 0:+.2f}"]
+        for row in rows("reuse")
+    ]  # fmt: skip
+    return table(["video", "computed", "speedup", "luma, dB", "worst frame, dB"], body)
+
+
 TABLES = {
+    "reuse": reuse,
     "models": models,
     "catalogue": catalogue,
     "community_flicker": community_flicker,

@@ -10,12 +10,14 @@ from itertools import islice
 
 from image_core.compact.estimator import DamageEstimator, typical
 from image_core.controls import SD_PIXELS, SLIGHT_IN_HD, Controls, beyond, chosen_controls, describe, is_automatic
+from image_core.device.processor import cores
 from image_core.errors import MediaError
 from image_core.options import UpscaleOptions
 from image_core.upscalers.interface import Upscaler
 from osediff_video.job.folder import Job
 from osediff_video.media.reading.reader import VideoSource
 from osediff_video.plan import VideoPlan
+from osediff_video.prefetch import parallel_map
 from osediff_video.restorers.doubled_planes import network_input, planes_of
 from osediff_video.shots.scenes import Scenes
 from osediff_video.sources.folder import FolderSource
@@ -124,12 +126,17 @@ def sample_pairs(source: Source) -> Iterator[list[Frame]]:
         return
     duration_s = Fraction(info.duration_s or 0)
     count = min(max(PLACES[0], round(duration_s / SECONDS_PER_PLACE)), PLACES[1]) if duration_s else 1
-    for share in (Fraction(2 * place + 1, 2 * count) for place in range(count)):
+
+    def read(place: int) -> list[Frame]:
         own, skip = copy.copy(source), 0  # reading resets a source's count of faults
+        share = Fraction(2 * place + 1, 2 * count)
         if isinstance(own, VideoSource):
             own.start_s, own.end_s = info.begins_s + share * duration_s, None
         else:
             skip = int(share * len(own.paths))
         with suppress(MediaError):  # the job reports it when it gets there
-            if pair := list(islice(own.frames(skip), 2)):
-                yield pair
+            return list(islice(own.frames(skip), 2))
+        return []
+
+    # the first frame waits for this, and each place is decoded from the keyframe before it
+    yield from filter(None, parallel_map(range(count), read, min(cores(), PLACES[0])))

@@ -109,7 +109,7 @@ class RecurrentRestorer:
         if not self.reuses:
             return ((now, later[0] if later else None) for now, later in with_later(inputs, 1))
         marked = (
-            replace(now, repeated=True) if is_held(now.change, [one.change for one in later]) else now
+            replace(now, repeated=True) if is_held(now.change, now.flow, [one.change for one in later]) else now
             for now, later in with_later(inputs, HELD_AHEAD)
         )
         return (

@@ -19,6 +19,9 @@ HELD_AHEAD, HELD_SHARE, HELD_PEAK = 2, 0.12, 12
 """A frame repeats a drawing if its change has at most this share of the energy of one of so many next changes, and
 is nowhere larger than the peak. Steady motion never does, however slow it is."""
 
+HELD_FLOW = 0.03
+"""Cells by which most of such a frame may seem to move: a camera pans in every frame, also over held drawings."""
+
 BLOCK = 8
 """Cells along the side of a block."""
 
@@ -52,10 +55,12 @@ def change_between(before: Signature, after: Signature) -> Change:
     return Change(cv2.norm(first, second, cv2.NORM_L2SQR), cv2.norm(first, second, cv2.NORM_INF))
 
 
-def is_held(change: Change | None, later: Sequence[Change | None]) -> bool:
+def is_held(change: Change | None, flow: NDArray[np.float32] | None, later: Sequence[Change | None]) -> bool:
     """Return whether a frame repeats the one before it. later: the next changes. None is a scene change."""
     energies = [one.energy for one in takewhile(bool, later) if one]
-    return change is not None and change.peak <= HELD_PEAK and change.energy < HELD_SHARE * max(energies, default=0)
+    if change is None or change.peak > HELD_PEAK or change.energy >= HELD_SHARE * max(energies, default=0):
+        return False
+    return flow is None or bool(np.median(np.hypot(*flow[:, ::BLOCK, ::BLOCK])) < HELD_FLOW)
 
 
 @dataclass

@@ -34,6 +34,10 @@ def snow(number):
     return image
 
 
+def pan_behind_a_figure_on_twos(number):
+    return cv2.circle(moved(BACKGROUND, 0.3 * number, 0), (30 + number // 2 * 16, 70), 25, (250, 250, 250), -1)
+
+
 SCENES = {
     "threes": (lambda number: moved(BACKGROUND, number // 3 * 5, 0), 0.45),
     "pointer": (pointer, 0.6),
@@ -79,6 +83,11 @@ def test_less_is_computed_and_every_frame_is_as_without_reuse(tmp_path, monkeypa
     assert sum(pixels) <= SCENES[name][1] * FRAMES * np.prod(SIZE)
     assert max(np.abs(cv2.blur(error, (5, 5))).max() for error in errors) < 4  # a late pointer or flake makes 20
     assert np.abs(errors.mean((1, 2))).max() < 0.15  # a fade that is one frame late makes 0.4
+
+
+def test_a_slow_pan_goes_on_while_a_drawing_is_held(tmp_path, model):
+    frames = luma_of(source_of(pan_behind_a_figure_on_twos, tmp_path / "in.mp4"), model)
+    assert np.abs(np.diff(frames[:, :60], axis=0)).mean((1, 2)).min() > 0.2
 
 
 @pytest.mark.parametrize("name", ["threes", "pointer"])
