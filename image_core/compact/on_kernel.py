@@ -13,9 +13,6 @@ from image_core.compact.shape import CompactShape
 from image_core.compact.weights import CompactWeights
 from image_core.errors import NotFiniteError
 
-MOST_ROWS = 8
-"""The largest ROWS of product.h."""
-
 
 class FramePointers(Structure):
     """Lay out `frame` of doubling.c."""
@@ -65,16 +62,17 @@ class KernelDoubler:
         """Do as `CompactNetwork`. The result lies in `buffers`, which each layer writes in turn."""
         buffers, image = {} if buffers is None else buffers, channels_last(features)
         fine, names, width = image, ["even", "odd"], self.shape.width
+        int16, scratch = self.binding.int16, self.binding.functions.blocks_scratch
         for kind, weights, bias in self.layers:
             rows, columns, inputs = image.shape
             if kind == "down":
                 fine, fine_names, names = image, names, ["coarse even", "coarse odd"]
                 image = buffer(buffers, names[1], rows // 2, columns // 2, len(bias))
-                arguments = fine, columns // 2, width, len(bias), weights, bias, image
-                self.binding.by_rows("project_blocks", rows // 2, MOST_ROWS * 4 * width, *arguments)
+                arguments = fine, columns // 2, width, len(bias), weights, bias, int16, image
+                self.binding.by_rows("project_blocks", rows // 2, scratch(4 * width, len(bias)), *arguments)
             elif kind == "up":
-                arguments = image, columns, inputs, width, weights, bias, fine
-                self.binding.by_rows("add_to_blocks", rows, MOST_ROWS * 4 * width, *arguments)
+                arguments = image, columns, inputs, width, weights, bias, int16, fine
+                self.binding.by_rows("add_to_blocks", rows, scratch(inputs, 4 * width), *arguments)
                 image, names = fine, fine_names
             else:
                 output = buffer(buffers, names[0], rows, columns, len(bias))

@@ -50,12 +50,13 @@ LARGEST_INPUT = 16383
 class Binding:
     """Call one library. Raises OSError for a file that is none.
 
-    threads: returns how many share one call. int16: `prepared` rounds 3x3 weights to 16-bit integers.
+    threads: returns how many share one call. int16: `prepared` rounds weights to 16-bit integers.
     """
 
     def __init__(self, kernel: Kernel) -> None:
         self.kind, self.functions = kernel.kind, ctypes.CDLL(str(kernel.path))
-        self.functions.scratch.restype = self.functions.flow_scratch.restype = ctypes.c_ssize_t
+        for name in ("scratch", "blocks_scratch", "flow_scratch"):
+            getattr(self.functions, name).restype = ctypes.c_ssize_t
         self.scratch = cache(self.functions.scratch)
         self.threads: Callable[[], int] = default_threads
         self.int16 = False
@@ -114,12 +115,12 @@ class Binding:
         padded = np.pad(weights, ((0, -len(weights) % panel), (0, 0), (0, 0), (0, 0)))
         return np.ascontiguousarray(padded.reshape(len(padded) // panel, panel, inputs, -1).transpose(3, 0, 2, 1))
 
-    def prepared(self, weights: Floats) -> Floats:
-        """Return the weights of a 1x1 or 3x3 convolution as the kernel reads them."""
+    def prepared(self, weights: Floats, for_project: bool = False) -> Floats:
+        """Return the weights of a 1x1 or 3x3 convolution as the kernel reads them. `project` has no int16."""
         packed = self.packed(weights)
         values = packed.reshape(len(packed), -1)
         values = values if len(packed) == 1 else ALL_TO_PRODUCTS @ values
-        if self.int16 and len(packed) > 1:
+        if self.int16 and not for_project:
             values = fixed_point(values.reshape(-1, *packed.shape[2:]).astype(np.float32))
         result = aligned(values.size).reshape(values.shape)
         result[:] = values

@@ -144,7 +144,7 @@ INLINE void in_groups(const float *image, int height, int width, int inputs, int
         int count = end - start < most ? (int)(end - start) : most;
         for (int t = 0; t < count; t++) {
             gather_tile(image, height, width, inputs, tile_at(start + t, height, width), is_fixed ? floats : tiles + t * apart, copy);
-            if (is_fixed) quantize(floats, inputs, tiles + t * apart, units + t * apart);
+            if (is_fixed) quantize(floats, POSITIONS, inputs, tiles + t * apart, units + t * apart);
         }
         int y = (int)(start / across) * RESULTS, x = (int)(start % across) * RESULTS;
         for (int position = 0; position < POSITIONS; position++) {
@@ -158,7 +158,7 @@ INLINE void in_groups(const float *image, int height, int width, int inputs, int
                     const float *rows = tiles + t * apart + position * words;
                     const float *panel = weights + ((ptrdiff_t)position * wide + k) * (words + is_fixed);
                     float *to = sums + t * apart + position * wide + k;
-                    if (is_fixed) multiply_fixed(rows, units + t * apart + position, apart, panel, words, outputs, k, to);
+                    if (is_fixed) multiply_fixed(rows, units + t * apart + position, (steps){apart, apart, apart}, panel, words, outputs, k, to);
                     else multiply(rows, apart, panel, inputs, outputs, k, to, apart);
                 }
         }

@@ -61,7 +61,7 @@ class Feedforward:
         weight = np.pad(conv.weight, (outputs, inputs, (0, 0), (0, 0)))
         vectors = [conv.bias] if conv.slopes is None else [conv.bias, np.broadcast_to(conv.slopes, conv.bias.shape)]
         bias = np.concatenate([np.pad(vector, outputs) for vector in vectors], dtype=np.float32)
-        return Layer(self.binding.prepared(weight), bias, len(weight), activation)
+        return Layer(self.binding.prepared(weight, for_project=weight.shape[2] == 1), bias, len(weight), activation)
 
     def convolve(self, layer: Layer, image: Floats, output: Floats, added: Floats | None = None) -> Floats:
         height, width, inputs = image.shape

@@ -18,12 +18,11 @@ INLINE whole larger_neighbours(whole a, whole b) {
     return __builtin_elementwise_max(even, odd);
 }
 
-// Round ROWS_AT_ONCE rows of `count` floats, a multiple of 16, to pairs of integers, and write the unit of each row.
+// Round up to 64 rows of `count` floats to pairs of integers, and write the unit of each row. Both are multiples of 16.
 // NaN makes that NaN. One pass over all rows for each step, or the processor would wait for every maximum and quotient.
-#define ROWS_AT_ONCE 64
-INLINE void quantize(const float *values, int count, float *pairs, float *units) {
-    float gains[ROWS_AT_ONCE];
-    for (int row = 0; row < ROWS_AT_ONCE; row += LANES) {
+INLINE void quantize(const float *values, int rows, int count, float *pairs, float *units) {
+    float gains[64];
+    for (int row = 0; row < rows; row += LANES) {
         whole most[LANES];  // positive floats sort like their bits
         for (int i = 0; i < LANES; i++) {
             most[i] = as_whole(load(values + (row + i) * count)) & INT32_MAX;
@@ -36,7 +35,7 @@ INLINE void quantize(const float *values, int count, float *pairs, float *units)
         store(gains + row, LARGEST_INPUT / largest);
         store(units + row, largest * (1.0f / LARGEST_INPUT));
     }
-    for (int row = 0; row < ROWS_AT_ONCE; row++)
+    for (int row = 0; row < rows; row++)
         for (int c = 0; c < count; c += 16, values += 16, pairs += 8) {
             half_block gain = gains[row], shift = 12582912;  // rounds as in `inverse_sigmoid`
             eight_pairs low = __builtin_bit_cast(eight_pairs, FUSED(*(const half_block *)values, gain, shift));
@@ -58,7 +57,10 @@ INLINE whole add_products(whole total, whole a, whole b) {
     return total;
 }
 
-INLINE void multiply_fixed_vectors(const float *rows, const float *units, ptrdiff_t apart, const float *weights,
+// Floats from one row to the next: of its integers, of its unit, and of its sums.
+typedef struct { ptrdiff_t rows, units, sums; } steps;
+
+INLINE void multiply_fixed_vectors(const float *rows, const float *units, steps apart, const float *weights,
                                    const float *weight_units, int pairs, float *sums, int vectors) {
     whole totals[ROWS][3] = {}, factors[3];
 #pragma unroll 1
@@ -69,17 +71,17 @@ INLINE void multiply_fixed_vectors(const float *rows, const float *units, ptrdif
         }
         for (int i = 0; i < ROWS; i++)
             for (int v = 0; v < vectors; v++)
-                totals[i][v] = add_products(totals[i][v], *(const pair *)(rows + i * apart + c), factors[v]);
+                totals[i][v] = add_products(totals[i][v], *(const pair *)(rows + i * apart.rows + c), factors[v]);
     }
     for (int i = 0; i < ROWS; i++)
         for (int v = 0; v < vectors; v++) {
             lanes total = __builtin_convertvector(totals[i][v], lanes);
-            store(sums + i * apart + v * LANES, total * units[i * apart] * load(weight_units + v * LANES));
+            store(sums + i * apart.sums + v * LANES, total * units[i * apart.units] * load(weight_units + v * LANES));
         }
 }
 
-// As `multiply`. Rows, their units and their sums all lie `apart`. The units of a panel's weights follow the panel.
-INLINE void multiply_fixed(const float *rows, const float *units, ptrdiff_t apart, const float *weights, int pairs,
+// As `multiply`. The units of a panel's weights follow the panel.
+INLINE void multiply_fixed(const float *rows, const float *units, steps apart, const float *weights, int pairs,
                            int outputs, int first, float *sums) {
     const float *weight_units = weights + pairs * panel_for(outputs);
     if (panel_for(outputs) == WIDEST_PANEL)
