@@ -37,6 +37,12 @@ def test_an_object_and_its_background_have_their_own_motion():
     assert np.abs(right[50:80, 115:145] + 5).max() < 0.3 and np.abs(right[:, :80]).max() < 0.1
 
 
+def test_the_flow_follows_noise_no_more_than_that_of_opencv():
+    noise = np.random.default_rng(1).normal(0, 8, (2, 270, 480))
+    images = [flow_image((96 + texture() / 4 + one).astype(np.float32)) for one in noise]
+    assert np.hypot(*coarse_flow(*images)).mean() < np.hypot(*module.opencv_flow(*images)).mean()
+
+
 @pytest.mark.parametrize("size", [(1, 1), (2, 700), (700, 2), (48, 48), (49, 53), (131, 77)])
 def test_unrelated_and_flat_images_of_any_size_give_numbers(size):
     first, second = np.random.default_rng(0).integers(0, 256, (2, *size), np.uint8)

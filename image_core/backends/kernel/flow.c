@@ -116,11 +116,31 @@ INLINE vector search(const level *in, const patch *of, vector own, const vector 
 INLINE int patches(int side) { return (side - PATCH + STRIDE - 1) / STRIDE + 1; }
 INLINE int start_of(int number, int side) { return number * STRIDE + PATCH < side ? number * STRIDE : side - PATCH; }
 
+INLINE four lower(four a, four b) { return a < b ? a : b; }
+INLINE four higher(four a, four b) { return a < b ? b : a; }
+INLINE four middle(four a, four b, four c) { return higher(lower(a, b), lower(higher(a, b), c)); }
+
+// Return the median of the 3 x 3 vectors around one. Alone, a patch follows the noise, which then is not averaged away.
+INLINE vector median_at(const vector *vectors, int row, int column, int rows, int columns) {
+    four low[3], mid[3], high[3];
+    for (int i = 0; i < 3; i++) {
+        const vector *line = vectors + (int)clamped(row + i - 1, 0, rows - 1) * columns + column;
+        vector left = line[-(column > 0)], right = line[column + 1 < columns];
+        four a = {left.x, left.y}, b = {line->x, line->y}, c = {right.x, right.y};
+        low[i] = lower(lower(a, b), c), mid[i] = middle(a, b, c), high[i] = higher(higher(a, b), c);
+    }
+    four found = middle(higher(higher(low[0], low[1]), low[2]), middle(mid[0], mid[1], mid[2]), lower(lower(high[0], high[1]), high[2]));
+    return (vector){found.x, found.y};
+}
+
 // Add a patch's vector to its pixels, each weighted by how well it matches there.
-INLINE void spread(const level *in, const patch *of, vector by, float *flow, float *weights) {
+INLINE void spread(const level *in, int top, int left, vector by, float *flow, float *weights) {
+    patch of;
+    of.top = top, of.left = left;
     eight rows[PATCH];
-    differences(in, of, by, rows);
-    ptrdiff_t place = (ptrdiff_t)of->top * in->width + of->left, size = (ptrdiff_t)in->height * in->width;
+    for (int i = 0; i < PATCH; i++) of.pixels[i] = row_at(in->current + (ptrdiff_t)(top + i) * in->pitch + left);
+    differences(in, &of, by, rows);
+    ptrdiff_t place = (ptrdiff_t)top * in->width + left, size = (ptrdiff_t)in->height * in->width;
     for (int i = 0; i < PATCH; i++, place += in->width) {
         eight error = __builtin_elementwise_abs(rows[i]), weight = 1 / (error > 1 ? error : (eight)1);
         *(eight *)(flow + place) += weight * by.x, *(eight *)(flow + size + place) += weight * by.y;
@@ -148,8 +168,10 @@ static void refine(const level *in, const level *coarser, float *restrict flow, 
                 patch one;
                 read_patch(in, start_of(row, in->height), start_of(column, in->width), &one);
                 *own = search(in, &one, *own, others);
-                if (way < 0) spread(in, &one, *own, flow, weights);
             }
+    for (int row = 0; row < rows; row++)
+        for (int column = 0; column < columns; column++)
+            spread(in, start_of(row, in->height), start_of(column, in->width), median_at(vectors, row, column, rows, columns), flow, weights);
     for (ptrdiff_t i = 0; i < size; i++) flow[i] /= weights[i], flow[size + i] /= weights[i];
 }
 
