@@ -51,6 +51,20 @@ def test_each_kind_of_damage_raises_its_own_control_alone(name):
     assert 0.1 < some.pop(name) < more.pop(name) and max(more.values()) < 0.05
 
 
+def test_ringing_counts_more_than_lost_detail():
+    def added(make):
+        def step(signal):
+            signal.luma[:] = signal.clean[:] = signal.noisy[:] = np.where(
+                np.indices(signal.clean.shape)[1] < 80, 60, 180
+            )
+            signal.luma += make(signal.clean)
+
+        return measured(step).deblock
+
+    softer = lambda plane: damage.gaussian(0.6, 0)(plane) - plane  # noqa: E731
+    assert added(lambda plane: -softer(plane)) > 1.5 * added(softer)
+
+
 @pytest.mark.parametrize("seed", range(12))
 def test_damage_moves_nothing_and_keeps_the_brightness(seed):
     frames = np.full((4, HEIGHT, WIDTH, 3), (70, 128, 128), np.uint8)
@@ -78,6 +92,20 @@ def test_folded_weights_compute_what_training_does(tmp_path):
     made = TorchDoubler(folded)(FrameInput(luma[0, 0].numpy(), chroma[0].numpy()))[0]
     expected = double(unrolled.network, luma, chroma, other_chroma=(None, None))[0]
     assert np.abs(made - expected[0, 0].detach().numpy()).max() < 0.01
+
+
+def test_warmup_frames_are_computed_alike_but_without_gradients():
+    unrolled = Unrolled(random_network(0.1), torch.device("cpu"))
+    low = torch.cat([255 * torch.rand(1, 6, 6, 8, 8), torch.zeros(1, 6, 2, 8, 8), torch.ones(1, 6, 1, 8, 8)], 2)
+    luma = unrolled(low.requires_grad_(), warmup=3)[0]
+    assert torch.equal(luma, unrolled(low)[0][:, 3:])
+    assert torch.autograd.grad(luma.sum(), low)[0][0, :, :4].flatten(1).any(1).tolist() == [False] * 3 + [True] * 3
+
+
+def test_the_losses_see_every_place_of_a_sequence_and_most_often_its_start():
+    places = [compact.scored_frames(step, 10, 3) for step in range(21)]
+    assert set(places) == {(first, first + 3) for first in range(8)} and places.count((0, 3)) == 7
+    assert compact.scored_frames(5, 10, 0) == (0, 10)
 
 
 def tiny_recipe(start, *settings):

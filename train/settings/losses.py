@@ -29,7 +29,8 @@ class LossConfig:
     beads: points on a lattice of such places. pattern: fine stripes and hatches, more regular than the target.
     stipple: the same, relative to the target's detail.
     contours: edges less straight than the target's. gradient: the error's slopes. flat: fine error where
-    the target is smooth, such as speckles. The last two are for the compact network only.
+    the target is smooth, such as speckles. frames: the losses see only so many of `data.frames`, after a varying number
+    of earlier ones, which run without gradients; 0 is all. The last three are for the compact network only.
     A cascade's discriminator always sees the detail of grey. The compact network's sees frozen ResNet-18 features, and
     its two weights are always shares as with `balance`.
     perceptual_from_step: before it, a cascade learns from the absolute error and warp alone.
@@ -59,6 +60,7 @@ class LossConfig:
     perceptual_from_step: int = 0
     gradient: float = 0.0
     flat: float = 0.0
+    frames: int = 0
 
     def __post_init__(self) -> None:
         if self.honest and not self.spared:

@@ -33,7 +33,7 @@ SHOT_KEYS = {
     ),
 }
 COMPACT_KEYS = SHOT_KEYS | {
-    "loss": (*SHOT_KEYS["loss"], "pixel", "gradient", "flat", "adversarial", "feature_matching")
+    "loss": (*SHOT_KEYS["loss"], "pixel", "gradient", "flat", "frames", "adversarial", "feature_matching")
 }
 """The keys that the compact model reads, of the tables that it does not read whole."""
 
@@ -135,9 +135,11 @@ class Recipe:
             raise RecipeError("loop.validate_every and sample_every need images kept out: set data.holdout")
         if self.loss.perceptual_from_step and not (self.model == "cascade" and self.loss.lpips):
             raise RecipeError("loss.perceptual_from_step needs model = 'cascade' and loss.lpips")
-        for name in ("gradient", "flat"):
+        for name in ("gradient", "flat", "frames"):
             if getattr(self.loss, name) and self.model != "compact":
                 raise RecipeError(f"loss.{name} does nothing without model = 'compact'")
+        if self.loss.frames and not 2 <= self.loss.frames < self.data.frames:
+            raise RecipeError(f"loss.frames is {self.loss.frames}, expected 2 or more, and less than data.frames")
         if self.loss.warp and self.data.frames < 2:
             raise RecipeError(f"loss.warp compares neighbouring frames; data.frames is {self.data.frames}")
         least_px = 40 if self.model in ("lite", "cascade") else 32  # of these it sees parts that are smaller by 8

@@ -38,8 +38,8 @@ class Unrolled(nn.Module):
         self.network = network.to(device, memory_format=torch.channels_last)  # type: ignore[call-overload]
         self.warp = on_kernel(network) if device.type == "cpu" else warp
 
-    def forward(self, low: Tensor) -> tuple[Tensor, Tensor]:
-        """Return luma and chroma, (B, T, C, H, W), for packed frames, (B, T + 1, 9, h, w)."""
+    def forward(self, low: Tensor, warmup: int = 0) -> tuple[Tensor, Tensor]:
+        """Return luma and chroma, (B, T - warmup, C, H, W), for packed frames, (B, T + 1, 9, h, w)."""
         luma, chroma, flow, visible = unpack_low(low)
         if self.controls is not None:
             self.controls.shift(self.network, unpack_controls(low))
@@ -51,9 +51,11 @@ class Unrolled(nn.Module):
             return previous, following.where(visible[:, time + 1], source[:, time])
 
         for time in range(low.shape[1] - 1):
-            colours = None if self.controls is None else neighbours(1, chroma, time)
-            outputs.append(double(self.network, luma[:, time], chroma[:, time], *neighbours(0, luma, time), 0, colours))
-        lumas, chromas = zip(*outputs, strict=True)
+            with torch.set_grad_enabled(torch.is_grad_enabled() and time >= warmup):
+                colours = None if self.controls is None else neighbours(1, chroma, time)
+                planes = luma[:, time], chroma[:, time]
+                outputs.append(double(self.network, *planes, *neighbours(0, luma, time), 0, colours))
+        lumas, chromas = zip(*outputs[warmup:], strict=True)
         return torch.stack(lumas, 1), torch.stack(chromas, 1)
 
 
@@ -80,8 +82,9 @@ class CompactStage:
             verdicts = self.modules[turn]([torch.cat(pair) for pair in zip(*self.judged, strict=True)])
             return {"discriminator": preference(*zip(*(level.chunk(2) for level in verdicts), strict=True))}
         low, weights = batch.low.unflatten(0, (-1, batch.frames)), self.weights
-        luma, chroma = self.modules[turn](low)
-        true_luma, true_chroma = unpack_high(batch.high.unflatten(0, luma.shape[:2]))
+        first, end = scored_frames(batch.step, batch.frames - 1, weights.frames)
+        luma, chroma = self.modules[turn](low[:, : end + 1], first)
+        true_luma, true_chroma = unpack_high(batch.high.unflatten(0, (len(low), -1))[:, first:end])
         error = luma - true_luma
         size = log_magnitude if weights.pixel == "charbonnier" else log_power
         losses = {"luma": size(error), "chroma": CHROMA_WEIGHT * size(chroma - true_chroma)}
@@ -89,7 +92,7 @@ class CompactStage:
             slopes = torch.cat([error.diff(dim=axis).flatten(1) for axis in (-2, -1)], 1)
             losses["gradient_error"] = weights.gradient * size(slopes)
         if weights.warp:  # flicker: how the error changes along the optical flow
-            before = self.warp(error[:, :-1].flatten(0, 1), unpack_low(low[:, 1:-1])[2].flatten(0, 1))
+            before = self.warp(error[:, :-1].flatten(0, 1), unpack_low(low[:, first + 1 : end])[2].flatten(0, 1))
             losses["warp"] = weights.warp * size(error[:, 1:] - before.unflatten(0, (len(low), -1)))
         if weights.flat:
             losses["flat"] = weights.flat * error_on_flat(error.flatten(0, 1), true_luma.flatten(0, 1))
@@ -142,6 +145,17 @@ class CompactStage:
             lumas = bicubic(unpack_low(low[:-1])[0]), output, unpack_high(high)[0]
             rows.append([as_image(luma)[-1] for luma in lumas])
         return rows
+
+
+def scored_frames(step: int, frames: int, scored: int) -> tuple[int, int]:
+    """Return the first frame that the losses see, and the end: in turn a scene's start and two later places.
+
+    Most frames of a video follow many others, in which a faint pattern can build up.
+    """
+    if not scored:
+        return 0, frames
+    first = 1 + step // 3 % (frames - scored) if step % 3 else 0
+    return first, first + scored
 
 
 def start_weights(name: str, shape: CompactShape) -> dict[str, Tensor]:

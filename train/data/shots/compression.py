@@ -28,7 +28,7 @@ QUALITY = {
 }
 """Best, most frequent and worst CRF or quantizer."""
 
-OLD_CODECS = {"libx264": 0.25, "mpeg4": 0.25, "mpeg2video": 0.2, "flv": 0.12, "mjpeg": 0.18}
+OLD_CODECS = {"libx264": 0.15, "mpeg4": 0.23, "mpeg2video": 0.22, "flv": 0.15, "mjpeg": 0.25}
 NEW_CODECS = {"libx264": 0.86, "libx265": 0.07, "libvpx-vp9": 0.07}
 CRF_RANGES = {"libx264": (14, 36), "libx265": (16, 36), "libvpx-vp9": (18, 52)}
 

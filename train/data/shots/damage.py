@@ -16,8 +16,11 @@ Floats = NDArray[np.float32]
 Filter = Callable[[Floats], Floats]
 """From one plane to another."""
 
-FULL_NOISE, FULL_BLUR_PX, FULL_OVERSHOOT, FULL_CODEC_ERROR = 16.0, 1.7, 0.45, 2.8
-"""What a control of 1 stands for: code values, source pixels, a share of the edge, and see `Signal.controls`."""
+FULL_NOISE, FULL_BLUR_PX, FULL_OVERSHOOT = 16.0, 1.7, 0.45
+"""What a control of 1 stands for: code values, source pixels, and a share of the edge."""
+
+FULL_CODEC_ERROR, FULL_RINGING = 8.4, 0.2
+"""Each alone would make a `deblock` of 1. Ringing counts most: H.264 mainly loses detail, old codecs also add some."""
 
 ONLY_ENCODED_SHARE = 0.08
 """Of shots, beside those that escape all other damage by chance: an estimate may be wrong about a clean source."""
@@ -71,15 +74,21 @@ class Signal:
         survived = float(np.clip(np.mean(error * noise) / (np.mean(noise**2) + 1e-6), 0, 1))
         # at one quantizer the error grows with the contrast of what is encoded, noise included
         contrast = np.abs(np.diff(self.noisy)).mean() + 1
-        codec_error = (error - survived * noise).std() / contrast**0.5
+        codec_error = (error - survived * noise).std()
+        ringing = (fine_contrast(clean + error) - fine_contrast(clean + noise)).clip(0).mean()
         width_px, overshoot = edge_response(self.disc)
         amounts = (
             (noise.std() * survived**0.5 / FULL_NOISE) ** 0.7,
             max(0, width_px**2 - SHARP_PX**2) ** 0.5 / FULL_BLUR_PX,
             (overshoot - SHARP_OVERSHOOT) / FULL_OVERSHOOT,
-            codec_error / FULL_CODEC_ERROR,
+            (codec_error / FULL_CODEC_ERROR + ringing / FULL_RINGING) / contrast**0.5,
         )
         return Controls(*(float(np.clip(amount, 0, 1)) for amount in amounts))
+
+
+def fine_contrast(plane: Floats) -> Floats:
+    blurred = gaussian(1, 1)
+    return np.sqrt(blurred(np.square(plane - blurred(plane))))
 
 
 def damaged(frames: Frames, rng: Generator, grain: Floats | None = None) -> tuple[Yuv420, Controls]:
@@ -118,8 +127,8 @@ def record(signal: Signal, rng: Generator, noisy: bool) -> bool:
         record_on_tape(signal, rng, noisy)
     if rng.random() < 0.05:
         drop_field(signal, rng)
-    if has_generations := rng.random() < (0.25 if zoom == 1 else 0.7):
-        signal.encode(*draw_generation(rng, rng.triangular(0, 0.35, 1), is_old=True), *2 * rng.integers(8, size=2))
+    if has_generations := rng.random() < (0.4 if zoom == 1 else 0.7):
+        signal.encode(*draw_generation(rng, rng.triangular(0, 0.6, 1), is_old=True), *2 * rng.integers(8, size=2))
     return has_generations
 
 

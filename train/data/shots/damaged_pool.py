@@ -16,14 +16,14 @@ from train.data.shots.pool import LAYOUT, Shot, ShotPool, flows_of
 from train.data.shots.scenes import FRAMES, HEIGHT, WIDTH
 from train.settings.data import DataConfig
 
-VERSION = 2
+VERSION = 3
 """Counts up when shots change, so that cached ones are not used."""
 
 WINDOW = 4000
 """Shots that are in use at one time. A run moves this window over all its shots and deletes those behind it."""
 
 FACE_SHARE, COLLAGE_SHARE, TEXT_SHARE = 0.1, 0.1, 0.05
-KEPT_GRAIN_SHARE, KEPT_BLUR_SHARE = 0.08, 0.03
+KEPT_GRAIN_SHARE, KEPT_BLUR_SHARE = 0.1, 0.03
 """Of shots whose ground truth is grainy or soft: they teach that a control of 0 keeps it."""
 
 
