@@ -140,7 +140,7 @@ class Actions:
     def restoration(self, looked: Looked) -> dict[str, float] | None:
         """Return the values that the restoration controls will have. An estimate takes seconds, so the last is kept."""
         one, options = looked.request, looked.request.image_options()
-        decisive = one.preset, one.model, one.size, one.crop, one.deinterlace, set(one.restoration)
+        decisive = one.preset, one.model, one.size, one.crop, one.deinterlace, one.prefilter, set(one.restoration)
         key, estimated = (one.source, Path(one.source).stat().st_mtime_ns, *decisive), self.estimated
         if estimated[0] != key:
             self.estimated = estimated = key, estimate_damage(looked.plan, options, model=one.model)

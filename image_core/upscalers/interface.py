@@ -233,11 +233,6 @@ class Upscaler:
         return self.options.adaptive or self.options.keep_tones or self.color_fix != "none"
 
     @property
-    def needs_torch(self) -> bool:
-        """Return whether video frames pass through torch, with this backend."""
-        return self.uses_torch
-
-    @property
     def device_type(self) -> str:
         """Return "cpu", "cuda" or "mps", without importing torch as `device` does."""
         return self.planner.device_type

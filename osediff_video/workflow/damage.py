@@ -46,14 +46,15 @@ def estimate_damage(
     plan: as `probe` returns it.
     options, model, device, precision, engine: as for `load_upscaler`; together they choose the model.
 
-    Returns None for a model without automatic controls, and for a source that is too small or flat to tell.
+    Returns None for a model without automatic controls, after a prefilter, and for a source that is too small or
+    flat to tell.
     Raises an `OseDiffError` for an unreadable source, or for a control that the model lacks.
     """
     options, pair = options or UpscaleOptions(), automatic_models(model, device)
     is_compact = pair and compact_suits(factor_of(plan), options, precision, engine)
     bundle = find_model(pair[1] if pair and is_compact else model, device=device)
     refuse_missing_controls(options, bundle.config.name, bundle.config.controls)
-    if RESTORATION not in bundle.config.networks:
+    if RESTORATION not in bundle.config.networks or options.prefilter is not None:
         return None
     estimator = read_estimator(bundle)
     if isinstance(plan, ImagePlan):
