@@ -1,6 +1,6 @@
 """Measure each restoration control at three values, on clips with its kind of damage: one JSON line a value.
 
-The other controls are 0, and `--deblock` 0.4. Figures are means over the clips. Luma is the gain over Lanczos, flicker
+The other controls are 0.05, 0, 0 and 0.4. Figures are means over the clips. Luma is the gain over Lanczos, flicker
 is relative to Lanczos's, and detail is the mean absolute gradient of luma relative to the ground truth's.
 """
 
@@ -21,7 +21,7 @@ DAMAGE = {
     "dehalo": (f"{HALF},unsharp=5:5:1.2", 20),
     "deblock": (HALF, 32),
 }
-VALUES, OTHERS = (0.1, 0.5, 0.9), "denoise=0,deblur=0,dehalo=0,deblock=0.4"
+VALUES, OTHERS = (0.1, 0.5, 0.9), "denoise=0.05,deblur=0,dehalo=0,deblock=0.4"
 
 
 def detail(frames: Frames) -> float:

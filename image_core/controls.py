@@ -30,16 +30,22 @@ KINDS = ("noise", "blur", "halos", "compression")
 STEP = 0.05
 """Estimates are rounded to it, so that short flags repeat them exactly."""
 
+LEAST_DENOISE = STEP
+"""What auto chooses for a source without noise. 0 asks to keep grain, and so keeps some of a codec's noise too."""
+
 VISIBLE = Controls(denoise=0.15, deblur=0.15, dehalo=0.15, deblock=0.1)
 """Smaller estimates are within the estimator's error: alone, they do not make a source count as damaged."""
 
-ORDINARY_COMPRESSION = 0.55
+ORDINARY_COMPRESSION = 0.45
 """Up to this, and without other damage, a source counts as clean: the network for clean sources removes as much."""
 
-SD_PIXELS = 500_000
+SD_PIXELS, TINY_PIXELS = 500_000, 15_000
 SLIGHT_IN_HD = Controls(denoise=0.2, deblur=0.4, dehalo=0.3, deblock=0.7)
-SLIGHT_IN_IMAGES = Controls(denoise=0.2, deblur=0.2, dehalo=0.4, deblock=ORDINARY_COMPRESSION)
-"""Up to these, larger videos and images count as clean: most are a little soft, grainy or sharpened by nature."""
+SLIGHT_IN_IMAGES = Controls(denoise=0.1, deblur=0.2, dehalo=0.4, deblock=0.55)
+"""Up to these, larger videos and images count as clean: most are a little soft, grainy or sharpened by nature.
+
+A tiny video is judged like an image, since its few patches tell as little.
+"""
 
 
 def beyond(found: Controls | None, slight: Controls) -> Controls | None:
@@ -70,7 +76,16 @@ def is_automatic(options: Options) -> bool:
 def chosen_controls(options: Options, found: Controls) -> Controls:
     """Return the options' numbers, and for those at auto what was found; all 0 if nothing calls for restoration."""
     given = given_controls(options)
-    return Controls() if is_clean(found) and not any(given.values()) else found._replace(**given)
+    if is_clean(found) and not any(given.values()):
+        return Controls()
+    chosen = found if is_clean(found) or found.denoise >= VISIBLE.denoise else crisper(found)
+    return chosen._replace(denoise=max(found.denoise, LEAST_DENOISE))._replace(**given)
+
+
+def crisper(found: Controls) -> Controls:
+    """Sharpen more and smooth less than the damage asks: without noise to amplify, that wins blind comparisons."""
+    deblur = max(found.deblur, 0.15 + 0.75 * found.deblur)
+    return rounded(Controls(found.denoise, deblur, found.dehalo - 0.1, found.deblock - 0.1))
 
 
 def is_clean(amounts: Controls) -> bool:

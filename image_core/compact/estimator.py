@@ -18,7 +18,7 @@ GRID = 5, 6
 LEAST_CONTRAST = 1.5
 """In code values. Flatter patches, such as black bars and fades, say nothing about the source."""
 
-FEATURES, HEADS = 16, 4
+FEATURES, HEADS = 18, 4
 CONVOLUTIONS = ((FEATURES, 32, 3, 1), (32, 64, 2, 2), (64, 64, 3, 1), (64, 64, 3, 1))
 """Inputs, outputs, kernel size and stride."""
 
@@ -50,7 +50,7 @@ class DamageEstimator:
         return rounded(Controls(*self.amounts(np.stack(usable)).tolist())) if usable else None
 
     def amounts(self, patches: Floats) -> Floats:
-        """Return the four amounts for patches of one frame, (N, 24, 24, 16)."""
+        """Return the four amounts for patches of one frame, (N, 24, 24, 18)."""
         means = []
         for number, (_, _, side, stride) in enumerate(CONVOLUTIONS):
             windows = sliding_window_view(patches, (side, side), (1, 2))[:, ::stride, ::stride]
@@ -69,13 +69,14 @@ class DamageEstimator:
 
 
 def patch_starts(side: int, most: int) -> list[int]:
-    """Spread patches along a side, on the grid of a codec's blocks."""
-    count = min(most, side // PATCH_PX)
-    return [int((side * (number + 0.5) / count - PATCH_PX / 2) // 8 * 8) for number in range(count)]
+    """Spread patches along a side, on the grid of a codec's blocks. On a short side they overlap, to see all of it."""
+    count = min(most, -(-side // PATCH_PX))
+    starts = np.clip(side * (np.arange(count) + 0.5) / count - PATCH_PX / 2, 0, side - PATCH_PX)
+    return sorted({int(start // 8 * 8) for start in starts})
 
 
 def patch_features(luma: Floats, chroma: Floats, following: Floats | None, top: int, left: int) -> Floats | None:
-    """Return (24, 24, 16): local contrast at two gains, the change to the next frame, chroma, and brightness."""
+    """Return (24, 24, 18): fine contrast, the change to the next frame, chroma, brightness, and coarse contrast."""
     own = luma[top : top + PATCH_PX, left : left + PATCH_PX]
     if own.std() < LEAST_CONTRAST:
         return None
@@ -87,7 +88,10 @@ def patch_features(luma: Floats, chroma: Floats, following: Floats | None, top: 
         plane.reshape(len(colour), 2, -1, 2).transpose(0, 2, 1, 3).reshape(*colour.shape[:2], 4) for plane in planes
     ]
     has_change = np.full(colour.shape[:2], change.any(), np.float32)  # a repeated frame tells no more than none
-    return np.dstack([*cells, squashed(colour - local_mean(colour)), mean[::2, ::2] / 128 - 1, has_change])
+    mean = mean[::2, ::2]
+    coarse = mean - local_mean(mean)  # halos and blur show in the ratio of fine to coarse contrast
+    chroma_contrast = squashed(colour - local_mean(colour))
+    return np.dstack([*cells, chroma_contrast, mean / 128 - 1, squashed(coarse), coarse / 16, has_change])
 
 
 def best_match(patch: Floats, frame: Floats, top: int, left: int) -> Floats:

@@ -9,7 +9,17 @@ from functools import cached_property
 from itertools import islice
 
 from image_core.compact.estimator import DamageEstimator, typical
-from image_core.controls import SD_PIXELS, SLIGHT_IN_HD, Controls, beyond, chosen_controls, describe, is_automatic
+from image_core.controls import (
+    SD_PIXELS,
+    SLIGHT_IN_HD,
+    SLIGHT_IN_IMAGES,
+    TINY_PIXELS,
+    Controls,
+    beyond,
+    chosen_controls,
+    describe,
+    is_automatic,
+)
 from image_core.device.processor import cores
 from image_core.errors import MediaError
 from image_core.options import UpscaleOptions
@@ -106,7 +116,10 @@ def find_damage(source: Source, estimator: DamageEstimator) -> Controls | None:
 
 
 def notable(found: Controls | None, source: Source) -> Controls | None:
-    return beyond(found, SLIGHT_IN_HD) if source.info.height * source.info.width > SD_PIXELS else found
+    pixels = source.info.height * source.info.width
+    if pixels < TINY_PIXELS:
+        return beyond(found, SLIGHT_IN_IMAGES)
+    return beyond(found, SLIGHT_IN_HD) if pixels > SD_PIXELS else found
 
 
 def survey(source: Source, estimator: DamageEstimator) -> Controls | None:

@@ -18,6 +18,8 @@ from image_core.models.catalogue import find_model
 from tests.support.tiny_compact import TINY_RESTORATION, pan, random_network, write_restoration_model
 from tests.train.test_compact import RECIPE, small  # noqa: F401
 from train.data.shots import damage
+from train.data.shots.pool import Shot
+from train.data.shots.samples import told
 from train.data.shots.scenes import HEIGHT, WIDTH, to_yuv
 from train.export import export_run
 from train.loop import run
@@ -74,6 +76,12 @@ def test_damage_moves_nothing_and_keeps_the_brightness(seed):
     square = luma[32:96, 48:112]
     centre = [(square.sum(1 - axis) * np.arange(64)).sum() / square.sum() for axis in (0, 1)]
     assert np.allclose(centre, 31.5, atol=0.4) and abs(square.mean() - 25) < 1.5
+
+
+@pytest.mark.parametrize(("is_measurable", "noise", "expected"), [(True, 0, 0.05), (False, 0, 0), (False, 0.3, 0.05)])
+def test_only_shots_that_keep_their_grain_are_told_denoise_0(is_measurable, noise, expected):
+    shot = Shot(None, None, None, np.float32([noise, 0, 0, 0]), is_measurable)
+    assert np.allclose(told(shot, np.float32([0.02, 0.1, 0.2, 0.3])), [expected, 0.1, 0.2, 0.3])
 
 
 def test_a_grown_network_computes_what_the_small_one_does():

@@ -8,7 +8,17 @@ from PIL import Image
 
 from image_core.controls import Controls, chosen_controls, rounded
 from image_core.errors import CheckpointError, MediaError, PresetError
-from osediff_video import Encoding, UpscaleOptions, VideoOptions, load_upscaler, read_preset, upscale, upscale_image
+from osediff_video import (
+    Encoding,
+    UpscaleOptions,
+    VideoOptions,
+    estimate_damage,
+    load_upscaler,
+    probe,
+    read_preset,
+    upscale,
+    upscale_image,
+)
 from osediff_video.farm.joining import assemble_job
 from osediff_video.farm.planning import plan_job
 from osediff_video.farm.segment_range import make_range
@@ -144,3 +154,24 @@ def test_probe_reports_the_controls_that_the_job_takes(model, clip):
     said = []
     frames_of(clip, load_upscaler(model, UpscaleOptions(2, deblur=0.4), report=said.append), end_s=1)
     assert f"found: {facts['found']}" in said and facts["controls"]["deblur"] == 0.4
+
+
+def test_nothing_is_estimated_after_a_prefilter(model, clip):
+    plan = probe(clip, model=model)
+    assert estimate_damage(plan, model=model) is not None
+    assert estimate_damage(plan, UpscaleOptions(2, prefilter="deh264"), model=model) is None
+
+
+def test_auto_never_chooses_the_denoise_that_keeps_grain():
+    soft = Controls(deblur=0.7)
+    assert chosen_controls(UpscaleOptions(), soft) == (0.05, 0.7, 0, 0)
+    assert chosen_controls(UpscaleOptions(denoise=0), soft) == soft
+    assert chosen_controls(UpscaleOptions(), Controls(deblock=0.3)) == Controls()
+
+
+def test_auto_is_crisper_than_the_estimate_only_for_damage_without_noise():
+    blocky, noisy, clean = Controls(0, 0.2, 0.05, 0.6), Controls(0.3, 0.2, 0.05, 0.6), Controls(0, 0.1, 0, 0.3)
+    assert chosen_controls(UpscaleOptions(), blocky) == (0.05, 0.3, 0, 0.5)
+    assert chosen_controls(UpscaleOptions(deblur=0.2), blocky).deblur == 0.2
+    assert chosen_controls(UpscaleOptions(), noisy) == noisy
+    assert chosen_controls(UpscaleOptions(dehalo=0.5), clean) == (0.05, 0.1, 0.5, 0.3)

@@ -20,6 +20,7 @@ from safetensors.torch import save
 from torch import Tensor, nn
 
 from image_core.compact.estimator import CONVOLUTIONS, FLOOR, HEADS, LINEAR, PATCH_PX, patch_features
+from image_core.controls import Controls
 from image_core.errors import OseDiffError
 from image_core.storage.files import replacing
 from train.data.shots.compression import Yuv420
@@ -33,20 +34,25 @@ from train.settings.read import load_recipe
 TIMES, PATCHES = (0, 4), 6
 """The frames of a shot that are looked at, the first being a keyframe as at a scene change, and the patches of each."""
 
-BATCH, USED_PATCHES, SINGLE_FRAME_SHARE, HELD_OUT_SHARE = 16, 4, 0.3, 0.04
-CHANGE, SIGNED = [8, 9, 10, 11, 15], slice(0, 15)
+BATCH_PATCHES, USED_PATCHES, SINGLE_FRAME_SHARE, HELD_OUT_SHARE = 64, (4, 6, 2), 0.3, 0.04
+"""The steps take so many patches of a frame in turn: small frames have few."""
+
+QUANTILES = Controls(denoise=0.65, deblur=0.33, dehalo=0.5, deblock=0.55)
+"""Where in doubt, estimates tend to these. A soft scene is not a blurred one, and sharpening it costs most."""
+
+CHANGE, SIGNED = [8, 9, 10, 11, 17], slice(0, 17)
 """The channels of `patch_features` that need the next frame, and those that a negative of the frame inverts."""
 
 
 class Examples(NamedTuple):
-    """Hold patches, (N, PATCHES, 24, 24, 16), and their controls, (N, 4), in the order of the shots."""
+    """Hold patches, (N, PATCHES, 24, 24, 18), and their controls, (N, 4), in the order of the shots."""
 
     patches: Tensor
     controls: Tensor
 
 
 class EstimatorNetwork(nn.ModuleDict):
-    """Compute what `DamageEstimator.amounts` does, for a batch of frames: (B, N, 24, 24, 16) to (B, 4)."""
+    """Compute what `DamageEstimator.amounts` does, for a batch of frames: (B, N, 24, 24, 18) to (B, 4)."""
 
     def __init__(self) -> None:
         convolutions = {f"conv{number}": nn.Conv2d(*sizes) for number, sizes in enumerate(CONVOLUTIONS)}
@@ -88,15 +94,20 @@ def draw_patches(pair: Yuv420, rng: Generator) -> NDArray[np.float16] | None:
     return np.stack(usable).astype(np.float16) if len(usable) == PATCHES else None
 
 
-def augmented(patches: Tensor, rng: Generator) -> Tensor:
-    patches = patches[:, rng.permutation(PATCHES)[:USED_PATCHES]].float()
+def augmented(patches: Tensor, count: int, rng: Generator) -> Tensor:
+    patches = patches[:, rng.permutation(PATCHES)[:count]].float()
     for one in patches:
         one[..., SIGNED] *= -1 if rng.random() < 0.25 else 1
         if rng.random() < SINGLE_FRAME_SHARE:
             one[..., CHANGE] = 0
     if rng.random() < 0.5:  # upside down, also within each cell of 2 x 2 pixels
-        patches = patches.flip(2)[..., [*(channel ^ 2 for channel in range(12)), *range(12, 16)]]
+        patches = patches.flip(2)[..., [*(channel ^ 2 for channel in range(12)), *range(12, 18)]]
     return patches
+
+
+def loss_of(estimates: Tensor, controls: Tensor) -> Tensor:
+    errors, quantiles = errors_of(estimates, controls), torch.tensor(QUANTILES)
+    return (2 * quantiles.where(estimates < controls, 1 - quantiles) * (errors + 4 * errors**2)).mean()
 
 
 def errors_of(estimates: Tensor, controls: Tensor) -> Tensor:
@@ -111,10 +122,11 @@ def learn(examples: Examples, steps: int) -> EstimatorNetwork:
     for step in range(steps):
         for group in optimizer.param_groups:
             group["lr"] = 2e-3 * min((step + 1) / 50, 1 - step / steps)
-        chosen = rng.integers(held_out, len(examples.controls), size=BATCH)
-        errors = errors_of(network.train()(augmented(examples.patches[chosen], rng)), examples.controls[chosen])
+        count = USED_PATCHES[step % len(USED_PATCHES)]
+        chosen = rng.integers(held_out, len(examples.controls), size=BATCH_PATCHES // count)
+        estimates = network.train()(augmented(examples.patches[chosen], count, rng))
         optimizer.zero_grad()
-        (errors + 4 * errors**2).mean().backward()
+        loss_of(estimates, examples.controls[chosen]).backward()
         optimizer.step()
         if (step + 1) % 1000 == 0:
             with torch.no_grad():

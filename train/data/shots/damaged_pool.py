@@ -5,10 +5,11 @@ from pathlib import Path
 import cv2
 import numpy as np
 from numpy.random import Generator
+from numpy.typing import NDArray
 
 from train.data.shots import scenes
 from train.data.shots.compression import subsampled
-from train.data.shots.damage import damaged, draw_grain, each, resizer
+from train.data.shots.damage import damaged, draw_grain, each, noise, resizer
 from train.data.shots.faces import read_faces, tiled_faces
 from train.data.shots.footage import Frames, cut_shot, reduced, resized
 from train.data.shots.graphics import SIDE, collage
@@ -22,7 +23,7 @@ VERSION = 3
 WINDOW = 4000
 """Shots that are in use at one time. A run moves this window over all its shots and deletes those behind it."""
 
-FACE_SHARE, COLLAGE_SHARE, TEXT_SHARE = 0.1, 0.1, 0.05
+FACE_SHARE, COLLAGE_SHARE, TEXT_SHARE, GRAVEL_SHARE = 0.1, 0.1, 0.05, 0.06
 KEPT_GRAIN_SHARE, KEPT_BLUR_SHARE = 0.1, 0.03
 """Of shots whose ground truth is grainy or soft: they teach that a control of 0 keeps it."""
 
@@ -74,11 +75,22 @@ class DamagedPool(ShotPool):
             image = collage([self.photo(rng) for _ in range(3)], self.fonts, rng)
         elif kind < TEXT_SHARE + COLLAGE_SHARE + FACE_SHARE and self.heads:
             image = tiled_faces(self.heads, SIDE, rng)
+        elif kind > 1 - GRAVEL_SHARE:
+            image = gravel(rng)
         else:
             photo, scale = self.photo(rng), rng.uniform(0.58, 0.9)
             image = resized(photo, *(round(side * scale) for side in photo.shape[:2]))
         frames = scenes.filmed(scenes.to_yuv(image, full_range=rng.random() < 0.15), rng, still=0.25)
         return scenes.with_foreground(frames, self.animated(False, rng), rng) if rng.random() < 0.3 else frames
+
+
+def gravel(rng: Generator) -> NDArray[np.uint8]:
+    """Return a random RGB texture, which in one frame looks like noise, but moves with the camera."""
+    shape, finest, slope = (SIDE, SIDE), rng.uniform(0.5, 1.2), rng.uniform(0.6, 1.2)
+    layers = sum(slope**octave * noise(shape, *2 * [finest * 2**octave], rng) for octave in range(4))
+    grey = rng.uniform(8, 40) * layers / np.std(layers)
+    colour = rng.uniform(70, 170) + rng.normal(0, rng.choice([0, 20]), 3)
+    return np.rint(colour + grey[..., None]).clip(0, 255).astype(np.uint8)
 
 
 def with_particles(frames: Frames, rng: Generator) -> Frames:

@@ -8,6 +8,7 @@ from torch import Tensor
 from torch.nn import functional as F
 from torch.utils.data import Dataset
 
+from image_core.controls import LEAST_DENOISE
 from train.data.samples import Sample
 from train.data.shots.compression import Yuv420
 from train.data.shots.damaged_pool import DamagedPool
@@ -42,7 +43,7 @@ class ShotSamples(Dataset[Sample[str]]):
             low = [F.avg_pool2d(plane, 2).round() for plane in high]
         visible = rng.random(len(times)) > np.where(np.arange(len(times)) == 1, 0.45, 0.05)  # images have no next frame
         frames = augmented(low, high, flow, rng, transposes=shot.controls is None)  # tape smears along its lines
-        controls = None if shot.controls is None else misjudged(shot.controls, rng)
+        controls = None if shot.controls is None else told(shot, misjudged(shot.controls, rng))
         return Sample(*pack(*frames, torch.from_numpy(visible), controls), "")
 
 
@@ -56,14 +57,24 @@ def misjudged(controls: NDArray[np.float32], rng: Generator) -> NDArray[np.float
     return np.clip(controls + errors, 0, 1).astype(np.float32)
 
 
+def told(shot: Shot, controls: NDArray[np.float32]) -> NDArray[np.float32]:
+    """Return the controls with a `denoise` of 0 for a shot whose ground truth is grainy or soft, and for no other."""
+    assert shot.controls is not None
+    keeps_grain = not shot.is_measurable and shot.controls[0] == 0
+    return np.array([0 if keeps_grain else max(controls[0], LEAST_DENOISE), *controls[1:]], np.float32)
+
+
 def held_out_shots(data: DataConfig) -> list[tuple[Tensor, Tensor]]:
     """Return low and high of whole shots of the held-out photographs and videos."""
     pool, visible = open_pool(data, held_out=True), torch.ones(FRAMES, dtype=torch.bool)
     shots = (pool[number] for number in range(min(HELD_OUT_SHOTS, data.shots.count)))
-    return [
-        pack(tensors(*planes(shot.low)), tensors(*planes(shot.high)), tensors(shot.flow)[0], visible, shot.controls)
-        for shot in shots
-    ]
+
+    def packed(shot: Shot) -> tuple[Tensor, Tensor]:
+        low, high = (tensors(*planes(frames)) for frames in (shot.low, shot.high))
+        controls = None if shot.controls is None else told(shot, shot.controls)
+        return pack(low, high, tensors(shot.flow)[0], visible, controls)
+
+    return [packed(shot) for shot in shots]
 
 
 def draw_times(count: int, rng: Generator) -> NDArray[np.int64]:
@@ -135,8 +146,8 @@ def pack(
 ) -> tuple[Tensor, Tensor]:
     """Put everything on one grid. visible: whether the frame before may look ahead to this one, (T + 1,)."""
     flags = visible.view(-1, 1, 1, 1).expand_as(flow[:, :1])
-    told = [] if controls is None else [torch.tensor(controls).view(1, -1, 1, 1).expand(len(flow), -1, *flow.shape[2:])]
-    packed = torch.cat([F.pixel_unshuffle(low[0], 2), low[1], flow, flags, *told], 1)
+    more = [] if controls is None else [torch.tensor(controls).view(1, -1, 1, 1).expand(len(flow), -1, *flow.shape[2:])]
+    packed = torch.cat([F.pixel_unshuffle(low[0], 2), low[1], flow, flags, *more], 1)
     return packed, torch.cat([F.pixel_unshuffle(high[0][:-1], 4), F.pixel_unshuffle(high[1][:-1], 2)], 1)
 
 
