@@ -87,7 +87,8 @@ class DamagedPool(ShotPool):
 def gravel(rng: Generator) -> NDArray[np.uint8]:
     """Return a random RGB texture, which in one frame looks like noise, but moves with the camera."""
     shape, finest, slope = (SIDE, SIDE), rng.uniform(0.5, 1.2), rng.uniform(0.6, 1.2)
-    layers = sum(slope**octave * noise(shape, *2 * [finest * 2**octave], rng) for octave in range(4))
+    sizes = finest * 2 ** np.arange(4)
+    layers = np.sum([slope**octave * noise(shape, size, size, rng) for octave, size in enumerate(sizes)], 0)
     grey = rng.uniform(8, 40) * layers / np.std(layers)
     colour = rng.uniform(70, 170) + rng.normal(0, rng.choice([0, 20]), 3)
     return np.rint(colour + grey[..., None]).clip(0, 255).astype(np.uint8)
