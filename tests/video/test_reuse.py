@@ -57,7 +57,8 @@ def model():
 def source_of(scene, path, count=FRAMES, rate=25):
     images = [np.rint(scene(number)).clip(0, 255).astype(np.uint8) for number in range(count)]
     ticks = [12800 // rate * number for number in range(count)]
-    return write_video(path, ticks, images=images, size=SIZE, options={"crf": "20"}, rate=Fraction(rate))
+    options = {"crf": "20", "threads": "1"}  # x264 encodes differently with each number of threads
+    return write_video(path, ticks, images=images, size=SIZE, options=options, rate=Fraction(rate))
 
 
 def luma_of(source, model, name="out.mkv", reuse=True, **more):
