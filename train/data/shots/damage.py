@@ -22,8 +22,11 @@ FULL_NOISE, FULL_BLUR_PX, FULL_OVERSHOOT = 16.0, 1.7, 0.45
 FULL_CODEC_ERROR, FULL_RINGING = 8.4, 0.2
 """Each alone would make a `deblock` of 1. Ringing counts most: H.264 mainly loses detail, old codecs also add some."""
 
-ONLY_ENCODED_SHARE = 0.08
-"""Of shots, beside those that escape all other damage by chance: an estimate may be wrong about a clean source."""
+DIRECT_SHARE = 0.15
+"""Of shots that are only encoded, some of them sharpened: the estimator must tell these two apart."""
+
+COMBED_SHARE = 0.04
+"""Of shots with one encode: interlaced video that was flagged as progressive, and its screenshots."""
 
 SHARP_PX, SHARP_OVERSHOOT = 0.565, 0.03
 """What `edge_response` measures after a bicubic reduction alone."""
@@ -55,6 +58,13 @@ class Signal:
 
     def add(self, luma: Floats, chroma: Floats | float = 0.0) -> None:
         self.luma, self.chroma, self.noisy = self.luma + luma, self.chroma + chroma, self.noisy + luma[self.middle]
+
+    def comb(self) -> None:
+        """Take every second line from the next frame. No control measures this, so the probes get it too."""
+        change = np.diff(self.luma, axis=0, append=self.luma[-1:])
+        change[:, ::2] = 0
+        self.add(change)
+        self.clean = self.clean + change[self.middle]
 
     def encode(self, codec: str, options: dict[str, str], top: int = 0, left: int = 0) -> None:
         """Encode and decode. top, left: even offsets of the block grid, as cropping leaves them."""
@@ -97,10 +107,13 @@ def damaged(frames: Frames, rng: Generator, grain: Floats | None = None) -> tupl
     grain: is added to the half-size luma in place of noise, and does not count as damage.
     """
     signal, (height, width) = Signal(frames), (side // 2 for side in frames.shape[1:3])
-    has_generations = rng.random() >= ONLY_ENCODED_SHARE and record(signal, rng, noisy=grain is None)
+    is_direct = rng.random() < DIRECT_SHARE
+    has_generations = not is_direct and record(signal, rng, noisy=grain is None)
     signal.resize(height, width, draw_scaler(rng))
-    if has_generations and rng.random() < 0.1:
+    if rng.random() < (0.35 if is_direct else 0.1 * has_generations):
         sharpen(signal, rng)
+    if not has_generations and rng.random() < COMBED_SHARE:
+        signal.comb()
     if grain is not None:
         signal.add(grain)
         signal.clean = signal.noisy
@@ -114,7 +127,7 @@ def damaged(frames: Frames, rng: Generator, grain: Floats | None = None) -> tupl
 def record(signal: Signal, rng: Generator, noisy: bool) -> bool:
     """Pass a shot through a camera, and perhaps a tape and an early encoder. Returns whether it was encoded."""
     height, width = (side // 2 for side in signal.luma.shape[1:])
-    is_tape = rng.random() < 0.17
+    is_tape = rng.random() < 0.22
     if rng.random() < 0.48:
         signal.filter(*lens(rng))
     # the first generation is the source's size, larger, or smaller and upscaled later

@@ -17,7 +17,7 @@ from train.data.shots.pool import LAYOUT, Shot, ShotPool, flows_of
 from train.data.shots.scenes import FRAMES, HEIGHT, WIDTH
 from train.settings.data import DataConfig
 
-VERSION = 3
+VERSION = 4
 """Counts up when shots change, so that cached ones are not used."""
 
 WINDOW = 4000
