@@ -72,7 +72,10 @@ def show(name: str) -> None:
     config = bundle.config
     facts: dict[str, object] = {"name": config.name, "licence": config.licence, "kind": config.kind}
     stated = {"networks": config.networks, "controls": config.controls, "partner up to x3": config.partner}
+    stated |= {"setting of": config.setting_of}
     facts |= {key: value for key, value in stated.items() if value}
+    if config.defaults:
+        facts["in place of auto"] = " ".join(f"--{name} {value:g}" for name, value in config.defaults.items())
     facts |= {
         "precision": config.precision,
         "needs PyTorch": "yes" if bundle.kind.needs_torch else "not on a CPU",

@@ -23,7 +23,6 @@ from cli.video_options import (
     video_options,
     writing_options,
 )
-from image_core.controls import Controls, describe
 from image_core.options import UpscaleOptions
 from osediff_video.options import Order
 from osediff_video.suffixes import is_photo
@@ -134,7 +133,7 @@ def found_damage(plan: "VideoPlan | ImagePlan", images: UpscaleOptions, **loadin
 
     if (damage := estimate_damage(plan, images, **loading)) is None:
         return {}
-    return {"damage": {"found": describe(images, Controls(*damage.amounts)), "controls": damage.controls(images)}}
+    return {"damage": {"found": damage.describe(images), "controls": damage.controls(images)}}
 
 
 def tell_damage(facts: dict[str, Any]) -> None:

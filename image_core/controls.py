@@ -73,12 +73,14 @@ def is_automatic(options: Options) -> bool:
     return len(given_controls(options)) < len(Controls._fields)
 
 
-def chosen_controls(options: Options, found: Controls) -> Controls:
+def chosen_controls(options: Options, found: Controls, is_image: bool = False) -> Controls:
     """Return the options' numbers, and for those at auto what was found; all 0 if nothing calls for restoration."""
     given = given_controls(options)
-    if is_clean(found) and not any(given.values()):
+    if not any(given.values()) and is_clean(found._replace(**given)):
         return Controls()
-    chosen = found if is_clean(found) or found.denoise >= VISIBLE.denoise else crisper(found)
+    # sharpening amplifies grain, and in a single image the artifacts of compression too
+    is_delicate = is_image or found.denoise >= VISIBLE.denoise or given.get("denoise") == 0
+    chosen = found if is_delicate or is_clean(found) else crisper(found)
     return chosen._replace(denoise=max(found.denoise, LEAST_DENOISE))._replace(**given)
 
 
@@ -96,7 +98,8 @@ def visible(amounts: Controls) -> dict[str, float]:
     return {kind: amount for kind, amount, least in zip(KINDS, amounts, VISIBLE, strict=True) if amount >= least}
 
 
-def describe(options: Options, found: Controls) -> str:
+def describe(options: Options, found: Controls, is_image: bool = False) -> str:
     """Return the damage in words, such as "noise strong, blur slight", and the flags that repeat the choice."""
     words = [f"{kind} {degree(amount)}" for kind, amount in visible(found).items()]
-    return f"{'a clean source' if is_clean(found) else ', '.join(words)} ({chosen_controls(options, found).flags})"
+    flags = chosen_controls(options, found, is_image).flags
+    return f"{'a clean source' if is_clean(found) else ', '.join(words)} ({flags})"

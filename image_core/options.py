@@ -1,10 +1,10 @@
 """Define settings for upscaling images. Standard library only, so that `--help` is instant."""
 
 import math
-from collections.abc import Collection
-from dataclasses import dataclass, fields
+from collections.abc import Collection, Mapping
+from dataclasses import dataclass, fields, replace
 from numbers import Real
-from typing import Literal, TypeVar, get_args
+from typing import Any, Literal, TypeVar, get_args
 
 from image_core.controls import Control, Controls, given_controls
 from image_core.errors import CheckpointError
@@ -191,6 +191,12 @@ def refuse_missing_controls(options: UpscaleOptions, model: str, controls: Colle
     for name in given_controls(options):
         if name not in controls:
             raise CheckpointError(f"{model} has no control --{name}; leave it out, or use --model lite-x2")
+
+
+def with_defaults(options: UpscaleOptions, defaults: Mapping[str, float] | None) -> UpscaleOptions:
+    """Return the options with a model's own numbers for the controls that are at auto."""
+    numbers: dict[str, Any] = {**(defaults or {}), **given_controls(options)}
+    return replace(options, **numbers) if defaults else options
 
 
 def check_range(name: str, value: float, least: float, most: float) -> None:

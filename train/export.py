@@ -15,6 +15,7 @@ from image_core.autoencoder import LiteAutoencoder
 from image_core.bundle import COMPACT_FILES, Bundle, BundleConfig, inherited, save_config
 from image_core.compact.export import write_compact
 from image_core.compact.network import CompactNetwork
+from image_core.compact.weights import RESTORATION
 from image_core.compat.bundles import described_by_name
 from image_core.errors import OseDiffError, OutputError, RecipeError
 from image_core.kinds import CASCADE, LITE
@@ -152,7 +153,7 @@ def _compact_bundle(
     )
     network = CompactNetwork(recipe.compact)
     network.load_state_dict(own)
-    if controls and not (parent and parent.config.controls):
+    if controls and not (parent and RESTORATION in parent.config.networks):
         parent = find_model(RESTORATION_PARENT)
     return write_compact(
         out, network, recipe.name, LITE_LICENCE, {"summary": COMPACT_SUMMARY, **card}, parent, controls

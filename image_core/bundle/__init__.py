@@ -27,13 +27,14 @@ from image_core.bundle.description import (
     BundleConfig,
     inherited,
 )
-from image_core.bundle.read import Bundle, check_presence, is_inside, read_bundle, read_card, verify_bundle
+from image_core.bundle.read import EMBEDDED, Bundle, check_presence, is_inside, read_bundle, read_card, verify_bundle
 from image_core.bundle.write import new_bundle, save_config, write_config
 from image_core.kinds import COMPACT, KINDS
 
 __all__ = [
     "COMPACT",
     "COMPACT_FILES",
+    "EMBEDDED",
     "FORMAT_VERSION",
     "KINDS",
     "LIGHT_UNET",

@@ -32,6 +32,8 @@ RULES: Mapping[str, Rule] = {
     "autoencoder": Rule("that of a known kind", lambda value: value in _bundled_kinds().values()),
     "networks": list_of(text(100), 1, 100),
     "controls": list_of(one_of(*CONTROLS), 0, len(CONTROLS)),
+    "setting_of": one_of("lite-x2"),
+    "defaults": table_of(one_of(*CONTROLS), number(0, 1), len(CONTROLS)),
     "precision": one_of("half", "fp32"),
     "partner": text(200),
     "fusion_head": one_of(*get_args(FusionHead)),
@@ -53,7 +55,7 @@ RULES: Mapping[str, Rule] = {
 }
 """What `bundle.json` may say."""
 
-OPTIONAL = ("scale", "tiny_decoder", "partner", "fusion_head", "hold")
+OPTIONAL = ("scale", "tiny_decoder", "partner", "fusion_head", "hold", "setting_of", "defaults")
 """Keys that are left out at their defaults."""
 
 SINCE_0_5_0 = ("kind", "networks", "controls", "precision")
@@ -68,6 +70,7 @@ class BundleConfig:
     partner: the model that an automatic name takes for small factors. fusion_head, hold: see `Fusion`.
     scale: the default factor. prompts: the texts whose embeddings are stored. card: summary and provenance.
     tiny_decoder: folder of the AutoencoderTiny that decodes, within the bundle or absolute; None is the VAE's own.
+    setting_of: the bundled model whose restoration network it runs. defaults: numbers for controls that are at auto.
     """
 
     name: str
@@ -90,6 +93,8 @@ class BundleConfig:
     partner: str | None = None
     fusion_head: FusionHead = "faithful"
     hold: Hold = "none"
+    setting_of: str | None = None
+    defaults: dict[str, float] | None = None
 
     def __post_init__(self) -> None:
         object.__setattr__(self, "kind", self.kind or kind_of(self.autoencoder, self.files))

@@ -26,6 +26,8 @@ from image_core.storage.files import sha256
 from image_core.storage.json_file import read_object
 from image_core.storage.json_rules import check, shown
 
+EMBEDDED = Path(__file__).parent.parent / "weights"
+
 
 @dataclass(frozen=True)
 class Bundle:
@@ -58,6 +60,13 @@ class Bundle:
     def is_cascade(self) -> bool:
         """Return whether a compact network runs before the one-step generator."""
         return self.config.kind == CASCADE
+
+    @property
+    def restoration(self) -> "Bundle | None":
+        """Return the bundle that holds its restoration network and estimator, if it has any."""
+        if "restoration" in self.config.networks:
+            return self
+        return read_bundle(EMBEDDED / self.config.setting_of) if self.config.setting_of else None
 
     @property
     def has_tagger(self) -> bool:

@@ -41,7 +41,8 @@ def write_compact(
             for file in parent.config.files:
                 (part / file).parent.mkdir(parents=True, exist_ok=True)
                 shutil.copyfile(parent.path / file, part / file)
-            config = dataclasses.replace(config, controls=parent.config.controls, **inherited(parent.config))
+            kept = {key: getattr(parent.config, key) for key in ("controls", "setting_of", "defaults")}
+            config = dataclasses.replace(config, **kept, **inherited(parent.config))
         shape = dataclasses.asdict(network.shape)
         stem = RESTORATION if shape.pop("restoration") else CLEAN
         (part / f"{stem}.json").write_text(json.dumps(shape, indent=1) + "\n", "utf-8")

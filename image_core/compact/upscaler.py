@@ -31,12 +31,12 @@ class CompactUpscaler(Upscaler):
 
     def __init__(self, spec: LoadSpec) -> None:
         bundle, self.engine = spec.bundle, spec.engine
-        weights, restores = read_weights(bundle), RESTORATION in bundle.config.networks
-        memory = RESTORATION_BYTES_PER_PIXEL if restores else BYTES_PER_PIXEL
+        weights, base = read_weights(bundle), bundle.restoration
+        memory = RESTORATION_BYTES_PER_PIXEL if base else BYTES_PER_PIXEL
         planner, identity = TilePlanner(spec.device, memory, shares_cores=True), spec.identity(weights_digest(bundle))
         super().__init__(spec.options, planner, bundle.config.name, identity, spec.report)
-        self.estimator = read_estimator(bundle) if restores else None
-        self.restoration = read_weights(bundle, RESTORATION) if restores else None
+        self.estimator = read_estimator(base) if base else None
+        self.restoration = read_weights(base, RESTORATION) if base else None
         shapes = [network.shape for network in (weights, self.restoration) if network]
         self.reach = max(shape.reach for shape in shapes)
         self.binding = usable(Binding, spec.report) if spec.engine != "torch" and all(map(is_covered, shapes)) else None
@@ -89,7 +89,7 @@ class CompactUpscaler(Upscaler):
             return self.forward_with_torch(batch)
         predictions = []
         for request in batch.requests:
-            model = self.for_damage(self.damage_of(request.image))
+            model = self.for_damage(self.damage_of(request.image), is_image=True)
             double = partial(model.chosen_doubler, tile_px=batch.workload.tile_px)
             predictions.append(Prediction(upscale_image(model, double, self.reach, request, batch.size)))
         return predictions
@@ -101,7 +101,8 @@ class CompactUpscaler(Upscaler):
 
         predictions = []
         for found, requests in groupby(batch.requests, lambda request: self.damage_of(request.image)):
-            model, part = self.for_damage(found), Batch(list(requests), batch.size, batch.workload, batch.check)
+            model = self.for_damage(found, is_image=True)
+            part = Batch(list(requests), batch.size, batch.workload, batch.check)
             if model.restores:
                 network = partial(restore_rgb, partial(on_tensors, model.chosen_doubler))
             else:
@@ -112,8 +113,8 @@ class CompactUpscaler(Upscaler):
     def damage_of(self, image: ImageArray) -> Controls | None:
         """Estimate what the automatic controls need to know of a single image, and report damage."""
         found = image_damage(self.estimator, image) if self.estimator and is_automatic(self.options) else None
-        if found and any(chosen_controls(self.options, found)):
-            self.report(f"found: {describe(self.options, found)}")
+        if found and any(chosen_controls(self.options, found, is_image=True)):
+            self.report(f"found: {describe(self.options, found, is_image=True)}")
         return found
 
 

@@ -7,13 +7,12 @@ from pathlib import Path
 
 import platformdirs
 
-from image_core.bundle import Bundle, check_presence, read_bundle
+from image_core.bundle import EMBEDDED, Bundle, check_presence, read_bundle
 from image_core.community.catalogue import entries
 from image_core.device.choice import choose_device_name
 from image_core.device.installation import require_torch
 from image_core.errors import CheckpointError, ModelNotFoundError, OutputError
 
-EMBEDDED = Path(__file__).parent.parent / "weights"
 MODEL_FILES = (".safetensors", ".sft", ".pth", ".pt", ".ckpt", ".onnx")
 """How models of others are called, which are one file of weights."""
 

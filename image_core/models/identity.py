@@ -17,6 +17,8 @@ def weights_digest(bundle: Bundle, *, light: bool = True) -> str:
     light: count the light UNet.
     """
     numbers = {name: getattr(bundle.config, name) for name in NUMBERS}
+    if (base := bundle.restoration) and base is not bundle:
+        numbers["setting_of"] = base.config.files
     tiny = PurePosixPath(bundle.config.tiny_decoder or "tiny_decoder")
     # a tiny decoder is named beside this where it is used
     files = {

@@ -18,7 +18,7 @@ from image_core.device.workers import Workers
 from image_core.errors import CheckpointError, NotFiniteError
 from image_core.images import AnyImage, ImageArray, factor_between, grey_as, scaled_size
 from image_core.kinds import Fusion
-from image_core.options import Engine, UpscaleOptions, refuse_diffusion_settings, refuse_missing_controls
+from image_core.options import Engine, UpscaleOptions, refuse_diffusion_settings, refuse_missing_controls, with_defaults
 
 if TYPE_CHECKING:
     import torch
@@ -145,6 +145,8 @@ class Upscaler:
     """How far the temporal blend may change its result, in 8-bit code values; None is any amount."""
     controls: tuple[str, ...] = ()
     """The restoration controls that its bundle offers."""
+    defaults: dict[str, float] | None = None
+    """The numbers that its bundle takes for controls at auto."""
     estimator: "DamageEstimator | None" = None
     """Finds the values of the controls that are at auto."""
     fusion = Fusion()
@@ -255,13 +257,14 @@ class Upscaler:
         if options.prefilter != self.options.prefilter:
             raise CheckpointError(f"{self.name} was loaded with another prefilter; load it again with these options")
         other = copy.copy(self)
-        other.options = options
+        other.options = with_defaults(options, self.defaults)
         return other
 
-    def for_damage(self, found: Controls | None) -> Self:
+    def for_damage(self, found: Controls | None, is_image: bool = False) -> Self:
         """Return the same model with numbers for the controls at auto: what its estimator found, else 0."""
         other = copy.copy(self)
-        other.options = replace(self.options, **chosen_controls(self.options, found or Controls())._asdict())
+        chosen = chosen_controls(self.options, found or Controls(), is_image)
+        other.options = replace(self.options, **chosen._asdict())
         return other
 
     @property

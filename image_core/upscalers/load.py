@@ -9,7 +9,7 @@ from image_core.device.free_memory import free_bytes
 from image_core.device.installation import require_torch
 from image_core.device.memory import attempt, empty_cache
 from image_core.errors import CheckpointError, ModelNotFoundError, OutOfMemoryError
-from image_core.options import Engine, UpscaleOptions, refuse_diffusion_settings, refuse_missing_controls
+from image_core.options import Engine, UpscaleOptions, refuse_diffusion_settings, refuse_missing_controls, with_defaults
 from image_core.upscalers.interface import LoadSpec, Upscaler
 
 if TYPE_CHECKING:
@@ -33,6 +33,7 @@ def load_bundle(
     Raises CheckpointError for damaged files or options that the model lacks, OutOfMemoryError for too small a device.
     """
     main, other = (str(one).removeprefix("torch.") for one in (dtype, autoencoder_dtype or dtype))
+    options = with_defaults(options, bundle.config.defaults)
     spec = LoadSpec(bundle, options, str(device), main, other, engine, report, gpu, int16)
     name, kind, device_type = bundle.config.name, bundle.kind, spec.device.partition(":")[0]
     refuse_missing_controls(options, name, bundle.config.controls)
@@ -63,4 +64,5 @@ def load_bundle(
             f"close other programs, or use {lighter}"
         )
     upscaler.name, upscaler.controls, upscaler.fusion = name, bundle.config.controls, bundle.config.fusion
+    upscaler.defaults = bundle.config.defaults
     return upscaler

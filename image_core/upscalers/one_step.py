@@ -1,6 +1,5 @@
 """Run the one-step generator: upsample, encode, one UNet call, decode, colour fix."""
 
-import copy
 from collections.abc import Callable, Sequence
 from typing import cast
 
@@ -76,8 +75,7 @@ class OneStepUpscaler(Upscaler):
     def with_options(self, options: UpscaleOptions) -> "OneStepUpscaler":
         """Return the same model with other options; another prompt replaces the tagger. Raises CheckpointError."""
         assert options.lora_scale == self.options.lora_scale, "adapters are part of the shared weights"
-        other = copy.copy(self)
-        other.options = options
+        other = cast(OneStepUpscaler, super().with_options(options))
         if self.prompts is not None:
             other.negative = negative_embedding(self.prompts, options)
             if options.prompt != self.options.prompt:

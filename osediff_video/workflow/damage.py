@@ -3,12 +3,12 @@
 from dataclasses import dataclass
 
 from image_core.compact.estimator import image_damage
-from image_core.compact.weights import RESTORATION, read_estimator
-from image_core.controls import Controls, chosen_controls
+from image_core.compact.weights import read_estimator
+from image_core.controls import Controls, chosen_controls, describe
 from image_core.images import factor_between
 from image_core.models.catalogue import find_model
 from image_core.models.choice import automatic_models, compact_suits
-from image_core.options import Engine, Precision, UpscaleOptions, refuse_missing_controls
+from image_core.options import Engine, Precision, UpscaleOptions, refuse_missing_controls, with_defaults
 from osediff_video.images.image_file import read_image
 from osediff_video.plan import VideoPlan, deciding_factor
 from osediff_video.restorers.damage import find_damage
@@ -20,16 +20,29 @@ class Damage:
     """Hold what the automatic controls find in a source.
 
     amounts: of noise, blur, halos and compression, each from 0 to 1.
+    is_image: the source is a single image, which is sharpened less.
+    defaults: the numbers that the model takes for controls at auto, whatever is found.
     """
 
     amounts: tuple[float, float, float, float]
+    is_image: bool = False
+    defaults: dict[str, float] | None = None
 
     def controls(self, options: UpscaleOptions | None = None) -> dict[str, float]:
         """Return the values of denoise, deblur, dehalo and deblock that a job uses, except in scenes that differ.
 
         options: controls that are set to a number keep it.
         """
-        return chosen_controls(options or UpscaleOptions(), Controls(*self.amounts))._asdict()
+        options = with_defaults(options or UpscaleOptions(), self.defaults)
+        return chosen_controls(options, Controls(*self.amounts), self.is_image)._asdict()
+
+    def describe(self, options: UpscaleOptions | None = None) -> str:
+        """Return the damage in words and the controls as flags, as a job reports them.
+
+        options: as for `controls`.
+        """
+        options = with_defaults(options or UpscaleOptions(), self.defaults)
+        return describe(options, Controls(*self.amounts), self.is_image)
 
 
 def estimate_damage(
@@ -54,14 +67,14 @@ def estimate_damage(
     is_compact = pair and compact_suits(factor_of(plan), options, precision, engine)
     bundle = find_model(pair[1] if pair and is_compact else model, device=device)
     refuse_missing_controls(options, bundle.config.name, bundle.config.controls)
-    if RESTORATION not in bundle.config.networks or options.prefilter is not None:
+    if (base := bundle.restoration) is None or options.prefilter is not None:
         return None
-    estimator = read_estimator(bundle)
+    estimator = read_estimator(base)
     if isinstance(plan, ImagePlan):
         found = image_damage(estimator, read_image(plan.source).image)
     else:
         found = find_damage(plan.source, estimator)
-    return None if found is None else Damage(found)
+    return None if found is None else Damage(found, isinstance(plan, ImagePlan), bundle.config.defaults)
 
 
 def factor_of(plan: VideoPlan | ImagePlan) -> float:

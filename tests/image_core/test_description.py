@@ -80,6 +80,6 @@ def test_a_wrong_description_is_refused(change, named, tmp_path):
 
 
 def test_a_bundle_lists_its_controls(tmp_path):
-    assert load_upscaler("lite-x2-fast").controls == ()
+    assert load_upscaler("lite-faithful").controls == ()
     folder = copy_of("lite-x2-fast", tmp_path / "mine", controls=["denoise"])
     assert read_bundle(folder).config.controls == ("denoise",)

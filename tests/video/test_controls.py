@@ -144,9 +144,25 @@ def test_a_value_out_of_range_is_refused(value):
 
 def test_a_model_without_a_control_refuses_it():
     with pytest.raises(CheckpointError, match="--denoise"):
-        load_upscaler("lite-x2-fast", UpscaleOptions(denoise=0))
+        load_upscaler("lite-faithful", UpscaleOptions(denoise=0))
     with pytest.raises(CheckpointError, match="--deblur"):
-        load_upscaler("lite-x2-fast").with_options(UpscaleOptions(deblur=0.5))
+        load_upscaler("lite-faithful").with_options(UpscaleOptions(deblur=0.5))
+
+
+@pytest.mark.parametrize("name", ["lite-x2-faithful", "lite-x2-fast"])
+def test_the_settings_of_lite_x2_restore_as_it_does(name):
+    image = np.random.default_rng(0).integers(90, 160, (48, 64, 3), np.uint8)
+    options = UpscaleOptions(2, denoise=0.4, deblur=0.1, dehalo=0, deblock=0.2)
+    assert np.array_equal(*(load_upscaler(one, options)([image])[0] for one in (name, "lite-x2")))
+
+
+def test_the_settings_of_lite_x2_have_their_own_defaults(tmp_path):
+    frames = np.random.default_rng(0).normal(128, 12, (4, 96, 128, 1)).repeat(3, 3).astype(np.uint8)
+    plan = probe(write_clip(tmp_path / "noisy.mkv", list(frames)), scale=2)
+    usual, faithful = (estimate_damage(plan, model=name).controls() for name in ("auto", "auto-faithful"))
+    assert usual["denoise"] > 0.3 and faithful["denoise"] == 0
+    fast = load_upscaler("lite-x2-fast")
+    assert not fast.restores and fast.with_options(UpscaleOptions(2, deblur=0.5)).options.denoise == 0
 
 
 def test_probe_reports_the_controls_that_the_job_takes(model, clip):
@@ -169,9 +185,15 @@ def test_auto_never_chooses_the_denoise_that_keeps_grain():
     assert chosen_controls(UpscaleOptions(), Controls(deblock=0.3)) == Controls()
 
 
+def test_damage_that_is_to_stay_does_not_call_for_restoration():
+    assert chosen_controls(UpscaleOptions(denoise=0), Controls(denoise=0.5, deblock=0.3)) == Controls()
+
+
 def test_auto_is_crisper_than_the_estimate_only_for_damage_without_noise():
     blocky, noisy, clean = Controls(0, 0.2, 0.05, 0.6), Controls(0.3, 0.2, 0.05, 0.6), Controls(0, 0.1, 0, 0.3)
     assert chosen_controls(UpscaleOptions(), blocky) == (0.05, 0.3, 0, 0.5)
     assert chosen_controls(UpscaleOptions(deblur=0.2), blocky).deblur == 0.2
     assert chosen_controls(UpscaleOptions(), noisy) == noisy
+    assert chosen_controls(UpscaleOptions(), blocky, is_image=True) == blocky._replace(denoise=0.05)
+    assert chosen_controls(UpscaleOptions(denoise=0), blocky) == blocky
     assert chosen_controls(UpscaleOptions(dehalo=0.5), clean) == (0.05, 0.1, 0.5, 0.3)
