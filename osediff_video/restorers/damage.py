@@ -25,6 +25,7 @@ from image_core.errors import MediaError
 from image_core.options import UpscaleOptions
 from image_core.upscalers.interface import Upscaler
 from osediff_video.job.folder import Job
+from osediff_video.media.reading.glimpse import glimpse
 from osediff_video.media.reading.reader import VideoSource
 from osediff_video.plan import VideoPlan
 from osediff_video.prefetch import parallel_map
@@ -141,15 +142,13 @@ def sample_pairs(source: Source) -> Iterator[list[Frame]]:
     count = min(max(PLACES[0], round(duration_s / SECONDS_PER_PLACE)), PLACES[1]) if duration_s else 1
 
     def read(place: int) -> list[Frame]:
-        own, skip = copy.copy(source), 0  # reading resets a source's count of faults
         share = Fraction(2 * place + 1, 2 * count)
-        if isinstance(own, VideoSource):
-            own.start_s, own.end_s = info.begins_s + share * duration_s, None
-        else:
-            skip = int(share * len(own.paths))
         with suppress(MediaError):  # the job reports it when it gets there
-            return list(islice(own.frames(skip), 2))
+            if isinstance(source, VideoSource):
+                return glimpse(source, info.begins_s + share * duration_s, 2)
+            # a copy, since reading resets a source's count of faults
+            return list(islice(copy.copy(source).frames(int(share * len(source.paths))), 2))
         return []
 
-    # the first frame waits for this, and each place is decoded from the keyframe before it
+    # the first frame waits for this
     yield from filter(None, parallel_map(range(count), read, min(cores(), PLACES[0])))
