@@ -61,7 +61,9 @@ KINDS = {
         "image_core.compact.upscaler", "compact", ("network",), has_backends=True, needs_torch=False, precision="fp32"
     ),
     LITE: Kind(ONE_STEP, "lite", GENERATOR, is_diffusion=True, has_backends=True),
-    CASCADE: Kind(ONE_STEP, "lite", (*GENERATOR, "network"), ("network",), is_diffusion=True, has_backends=True),
+    CASCADE: Kind(
+        ONE_STEP, "lite", (*GENERATOR, "network"), ("network", "restoration"), is_diffusion=True, has_backends=True
+    ),
     STABLE_DIFFUSION: Kind(ONE_STEP, "kl", GENERATOR, is_diffusion=True, is_large=True),
     COMMUNITY: Kind("image_core.upscalers.community", "none", (), is_folder=False),
     PULLED: Kind("image_core.upscalers.community", "none", ("model",)),

@@ -18,7 +18,7 @@ from image_core.compact.network import CompactNetwork
 from image_core.compact.weights import RESTORATION
 from image_core.compat.bundles import described_by_name
 from image_core.errors import OseDiffError, OutputError, RecipeError
-from image_core.kinds import CASCADE, LITE
+from image_core.kinds import CASCADE, CONTROLS, LITE, Fusion
 from image_core.models.catalogue import find_model
 from image_core.models.official import import_official
 from image_core.models.official_layout import OfficialWeights, write_official
@@ -179,13 +179,18 @@ def _lite_bundle(
     )
     described = inherited(parent.config) if parent else described_by_name(config.name, config.kind)
     config = dataclasses.replace(config, **described)
+    if recipe.data.shots.damaged:  # the first stage's recurrence takes the place of the fusion
+        config = dataclasses.replace(config, controls=CONTROLS, fusion_head=Fusion().head, hold=Fusion().hold)
     generator.half()
     assert isinstance(generator.autoencoder, LiteAutoencoder)
     autoencoder, unet = generator.autoencoder, generator.unet
 
     def copy_doubler(folder: Path, _: torch.dtype) -> None:
-        for name in COMPACT_FILES:
-            shutil.copyfile(find_doubler(recipe.data).file(name), folder / name)
+        doubler = find_doubler(recipe.data)
+        base = doubler.restoration if recipe.data.shots.damaged else None
+        files = {name: base.file(name) for name in base.config.files} if base else {}
+        for name, file in (files | {name: doubler.file(name) for name in COMPACT_FILES}).items():
+            shutil.copyfile(file, folder / name)
 
     prompts = [torch.zeros(1, 1, unet.config.cross_attention_dim)]
     parts = [copy_doubler] if recipe.model == "cascade" else []

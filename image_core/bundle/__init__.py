@@ -11,8 +11,8 @@ text_encoder/, tokenizer/                       for prompts that are not stored 
 tagger/                                         says in tags what an image shows (optional)
 tiny_decoder/                                   decodes in place of the VAE (optional, may lie elsewhere)
 
-A compact model has bundle.json and network.json/.safetensors (CompactNetwork); one with controls also has restoration.*
-and estimator.*.
+A compact model has bundle.json and network.json/.safetensors (CompactNetwork). With controls, it or a cascade also has
+restoration.* and estimator.*, unless it is a setting of lite-x2.
 """
 
 from image_core.bundle.description import (

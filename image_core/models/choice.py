@@ -80,7 +80,8 @@ def choose_model(
     preferred = preferred_engine(engine, device_name, covered, fast, allow_gpu=device != "cpu")
     if not kind.is_diffusion and engine == "auto" and preferred != "vulkan":
         preferred = "auto"  # `bench --tune` measured lite
-    int16 = precision == "auto" and not kind.is_diffusion  # the one step would multiply its errors
+    # not for a generator, whose one step would multiply its errors
+    int16 = precision == "auto" and (not kind.is_diffusion or bundle.restoration is not None)
     if precision == "auto" and preferred in ("kernel", "vulkan"):
         precision = "fp32"
     if precision == "auto" and bundle.config.precision == "fp32":

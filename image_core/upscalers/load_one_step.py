@@ -20,6 +20,7 @@ from image_core.prompts.prompter import load_prompter, negative_embedding
 from image_core.upscalers.cascade import CascadeUpscaler
 from image_core.upscalers.interface import LoadSpec
 from image_core.upscalers.one_step import OneStepUpscaler
+from image_core.upscalers.restoring_cascade import RestoringCascade
 
 BYTES_PER_PIXEL = {"lite": 600, "kl": 7000, "tiny": 5300}
 """Peak memory for each output pixel in float32, by the decoder, estimated with room to spare."""
@@ -62,7 +63,12 @@ def load(spec: LoadSpec, light: bool = True) -> OneStepUpscaler:
         compile_networks(generator, report)
     build: Callable[..., OneStepUpscaler] = OneStepUpscaler
     if bundle.is_cascade:  # the compact network computes in code values, which need float32
-        build = partial(CascadeUpscaler, CompactUpscaler(replace(spec, dtype="float32")).doubler)
+        own = replace(spec, dtype="float32")
+        if bundle.restoration:  # it has its own thread, and two on an Apple GPU end the process
+            compact = CompactUpscaler(replace(own, device="cpu", engine="kernel") if spec.device == "mps" else own)
+            build, kernel = partial(RestoringCascade, compact), compact.kernel if spec.int16 else kernel
+        else:
+            build = partial(CascadeUpscaler, CompactUpscaler(own).doubler)
     upscaler = build(
         generator,
         text,

@@ -16,6 +16,7 @@ from image_core.generator import Generator
 from image_core.images import (
     LATENT_PX,
     AnyValues,
+    ImageArray,
     crop,
     dequantize,
     pad_to_multiple,
@@ -91,6 +92,10 @@ class OneStepUpscaler(Upscaler):
         """Return whether the autoencoder alone restores too: its decoder sees the image."""
         return self.generator.autoencoder.decoder_sees_image
 
+    def start_image(self, image: ImageArray, size: Size) -> ImageArray:  # noqa: ARG002
+        """Return what is upsampled to `size` for a request without a start of its own."""
+        return image
+
     def start_of(self, images: Sources, upsampled: Tensor) -> Tensor:  # noqa: ARG002
         """Return the generator's input. upsampled: bicubic or the requests' starts, (B, 3, H, W) in [-1, 1]."""
         return upsampled
@@ -98,7 +103,7 @@ class OneStepUpscaler(Upscaler):
     @torch.inference_mode()
     def forward(self, batch: Batch) -> list[Prediction]:
         images, size, workload = batch.images, batch.size, batch.workload
-        starts = [one.image if one.start is None else one.start for one in batch.requests]
+        starts = [self.start_image(one.image, size) if one.start is None else one.start for one in batch.requests]
         embeddings = [request.embedding for request in batch.requests if request.embedding is not None]
         sources = on_device(starts, self.device)
         upsampled = upsample(sources, size)

@@ -71,7 +71,7 @@ def spread(
     """
     upscaler = OneStepUpscaler.of(upscaler, "--uncertainty")
     size = size or scaled_size(image.shape[0], image.shape[1], upscaler.options.scale)
-    upsampled = resize_bicubic(image if start is None else start, *size)
+    upsampled = resize_bicubic(upscaler.start_image(image, size) if start is None else start, *size)
     embedding = upscaler.embedding_for(to_tensor([upsampled])) if embedding is None else embedding
     unsure = isinstance(upscaler.generator.autoencoder, Unsure)
     sigma = None if unsure else noise_level(image)

@@ -11,6 +11,7 @@ from osediff_video.restorers.live_recurrent import LiveRecurrentRestorer
 from osediff_video.restorers.plain import PlainRestorer
 from osediff_video.restorers.prefiltered import PrefilteredRestorer
 from osediff_video.restorers.recurrent import RecurrentRestorer
+from osediff_video.shots.overrides import fuses
 from osediff_video.shots.scenes import Scenes
 
 
@@ -33,9 +34,13 @@ def model_restorer(plan: VideoPlan, upscaler: Upscaler, scenes: Scenes, job: Job
     if not (upscaler.uses_torch or upscaler.is_recurrent):
         return PlainRestorer(plan, upscaler)
     # the others import torch
+    from image_core.upscalers.restoring_cascade import RestoringCascade
+    from osediff_video.restorers.cascade import CascadeRestorer
     from osediff_video.restorers.framewise import FramewiseRestorer
     from osediff_video.restorers.one_step import OneStepRestorer
 
+    if isinstance(upscaler, RestoringCascade) and fuses(options, upscaler):
+        return CascadeRestorer(plan, upscaler, scenes, job)
     if not (upscaler.has_latent or options.fuse or options.uncertainty):
         return FramewiseRestorer(plan, upscaler, scenes, job)
     return OneStepRestorer(plan, upscaler, scenes, job)  # which refuses those two options without a latent

@@ -59,9 +59,12 @@ class FramewiseRestorer:
         return max(WARMUP_FRAMES + smoothing, LEAD_FRAMES if self.fuse else 0)
 
     def restore(self, frames: Iterator[Frame], first: int, start: int, end: int | None) -> Iterator[Frame]:
-        inputs = (step for step in self.prefetched(self.inputs(frames, first)) if step.position != end)
-        predicted = self.predicted((step for step in inputs if step.position >= start - WARMUP_FRAMES), start)
+        predicted = self.predicted(self.needed(self.prefetched(self.inputs(frames, first)), first, start, end), start)
         return self.downloaded((step, image) for step, image in self.blended(predicted) if step.position >= start)
+
+    def needed(self, inputs: Iterator[ModelInput], first: int, start: int, end: int | None) -> Iterator[ModelInput]:  # noqa: ARG002
+        """Yield the inputs that the model computes: from the blend's warm-up to before `end`."""
+        return (step for step in inputs if step.position >= start - WARMUP_FRAMES and step.position != end)
 
     def inputs(self, frames: Iterable[Frame], first: int) -> Iterator[ModelInput]:
         """Yield the frames from number `first` on with their optical flow and the statistics for the colour fix."""

@@ -88,7 +88,8 @@ class ShotsConfig:
     holdout: names of videos that are kept for validation. fonts: folder of TrueType fonts for drawn text.
     doubler: for a cascade, the compact model whose output it starts from. faces: for a cascade or damaged shots, a CSV
     file with the columns file, x, y and width of faces in `data.folder`; some samples then show these.
-    damaged: add noise, blur, halos, tape and old codecs, for a restoration network. At most 8,000 are on disk at once.
+    damaged: add noise, blur, halos, tape and old codecs, for a restoration network, of which at most 8,000 are on disk
+    at once; or for a cascade, which then starts from the doubler's restoration network and has its controls.
     """
 
     count: int = 0

@@ -92,7 +92,7 @@ class Recipe:
             raise RecipeError("model = 'cascade' and data.shots.doubler, such as lite-x2, need each other")
         if self.data.shots.faces and self.model != "cascade" and not self.data.shots.damaged:
             raise RecipeError("data.shots.faces does nothing without model = 'cascade' or data.shots.damaged")
-        if self.data.shots.damaged != self.compact.restoration:
+        if self.model == "compact" and self.data.shots.damaged != self.compact.restoration:
             raise RecipeError("compact.restoration and data.shots.damaged need each other")
 
     def _check_cascade(self) -> None:

@@ -7,8 +7,9 @@ import numpy as np
 from numpy.random import Generator
 from numpy.typing import NDArray
 
+from image_core.controls import Controls
 from train.data.shots import scenes
-from train.data.shots.compression import subsampled
+from train.data.shots.compression import Yuv420, subsampled
 from train.data.shots.damage import damaged, draw_grain, each, noise, resizer
 from train.data.shots.faces import read_faces, tiled_faces
 from train.data.shots.footage import Frames, cut_shot, reduced, resized
@@ -45,20 +46,23 @@ class DamagedPool(ShotPool):
         return self[first + int(rng.integers(window))]
 
     def make(self, rng: Generator) -> Shot:
-        frames = self.sharp_scene(rng)
+        frames, low, controls, is_measurable = self.recorded(self.sharp_scene(rng), 2, rng)
+        return Shot(subsampled(frames), low, flows_of(low), np.array(controls, np.float32), is_measurable)
+
+    def recorded(self, frames: Frames, factor: float, rng: Generator) -> tuple[Frames, Yuv420, Controls, bool]:
+        """Return the ground truth of a scene, its source that is `factor` times smaller, and as `Shot` the rest."""
+        size = round(HEIGHT / factor), round(WIDTH / factor)
         keeps_grain, keeps_blur = rng.random(2) < (KEPT_GRAIN_SHARE, KEPT_BLUR_SHARE)
         if keeps_blur:
             frames = scenes.with_defocus(frames, rng)
         if rng.random() < 0.04:
             frames = with_particles(frames, rng)
         frames = scenes.with_edits(frames, self.fonts, rng)
-        grain = draw_grain((FRAMES, HEIGHT // 2, WIDTH // 2), rng) if keeps_grain else None
-        low, controls = damaged(frames, rng, grain)
+        grain = draw_grain((FRAMES, *size), rng) if keeps_grain else None
+        low, controls = damaged(np.stack([resized(frame, 2 * size[0], 2 * size[1]) for frame in frames]), rng, grain)
         if grain is not None:
             frames[..., 0] = np.rint(frames[..., 0] + each(grain, resizer(HEIGHT, WIDTH, "lanczos"))).clip(0, 255)
-        return Shot(
-            subsampled(frames), low, flows_of(low), np.array(controls, np.float32), not (keeps_grain or keeps_blur)
-        )
+        return frames, low, controls, not (keeps_grain or keeps_blur)
 
     def sharp_scene(self, rng: Generator) -> Frames:
         """Return a scene as `scene` does, with more faces, lettering and straight edges, and sharper video."""

@@ -20,6 +20,7 @@ from train.data.damage import KINDS, MATERIALS, damage, jpeg
 from train.data.samples import Sample, draw_kind
 from train.data.shots.doubled import KEPT_FRAMES, DoubledPool, DoubledShot, is_text
 from train.data.shots.faces import read_faces, tiled_faces
+from train.data.shots.restored import RestoredPool
 from train.data.shots.scenes import HEIGHT, WIDTH
 from train.settings.data import DataConfig
 
@@ -54,7 +55,8 @@ class DoubledSamples(Dataset[Sample[str]]):
     def __init__(self, data: DataConfig, seed: int, length: int, held_out: bool = False) -> None:
         for kind in data.mixture.keys() - KINDS:
             raise RecipeError(f"data.mixture: unknown degradation {kind!r}; there are {', '.join(KINDS)}")
-        self.pool, self.data, self.seed, self.length = DoubledPool(data, held_out), data, seed, length
+        self.pool = (RestoredPool if data.shots.damaged else DoubledPool)(data, held_out)
+        self.data, self.seed, self.length = data, seed, length
         self.shots = min(HELD_OUT_SHOTS, data.shots.count) if held_out else data.shots.count
         self.heads = read_faces(Path(data.folder), Path(data.shots.faces)) if data.shots.faces and not held_out else []
 

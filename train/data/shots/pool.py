@@ -109,7 +109,7 @@ class ShotPool:
 
 
 def flows_of(low: Yuv420) -> NDArray[np.float16]:
-    images = [flow_image(frame[: HEIGHT // 2]) for frame in low]
+    images = [flow_image(frame[: len(frame) * 2 // 3]) for frame in low]
     flows = [coarse_flow(current, previous) for previous, current in pairwise(images)]
     return np.stack([np.zeros_like(flows[0]), *flows]).astype(np.float16)
 

@@ -1,0 +1,117 @@
+"""Check the cascade on the restoration network: it starts as that network, has its controls, and resumes exactly."""
+
+import numpy as np
+import pytest
+from PIL import Image
+
+from image_core.errors import RecipeError
+from image_core.images import resize_bicubic
+from image_core.kinds import CONTROLS
+from osediff_video import Encoding, UpscaleOptions, VideoOptions, estimate_damage, load_upscaler, probe
+from osediff_video.options import Order
+from osediff_video.plan import plan_video
+from osediff_video.run import pipeline_for
+from tests.support.tiny_compact import pan, write_clip, write_model
+from tests.support.train_recipes import ROOT
+from train.data.shots.restored import RestoredPool
+from train.export import export_run
+from train.loop import run
+from train.settings.read import load_recipe
+
+RECIPE = ROOT / "train" / "recipes" / "lite-restoration.toml"
+STRONG = {"denoise": 0.6, "deblur": 0.2, "dehalo": 0, "deblock": 0.3}
+
+
+@pytest.fixture(scope="module")
+def small(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("material")
+    for name, image in zip("ab", pan(2, 320, 400, step=50), strict=True):
+        Image.fromarray(image).save(folder / f"{name}.png")
+    return (
+        f"data.folder='{folder}'", "data.clips=''", f"data.shots.folder='{folder / 'cache'}'", "data.shots.count=1",
+        "data.holdout=1", "data.crop_px=48", "lite.latent_channels=16", "lite.encoder_width=16",
+        "lite.decoder_width=16", "lite.decoder_blocks=1", "lite.widths=[16,32]", "loop.batch=2", "loop.warmup_steps=0",
+        "loop.validate_every=0",
+    )  # fmt: skip
+
+
+def exported(folder, *words):
+    recipe = load_recipe(RECIPE, words)
+    run(recipe, folder / "run", print)
+    return str(export_run(folder / "run", recipe, folder / "model"))
+
+
+@pytest.fixture(scope="module")
+def untrained(small, tmp_path_factory):
+    return exported(tmp_path_factory.mktemp("untrained"), *small, "loop.steps=1", "loop.learning_rate=1e-12")
+
+
+@pytest.fixture(scope="module")
+def trained(small, tmp_path_factory):
+    return exported(tmp_path_factory.mktemp("trained"), *small, "loop.steps=2", "loop.learning_rate=0.01")
+
+
+def noisy(count, height=48, width=64):
+    frames = np.array(pan(count, height, width)) // 2 + np.random.default_rng(0).normal(
+        60, 10, (count, height, width, 1)
+    )
+    return list(frames.clip(0, 255).astype(np.uint8))
+
+
+def frames_of(clip, model, scale, span=(), controls=STRONG, **video):
+    order = Order(clip, clip.with_name("out.mkv"), scale, Encoding("ffv1"), VideoOptions(**video))
+    upscaler = load_upscaler(model, UpscaleOptions(scale, **controls), device="cpu")
+    plan = plan_video(order)
+    with upscaler.scheduler.running(plan.height, plan.width):
+        return np.array([frame.image for _, frame in pipeline_for(plan, upscaler).frames(*span)], int)
+
+
+@pytest.mark.parametrize("controls", [{}, STRONG], ids=["auto", "given"])
+def test_untrained_it_returns_the_restored_image(untrained, controls):
+    image = noisy(1)[0]
+    doubled = load_upscaler("lite-x2", UpscaleOptions(2, **controls), device="cpu")([image])[0]
+    result = load_upscaler(untrained, UpscaleOptions(4, **controls), device="cpu")([image])[0]
+    assert np.abs(result.astype(int) - resize_bicubic(doubled, 192, 256)).max() <= 1
+
+
+@pytest.mark.parametrize("controls", [{}, STRONG], ids=["auto", "given"])
+def test_untrained_it_returns_the_restored_video(untrained, tmp_path, controls):
+    clip, unblended = write_clip(tmp_path / "in.mkv", noisy(4)), {"controls": controls, "temporal": "latent"}
+    doubled = frames_of(clip, "lite-x2", 2, controls=controls).astype(np.uint8)
+    starts = [resize_bicubic(image, 192, 256) for image in doubled]
+    assert np.abs(frames_of(clip, untrained, 4, **unblended) - starts).max() <= 1
+
+
+def test_it_has_the_controls_and_tells_what_auto_finds(trained, tmp_path):
+    clip = write_clip(tmp_path / "in.mkv", noisy(3))
+    assert load_upscaler(trained).controls == CONTROLS
+    assert estimate_damage(probe(clip), model=trained).controls()["denoise"] > 0.2
+    kept, removed = (frames_of(clip, trained, 4, controls={"denoise": amount}) for amount in (0, "auto"))
+    assert np.diff(removed, axis=2).std() < np.diff(kept, axis=2).std()
+
+
+@pytest.mark.parametrize("temporal", ["pixel", "latent"])
+def test_a_segment_has_the_same_bits_wherever_the_run_began(trained, tmp_path, temporal):
+    clip = write_clip(tmp_path / "in.mkv", noisy(54, 16, 24))
+    whole = frames_of(clip, trained, 4, temporal=temporal)
+    assert len(whole) == 54
+    assert np.array_equal(frames_of(clip, trained, 4, (24, 48), temporal=temporal), whole[24:48])
+
+
+@pytest.mark.parametrize(("scale", "video"), [(1.5, {}), (4, {"fuse": False}), (4, {"temporal": "off"}), (6, {})])
+def test_other_factors_and_single_frames_stay_close_to_the_source(untrained, tmp_path, scale, video):
+    images = pan(3, 24, 32)
+    result = frames_of(write_clip(tmp_path / "in.mkv", images, "yuv444p"), untrained, scale, controls={}, **video)
+    assert np.abs(result - [resize_bicubic(image, *result.shape[1:3]) for image in images]).mean() < 4
+
+
+def test_the_start_of_a_shot_lies_on_its_ground_truth(small):
+    shot = RestoredPool(load_recipe(RECIPE, (*small, "data.drawn=0")).data)[0]
+    shifts = [(0, 0, 0), *np.eye(3, dtype=int), *-np.eye(3, dtype=int)]  # by a frame, a row or a column
+    errors = [(np.roll(shot.start, shift, (0, 1, 2)).astype(int) - shot.high).std() for shift in shifts]
+    assert np.argmin(errors) == 0
+
+
+def test_a_doubler_without_a_restoration_network_is_refused(small, tmp_path):
+    with pytest.raises(RecipeError, match="no restoration network"):
+        RestoredPool(load_recipe(RECIPE, (*small, f"data.shots.doubler='{write_model(tmp_path)}'")).data)

@@ -1,0 +1,84 @@
+"""Make the shots of a cascade on the restoration network: reduced by 4, damaged, then restored to twice their size."""
+
+from collections.abc import Iterator
+from itertools import pairwise
+from typing import cast
+
+import numpy as np
+from numpy.random import Generator
+from numpy.typing import NDArray
+
+from image_core.backends.bicubic import resize_with_kernel
+from image_core.compact.doubler import Doubled, FrameInput, Neighbour
+from image_core.compact.upscaler import CompactUpscaler
+from image_core.controls import Controls
+from image_core.errors import RecipeError
+from image_core.images import ImageArray
+from image_core.models.identity import weights_digest
+from image_core.options import UpscaleOptions
+from image_core.upscalers.by_name import load_upscaler
+from osediff_video.temporal.flow import dis_flow, motion
+from train.data.shots import scenes
+from train.data.shots.compression import Yuv420
+from train.data.shots.damage import packed
+from train.data.shots.damaged_pool import DamagedPool
+from train.data.shots.doubled import KEPT_FRAMES, DoubledPool, DoubledShot, find_doubler, with_full_chroma
+from train.data.shots.pool import flows_of
+from train.data.shots.samples import misjudged, planes
+from train.data.shots.scenes import HEIGHT, WIDTH
+from train.settings.data import DataConfig
+
+FACTORS = {4.0: 0.85, 3.2: 0.15}
+
+
+class RestoredPool(DoubledPool):
+    """Make each shot when it is first needed, as `ShotPool` does. Raises RecipeError."""
+
+    scenes: DamagedPool
+
+    def __init__(self, data: DataConfig, held_out: bool = False) -> None:
+        self.scenes, self.bundle, self.loaded = DamagedPool(data, held_out), find_doubler(data), None
+        if self.bundle.restoration is None:
+            raise RecipeError(f"data.shots.damaged: {data.shots.doubler} has no restoration network, as lite-x2 has")
+        self.folder = self.scenes.folder.with_name(f"{self.scenes.folder.name}-{weights_digest(self.bundle)}")
+
+    @property
+    def model(self) -> CompactUpscaler:
+        # in torch: the kernel takes longer to prepare the weights for new controls than a small shot takes
+        self.loaded = self.loaded or cast(
+            CompactUpscaler, load_upscaler(str(self.bundle.path), UpscaleOptions(2), device="cpu", engine="torch")
+        )
+        return self.loaded
+
+    def make(self, rng: Generator, text: bool) -> DoubledShot:
+        factor = float(rng.choice(list(FACTORS), p=list(FACTORS.values())))
+        scene = self.scenes.text_scene(rng) if text else self.scenes.sharp_scene(rng)
+        high, low, controls, is_measurable = self.scenes.recorded(scene, factor, rng)
+        keeps_grain = not is_measurable and controls.denoise == 0
+        model = self.model.with_options(UpscaleOptions(2, denoise=0 if keeps_grain else "auto"))
+        # as an image, without auto's extra sharpening, which the generator would learn to undo
+        model = model.for_damage(Controls(*misjudged(np.array(controls), rng).tolist()), is_image=True)
+        doubled = [packed(luma[None], chroma[None]) for luma, chroma in restored(cast(CompactUpscaler, model), low)]
+        starts = [resize_with_kernel(image, HEIGHT, WIDTH) for image in to_rgb(np.concatenate(doubled[-KEPT_FRAMES:]))]
+        found = (motion(*pair, dis_flow) for pair in pairwise(to_rgb(low[-KEPT_FRAMES - 1 :])))
+        fields = [np.dstack([factor * one.flow.clip(-WIDTH, WIDTH), one.confidence]) for one in found]
+        return DoubledShot(scenes.to_rgb(high[-KEPT_FRAMES:]), np.stack(starts), np.stack(fields).astype(np.float16))
+
+    def start_of(self, image: ImageArray, upsampled: ImageArray) -> ImageArray:
+        return resize_with_kernel(self.model([image])[0], *upsampled.shape[:2])
+
+
+def restored(model: CompactUpscaler, low: Yuv420) -> Iterator[Doubled]:
+    """Run the recurrence over a shot as a job does."""
+    lumas, chromas = (plane.astype(np.float32) for plane in planes(low))
+    flows, previous = flows_of(low).astype(np.float32), None
+    for time in range(len(low)):
+        has_next = time + 1 < len(low)
+        following = Neighbour(lumas[time + 1, 0], -flows[time + 1], chromas[time + 1]) if has_next else None
+        luma, chroma = model.chosen_doubler(FrameInput(lumas[time, 0], chromas[time], previous, following))
+        yield luma, chroma
+        previous = Neighbour(luma, flows[time + 1], chroma) if has_next else None
+
+
+def to_rgb(shot: Yuv420) -> NDArray[np.uint8]:
+    return scenes.to_rgb(with_full_chroma(shot))
