@@ -1,8 +1,9 @@
-"""Make sheets for a blind comparison at x2 on real clips, which have no ground truth.
+"""Make sheets for a blind comparison at x2 or x4 on real clips, which have no ground truth.
 
-Each sheet shows one crop of one frame at 150 %: Lanczos, then the methods as A, B, C shuffled anew for each clip.
-The order goes to KEY, which the reader must not see. Methods are named as in `benchmarks.restoration`. To save time
-only the crop is upscaled, with a margin, and with the controls that `auto` chooses for the whole clip.
+Each sheet shows one crop of one frame at 150 %, at x4 its middle at 100 %: Lanczos, then the methods as A, B, C
+shuffled anew for each clip. The order goes to KEY, which the reader must not see. Methods are named as in
+`benchmarks.restoration`. To save time only the crop is upscaled, with a margin, and with the controls that `auto`
+chooses for the whole clip.
 """
 
 import argparse
@@ -53,15 +54,15 @@ def write_crop(clip: Path, left: int, top: int, path: Path) -> None:
         container.mux(stream.encode(None))
 
 
-def upscaled(method: str, clip: Path, crop: Path, data: Path) -> av.VideoFrame:
-    """Return the shown frame of a crop at twice its size."""
-    source, size = decoded(crop)[-2], (2 * WIDTH + 4 * MARGIN, 2 * HEIGHT + 4 * MARGIN)
+def upscaled(method: str, clip: Path, crop: Path, data: Path, scale: int) -> av.VideoFrame:
+    """Return the shown frame of a crop."""
+    source, size = decoded(crop)[-2], (scale * (WIDTH + 2 * MARGIN), scale * (HEIGHT + 2 * MARGIN))
     if method == PEER:
         (image,) = load_upscaler(str(data / "peers" / f"{PEER}.safetensors"))([rgb(source)])
         source = av.VideoFrame.from_ndarray(np.array(image), "rgb24")
     if method in (PEER, "Lanczos"):
         return scaled([source], *size, "lanczos")[0]
-    model = load_upscaler(*parse_method(method))
+    model = load_upscaler(*parse_method(method, scale))
     if model.estimator:
         model = model.for_damage(find_damage(open_source(clip, VideoOptions())[0], model.estimator))
         print(clip.name, method, *(getattr(model.options, name) for name in model.controls))
@@ -78,7 +79,9 @@ def sheet(panels: dict[str, av.VideoFrame]) -> Image.Image:
     width, height = ZOOM * WIDTH, ZOOM * HEIGHT
     page = Image.new("RGB", (2 * width + 4, -(-len(panels) // 2) * (height + 4) - 4), "white")
     for number, (label, frame) in enumerate(panels.items()):
-        inner = rgb(frame)[2 * MARGIN : -2 * MARGIN, 2 * MARGIN : -2 * MARGIN]
+        shown = min(ZOOM, frame.width // (WIDTH + 2 * MARGIN))
+        top, left = (frame.height - shown * HEIGHT) // 2, (frame.width - shown * WIDTH) // 2
+        inner = rgb(frame)[top:-top, left:-left]
         panel = Image.fromarray(inner).resize((width, height), Image.Resampling.BICUBIC)
         ImageDraw.Draw(panel).text((6, height - 28), label, "yellow", ImageFont.load_default(22), stroke_width=1)
         page.paste(panel, (number % 2 * (width + 4), number // 2 * (height + 4)))
@@ -91,6 +94,7 @@ def main() -> None:
     parser.add_argument("key", type=Path)
     parser.add_argument("--data", type=Path, required=True, help="see benchmarks/README.md")
     parser.add_argument("--methods", nargs="+", default=["lite-x2", "lite-x2,off", PEER])
+    parser.add_argument("--scale", type=int, choices=(2, 4), default=2)
     parser.add_argument("--clips", nargs="+", choices=CORNERS, default=list(CORNERS))
     arguments, key = parser.parse_args(), {}
     arguments.sheets.mkdir(parents=True, exist_ok=True)
@@ -100,7 +104,10 @@ def main() -> None:
         with tempfile.TemporaryDirectory() as folder:
             write_crop(clip, *CORNERS[name], crop := Path(folder, "crop.mkv"))
             methods = {"source": "Lanczos", **key[clip.stem]}
-            panels = {label: upscaled(method, clip, crop, arguments.data) for label, method in methods.items()}
+            panels = {
+                label: upscaled(method, clip, crop, arguments.data, arguments.scale)
+                for label, method in methods.items()
+            }
         sheet(panels).save(arguments.sheets / f"{clip.stem}.png")
     arguments.key.write_text(json.dumps(key, indent=1))
 

@@ -51,11 +51,11 @@ def write_damaged(truth: Frames, filters: str, crf: int, path: Path) -> None:
         container.mux(stream.encode(None))
 
 
-def parse_method(method: str) -> tuple[str, UpscaleOptions]:
+def parse_method(method: str, scale: int = 2) -> tuple[str, UpscaleOptions]:
     model, *settings = method.split(",")
     controls = Controls()._asdict() if "off" in settings else {}
     controls |= {name: float(value) for name, _, value in (part.partition("=") for part in settings) if value}
-    return model, UpscaleOptions(scale=2, **controls)
+    return model, UpscaleOptions(scale, **controls)
 
 
 def ours(method: str, found: list[str]) -> Callable[[Path], Frames]:
