@@ -33,7 +33,7 @@ STEP = 0.05
 LEAST_DENOISE = STEP
 """What auto chooses for a source without noise. 0 asks to keep grain, and so keeps some of a codec's noise too."""
 
-VISIBLE = Controls(denoise=0.15, deblur=0.15, dehalo=0.15, deblock=0.1)
+VISIBLE = Controls(denoise=0.15, deblur=0.1, dehalo=0.1, deblock=0.1)
 """Smaller estimates are within the estimator's error: alone, they do not make a source count as damaged."""
 
 ORDINARY_COMPRESSION = 0.45
@@ -78,16 +78,19 @@ def chosen_controls(options: Options, found: Controls, is_image: bool = False) -
     given = given_controls(options)
     if not any(given.values()) and is_clean(found._replace(**given)):
         return Controls()
-    # sharpening amplifies grain, and in a single image the artifacts of compression too
-    is_delicate = is_image or found.denoise >= VISIBLE.denoise or given.get("denoise") == 0
+    # sharpening amplifies noise, halos and kept grain, and in a single image the artifacts of compression too
+    is_delicate = is_image or visible(found).keys() & {"noise", "halos"} or given.get("denoise") == 0
     chosen = found if is_delicate or is_clean(found) else crisper(found)
     return chosen._replace(denoise=max(found.denoise, LEAST_DENOISE))._replace(**given)
 
 
 def crisper(found: Controls) -> Controls:
-    """Sharpen more and smooth less than the damage asks: without noise to amplify, that wins blind comparisons."""
-    deblur = max(found.deblur, 0.15 + 0.75 * found.deblur)
-    return rounded(Controls(found.denoise, deblur, found.dehalo - 0.1, found.deblock - 0.1))
+    """Sharpen more and smooth less than the damage asks: without noise to amplify, that wins blind comparisons.
+
+    Up to a blur of 0.1 nothing is added, or a sharp source that is only compressed would end up worse than Lanczos.
+    """
+    deblur = max(found.deblur, min(2 * found.deblur - 0.1, 0.15 + 0.75 * found.deblur))
+    return rounded(Controls(found.denoise, deblur, 0, found.deblock - 0.1))
 
 
 def is_clean(amounts: Controls) -> bool:

@@ -117,7 +117,9 @@ def local_mean(plane: Floats) -> Floats:
 
 
 def image_damage(estimator: DamageEstimator, image: ImageArray) -> Controls | None:
-    return beyond(estimator(*image_planes(image)), SLIGHT_IN_IMAGES)
+    """Return the damage of a single image. Slight blur does not count: removing it would sharpen JPEG artifacts."""
+    found = beyond(estimator(*image_planes(image)), SLIGHT_IN_IMAGES)
+    return found._replace(deblur=0.0) if found and found.deblur < SLIGHT_IN_IMAGES.deblur else found
 
 
 def image_planes(image: ImageArray) -> tuple[Floats, Floats]:

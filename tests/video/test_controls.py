@@ -190,10 +190,12 @@ def test_damage_that_is_to_stay_does_not_call_for_restoration():
 
 
 def test_auto_is_crisper_than_the_estimate_only_for_damage_without_noise():
-    blocky, noisy, clean = Controls(0, 0.2, 0.05, 0.6), Controls(0.3, 0.2, 0.05, 0.6), Controls(0, 0.1, 0, 0.3)
+    blocky, noisy, clean = Controls(0, 0.2, 0.05, 0.6), Controls(0.3, 0.2, 0.05, 0.6), Controls(0, 0.05, 0, 0.3)
     assert chosen_controls(UpscaleOptions(), blocky) == (0.05, 0.3, 0, 0.5)
     assert chosen_controls(UpscaleOptions(deblur=0.2), blocky).deblur == 0.2
     assert chosen_controls(UpscaleOptions(), noisy) == noisy
+    assert chosen_controls(UpscaleOptions(), Controls(0, 0.2, 0.3, 0.6)) == (0.05, 0.2, 0.3, 0.6)
+    assert chosen_controls(UpscaleOptions(), Controls(deblock=0.6)).deblur == 0
     assert chosen_controls(UpscaleOptions(), blocky, is_image=True) == blocky._replace(denoise=0.05)
     assert chosen_controls(UpscaleOptions(denoise=0), blocky) == blocky
-    assert chosen_controls(UpscaleOptions(dehalo=0.5), clean) == (0.05, 0.1, 0.5, 0.3)
+    assert chosen_controls(UpscaleOptions(dehalo=0.5), clean) == (0.05, 0.05, 0.5, 0.3)

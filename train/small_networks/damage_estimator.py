@@ -40,6 +40,9 @@ BATCH_PATCHES, USED_PATCHES, SINGLE_FRAME_SHARE, HELD_OUT_SHARE = 64, (4, 6, 2),
 QUANTILES = Controls(denoise=0.65, deblur=0.33, dehalo=0.5, deblock=0.55)
 """Where in doubt, estimates tend to these. A soft scene is not a blurred one, and sharpening it costs most."""
 
+MISSED, NOTICED = Controls(denoise=1.0, dehalo=3.0), 0.2
+"""Extra weights for missing the first so much of an amount: the network for clean sources would sharpen that damage."""
+
 CHANGE, SIGNED = [8, 9, 10, 11, 17], slice(0, 17)
 """The channels of `patch_features` that need the next frame, and those that a negative of the frame inverts."""
 
@@ -107,7 +110,8 @@ def augmented(patches: Tensor, count: int, rng: Generator) -> Tensor:
 
 def loss_of(estimates: Tensor, controls: Tensor) -> Tensor:
     errors, quantiles = errors_of(estimates, controls), torch.tensor(QUANTILES)
-    return (2 * quantiles.where(estimates < controls, 1 - quantiles) * (errors + 4 * errors**2)).mean()
+    missed = torch.tensor(MISSED) * (controls.clamp(max=NOTICED) - estimates).relu() * (controls >= NOTICED / 2)
+    return (2 * quantiles.where(estimates < controls, 1 - quantiles) * (errors + 4 * errors**2) + missed).mean()
 
 
 def errors_of(estimates: Tensor, controls: Tensor) -> Tensor:
