@@ -68,4 +68,4 @@ def first_stage(upscaler: Upscaler) -> Upscaler:
 
 def without_latent(options: VideoOptions) -> VideoOptions:
     temporal = "pixel" if options.temporal == "latent" else options.temporal
-    return replace(options, temporal=temporal, uncertainty=None, draws=VideoOptions.draws, seed=0, flow="dis")
+    return replace(options, temporal=temporal, uncertainty=None, flow="dis")
