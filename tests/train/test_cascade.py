@@ -286,7 +286,8 @@ def test_the_perceptual_losses_see_little_of_the_error_on_skin(colour, is_skin):
 
 
 def test_the_start_has_the_luma_of_the_compact_network():
-    model, image = load_upscaler("lite-x2", UpscaleOptions(2), device="cpu"), letters()[:61, :58] // 2 + 64
+    model = load_upscaler("lite-x2", UpscaleOptions(2, denoise=0, deblur=0, dehalo=0, deblock=0), device="cpu")
+    image = letters()[:61, :58] // 2 + 64
     bicubic, expected = (to_tensor([resize_bicubic(one, 244, 232)]) for one in (image, model([image])[0]))
     start = with_doubled_detail(luma_doubler(model.doubler), to_tensor([image]), bicubic, resize_plane)
     assert (start - expected).abs().mean() < 0.25 * (bicubic - expected).abs().mean()
