@@ -11,6 +11,7 @@ from pathlib import Path
 import numpy as np
 from PIL import Image
 
+from tests.support.tiny_compact import pan
 from train.settings.read import load_recipe
 from train.settings.recipe import Recipe
 
@@ -130,3 +131,14 @@ def in_two_processes(commands: list[list[str]]) -> list[str]:
     )
     assert not done.returncode, done.stderr
     return json.loads(done.stdout)
+
+
+def tiny_cascade(folder):
+    """Write two images into a folder, and return the overrides that make the recipe of a cascade tiny."""
+    for name, image in zip("ab", pan(2, 320, 400, step=50), strict=True):
+        Image.fromarray(image).save(folder / f"{name}.png")
+    return (
+        f"data.folder='{folder}'", "data.clips=''", f"data.shots.folder='{folder / 'cache'}'", "data.shots.count=1",
+        "data.holdout=1", "data.crop_px=48", "lite.latent_channels=16", "lite.encoder_width=16",
+        "lite.decoder_width=16", "lite.decoder_blocks=1", "lite.widths=[16,32]", "loop.warmup_steps=0",
+    )  # fmt: skip

@@ -28,7 +28,7 @@ from osediff_video.temporal.flow import resize_motion
 from osediff_video.temporal.neighbours import fused_shot
 from tests.image_core.test_small_print import letters
 from tests.support.tiny_compact import pan, write_clip, write_model
-from tests.support.train_recipes import ROOT
+from tests.support.train_recipes import ROOT, tiny_cascade
 from train.batch import Batch
 from train.data.shots.doubled import KEPT_FRAMES, DoubledPool
 from train.data.shots.doubled_samples import FACES, TEXT, DoubledSamples
@@ -54,14 +54,10 @@ CPU = torch.device("cpu")
 def small(tmp_path_factory):
     """Overrides that make the shipped recipe tiny."""
     folder = tmp_path_factory.mktemp("material")
-    for name, image in zip("ab", pan(2, 320, 400, step=50), strict=True):
-        Image.fromarray(image).save(folder / f"{name}.png")
     return (
-        f"data.folder='{folder}'", "data.clips=''", f"data.shots.folder='{folder / 'cache'}'", "data.shots.count=1",
-        f"data.shots.doubler='{write_model(folder)}'", "data.holdout=1", "data.crop_px=48", "data.frames=3",
-        "lite.latent_channels=16", "lite.encoder_width=16", "lite.decoder_width=16", "lite.decoder_blocks=1",
-        "lite.widths=[16,32]", "loss.lpips_px=0", "loop.steps=3", "loop.batch=3", "loop.warmup_steps=0",
-        "loop.learning_rate=0.02", "loop.validate_every=3", "loss.perceptual_from_step=1",
+        *tiny_cascade(folder), f"data.shots.doubler='{write_model(folder)}'", "data.frames=3", "loss.lpips_px=0",
+        "loop.steps=3", "loop.batch=3", "loop.learning_rate=0.02", "loop.validate_every=3",
+        "loss.perceptual_from_step=1",
     )  # fmt: skip
 
 

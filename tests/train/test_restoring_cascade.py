@@ -2,7 +2,6 @@
 
 import numpy as np
 import pytest
-from PIL import Image
 
 from image_core.errors import RecipeError
 from image_core.images import resize_bicubic
@@ -12,7 +11,7 @@ from osediff_video.options import Order
 from osediff_video.plan import plan_video
 from osediff_video.run import pipeline_for
 from tests.support.tiny_compact import pan, write_clip, write_model
-from tests.support.train_recipes import ROOT
+from tests.support.train_recipes import ROOT, tiny_cascade
 from train.data.shots.restored import RestoredPool
 from train.export import export_run
 from train.loop import run
@@ -24,15 +23,7 @@ STRONG = {"denoise": 0.6, "deblur": 0.2, "dehalo": 0, "deblock": 0.3}
 
 @pytest.fixture(scope="module")
 def small(tmp_path_factory):
-    folder = tmp_path_factory.mktemp("material")
-    for name, image in zip("ab", pan(2, 320, 400, step=50), strict=True):
-        Image.fromarray(image).save(folder / f"{name}.png")
-    return (
-        f"data.folder='{folder}'", "data.clips=''", f"data.shots.folder='{folder / 'cache'}'", "data.shots.count=1",
-        "data.holdout=1", "data.crop_px=48", "lite.latent_channels=16", "lite.encoder_width=16",
-        "lite.decoder_width=16", "lite.decoder_blocks=1", "lite.widths=[16,32]", "loop.batch=2", "loop.warmup_steps=0",
-        "loop.validate_every=0",
-    )  # fmt: skip
+    return *tiny_cascade(tmp_path_factory.mktemp("material")), "loop.batch=2", "loop.validate_every=0"
 
 
 def exported(folder, *words):
