@@ -10,6 +10,7 @@ import argparse
 import json
 import random
 import tempfile
+from collections import deque
 from itertools import islice
 from pathlib import Path
 
@@ -39,12 +40,18 @@ CORNERS = {
 """Left and top of each crop, which has a face or lettering in it."""
 
 
-def write_crop(clip: Path, left: int, top: int, path: Path) -> None:
-    """Write the 13 deinterlaced frames up to the one after `FRAME` losslessly, cropped with the margin."""
+def write_crop(clip: Path, path: Path, at_end: bool = False) -> None:
+    """Write the 13 deinterlaced frames up to the one after `FRAME` losslessly, cropped with the margin.
+
+    at_end: the middle of the last 13 frames instead.
+    """
+    frames = deque(islice(open_source(clip, VideoOptions())[0].frames(), None if at_end else FRAME + 2), 13)
+    height, width = frames[0].planes.y.shape
+    left, top = ((width - WIDTH) // 32 * 16, (height - HEIGHT) // 32 * 16) if at_end else CORNERS[clip.name]
     with av.open(str(path), "w") as container:
         stream = container.add_stream("ffv1", 25)
         stream.width, stream.height = WIDTH + 2 * MARGIN, HEIGHT + 2 * MARGIN
-        for frame in islice(open_source(clip, VideoOptions())[0].frames(), FRAME - 11, FRAME + 2):
+        for frame in frames:
             parts = [
                 np.pad(plane, 2 * MARGIN // step, "edge")[(top + MARGIN) // step :, (left + MARGIN) // step :]
                 [: stream.height // step, : stream.width // step].reshape(-1, stream.width)
@@ -96,13 +103,14 @@ def main() -> None:
     parser.add_argument("--methods", nargs="+", default=["lite-x2", "lite-x2,off", PEER])
     parser.add_argument("--scale", type=int, choices=(2, 4), default=2)
     parser.add_argument("--clips", nargs="+", choices=CORNERS, default=list(CORNERS))
+    parser.add_argument("--at-end", action="store_true", help="other crops: the middle of each clip's last frames")
     arguments, key = parser.parse_args(), {}
     arguments.sheets.mkdir(parents=True, exist_ok=True)
     for name in arguments.clips:
         clip = arguments.data / "video" / "real" / name
         key[clip.stem] = dict(zip("ABCDE", random.sample(arguments.methods, len(arguments.methods)), strict=False))
         with tempfile.TemporaryDirectory() as folder:
-            write_crop(clip, *CORNERS[name], crop := Path(folder, "crop.mkv"))
+            write_crop(clip, crop := Path(folder, "crop.mkv"), arguments.at_end)
             methods = {"source": "Lanczos", **key[clip.stem]}
             panels = {
                 label: upscaled(method, clip, crop, arguments.data, arguments.scale)
