@@ -24,7 +24,7 @@ from train.data.shots.damage import packed
 from train.data.shots.damaged_pool import DamagedPool
 from train.data.shots.doubled import KEPT_FRAMES, DoubledPool, DoubledShot, find_doubler, with_full_chroma
 from train.data.shots.pool import flows_of
-from train.data.shots.samples import misjudged, planes
+from train.data.shots.samples import keeps_grain, misjudged, planes
 from train.data.shots.scenes import HEIGHT, WIDTH
 from train.settings.data import DataConfig
 
@@ -54,8 +54,8 @@ class RestoredPool(DoubledPool):
         factor = float(rng.choice(list(FACTORS), p=list(FACTORS.values())))
         scene = self.scenes.text_scene(rng) if text else self.scenes.sharp_scene(rng)
         high, low, controls, is_measurable = self.scenes.recorded(scene, factor, rng)
-        keeps_grain = not is_measurable and controls.denoise == 0
-        model = self.model.with_options(UpscaleOptions(2, denoise=0 if keeps_grain else "auto"))
+        is_kept = keeps_grain(is_measurable, controls.denoise)
+        model = self.model.with_options(UpscaleOptions(2, denoise=0 if is_kept else "auto"))
         # as an image, without auto's extra sharpening, which the generator would learn to undo
         model = model.for_damage(Controls(*misjudged(np.array(controls), rng).tolist()), is_image=True)
         doubled = [packed(luma[None], chroma[None]) for luma, chroma in restored(cast(CompactUpscaler, model), low)]

@@ -60,8 +60,13 @@ def misjudged(controls: NDArray[np.float32], rng: Generator) -> NDArray[np.float
 def told(shot: Shot, controls: NDArray[np.float32]) -> NDArray[np.float32]:
     """Return the controls with a `denoise` of 0 for a shot whose ground truth is grainy or soft, and for no other."""
     assert shot.controls is not None
-    keeps_grain = not shot.is_measurable and shot.controls[0] == 0
-    return np.array([0 if keeps_grain else max(controls[0], LEAST_DENOISE), *controls[1:]], np.float32)
+    denoise = 0 if keeps_grain(shot.is_measurable, shot.controls[0]) else max(controls[0], LEAST_DENOISE)
+    return np.array([denoise, *controls[1:]], np.float32)
+
+
+def keeps_grain(is_measurable: bool, noise: float) -> bool:
+    """Return whether a shot's ground truth is grainy or soft, and its source has no further noise."""
+    return not is_measurable and noise == 0
 
 
 def held_out_shots(data: DataConfig) -> list[tuple[Tensor, Tensor]]:
