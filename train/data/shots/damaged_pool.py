@@ -18,7 +18,7 @@ from train.data.shots.pool import LAYOUT, Shot, ShotPool, flows_of
 from train.data.shots.scenes import FRAMES, HEIGHT, WIDTH
 from train.settings.data import DataConfig
 
-VERSION = 5
+VERSION = 4
 """Counts up when shots change, so that cached ones are not used."""
 
 WINDOW = 4000
@@ -27,9 +27,6 @@ WINDOW = 4000
 FACE_SHARE, COLLAGE_SHARE, TEXT_SHARE, GRAVEL_SHARE = 0.1, 0.1, 0.05, 0.06
 KEPT_GRAIN_SHARE, KEPT_BLUR_SHARE = 0.1, 0.03
 """Of shots whose ground truth is grainy or soft: they teach that a control of 0 keeps it."""
-
-GRAIN_GAIN = 1.25
-"""Of the grain in the ground truth over that in the source. A network that is unsure of grain returns less of it."""
 
 
 class DamagedPool(ShotPool):
@@ -64,8 +61,7 @@ class DamagedPool(ShotPool):
         grain = draw_grain((FRAMES, *size), rng) if keeps_grain else None
         low, controls = damaged(np.stack([resized(frame, 2 * size[0], 2 * size[1]) for frame in frames]), rng, grain)
         if grain is not None:
-            kept = GRAIN_GAIN * each(grain, resizer(HEIGHT, WIDTH, "lanczos"))
-            frames[..., 0] = np.rint(frames[..., 0] + kept).clip(0, 255)
+            frames[..., 0] = np.rint(frames[..., 0] + each(grain, resizer(HEIGHT, WIDTH, "lanczos"))).clip(0, 255)
         return frames, low, controls, not (keeps_grain or keeps_blur)
 
     def sharp_scene(self, rng: Generator) -> Frames:
