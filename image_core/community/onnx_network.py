@@ -86,7 +86,7 @@ class OnnxNetwork:
         """Return the scale, and the number that free sizes must be a multiple of."""
         if self.provider == CPU and math.prod(self.probe_size) * LEAST_BYTES_PER_PIXEL > free_bytes("cpu"):
             height, width = self.probe_size  # which no tile can reduce; the system might end the process
-            raise OutOfMemoryError(f"{self.path}: its fixed size, {width}x{height}, does not fit in the free memory")
+            raise OutOfMemoryError(f"not enough memory for the fixed size of {self.path}, {width}x{height}")
         for multiple in MULTIPLES[-1:] if all(self.graph.size) else MULTIPLES:
             image = torch.full((1, 3, *(fixed or PROBE_PX + multiple for fixed in self.graph.size)), 0.5)
             try:

@@ -43,7 +43,7 @@ class Workload:
         current = self.tile_px or max(height, width)
         if current <= SMALLEST_TILE_PX:
             raise OutOfMemoryError(
-                f"an image of {width} x {height} does not fit in memory even in tiles of {current} px; "
+                f"not enough memory for an image of {width} x {height}, even in tiles of {current} px; "
                 "close other programs or use a smaller --scale"
             )
         return replace(self, tile_px=max(SMALLEST_TILE_PX, current // 2 // LATENT_PX * LATENT_PX))

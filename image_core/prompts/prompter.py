@@ -52,7 +52,7 @@ class Prompter:
             self.prompts.report("out of memory: the tagger runs on the CPU from here on")
             tags, enough = attempt(lambda: tagger.tags(image.cpu()))
         if tags is None:
-            raise OutOfMemoryError("the tagger does not fit in memory; close other programs, or use --prompt-mode none")
+            raise OutOfMemoryError("not enough memory for the tagger; close other programs, or use --prompt-mode none")
         return tags
 
     def __call__(self, image: Tensor) -> Tensor:

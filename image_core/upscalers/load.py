@@ -60,7 +60,7 @@ def load_bundle(
         empty_cache(device_type)
         lighter = "--model lite" if device_type == "cpu" else "--precision fp16, --device cpu or --model lite"
         raise OutOfMemoryError(
-            f"the model {name} does not fit in the memory of {device} ({free_bytes(spec.device) / 1e9:.1f} GB free); "
+            f"not enough memory on {device} for the model {name} ({free_bytes(spec.device) / 1e9:.1f} GB free); "
             f"close other programs, or use {lighter}"
         )
     upscaler.name, upscaler.controls, upscaler.fusion = name, bundle.config.controls, bundle.config.fusion

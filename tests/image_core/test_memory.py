@@ -185,7 +185,7 @@ def test_a_model_too_large_for_the_device_is_one_line(tiny_bundle, monkeypatch):
         raise torch.OutOfMemoryError("CUDA out of memory. Tried to allocate 20.00 MiB")
 
     monkeypatch.setattr(load_one_step, "load_generator", short)
-    with pytest.raises(OutOfMemoryError, match=r"tiny.*memory of cpu.*GB free"):
+    with pytest.raises(OutOfMemoryError, match=r"^not enough memory on cpu.*tiny.*GB free"):
         load.load_bundle(tiny_bundle, OPTIONS, device=CPU, dtype=torch.float32)
 
 
@@ -215,7 +215,7 @@ def test_a_tagger_without_room_is_said(tiny_bundle):
     assert len(output) == 1 and "tagger" in output[0] and "CPU" in output[0]
     stuck = Large("cpu")
     stuck.label_embed.data.fill_(1)
-    with pytest.raises(OutOfMemoryError, match="tagger does not fit"):
+    with pytest.raises(OutOfMemoryError, match=r"^not enough memory for the tagger"):
         Prompter(prompts, stuck, "").tags(image)
 
 

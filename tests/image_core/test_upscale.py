@@ -89,7 +89,7 @@ def test_out_of_memory_goes_on_with_less_and_loses_no_image(generator):
 
 def test_too_little_memory_for_anything_is_an_error(generator):
     nothing = OneStepUpscaler(Greedy(generator, 0), torch.zeros(1, 1, 8), UpscaleOptions(), bytes_per_pixel=1)
-    with pytest.raises(OutOfMemoryError, match="does not fit"):
+    with pytest.raises(OutOfMemoryError, match=r"^not enough memory for an image"):
         nothing(sample_images(1, 100, 100))
 
 
