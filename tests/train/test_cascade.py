@@ -1,6 +1,7 @@
 """The cascade: its samples, its runs, and that a job computes what was trained."""
 
 import shutil
+from functools import partial
 
 import cv2
 import numpy as np
@@ -37,12 +38,14 @@ from train.item_random import ItemRandom
 from train.loop import run
 from train.losses.discriminator import grey_detail
 from train.losses.pixel import error_on_flat
+from train.losses.projected import FrozenFeatures
 from train.losses.skin import with_true_skin
 from train.losses.warp import warp_tensor
 from train.muon import Muon
 from train.settings.read import load_recipe
 from train.settings.recipe import MAX_CASCADE_FRAMES
 from train.stage import build_stage
+from train.stages import feature_adversary
 from train.stages.cascade import DEFAULT_BLEND, OUTPUT_RATE, CascadeStage
 from train.state import read_run
 
@@ -117,6 +120,38 @@ def test_perceptual_losses_begin_at_their_step_and_leave_pages_of_text_alone(sma
     assert usual.keys() - early.keys() >= {"lpips", "adversarial", "stipple"}
     assert all(on_text[name] == 0 < usual[name] for name in ("lpips", "adversarial", "features"))
     assert "exact" not in usual and on_text["exact"] > 0
+
+
+@pytest.mark.parametrize(("caption", "is_judged"), [("", True), (TEXT, False)])
+def test_losses_on_frozen_features_are_shares_of_the_gradient_and_spare_text(small, monkeypatch, caption, is_judged):
+    monkeypatch.setattr(feature_adversary, "FrozenFeatures", partial(FrozenFeatures, pretrained=False))
+    recipe = load_recipe(RECIPE, (*small, "loss.discriminator='features'", "loss.adversarial=0.5", "loss.lpips=0"))
+    stage, (low, high, _), outputs = build_stage(recipe, CPU), DoubledSamples(recipe.data, 0, 1)[0], []
+    stage.network.register_forward_hook(lambda _, __, output: outputs.append(output))
+    batch = Batch(low, high, [caption], len(low), ItemRandom(0, range(1), CPU), 1)
+    losses = stage.losses("generator", batch)
+    pixel = sum(losses[name] for name in ("luma", "chroma", "low_band", "fine_chroma", "warp", "exact", "flat"))
+    pull, reference = (
+        torch.autograd.grad(loss, outputs[-1], retain_graph=True)[0].norm() for loss in (losses["adversarial"], pixel)
+    )
+    assert pull / reference == pytest.approx(0.5 * is_judged, abs=1e-3)
+    stage.losses("discriminator", batch)["discriminator"].backward()
+    assert all(parameter.grad is not None for parameter in stage.modules["discriminator"].parameters())
+    assert all(parameter.grad is None for parameter in stage.network.parameters())
+
+
+@pytest.mark.parametrize(
+    ("recipe", "words", "message"),
+    [
+        ("lite-cascade", ["loss.discriminator='grey'"], "never sees colour"),
+        ("lite-cascade-faithful", ["loss.discriminator='features'"], "does nothing without loss.adversarial"),
+        ("lite-cascade", ["loss.discriminator='features'", "data.crop_px=40"], "the discriminator needs 48"),
+        ("lite-one-stage", ["loss.discriminator='features'", "loss.adversarial=1"], "needs model = 'cascade'"),
+    ],
+)
+def test_a_discriminator_that_cannot_work_is_refused(recipe, words, message):
+    with pytest.raises(RecipeError, match=message):
+        load_recipe(RECIPE.with_stem(recipe), words)
 
 
 def test_the_discriminator_waits_for_its_step_and_learns_to_tell_the_output_from_the_truth(small):

@@ -23,10 +23,11 @@ from train.data.shots.samples import told
 from train.data.shots.scenes import HEIGHT, WIDTH, to_yuv
 from train.export import export_run
 from train.loop import run
+from train.losses.projected import FrozenFeatures
 from train.networks.compact import grown
 from train.settings.read import load_recipe
 from train.small_networks import damage_estimator
-from train.stages import compact
+from train.stages import compact, feature_adversary
 from train.stages.compact import Unrolled, start_weights
 from train.state import read_run
 
@@ -122,7 +123,7 @@ def tiny_recipe(start, *settings):
 
 
 def test_each_loss_of_the_restoration_network_moves_its_weights(small, tmp_path, monkeypatch):  # noqa: F811
-    monkeypatch.setattr(compact, "FrozenFeatures", partial(compact.FrozenFeatures, pretrained=False))
+    monkeypatch.setattr(feature_adversary, "FrozenFeatures", partial(FrozenFeatures, pretrained=False))
     start, names, results = (
         write_restoration_model(tmp_path),
         ("gradient", "flat", "adversarial", "feature_matching"),

@@ -72,10 +72,16 @@ def hinge_generator(fake: Tensor, weight: Tensor) -> Tensor:
     return -(weight * fake.mean((1, 2, 3))).mean()
 
 
+def grey(image: Tensor) -> Tensor:
+    """Return the luma of RGB in three channels."""
+    luma = (image * image.new_tensor(TO_YUV[0])[:, None, None]).sum(1, keepdim=True) / sum(TO_YUV[0])
+    return luma.expand_as(image)
+
+
 def grey_detail(image: Tensor) -> Tensor:
     """Return the high band of luma in three channels, amplified for a discriminator whose slope is bounded."""
-    grey = (image * image.new_tensor(TO_YUV[0])[:, None, None]).sum(1, keepdim=True) / sum(TO_YUV[0])
-    return (DETAIL_GAIN * (grey - blurred(grey, DETAIL_PX))).expand_as(image)
+    luma = grey(image)[:, :1]
+    return (DETAIL_GAIN * (luma - blurred(luma, DETAIL_PX))).expand_as(image)
 
 
 def relativistic(higher: Tensor, lower: Tensor, weight: Tensor) -> Tensor:

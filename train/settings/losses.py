@@ -31,8 +31,8 @@ class LossConfig:
     contours: edges less straight than the target's. gradient: the error's slopes. flat: fine error where
     the target is smooth, such as speckles. frames: the losses see only so many of `data.frames`, after a varying number
     of earlier ones, which run without gradients; 0 is all. The last three are for the compact network only.
-    A cascade's discriminator always sees the detail of grey. The compact network's sees frozen ResNet-18 features, and
-    its two weights are always shares as with `balance`.
+    A cascade's discriminator sees the detail of grey or, with discriminator "features", frozen ResNet-18 features, as
+    the compact network's always does. The two weights of such a discriminator are shares as with `balance`.
     perceptual_from_step: before it, a cascade learns from the absolute error and warp alone.
     balance: the weights of LPIPS, VSD, adversarial and feature_matching are shares of the pixel loss's gradient,
     measured at every step where the two meet, instead of plain factors.
@@ -47,7 +47,7 @@ class LossConfig:
     latent: float = 0.0
     adversarial: float = 0.0
     feature_matching: float = 0.0
-    discriminator: Literal["colour", "grey"] = "colour"
+    discriminator: Literal["colour", "grey", "features"] = "colour"
     spared: float = 0.0
     honest: float = 0.0
     warp: float = 0.0
@@ -67,6 +67,12 @@ class LossConfig:
             raise RecipeError("loss.honest is the error of what loss.spared spares: set loss.spared, such as 0.12")
         if self.spared and not (self.honest or self.adversarial):
             raise RecipeError("loss.spared does nothing without loss.honest or loss.adversarial")
+        if self.on_features and not (self.adversarial or self.feature_matching):
+            raise RecipeError("loss.discriminator does nothing without loss.adversarial or loss.feature_matching")
+
+    @property
+    def on_features(self) -> bool:
+        return self.discriminator == "features"
 
 
 @dataclass(frozen=True)

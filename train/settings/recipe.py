@@ -17,7 +17,10 @@ SHOT_KEYS = {
     "lite": (),
     "sd21": (),
     "vsd": (),
-    "loss": ("lpips", "lpips_network", "lpips_backbone", "warp", "stipple", "beads", "grid", "contours"),
+    "loss": (
+        *("lpips", "lpips_network", "lpips_backbone", "adversarial", "feature_matching"),
+        *("warp", "stipple", "beads", "grid", "contours"),
+    ),
     "data": (
         "folder",
         "lists",
@@ -32,16 +35,14 @@ SHOT_KEYS = {
         "shots",
     ),
 }
-COMPACT_KEYS = SHOT_KEYS | {
-    "loss": (*SHOT_KEYS["loss"], "pixel", "gradient", "flat", "frames", "adversarial", "feature_matching")
-}
+COMPACT_KEYS = SHOT_KEYS | {"loss": (*SHOT_KEYS["loss"], "pixel", "gradient", "flat", "frames")}
 """The keys that the compact model reads, of the tables that it does not read whole."""
 
 MAX_CASCADE_CROP_PX, MAX_CASCADE_FRAMES = 208, 8
 CASCADE_KEYS = SHOT_KEYS | {
     "lite": tuple(key.name for key in fields(LiteShape) if key.name not in ("prompt_width", "attention")),
     "compact": (),
-    "loss": (*SHOT_KEYS["loss"], "lpips_px", "adversarial", "feature_matching", "perceptual_from_step"),
+    "loss": (*SHOT_KEYS["loss"], "lpips_px", "discriminator", "perceptual_from_step"),
     "data": (*SHOT_KEYS["data"], "mixture"),
 }
 
@@ -105,8 +106,6 @@ class Recipe:
         self._check_learns_from_shots(COMPACT_KEYS)
         if self.data.crop_px > MAX_COMPACT_CROP_PX:
             raise RecipeError(f"data.crop_px is {self.data.crop_px}; shots are {MAX_COMPACT_CROP_PX} px high")
-        if (self.loss.adversarial or self.loss.feature_matching) and self.data.crop_px < MIN_JUDGED_CROP_PX:
-            raise RecipeError(f"data.crop_px is {self.data.crop_px}; the discriminator needs {MIN_JUDGED_CROP_PX}")
         if min(self.compact.width, self.compact.coarse_width) < 1 or min(astuple(self.compact)) < 0:
             raise RecipeError(f"[compact]: widths must be at least 1 and layers at least 0, got {self.compact}")
 
@@ -133,8 +132,15 @@ class Recipe:
             raise RecipeError("VSD needs a frozen base: set start.prior to a run of train/recipes/lite-prior.toml")
         if (self.loop.validate_every or self.loop.sample_every) and not self.data.holdout:
             raise RecipeError("loop.validate_every and sample_every need images kept out: set data.holdout")
-        if self.loss.perceptual_from_step and not (self.model == "cascade" and self.loss.lpips):
-            raise RecipeError("loss.perceptual_from_step needs model = 'cascade' and loss.lpips")
+        if self.loss.perceptual_from_step and self.model != "cascade":
+            raise RecipeError("loss.perceptual_from_step needs model = 'cascade'")
+        if self.loss.on_features and self.model != "cascade":
+            raise RecipeError("loss.discriminator = 'features' needs model = 'cascade'")
+        if self.loss.discriminator == "grey" and self.model == "cascade":
+            raise RecipeError("loss.discriminator = 'grey' does nothing: a cascade's discriminator never sees colour")
+        is_judged = self.loss.adversarial or self.loss.feature_matching
+        if is_judged and (self.loss.on_features or self.model == "compact") and self.data.crop_px < MIN_JUDGED_CROP_PX:
+            raise RecipeError(f"data.crop_px is {self.data.crop_px}; the discriminator needs {MIN_JUDGED_CROP_PX}")
         for name in ("gradient", "flat", "frames"):
             if getattr(self.loss, name) and self.model != "compact":
                 raise RecipeError(f"loss.{name} does nothing without model = 'compact'")

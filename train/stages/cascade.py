@@ -11,7 +11,7 @@ from image_core.compact.rgb import TO_YUV
 from image_core.generator import Generator
 from train.batch import Batch
 from train.data.shots.doubled_samples import FACES, LINES, TEXT
-from train.losses.discriminator import PatchDiscriminator, feature_matching, grey_detail, relativistic
+from train.losses.discriminator import PatchDiscriminator, feature_matching, grey, grey_detail, relativistic
 from train.losses.pixel import CHROMA_WEIGHT, error_on_flat, gain_db, log_magnitude, log_power
 from train.losses.skin import with_true_skin
 from train.losses.warp import warp_tensor
@@ -19,6 +19,7 @@ from train.muon import set_rate
 from train.networks.lite import UNET_GAIN
 from train.networks.on_kernel import on_kernel
 from train.settings.recipe import Recipe
+from train.stages.feature_adversary import DISCRIMINATOR_RATE, FeatureAdversary
 from train.stages.generator import frozen, parts_of
 from train.stages.guards import guard_losses
 from train.validation import SHOWN, Validation
@@ -97,10 +98,15 @@ class CascadeStage:
         if device.type == "cpu":
             on_kernel(self.network)
         self.modules: dict[str, nn.Module] = {"generator": self.network}
-        self.discriminator = PatchDiscriminator() if recipe.loss.adversarial or recipe.loss.feature_matching else None
+        is_judged, on_features = recipe.loss.adversarial or recipe.loss.feature_matching, recipe.loss.on_features
+        self.discriminator = PatchDiscriminator() if is_judged and not on_features else None
         if self.discriminator is not None:
             self.modules["discriminator"] = self.discriminator.to(device, memory_format=torch.channels_last)  # type: ignore[call-overload]
         self.learning_rates = dict.fromkeys(self.modules, recipe.loop.learning_rate)
+        self.adversary = FeatureAdversary(recipe.loss, device) if on_features else None
+        if self.adversary and self.adversary.heads is not None:
+            self.modules["discriminator"] = self.adversary.heads
+            self.learning_rates["discriminator"] = DISCRIMINATOR_RATE
         self.weights, self.lpips = recipe.loss, lpips
 
     def losses(self, turn: str, batch: Batch) -> dict[str, Tensor]:
@@ -108,7 +114,10 @@ class CascadeStage:
             return self.generator_losses(batch)
         if batch.step < self.weights.perceptual_from_step:
             return {}
-        real, fake = self.modules[turn](torch.cat(shown(batch, batch.made_image)))[0].float().chunk(2)
+        if self.adversary:
+            return self.adversary.discriminator_losses(self.modules[turn])
+        details = [grey_detail(part) for part in shown(batch, batch.made_image)]
+        real, fake = self.modules[turn](torch.cat(details))[0].float().chunk(2)
         return {"discriminator": relativistic(real, fake, batch.judged)}
 
     def generator_losses(self, batch: Batch) -> dict[str, Tensor]:
@@ -138,6 +147,11 @@ class CascadeStage:
         if any(exact):
             losses["exact"] = EXACT_WEIGHT * sum(exact) / len(exact) * log_power(error[exact, :1])
         losses["flat"] = FLAT_WEIGHT * error_on_flat(error[:, :1], code_values(truth)[:, :1])
+        if self.adversary:
+            # the same pixels, with each sample's gradient times its share
+            target, made = shown(batch, torch.lerp(batch.made_image, compared, batch.judged.view(-1, 1, 1, 1)))
+            pixel = torch.stack(list(losses.values())).sum()
+            losses |= self.adversary.generator_losses(grey(made), grey(target), pixel, image)
         if self.lpips is not None:
             parts = last_parts(batch, "lpips", weights.lpips_px or image.shape[-1] - LATENT_PX, compared)
             used = nonzero(batch.judged[:, None])
@@ -149,7 +163,7 @@ class CascadeStage:
 
     def adversarial_losses(self, discriminator: PatchDiscriminator, batch: Batch, image: Tensor) -> dict[str, Tensor]:
         with frozen(discriminator):  # the bare module: no wrapper may wait for its gradients
-            (real, true_features), (fake, features) = (discriminator(part) for part in shown(batch, image))
+            (real, true_features), (fake, features) = (discriminator(grey_detail(one)) for one in shown(batch, image))
         judged = batch.judged.view(-1, 1, 1, 1)
         matched = ([judged * layer for layer in layers] for layers in (true_features, features))
         return {
@@ -197,9 +211,9 @@ def last_parts(batch: Batch, name: str, side_px: int, image: Tensor) -> list[Ten
 
 
 def shown(batch: Batch, image: Tensor) -> list[Tensor]:
-    """Return what the discriminator sees of the ground truth and of the output."""
+    """Return the parts that the discriminator sees of the ground truth and of the output."""
     side_px = min(DISCRIMINATOR_PX, image.shape[-1] - LATENT_PX)
-    return [grey_detail(part) for part in last_parts(batch, "discriminator", side_px, image)]
+    return last_parts(batch, "discriminator", side_px, image)
 
 
 def nonzero(tensor: Tensor) -> Tensor:

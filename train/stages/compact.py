@@ -15,18 +15,14 @@ from image_core.errors import RecipeError
 from image_core.models.catalogue import find_model
 from train.batch import Batch
 from train.data.shots.samples import unpack_controls, unpack_high, unpack_low
-from train.losses.balance import balanced
-from train.losses.discriminator import feature_matching
 from train.losses.pixel import CHROMA_WEIGHT, error_on_flat, gain_db, log_magnitude, log_power
-from train.losses.projected import FrozenFeatures, Heads, normalized, preference
 from train.networks.compact import ControlNetwork, grown
 from train.networks.on_kernel import on_kernel
 from train.settings.recipe import Recipe
+from train.stages.feature_adversary import DISCRIMINATOR_RATE, FeatureAdversary
 from train.stages.guards import guard_losses
 from train.state import averaged, find_checkpoint, load_partial, read_run
 from train.validation import SHOWN, Validation
-
-DISCRIMINATOR_RATE = 1e-3
 
 
 class Unrolled(nn.Module):
@@ -69,18 +65,15 @@ class CompactStage:
         self.modules: dict[str, nn.Module] = {"network": unrolled}
         self.learning_rates = {"network": recipe.loop.learning_rate}
         self.weights, self.lpips, self.warp = recipe.loss, lpips, unrolled.warp
-        self.features = FrozenFeatures().to(device) if recipe.loss.adversarial or recipe.loss.feature_matching else None
-        self.judged: list[list[Tensor]] = []
-        if self.features is not None and device.type == "cpu":
-            on_kernel(self.features)
-        if recipe.loss.adversarial:
-            self.modules["discriminator"] = self.heads = Heads().to(device)
+        is_judged = recipe.loss.adversarial or recipe.loss.feature_matching
+        self.adversary = FeatureAdversary(recipe.loss, device) if is_judged else None
+        if self.adversary and self.adversary.heads is not None:
+            self.modules["discriminator"] = self.adversary.heads
             self.learning_rates["discriminator"] = DISCRIMINATOR_RATE
 
     def losses(self, turn: str, batch: Batch) -> dict[str, Tensor]:
-        if turn == "discriminator":
-            verdicts = self.modules[turn]([torch.cat(pair) for pair in zip(*self.judged, strict=True)])
-            return {"discriminator": preference(*zip(*(level.chunk(2) for level in verdicts), strict=True))}
+        if self.adversary and turn == "discriminator":
+            return self.adversary.discriminator_losses(self.modules[turn])
         low, weights = batch.low.unflatten(0, (-1, batch.frames)), self.weights
         first, end = scored_frames(batch.step, batch.frames - 1, weights.frames)
         luma, chroma = self.modules[turn](low[:, : end + 1], first)
@@ -99,30 +92,12 @@ class CompactStage:
         # the perceptual losses cost more than the network: they see one frame of each sequence
         chosen = torch.arange(len(low)), batch.draws.integers("perceptual frame", 0, luma.shape[1])
         image, target = (as_image(frames[chosen]) for frames in (luma, true_luma))
-        if self.features is not None:
-            pixel = torch.stack(list(losses.values())).sum()
-            for name, loss in self.feature_losses(self.features, image, target, batch.step).items():
-                losses[name] = balanced(100 * loss, pixel, luma, getattr(weights, name))
+        if self.adversary:
+            made, real = (shifted(one, batch.step) for one in (image, target))
+            losses |= self.adversary.generator_losses(made, real, torch.stack(list(losses.values())).sum(), luma)
         if self.lpips is not None:
             losses["lpips"] = weights.lpips * self.lpips(image, target).mean()
         return losses | guard_losses(weights, image, target)
-
-    def feature_losses(self, features: nn.Module, image: Tensor, target: Tensor, step: int) -> dict[str, Tensor]:
-        """Compare frames on frozen features, and keep these for the discriminator's turn."""
-        top, left, side = (
-            step % 8,
-            step // 8 % 8,
-            image.shape[-1] - 8,
-        )  # or the output gets a pattern that fits the strides
-        real, fake = normalized(*(features(one[..., top : top + side, left : left + side]) for one in (target, image)))
-        self.judged, losses = [real, [level.detach() for level in fake]], {}
-        if self.weights.feature_matching:
-            losses["feature_matching"] = feature_matching(real[1:], fake[1:])
-        if self.weights.adversarial:
-            with torch.no_grad():
-                verdicts = self.heads(real)
-            losses["adversarial"] = preference(self.heads(fake), verdicts)
-        return losses
 
     @torch.no_grad()
     def scores(self, validation: Validation) -> dict[str, float]:
@@ -145,6 +120,12 @@ class CompactStage:
             lumas = bicubic(unpack_low(low[:-1])[0]), output, unpack_high(high)[0]
             rows.append([as_image(luma)[-1] for luma in lumas])
         return rows
+
+
+def shifted(image: Tensor, step: int) -> Tensor:
+    """Crop at another offset in each step, or the output gets a pattern that fits the discriminator's strides."""
+    top, left, side = step % 8, step // 8 % 8, image.shape[-1] - 8
+    return image[..., top : top + side, left : left + side]
 
 
 def scored_frames(step: int, frames: int, scored: int) -> tuple[int, int]:
