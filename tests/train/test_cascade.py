@@ -31,6 +31,7 @@ from tests.image_core.test_small_print import letters
 from tests.support.tiny_compact import pan, write_clip, write_model
 from tests.support.train_recipes import ROOT, tiny_cascade
 from train.batch import Batch
+from train.data.shots import doubled_samples
 from train.data.shots.doubled import KEPT_FRAMES, DoubledPool
 from train.data.shots.doubled_samples import FACES, TEXT, DoubledSamples
 from train.export import export_run
@@ -147,11 +148,22 @@ def test_losses_on_frozen_features_are_shares_of_the_gradient_and_spare_text(sma
         ("lite-cascade-faithful", ["loss.discriminator='features'"], "does nothing without loss.adversarial"),
         ("lite-cascade", ["loss.discriminator='features'", "data.crop_px=40"], "the discriminator needs 48"),
         ("lite-one-stage", ["loss.discriminator='features'", "loss.adversarial=1"], "needs model = 'cascade'"),
+        ("lite-one-stage", ["loss.perceptual_from_step=1"], "needs model = 'cascade'"),
     ],
 )
-def test_a_discriminator_that_cannot_work_is_refused(recipe, words, message):
+def test_perceptual_settings_without_effect_are_refused(recipe, words, message):
     with pytest.raises(RecipeError, match=message):
         load_recipe(RECIPE.with_stem(recipe), words)
+
+
+def test_a_single_image_is_made_once_for_its_uses_and_in_any_order(small, monkeypatch):
+    monkeypatch.setattr(doubled_samples, "STILL_PERIOD", 2)
+    data = load_recipe(RECIPE, (*small, "data.mixture={clean=1.0}")).data
+    samples, made = DoubledSamples(data, 0, 10), []
+    samples.still = lambda *arguments: made.append(1) or DoubledSamples.still(samples, *arguments)
+    in_order = [samples[number] for number in range(10)]
+    assert len(made) == 4 and not all(torch.equal(in_order[0].high, one.high) for one in in_order[2:8:2])
+    assert all(torch.equal(DoubledSamples(data, 0, 10)[number].low, in_order[number].low) for number in (5, 9))
 
 
 def test_the_discriminator_waits_for_its_step_and_learns_to_tell_the_output_from_the_truth(small):
@@ -285,7 +297,6 @@ def test_the_doubler_must_be_a_compact_model(small):
     [
         ("lite.prompt_width=8", "does nothing"),
         ("data.shots.doubler=''", "need each other"),
-        ("loss.lpips=0", "needs model = 'cascade' and loss.lpips"),
         ("data.frames=9", "at most 8"),
         ("data.crop_px=216", "at most 208"),
     ],

@@ -1,4 +1,4 @@
-"""Cut the training samples of a cascade from its shots: short sequences, and single images that are degraded anew."""
+"""Cut the training samples of a cascade from its shots: short sequences, and single degraded images."""
 
 from pathlib import Path
 from typing import Any
@@ -43,6 +43,11 @@ PHOTOGRAPHED, MAX_ZOOM = ("camera", "soft"), 1.7
 Arrays = tuple[NDArray[Any], NDArray[Any], NDArray[Any]]
 """The upsampled start, the motion and the ground truth, each (T, H, W, 3)."""
 
+Captioned = tuple[str, Arrays]
+
+STILL_USES, STILL_PERIOD = 4, 2048
+"""A single image costs as much to make as to train on, so it returns, mirrored anew, after this many samples."""
+
 
 class DoubledSamples(Dataset[Sample[str]]):
     """Provide `length` samples, each a function of the seed and its number. Raises RecipeError.
@@ -59,27 +64,40 @@ class DoubledSamples(Dataset[Sample[str]]):
         self.data, self.seed, self.length = data, seed, length
         self.shots = min(HELD_OUT_SHOTS, data.shots.count) if held_out else data.shots.count
         self.heads = read_faces(Path(data.folder), Path(data.shots.faces)) if data.shots.faces and not held_out else []
+        self.stills: dict[int, tuple[tuple[int, int], Captioned | None]] = {}
 
     def __len__(self) -> int:
         return self.length
 
     def __getitem__(self, number: int) -> Sample[str]:
         rng, data = np.random.default_rng((self.seed, number)), self.data
-        index = int(rng.integers(self.shots))
-        shot, kind = self.pool[index], draw_kind(data, rng)
-        caption, side = TEXT if is_text(index) else kind, data.crop_px + 2 * MARGIN_PX
-        if self.heads and rng.random() < FACE_SHARE:
-            caption, arrays = FACES, self.still(tiled_faces(self.heads, side, rng), str(rng.choice(FACE_KINDS)), rng)
-        elif rng.random() < LINE_SHARE:
-            caption, arrays = LINES, self.still(contour_page(side, rng), str(rng.choice(LINE_KINDS)), rng)
-        elif kind == "video" and rng.random() > SINGLE_FRAME_SHARE:
-            arrays = sequence(shot, data, rng)
-        else:
-            arrays = self.still(still_of(shot, side, kind, rng), kind, rng)
+        caption, arrays = self.repeated_still(number) or self.drawn_sequence(rng)
         start, motion, high = (torch.tensor(array).permute(0, 3, 1, 2) for array in arrays)
         start, motion, high = augmented(start, motion, high, rng, keeps_colors=caption == FACES)
         low = torch.cat([start / 127.5 - 1, motion], 1)
         return Sample(padded(low, data.frames), padded(high[-2:] / 127.5 - 1, 2), caption)
+
+    def repeated_still(self, number: int) -> Captioned | None:
+        """Return the single image of a sample, or None if the sample is a sequence."""
+        key = number // (STILL_USES * STILL_PERIOD), number % STILL_PERIOD
+        if key[1] not in self.stills or self.stills[key[1]][0] != key:
+            self.stills[key[1]] = key, self.drawn_still(np.random.default_rng((self.seed, *key, 1)))
+        return self.stills[key[1]][1]
+
+    def drawn_still(self, rng: Generator) -> Captioned | None:
+        kind, side = draw_kind(self.data, rng), self.data.crop_px + 2 * MARGIN_PX
+        if self.heads and rng.random() < FACE_SHARE:
+            return FACES, self.still(tiled_faces(self.heads, side, rng), str(rng.choice(FACE_KINDS)), rng)
+        if rng.random() < LINE_SHARE:
+            return LINES, self.still(contour_page(side, rng), str(rng.choice(LINE_KINDS)), rng)
+        if kind == "video" and rng.random() > SINGLE_FRAME_SHARE:
+            return None
+        index = int(rng.integers(self.shots))
+        return TEXT if is_text(index) else kind, self.still(still_of(self.pool[index], side, kind, rng), kind, rng)
+
+    def drawn_sequence(self, rng: Generator) -> Captioned:
+        index = int(rng.integers(self.shots))
+        return TEXT if is_text(index) else "video", sequence(self.pool[index], self.data, rng)
 
     def still(self, high: NDArray[np.uint8], kind: str, rng: Generator) -> Arrays:
         scale = 2 if kind in MATERIALS and rng.random() < 0.12 else 4
