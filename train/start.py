@@ -98,7 +98,7 @@ def with_start_shape(recipe: Recipe, run: Path) -> Recipe:
     if generator is None or not isinstance(generator.unet, ConvUNet):
         return recipe
     assert isinstance(generator.autoencoder, LiteAutoencoder)
-    sizes = {name: size for name, size in vars(generator.autoencoder.config).items() if name != "skip_px"}
+    sizes = vars(generator.autoencoder.config)
     return replace(recipe, lite=replace(recipe.lite, **sizes, widths=generator.unet.config.widths, attention=False))
 
 

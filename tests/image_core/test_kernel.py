@@ -122,6 +122,15 @@ def test_a_model_makes_the_same_image_with_it(generators, size):
     assert difference.abs().max() * 127.5 < 0.01
 
 
+@pytest.mark.parametrize("skip_px", [1, 2, 8])
+def test_a_decoder_with_other_cells_makes_the_same_image_with_it(skip_px):
+    plain = LiteAutoencoder(LiteAutoencoderConfig(16, 16, 0, 16, 1, skip_px)).requires_grad_(False)
+    latent, image = torch.randn(2, 16, 3, 5), torch.rand(2, 3, 24, 40) * 2 - 1
+    own = engine.with_kernel(Generator(plain, nn.Identity(), 0.6, 280), pytest.fail)[0].autoencoder
+    assert own is not plain
+    assert (own.decode(latent, image) - plain.decode(latent, image)).abs().max() * 127.5 < 0.01
+
+
 def test_threads_and_batches_change_no_bit(generators):
     embedding, options = torch.randn(1, 5, 12), UpscaleOptions()
     upscaler = OneStepUpscaler(generators[1], embedding, options, bytes_per_pixel=600)

@@ -29,6 +29,7 @@ def build_generator(config: LiteShape, cascade: bool = False) -> Generator:
             config.encoder_blocks,
             config.decoder_width,
             config.decoder_blocks,
+            config.skip_px,
         )
     )
     has_attention = config.attention and not cascade
@@ -42,7 +43,8 @@ def build_generator(config: LiteShape, cascade: bool = False) -> Generator:
 @torch.no_grad()
 def start_from_input(autoencoder: LiteAutoencoder) -> None:
     """Let an untrained decoder return its input, and the first layers respond to detail as much as to brightness."""
-    for parameter in autoencoder.to_patch.parameters():
+    # random weights of from_latent would start it with a pattern on the latent's grid
+    for parameter in (*autoencoder.to_patch.parameters(), *autoencoder.from_latent.parameters()):
         parameter.zero_()
     for weight in (autoencoder.from_image.weight, autoencoder.get_parameter("encoder.0.weight")):
         by_pixel = weight.unflatten(1, (3, -1))

@@ -2,6 +2,8 @@
 
 from dataclasses import dataclass
 
+from image_core.errors import RecipeError
+
 
 @dataclass(frozen=True)
 class LiteShape:
@@ -9,6 +11,8 @@ class LiteShape:
 
     widths: UNet channels by depth. prompt_width: of the one stored text embedding.
     attention: False is the convolutional UNet, which a cascade always has.
+    skip_px: the side of the decoder's cells. At 2 it costs four times as much a layer, but on a start that was doubled
+    it treats all pixels of that start alike, so it learns contours much sooner.
     """
 
     latent_channels: int = 32
@@ -20,6 +24,11 @@ class LiteShape:
     prompt_width: int = 32
     timestep: int = 280
     attention: bool = True
+    skip_px: int = 4
+
+    def __post_init__(self) -> None:
+        if self.skip_px not in (2, 4, 8):
+            raise RecipeError(f"lite.skip_px is {self.skip_px}, expected 2, 4 or 8")
 
 
 @dataclass(frozen=True)

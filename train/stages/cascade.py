@@ -131,15 +131,15 @@ class CascadeStage:
 
         error = code_values(image - truth)
         losses = {"luma": log_magnitude(error[:, :1]), "chroma": CHROMA_WEIGHT * log_magnitude(error[:, 1:])}
-        coarse = F.avg_pool2d(error, LOW_BAND_PX)
-        losses["low_band"] = LOW_BAND_WEIGHT * (log_power(coarse[:, :1]) + CHROMA_WEIGHT * log_power(coarse[:, 1:]))
-        fine = error[:, 1:] - F.interpolate(coarse[:, 1:], scale_factor=LOW_BAND_PX, mode="bilinear")
-        losses["fine_chroma"] = FINE_CHROMA_WEIGHT * log_magnitude(fine)
         if weights.warp:  # flicker: how the error changes along the optical flow
             before = warp_tensor(code_values(previous - true_previous)[:, :1], low[:, -1, 3:5])
             losses["warp"] = weights.warp * log_power(low[:, -1, 5:] * (error[:, :1] - before))
         if batch.step < weights.perceptual_from_step:
             return losses
+        coarse = F.avg_pool2d(error, LOW_BAND_PX)
+        losses["low_band"] = LOW_BAND_WEIGHT * (log_power(coarse[:, :1]) + CHROMA_WEIGHT * log_power(coarse[:, 1:]))
+        fine = error[:, 1:] - F.interpolate(coarse[:, 1:], scale_factor=LOW_BAND_PX, mode="bilinear")
+        losses["fine_chroma"] = FINE_CHROMA_WEIGHT * log_magnitude(fine)
         shares = image.new_tensor([PERCEPTUAL_SHARES.get(name, USUAL_SHARE) for name in batch.captions])
         compared = with_true_skin(image, truth)
         batch.made_image, batch.judged = compared.detach(), strength.flatten() * shares

@@ -3,19 +3,24 @@
 from collections.abc import Callable, Iterable
 from functools import partial
 
+import numpy as np
 import torch
+from numpy.typing import NDArray
 from torch import Tensor, nn
 from torch.nn import functional as F
 
 from image_core.autoencoder import LATENT_PX, LiteAutoencoder, ResidualBlock
+from image_core.backends.kernel.binding import CHANNELS
 from image_core.backends.kernel.layers import Convolution, Normalization, fits, pixel_by_pixel
 from image_core.backends.kernel.library import Library, new_image
 from image_core.unets.small import ResidualLayer
 
 
 def is_covered(autoencoder: LiteAutoencoder) -> bool:
-    """Return whether the kernel computes all of its layers."""
-    return all(fits(layer) for layer in autoencoder.modules() if isinstance(layer, nn.Conv2d))
+    """Return whether the kernel computes all of its layers. The channels of the image's blocks are padded for it."""
+    padded = autoencoder.from_image, autoencoder.to_patch
+    layers = (layer for layer in autoencoder.modules() if isinstance(layer, nn.Conv2d) and layer not in padded)
+    return all(map(fits, layers)) and autoencoder.config.decoder_width % CHANNELS == 0
 
 
 class KernelAutoencoder(nn.Module):
@@ -50,7 +55,7 @@ class KernelAutoencoder(nn.Module):
         features = from_blocks(self.from_latent(latent), self.growth, self.library)
         blocks = to_blocks(image, self.skip_px, self.library)
         features = self.decoder(self.from_image(blocks, into=features))
-        return self.library.clamp(from_blocks(self.to_patch(features, into=blocks), self.skip_px, self.library))
+        return self.library.clamp(from_blocks(self.to_patch(features, into=blocks), self.skip_px, self.library, 3))
 
 
 class KernelSequence(nn.Module):
@@ -114,20 +119,42 @@ def by_pixel(layer: nn.Conv2d, blocks_in: int, blocks_out: int, factor: float) -
         torch.arange(channels).view(-1, side**2).T.flatten()
         for channels, side in ((layer.in_channels, blocks_in), (layer.out_channels, blocks_out))
     )
-    result = nn.Conv2d(layer.in_channels, layer.out_channels, layer.kernel_size, padding=layer.padding)  # type: ignore[arg-type]
-    result.weight.data, result.bias.data = weights[order_out][:, order_in], bias[order_out]  # type: ignore[union-attr]
+    more_in, more_out = -layer.in_channels % CHANNELS, -layer.out_channels % CHANNELS
+    weights = F.pad(weights[order_out][:, order_in], (0, 0, 0, 0, 0, more_in, 0, more_out))
+    result = nn.Conv2d(weights.shape[1], len(weights), layer.kernel_size, padding=layer.padding)  # type: ignore[arg-type]
+    result.weight.data, result.bias.data = weights, F.pad(bias[order_out], (0, more_out))  # type: ignore[union-attr]
     return result
 
 
 def to_blocks(image: Tensor, side: int, library: Library) -> Tensor:
-    """Turn blocks of side x side pixels into one pixel each, which has the channels of one after another."""
+    """Turn blocks of side x side pixels into one pixel each, which has the channels of one after another.
+
+    Channels of zeros follow, up to a number that the kernel takes.
+    """
     batch, channels, height, width = image.shape
-    result = new_image(batch, channels * side**2, height // side, width // side)
-    return library.regroup(pixel_by_pixel(image), result, side, into_blocks=True)
+    used = channels * side**2
+    result = new_image(batch, used + -used % CHANNELS, height // side, width // side)
+    if result.shape[1] == used:
+        return library.regroup(pixel_by_pixel(image), result, side, into_blocks=True)
+    pixels, blocks = rows_of_blocks(pixel_by_pixel(image), result.zero_(), side)
+    blocks[...] = pixels
+    return result
 
 
-def from_blocks(image: Tensor, side: int, library: Library) -> Tensor:
-    """Undo `to_blocks`."""
-    batch, channels, height, width = image.shape
-    result = new_image(batch, channels // side**2, height * side, width * side)
-    return library.regroup(image, result, side, into_blocks=False)
+def from_blocks(image: Tensor, side: int, library: Library, channels: int | None = None) -> Tensor:
+    """Undo `to_blocks`. channels: of the result, where `image` may be padded."""
+    batch, stored, height, width = image.shape
+    result = new_image(batch, channels or stored // side**2, height * side, width * side)
+    if result.numel() == image.numel():
+        return library.regroup(image, result, side, into_blocks=False)
+    pixels, blocks = rows_of_blocks(result, image, side)
+    pixels[...] = blocks
+    return result
+
+
+def rows_of_blocks(image: Tensor, blocks: Tensor, side: int) -> tuple[NDArray[np.void], NDArray[np.void]]:
+    """Return views of both, (B, h, w, side), whose items are whole rows of a block: those copy fastest."""
+    (batch, _, rows, _), run = blocks.shape, side * image.shape[1]
+    pixels, cells = (one.permute(0, 2, 3, 1).numpy() for one in (image, blocks[:, : side * run]))
+    row = np.dtype((np.void, run * pixels.itemsize))
+    return pixels.reshape(batch, rows, side, -1).view(row).swapaxes(2, 3), cells.view(row)
