@@ -109,7 +109,7 @@ def test_the_field_decides_what_is_learnt(field, learn):
 def test_the_field_decides_the_shape(field):
     small = LiteShape(8, 8, 1, 8, 1, (16, 32), 8)
     others = {"widths": (16, 48), "timestep": 100, "encoder_blocks": 2, "decoder_blocks": 2, "attention": False}
-    other = others.get(field, 16)
+    other = (others | {"skip_px": 2}).get(field, 16)
     one, two = (build_generator(shape) for shape in (small, dataclasses.replace(small, **{field: other})))
     if field == "timestep":
         assert (one.timestep, two.timestep) == (280, 100)
