@@ -72,6 +72,8 @@ def published(hub, tmp_path, tiny_base, tiny_weights, tiny_ram, monkeypatch):
     lists = replace(lists, sources=(f"{hub.address}/lists",), files=theirs)
     monkeypatch.setattr(known, "TAGGER", (weights, lists, dape))
     monkeypatch.setattr(known, "downloads_folder", lambda: tmp_path / "downloads")
+    # pull checks for the real models' gigabytes, which the tiny ones do not need
+    monkeypatch.setattr(shutil, "disk_usage", lambda _: shutil._ntuple_diskusage(10**12, 0, 10**12))
     monkeypatch.setattr("huggingface_hub.constants.HUGGINGFACE_CO_URL_TEMPLATE",
                         hub.address + "/{repo_id}/resolve/{revision}/{filename}")  # fmt: skip
     return hub
