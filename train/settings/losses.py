@@ -34,6 +34,7 @@ class LossConfig:
     A cascade's discriminator sees the detail of grey or, with discriminator "features", frozen ResNet-18 features, as
     the compact network's always does. The two weights of such a discriminator are shares as with `balance`.
     perceptual_from_step: before it, a cascade learns from the absolute error and warp alone.
+    low_band: a cascade's error in means over 4 x 4 pixels, from that step on.
     balance: the weights of LPIPS, VSD, adversarial and feature_matching are shares of the pixel loss's gradient,
     measured at every step where the two meet, instead of plain factors.
     """
@@ -61,6 +62,7 @@ class LossConfig:
     gradient: float = 0.0
     flat: float = 0.0
     frames: int = 0
+    low_band: float = 2.0
 
     def __post_init__(self) -> None:
         if self.honest and not self.spared:

@@ -42,7 +42,7 @@ MAX_CASCADE_CROP_PX, MAX_CASCADE_FRAMES = 208, 8
 CASCADE_KEYS = SHOT_KEYS | {
     "lite": tuple(key.name for key in fields(LiteShape) if key.name not in ("prompt_width", "attention")),
     "compact": (),
-    "loss": (*SHOT_KEYS["loss"], "lpips_px", "discriminator", "perceptual_from_step"),
+    "loss": (*SHOT_KEYS["loss"], "lpips_px", "discriminator", "perceptual_from_step", "low_band"),
     "data": (*SHOT_KEYS["data"], "mixture"),
 }
 

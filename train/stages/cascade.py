@@ -54,8 +54,8 @@ EXACT_WEIGHT = 3.0
 
 FLAT_WEIGHT = 2.0
 
-LOW_BAND_PX, LOW_BAND_WEIGHT = 4, 2.0
-"""Errors of means over such blocks count extra: LPIPS would change tones and colours, which the input has right."""
+LOW_BAND_PX = 4
+"""Side of the blocks of `loss.low_band`: a strong LPIPS changes tones and colours, which the input has right."""
 
 FINE_CHROMA_WEIGHT = 1.5
 """Of the rest of the chroma error. Without it, coloured patterns are a cheap substitute for texture."""
@@ -137,7 +137,9 @@ class CascadeStage:
         if batch.step < weights.perceptual_from_step:
             return losses
         coarse = F.avg_pool2d(error, LOW_BAND_PX)
-        losses["low_band"] = LOW_BAND_WEIGHT * (log_power(coarse[:, :1]) + CHROMA_WEIGHT * log_power(coarse[:, 1:]))
+        if weights.low_band:
+            power = log_power(coarse[:, :1]) + CHROMA_WEIGHT * log_power(coarse[:, 1:])
+            losses["low_band"] = weights.low_band * power
         fine = error[:, 1:] - F.interpolate(coarse[:, 1:], scale_factor=LOW_BAND_PX, mode="bilinear")
         losses["fine_chroma"] = FINE_CHROMA_WEIGHT * log_magnitude(fine)
         shares = image.new_tensor([PERCEPTUAL_SHARES.get(name, USUAL_SHARE) for name in batch.captions])

@@ -45,6 +45,9 @@ Arrays = tuple[NDArray[Any], NDArray[Any], NDArray[Any]]
 
 Captioned = tuple[str, Arrays]
 
+DEFOCUSED_SHARE, DEFOCUS_PX = 0.15, (0.7, 2.8)
+"""Of damaged samples, whose start and ground truth get the same blur. Without them soft faces turn into posters."""
+
 STILL_USES, STILL_PERIOD = 4, 2048
 """A single image costs as much to make as to train on, so it returns, mirrored anew, after this many samples."""
 
@@ -72,6 +75,8 @@ class DoubledSamples(Dataset[Sample[str]]):
     def __getitem__(self, number: int) -> Sample[str]:
         rng, data = np.random.default_rng((self.seed, number)), self.data
         caption, arrays = self.repeated_still(number) or self.drawn_sequence(rng)
+        if data.shots.damaged and rng.random() < DEFOCUSED_SHARE:
+            arrays = defocused(arrays, float(np.exp(rng.uniform(*np.log(DEFOCUS_PX)))))
         start, motion, high = (torch.tensor(array).permute(0, 3, 1, 2) for array in arrays)
         start, motion, high = augmented(start, motion, high, rng, keeps_colors=caption == FACES)
         low = torch.cat([start / 127.5 - 1, motion], 1)
@@ -97,6 +102,10 @@ class DoubledSamples(Dataset[Sample[str]]):
 
     def drawn_sequence(self, rng: Generator) -> Captioned:
         index = int(rng.integers(self.shots))
+        if self.data.shots.damaged and not is_text(index):
+            # the milder of two: a sharp ground truth for a start without its detail teaches brush strokes
+            other = int(rng.integers(self.shots))
+            index = index if is_text(other) else min(index, other, key=lambda one: lost_detail(self.pool[one]))
         return TEXT if is_text(index) else "video", sequence(self.pool[index], self.data, rng)
 
     def still(self, high: NDArray[np.uint8], kind: str, rng: Generator) -> Arrays:
@@ -107,6 +116,20 @@ class DoubledSamples(Dataset[Sample[str]]):
         start = self.pool.start_of(low, resize_with_kernel(low, *high.shape[:2]))
         inner = np.s_[None, MARGIN_PX:-MARGIN_PX, MARGIN_PX:-MARGIN_PX]
         return start[inner], np.zeros(high.shape, np.float32)[inner], high[inner]
+
+
+def lost_detail(shot: DoubledShot) -> float:
+    """Return the start's error relative to the ground truth's detail, both at the size of the source."""
+    start, high = (
+        cv2.Laplacian(cv2.resize(frames[-1], (WIDTH // 4, HEIGHT // 4), interpolation=cv2.INTER_AREA), cv2.CV_32F)
+        for frames in (shot.start, shot.high)
+    )
+    return float((start - high).std() / (high.std() + 1))
+
+
+def defocused(arrays: Arrays, sigma_px: float) -> Arrays:
+    start, high = (np.stack([cv2.GaussianBlur(frame, (0, 0), sigma_px) for frame in frames]) for frames in arrays[::2])
+    return start, arrays[1], high
 
 
 def still_of(shot: DoubledShot, side: int, kind: str, rng: Generator) -> NDArray[np.uint8]:
