@@ -12,19 +12,22 @@ import numpy as np
 from numpy.typing import NDArray
 
 MOST_BYTES = 128 << 20
-"""Of the one image that is kept: 4K in float32."""
+"""Of an image that is kept: 4K in float32."""
 
 _spare: deque[NDArray[np.float32]] = deque(maxlen=1)
 
 
-def recycled(*shape: int) -> NDArray[np.float32]:
-    """Do as `np.empty` in float32, with the memory of an earlier array of this size that nothing refers to any more."""
+def recycled(*shape: int, spare: deque[NDArray[np.float32]] = _spare) -> NDArray[np.float32]:
+    """Do as `np.empty` in float32, with the memory of an earlier array of this size that nothing refers to any more.
+
+    spare: keeps that memory; arrays of another size need their own, or they would displace each other.
+    """
     size, memory = math.prod(shape), None
     with suppress(IndexError):
-        memory = _spare.pop()
+        memory = spare.pop()
     if memory is None or memory.size != size:
         memory = np.empty(size, np.float32)
     array = np.frombuffer(memory.data, np.float32)  # its views keep this array alive, not only the memory
     if memory.nbytes <= MOST_BYTES:
-        weakref.finalize(array, _spare.append, memory)
+        weakref.finalize(array, spare.append, memory)
     return array.reshape(shape)

@@ -169,9 +169,13 @@ def aligned(count: int) -> NDArray[np.float32]:
     Not torch's: up to 2.37 glibc does not find what was freed again when it is asked to align as much, so the heap
     fills with holes.
     """
-    room = np.empty(count + CHANNELS, np.float32)
+    return aligned_part(np.empty(count + CHANNELS, np.float32))
+
+
+def aligned_part(room: NDArray[np.float32]) -> NDArray[np.float32]:
+    """Return all but `CHANNELS` floats of an array, from the first line of the cache on."""
     first = -room.ctypes.data // room.itemsize % CHANNELS
-    return room[first : first + count]
+    return room[first : first + len(room) - CHANNELS]
 
 
 def pointer(array: NDArray[Any], kind: type = np.float32) -> ctypes.c_void_p:

@@ -5,6 +5,7 @@ An image is (B, C, H, W) in float32 and channels last, its channels a multiple o
 
 import ctypes
 import math
+from collections import deque
 from collections.abc import Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
@@ -15,13 +16,18 @@ import torch
 from numpy.typing import NDArray
 from torch import Tensor
 
-from image_core.backends.kernel.binding import CHANNELS, RESULTS, Binding, aligned, pointer
+from image_core.backends.kernel.binding import CHANNELS, RESULTS, Binding, aligned, aligned_part, pointer
 from image_core.backends.kernel.choice import Kernel
+from image_core.device.own_process import FROM_HEAP
+from image_core.device.recycling import recycled
 
 POSITIONS, CORRELATED_TILES = 64, 112
 """Products of one tile, and tiles whose weight gradients are summed at once."""
 
 _THREADS = ContextVar("threads", default=0)
+
+_SPARE: deque[NDArray[np.float32]] = deque(maxlen=2)
+"""The input and the output of a layer, where they are too large for the heap to keep."""
 
 
 @contextmanager
@@ -201,8 +207,9 @@ class Library(Binding):
 
 def new_image(batch: int, channels: int, height: int, width: int) -> Tensor:
     """Return an image for the kernel to write."""
-    pixels = aligned(batch * channels * height * width).reshape(batch, height, width, channels)
-    return torch.from_numpy(pixels.transpose(0, 3, 1, 2))
+    count = batch * channels * height * width
+    room = aligned_part(recycled(count + CHANNELS, spare=_SPARE)) if 4 * count > FROM_HEAP else aligned(count)
+    return torch.from_numpy(room.reshape(batch, height, width, channels).transpose(0, 3, 1, 2))
 
 
 def address(tensor: Tensor | None, number: int = 0, offset: int = 0) -> ctypes.c_void_p:
