@@ -9,6 +9,7 @@ from fractions import Fraction
 from pathlib import Path
 from typing import Any
 
+from image_core.backends.kernel.choice import NO_KERNEL
 from image_core.compat.jobs import as_recorded
 from image_core.device.memory import Workload
 from image_core.kinds import CONTROLS
@@ -104,7 +105,7 @@ def recorded_backend(order: Order) -> dict[str, str]:
 
 
 def recorded(target: Path, finished: Finished | None) -> dict[str, str]:
-    """Return the model, the device, the precision and the engine of earlier work for a target; nothing without any.
+    """Return the model, device, kernel, precision and engine of earlier work for a target; nothing without any.
 
     The first releases recorded less: then the model is an empty name.
     """
@@ -117,7 +118,8 @@ def recorded(target: Path, finished: Finished | None) -> dict[str, str]:
     if not (device := values.get("computation", {}).get("device")):
         return {"model": ""}
     model = values["settings"]["model"]
-    return {"model": model.partition(" ")[0], "device": device, **backend_in(model)}
+    kernel = values["computation"].get("kernel", "")
+    return {"model": model.partition(" ")[0], "device": device, "kernel": kernel, **backend_in(model)}
 
 
 def model_for(
@@ -138,5 +140,7 @@ def backend_changes(before: Mapping[str, str], upscaler: Upscaler, asked: Mappin
     """Return what `resumed_backend` does. before: as `recorded_backend` returns it."""
     if "device" not in before or before["device"] != upscaler.device_type:
         return {}
-    now = backend_in(upscaler.identity)
+    now, kernel = backend_in(upscaler.identity), before.get("kernel")
+    if now and kernel and upscaler.kernel.endswith("int16") and not kernel.endswith("int16"):  # no identity tells it
+        now |= {"precision": "int16"} | ({"engine": "kernel"} if kernel == NO_KERNEL else {})
     return {name: before[name] for name in now if asked[name] == "auto" and before.get(name, now[name]) != now[name]}
