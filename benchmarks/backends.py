@@ -47,7 +47,7 @@ def rows(model: str, engines: Sequence[str], rounds: int) -> Iterator[dict[str, 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--engine", nargs="+", default=["torch:fp32", "torch:bf16"], metavar="ENGINE[:PRECISION]")
-    parser.add_argument("--model", nargs="+", default=["lite", "lite-faithful", "lite-cascade"])
+    parser.add_argument("--model", nargs="+", default=["lite", "lite-faithful"])
     parser.add_argument("--rounds", type=int, default=9)
     arguments = parser.parse_args()
     torch.set_num_threads(1)

@@ -42,7 +42,7 @@ def middle(path: Path) -> ImageArray:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--data", type=Path, required=True, help="see benchmarks/README.md")
-    parser.add_argument("--methods", nargs="+", default=["lite-x2", "lite-x2-faithful", "lite-x2-fast", "lite"])
+    parser.add_argument("--methods", nargs="+", default=["lite-x2", "lite-x2-faithful", "lite-x2-fast"])
     arguments = parser.parse_args()
     photographs = [middle(path) for path in sorted((arguments.data / "val" / "kodak24").glob("*.png"))]
     videos = {"pans": dict(clips(arguments.data, list(PHOTOGRAPHS))), "text": dict(clips(arguments.data, ["text"]))}

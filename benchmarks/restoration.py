@@ -16,12 +16,12 @@ import av
 import numpy as np
 
 from benchmarks.encoded_clips import CLIPS, HEIGHT, WIDTH, decoded, ground_truth, scaled
+from benchmarks.methods import PEER
 from benchmarks.small_factors import PEER_FRAMES, Frames, perceptual_distance
 from image_core.controls import Controls
 from osediff_video import Encoding, UpscaleOptions, VideoOptions, load_upscaler, upscale
 from train.data.encoders import encoder_options
 
-PEER = "realesr-general-x4v3"
 HALF = f"scale={WIDTH // 2}:{HEIGHT // 2}:flags=bicubic"
 SOURCES = {
     "noisy": (f"{HALF},noise=alls=14:allf=t", 20),

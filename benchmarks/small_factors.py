@@ -1,8 +1,8 @@
-"""Measure upscaling of compressed video by 1.5 to 3 against FFmpeg's Lanczos: one JSON line a method and case.
+"""Measure upscaling of compressed video by 1 to 4 against FFmpeg's Lanczos: one JSON line a method and case.
 
-Our models run as `upscale` does, into a lossless file. The peers `span` and `animevideov3` upscale single RGB frames
-at their own scale, followed by Lanczos; they are slow, so they are scored on two frames of each clip, against Lanczos
-on the same two. LPIPS is the shift-tolerant VGG16, on the most detailed 192 x 192 pixels of the first of those frames.
+Our models run as `upscale` does, into a lossless file. The peers upscale single RGB frames at their own scale, followed
+by Lanczos; they are slow, so they are scored on two frames of each clip, against Lanczos on the same two.
+LPIPS is the shift-tolerant VGG16, on the most detailed 192 x 192 pixels of the first of those frames.
 Flicker is the mean absolute change of the luma error from frame to frame, over Lanczos's.
 """
 
@@ -19,6 +19,7 @@ import numpy as np
 import torch
 
 from benchmarks.encoded_clips import CASES, CLIPS, HEIGHT, WIDTH, decoded, ground_truth, planes, scaled, write_reduced
+from benchmarks.methods import peer as general
 from osediff_video import Encoding, VideoOptions, load_upscaler, upscale
 from osediff_video.metrics.vmaf import Vmaf
 from osediff_video.workflow.bench.peers import PEER, read_network
@@ -26,7 +27,7 @@ from train.losses.shift_tolerant import load_shift_tolerant
 
 Frames = Sequence[av.VideoFrame]
 PEER_FRAMES, CROP_PX = slice(10, 12), 192
-PEERS = ("span", "animevideov3")
+PEERS = ("span", "animevideov3", "general")
 
 
 def peer(name: str, folder: Path) -> Callable[[Path], Frames]:
@@ -39,6 +40,8 @@ def peer(name: str, folder: Path) -> Callable[[Path], Frames]:
         def network(image: np.ndarray) -> np.ndarray:
             values = session.run(None, {session.get_inputs()[0].name: image.transpose(2, 0, 1)[None] / np.float32(255)})
             return np.rint(255 * values[0][0].transpose(1, 2, 0).clip(0, 1)).astype(np.uint8)
+    elif name == "general":
+        network = general(folder.parent)
     else:
         network = read_network(folder, PEER)
 

@@ -24,12 +24,10 @@ from benchmarks import neighbours
 from benchmarks.bar_sets import SETS, Sample
 from benchmarks.bars import machine
 from benchmarks.drawn_pages import text_page
-from benchmarks.methods import bicubic, peer, peers_folder
+from benchmarks.methods import PEER, bicubic, peer
 from image_core.images import ImageArray
 from image_core.prompts.written import Line, Reader, load_reader
 from osediff_video.metrics.text import text_kept
-
-PEERS = {"realesr-animevideov3": "realesr-animevideov3-x4", "x4plus": "realesrgan-x4plus"}
 
 
 def exact_lines(reader: Reader, lines: Sequence[Line], image: ImageArray) -> float:
@@ -59,13 +57,13 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--model", nargs="+", default=["lite", "lite-faithful"])
     parser.add_argument("--count", type=int, default=10)
-    parser.add_argument("--without", nargs="+", choices=list(PEERS), default=[])
+    parser.add_argument("--data", type=Path, help=f"see benchmarks/README.md; adds {PEER}")
     parser.add_argument("--filmed", choices=["hand", "tripod"])
     arguments = parser.parse_args()
     samples, reader = list(SETS["text"](Path(), arguments.count)), load_reader()
     if arguments.filmed:
         samples = [filmed_page(number, arguments.filmed == "tripod") for number in range(arguments.count)]
-    peers = {name: peer(peers_folder(), stem) for name, stem in PEERS.items() if name not in arguments.without}
+    peers = {PEER: peer(arguments.data)} if arguments.data else {}
     methods: dict[str, neighbours.Method | None] = {
         name: neighbours.one_by_one(method) for name, method in {"bicubic": bicubic, **peers}.items()
     }

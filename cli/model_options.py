@@ -65,8 +65,8 @@ choice_options = together([
 
 fast_option = option(
     LOADING, "--fast/--no-fast",
-    help="Skip the UNet, and with it denoising: lite-faithful is about 1.4 times as fast, lite hardly faster. Unlike "
-    "--engine and --compile, this changes the look. Up to x3, --model lite-x2-fast is faster.",
+    help="Skip the UNet, as --strength 0 does: lite looks softer and is hardly faster. For speed, use --model "
+    "lite-x2 or lite-x2-fast.",
 )  # fmt: skip
 
 
@@ -85,8 +85,7 @@ class ControlValue(click.ParamType):
 
 
 CONTROL_HELP = {
-    "denoise": "Amount of noise to remove; 0 keeps film grain. auto estimates it from the source, like the next three. "
-    "A number selects lite-x2 at any factor.",
+    "denoise": "Amount of noise to remove; 0 keeps film grain. auto estimates it from the source, like the next three.",
     "deblur": "Amount of blur to remove.",
     "dehalo": "Amount of halos to remove, which earlier sharpening left along edges.",
     "deblock": "Amount of blocks and ringing to remove, which compression left.",

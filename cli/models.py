@@ -53,7 +53,7 @@ def list_models() -> None:
             plain, tagged = known.gigabytes
             write(f"{name + ':':19} {plain:g} GB, {tagged:g} with --tagger. {known.licence}")
             write(f"    {known.summary[0].upper()}{known.summary[1:]}.")
-    say("Speed is the frame rate on a CPU relative to realesr-general; lite-x2 is slower where it removes damage.")
+    say("Speed is the frame rate on a CPU relative to realesr-general; ours are slower where they remove damage.")
     say(f"Models are kept in {models_folder()}")
 
 

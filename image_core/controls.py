@@ -39,6 +39,9 @@ VISIBLE = Controls(denoise=0.15, deblur=0.1, dehalo=0.1, deblock=0.1)
 ORDINARY_COMPRESSION = 0.45
 """Up to this, and without other damage, a source counts as clean: the network for clean sources removes as much."""
 
+LEFT_BY_CASCADE = Controls(denoise=0.05, deblur=0.05, dehalo=0.2, deblock=0.1)
+"""What auto removes less than it finds in a video at x4: the generator hardens edges again, and faces look painted."""
+
 SD_PIXELS, TINY_PIXELS = 500_000, 15_000
 SLIGHT_IN_HD = Controls(denoise=0.2, deblur=0.4, dehalo=0.3, deblock=0.7)
 SLIGHT_IN_IMAGES = Controls(denoise=0.1, deblur=0.2, dehalo=0.4, deblock=0.55)
@@ -73,7 +76,7 @@ def is_automatic(options: Options) -> bool:
     return len(given_controls(options)) < len(Controls._fields)
 
 
-def chosen_controls(options: Options, found: Controls, is_image: bool = False) -> Controls:
+def chosen_controls(options: Options, found: Controls, is_image: bool = False, is_cascade: bool = False) -> Controls:
     """Return the options' numbers, and for those at auto what was found; all 0 if nothing calls for restoration."""
     given = given_controls(options)
     if not any(given.values()) and is_clean(found._replace(**given)):
@@ -81,7 +84,9 @@ def chosen_controls(options: Options, found: Controls, is_image: bool = False) -
     # sharpening amplifies noise, halos and kept grain, and in a single image the artifacts of compression too
     is_delicate = is_image or visible(found).keys() & {"noise", "halos"} or given.get("denoise") == 0
     chosen = found if is_delicate or is_clean(found) else crisper(found)
-    return chosen._replace(denoise=max(found.denoise, LEAST_DENOISE))._replace(**given)
+    if is_cascade and not is_image and not is_clean(found):
+        chosen = rounded(Controls(*(amount - left for amount, left in zip(found, LEFT_BY_CASCADE, strict=True))))
+    return chosen._replace(denoise=max(chosen.denoise, LEAST_DENOISE))._replace(**given)
 
 
 def crisper(found: Controls) -> Controls:
@@ -101,8 +106,8 @@ def visible(amounts: Controls) -> dict[str, float]:
     return {kind: amount for kind, amount, least in zip(KINDS, amounts, VISIBLE, strict=True) if amount >= least}
 
 
-def describe(options: Options, found: Controls, is_image: bool = False) -> str:
+def describe(options: Options, found: Controls, is_image: bool = False, is_cascade: bool = False) -> str:
     """Return the damage in words, such as "noise strong, blur slight", and the flags that repeat the choice."""
     words = [f"{kind} {degree(amount)}" for kind, amount in visible(found).items()]
-    flags = chosen_controls(options, found, is_image).flags
+    flags = chosen_controls(options, found, is_image, is_cascade).flags
     return f"{'a clean source' if is_clean(found) else ', '.join(words)} ({flags})"

@@ -10,7 +10,7 @@ import click
 import pytest
 
 from cli.main import cli
-from image_core.models.catalogue import find_model
+from image_core.models.catalogue import ALIASES, find_model
 from osediff_video import VideoOptions
 from page.queue import read_entry
 from tests.releases.list_offers import NOT_REPORTED, commands, positions, public_names, recipe_words, reported
@@ -55,7 +55,7 @@ def test_reports_keep_their_names(offers):
 def test_every_model_has_a_successor(offers):
     for name in offers["models"]:
         said = []
-        assert find_model(name, said.append).config.name == name or "successor" in said[0]
+        assert find_model(name, said.append).config.name == ALIASES.get(name, name) or "successor" in said[0]
 
 
 def test_public_names_keep_their_parameters(offers):

@@ -18,7 +18,7 @@ from image_core.compact.network import CompactNetwork
 from image_core.compact.weights import RESTORATION
 from image_core.compat.bundles import described_by_name
 from image_core.errors import OseDiffError, OutputError, RecipeError
-from image_core.kinds import CASCADE, CONTROLS, LITE, Fusion
+from image_core.kinds import CASCADE, CONTROLS, LITE
 from image_core.models.catalogue import find_model
 from image_core.models.official import import_official
 from image_core.models.official_layout import OfficialWeights, write_official
@@ -179,8 +179,9 @@ def _lite_bundle(
     )
     described = inherited(parent.config) if parent else described_by_name(config.name, config.kind)
     config = dataclasses.replace(config, **described)
-    if recipe.data.shots.damaged:  # the first stage's recurrence takes the place of the fusion
-        config = dataclasses.replace(config, controls=CONTROLS, fusion_head=Fusion().head, hold=Fusion().hold)
+    if recipe.data.shots.damaged:  # the generator never sees the fusion's result, so it needs no sharpened one
+        hold = config.hold if parent else "full"
+        config = dataclasses.replace(config, controls=CONTROLS, fusion_head="faithful", hold=hold)
     generator.half()
     assert isinstance(generator.autoencoder, LiteAutoencoder)
     autoencoder, unet = generator.autoencoder, generator.unet

@@ -83,12 +83,13 @@ def is_run(start: str) -> bool:
 
 
 def with_start_shape(recipe: Recipe, run: Path) -> Recipe:
-    """Give a recipe of the lite model that names no shape that of its checkpoint in `run`, or else of its start bundle.
+    """Give a cascade, or a lite recipe that names no shape, that of its checkpoint in `run` or of its start bundle.
 
     So a recipe that fine-tunes a bundled model, and its unfinished run, outlive a change of that model's shape.
     """
     start = with_starts(recipe, run.parent).start.generator
-    if recipe.model != "lite" or not start or is_run(start) or recipe.lite != LiteShape(timestep=recipe.lite.timestep):
+    is_unshaped = recipe.model == "lite" and recipe.lite == LiteShape(timestep=recipe.lite.timestep)
+    if not (is_unshaped or recipe.model == "cascade") or not start or is_run(start):
         return recipe
     if find_checkpoint(run):
         shape = build(LiteShape, read_run(run)["recipe"]["lite"], f"{run}: lite")
@@ -99,7 +100,8 @@ def with_start_shape(recipe: Recipe, run: Path) -> Recipe:
         return recipe
     assert isinstance(generator.autoencoder, LiteAutoencoder)
     sizes = vars(generator.autoencoder.config)
-    return replace(recipe, lite=replace(recipe.lite, **sizes, widths=generator.unet.config.widths, attention=False))
+    shape = replace(recipe.lite, **sizes, widths=generator.unet.config.widths)
+    return replace(recipe, lite=replace(shape, attention=False) if is_unshaped else shape)
 
 
 def find_start(name: str) -> Bundle:

@@ -22,6 +22,9 @@ BEST_FIRST = ("sd21", "lite")
 AUTOMATIC = {"auto-crisp": "lite", "auto-faithful": "lite-faithful"}
 """Names for a look whatever the factor, and their models for large factors; see choice.py."""
 
+ALIASES = {"lite-cascade": "lite"}
+"""Former models whose names stand for a bundled one."""
+
 SUCCESSORS = {"lite-vivid": "lite"}
 """Models that are no longer shipped."""
 
@@ -46,8 +49,8 @@ def find_model(name: str, report: Callable[[str], None] = lambda _: None, device
     known = installed()
     if name == "auto":
         return best_model(known, report, device)
-    if AUTOMATIC.get(name, name) in known:
-        return read_bundle(known[AUTOMATIC.get(name, name)])
+    if (own := (AUTOMATIC | ALIASES).get(name, name)) in known:
+        return read_bundle(known[own])
     if Path(name).is_dir():
         return read_bundle(Path(name))
     if Path(name).is_file() or Path(name).suffix.lower() in MODEL_FILES:
@@ -55,7 +58,7 @@ def find_model(name: str, report: Callable[[str], None] = lambda _: None, device
         from image_core.models.community import read_model_file
 
         return read_model_file(Path(name))
-    if name.lower() in ("auto", *AUTOMATIC, *known):
+    if name.lower() in ("auto", *AUTOMATIC, *ALIASES, *known):
         return find_model(name.lower(), report, device)
     if name in SUCCESSORS:
         report(f"note: {name} came with version 0.1.0 alone; its successor {SUCCESSORS[name]} runs")

@@ -8,7 +8,6 @@ from image_core.backends.kernel.choice import find_kernel, has_int16
 from image_core.backends.vulkan.gpus import find_gpu
 from image_core.bundle import Bundle
 from image_core.community.providers import gpu_providers
-from image_core.controls import given_controls
 from image_core.device.choice import AUTOENCODER_NAMES, DTYPE_NAMES, choose_device_name, choose_precision
 from image_core.errors import ModelNotFoundError
 from image_core.kinds import ONNX
@@ -84,6 +83,8 @@ def choose_model(
     int16 = precision == "auto" and (not kind.is_diffusion or bundle.restoration is not None)
     if precision == "auto" and preferred in ("kernel", "vulkan"):
         precision = "fp32"
+    if int16 and kind.is_diffusion and engine == "auto" and device_name == "cpu" and find_kernel():
+        precision = "fp32"  # bf16 would take the first stage off the kernel too
     if precision == "auto" and bundle.config.precision == "fp32":
         precision = "fp32"
     chosen = choose_precision(precision, device_name, bundle.config.alpha_bar)
@@ -132,6 +133,6 @@ def is_partner(name: str) -> bool:
 
 
 def compact_suits(factor: float, options: UpscaleOptions, precision: Precision, engine: Engine) -> bool:
-    """Return whether a compact model has all that is asked for, and is better or needed for its controls."""
+    """Return whether a compact model has all that is asked for, and is better."""
     supported = precision != "mixed" and not engine.startswith("openvino") and not diffusion_settings(options)
-    return supported and (factor <= MAX_COMPACT_FACTOR or bool(given_controls(options)))
+    return supported and factor <= MAX_COMPACT_FACTOR

@@ -59,13 +59,19 @@ class Bicubic(nn.Module):
 
 
 class Plain(nn.Module):
-    """Enlarge images four times as `lite` does, in operations that every runtime has. doubler: of a cascade."""
+    """Upscale images four times with a small one-step model, in operations that every runtime has.
+
+    doubler: of a cascade. starts_doubled: its result is the start, as for `lite`, and not only detail to add.
+    """
 
     embedding: Tensor
 
-    def __init__(self, generator: Generator, embedding: Tensor, doubler: "Compact | None" = None) -> None:
+    def __init__(
+        self, generator: Generator, embedding: Tensor, doubler: "Compact | None" = None, starts_doubled: bool = False
+    ) -> None:
         super().__init__()
-        self.generator, self.doubler, self.upsample, self.twice = generator, doubler, Bicubic(SCALE, 3), Bicubic(2, 1)
+        self.generator, self.doubler, self.starts_doubled = generator, doubler, starts_doubled
+        self.upsample, self.twice = Bicubic(2 if starts_doubled else SCALE, 3), Bicubic(2, 1)
         self.register_buffer("embedding", embedding)
 
     def forward(self, image: Tensor) -> Tensor:
@@ -73,8 +79,8 @@ class Plain(nn.Module):
         height, width = image.shape[-2:]
         # whole positions of the latent
         even = F.pad(image, (0, 1, 0, 1), mode="replicate")[..., : (height + 1) // 2 * 2, : (width + 1) // 2 * 2]
-        large = self.upsample(even).clamp(0, 1) * 2 - 1
-        if self.doubler is not None:
+        large = self.upsample(self.doubler(even) if self.doubler and self.starts_doubled else even).clamp(0, 1) * 2 - 1
+        if self.doubler is not None and not self.starts_doubled:
             large = with_doubled_detail(self.doubler.luma, even * 2 - 1, large, lambda plane, _: self.twice(plane))
         latent = self.generator.denoise(self.generator.encode(large), self.embedding)
         result = self.generator.autoencoder.decode_unclamped(latent, large)  # type: ignore[attr-defined]
@@ -103,7 +109,7 @@ def read_plain(bundle: Bundle) -> nn.Module:
         raise CheckpointError(f"{bundle.config.name}: only small models such as lite and lite-x2 become ONNX")
     embedding = TensorFile(bundle.file("prompts.safetensors"))["0"].float()
     doubler = read_doubler(bundle) if bundle.is_cascade else None
-    return Plain(load_generator(bundle, light=True), embedding, doubler).eval()
+    return Plain(load_generator(bundle, light=True), embedding, doubler, bundle.restoration is not None).eval()
 
 
 def read_doubler(bundle: Bundle) -> Compact:

@@ -30,7 +30,7 @@ TILE_PX = 2048
 class CascadeUpscaler(OneStepUpscaler):
     """Upscale with a bundle that holds both networks. It is trained with the latent blend, see `decode_blended`."""
 
-    blends_latent = True
+    blends_latent = is_cascade = True
 
     def __init__(self, doubler: Doubler, *arguments: Any, **settings: Any) -> None:
         super().__init__(*arguments, **settings)

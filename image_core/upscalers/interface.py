@@ -58,6 +58,7 @@ class Request:
     color_stats: temporal smoothing for the AdaIN colour fix. embedding: (1, L, D), in place of the model's own prompt.
     start: a larger image that is upsampled in its place. keep_latent: for the latent blend.
     decode: False stops at the latent, and the image of the prediction is the upsampled start.
+    plain: what stands in for the result on small text, where that is not the start.
     """
 
     image: ImageArray
@@ -66,6 +67,7 @@ class Request:
     start: AnyImage | None = None
     keep_latent: bool = False
     decode: bool = True
+    plain: AnyImage | None = None
 
 
 @dataclass(frozen=True)
@@ -136,7 +138,7 @@ class Upscaler:
     prefilter: "Upscaler | None" = None
     """The x1 model that the options name. `__call__` applies it; `predict` does not."""
     default_color_fix = "none"
-    has_latent = generative = is_recurrent = can_skip_unet = False
+    has_latent = generative = is_recurrent = is_cascade = can_skip_unet = False
     is_automatic = False
     """Whether `for_factor` chooses among models."""
     blends_latent = False
@@ -263,7 +265,7 @@ class Upscaler:
     def for_damage(self, found: Controls | None, is_image: bool = False) -> Self:
         """Return the same model with numbers for the controls at auto: what its estimator found, else 0."""
         other = copy.copy(self)
-        chosen = chosen_controls(self.options, found or Controls(), is_image)
+        chosen = chosen_controls(self.options, found or Controls(), is_image, self.is_cascade)
         other.options = replace(self.options, **chosen._asdict())
         return other
 

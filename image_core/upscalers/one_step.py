@@ -100,6 +100,10 @@ class OneStepUpscaler(Upscaler):
         """Return the generator's input. upsampled: bicubic or the requests' starts, (B, 3, H, W) in [-1, 1]."""
         return upsampled
 
+    def protection(self, batch: Batch, images: Sources, upsampled: Tensor) -> tuple[Tensor | None, Tensor]:
+        """Return the mask, and the reference that it and the colour fix take the result back to."""
+        return self.mask_for(images, batch.size), upsampled
+
     @torch.inference_mode()
     def forward(self, batch: Batch) -> list[Prediction]:
         images, size, workload = batch.images, batch.size, batch.workload
@@ -112,11 +116,11 @@ class OneStepUpscaler(Upscaler):
         padded = self.padded(start)
         embedding = torch.cat(embeddings) if embeddings else self.embedding_for(upsampled)
         latent = self.clean_latent(padded, embedding, workload, strength_map(images, size, self.options))
-        mask = self.mask_for(originals, size)
+        mask, reference = self.protection(batch, originals, upsampled)
         if not batch.requests[0].decode:
             predictions = predictions_of(quantize_with_kernel(start, peak(images[0])), sources)
-            return with_tensors(predictions, latent=latent, mask=mask, reference=upsampled)
-        result = self.decode(latent, padded, size, workload, mask, batch.color_stats, batch.check, upsampled)
+            return with_tensors(predictions, latent=latent, mask=mask, reference=reference)
+        result = self.decode(latent, padded, size, workload, mask, batch.color_stats, batch.check, reference)
         rounded = quantize_with_kernel(result, peak(images[0]))
         predictions = predictions_of(rounded, sources)
         if not batch.requests[0].keep_latent:

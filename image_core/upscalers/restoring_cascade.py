@@ -5,13 +5,14 @@ from typing import Any
 
 from torch import Tensor
 
+from image_core.backends.bicubic import upsample
 from image_core.compact.upscaler import CompactUpscaler
 from image_core.controls import given_controls
 from image_core.images import ImageArray
 from image_core.options import UpscaleOptions
 from image_core.upscalers.cascade import CascadeUpscaler
-from image_core.upscalers.interface import Request, Size
-from image_core.upscalers.tensors import Sources
+from image_core.upscalers.interface import Batch, Request, Size
+from image_core.upscalers.tensors import Sources, on_device
 
 
 class RestoringCascade(CascadeUpscaler):
@@ -19,7 +20,7 @@ class RestoringCascade(CascadeUpscaler):
 
     def __init__(self, compact: CompactUpscaler, *arguments: Any, **settings: Any) -> None:
         super().__init__(compact.doubler, *arguments, **settings)
-        self.compact, self.estimator, self.protects_detail = compact, compact.estimator, False
+        self.compact, self.estimator = compact, compact.estimator
 
     @property
     def first_stage(self) -> CompactUpscaler:
@@ -34,6 +35,13 @@ class RestoringCascade(CascadeUpscaler):
 
     def start_of(self, images: Sources, upsampled: Tensor) -> Tensor:  # noqa: ARG002
         return upsampled
+
+    def protection(self, batch: Batch, images: Sources, upsampled: Tensor) -> tuple[Tensor | None, Tensor]:
+        """Take small text and faces from the source or from `Request.plain`, since the first stage redraws them."""
+        plain = [one.image if one.start is None else one.plain for one in batch.requests]
+        known = [image for image in plain if image is not None]
+        reference = upsample(on_device(known, self.device), batch.size) if known else upsampled
+        return super().protection(batch, images, reference)
 
 
 def first_size(source: tuple[int, ...], output: Size) -> Size:

@@ -3,6 +3,7 @@
 from collections import deque
 from collections.abc import Iterator
 from dataclasses import replace
+from itertools import groupby
 
 from image_core.upscalers.interface import Upscaler
 from image_core.upscalers.restoring_cascade import RestoringCascade, first_size
@@ -26,11 +27,11 @@ class FirstStageOverrides(SceneOverrides):
 
 
 class CascadeRestorer(OneStepRestorer):
-    """Implement `Restorer`. The recurrence of the first stage takes the place of multi-frame fusion."""
+    """Implement `Restorer`. The first stage's recurrence gives the start; multi-frame fusion serves small text."""
 
     def __init__(self, plan: VideoPlan, upscaler: RestoringCascade, scenes: Scenes, job: Job | None = None) -> None:
         super().__init__(plan, upscaler, scenes, job)
-        self.fuse, compact = False, upscaler.first_stage
+        compact = upscaler.first_stage
         height, width = first_size((plan.info.height, plan.info.width), (plan.height, plan.width))
         own = replace(plan, height=height, width=width, options=without_latent(plan.options))
         self.first = (GpuRecurrentRestorer if compact.stays_on_gpu else RecurrentRestorer)(
@@ -42,6 +43,11 @@ class CascadeRestorer(OneStepRestorer):
     @property
     def context_frames(self) -> int:
         return max(super().context_frames, WARMUP_FRAMES + self.first.context_frames)
+
+    def fused(self, inputs: Iterator[ModelInput]) -> Iterator[ModelInput]:
+        """Fuse the clean scenes only: in a restored one, whatever is taken for text would stay a patch of noise."""
+        for restores, steps in groupby(inputs, lambda step: self.first.overrides.at(step.frame).upscaler.restores):
+            yield from (iter if restores else super().fused)(steps)
 
     def needed(self, inputs: Iterator[ModelInput], first: int, start: int, end: int | None) -> Iterator[ModelInput]:
         """Yield the inputs from the blend's warm-up on, each with the first stage's result as its start.
@@ -58,7 +64,8 @@ class CascadeRestorer(OneStepRestorer):
 
         with own.upscaler.scheduler.running(own.plan.height, own.plan.width, self.upscaler.workers.threads):
             for restored in own.restore(frames(), first + WARMUP_FRAMES, start, end and end + WARMUP_FRAMES):
-                yield replace(waiting.popleft(), start=restored.image)
+                step = waiting.popleft()
+                yield replace(step, start=restored.image, plain=step.start)
 
 
 def first_stage(upscaler: Upscaler) -> Upscaler:

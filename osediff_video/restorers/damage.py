@@ -55,8 +55,9 @@ class DamageTracker:
         options: UpscaleOptions,
         carried: Callable[[int], Controls | None] = lambda _: None,
         report: Callable[[str], None] = lambda _: None,
+        is_cascade: bool = False,
     ) -> None:
-        self.source, self.estimator, self.options = source, estimator, options
+        self.source, self.estimator, self.options, self.is_cascade = source, estimator, options, is_cascade
         self.carried, self.report, self.reported = carried, report, list[Controls]()
 
     @cached_property
@@ -90,8 +91,11 @@ class DamageTracker:
 
     def announce(self, found: Controls | None, what: str) -> None:
         """Report the video's damage, and that of the first scene that is treated otherwise."""
-        if found and len(self.reported) < 2 and (chosen := chosen_controls(self.options, found)) not in self.reported:
-            self.report(f"{what}: {describe(self.options, found)}{'; more may follow' if self.reported else ''}")
+        if found is None or len(self.reported) >= 2:
+            return
+        if (chosen := chosen_controls(self.options, found, is_cascade=self.is_cascade)) not in self.reported:
+            words = describe(self.options, found, is_cascade=self.is_cascade)
+            self.report(f"{what}: {words}{'; more may follow' if self.reported else ''}")
             self.reported.append(chosen)
 
 
@@ -108,7 +112,9 @@ def tracker_for(plan: VideoPlan, upscaler: Upscaler, scenes: Scenes, job: Job | 
         found |= dict(enumerate(job.first_pass.damage if job.first_pass else ()))
         return found.get(start // plan.segment_frames - 1)
 
-    return DamageTracker(plan.source, upscaler.estimator, upscaler.options, carried, upscaler.report)
+    return DamageTracker(
+        plan.source, upscaler.estimator, upscaler.options, carried, upscaler.report, upscaler.is_cascade
+    )
 
 
 def find_damage(source: Source, estimator: DamageEstimator) -> Controls | None:

@@ -80,4 +80,6 @@ def is_resume_point(step: ModelInput, segment_frames: int) -> bool:
 def request_of(step: ModelInput, upscaler: Upscaler, keep_latent: bool = False) -> Request:
     embedding = None if upscaler.prompter is None else step.embedding  # a scene's own prompt replaces its tags
     decodes_later = keep_latent and upscaler.blends_latent
-    return Request(step.frame.image, step.color_stats, embedding, step.start, keep_latent, not decodes_later)
+    return Request(
+        step.frame.image, step.color_stats, embedding, step.start, keep_latent, not decodes_later, step.plain
+    )

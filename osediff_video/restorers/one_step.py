@@ -37,8 +37,10 @@ class OneStepRestorer(FramewiseRestorer):
         plan, upscaler, inputs = self.plan, self.upscaler, super().inputs(frames, first)
         if upscaler.prompter is not None:
             inputs = with_embeddings(inputs, self.prompts, upscaler.prompter, plan.height, plan.width)
-        if not self.fuse:
-            return inputs
+        return self.fused(inputs) if self.fuse else inputs
+
+    def fused(self, inputs: Iterator[ModelInput]) -> Iterator[ModelInput]:
+        plan, upscaler = self.plan, self.upscaler
         device = None if upscaler.device_type == "cpu" else upscaler.device
         return with_neighbours(inputs, plan.height, plan.width, plan.segment_frames, device, upscaler.fusion)
 

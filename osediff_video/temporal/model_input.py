@@ -23,7 +23,7 @@ class ModelInput:
 
     motion: optical flow to the previous frame of the scene. repeated: it equals that frame.
     color_stats: smoothed, for the colour fix. start: the multi-frame upscale, in place of bicubic. known: its luma, and
-    how far the result is pulled towards that. embedding: of the scene's prompt, (1, L, D).
+    how far the result is pulled towards that. embedding: of the scene's prompt, (1, L, D). plain: as in `Request`.
     """
 
     position: int
@@ -34,6 +34,7 @@ class ModelInput:
     start: AnyImage | None = None
     known: tuple[Tensor, Tensor] | None = None
     embedding: Tensor | None = None
+    plain: AnyImage | None = None
 
     @property
     def source(self) -> ImageArray:

@@ -22,11 +22,13 @@ class Damage:
     amounts: of noise, blur, halos and compression, each from 0 to 1.
     is_image: the source is a single image, which is sharpened less.
     defaults: the numbers that the model takes for controls at auto, whatever is found.
+    is_cascade: the model is an x4 one, which restores video more gently.
     """
 
     amounts: tuple[float, float, float, float]
     is_image: bool = False
     defaults: dict[str, float] | None = None
+    is_cascade: bool = False
 
     def controls(self, options: UpscaleOptions | None = None) -> dict[str, float]:
         """Return the values of denoise, deblur, dehalo and deblock that a job uses, except in scenes that differ.
@@ -34,7 +36,7 @@ class Damage:
         options: controls that are set to a number keep it.
         """
         options = with_defaults(options or UpscaleOptions(), self.defaults)
-        return chosen_controls(options, Controls(*self.amounts), self.is_image)._asdict()
+        return chosen_controls(options, Controls(*self.amounts), self.is_image, self.is_cascade)._asdict()
 
     def describe(self, options: UpscaleOptions | None = None) -> str:
         """Return the damage in words and the controls as flags, as a job reports them.
@@ -42,7 +44,7 @@ class Damage:
         options: as for `controls`.
         """
         options = with_defaults(options or UpscaleOptions(), self.defaults)
-        return describe(options, Controls(*self.amounts), self.is_image)
+        return describe(options, Controls(*self.amounts), self.is_image, self.is_cascade)
 
 
 def estimate_damage(
@@ -74,7 +76,7 @@ def estimate_damage(
         found = image_damage(estimator, read_image(plan.source).image)
     else:
         found = find_damage(plan.source, estimator)
-    return None if found is None else Damage(found, isinstance(plan, ImagePlan), bundle.config.defaults)
+    return found and Damage(found, isinstance(plan, ImagePlan), bundle.config.defaults, bundle.is_cascade)
 
 
 def factor_of(plan: VideoPlan | ImagePlan) -> float:

@@ -10,6 +10,7 @@ import torch
 
 from image_core.backends import tuned
 from image_core.backends.tuned import Tuned, read_tuned
+from image_core.compact.export import read_compact
 from image_core.errors import MediaError, ModelNotFoundError
 from image_core.models.catalogue import find_model
 from image_core.models.load_generator import load_generator
@@ -33,11 +34,12 @@ def test_a_model_is_counted_as_the_paper_counts():
     bundle = find_model("lite")
     facts = size.size_of(bundle)
     generator = load_generator(bundle, light=True)
-    assert facts["parameters_m"] == facts["trained_m"] == round(sum(p.numel() for p in generator.parameters()) / 1e6, 2)
+    parameters = *generator.parameters(), *read_compact(bundle).parameters()
+    assert facts["parameters_m"] == facts["trained_m"] == round(sum(p.numel() for p in parameters) / 1e6, 2)
     parts = facts["gmac_512_of"]
     assert sum(parts.values()) == pytest.approx(facts["gmac_512"], abs=0.1) and min(parts.values()) > 0
     fast = size.size_of(bundle, fast=True)
-    assert fast["gmac_512_of"] == {name: parts[name] for name in ("encode", "decode")}
+    assert fast["gmac_512_of"] == {name: parts[name] for name in ("encode", "decode", "double")}
     first = generator.autoencoder.to_patch  # runs once for each patch
     least = first.weight.numel() * (512 / generator.autoencoder.config.skip_px) ** 2 / 1e9
     assert facts["steps"] == 1 and least < facts["gmac_512"] < 100
@@ -187,7 +189,7 @@ def test_a_real_measurement(tmp_path, monkeypatch):
     source = write_video(tmp_path / "in.mp4", [512 * n for n in range(4)], images=images, size=(24, 32))
     row = measure.bench("lite", source=source, against="plain", rounds=1)
     assert row["frames"] == 4 and row["upscale"]["fps"] > 0 and row["times_as_fast"] > 0
-    assert set(row["parts"]["ms"]) == {"enlarge", "encode", "denoise", "decode", "whole"}
+    assert set(row["parts"]["ms"]) == {"enlarge", "double", "encode", "denoise", "decode", "whole"}
     share = row["parts"]["share_of_peak"]
     assert share is None if row["engine"] == "kernel" else 0 < share < 2  # the kernel multiplies less than is counted
     assert tune.tune()["workers"] == read_tuned().workers

@@ -9,9 +9,6 @@ from image_core.models.catalogue import EMBEDDED
 from osediff_video import Upscaler, load_upscaler
 
 KNOWN_FAILURES = {
-    "test_closer_and_sharper_than_bicubic[lite-cascade-text]": "SSIM 0.7493, bicubic 0.7494",
-    "test_closer_and_sharper_than_bicubic[lite-cascade-scene]": "SSIM 0.916, bicubic 0.924",
-    "test_closer_and_sharper_than_bicubic[lite-cascade-face]": "speckle in the eye: 32.95 dB, bicubic 32.99",
     "test_no_grid[lite-x2-face]": "0.027, bound 0.008",
     "test_no_grid[lite-x2-faithful-face]": "0.023, bound 0.008",
     "test_no_grid[lite-x2-fast-face]": "0.014, bound 0.008",
@@ -24,7 +21,6 @@ KNOWN_FAILURES = {
     "test_no_grid_in_noise[lite-x2-fast-weak]": "0.025, bound 0.014",
     "test_flat_grey_stays_flat[lite-border]": "3 code values",
     "test_flat_grey_stays_flat[lite-faithful-border]": "3 code values",
-    "test_flat_grey_stays_flat[lite-cascade-border]": "4 code values",
     "test_flat_grey_stays_flat[lite-x2-border]": "2 code values",
     "test_flat_grey_stays_flat[lite-x2-faithful-border]": "2 code values",
     "test_flat_grey_stays_flat[lite-x2-fast-border]": "2 code values",
@@ -32,10 +28,7 @@ KNOWN_FAILURES = {
     "test_degraded_frames_are_no_worse_than_bicubic[lite-x2-fast-grain]": "SSIM 0.7933, bicubic 0.8133",
     "test_denoise_0_keeps_grain[0]": "0.64 of the grain stays, bound 0.7",
     "test_black_bars_stay_black[lite-x2-fast]": "5.2 code values",
-    "test_the_edge_of_a_black_bar_stays_in_place[lite]": "1.12 times bicubic's error",
-    "test_the_edge_of_a_black_bar_stays_in_place[lite-cascade]": "1.12 times bicubic's error",
-    "test_no_frame_is_worse_than_lanczos[lite-flash]": "-0.65 dB",
-    "test_no_frame_is_worse_than_lanczos[lite-cascade-flash]": "-0.43 dB",
+    "test_the_edge_of_a_black_bar_stays_in_place[lite]": "1.11 times bicubic's error",
 }
 """Where today's weights miss a bound, and by how much. docs/results.md lists them under Limits. Never widen a bound."""
 

@@ -9,7 +9,9 @@ import numpy as np
 
 from image_core.images import resize_bicubic
 
-SAMPLES = Path(__file__).parents[2] / "samples"
+PICTURES = Path(__file__).parent
+"""Holds the ground truth of two pictures that samples/README.md credits."""
+
 HEIGHT, WIDTH, BAR_PX = 256, 384, 40
 PORTABLE = {"x264-params": "cpu-independent=1"}
 
@@ -61,8 +63,8 @@ def scene():
 
 
 def face():
-    """A portrait's eyes, nose and hair: the truth in the last quarter of the README's picture, (360, 256, 3)."""
-    return cv2.imread(str(SAMPLES / "face.png"), cv2.IMREAD_COLOR_RGB)[-360:, -256:]
+    """A portrait's eyes, nose and hair, (360, 256, 3)."""
+    return cv2.imread(str(PICTURES / "face.png"), cv2.IMREAD_COLOR_RGB)
 
 
 def dark():

@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 
 from osediff_video import Encoding, VideoOptions, upscale
-from tests.guards.material import PORTABLE, SAMPLES
+from tests.guards.material import PICTURES, PORTABLE
 from tests.support.media_files import read
 from tests.support.tiny_compact import write_clip
 
@@ -15,7 +15,7 @@ HEIGHT, WIDTH = 128, 160
 
 def filmed(count, step):
     """Frames of a photograph that moves by `step` pixels; an odd step shows a halved video new detail."""
-    photo = cv2.imread(str(SAMPLES / "camera.png"))[40:, 790:, ::-1]  # the original, of four panels
+    photo = cv2.imread(str(PICTURES / "building.png"), cv2.IMREAD_COLOR_RGB)
     return [np.ascontiguousarray(photo[n * step :, n * step :][:HEIGHT, :WIDTH]) for n in range(count)]
 
 

@@ -97,7 +97,7 @@ def test_folders_and_files_that_are_no_bundle(tmp_path):
         read_bundle(tmp_path)
 
 
-@pytest.mark.parametrize("name", ["lite", "lite-faithful", "lite-cascade"])
+@pytest.mark.parametrize("name", ["lite", "lite-faithful"])
 def test_the_embedded_models_keep_their_promises(name):
     bundle = find_model(name)
     verify_bundle(bundle)
@@ -111,6 +111,11 @@ def test_the_embedded_models_keep_their_promises(name):
     with torch.no_grad():
         flat = generator(torch.full((1, 3, 64, 64), 0.3), text)
     assert (flat - 0.3).abs().max() < 0.02
+
+
+@pytest.mark.parametrize("name", ["lite-cascade", "Lite-Cascade"])
+def test_lite_cascade_is_a_name_for_lite(name):
+    assert find_model(name) == find_model("lite")
 
 
 def test_the_embedded_model_reads_no_prompts():
@@ -128,8 +133,7 @@ def test_models_are_found_by_name_folder_and_auto(tiny_bundle, tmp_path, monkeyp
         models_folder().mkdir(parents=True)
         shutil.copytree(tiny_bundle.path, models_folder() / "sd21")
         assert (
-            set(installed())
-            == {"lite", "lite-faithful", "lite-cascade", "lite-x2", "lite-x2-faithful", "lite-x2-fast", "sd21"}
+            set(installed()) == {"lite", "lite-faithful", "lite-x2", "lite-x2-faithful", "lite-x2-fast", "sd21"}
             and find_model("auto").path.name == "sd21"
         )
 

@@ -13,6 +13,7 @@ from image_core.models.catalogue import EMBEDDED, find_model
 from image_core.models.identity import weights_digest
 from image_core.models.mixing import mix_models
 from osediff_video import load_upscaler, upscale_frames
+from tests.support.tiny_lite import write_plain
 
 BUNDLED = sorted(path.name for path in EMBEDDED.iterdir())
 
@@ -45,6 +46,11 @@ def test_a_mix_is_described_like_the_nearer_model(tmp_path):
     assert inherited(read_bundle(tmp_path / "mine").config) == inherited(find_model("lite-faithful").config)
 
 
+def test_a_generator_that_was_fine_tuned_alone_mixes_with_its_cascade(tmp_path):
+    mixed = mix_models(find_model("lite"), write_plain(tmp_path / "tuned"), 0.5, tmp_path / "mine")
+    assert np.array_equal(video_by(mixed.path), video_by("lite"))
+
+
 def test_a_mix_takes_in_every_network_that_both_models_have(tmp_path):
     other = copy_of("lite-x2", tmp_path / "other")
     weights = {key: value * 0 for key, value in load_file(other / "restoration.safetensors").items()}
@@ -55,11 +61,27 @@ def test_a_mix_takes_in_every_network_that_both_models_have(tmp_path):
     assert not any(value.any() for value in load_file(mixed.file("restoration.safetensors")).values())
 
 
-@pytest.mark.parametrize("model", BUNDLED)
+@pytest.mark.parametrize(
+    ("name", "is_cascade", "partner", "fusion"),
+    [
+        ("lite", False, "lite-x2", ("crisp", "full")),
+        ("lite-faithful", False, "lite-x2-faithful", ("faithful", "full")),
+        ("lite-cascade", True, None, ("crisp", "low-band")),
+    ],
+)
+def test_an_x4_bundle_of_an_earlier_release_is_described_as_it_behaved(name, is_cascade, partner, fusion, tmp_path):
+    later, files = (*SINCE_0_5_0, "partner", "hold", "setting_of"), find_model("lite").config.files
+    files = {file: digest for file, digest in files.items() if is_cascade or not file.startswith("network.")}
+    before = read_bundle(copy_of("lite", tmp_path / "old", later, name=name, files=files))
+    assert (before.is_cascade, before.config.partner, before.config.fusion) == (is_cascade, partner, fusion)
+    assert len(video_by(before.path)) == 3
+
+
+@pytest.mark.parametrize("model", [name for name in BUNDLED if "x2" in name])
 def test_a_bundle_of_an_earlier_release_is_described_as_it_behaved(model, tmp_path):
     before = read_bundle(copy_of(model, tmp_path / "old", (*SINCE_0_5_0, "partner", "fusion_head", "hold")))
     now = find_model(model)
-    formerly = {"precision": "fp32"} if "x2" in model else {}  # only the bundled ones are known to bear fp16
+    formerly = {"precision": "fp32"}  # only the bundled ones are known to bear fp16
     assert (before.kind, inherited(before.config)) == (now.kind, inherited(now.config) | formerly)
     assert weights_digest(before) == weights_digest(now)
 
@@ -80,6 +102,6 @@ def test_a_wrong_description_is_refused(change, named, tmp_path):
 
 
 def test_a_bundle_lists_its_controls(tmp_path):
-    assert load_upscaler("lite-faithful").controls == ()
+    assert load_upscaler(write_plain(tmp_path / "plain").path).controls == ()
     folder = copy_of("lite-x2-fast", tmp_path / "mine", controls=["denoise"])
     assert read_bundle(folder).config.controls == ("denoise",)

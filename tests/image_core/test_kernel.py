@@ -28,6 +28,7 @@ from image_core.models.choice import choose_model
 from image_core.options import UpscaleOptions
 from image_core.unets.small import SmallUNet, SmallUNetConfig
 from image_core.upscalers.one_step import OneStepUpscaler
+from tests.support.tiny_lite import write_plain
 
 FILES = {
     path.stem.rpartition("-")[2]: path for path in BUILT.glob(f"{platform.system()}-{platform.machine()}-*".lower())
@@ -268,14 +269,15 @@ def test_auto_takes_it_for_float32_and_where_it_was_measured_to_be_fastest(monke
     assert chosen.engine == "kernel" and "kernel" in str(chosen)
     assert choose_model("lite", "cpu", "bf16").engine == "torch"
     monkeypatch.setattr(device_choice, "processor_features", lambda: {"avx512_bf16"})
-    assert choose_model("lite", "cpu").precision == "bf16"
+    plain = str(write_plain(tmp_path / "plain").path)
+    assert choose_model(plain, "cpu").precision == "bf16" and choose_model("lite", "cpu").engine == "kernel"
     with monkeypatch.context() as before:  # a release without a kernel could not measure it
         before.setattr(tuned, "find_kernel", lambda: None)
         write_tuned(Tuned("torch", 1))
     assert choose_model("lite", "cpu", "fp32").engine == "kernel"
     write_tuned(Tuned("kernel", 1))
-    chosen = choose_model("lite", "cpu")
-    assert (chosen.engine, chosen.precision) == ("kernel", "fp32") and choose_model("lite", "cpu", fast=True) != chosen
+    chosen = choose_model(plain, "cpu")
+    assert (chosen.engine, chosen.precision) == ("kernel", "fp32") and choose_model(plain, "cpu", fast=True) != chosen
     with pytest.raises(ModelNotFoundError, match="computes in fp32"):
         choose_model("lite", "cpu", "bf16", engine="kernel")
 

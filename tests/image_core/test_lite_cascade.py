@@ -14,10 +14,10 @@ from tests.support.tiny_compact import pan, write_clip
 
 @pytest.fixture(scope="module")
 def model():
-    return load_upscaler("lite-cascade", UpscaleOptions(4), device="cpu", precision="fp32")
+    return load_upscaler("lite", UpscaleOptions(4), device="cpu", precision="fp32")
 
 
-@pytest.mark.parametrize("name", ["lite", "lite-faithful", "lite-cascade"])
+@pytest.mark.parametrize("name", ["lite", "lite-faithful"])
 def test_small_letters_are_those_of_bicubic(name):
     model, low = load_upscaler(name, precision="fp32"), small(text())
     assert mean_error(model([low])[0], bicubic(low)) < 0.5

@@ -6,12 +6,12 @@ import json
 import pytest
 import torch
 from diffusers import UNet2DConditionModel
-from safetensors.torch import load_file
 
 from image_core.architecture import SMALL_UNET_DEFAULTS, build_small_unet
-from image_core.models.catalogue import EMBEDDED
 from image_core.storage.tensors import fill
 from image_core.unets.small import is_small
+from train.networks.lite import build_unet
+from train.settings.model import LiteShape
 
 TINY = {
     "in_channels": 8, "out_channels": 8, "block_out_channels": [16, 32, 48], "down_block_types": ["DownBlock2D"] * 3,
@@ -20,24 +20,22 @@ TINY = {
 }  # fmt: skip
 
 
-def of_bundle(name):
-    folder = EMBEDDED / name
-    return json.loads((folder / "unet.json").read_text()), load_file(folder / "unet.safetensors")
-
-
-def random_weights():
+def random_weights(settings):
     torch.manual_seed(0)
-    unet = UNet2DConditionModel(**TINY)
+    unet = UNet2DConditionModel(**settings)
     for parameter in unet.parameters():
         torch.nn.init.normal_(parameter, std=0.1)
-    return TINY, unet.state_dict()
+    return settings, unet.state_dict()
 
 
 CASES = {
-    "random": random_weights,
-    "lite": lambda: of_bundle("lite"),
-    "lite-faithful": lambda: of_bundle("lite-faithful"),
+    "tiny": lambda: random_weights(TINY),
+    "as recipes build it": lambda: random_weights(stored_settings(build_unet(LiteShape()))),
 }
+
+
+def stored_settings(unet):
+    return json.loads(json.dumps({key: value for key, value in unet.config.items() if not key.startswith("_")}))
 
 
 @pytest.mark.parametrize("dtype", [torch.float32, torch.bfloat16])

@@ -10,14 +10,17 @@ from tests.support.train_recipes import write_images
 pytestmark = pytest.mark.integration
 
 SHOTS = "data.clips=''", "data.shots.count=1", "data.shots.holdout=[]", "data.shots.folder='cache'", "data.frames=2"
-UNUSUAL = {"precision": "fp32", "partner": "lite-x2-fast", "fusion_head": "faithful", "hold": "full"}
+UNUSUAL = {"precision": "fp32", "partner": "lite-x2-fast", "fusion_head": "faithful", "hold": "low-band"}
+OF_OLDER_RECIPES = {"lite-one-stage": ("lite", ()), "lite-cascade": ("cascade", ())}
+"""They train the generator for another start than the restoration network's, and so export a model without it."""
 
 
 @pytest.mark.parametrize(
     ("model", "recipe", "settings", "changes"),
     [
         ("lite", "lite-one-stage", ["data.drawn=0", "loop.precision=float32"], {}),
-        ("lite-cascade", "lite-cascade", [*SHOTS, "loss.lpips_px=0"], UNUSUAL),
+        ("lite", "lite-cascade", [*SHOTS, "loss.lpips_px=0"], UNUSUAL),
+        ("lite", "lite-restoration", [*SHOTS, "loss.lpips_px=0"], UNUSUAL),
         ("lite-x2", "lite-x2-faithful", SHOTS, {"precision": "half"}),
     ],
 )
@@ -29,5 +32,6 @@ def test_the_description_is_carried_on(model, recipe, settings, changes, tmp_pat
     settings += ["data.workers=0", "loop.steps=1", "loop.batch=1", "loop.validate_every=0", "loop.sample_every=0"]
     run("train", recipe, *(f"--set={setting}" for setting in settings), "--export", "tuned")
     after = read_bundle(tmp_path / "tuned").config
-    assert (after.kind, after.controls, after.scale) == (before.kind, before.controls, before.scale)
+    assert (after.kind, after.controls) == OF_OLDER_RECIPES.get(recipe, (before.kind, before.controls))
+    assert after.scale == before.scale
     assert inherited(after) == inherited(before) and after.files != before.files

@@ -23,7 +23,12 @@ STRONG = {"denoise": 0.6, "deblur": 0.2, "dehalo": 0, "deblock": 0.3}
 
 @pytest.fixture(scope="module")
 def small(tmp_path_factory):
-    return *tiny_cascade(tmp_path_factory.mktemp("material")), "loop.batch=2", "loop.validate_every=0"
+    return (
+        *tiny_cascade(tmp_path_factory.mktemp("material")),
+        "loop.batch=2",
+        "loop.validate_every=0",
+        "loss.lpips_px=0",
+    )
 
 
 def exported(folder, *words):

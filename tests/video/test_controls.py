@@ -28,6 +28,7 @@ from osediff_video.run import pipeline_for, upscale_video
 from tests.commands.test_cli import run
 from tests.support.media_files import packets
 from tests.support.tiny_compact import pan, write_clip, write_model, write_restoration_model
+from tests.support.tiny_lite import write_plain
 
 EXACT, OFF = Encoding("ffv1"), Controls()._asdict()
 BRIGHT_FRAMES = range(18, 30)
@@ -142,11 +143,12 @@ def test_a_value_out_of_range_is_refused(value):
         UpscaleOptions(dehalo=value)
 
 
-def test_a_model_without_a_control_refuses_it():
+def test_a_model_without_a_control_refuses_it(tmp_path):
+    plain = write_plain(tmp_path / "mine").path
     with pytest.raises(CheckpointError, match="--denoise"):
-        load_upscaler("lite-faithful", UpscaleOptions(denoise=0))
+        load_upscaler(plain, UpscaleOptions(denoise=0))
     with pytest.raises(CheckpointError, match="--deblur"):
-        load_upscaler("lite-faithful").with_options(UpscaleOptions(deblur=0.5))
+        load_upscaler(plain).with_options(UpscaleOptions(deblur=0.5))
 
 
 @pytest.mark.parametrize("name", ["lite-x2-faithful", "lite-x2-fast"])
@@ -170,6 +172,22 @@ def test_probe_reports_the_controls_that_the_job_takes(model, clip):
     said = []
     frames_of(clip, load_upscaler(model, UpscaleOptions(2, deblur=0.4), report=said.append), end_s=1)
     assert f"found: {facts['found']}" in said and facts["controls"]["deblur"] == 0.4
+
+
+def test_lite_restores_more_gently_and_its_flags_repeat_the_result(tmp_path):
+    noise = np.random.default_rng(0).normal(60, 10, (3, 48, 64, 1))
+    clip, said = write_clip(tmp_path / "in.mkv", list((np.array(pan(3, 48, 64)) // 2 + noise).astype(np.uint8))), []
+    found, own = (estimate_damage(probe(clip), model=name) for name in ("lite-x2", "lite"))
+    assert 0.05 < own.controls()["denoise"] < found.controls()["denoise"]
+    automatic = frames_of(clip, load_upscaler("lite", report=said.append))
+    repeated = frames_of(clip, load_upscaler("lite", UpscaleOptions(**own.controls())))
+    assert f"found: {own.describe()}" in said
+    assert all(np.array_equal(a.image, b.image) for a, b in zip(automatic, repeated, strict=True))
+
+
+def test_a_number_leaves_the_choice_of_the_model_to_the_factor():
+    names = [load_upscaler("auto-crisp", UpscaleOptions(scale, denoise=0.3)).name for scale in (2, 4)]
+    assert names == ["lite-x2", "lite"]
 
 
 def test_nothing_is_estimated_after_a_prefilter(model, clip):

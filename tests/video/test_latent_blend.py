@@ -7,7 +7,6 @@ import pytest
 import torch
 
 from image_core.images import resize_bicubic
-from image_core.models.catalogue import find_model
 from image_core.options import UpscaleOptions
 from image_core.upscalers.interface import Request
 from image_core.upscalers.load import load_bundle
@@ -20,14 +19,20 @@ from osediff_video.temporal.flow import dis_flow
 from osediff_video.temporal.model_input import with_optical_flow
 from osediff_video.types import Frame
 from tests.support.media_files import read
+from tests.support.tiny_lite import write_plain
 from tests.video.test_temporal import frames, lossless_video, pan, spread
 
 CPU = {"device": torch.device("cpu"), "dtype": torch.float32}
 
 
 @pytest.fixture(scope="module")
-def lite():
-    return load_bundle(find_model("lite"), UpscaleOptions(scale=2), **CPU)
+def plain_bundle(tmp_path_factory):
+    return write_plain(tmp_path_factory.mktemp("plain") / "mine")
+
+
+@pytest.fixture(scope="module")
+def lite(plain_bundle):
+    return load_bundle(plain_bundle, UpscaleOptions(scale=2), **CPU)
 
 
 @pytest.fixture
@@ -40,9 +45,7 @@ def tiny(tiny_bundle):
 def test_a_image_revised_to_what_it_was_stays_as_it_was(name, tile, request):
     upscaler = request.getfixturevalue(name)
     options = replace(upscaler.options, tile_px=tile, tile_overlap_px=32)
-    upscaler = load_bundle(
-        find_model("lite") if name == "lite" else request.getfixturevalue("tiny_bundle"), options, **CPU
-    )
+    upscaler = load_bundle(upscaler.spec.bundle, options, **CPU)
     image = pan(1, 1)[0][0][:75, :90]  # 150 x 180: neither side divides by 8
     (draft,) = upscaler.predict([Request(image, keep_latent=True)])
     (plain,) = upscaler([image])
@@ -58,14 +61,7 @@ def blend_video(upscaler, images, blend, segment=1000, first=0):
     return [image for _, image in blend_frames(drafted, lambda _: blend, segment)]
 
 
-@pytest.mark.parametrize(
-    "bound",
-    [
-        pytest.param(0.7, marks=pytest.mark.xfail(strict=True, reason="lite leaves 0.747 of the flicker")),
-        0.75,  # so that it gets no worse meanwhile
-    ],
-)
-def test_the_blend_in_the_latent_calms_what_each_frame_invents(lite, bound):
+def test_the_blend_in_the_latent_calms_what_each_frame_invents(lite):
     clean, noisy = pan(5, 10, noise=6)
     truth = [lite([image])[0] for image in clean]
     alone = [lite([image])[0] for image in noisy]
@@ -73,7 +69,7 @@ def test_the_blend_in_the_latent_calms_what_each_frame_invents(lite, bound):
     calm = blend_video(lite, noisy, LatentBlend(pixel, lite))
     inner = np.s_[32:-32, 64:-32]
     before, after = (spread([i[inner] for i in s], [i[inner] for i in truth]) for s in (alone, calm))
-    assert after < bound * before
+    assert after < 0.7 * before
     assert np.array_equal(calm[0], alone[0])  # the first frame has nothing to carry
 
 

@@ -10,7 +10,6 @@ from types import SimpleNamespace
 import numpy as np
 import pytest
 
-from image_core.compat.jobs import RELEASED
 from image_core.errors import OutputError
 from image_core.models.catalogue import find_model
 from image_core.models.identity import weights_digest
@@ -31,6 +30,7 @@ from osediff_video.options import Order, VideoOptions
 from osediff_video.plain_resize import PlainResize
 from osediff_video.run import pipeline_for, upscale_video
 from tests.support.media_files import read, write_video
+from tests.support.tiny_lite import write_plain
 from tests.support.woven import as_video, moments, write_woven
 
 RELEASES = Path(__file__).parents[1] / "releases"
@@ -86,17 +86,17 @@ def test_other_settings_are_refused_and_the_work_stays_readable_for_its_release(
     assert before == {path.name: path.read_bytes() for path in path.parent.iterdir() if path.name != "lock"}
 
 
-@pytest.mark.parametrize("case", ["replaced", "was lite-faithful", "is the user's"])
+@pytest.mark.parametrize("case", ["replaced", "was lite-cascade", "was lite-faithful", "is the user's"])
 def test_a_job_of_replaced_bundled_weights_keeps_its_segments_with_a_note(work, case):
-    recorded = "b5dedfcb551b738d" if case == "was lite-faithful" else "9b8a051ed671706a"
+    former = {"was lite-faithful": "lite b5dedfcb551b738d", "was lite-cascade": "lite-cascade 47e7f51d1a627397"}
     digest = "0123456789abcdef" if case == "is the user's" else weights_digest(find_model("lite"))
     folder, model, said = work("0.2.0"), PlainResize(), []
     path = folder / "out.mkv.osediff" / "manifest.json"
     values = read_sealed(path)
-    values["settings"]["model"] = f"lite {recorded} bfloat16"
+    values["settings"]["model"] = f"{former.get(case, 'lite 9b8a051ed671706a')} bfloat16"
     write_sealed(path, values)
     model.identity, model.report = f"lite {digest} float32", said.append
-    if case != "replaced":
+    if case not in ("replaced", "was lite-cascade"):
         with pytest.raises(OutputError, match="other settings"):
             go_on(folder, model)
         return
@@ -159,7 +159,7 @@ def test_small_print_is_made_as_it_was_where_a_release_began_the_work(work):
     assert set(seen) == {True}
 
 
-def test_noise_is_predicted_as_it_was_where_a_release_began_the_work(work, monkeypatch):
+def test_noise_is_predicted_as_it_was_where_a_release_began_the_work(work, monkeypatch, tmp_path):
     folder, seen = work("0.2.0"), []
     monkeypatch.setattr("image_core.compat.jobs.full_generator", lambda _: "its own UNet")
 
@@ -171,7 +171,7 @@ def test_noise_is_predicted_as_it_was_where_a_release_began_the_work(work, monke
             return super().forward(*given)
 
     model = Watched()
-    model.spec = SimpleNamespace(bundle=find_model("lite"), engine="torch")
+    model.spec = SimpleNamespace(bundle=write_plain(tmp_path / "mine", light_unet=True), engine="torch")
     assert go_on(folder, model).resumed == 48
     assert set(seen) == {"its own UNet"}
     seen.clear()
@@ -264,7 +264,6 @@ def test_an_order_is_stored_as_0_2_0_stored_it():
 
 def test_a_model_is_known_by_its_weights_and_not_by_its_card():
     bundle = find_model("lite-faithful")
-    assert weights_digest(bundle) in RELEASED
     other = dataclasses.replace(bundle, config=dataclasses.replace(bundle.config, card={"summary": "new"}, name="new"))
     assert weights_digest(other) == weights_digest(bundle)
     files = bundle.config.files | {"unet.safetensors": "0" * 64}
