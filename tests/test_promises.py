@@ -16,6 +16,7 @@ from page.queue import read_entry
 from tests.releases.list_offers import NOT_REPORTED, commands, positions, public_names, recipe_words, reported
 from tests.releases.write_queue import routes
 from tests.support.media_files import write_video
+from tests.support.tiny_lite import write_plain
 from train.config import DataConfig, Recipe
 from train.recipe import build
 
@@ -166,12 +167,13 @@ assert upscale("in.mkv", "out.mkv", model=Nearest()).frames == 3
 lite, image = load_upscaler("lite", UpscaleOptions(2), device="cpu"), np.full((16, 16, 3), 99, np.uint8)
 built = Upscaler(lite.generator, lite.embedding, lite.options, bytes_per_pixel=600, former_identity="lite")
 assert isinstance(built, Upscaler) and isinstance(lite, Upscaler) and not isinstance(lite, Nearest)
-assert np.array_equal(built([image])[0], lite([image])[0])
+assert np.array_equal(built([image])[0], load_upscaler("generator", lite.options, device="cpu")([image])[0])
 """
 
 
 def test_a_model_written_for_0_3_0_runs(tmp_path, monkeypatch):
     write_video(tmp_path / "in.mkv", [512 * number for number in range(3)], size=(16, 16))
     monkeypatch.chdir(tmp_path)
+    write_plain(tmp_path / "generator")  # what the program builds: lite without its first stage
     exec(MODEL_OF_0_3_0, {"__name__": "program"})
     assert (tmp_path / "out.mkv").is_file()

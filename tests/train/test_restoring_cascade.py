@@ -73,7 +73,8 @@ def test_untrained_it_returns_the_restored_image(untrained, controls):
 @pytest.mark.parametrize("controls", [{}, STRONG], ids=["auto", "given"])
 def test_untrained_it_returns_the_restored_video(untrained, tmp_path, controls):
     clip, unblended = write_clip(tmp_path / "in.mkv", noisy(4)), {"controls": controls, "temporal": "latent"}
-    doubled = frames_of(clip, "lite-x2", 2, controls=controls).astype(np.uint8)
+    chosen = estimate_damage(probe(clip), model=untrained).controls(UpscaleOptions(**controls))
+    doubled = frames_of(clip, "lite-x2", 2, controls=chosen).astype(np.uint8)
     starts = [resize_bicubic(image, 192, 256) for image in doubled]
     assert np.abs(frames_of(clip, untrained, 4, **unblended) - starts).max() <= 1
 
