@@ -32,6 +32,7 @@ SMALLER = {
 ADDED = {
     "watch": "--once --settle 0.1",
     "train": "--set loop.steps=1 --set loop.batch=2 --set data.workers=0 --set data.holdout=1 --set data.crop_px=64",
+    "lite-restoration": "--set data.shots.count=1 --set loss.lpips_px=0",
 }
 NOT_RUN = {
     r"^gui": "serves until it is interrupted, or writes to the desktop: see tests/page",
@@ -39,7 +40,7 @@ NOT_RUN = {
     r"^models pull (?!sd21)": "downloads from the model's author: see tests/image_core/test_catalogue.py",
     r"^bench": "takes minutes: see tests/commands/test_bench.py",
     r"^eval .*--(paper|also)": "downloads the weights of its metrics",
-    r"^train (?!.*lite-one-stage)": "needs data sets or earlier stages: see tests/train",
+    r"^train (?!.*(lite-one-stage|generator=lite ))": "needs data sets or earlier stages: see tests/train",
 }
 """Commands that are only parsed, by `test_docs.py`, and why."""
 
@@ -67,7 +68,7 @@ def write_inputs(folder):
         Image.fromarray(sample_image(0, 32, 32)).save(folder / name)
     (folder / "IMAGES").mkdir()
     for number in range(4):
-        Image.fromarray(sample_image(number, 256, 256)).save(folder / "IMAGES" / f"{number}.png")
+        Image.fromarray(sample_image(number, 400, 400)).save(folder / "IMAGES" / f"{number}.png")
     (folder / "train").symlink_to(ROOT / "train")
 
 
@@ -122,7 +123,11 @@ def small(words):
     replaces = any("--overwrite" in option.opts for option in command.params) and "-" not in words
     words = ["72p" if (before, word) == ("--size", "auto") else SMALLER.get(word, word) for before, word in
              zip(["", *words], words, strict=False)]  # fmt: skip
-    return [*words, *ADDED.get(words[0], "").split(), *(["--overwrite"] if replaces else [])]
+    return [
+        *words,
+        *" ".join(ADDED.get(word, "") for word in words[:2]).split(),
+        *(["--overwrite"] if replaces else []),
+    ]
 
 
 def help_examples():
