@@ -23,7 +23,7 @@ AUTOMATIC = {"auto-crisp": "lite", "auto-faithful": "lite-faithful"}
 """Names for a look whatever the factor, and their models for large factors; see choice.py."""
 
 ALIASES = {"lite-cascade": "lite"}
-"""Former models whose names stand for a bundled one."""
+"""Former models whose names stand for a bundled one, unless the user has installed a model of that name."""
 
 SUCCESSORS = {"lite-vivid": "lite"}
 """Models that are no longer shipped."""
@@ -49,7 +49,7 @@ def find_model(name: str, report: Callable[[str], None] = lambda _: None, device
     known = installed()
     if name == "auto":
         return best_model(known, report, device)
-    if (own := (AUTOMATIC | ALIASES).get(name, name)) in known:
+    if (own := (AUTOMATIC if name in known else AUTOMATIC | ALIASES).get(name, name)) in known:
         return read_bundle(known[own])
     if Path(name).is_dir():
         return read_bundle(Path(name))
