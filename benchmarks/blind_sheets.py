@@ -19,7 +19,8 @@ import numpy as np
 from PIL import Image, ImageDraw, ImageFont
 
 from benchmarks.encoded_clips import decoded, scaled
-from benchmarks.restoration import PEER, parse_method
+from benchmarks.methods import PEER, peer
+from benchmarks.restoration import parse_method
 from osediff_video import Encoding, VideoOptions, load_upscaler, upscale
 from osediff_video.restorers.damage import find_damage
 from osediff_video.sources.open import open_source
@@ -65,8 +66,7 @@ def upscaled(method: str, clip: Path, crop: Path, data: Path, scale: int) -> av.
     """Return the shown frame of a crop."""
     source, size = decoded(crop)[-2], (scale * (WIDTH + 2 * MARGIN), scale * (HEIGHT + 2 * MARGIN))
     if method == PEER:
-        (image,) = load_upscaler(str(data / "peers" / f"{PEER}.safetensors"))([rgb(source)])
-        source = av.VideoFrame.from_ndarray(np.array(image), "rgb24")
+        source = av.VideoFrame.from_ndarray(np.array(peer(data)(rgb(source))), "rgb24")
     if method in (PEER, "Lanczos"):
         return scaled([source], *size, "lanczos")[0]
     model = load_upscaler(*parse_method(method, scale))

@@ -17,7 +17,7 @@ import numpy as np
 
 from benchmarks.encoded_clips import CLIPS, HEIGHT, WIDTH, decoded, ground_truth, scaled
 from benchmarks.methods import PEER
-from benchmarks.small_factors import PEER_FRAMES, Frames, perceptual_distance
+from benchmarks.small_factors import PEER_FRAMES, Frames, peer, perceptual_distance
 from image_core.controls import Controls
 from osediff_video import Encoding, UpscaleOptions, VideoOptions, load_upscaler, upscale
 from train.data.encoders import encoder_options
@@ -36,14 +36,14 @@ SOURCES = {
 """FFmpeg's filters, and the CRF of H.264 after them."""
 
 
-def write_damaged(truth: Frames, filters: str, crf: int, path: Path) -> None:
+def write_damaged(truth: Frames, filters: str, crf: int, path: Path, scale: int = 2) -> None:
     graph = av.filter.Graph()
     source = graph.add_buffer(None, WIDTH, HEIGHT, truth[0].format, None, Fraction(1, 25))
     steps = [graph.add(*step.split("=", 1)) for step in (*filters.split(","), "format=yuv420p")]
     graph.link_nodes(source, *steps, graph.add("buffersink")).configure()
     with av.open(str(path), "w") as container:
         stream = container.add_stream("libx264", 25, options=encoder_options("libx264", crf, "medium"))
-        stream.width, stream.height, stream.codec_context.thread_count = WIDTH // 2, HEIGHT // 2, 1
+        stream.width, stream.height, stream.codec_context.thread_count = WIDTH // scale, HEIGHT // scale, 1
         for number, frame in enumerate(truth):
             frame.pts, frame.time_base = number, Fraction(1, 25)
             graph.vpush(frame)
@@ -58,26 +58,15 @@ def parse_method(method: str, scale: int = 2) -> tuple[str, UpscaleOptions]:
     return model, UpscaleOptions(scale, **controls)
 
 
-def ours(method: str, found: list[str]) -> Callable[[Path], Frames]:
+def ours(method: str, found: list[str], scale: int = 2) -> Callable[[Path], Frames]:
     """Return what upscales a file as `upscale` does, losslessly. found: gets what the automatic controls report."""
-    upscaler = load_upscaler(*parse_method(method), report=found.append)
+    upscaler = load_upscaler(*parse_method(method, scale), report=found.append)
     encoding, video = Encoding("x264", crf=0, preset="ultrafast", pix_fmt="yuv420p"), VideoOptions(deinterlace="off")
 
     def run(low: Path) -> Frames:
         found.clear()
         target = low.with_name("result.mkv")
         return decoded(upscale(low, target, model=upscaler, video=video, encoding=encoding, overwrite=True).target)
-
-    return run
-
-
-def peer(folder: Path) -> Callable[[Path], Frames]:
-    upscaler = load_upscaler(str(folder / f"{PEER}.safetensors"))
-
-    def run(low: Path) -> Frames:
-        frames = scaled(decoded(low)[PEER_FRAMES], WIDTH // 2, HEIGHT // 2, "bicubic", "gbrp")
-        results = upscaler([frame.to_ndarray(format="rgb24") for frame in frames])
-        return scaled([av.VideoFrame.from_ndarray(np.array(one), "rgb24") for one in results], WIDTH, HEIGHT, "lanczos")
 
     return run
 
@@ -119,7 +108,8 @@ def main() -> None:
     arguments, found = parser.parse_args(), list[str]()
     truths = {clip: ground_truth(arguments.data / CLIPS[clip]) for clip in arguments.clips}
     methods = {
-        name: peer(arguments.data / "peers") if name == PEER else ours(name, found) for name in arguments.methods
+        name: peer("general", arguments.data / "peers") if name == PEER else ours(name, found)
+        for name in arguments.methods
     }
     for source in arguments.sources:
         ratios: dict[str, dict] = {name: {} for name in methods}
