@@ -60,7 +60,8 @@ def build_stage(recipe: Recipe, device: torch.device) -> Stage:
         lpips = accelerated(load_perceptual(recipe.loss), device) if recipe.loss.lpips else None
         if recipe.model == "compact":
             return CompactStage(recipe, device, lpips)
-        return CascadeStage(recipe, build_lite(recipe, block_latent(recipe), None).generator, device, lpips)
+        teacher = load_prior(Path(recipe.start.prior)) if recipe.vsd.weight else None
+        return CascadeStage(recipe, build_lite(recipe, block_latent(recipe), None).generator, device, lpips, teacher)
     if recipe.model == "sd21":
         return GeneratorStage(recipe, _sd21_parts(recipe, device))
     if recipe.stage == "prior":

@@ -1,9 +1,14 @@
 """Check the cascade on the restoration network: it starts as that network, has its controls, and resumes exactly."""
 
+import shutil
+from pathlib import Path
+
 import numpy as np
 import pytest
+import torch
 
-from image_core.errors import RecipeError
+from image_core.bundle import EMBEDDED, read_bundle
+from image_core.errors import CheckpointError, RecipeError
 from image_core.images import resize_bicubic
 from image_core.kinds import CONTROLS
 from osediff_video import Encoding, UpscaleOptions, VideoOptions, estimate_damage, load_upscaler, probe
@@ -13,9 +18,12 @@ from osediff_video.run import pipeline_for
 from tests.support.tiny_compact import pan, write_clip, write_model
 from tests.support.train_recipes import ROOT, tiny_cascade
 from train.data.shots.restored import RestoredPool
+from train.embed import embed
 from train.export import export_run
 from train.loop import run
+from train.losses.smooth import with_true_smooth_areas
 from train.settings.read import load_recipe
+from train.state import averaged, read_run
 
 RECIPE = ROOT / "train" / "recipes" / "lite-restoration.toml"
 STRONG = {"denoise": 0.6, "deblur": 0.2, "dehalo": 0, "deblock": 0.3}
@@ -74,7 +82,7 @@ def test_untrained_it_returns_the_restored_image(untrained, controls):
 def test_untrained_it_returns_the_restored_video(untrained, tmp_path, controls):
     clip, unblended = write_clip(tmp_path / "in.mkv", noisy(4)), {"controls": controls, "temporal": "latent"}
     chosen = estimate_damage(probe(clip), model=untrained).controls(UpscaleOptions(**controls))
-    doubled = frames_of(clip, "lite-x2", 2, controls=chosen).astype(np.uint8)
+    doubled = frames_of(clip, "lite-x2-faithful", 2, controls=chosen).astype(np.uint8)
     starts = [resize_bicubic(image, 192, 256) for image in doubled]
     assert np.abs(frames_of(clip, untrained, 4, **unblended) - starts).max() <= 1
 
@@ -112,3 +120,54 @@ def test_the_start_of_a_shot_lies_on_its_ground_truth(small):
 def test_a_doubler_without_a_restoration_network_is_refused(small, tmp_path):
     with pytest.raises(RecipeError, match="no restoration network"):
         RestoredPool(load_recipe(RECIPE, (*small, f"data.shots.doubler='{write_model(tmp_path)}'")).data)
+
+
+def test_perceptual_losses_see_the_error_only_where_the_start_has_detail():
+    start = torch.zeros(1, 3, 64, 128)
+    start[..., 64:] = torch.randn(16, 16, generator=torch.Generator().manual_seed(0)).kron(torch.full((4, 4), 0.2))
+    seen = with_true_smooth_areas(start + 1, start, start, 1.5) - start
+    assert seen[..., :48].abs().max() == 0
+    assert seen[..., 72:].min() > 0.9
+
+
+def test_vsd_changes_what_the_generator_learns(small, tmp_path):
+    folder = next(word for word in small if word.startswith("data.folder="))
+    tiny = ("lite.widths=[16]", "data.crop_px=32", "loop.batch=2", "loop.steps=2", "loop.validate_every=0")
+    run(
+        load_recipe(RECIPE.with_stem("lite-prior"), (folder, *tiny, "data.holdout=0", "data.workers=0")),
+        tmp_path / "prior",
+        print,
+    )
+    common = (
+        *small,
+        "loop.steps=3",
+        "loss.perceptual_from_step=0",
+        "loss.lpips=0",
+        f"start.prior='{tmp_path / 'prior'}'",
+    )
+    weights = []
+    for share in (0.01, 3):
+        run(load_recipe(RECIPE, (*common, f"vsd.weight={share}")), tmp_path / str(share), print)
+        content = read_run(tmp_path / str(share))
+        assert set(content["modules"]) == {"generator", "critic"}
+        weights.append(averaged(content)["generator.autoencoder.to_patch.weight"])
+    assert not torch.equal(*weights)
+
+
+@pytest.mark.parametrize(
+    ("word", "message"),
+    [("vsd.weight=1", "start.prior"), ("start.prior=runs/prior", "without vsd.weight"), ("vsd.guidance=2", "nothing")],
+)
+def test_vsd_settings_without_an_effect_are_refused(word, message):
+    with pytest.raises(RecipeError, match=message):
+        load_recipe(RECIPE, (word,))
+
+
+def test_an_embedded_export_gives_the_same_image_and_keeps_the_description(trained, tmp_path):
+    target = shutil.copytree(EMBEDDED / "lite", tmp_path / "lite")
+    embed(Path(trained), target)
+    image, before, after = noisy(1), read_bundle(EMBEDDED / "lite").config, read_bundle(target).config
+    assert np.array_equal(*(load_upscaler(str(model), device="cpu")(image) for model in (trained, target)))
+    assert (after.setting_of, after.description, after.card["samples_seen"]) == ("lite-x2", before.description, 4)
+    with pytest.raises(CheckpointError, match="restoration network of lite"):
+        embed(EMBEDDED / "lite-x2-fast", target)

@@ -35,6 +35,7 @@ class LossConfig:
     the compact network's always does. The two weights of such a discriminator are shares as with `balance`.
     perceptual_from_step: before it, a cascade learns from the absolute error and warp alone.
     low_band: a cascade's error in means over 4 x 4 pixels, from that step on.
+    min_contrast: a cascade's perceptual losses fade out where its start has less detail, in 8-bit code values.
     balance: the weights of LPIPS, VSD, adversarial and feature_matching are shares of the pixel loss's gradient,
     measured at every step where the two meet, instead of plain factors.
     """
@@ -63,6 +64,7 @@ class LossConfig:
     flat: float = 0.0
     frames: int = 0
     low_band: float = 2.0
+    min_contrast: float = 0.0
 
     def __post_init__(self) -> None:
         if self.honest and not self.spared:
@@ -84,6 +86,7 @@ class VsdConfig:
     guidance: of the teacher, against negative_prompt. low, high: noise levels t in [low, high) for the generator; the
     critic learns at all. critic: LoRA on "all" layers or, as the published code happens to do, on the "mid" block
     alone. shared: teacher and critic are one UNet with its adapters switched. from_step: pixel losses alone before.
+    For a cascade, weight is a share as with `loss.balance`, and there is no guidance.
     """
 
     weight: float = 0.0

@@ -42,7 +42,9 @@ MAX_CASCADE_CROP_PX, MAX_CASCADE_FRAMES = 208, 8
 CASCADE_KEYS = SHOT_KEYS | {
     "lite": tuple(key.name for key in fields(LiteShape) if key.name not in ("prompt_width", "attention")),
     "compact": (),
-    "loss": (*SHOT_KEYS["loss"], "lpips_px", "discriminator", "perceptual_from_step", "low_band"),
+    "start": ("generator", "prior"),
+    "vsd": tuple(key.name for key in fields(VsdConfig) if key.name not in ("guidance", "negative_prompt")),
+    "loss": (*SHOT_KEYS["loss"], "lpips_px", "discriminator", "perceptual_from_step", "low_band", "min_contrast"),
     "data": (*SHOT_KEYS["data"], "mixture"),
 }
 
@@ -98,6 +100,8 @@ class Recipe:
 
     def _check_cascade(self) -> None:
         self._check_learns_from_shots(CASCADE_KEYS)
+        if not self.vsd.weight and (self.start.prior or self.vsd != VsdConfig()):
+            raise RecipeError("start.prior and [vsd] do nothing in a recipe of the cascade model without vsd.weight")
         for name, most in (("crop_px", MAX_CASCADE_CROP_PX), ("frames", MAX_CASCADE_FRAMES)):
             if (value := getattr(self.data, name)) > most:
                 raise RecipeError(f"data.{name} is {value}; the shots of a cascade allow at most {most}")
@@ -128,12 +132,13 @@ class Recipe:
             raise RecipeError("the stage 'prior' learns to predict noise; [loss] and [vsd] do nothing there")
         if self.stage == "autoencoder" and self.vsd.weight:
             raise RecipeError("VSD moves the UNet, which the stage 'autoencoder' leaves alone; set vsd.weight = 0")
-        if self.model == "lite" and self.vsd.weight and not self.start.prior:
+        if self.model != "sd21" and self.vsd.weight and not self.start.prior:
             raise RecipeError("VSD needs a frozen base: set start.prior to a run of train/recipes/lite-prior.toml")
         if (self.loop.validate_every or self.loop.sample_every) and not self.data.holdout:
             raise RecipeError("loop.validate_every and sample_every need images kept out: set data.holdout")
-        if self.loss.perceptual_from_step and self.model != "cascade":
-            raise RecipeError("loss.perceptual_from_step needs model = 'cascade'")
+        for name in ("perceptual_from_step", "min_contrast"):
+            if getattr(self.loss, name) and self.model != "cascade":
+                raise RecipeError(f"loss.{name} needs model = 'cascade'")
         if self.loss.on_features and self.model != "cascade":
             raise RecipeError("loss.discriminator = 'features' needs model = 'cascade'")
         if self.loss.discriminator == "grey" and self.model == "cascade":

@@ -14,14 +14,17 @@ from train.data.shots.doubled_samples import FACES, LINES, TEXT
 from train.losses.discriminator import PatchDiscriminator, feature_matching, grey, grey_detail, relativistic
 from train.losses.pixel import CHROMA_WEIGHT, error_on_flat, gain_db, log_magnitude, log_power
 from train.losses.skin import with_true_skin
+from train.losses.smooth import with_true_smooth_areas
 from train.losses.warp import warp_tensor
 from train.muon import set_rate
 from train.networks.lite import UNET_GAIN
 from train.networks.on_kernel import on_kernel
+from train.networks.prior import Prior
 from train.settings.recipe import Recipe
 from train.stages.feature_adversary import DISCRIMINATOR_RATE, FeatureAdversary
 from train.stages.generator import frozen, parts_of
 from train.stages.guards import guard_losses
+from train.stages.image_distillation import ImageDistillation
 from train.validation import SHOWN, Validation
 
 BLENDED_PERCENT, MIN_BLEND_PERCENT, MAX_BLEND_PERCENT = 25, 50, 85
@@ -50,7 +53,7 @@ USUAL_SHARE = 0.55
 and the texture that they ask for keeps noise, and spoils what was only reduced or stored as JPEG."""
 
 EXACT_WEIGHT = 3.0
-"""Of the squared error that text, faces and drawings get, or all samples without LPIPS. It keeps thin lines."""
+"""Of the squared error of text, faces and drawings, or of all in a recipe of pixel losses. It keeps thin lines."""
 
 FLAT_WEIGHT = 2.0
 
@@ -90,7 +93,14 @@ class BlendedGenerator(nn.Module):
 class CascadeStage:
     """Train on the last frame of each sequence. The earlier ones run without gradients, at a third of the cost."""
 
-    def __init__(self, recipe: Recipe, generator: Generator, device: torch.device, lpips: nn.Module | None) -> None:
+    def __init__(
+        self,
+        recipe: Recipe,
+        generator: Generator,
+        device: torch.device,
+        lpips: nn.Module | None,
+        prior: Prior | None = None,
+    ) -> None:
         self.network = BlendedGenerator(generator).to(device)
         set_rate(generator.get_parameter("autoencoder.to_patch.weight"), OUTPUT_RATE)
         for name, weight in generator.unet.named_parameters():
@@ -107,6 +117,10 @@ class CascadeStage:
         if self.adversary and self.adversary.heads is not None:
             self.modules["discriminator"] = self.adversary.heads
             self.learning_rates["discriminator"] = DISCRIMINATOR_RATE
+        self.distillation = ImageDistillation(recipe.vsd, prior, device) if prior else None
+        if self.distillation:
+            self.modules["critic"] = self.distillation.score
+            self.learning_rates["critic"] = recipe.vsd.critic_learning_rate
         self.weights, self.lpips = recipe.loss, lpips
 
     def losses(self, turn: str, batch: Batch) -> dict[str, Tensor]:
@@ -114,6 +128,8 @@ class CascadeStage:
             return self.generator_losses(batch)
         if batch.step < self.weights.perceptual_from_step:
             return {}
+        if turn == "critic" and self.distillation:
+            return self.distillation.critic_losses(self.modules[turn], batch)
         if self.adversary:
             return self.adversary.discriminator_losses(self.modules[turn])
         details = [grey_detail(part) for part in shown(batch, batch.made_image)]
@@ -144,16 +160,22 @@ class CascadeStage:
         losses["fine_chroma"] = FINE_CHROMA_WEIGHT * log_magnitude(fine)
         shares = image.new_tensor([PERCEPTUAL_SHARES.get(name, USUAL_SHARE) for name in batch.captions])
         compared = with_true_skin(image, truth)
+        if weights.min_contrast:
+            compared = with_true_smooth_areas(compared, truth, low[:, -1, :3], weights.min_contrast)
         batch.made_image, batch.judged = compared.detach(), strength.flatten() * shares
-        exact = [not weights.lpips or name in (TEXT, FACES, LINES) for name in batch.captions]
+        is_perceptual = weights.lpips or self.adversary or self.distillation
+        exact = [not is_perceptual or name in (TEXT, FACES, LINES) for name in batch.captions]
         if any(exact):
             losses["exact"] = EXACT_WEIGHT * sum(exact) / len(exact) * log_power(error[exact, :1])
         losses["flat"] = FLAT_WEIGHT * error_on_flat(error[:, :1], code_values(truth)[:, :1])
-        if self.adversary:
+        if self.adversary or self.distillation:
             # the same pixels, with each sample's gradient times its share
             target, made = shown(batch, torch.lerp(batch.made_image, compared, batch.judged.view(-1, 1, 1, 1)))
             pixel = torch.stack(list(losses.values())).sum()
-            losses |= self.adversary.generator_losses(grey(made), grey(target), pixel, image)
+            if self.adversary:
+                losses |= self.adversary.generator_losses(grey(made), grey(target), pixel, image)
+            if self.distillation:
+                losses |= self.distillation.generator_losses(self.modules["critic"], batch, made, pixel, image)
         if self.lpips is not None:
             parts = last_parts(batch, "lpips", weights.lpips_px or image.shape[-1] - LATENT_PX, compared)
             used = nonzero(batch.judged[:, None])

@@ -13,7 +13,6 @@ from torch.nn import functional as F
 
 from image_core.autoencoder import LATENT_PX
 from train.batch import Batch
-from train.losses import vsd
 from train.losses.artifacts import beads, block_grid, regular_pattern, stipple
 from train.losses.balance import balanced
 from train.losses.contours import crookedness
@@ -25,9 +24,9 @@ from train.losses.warp import warp_consistency
 from train.networks.captions import CaptionEncoder
 from train.networks.lite import BlockLatent
 from train.networks.restorer import Restorer
-from train.schedule import LEVELS
 from train.settings.losses import LossConfig
 from train.settings.recipe import Recipe
+from train.stages.distillation import Distillation
 from train.validation import Validation
 
 
@@ -57,6 +56,7 @@ class GeneratorStage:
         rates = {"critic": recipe.vsd.critic_learning_rate}
         self.learning_rates = {name: rates.get(name, recipe.loop.learning_rate) for name in self.modules}
         self.draw_latent = recipe.model == "sd21" and recipe.sd21.draw_latent
+        self.distillation = Distillation(recipe.vsd, parts.alpha_bars)
 
     def losses(self, turn: str, batch: Batch) -> dict[str, Tensor]:
         if turn == "generator":
@@ -109,30 +109,11 @@ class GeneratorStage:
         return self._weighted(distance(*images).mean(), pixel, image, self.recipe.loss.lpips)
 
     def vsd_loss(self, clean: Tensor, batch: Batch) -> Tensor:
-        config = self.recipe.vsd
-        return vsd.generator_loss(
-            self.modules["critic"],
-            clean,
-            noise=batch.normal("vsd/noise", clean.shape[1:]),
-            timesteps=batch.integers("vsd/t", config.low, config.high),
-            alpha_bars=self.parts.alpha_bars,
-            embedding=batch.embedding,
-            negative=self.parts.captions([config.negative_prompt]).expand(len(clean), -1, -1),
-            guidance=config.guidance,
-        )
+        negative = self.parts.captions([self.recipe.vsd.negative_prompt])
+        return self.distillation.generator_loss(self.modules["critic"], clean, batch, negative)
 
     def critic_losses(self, batch: Batch) -> dict[str, Tensor]:
-        latent = batch.made_latent
-        noise, timesteps = batch.normal("critic/noise", latent.shape[1:]), batch.integers("critic/t", 0, LEVELS)
-        loss = vsd.critic_loss(
-            self.modules["critic"],
-            latent,
-            noise=noise,
-            timesteps=timesteps,
-            alpha_bars=self.parts.alpha_bars,
-            embedding=batch.embedding,
-        )
-        return {"critic": loss}
+        return self.distillation.critic_losses(self.modules["critic"], batch)
 
     def adversarial_losses(self, image: Tensor, batch: Batch, pixel: Tensor) -> dict[str, Tensor]:
         config, discriminator = self.recipe.loss, self.parts.discriminator

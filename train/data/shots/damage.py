@@ -101,13 +101,15 @@ def fine_contrast(plane: Floats) -> Floats:
     return np.sqrt(blurred(np.square(plane - blurred(plane))))
 
 
-def damaged(frames: Frames, rng: Generator, grain: Floats | None = None) -> tuple[Yuv420, Controls]:
+def damaged(
+    frames: Frames, rng: Generator, grain: Floats | None = None, direct_share: float = DIRECT_SHARE
+) -> tuple[Yuv420, Controls]:
     """Return a shot at half its size, and the controls that undo its damage.
 
     grain: is added to the half-size luma in place of noise, and does not count as damage.
     """
     signal, (height, width) = Signal(frames), (side // 2 for side in frames.shape[1:3])
-    is_direct = rng.random() < DIRECT_SHARE
+    is_direct = rng.random() < direct_share
     has_generations = not is_direct and record(signal, rng, noisy=grain is None)
     signal.resize(height, width, draw_scaler(rng))
     if rng.random() < (0.35 if is_direct else 0.1 * has_generations):

@@ -10,7 +10,7 @@ from numpy.typing import NDArray
 from image_core.controls import Controls
 from train.data.shots import scenes
 from train.data.shots.compression import Yuv420, subsampled
-from train.data.shots.damage import damaged, draw_grain, each, noise, resizer
+from train.data.shots.damage import DIRECT_SHARE, damaged, draw_grain, each, noise, resizer
 from train.data.shots.faces import read_faces, tiled_faces
 from train.data.shots.footage import Frames, cut_shot, reduced, resized
 from train.data.shots.graphics import SIDE, collage
@@ -49,7 +49,9 @@ class DamagedPool(ShotPool):
         frames, low, controls, is_measurable = self.recorded(self.sharp_scene(rng), 2, rng)
         return Shot(subsampled(frames), low, flows_of(low), np.array(controls, np.float32), is_measurable)
 
-    def recorded(self, frames: Frames, factor: float, rng: Generator) -> tuple[Frames, Yuv420, Controls, bool]:
+    def recorded(
+        self, frames: Frames, factor: float, rng: Generator, direct_share: float = DIRECT_SHARE
+    ) -> tuple[Frames, Yuv420, Controls, bool]:
         """Return the ground truth of a scene, its source that is `factor` times smaller, and as `Shot` the rest."""
         size = round(HEIGHT / factor), round(WIDTH / factor)
         keeps_grain, keeps_blur = rng.random(2) < (KEPT_GRAIN_SHARE, KEPT_BLUR_SHARE)
@@ -59,7 +61,8 @@ class DamagedPool(ShotPool):
             frames = with_particles(frames, rng)
         frames = scenes.with_edits(frames, self.fonts, rng)
         grain = draw_grain((FRAMES, *size), rng) if keeps_grain else None
-        low, controls = damaged(np.stack([resized(frame, 2 * size[0], 2 * size[1]) for frame in frames]), rng, grain)
+        doubled = np.stack([resized(frame, 2 * size[0], 2 * size[1]) for frame in frames])
+        low, controls = damaged(doubled, rng, grain, direct_share)
         if grain is not None:
             frames[..., 0] = np.rint(frames[..., 0] + each(grain, resizer(HEIGHT, WIDTH, "lanczos"))).clip(0, 255)
         return frames, low, controls, not (keeps_grain or keeps_blur)

@@ -68,6 +68,7 @@ class DoubledSamples(Dataset[Sample[str]]):
         self.shots = min(HELD_OUT_SHOTS, data.shots.count) if held_out else data.shots.count
         self.heads = read_faces(Path(data.folder), Path(data.shots.faces)) if data.shots.faces and not held_out else []
         self.stills: dict[int, tuple[tuple[int, int], Captioned | None]] = {}
+        self.losses: dict[int, float] = {}
 
     def __len__(self) -> int:
         return self.length
@@ -105,8 +106,13 @@ class DoubledSamples(Dataset[Sample[str]]):
         if self.data.shots.damaged and not is_text(index):
             # the milder of two: a sharp ground truth for a start without its detail teaches brush strokes
             other = int(rng.integers(self.shots))
-            index = index if is_text(other) else min(index, other, key=lambda one: lost_detail(self.pool[one]))
+            index = index if is_text(other) else min(index, other, key=self.lost_detail)
         return TEXT if is_text(index) else "video", sequence(self.pool[index], self.data, rng)
+
+    def lost_detail(self, index: int) -> float:
+        if index not in self.losses:
+            self.losses[index] = lost_detail(self.pool[index])
+        return self.losses[index]
 
     def still(self, high: NDArray[np.uint8], kind: str, rng: Generator) -> Arrays:
         scale = 2 if kind in MATERIALS and rng.random() < 0.12 else 4

@@ -28,7 +28,13 @@ from train.data.shots.samples import keeps_grain, misjudged, planes
 from train.data.shots.scenes import HEIGHT, WIDTH
 from train.settings.data import DataConfig
 
+VERSION = 2
+"""Counts up when shots change, so that cached ones are not used."""
+
 FACTORS = {4.0: 0.85, 3.2: 0.15}
+
+DIRECT_SHARE = 0.35
+"""Of shots that are only encoded. The generator also starts from the network for clean sources, and must know it."""
 
 
 class RestoredPool(DoubledPool):
@@ -40,20 +46,22 @@ class RestoredPool(DoubledPool):
         self.scenes, self.bundle, self.loaded = DamagedPool(data, held_out), find_doubler(data), None
         if self.bundle.restoration is None:
             raise RecipeError(f"data.shots.damaged: {data.shots.doubler} has no restoration network, as lite-x2 has")
-        self.folder = self.scenes.folder.with_name(f"{self.scenes.folder.name}-{weights_digest(self.bundle)}")
+        name = f"{self.scenes.folder.name}-{weights_digest(self.bundle)}-{VERSION}"
+        self.folder = self.scenes.folder.with_name(name)
 
     @property
     def model(self) -> CompactUpscaler:
-        # in torch: the kernel takes longer to prepare the weights for new controls than a small shot takes
-        self.loaded = self.loaded or cast(
-            CompactUpscaler, load_upscaler(str(self.bundle.path), UpscaleOptions(2), device="cpu", engine="torch")
-        )
+        if self.loaded is None:
+            # in torch: the kernel takes longer to prepare the weights for new controls than a small shot takes
+            model = load_upscaler(str(self.bundle.path), device="cpu", engine="torch")
+            model.defaults = None  # a cascade takes the doubler's networks, not its settings
+            self.loaded = cast(CompactUpscaler, model.with_options(UpscaleOptions(2)))
         return self.loaded
 
     def make(self, rng: Generator, text: bool) -> DoubledShot:
         factor = float(rng.choice(list(FACTORS), p=list(FACTORS.values())))
         scene = self.scenes.text_scene(rng) if text else self.scenes.sharp_scene(rng)
-        high, low, controls, is_measurable = self.scenes.recorded(scene, factor, rng)
+        high, low, controls, is_measurable = self.scenes.recorded(scene, factor, rng, DIRECT_SHARE)
         is_kept = keeps_grain(is_measurable, controls.denoise)
         model = self.model.with_options(UpscaleOptions(2, denoise=0 if is_kept else "auto"))
         # as an image, without auto's extra sharpening, which the generator would learn to undo
