@@ -122,12 +122,12 @@ def restoration_headline() -> str:
 
 
 def controls() -> str:
-    """Each restoration control at three values."""
-    body = [
-        [f"`--{row['control']} {row['value']}`", *(form.format(**row) for form in CONTROL_FIGURES.values())]
-        for row in rows("controls")
-    ]
-    return table(["control", *CONTROL_FIGURES], body)
+    """Each restoration control at three values, at x2 and x4."""
+    body: dict[str, list[str]] = {}
+    for row in rows("controls"):
+        flag = f"`--{row['control']} {row['value']}`"
+        body.setdefault(flag, [flag]).extend(form.format(**row) for form in CONTROL_FIGURES.values())
+    return table(["control", *(f"x{scale}: {name}" for scale in (2, 4) for name in CONTROL_FIGURES)], [*body.values()])
 
 
 def clean_sources() -> str:

@@ -1,10 +1,9 @@
 """Replace the weights and the card of a bundled x4 model by those of an export: python -m train.embed BUNDLE lite."""
 
+import argparse
 import shutil
 from dataclasses import replace
 from pathlib import Path
-
-import click
 
 from image_core.bundle import EMBEDDED, read_bundle, write_config
 from image_core.errors import CheckpointError, OseDiffError
@@ -25,14 +24,15 @@ def embed(export: Path, target: Path) -> None:
     write_config(target, replace(old.config, card=card, timestep=new.config.timestep, alpha_bar=new.config.alpha_bar))
 
 
-@click.command(help=__doc__)
-@click.argument("export", type=click.Path(exists=True, file_okay=False, path_type=Path))
-@click.argument("name", type=click.Choice(["lite", "lite-faithful"]))
-def main(export: Path, name: str) -> None:
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("export", type=Path)
+    parser.add_argument("name", choices=("lite", "lite-faithful"))
+    arguments = parser.parse_args()
     try:
-        embed(export, EMBEDDED / name)
+        embed(arguments.export, EMBEDDED / arguments.name)
     except OseDiffError as error:
-        raise click.ClickException(str(error)) from error
+        parser.error(str(error))
 
 
 if __name__ == "__main__":

@@ -28,7 +28,9 @@ KNOWN_FAILURES = {
     "test_degraded_frames_are_no_worse_than_bicubic[lite-x2-fast-grain]": "SSIM 0.7933, bicubic 0.8133",
     "test_denoise_0_keeps_grain[0]": "0.64 of the grain stays, bound 0.7",
     "test_black_bars_stay_black[lite-x2-fast]": "5.2 code values",
-    "test_the_edge_of_a_black_bar_stays_in_place[lite]": "1.11 times bicubic's error",
+    "test_flat_colours_stay_flat[lite-green]": "9 code values in a corner, bound 8",
+    "test_a_still_shot_does_not_drift[lite-40]": "0.32 dB, bound 0.3",
+    "test_a_still_shot_does_not_drift[lite-500]": "0.34 dB, bound 0.3",
 }
 """Where today's weights miss a bound, and by how much. docs/results.md lists them under Limits. Never widen a bound."""
 

@@ -131,7 +131,8 @@ def test_losses_on_frozen_features_are_shares_of_the_gradient_and_spare_text(sma
     stage.network.register_forward_hook(lambda _, __, output: outputs.append(output))
     batch = Batch(low, high, [caption], len(low), ItemRandom(0, range(1), CPU), 1)
     losses = stage.losses("generator", batch)
-    pixel = sum(losses[name] for name in ("luma", "chroma", "low_band", "fine_chroma", "warp", "exact", "flat"))
+    assert ("exact" in losses) != is_judged
+    pixel = sum(losses.get(name, 0) for name in ("luma", "chroma", "low_band", "fine_chroma", "warp", "exact", "flat"))
     pull, reference = (
         torch.autograd.grad(loss, outputs[-1], retain_graph=True)[0].norm() for loss in (losses["adversarial"], pixel)
     )

@@ -158,7 +158,7 @@ SCENES = fade, flash, other_scene, overlay, shake, passing, before_a_grid, still
 
 WORSE_FOR_NEIGHBOURS = {
     ("lite", fade): 0.12,
-    ("lite", before_a_grid): 0.13,
+    ("lite", before_a_grid): 0.1,
     ("lite", zoom): 0.07,
     ("lite-faithful", before_a_grid): 0.06,
 }
