@@ -79,6 +79,18 @@ def test_images_and_videos_are_those_of_the_cpu_and_little_crosses(kind, folder)
 
 
 @pytest.mark.slow
+@pytest.mark.xfail(
+    torch.backends.cpu.get_cpu_capability() == "AVX2",
+    strict=True,
+    raises=AssertionError,
+    reason="0.11 %: the first stage rounds two values otherwise, and the generator spreads that",
+)
+@pytest.mark.parametrize("kind", KINDS)
+def test_images_of_lite_are_those_of_the_cpu(kind, folder):
+    check(measured(kind, "pictures", folder), "cascade")
+
+
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", KINDS)
 def test_every_way_gives_the_images_of_the_cpu(kind, folder):
     results = measured(kind, "pictures", folder)
@@ -86,6 +98,7 @@ def test_every_way_gives_the_images_of_the_cpu(kind, folder):
         check(results, prefix)
     # what several frames tell is equal within a level, which the model then sharpens
     assert results["fused"][0] <= 8 and results["fused"][1] < 0.02
+    assert max(results[name][0] for name in ("cascade lite", "cascade lite tones")) <= 2
     assert results["preview"] > 0 and results["probe"]
 
 

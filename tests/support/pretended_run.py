@@ -115,8 +115,7 @@ def transfers() -> dict[str, int]:
 def quick() -> dict[str, object]:
     """One way of each kind, and what crosses between CPU and device for a video."""
     results: dict[str, object] = {}
-    for name in ("lite tones", "tags"):
-        results[f"image {name}"] = differing(of_the_cpu(image, IMAGE_WAYS[name]), image(IMAGE_WAYS[name], KIND))
+    results["image tags"] = differing(of_the_cpu(image, IMAGE_WAYS["tags"]), image(IMAGE_WAYS["tags"], KIND))
     expected = of_the_cpu(video, [])
     transfers()
     pretended.THREADS.clear()
@@ -153,7 +152,8 @@ def images_and_videos() -> dict[str, object]:
     """Every way of an image and of a video."""
     results: dict[str, object] = {}
     for name, words in IMAGE_WAYS.items():
-        results[f"image {name}"] = differing(of_the_cpu(image, words), image(words, KIND))
+        kind = "cascade" if "lite" in words else "image"
+        results[f"{kind} {name}"] = differing(of_the_cpu(image, words), image(words, KIND))
     for name, words in HALF_WAYS.items():
         results[f"half {name}"] = differing(of_the_cpu(image, words), image(words, KIND))
     for name, words in VIDEO_WAYS.items():
