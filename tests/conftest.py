@@ -28,8 +28,8 @@ INTEGRATION = {
     "media": "changing_fields fields hardware_encoders media_time sound source_truth streams",
     "oracle": "*",
     "page": "queue",
-    "train": """cascade clips compact data kept_runs models recipe_fields released_recipes restoration runs
-        shift_tolerant training""",
+    "train": """cascade cascade_stage clips compact data kept_runs models recipe_fields released_recipes restoration
+        runs shift_tolerant training""",
     "video": """combinations default_jobs fusion job job_folder latent_blend lite_x2 metrics prefilter raft reuse
         stored_work workers workflow""",
 }

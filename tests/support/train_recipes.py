@@ -11,7 +11,7 @@ from pathlib import Path
 import numpy as np
 from PIL import Image
 
-from tests.support.tiny_compact import pan
+from tests.support.tiny_compact import pan, write_model
 from train.settings.read import load_recipe
 from train.settings.recipe import Recipe
 
@@ -141,4 +141,13 @@ def tiny_cascade(folder):
         f"data.folder='{folder}'", "data.clips=''", f"data.shots.folder='{folder / 'cache'}'", "data.shots.count=1",
         "data.holdout=1", "data.crop_px=48", "lite.latent_channels=16", "lite.encoder_width=16",
         "lite.decoder_width=16", "lite.decoder_blocks=1", "lite.widths=[16,32]", "loop.warmup_steps=0",
+    )  # fmt: skip
+
+
+def tiny_plain_cascade(folder):
+    """As `tiny_cascade`, for three steps of a cascade without restoration, on a random doubler."""
+    return (
+        *tiny_cascade(folder), f"data.shots.doubler='{write_model(folder)}'", "data.frames=3", "loss.lpips_px=0",
+        "loop.steps=3", "loop.batch=3", "loop.learning_rate=0.02", "loop.validate_every=3",
+        "loss.perceptual_from_step=1",
     )  # fmt: skip

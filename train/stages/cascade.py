@@ -11,7 +11,6 @@ from image_core.compact.rgb import TO_YUV
 from image_core.generator import Generator
 from train.batch import Batch
 from train.data.shots.doubled_samples import FACES, LINES, TEXT
-from train.losses.discriminator import PatchDiscriminator, feature_matching, grey, grey_detail, relativistic
 from train.losses.pixel import CHROMA_WEIGHT, error_on_flat, gain_db, log_magnitude, log_power
 from train.losses.skin import with_true_skin
 from train.losses.smooth import with_true_smooth_areas
@@ -21,10 +20,9 @@ from train.networks.lite import UNET_GAIN
 from train.networks.on_kernel import on_kernel
 from train.networks.prior import Prior
 from train.settings.recipe import Recipe
-from train.stages.feature_adversary import DISCRIMINATOR_RATE, FeatureAdversary
-from train.stages.generator import frozen, parts_of
+from train.stages.generator import parts_of
 from train.stages.guards import guard_losses
-from train.stages.image_distillation import ImageDistillation
+from train.stages.judges import build_judges
 from train.validation import SHOWN, Validation
 
 BLENDED_PERCENT, MIN_BLEND_PERCENT, MAX_BLEND_PERCENT = 25, 50, 85
@@ -62,8 +60,6 @@ LOW_BAND_PX = 4
 
 FINE_CHROMA_WEIGHT = 1.5
 """Of the rest of the chroma error. Without it, coloured patterns are a cheap substitute for texture."""
-
-DISCRIMINATOR_PX = 96
 
 FAITHFUL_PERCENT = 10
 """Of samples that skip the UNet and the perceptual loss: so `--strength` goes from faithful to detailed."""
@@ -108,33 +104,20 @@ class CascadeStage:
         if device.type == "cpu":
             on_kernel(self.network)
         self.modules: dict[str, nn.Module] = {"generator": self.network}
-        is_judged, on_features = recipe.loss.adversarial or recipe.loss.feature_matching, recipe.loss.on_features
-        self.discriminator = PatchDiscriminator() if is_judged and not on_features else None
-        if self.discriminator is not None:
-            self.modules["discriminator"] = self.discriminator.to(device, memory_format=torch.channels_last)  # type: ignore[call-overload]
-        self.learning_rates = dict.fromkeys(self.modules, recipe.loop.learning_rate)
-        self.adversary = FeatureAdversary(recipe.loss, device) if on_features else None
-        if self.adversary and self.adversary.heads is not None:
-            self.modules["discriminator"] = self.adversary.heads
-            self.learning_rates["discriminator"] = DISCRIMINATOR_RATE
-        self.distillation = ImageDistillation(recipe.vsd, prior, device) if prior else None
-        if self.distillation:
-            self.modules["critic"] = self.distillation.score
-            self.learning_rates["critic"] = recipe.vsd.critic_learning_rate
+        self.learning_rates = {"generator": recipe.loop.learning_rate}
+        self.judges = build_judges(recipe, prior, device)
+        for turn, judge in self.judges.items():
+            if list(judge.module.parameters()):
+                self.modules[turn], self.learning_rates[turn] = judge.module, judge.learning_rate
         self.weights, self.lpips = recipe.loss, lpips
+        self.is_perceptual = bool(recipe.loss.lpips or recipe.loss.on_features or prior)
 
     def losses(self, turn: str, batch: Batch) -> dict[str, Tensor]:
         if turn == "generator":
             return self.generator_losses(batch)
         if batch.step < self.weights.perceptual_from_step:
             return {}
-        if turn == "critic" and self.distillation:
-            return self.distillation.critic_losses(self.modules[turn], batch)
-        if self.adversary:
-            return self.adversary.discriminator_losses(self.modules[turn])
-        details = [grey_detail(part) for part in shown(batch, batch.made_image)]
-        real, fake = self.modules[turn](torch.cat(details))[0].float().chunk(2)
-        return {"discriminator": relativistic(real, fake, batch.judged)}
+        return self.judges[turn].own_losses(self.modules[turn], self.last_frames)
 
     def generator_losses(self, batch: Batch) -> dict[str, Tensor]:
         weights, draws, low = self.weights, batch.draws, batch.low.unflatten(0, (-1, batch.frames))
@@ -162,38 +145,22 @@ class CascadeStage:
         compared = with_true_skin(image, truth)
         if weights.min_contrast:
             compared = with_true_smooth_areas(compared, truth, low[:, -1, :3], weights.min_contrast)
-        batch.made_image, batch.judged = compared.detach(), strength.flatten() * shares
-        is_perceptual = weights.lpips or self.adversary or self.distillation
-        exact = [not is_perceptual or name in (TEXT, FACES, LINES) for name in batch.captions]
+        exact = [not self.is_perceptual or name in (TEXT, FACES, LINES) for name in batch.captions]
         if any(exact):
             losses["exact"] = EXACT_WEIGHT * sum(exact) / len(exact) * log_power(error[exact, :1])
         losses["flat"] = FLAT_WEIGHT * error_on_flat(error[:, :1], code_values(truth)[:, :1])
-        if self.adversary or self.distillation:
-            # the same pixels, with each sample's gradient times its share
-            target, made = shown(batch, torch.lerp(batch.made_image, compared, batch.judged.view(-1, 1, 1, 1)))
-            pixel = torch.stack(list(losses.values())).sum()
-            if self.adversary:
-                losses |= self.adversary.generator_losses(grey(made), grey(target), pixel, image)
-            if self.distillation:
-                losses |= self.distillation.generator_losses(self.modules["critic"], batch, made, pixel, image)
-        if self.lpips is not None:
-            parts = last_parts(batch, "lpips", weights.lpips_px or image.shape[-1] - LATENT_PX, compared)
-            used = nonzero(batch.judged[:, None])
-            distances = self.lpips(*(part[used] for part in parts)) if len(used) else image.new_zeros(0)
-            losses["lpips"] = weights.lpips * (batch.judged[used] * distances).sum() / len(image)
-        if self.discriminator is not None:
-            losses |= self.adversarial_losses(self.discriminator, batch, compared)
-        return losses | guard_losses(weights, image, truth)
 
-    def adversarial_losses(self, discriminator: PatchDiscriminator, batch: Batch, image: Tensor) -> dict[str, Tensor]:
-        with frozen(discriminator):  # the bare module: no wrapper may wait for its gradients
-            (real, true_features), (fake, features) = (discriminator(grey_detail(one)) for one in shown(batch, image))
-        judged = batch.judged.view(-1, 1, 1, 1)
-        matched = ([judged * layer for layer in layers] for layers in (true_features, features))
-        return {
-            "adversarial": self.weights.adversarial * relativistic(fake, real, batch.judged),
-            "features": self.weights.feature_matching * feature_matching(*matched),
-        }
+        last = self.last_frames = replace(batch, low=low[:, -1], high=truth, frames=1)
+        last.made_image, last.judged = compared.detach(), strength.flatten() * shares
+        pixel = torch.stack(list(losses.values())).sum()
+        for turn, judge in self.judges.items():
+            losses |= judge.generator_losses(self.modules.get(turn, judge.module), last, compared, pixel, image)
+        if self.lpips is not None:
+            parts = parts_of(last, "lpips", weights.lpips_px or image.shape[-1] - LATENT_PX, truth, compared)
+            used = nonzero(last.judged[:, None])
+            distances = self.lpips(*(part[used] for part in parts)) if len(used) else image.new_zeros(0)
+            losses["lpips"] = weights.lpips * (last.judged[used] * distances).sum() / len(image)
+        return losses | guard_losses(weights, image, truth)
 
     @torch.no_grad()
     def previous_output(self, low: Tensor, blend: Tensor, strength: Tensor) -> Tensor:
@@ -227,17 +194,6 @@ class CascadeStage:
     def samples(self, validation: Validation) -> list[list[Tensor]]:
         pairs = validation.pairs[:SHOWN]
         return [[low[-1, :3], self.restored(low.to(validation.device))[0].cpu(), high[-1]] for low, high in pairs]
-
-
-def last_parts(batch: Batch, name: str, side_px: int, image: Tensor) -> list[Tensor]:
-    """Return the same random square of each last ground truth frame and of its output."""
-    return parts_of(replace(batch, frames=1), name, side_px, batch.high[1::2], image)
-
-
-def shown(batch: Batch, image: Tensor) -> list[Tensor]:
-    """Return the parts that the discriminator sees of the ground truth and of the output."""
-    side_px = min(DISCRIMINATOR_PX, image.shape[-1] - LATENT_PX)
-    return last_parts(batch, "discriminator", side_px, image)
 
 
 def nonzero(tensor: Tensor) -> Tensor:
