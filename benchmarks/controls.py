@@ -12,18 +12,18 @@ from pathlib import Path
 import numpy as np
 
 from benchmarks.encoded_clips import CLIPS, HEIGHT, WIDTH, decoded, ground_truth, scaled
-from benchmarks.restoration import ours, scores, write_damaged
+from benchmarks.restoration import SOURCES, ours, scores, write_damaged
 from benchmarks.small_factors import Frames
 
 DAMAGE = {
-    "denoise": ("{reduce},noise=alls=14:allf=t", 20),
-    "deblur": ("gblur=sigma={sigma}:steps=3,{reduce}", 23),
+    "denoise": SOURCES["noisy"],
+    "deblur": SOURCES["soft"],
     "dehalo": ("{reduce},unsharp=5:5:1.2", 20),
     "deblock": ("{reduce}", 32),
 }
 """FFmpeg's filters, and the CRF of H.264 after them."""
 
-BLUR_SOURCE_PX, MODELS = 0.9, {2: "lite-x2", 4: "lite"}
+MODELS = {2: "lite-x2", 4: "lite"}
 VALUES, OTHERS = (0.1, 0.5, 0.9), "denoise=0.05,deblur=0,dehalo=0,deblock=0.4"
 
 
@@ -34,10 +34,7 @@ def detail(frames: Frames) -> float:
 
 def measure(model: str, scale: int, control: str, truth: Frames, folder: Path) -> list[tuple[float, float, float]]:
     """Return luma, flicker and detail for each value."""
-    (filters, crf), reduce = DAMAGE[control], f"scale={WIDTH // scale}:{HEIGHT // scale}:flags=bicubic"
-    write_damaged(
-        truth, filters.format(reduce=reduce, sigma=BLUR_SOURCE_PX * scale), crf, low := folder / "low.mkv", scale
-    )
+    write_damaged(truth, *DAMAGE[control], low := folder / "low.mkv", scale)
     before, rows = scores(scaled(decoded(low), WIDTH, HEIGHT, "lanczos"), truth, None), []
     for value in VALUES:
         result = ours(f"{model},{OTHERS},{control}={value}", [], scale)(low)

@@ -22,22 +22,24 @@ from image_core.controls import Controls
 from osediff_video import Encoding, UpscaleOptions, VideoOptions, load_upscaler, upscale
 from train.data.encoders import encoder_options
 
-HALF = f"scale={WIDTH // 2}:{HEIGHT // 2}:flags=bicubic"
 SOURCES = {
-    "noisy": (f"{HALF},noise=alls=14:allf=t", 20),
-    "soft": (f"gblur=sigma=1.8:steps=3,{HALF}", 23),
+    "noisy": ("{reduce},noise=alls=14:allf=t", 20),
+    "soft": ("gblur=sigma={sigma}:steps=3,{reduce}", 23),
     "tape": (
-        f"scale={WIDTH // 4}:{HEIGHT // 2}:flags=bicubic,{HALF},gblur=sigma=2:sigmaV=0.5:planes=6,"
+        f"scale={WIDTH // 4}:{HEIGHT // 2}:flags=bicubic,{{reduce}},gblur=sigma=2:sigmaV=0.5:planes=6,"
         "chromashift=cbh=1:crh=1,unsharp=7:3:1.2,noise=alls=10:allf=t",
         20,
     ),
-    "clean": (HALF, 23),
+    "clean": ("{reduce}", 23),
 }
-"""FFmpeg's filters, and the CRF of H.264 after them."""
+"""FFmpeg's filters, and the CRF of H.264 after them. `write_damaged` fills in the fields."""
+
+BLUR_SOURCE_PX = 0.9
 
 
 def write_damaged(truth: Frames, filters: str, crf: int, path: Path, scale: int = 2) -> None:
-    graph = av.filter.Graph()
+    reduce = f"scale={WIDTH // scale}:{HEIGHT // scale}:flags=bicubic"
+    filters, graph = filters.format(reduce=reduce, sigma=BLUR_SOURCE_PX * scale), av.filter.Graph()
     source = graph.add_buffer(None, WIDTH, HEIGHT, truth[0].format, None, Fraction(1, 25))
     steps = [graph.add(*step.split("=", 1)) for step in (*filters.split(","), "format=yuv420p")]
     graph.link_nodes(source, *steps, graph.add("buffersink")).configure()
@@ -108,8 +110,7 @@ def main() -> None:
     arguments, found = parser.parse_args(), list[str]()
     truths = {clip: ground_truth(arguments.data / CLIPS[clip]) for clip in arguments.clips}
     methods = {
-        name: peer("general", arguments.data / "peers") if name == PEER else ours(name, found)
-        for name in arguments.methods
+        name: peer(PEER, arguments.data / "peers") if name == PEER else ours(name, found) for name in arguments.methods
     }
     for source in arguments.sources:
         ratios: dict[str, dict] = {name: {} for name in methods}

@@ -19,15 +19,16 @@ import numpy as np
 import torch
 
 from benchmarks.encoded_clips import CASES, CLIPS, HEIGHT, WIDTH, decoded, ground_truth, planes, scaled, write_reduced
+from benchmarks.methods import PEER
 from benchmarks.methods import peer as general
 from osediff_video import Encoding, VideoOptions, load_upscaler, upscale
 from osediff_video.metrics.vmaf import Vmaf
-from osediff_video.workflow.bench.peers import PEER, read_network
+from osediff_video.workflow.bench import peers
 from train.losses.shift_tolerant import load_shift_tolerant
 
 Frames = Sequence[av.VideoFrame]
 PEER_FRAMES, CROP_PX = slice(10, 12), 192
-PEERS = ("span", "animevideov3", "general")
+PEERS = ("span", "animevideov3", PEER)
 
 
 def peer(name: str, folder: Path) -> Callable[[Path], Frames]:
@@ -40,10 +41,10 @@ def peer(name: str, folder: Path) -> Callable[[Path], Frames]:
         def network(image: np.ndarray) -> np.ndarray:
             values = session.run(None, {session.get_inputs()[0].name: image.transpose(2, 0, 1)[None] / np.float32(255)})
             return np.rint(255 * values[0][0].transpose(1, 2, 0).clip(0, 1)).astype(np.uint8)
-    elif name == "general":
+    elif name == PEER:
         network = general(folder.parent)
     else:
-        network = read_network(folder, PEER)
+        network = peers.read_network(folder, peers.PEER)
 
     def run(low: Path) -> Frames:
         frames = decoded(low)[PEER_FRAMES]

@@ -72,14 +72,14 @@ def headline() -> str:
     """What a newcomer asks first: how near, and how fast."""
     video = {row["method"]: row for row in rows("small_factors") if row["case"].startswith("x4")}
     photos = {row["method"]: row for row in rows("photographs")}
-    seconds = {row["model"]: row for row in rows("x4_speed")}["lite"]
+    seconds = {row["model"]: row for row in rows("whole_run")}["lite"]
     body = [
         [
-            METHODS[name], f"{statistics.median(video[short]['psnr_db_by_clip'].values()):+.1f} dB",
-            f"{video[short]['lpips_percent']:+.0f} %", f"{photos[name]['psnr_y']:.1f} dB, {photos[name]['vgg']:.2f}",
+            METHODS[name], f"{statistics.median(video[name]['psnr_db_by_clip'].values()):+.1f} dB",
+            f"{video[name]['lpips_percent']:+.0f} %", f"{photos[name]['psnr_y']:.1f} dB, {photos[name]['vgg']:.2f}",
             f"{seconds[whose]:.0f} s",
         ]
-        for name, short, whose in (("lite", "lite", "ours_s"), ("realesr-general-x4v3", "general", "peer_s"))
+        for name, whose in (("lite", "ours_s"), ("realesr-general-x4v3", "peer_s"))
     ]  # fmt: skip
     return table(["x4", "video: PSNR", "video: LPIPS", "photographs: PSNR, LPIPS", "CPU time"], body)
 
@@ -144,8 +144,8 @@ def clean_sources() -> str:
 
 
 def method_title(name: str) -> str:
-    peers = {"span": "2xLiveActionV1_SPAN", "animevideov3": "realesr-animevideov3", "general": "realesr-general"}
-    return peers.get(name, f"`{name.replace(':', ' --temporal ')}`")
+    peers = {"span": "2xLiveActionV1_SPAN", "animevideov3": "realesr-animevideov3"}
+    return (METHODS | peers).get(name, f"`{name.replace(':', ' --temporal ')}`")
 
 
 def distances() -> str:

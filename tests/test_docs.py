@@ -42,6 +42,8 @@ FOREIGN_OPTIONS = {
     "--kodak",
     "--vgg",
     "--cpu-time",
+    "--models",
+    "--ncnn",
 }
 """Options that pages name of other programs: pip, accelerate, benchmarks."""
 

@@ -49,8 +49,9 @@ def find_model(name: str, report: Callable[[str], None] = lambda _: None, device
     known = installed()
     if name == "auto":
         return best_model(known, report, device)
-    if (own := (AUTOMATIC if name in known else AUTOMATIC | ALIASES).get(name, name)) in known:
-        return read_bundle(known[own])
+    for meant in (AUTOMATIC.get(name), name, ALIASES.get(name)):
+        if meant in known:
+            return read_bundle(known[meant])
     if Path(name).is_dir():
         return read_bundle(Path(name))
     if Path(name).is_file() or Path(name).suffix.lower() in MODEL_FILES:
