@@ -31,6 +31,8 @@ SOURCES = {
         20,
     ),
     "clean": ("{reduce}", 23),
+    "slight noise": ("{reduce},noise=alls=8:allf=t", 23),
+    "strong noise": ("{reduce},noise=alls=20:allf=t", 20),
 }
 """FFmpeg's filters, and the CRF of H.264 after them. `write_damaged` fills in the fields."""
 

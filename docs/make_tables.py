@@ -114,7 +114,7 @@ def restoration() -> str:
 def restoration_headline() -> str:
     """The medians of the default model and the peer."""
     cells: dict[str, dict[str, str]] = {}
-    for row in (row for row in rows("restoration") if "," not in row["method"]):
+    for row in (row for row in rows("restoration") if "," not in row["method"] and " noise" not in row["source"]):
         figures = f"{row['luma']['median']:+.1f} dB, {row['lpips']['median']:+.0f} %"
         cells.setdefault(RESTORERS[row["method"]], {})[row["source"]] = figures
     body = [[method, *by_source.values()] for method, by_source in cells.items()]

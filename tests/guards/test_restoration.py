@@ -106,6 +106,31 @@ def test_snow_is_not_noise(tmp_path):
     assert result.mean() > 0.9 * lanczos.mean()
 
 
+@pytest.mark.parametrize("kind", ["gravel", "water"])
+def test_fine_texture_is_not_noise(tmp_path, kind):
+    """Gravel passes by; water changes its shape."""
+    rng = np.random.default_rng(2)
+    first, second = (cv2.GaussianBlur(rng.normal(0, 110, (HEIGHT, 2 * WIDTH)), (0, 0), 1.3) for _ in range(2))
+    turn = 0.6 * (kind == "water")
+    fields = ((np.cos(turn * n) * first + np.sin(turn * n) * second)[:, 3 * n :][:, :WIDTH] for n in range(8))
+    clip, _ = recorded(tmp_path, [np.uint8((field[..., None] + (110, 120, 125)).clip(0, 255)) for field in fields])
+    result, lanczos = (np.abs(np.diff(frames[:, :HEIGHT])).mean() for frames in restored(clip, tmp_path))
+    assert result > 0.95 * lanczos
+
+
+@pytest.mark.parametrize("noise", [0, 8])
+def test_a_blurred_background_stays_blurred(tmp_path, noise):
+    images = filmed(8, 3)
+    for image in images:
+        image[:, WIDTH // 3 :] = cv2.GaussianBlur(image, (0, 0), 3)[:, WIDTH // 3 :]
+    clip, truth = recorded(tmp_path, images, noise=noise)
+    result, true = (
+        np.abs(np.diff(frames[:, :HEIGHT, WIDTH // 2 :], axis=1)).max(1).mean()  # the steepest edge of each column
+        for frames in (restored(clip, tmp_path)[0], truth)
+    )
+    assert result < 1.15 * true
+
+
 def test_a_thin_line_stays_in_noise(tmp_path):
     images = wall(10)
     for image in images:
