@@ -42,7 +42,10 @@ class Stage(Protocol):
     learning_rates: dict[str, float]
 
     def losses(self, turn: str, batch: Batch) -> dict[str, Tensor]:
-        """Return scalars whose sum is this turn's loss, or none to skip it. A turn may leave results in `batch`."""
+        """Return scalars whose sum is this turn's loss, or none to skip it. A turn may leave results in `batch`.
+
+        Their names and order must not depend on the samples: processes average them one by one.
+        """
 
     def scores(self, validation: Validation) -> dict[str, float]:
         """Score the model on held-out images, by names that begin with "held_out/"."""

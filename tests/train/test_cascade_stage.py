@@ -46,7 +46,8 @@ def test_perceptual_losses_begin_at_their_step_and_leave_pages_of_text_alone(sma
     )
     assert usual.keys() - early.keys() >= {"lpips", "adversarial", "stipple"}
     assert all(on_text[name] == 0 < usual[name] for name in ("lpips", "adversarial", "features"))
-    assert "exact" not in usual and on_text["exact"] > 0
+    assert usual["exact"] == 0 < on_text["exact"]
+    assert list(usual) == list(on_text)  # or processes with different samples would mix up their logs
 
 
 @pytest.mark.parametrize(("caption", "is_judged"), [("", True), (TEXT, False)])
@@ -57,7 +58,7 @@ def test_losses_on_frozen_features_are_shares_of_the_gradient_and_spare_text(sma
     stage.network.register_forward_hook(lambda _, __, output: outputs.append(output))
     batch = Batch(low, high, [caption], len(low), ItemRandom(0, range(1), CPU), 1)
     losses = stage.losses("generator", batch)
-    assert ("exact" in losses) != is_judged
+    assert (losses["exact"] == 0) == is_judged
     pixel = sum(losses.get(name, 0) for name in ("luma", "chroma", "low_band", "fine_chroma", "warp", "exact", "flat"))
     pull, reference = (
         torch.autograd.grad(loss, outputs[-1], retain_graph=True)[0].norm() for loss in (losses["adversarial"], pixel)

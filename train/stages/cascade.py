@@ -146,8 +146,8 @@ class CascadeStage:
         if weights.min_contrast:
             compared = with_true_smooth_areas(compared, truth, low[:, -1, :3], weights.min_contrast)
         exact = [not self.is_perceptual or name in (TEXT, FACES, LINES) for name in batch.captions]
-        if any(exact):
-            losses["exact"] = EXACT_WEIGHT * sum(exact) / len(exact) * log_power(error[exact, :1])
+        power = log_power(error[exact, :1]) if any(exact) else image.new_zeros(())
+        losses["exact"] = EXACT_WEIGHT * sum(exact) / len(exact) * power
         losses["flat"] = FLAT_WEIGHT * error_on_flat(error[:, :1], code_values(truth)[:, :1])
 
         last = self.last_frames = replace(batch, low=low[:, -1], high=truth, frames=1)
