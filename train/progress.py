@@ -33,7 +33,8 @@ class TrainingProgress:
         """Return means since the last call, images per second, and seconds left; then begin anew."""
         now = time.monotonic()
         pace = (step - self.last_step) / max(1e-9, now - self.last_time)
-        means = {name: float(self.mean(total / self.counts[name])) for name, total in self.sums.items()}
+        # in the order of the names, which is the same in every process
+        means = {name: float(self.mean(self.sums[name] / self.counts[name])) for name in sorted(self.sums)}
         self.sums, self.counts, self.last_step, self.last_time = {}, {}, step, now
         return {
             "step": step,

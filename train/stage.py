@@ -44,7 +44,7 @@ class Stage(Protocol):
     def losses(self, turn: str, batch: Batch) -> dict[str, Tensor]:
         """Return scalars whose sum is this turn's loss, or none to skip it. A turn may leave results in `batch`.
 
-        Their names and order must not depend on the samples: processes average them one by one.
+        Their names must not depend on the samples: processes average them one by one.
         """
 
     def scores(self, validation: Validation) -> dict[str, float]:

@@ -83,16 +83,19 @@ def is_run(start: str) -> bool:
 
 
 def with_start_shape(recipe: Recipe, run: Path) -> Recipe:
-    """Give a cascade, or a lite recipe that names no shape, that of its checkpoint in `run` or of its start bundle.
+    """Give a recipe that names no shape, or a cascade that starts from a bundle, that of its checkpoint or its start.
 
     So a recipe that fine-tunes a bundled model, and its unfinished run, outlive a change of that model's shape.
     """
     start = with_starts(recipe, run.parent).start.generator
-    is_unshaped = recipe.model == "lite" and recipe.lite == LiteShape(timestep=recipe.lite.timestep)
-    if not (is_unshaped or recipe.model == "cascade") or not start or is_run(start):
+    if recipe.model not in ("lite", "cascade") or not start:
         return recipe
-    if find_checkpoint(run):
-        shape = build(LiteShape, read_run(run)["recipe"]["lite"], f"{run}: lite")
+    is_unshaped = recipe.lite == LiteShape(timestep=recipe.lite.timestep)
+    if not is_unshaped and (recipe.model == "lite" or is_run(start)):
+        return recipe
+    if find_checkpoint(run) or is_run(start):
+        source = run if find_checkpoint(run) else Path(start)
+        shape = build(LiteShape, read_run(source)["recipe"]["lite"], f"{source}: lite")
         return replace(recipe, lite=replace(shape, timestep=recipe.lite.timestep))
     bundle = find_start(start)
     generator = load_generator(bundle) if bundle.config.kind in (LITE, CASCADE) else None
@@ -101,7 +104,7 @@ def with_start_shape(recipe: Recipe, run: Path) -> Recipe:
     assert isinstance(generator.autoencoder, LiteAutoencoder)
     sizes = vars(generator.autoencoder.config)
     shape = replace(recipe.lite, **sizes, widths=generator.unet.config.widths)
-    return replace(recipe, lite=replace(shape, attention=False) if is_unshaped else shape)
+    return replace(recipe, lite=replace(shape, attention=False) if recipe.model == "lite" else shape)
 
 
 def find_start(name: str) -> Bundle:

@@ -130,9 +130,11 @@ def test_perceptual_losses_see_the_error_only_where_the_start_has_detail():
     assert seen[..., 72:].min() > 0.9
 
 
-def test_the_faithful_recipe_continues_a_model_with_its_controls(small, trained, tmp_path):
-    words = (*(word for word in small if "lpips" not in word), f"start.generator='{trained}'", "loop.steps=1")
-    recipe, said = load_recipe(RECIPE.with_stem("lite-restoration-faithful"), (*words, "loop.log_every=1")), []
+@pytest.mark.parametrize("start", ["model", "run"])
+def test_the_faithful_recipe_continues_a_model_with_its_shape_and_controls(small, trained, tmp_path, start):
+    words = [word for word in small if "lpips" not in word and not word.startswith("lite.")]
+    words += f"start.generator='{Path(trained).with_name(start)}'", "loop.steps=1", "loop.log_every=1"
+    recipe, said = load_recipe(RECIPE.with_stem("lite-restoration-faithful"), words), []
     run(recipe, tmp_path / "run", said.append)
     model = load_upscaler(str(export_run(tmp_path / "run", recipe, tmp_path / "model")), device="cpu")
     assert "generator/exact" in said[-1] and "generator/lpips" not in said[-1]

@@ -12,6 +12,7 @@ from image_core.errors import OutputError, RecipeError
 from tests.support.train_recipes import ALL_TURNS, ENVIRONMENT, ROOT, tiny
 from tests.support.training_runs import largest_difference, learnt, quiet, same
 from train.loop import DivergedError, run
+from train.progress import TrainingProgress
 from train.settings.loop import LoopConfig
 from train.state import TrainState, find_checkpoint, read_run, save_checkpoint
 
@@ -133,6 +134,16 @@ def test_the_average_follows_the_weights_and_steps_in_for_them():
     with state.averaged():
         assert torch.allclose(module.weight, start + 0.1)
     assert torch.equal(module.weight, start + 1)
+
+
+def test_processes_average_the_same_losses_in_whatever_order_they_computed_them():
+    losses, sent = {"luma": torch.tensor(1.0), "lpips": torch.tensor(10.0)}, []
+    first = TrainingProgress(2, 1, 0, lambda value: sent.append(value) or value)
+    second = TrainingProgress(2, 1, 0, lambda value: (value + sent.pop(0)) / 2)
+    first.add(losses)
+    second.add({name: 3 * losses[name] for name in reversed(losses)})
+    first.tell(1)
+    assert second.tell(1).items() >= {("luma", 2), ("lpips", 20)}
 
 
 def test_progress_is_written_down(tmp_path, images):

@@ -22,7 +22,7 @@ from train.networks.prior import Prior
 from train.settings.recipe import Recipe
 from train.stages.generator import parts_of
 from train.stages.guards import guard_losses
-from train.stages.judges import build_judges
+from train.stages.judges import Result, build_judges
 from train.validation import SHOWN, Validation
 
 BLENDED_PERCENT, MIN_BLEND_PERCENT, MAX_BLEND_PERCENT = 25, 50, 85
@@ -107,7 +107,7 @@ class CascadeStage:
         self.learning_rates = {"generator": recipe.loop.learning_rate}
         self.judges = build_judges(recipe, prior, device)
         for turn, judge in self.judges.items():
-            if list(judge.module.parameters()):
+            if judge.module is not None:
                 self.modules[turn], self.learning_rates[turn] = judge.module, judge.learning_rate
         self.weights, self.lpips = recipe.loss, lpips
         self.is_perceptual = bool(recipe.loss.lpips or recipe.loss.on_features or prior)
@@ -117,7 +117,7 @@ class CascadeStage:
             return self.generator_losses(batch)
         if batch.step < self.weights.perceptual_from_step:
             return {}
-        return self.judges[turn].own_losses(self.modules[turn], self.last_frames)
+        return self.judges[turn].own_losses(self.modules[turn], batch.last_frames)
 
     def generator_losses(self, batch: Batch) -> dict[str, Tensor]:
         weights, draws, low = self.weights, batch.draws, batch.low.unflatten(0, (-1, batch.frames))
@@ -150,11 +150,11 @@ class CascadeStage:
         losses["exact"] = EXACT_WEIGHT * sum(exact) / len(exact) * power
         losses["flat"] = FLAT_WEIGHT * error_on_flat(error[:, :1], code_values(truth)[:, :1])
 
-        last = self.last_frames = replace(batch, low=low[:, -1], high=truth, frames=1)
+        last = batch.last_frames = replace(batch, low=low[:, -1], high=truth, frames=1)
         last.made_image, last.judged = compared.detach(), strength.flatten() * shares
-        pixel = torch.stack(list(losses.values())).sum()
+        result = Result(compared, torch.stack(list(losses.values())).sum(), image)
         for turn, judge in self.judges.items():
-            losses |= judge.generator_losses(self.modules.get(turn, judge.module), last, compared, pixel, image)
+            losses |= judge.generator_losses(self.modules.get(turn), last, result)
         if self.lpips is not None:
             parts = parts_of(last, "lpips", weights.lpips_px or image.shape[-1] - LATENT_PX, truth, compared)
             used = nonzero(last.judged[:, None])

@@ -4,7 +4,7 @@ Their batch has one frame of each item, and its `made_image` and `judged` are se
 """
 
 from dataclasses import replace
-from typing import Protocol
+from typing import NamedTuple, Protocol
 
 import torch
 from torch import Tensor, nn
@@ -24,16 +24,24 @@ from train.stages.generator import frozen, parts_of
 JUDGED_PX = 96
 
 
-class Judge(Protocol):
-    """Hold a module, which may have no weights. The methods take it as the training loop has wrapped it."""
+class Result(NamedTuple):
+    """Hold the image to judge. Weights may be shares of the gradient of `pixel_loss` at `output`, the generator's."""
 
-    module: nn.Module
+    image: Tensor
+    pixel_loss: Tensor
+    output: Tensor
+
+
+class Judge(Protocol):
+    """Hold a module, if anything learns. The methods take it as the training loop has wrapped it."""
+
     learning_rate: float
 
-    def generator_losses(
-        self, module: nn.Module, batch: Batch, image: Tensor, pixel_loss: Tensor, output: Tensor
-    ) -> dict[str, Tensor]:
-        """Return the losses of `image`. Weights may be shares of the gradient of `pixel_loss` at `output`."""
+    @property
+    def module(self) -> nn.Module | None: ...
+
+    def generator_losses(self, module: nn.Module | None, batch: Batch, result: Result) -> dict[str, Tensor]:
+        """Return the losses of `result.image`."""
 
     def own_losses(self, module: nn.Module, batch: Batch) -> dict[str, Tensor]:
         """Return the losses of the judge's own turn, which follows the generator's."""
@@ -54,9 +62,10 @@ class PatchJudge:
         self.module = PatchDiscriminator().to(device, memory_format=torch.channels_last)  # type: ignore[call-overload]
         self.weights, self.learning_rate = recipe.loss, recipe.loop.learning_rate
 
-    def generator_losses(self, _: nn.Module, batch: Batch, image: Tensor, *__: Tensor) -> dict[str, Tensor]:
+    def generator_losses(self, _: nn.Module | None, batch: Batch, result: Result) -> dict[str, Tensor]:
+        details = [grey_detail(part) for part in shown(batch, result.image)]
         with frozen(self.module):  # the bare module: no wrapper may wait for its gradients
-            (real, true_features), (fake, features) = (self.module(grey_detail(one)) for one in shown(batch, image))
+            (real, true_features), (fake, features) = map(self.module, details)
         judged = batch.judged.view(-1, 1, 1, 1)
         matched = ([judged * layer for layer in layers] for layers in (true_features, features))
         return {
@@ -75,14 +84,11 @@ class FeatureJudge:
 
     def __init__(self, recipe: Recipe, device: torch.device) -> None:
         self.adversary = FeatureAdversary(recipe.loss, device)
-        self.module: nn.Module = self.adversary.heads or nn.Identity()
-        self.learning_rate = DISCRIMINATOR_RATE
+        self.module, self.learning_rate = self.adversary.heads, DISCRIMINATOR_RATE
 
-    def generator_losses(
-        self, _: nn.Module, batch: Batch, image: Tensor, pixel_loss: Tensor, output: Tensor
-    ) -> dict[str, Tensor]:
-        target, made = shown(batch, with_shares(batch, image))
-        return self.adversary.generator_losses(grey(made), grey(target), pixel_loss, output)
+    def generator_losses(self, _: nn.Module | None, batch: Batch, result: Result) -> dict[str, Tensor]:
+        target, made = shown(batch, with_shares(batch, result.image))
+        return self.adversary.generator_losses(grey(made), grey(target), result.pixel_loss, result.output)
 
     def own_losses(self, module: nn.Module, _: Batch) -> dict[str, Tensor]:
         return self.adversary.discriminator_losses(module)
@@ -97,15 +103,14 @@ class DistillationJudge:
         self.learning_rate = self.config.critic_learning_rate
         self.distillation = Distillation(replace(self.config, guidance=1), alpha_bars().to(device))  # it has no prompt
 
-    def generator_losses(
-        self, module: nn.Module, batch: Batch, image: Tensor, pixel_loss: Tensor, output: Tensor
-    ) -> dict[str, Tensor]:
-        latent = self.prior.latent(shown(batch, with_shares(batch, image))[1])
+    def generator_losses(self, module: nn.Module | None, batch: Batch, result: Result) -> dict[str, Tensor]:
+        assert module is not None
+        latent = self.prior.latent(shown(batch, with_shares(batch, result.image))[1])
         batch.made_latent, batch.embedding = latent.detach(), self.prior.no_words(len(latent), latent)
         if batch.step < self.config.from_step:
             return {}
         loss = self.distillation.generator_loss(module, latent, batch, batch.embedding[:1])
-        return {"vsd": balanced(100 * loss, pixel_loss, output, self.config.weight)}
+        return {"vsd": balanced(100 * loss, result.pixel_loss, result.output, self.config.weight)}
 
     def own_losses(self, module: nn.Module, batch: Batch) -> dict[str, Tensor]:
         return self.distillation.critic_losses(module, batch)
