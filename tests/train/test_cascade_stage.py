@@ -1,5 +1,6 @@
 """The samples, losses and settings that a cascade learns from."""
 
+import math
 from functools import partial
 
 import cv2
@@ -18,7 +19,7 @@ from train.data.shots.doubled import DoubledPool
 from train.data.shots.doubled_samples import FACES, TEXT, DoubledSamples
 from train.item_random import ItemRandom
 from train.losses.discriminator import grey_detail
-from train.losses.pixel import error_on_flat
+from train.losses.pixel import ERROR_FLOOR, error_on_flat
 from train.losses.projected import FrozenFeatures
 from train.losses.skin import with_true_skin
 from train.losses.warp import warp_tensor
@@ -35,6 +36,17 @@ CPU = torch.device("cpu")
 @pytest.fixture(scope="module")
 def small(tmp_path_factory):
     return tiny_plain_cascade(tmp_path_factory.mktemp("material"))
+
+
+def test_the_solid_loss_sees_what_the_decoder_does_to_a_border(small):
+    recipe = load_recipe(RECIPE, (*small, "loss.solid=1"))
+    stage, (low, high, _) = build_stage(recipe, CPU), DoubledSamples(recipe.data, 0, 1)[0]
+    batch = Batch(low, high, [""], len(low), ItemRandom(0, range(1), CPU), 0)
+    assert stage.losses("generator", batch)["solid"].item() == pytest.approx(math.log(ERROR_FLOOR))
+    weight = stage.network.get_parameter("generator.autoencoder.to_patch.weight")
+    with torch.no_grad():
+        weight[:, :, 1, 0], weight[:, :, 1, 2] = 10, -10  # a difference of neighbours: 0 but at the border
+    assert stage.losses("generator", batch)["solid"].item() > math.log(ERROR_FLOOR) + 0.1
 
 
 def test_perceptual_losses_begin_at_their_step_and_leave_pages_of_text_alone(small):

@@ -33,9 +33,10 @@ class LossConfig:
     of earlier ones, which run without gradients; 0 is all. The last three are for the compact network only.
     A cascade's discriminator sees the detail of grey or, with discriminator "features", frozen ResNet-18 features, as
     the compact network's always does. The two weights of such a discriminator are shares as with `balance`.
-    perceptual_from_step: before it, a cascade learns from the absolute error and warp alone.
+    perceptual_from_step: before it, a cascade learns from the absolute error, warp and solid alone.
     low_band: a cascade's error in means over 4 x 4 pixels, from that step on.
     min_contrast: a cascade's perceptual losses fade out where its start has less detail, in 8-bit code values.
+    solid: a cascade's error on small images of one colour, which shows what zero padding does to their borders.
     balance: the weights of LPIPS, VSD, adversarial and feature_matching are shares of the pixel loss's gradient,
     measured at every step where the two meet, instead of plain factors.
     """
@@ -65,6 +66,7 @@ class LossConfig:
     frames: int = 0
     low_band: float = 2.0
     min_contrast: float = 0.0
+    solid: float = 0.0
 
     def __post_init__(self) -> None:
         if self.honest and not self.spared:

@@ -39,12 +39,13 @@ COMPACT_KEYS = SHOT_KEYS | {"loss": (*SHOT_KEYS["loss"], "pixel", "gradient", "f
 """The keys that the compact model reads, of the tables that it does not read whole."""
 
 MAX_CASCADE_CROP_PX, MAX_CASCADE_FRAMES = 208, 8
+CASCADE_LOSSES = ("perceptual_from_step", "min_contrast", "solid")
 CASCADE_KEYS = SHOT_KEYS | {
     "lite": tuple(key.name for key in fields(LiteShape) if key.name not in ("prompt_width", "attention")),
     "compact": (),
     "start": ("generator", "prior"),
     "vsd": tuple(key.name for key in fields(VsdConfig) if key.name not in ("guidance", "negative_prompt")),
-    "loss": (*SHOT_KEYS["loss"], "lpips_px", "discriminator", "perceptual_from_step", "low_band", "min_contrast"),
+    "loss": (*SHOT_KEYS["loss"], "lpips_px", "discriminator", "low_band", *CASCADE_LOSSES),
     "data": (*SHOT_KEYS["data"], "mixture"),
 }
 
@@ -136,7 +137,7 @@ class Recipe:
             raise RecipeError("VSD needs a frozen base: set start.prior to a run of train/recipes/lite-prior.toml")
         if (self.loop.validate_every or self.loop.sample_every) and not self.data.holdout:
             raise RecipeError("loop.validate_every and sample_every need images kept out: set data.holdout")
-        for name in ("perceptual_from_step", "min_contrast"):
+        for name in CASCADE_LOSSES:
             if getattr(self.loss, name) and self.model != "cascade":
                 raise RecipeError(f"loss.{name} needs model = 'cascade'")
         if self.loss.on_features and self.model != "cascade":

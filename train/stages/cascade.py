@@ -11,6 +11,7 @@ from image_core.compact.rgb import TO_YUV
 from image_core.generator import Generator
 from train.batch import Batch
 from train.data.shots.doubled_samples import FACES, LINES, TEXT
+from train.item_random import ItemRandom
 from train.losses.pixel import CHROMA_WEIGHT, error_on_flat, gain_db, log_magnitude, log_power
 from train.losses.skin import with_true_skin
 from train.losses.smooth import with_true_smooth_areas
@@ -63,6 +64,8 @@ FINE_CHROMA_WEIGHT = 1.5
 
 FAITHFUL_PERCENT = 10
 """Of samples that skip the UNet and the perceptual loss: so `--strength` goes from faithful to detailed."""
+
+SOLID_PX = 64
 
 
 class BlendedGenerator(nn.Module):
@@ -133,6 +136,8 @@ class CascadeStage:
         if weights.warp:  # flicker: how the error changes along the optical flow
             before = warp_tensor(code_values(previous - true_previous)[:, :1], low[:, -1, 3:5])
             losses["warp"] = weights.warp * log_power(low[:, -1, 5:] * (error[:, :1] - before))
+        if weights.solid:
+            losses["solid"] = weights.solid * self.solid_error(draws, strength)
         if batch.step < weights.perceptual_from_step:
             return losses
         coarse = F.avg_pool2d(error, LOW_BAND_PX)
@@ -161,6 +166,14 @@ class CascadeStage:
             distances = self.lpips(*(part[used] for part in parts)) if len(used) else image.new_zeros(0)
             losses["lpips"] = weights.lpips * (last.judged[used] * distances).sum() / len(image)
         return losses | guard_losses(weights, image, truth)
+
+    def solid_error(self, draws: ItemRandom, strength: Tensor) -> Tensor:
+        """Return the error on an image of one colour for every second item, from grey to fully saturated."""
+        noise = draws.normal("solid", (5, 1, 1))[::2]
+        colours = (0.7 * noise[:, 3:4] + noise[:, 4:].abs() * noise[:, :3]).clamp(-1, 1)
+        start = colours.expand(-1, -1, SOLID_PX, SOLID_PX)
+        low, used = torch.cat([start, torch.zeros_like(start)], 1), strength[::2]
+        return log_power(127.5 * (self.modules["generator"](low, start, torch.zeros_like(used), used) - start))
 
     @torch.no_grad()
     def previous_output(self, low: Tensor, blend: Tensor, strength: Tensor) -> Tensor:
