@@ -2,11 +2,12 @@
 
 import math
 from collections.abc import Callable, Iterable, Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import cast
 
 import cv2
 import numpy as np
+from numpy.typing import NDArray
 from torch import Tensor
 
 from image_core.backends.bicubic import resize_on_device
@@ -15,9 +16,10 @@ from image_core.images import AnyImage, AnyValues, resize_bicubic, strips, white
 from image_core.upscalers.cascade import CascadeUpscaler, Previous
 from image_core.upscalers.interface import Prediction, Upscaler
 from image_core.upscalers.one_step import OneStepUpscaler
+from image_core.upscalers.restoring_cascade import RestoringCascade
 from osediff_video.options import VideoOptions
 from osediff_video.temporal import on_device
-from osediff_video.temporal.flow import Motion, resize_motion, warp
+from osediff_video.temporal.flow import Motion, largest, resize_motion, warp
 from osediff_video.temporal.hold import held_to_known
 from osediff_video.temporal.model_input import Predicted
 from osediff_video.temporal.moving import WarpMixer
@@ -30,13 +32,19 @@ BANDS_SIGMA_PX = 1.5
 STEADY_LIGHT = 0.5
 """The change of brightness in a frame, in 8-bit code values, from which on a firm blend would trail behind a fade."""
 
+STILL_CHANGE, STILL_FLOW_PX, STILL_SIGMA_PX = 2.0, 0.5, 2.0
+"""A place of the source is still below this change in 8-bit code values, in the mean around it, and this flow."""
+
+UNSETTLED = 4.0
+"""The change with which a scene begins. It fades in a few frames, in which a recurrent first stage settles."""
+
 
 @dataclass(frozen=True)
 class State:
     """Carry images from frame to frame, (H, W, 3), in the units of the output.
 
     image: the last output, before rounding.
-    guide: the upsampled input that its decoder saw.
+    guide: the upsampled input that its decoder saw or, for `StillBlend`, the source blended like it.
     """
 
     image: AnyValues
@@ -119,6 +127,31 @@ class LimitedBlend:
 
 
 @dataclass(frozen=True)
+class StillBlend:
+    """Blend as `PixelBlend` does, but keep the previous output where the source is still.
+
+    There the model's result shimmers with what moves nearby, and so does the flow. The source is compared with its own
+    blend, not with the previous one, so that slow changes add up and get through.
+    """
+
+    strength: float
+
+    def begin(self, step: Predicted) -> State:
+        return State(values_of(step), source_values(step) + UNSETTLED)
+
+    def carry(self, state: State, step: Predicted) -> State:
+        assert step.motion is not None and isinstance(state.guide, np.ndarray)
+        flow, current = step.motion.flow, source_values(step)
+        change = cv2.GaussianBlur(largest(current - state.guide), (0, 0), STILL_SIGMA_PX)
+        still = np.exp(-np.square(change / STILL_CHANGE) - np.square(cv2.magnitude(*cv2.split(flow)) / STILL_FLOW_PX))
+        kept = min(1, self.strength / VideoOptions.temporal_strength)
+        weight = still * kept + (1 - still) * self.strength * step.motion.confidence
+        motion = Motion(flow * (1 - still[..., None]), weight)
+        whole = PixelBlend(1, 1)
+        return State(whole.carry(state, replace(step, motion=motion)).image, whole.mixed(current, state.guide, motion))
+
+
+@dataclass(frozen=True)
 class LatentBlend:
     """Bring the result of the pixel blend into the clean latent and decode it from there.
 
@@ -167,7 +200,7 @@ def decoded(step: Predicted, upscaler: Upscaler, previous: Previous | None = Non
     return held_to_known(step.with_prediction(Prediction(rounded(values, step.prediction.image))))
 
 
-Blend = PixelBlend | LimitedBlend | LatentBlend | LearntLatentBlend
+Blend = PixelBlend | LimitedBlend | StillBlend | LatentBlend | LearntLatentBlend
 """`begin` returns the state at the first frame of a scene, `carry` that after a frame with optical flow."""
 
 
@@ -175,6 +208,8 @@ def choose_blend(options: VideoOptions, upscaler: Upscaler) -> Blend:
     """Return the blend for a `--temporal` other than off."""
     pixel = PixelBlend.of(options.temporal_strength, upscaler.generative)
     if options.temporal != "latent":
+        if isinstance(upscaler, RestoringCascade):
+            return StillBlend(options.temporal_strength)
         return pixel if upscaler.blend_limit is None else LimitedBlend(options.temporal_strength, upscaler.blend_limit)
     model = OneStepUpscaler.of(upscaler, "--temporal latent")
     if model.blends_latent:
@@ -185,6 +220,11 @@ def choose_blend(options: VideoOptions, upscaler: Upscaler) -> Blend:
 def values_of(step: Predicted) -> AnyValues:
     image = step.prediction.image
     return image.float() if isinstance(image, Tensor) else image.astype(np.float32)
+
+
+def source_values(step: Predicted) -> NDArray[np.float32]:
+    """Return the source frame in 8-bit code values."""
+    return step.frame.image * np.float32(255 / white_of(step.frame.image))
 
 
 def motion_at(step: Predicted) -> Motion | Tensor:

@@ -30,8 +30,7 @@ KNOWN_FAILURES = {
     "test_fine_texture_is_not_noise[water]": "0.88 of Lanczos's contrast, bound 0.95",
     "test_black_bars_stay_black[lite-x2-fast]": "5.2 code values",
     "test_flat_colours_stay_flat[lite-green]": "9 code values in a corner, bound 8",
-    "test_a_still_shot_does_not_drift[lite-40]": "0.32 dB, bound 0.3",
-    "test_a_still_shot_does_not_drift[lite-500]": "0.34 dB, bound 0.3",
+    "test_a_still_shot_does_not_drift[lite-500]": "0.36 dB, bound 0.3",
 }
 """Where today's weights miss a bound, and by how much. docs/results.md lists them under Limits. Never widen a bound."""
 

@@ -11,7 +11,7 @@ import torch
 from image_core.device.memory import Workload
 from image_core.upscalers.interface import Prediction
 from osediff_video.restorers.inference import with_predictions
-from osediff_video.temporal.blend import PixelBlend, State, guide_of, next_state, rounded
+from osediff_video.temporal.blend import PixelBlend, State, StillBlend, guide_of, next_state, rounded
 from osediff_video.temporal.flow import Motion
 from osediff_video.temporal.model_input import ModelInput, Predicted
 from osediff_video.types import Frame
@@ -41,7 +41,9 @@ def there(step):
 
 
 @pytest.mark.parametrize("dtype", [np.uint8, np.uint16])
-@pytest.mark.parametrize("blend", [PixelBlend(0.6, 0.6), PixelBlend(0.85, 0.3), PixelBlend(0.9, 0.9, 8)])
+@pytest.mark.parametrize(
+    "blend", [PixelBlend(0.6, 0.6), PixelBlend(0.85, 0.3), PixelBlend(0.9, 0.9, 8), StillBlend(0.7)]
+)
 @pytest.mark.parametrize(("size", "goal"), GOALS)
 def test_tensors_are_blended_as_arrays_are(size, goal, blend, dtype):
     here = state = None

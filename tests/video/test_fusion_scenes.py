@@ -86,7 +86,6 @@ WORSE_FOR_NEIGHBOURS = {
     ("lite", fade): 0.12,
     ("lite", before_a_grid): 0.1,
     ("lite", zoom): 0.07,
-    ("lite-faithful", before_a_grid): 0.06,
 }
 """By how many dB, in the worst frame. docs/results.md lists them under Limits."""
 

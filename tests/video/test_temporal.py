@@ -16,7 +16,7 @@ from osediff_video.plain_resize import PlainResize
 from osediff_video.run import upscale_video
 from osediff_video.shots.cuts import SETTLED, mark_cuts, mark_listed_cuts, read_cut_list, thumbnail
 from osediff_video.temporal import flow as flow_module
-from osediff_video.temporal.blend import WARMUP_FRAMES, LimitedBlend, PixelBlend, blend_frames, next_state
+from osediff_video.temporal.blend import WARMUP_FRAMES, LimitedBlend, PixelBlend, StillBlend, blend_frames, next_state
 from osediff_video.temporal.flow import dis_flow, motion, resize_motion, warp
 from osediff_video.temporal.model_input import with_optical_flow
 from osediff_video.types import Frame
@@ -148,11 +148,35 @@ def test_the_limited_blend_calms_more_and_leaves_no_stronger_ghost_than_its_limi
     assert np.abs(np.array(firm, int) - noisy).max() == 8 * unit
 
 
+@pytest.mark.parametrize("blend", [LimitedBlend(0.7, 8), StillBlend(0.7)], ids=["limited", "still"])
 @pytest.mark.parametrize("rate", [0.2, 0.5, 1, 2])
-def test_the_limited_blend_follows_a_fade(rate):
+def test_a_firm_blend_follows_a_fade(rate, blend):
     image, draw = view(scene(6), 0, 0)[:48, :64] + 90.0, np.random.default_rng(0)
     fade = [draw.normal(image - rate * n, 1).round().clip(0, 255).astype(np.uint8) for n in range(30)]
-    assert abs(run(fade, LimitedBlend(0.7, 8))[-1].mean() - fade[-1].mean()) < 2
+    assert abs(run(fade, blend)[-1].mean() - fade[-1].mean()) < 2
+
+
+@pytest.mark.parametrize("depth", [np.uint8, np.uint16])
+def test_the_still_blend_keeps_a_background_that_the_model_makes_shimmer(depth):
+    unit, draw = np.iinfo(depth).max // 255, np.random.default_rng(0)
+    images = [np.hstack([view(scene(6), 0, 0), moving]).astype(depth) * unit for moving in pan(5, 24, step=(1, 0.4))[0]]
+    results = [image + draw.integers(0, 5 * unit, image.shape, depth) for image in images]
+    steps = [
+        step.with_prediction(Prediction(one)) for step, one in zip(unchanged(frames(images)), results, strict=True)
+    ]
+    usual, still, none = (
+        np.array([image for _, image in blend_frames(steps, lambda _, blend=blend: blend, 1000)]) / unit
+        for blend in (HALF, StillBlend(0.7), StillBlend(0))
+    )
+    assert np.diff(still[16:, :, :96], axis=0).std() < 0.5 * np.diff(usual[16:, :, :96], axis=0).std()
+    assert np.abs(still - usual)[:, 8:-8, 160:-16].mean() < 0.05
+    assert np.array_equal(none, np.array(results) / unit)
+
+
+def test_the_still_blend_does_not_smear_faint_texture_in_a_pan():
+    faint = [100 + image // 16 for image in pan(5, 16)[0]]
+    usual, still = (np.abs(np.array(run(faint, blend), int) - faint).mean() for blend in (HALF, StillBlend(0.7)))
+    assert still < usual + 0.05
 
 
 def test_a_still_image_gives_one_output_bit_for_bit():
