@@ -17,6 +17,7 @@ import argparse
 import json
 from collections.abc import Sequence
 from pathlib import Path
+from unittest.mock import patch
 
 import numpy as np
 
@@ -59,6 +60,7 @@ def main() -> None:
     parser.add_argument("--count", type=int, default=10)
     parser.add_argument("--data", type=Path, help=f"see benchmarks/README.md; adds {PEER}")
     parser.add_argument("--filmed", choices=["hand", "tripod"])
+    parser.add_argument("--variants", action="store_true", help="add the last model without the fusion network")
     arguments = parser.parse_args()
     samples, reader = list(SETS["text"](Path(), arguments.count)), load_reader()
     if arguments.filmed:
@@ -67,8 +69,13 @@ def main() -> None:
     methods: dict[str, neighbours.Method | None] = {
         name: neighbours.one_by_one(method) for name, method in {"bicubic": bicubic, **peers}.items()
     }
-    methods |= {name: neighbours.whole(name, fuse=True) for name in arguments.model} | {"truth": None}
-    for name, method in methods.items():
+    methods |= {name: neighbours.whole(name, fuse=True) for name in arguments.model}
+    if arguments.variants:
+        skipped = patch("osediff_video.restorers.cascade.CascadeRestorer.fused", lambda _, inputs: inputs)
+        methods[f"{arguments.model[-1]} without the fusion network"] = skipped(
+            neighbours.whole(arguments.model[-1], True)
+        )
+    for name, method in (methods | {"truth": None}).items():
         found = {"filmed": arguments.filmed, **measure(method, samples, reader)}
         print(json.dumps({"method": name, "samples": len(samples), **found, **machine()}), flush=True)
 

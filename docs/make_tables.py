@@ -213,9 +213,9 @@ def text() -> str:
     """How much of ten pages of text is still read, by method and by how they were taken."""
     found = {(row["method"], row["filmed"]): f"{100 * row['text']:.0f} %" for row in rows("text_kept")}
     ways = {None: "one frame", "tripod": "tripod video", "hand": "handheld video"}
-    body = [
-        [title, *(found.get((one, way), "") for way in ways)] for one, title in METHODS.items() if (one, None) in found
-    ]
+    titles = METHODS | {"lite without the fusion network": "`lite` without the fusion network"}
+    measured = {method for method, _ in found}
+    body = [[title, *(found.get((one, way), "") for way in ways)] for one, title in titles.items() if one in measured]
     return table(["characters read", *ways.values()], body)
 
 
