@@ -59,7 +59,7 @@ def test_perceptual_losses_begin_at_their_step_and_leave_pages_of_text_alone(sma
     assert usual.keys() - early.keys() >= {"lpips", "adversarial", "stipple"}
     assert all(on_text[name] == 0 < usual[name] for name in ("lpips", "adversarial", "features"))
     assert usual["exact"] == 0 < on_text["exact"]
-    assert usual.keys() == on_text.keys()  # or processes with different samples would mix up their logs
+    assert list(usual) == list(on_text)  # processes with different samples must log the same losses
 
 
 @pytest.mark.parametrize(("caption", "is_judged"), [("", True), (TEXT, False)])
