@@ -91,10 +91,10 @@ def with_start_shape(recipe: Recipe, run: Path) -> Recipe:
     if recipe.model not in ("lite", "cascade") or not start:
         return recipe
     is_unshaped = recipe.lite == LiteShape(timestep=recipe.lite.timestep)
-    if not is_unshaped and (recipe.model == "lite" or is_run(start)):
+    earlier_run = Path(start) if is_run(start) else None
+    if not is_unshaped and (recipe.model == "lite" or earlier_run):
         return recipe
-    if find_checkpoint(run) or is_run(start):
-        source = run if find_checkpoint(run) else Path(start)
+    if source := find_checkpoint(run) or earlier_run:
         shape = build(LiteShape, read_run(source)["recipe"]["lite"], f"{source}: lite")
         return replace(recipe, lite=replace(shape, timestep=recipe.lite.timestep))
     bundle = find_start(start)

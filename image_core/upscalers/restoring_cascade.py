@@ -18,6 +18,8 @@ from image_core.upscalers.tensors import Sources, on_device
 class RestoringCascade(CascadeUpscaler):
     """Upscale with a bundle that holds a compact model with its controls, and a generator."""
 
+    shimmers = True
+
     def __init__(self, compact: CompactUpscaler, *arguments: Any, **settings: Any) -> None:
         super().__init__(compact.doubler, *arguments, **settings)
         self.compact, self.estimator = compact, compact.estimator

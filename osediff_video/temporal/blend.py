@@ -16,7 +16,6 @@ from image_core.images import AnyImage, AnyValues, resize_bicubic, strips, white
 from image_core.upscalers.cascade import CascadeUpscaler, Previous
 from image_core.upscalers.interface import Prediction, Upscaler
 from image_core.upscalers.one_step import OneStepUpscaler
-from image_core.upscalers.restoring_cascade import RestoringCascade
 from osediff_video.options import VideoOptions
 from osediff_video.temporal import on_device
 from osediff_video.temporal.flow import Motion, largest, resize_motion, warp
@@ -43,12 +42,13 @@ UNSETTLED = 4.0
 class State:
     """Carry images from frame to frame, (H, W, 3), in the units of the output.
 
-    image: the last output, before rounding.
-    guide: the upsampled input that its decoder saw or, for `StillBlend`, the source blended like it.
+    image: the last output, before rounding. guide: the upsampled input that its decoder saw.
+    source: the source frames blended like the output, in 8-bit code values.
     """
 
     image: AnyValues
     guide: AnyValues | None = None
+    source: AnyValues | None = None
 
 
 @dataclass(frozen=True)
@@ -137,18 +137,19 @@ class StillBlend:
     strength: float
 
     def begin(self, step: Predicted) -> State:
-        return State(values_of(step), source_values(step) + UNSETTLED)
+        return State(values_of(step), source=source_values(step) + UNSETTLED)
 
     def carry(self, state: State, step: Predicted) -> State:
-        assert step.motion is not None and isinstance(state.guide, np.ndarray)
+        assert step.motion is not None and isinstance(state.source, np.ndarray)
         flow, current = step.motion.flow, source_values(step)
-        change = cv2.GaussianBlur(largest(current - state.guide), (0, 0), STILL_SIGMA_PX)
+        change = cv2.GaussianBlur(largest(current - state.source), (0, 0), STILL_SIGMA_PX)
         still = np.exp(-np.square(change / STILL_CHANGE) - np.square(cv2.magnitude(*cv2.split(flow)) / STILL_FLOW_PX))
         kept = min(1, self.strength / VideoOptions.temporal_strength)
         weight = still * kept + (1 - still) * self.strength * step.motion.confidence
         motion = Motion(flow * (1 - still[..., None]), weight)
         whole = PixelBlend(1, 1)
-        return State(whole.carry(state, replace(step, motion=motion)).image, whole.mixed(current, state.guide, motion))
+        image = whole.carry(state, replace(step, motion=motion)).image
+        return State(image, source=whole.mixed(current, state.source, motion))
 
 
 @dataclass(frozen=True)
@@ -208,7 +209,7 @@ def choose_blend(options: VideoOptions, upscaler: Upscaler) -> Blend:
     """Return the blend for a `--temporal` other than off."""
     pixel = PixelBlend.of(options.temporal_strength, upscaler.generative)
     if options.temporal != "latent":
-        if isinstance(upscaler, RestoringCascade):
+        if upscaler.shimmers:
             return StillBlend(options.temporal_strength)
         return pixel if upscaler.blend_limit is None else LimitedBlend(options.temporal_strength, upscaler.blend_limit)
     model = OneStepUpscaler.of(upscaler, "--temporal latent")

@@ -19,8 +19,8 @@ from osediff_video.temporal.flow import dis_flow
 from osediff_video.temporal.model_input import with_optical_flow
 from osediff_video.types import Frame
 from tests.support.media_files import read
+from tests.support.pans import frames, lossless_video, pan, spread
 from tests.support.tiny_lite import write_plain
-from tests.video.test_temporal import frames, lossless_video, pan, spread
 
 CPU = {"device": torch.device("cpu"), "dtype": torch.float32}
 

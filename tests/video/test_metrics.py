@@ -18,7 +18,7 @@ from osediff_video.metrics.image import edges_kept, gradient_kept, image_scores,
 from osediff_video.metrics.video import VideoScores, farneback, half, warping_error
 from osediff_video.temporal.flow import dis_flow
 from tests.support.media_files import copy, sample_image, write_video
-from tests.video.test_temporal import pan
+from tests.support.pans import pan
 
 
 def noisy(image, sigma, seed=0):

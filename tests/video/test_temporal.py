@@ -1,4 +1,4 @@
-"""Cuts, motion and the blend along it."""
+"""Cuts, optical flow and repeated frames."""
 
 import itertools
 from dataclasses import replace
@@ -9,45 +9,17 @@ import numpy as np
 import pytest
 
 from image_core.errors import MediaError
-from image_core.upscalers.interface import Prediction
 from osediff_video.encoding import Encoding
 from osediff_video.options import VideoOptions
 from osediff_video.plain_resize import PlainResize
 from osediff_video.run import upscale_video
 from osediff_video.shots.cuts import SETTLED, mark_cuts, mark_listed_cuts, read_cut_list, thumbnail
 from osediff_video.temporal import flow as flow_module
-from osediff_video.temporal.blend import WARMUP_FRAMES, LimitedBlend, PixelBlend, StillBlend, blend_frames, next_state
 from osediff_video.temporal.flow import dis_flow, motion, resize_motion, warp
 from osediff_video.temporal.model_input import with_optical_flow
 from osediff_video.types import Frame
 from tests.support.media_files import copy, info, read, write_video
-
-HALF = PixelBlend.of(0.7, generative=False)
-
-
-def scene(seed, height=96, width=128):
-    """A smooth random texture, larger than a frame."""
-    noise = np.random.default_rng(seed).random((height + 64, width + 64, 3)).astype(np.float32)
-    smooth = cv2.GaussianBlur(noise, (0, 0), 2.5)
-    smooth = (smooth - smooth.min()) / (smooth.max() - smooth.min())
-    return smooth * (0.3 + 0.5 * np.random.default_rng(seed + 100).random(3, np.float32))
-
-
-def view(texture, x, y, height=96, width=128):
-    """The texture moved by a part of a pixel, uint8."""
-    matrix = np.array([[1, 0, -x - 16], [0, 1, -y - 16]], np.float32)
-    return np.rint(cv2.warpAffine(texture, matrix, (width, height), flags=cv2.INTER_CUBIC) * 255).astype(np.uint8)
-
-
-def pan(seed, count, noise=0.0, step=(1.3, 0.4)):
-    texture, draw = scene(seed), np.random.default_rng(seed)
-    clean = [view(texture, step[0] * n, step[1] * n) for n in range(count)]
-    noisy = [np.clip(image + draw.normal(0, noise, image.shape), 0, 255).round().astype(np.uint8) for image in clean]
-    return clean, noisy if noise else clean
-
-
-def frames(images):
-    return [Frame(image, n) for n, image in enumerate(images)]
+from tests.support.pans import frames, lossless_video, pan, scene, view
 
 
 @pytest.mark.parametrize("shift", [(0, 0), (3, 0), (-2.4, 1.7), (0.5, -0.5), (6, 5)])
@@ -106,106 +78,6 @@ def test_enlarged_motion_is_in_the_larger_pixels():
     assert large.flow.shape == (384, 512, 2) and abs(np.median(large.flow[..., 0]) - 12) < 0.5
 
 
-def spread(images, clean):
-    """How much the error against a clean image changes from frame to frame."""
-    errors = [image.astype(float) - truth for image, truth in zip(images, clean, strict=True)]
-    return float(np.mean([np.abs(b - a).mean() for a, b in itertools.pairwise(errors)]))
-
-
-def unchanged(marked, first=0):
-    """Steps whose model is the identity."""
-    return (step.with_prediction(Prediction(step.frame.image)) for step in with_optical_flow(marked, first, dis_flow))
-
-
-def run(images, blend=HALF, segment=1000, first=0):
-    return [image for _, image in blend_frames(unchanged(frames(images), first), lambda _: blend, segment)]
-
-
-@pytest.mark.parametrize("generative", [False, True])
-def test_noise_on_a_pan_is_calmed_and_the_image_stays_sharp(generative):
-    clean, noisy = pan(5, 16, noise=6)
-    calm = run(noisy, PixelBlend.of(0.7, generative))
-    inner = np.s_[16:-16, 32:-16]
-    before, after = (spread([i[inner] for i in s], [i[inner] for i in clean]) for s in (noisy, calm))
-    assert after < (0.8 if generative else 0.55) * before
-    error = [np.mean((i[inner].astype(float) - t[inner]) ** 2) for i, t in zip(calm[4:], clean[4:], strict=True)]
-    noise = [np.mean((i[inner].astype(float) - t[inner]) ** 2) for i, t in zip(noisy[4:], clean[4:], strict=True)]
-    assert np.mean(error) < 0.8 * np.mean(noise)
-    assert (
-        np.abs(np.diff(calm[-1][inner].astype(float), axis=1)).mean()
-        > 0.9 * np.abs(np.diff(clean[-1][inner].astype(float), axis=1)).mean()
-    )
-
-
-@pytest.mark.parametrize("depth", [np.uint8, np.uint16])
-def test_the_limited_blend_calms_more_and_leaves_no_stronger_ghost_than_its_limit(depth):
-    unit = np.iinfo(depth).max // 255
-    clean, noisy = ([image.astype(depth) * unit for image in images] for images in pan(5, 16, noise=3))
-    inner = np.s_[16:-16, 32:-16]
-    usual, firm = (run(noisy, blend) for blend in (HALF, LimitedBlend(0.7, 8)))
-    errors = [np.diff([a[inner] / 1 - b[inner] for a, b in zip(s, clean, strict=True)], axis=0) for s in (usual, firm)]
-    assert errors[1][8:].std() < 0.95 * errors[0][8:].std()
-    assert np.abs(np.array(firm, int) - noisy).max() == 8 * unit
-
-
-@pytest.mark.parametrize("blend", [LimitedBlend(0.7, 8), StillBlend(0.7)], ids=["limited", "still"])
-@pytest.mark.parametrize("rate", [0.2, 0.5, 1, 2])
-def test_a_firm_blend_follows_a_fade(rate, blend):
-    image, draw = view(scene(6), 0, 0)[:48, :64] + 90.0, np.random.default_rng(0)
-    fade = [draw.normal(image - rate * n, 1).round().clip(0, 255).astype(np.uint8) for n in range(30)]
-    assert abs(run(fade, blend)[-1].mean() - fade[-1].mean()) < 2
-
-
-@pytest.mark.parametrize("depth", [np.uint8, np.uint16])
-def test_the_still_blend_keeps_a_background_that_the_model_makes_shimmer(depth):
-    unit, draw = np.iinfo(depth).max // 255, np.random.default_rng(0)
-    images = [np.hstack([view(scene(6), 0, 0), moving]).astype(depth) * unit for moving in pan(5, 24, step=(1, 0.4))[0]]
-    results = [image + draw.integers(0, 5 * unit, image.shape, depth) for image in images]
-    steps = [
-        step.with_prediction(Prediction(one)) for step, one in zip(unchanged(frames(images)), results, strict=True)
-    ]
-    usual, still, none = (
-        np.array([image for _, image in blend_frames(steps, lambda _, blend=blend: blend, 1000)]) / unit
-        for blend in (HALF, StillBlend(0.7), StillBlend(0))
-    )
-    assert np.diff(still[16:, :, :96], axis=0).std() < 0.5 * np.diff(usual[16:, :, :96], axis=0).std()
-    assert np.abs(still - usual)[:, 8:-8, 160:-16].mean() < 0.05
-    assert np.array_equal(none, np.array(results) / unit)
-
-
-def test_the_still_blend_does_not_smear_faint_texture_in_a_pan():
-    faint = [100 + image // 16 for image in pan(5, 16)[0]]
-    usual, still = (np.abs(np.array(run(faint, blend), int) - faint).mean() for blend in (HALF, StillBlend(0.7)))
-    assert still < usual + 0.05
-
-
-def test_a_still_image_gives_one_output_bit_for_bit():
-    image = view(scene(6), 0, 0)
-    outputs = run([image] * 20, segment=6)
-    assert all(np.array_equal(output, outputs[0]) for output in outputs)
-
-
-def test_a_hard_cut_bleeds_nothing():
-    first, second = pan(7, 8)[0], pan(8, 8)[0]
-    marked = list(mark_cuts(frames(first + second)))
-    assert [n for n, frame in enumerate(marked) if frame.cut] == [0, 8]
-    together = [image for _, image in blend_frames(unchanged(marked), lambda _: HALF, 1000)]
-    alone = run(second)
-    assert all(np.array_equal(a, b) for a, b in zip(together[8:], alone, strict=True))
-
-
-def test_neither_motion_nor_a_flash_is_a_cut():
-    moving = pan(9, 20, step=(5, 2))[0]
-    assert [n for n, frame in enumerate(mark_cuts(frames(moving))) if frame.cut] == [0]
-    flashed = [*moving[:10], np.full_like(moving[0], 255), *moving[11:]]
-    assert [n for n, frame in enumerate(mark_cuts(frames(flashed))) if frame.cut] == [0]
-    calm, plain = run(flashed), run(moving)
-    assert np.array_equal(calm[10], flashed[10]) and np.abs(calm[14].astype(float) - plain[14]).mean() < 1  # no ghost
-    black = [np.zeros_like(moving[0])] * 10
-    assert [n for n, frame in enumerate(mark_cuts(frames(black))) if frame.cut] == [0]
-    assert len(list(mark_cuts(frames(black[:1])))) == 1 and not list(mark_cuts([]))
-
-
 def test_cuts_do_not_depend_on_where_reading_began():
     images = pan(7, 20)[0] + pan(8, 20)[0] + pan(9, 20)[0]
     whole = [frame.cut for frame in mark_cuts(frames(images))]
@@ -225,25 +97,6 @@ def test_a_list_of_cuts(tmp_path):
             read_cut_list(path)
 
 
-def test_a_segment_depends_on_its_warm_up_alone():
-    noisy = pan(5, 40, noise=6)[1]
-    whole = run(noisy, segment=20)
-    begun_late = run(noisy[20 - WARMUP_FRAMES :], segment=20, first=20 - WARMUP_FRAMES)
-    assert all(np.array_equal(a, b) for a, b in zip(whole[20:], begun_late[WARMUP_FRAMES:], strict=True))
-    endless = run(noisy)
-    inside = np.abs(whole[19].astype(float) - endless[19]).mean()
-    border = np.abs(whole[20].astype(float) - endless[20]).mean()
-    assert inside == 0 and border < 0.3  # levels of 255: what is older than the warm-up
-
-
-def test_depth_of_the_state_is_more_than_that_of_the_output():
-    image = np.full((32, 32, 3), 100, np.uint8)
-    state = None
-    for step in unchanged(frames([image, image + 1, image])):
-        state = next_state(state, step, HALF)
-    assert state.image.dtype == np.float32 and 100 < state.image.mean() < 101
-
-
 class Counting(PlainResize):
     def __init__(self, scale=1.0):
         super().__init__(scale)
@@ -252,14 +105,6 @@ class Counting(PlainResize):
     def predict(self, images, *rest):
         self.seen += len(images)
         return super().predict(images, *rest)
-
-
-def lossless_video(path, images):
-    """The images as a video, bit for bit."""
-    times = [40 * n for n in range(len(images))]
-    base = Fraction(1, 1000)
-    size = images[0].shape[:2]
-    return write_video(path, times, time_base=base, codec="ffv1", pix_fmt="bgr0", images=images, tags=None, size=size)
 
 
 def test_repeated_frames_cost_no_model_run_and_come_out_equal(tmp_path):
@@ -287,31 +132,6 @@ def test_off_is_what_images_alone_would_give(tmp_path):
 def test_a_video_of_one_frame(tmp_path):
     source = write_video(tmp_path / "in.mp4", [0])
     assert copy(source, tmp_path / "out.mp4", temporal="pixel").frames == 1
-
-
-def test_a_jump_that_no_flow_can_follow_leaves_the_frame_alone():
-    texture = scene(11, 96, 1200)
-    before, now = (view(texture, x, 0, 96, 200) for x in (0, 1000))
-    assert motion(before, now).confidence.mean() < 0.15
-    calm = run([before, now])
-    assert (
-        np.abs(calm[1].astype(float) - now).mean() < 2 and np.percentile(np.abs(calm[1].astype(float) - now), 95) < 12
-    )
-
-
-def test_a_fade_changes_the_shot_in_the_black_a_dissolve_nowhere_and_neither_leaves_a_ghost():
-    first, second = pan(7, 30)[0], pan(8, 30)[0]
-    out = [np.rint(image * (1 - n / 15)).astype(np.uint8) for n, image in enumerate(first[:16])]
-    faded = [*out, *(np.rint(image * (n / 15)).astype(np.uint8) for n, image in enumerate(second[:16]))]
-    assert {n for n, frame in enumerate(mark_cuts(frames(faded))) if frame.cut} <= {0, 15, 16, 17}
-    mixed = [
-        np.rint(a * (1 - n / 29) + b * (n / 29)).astype(np.uint8)
-        for n, (a, b) in enumerate(zip(first, second, strict=True))
-    ]
-    assert [n for n, frame in enumerate(mark_cuts(frames(mixed))) if frame.cut] == [0]
-    for images in (faded, mixed):
-        for calm, image in zip(run(images), images, strict=True):
-            assert np.abs(calm.astype(float) - image).mean() < 1.5
 
 
 def test_a_list_of_cuts_that_is_none_fails_before_work(tmp_path):

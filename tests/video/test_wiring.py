@@ -29,9 +29,9 @@ from osediff_video.temporal.model_input import ModelInput, Predicted, with_optic
 from osediff_video.temporal.raft import UPDATES, Raft
 from osediff_video.types import Frame
 from tests.support.media_files import copy, info, sample_image, write_video
+from tests.support.pans import scene, view
 from tests.support.tiny_lite import upscaler
 from tests.video.test_job import stopped_copy
-from tests.video.test_temporal import scene, view
 
 
 @pytest.fixture(scope="module")

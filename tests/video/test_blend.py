@@ -1,0 +1,151 @@
+"""The temporal blend of pixels."""
+
+import numpy as np
+import pytest
+
+from image_core.upscalers.interface import Prediction
+from osediff_video.shots.cuts import mark_cuts
+from osediff_video.temporal.blend import WARMUP_FRAMES, LimitedBlend, PixelBlend, StillBlend, blend_frames, next_state
+from osediff_video.temporal.flow import dis_flow, motion
+from osediff_video.temporal.model_input import with_optical_flow
+from tests.support.pans import frames, pan, scene, spread, view
+
+HALF = PixelBlend.of(0.7, generative=False)
+
+
+def unchanged(marked, first=0):
+    """Steps whose model is the identity."""
+    return (step.with_prediction(Prediction(step.frame.image)) for step in with_optical_flow(marked, first, dis_flow))
+
+
+def run(images, blend=HALF, segment=1000, first=0):
+    return [image for _, image in blend_frames(unchanged(frames(images), first), lambda _: blend, segment)]
+
+
+@pytest.mark.parametrize("generative", [False, True])
+def test_noise_on_a_pan_is_calmed_and_the_image_stays_sharp(generative):
+    clean, noisy = pan(5, 16, noise=6)
+    calm = run(noisy, PixelBlend.of(0.7, generative))
+    inner = np.s_[16:-16, 32:-16]
+    before, after = (spread([i[inner] for i in s], [i[inner] for i in clean]) for s in (noisy, calm))
+    assert after < (0.8 if generative else 0.55) * before
+    error = [np.mean((i[inner].astype(float) - t[inner]) ** 2) for i, t in zip(calm[4:], clean[4:], strict=True)]
+    noise = [np.mean((i[inner].astype(float) - t[inner]) ** 2) for i, t in zip(noisy[4:], clean[4:], strict=True)]
+    assert np.mean(error) < 0.8 * np.mean(noise)
+    assert (
+        np.abs(np.diff(calm[-1][inner].astype(float), axis=1)).mean()
+        > 0.9 * np.abs(np.diff(clean[-1][inner].astype(float), axis=1)).mean()
+    )
+
+
+@pytest.mark.parametrize("depth", [np.uint8, np.uint16])
+def test_the_limited_blend_calms_more_and_leaves_no_stronger_ghost_than_its_limit(depth):
+    unit = np.iinfo(depth).max // 255
+    clean, noisy = ([image.astype(depth) * unit for image in images] for images in pan(5, 16, noise=3))
+    inner = np.s_[16:-16, 32:-16]
+    usual, firm = (run(noisy, blend) for blend in (HALF, LimitedBlend(0.7, 8)))
+    errors = [np.diff([a[inner] / 1 - b[inner] for a, b in zip(s, clean, strict=True)], axis=0) for s in (usual, firm)]
+    assert errors[1][8:].std() < 0.95 * errors[0][8:].std()
+    assert np.abs(np.array(firm, int) - noisy).max() == 8 * unit
+
+
+@pytest.mark.parametrize("blend", [LimitedBlend(0.7, 8), StillBlend(0.7)], ids=["limited", "still"])
+@pytest.mark.parametrize("rate", [0.2, 0.5, 1, 2])
+def test_a_firm_blend_follows_a_fade(rate, blend):
+    image, draw = view(scene(6), 0, 0)[:48, :64] + 90.0, np.random.default_rng(0)
+    fade = [draw.normal(image - rate * n, 1).round().clip(0, 255).astype(np.uint8) for n in range(30)]
+    assert abs(run(fade, blend)[-1].mean() - fade[-1].mean()) < 2
+
+
+@pytest.mark.parametrize("depth", [np.uint8, np.uint16])
+def test_the_still_blend_keeps_a_background_that_the_model_makes_shimmer(depth):
+    unit, draw = np.iinfo(depth).max // 255, np.random.default_rng(0)
+    images = [np.hstack([view(scene(6), 0, 0), moving]).astype(depth) * unit for moving in pan(5, 24, step=(1, 0.4))[0]]
+    results = [image + draw.integers(0, 5 * unit, image.shape, depth) for image in images]
+    steps = [
+        step.with_prediction(Prediction(one)) for step, one in zip(unchanged(frames(images)), results, strict=True)
+    ]
+    usual, still, none = (
+        np.array([image for _, image in blend_frames(steps, lambda _, blend=blend: blend, 1000)]) / unit
+        for blend in (HALF, StillBlend(0.7), StillBlend(0))
+    )
+    assert np.diff(still[16:, :, :96], axis=0).std() < 0.5 * np.diff(usual[16:, :, :96], axis=0).std()
+    assert np.abs(still - usual)[:, 8:-8, 160:-16].mean() < 0.05
+    assert np.array_equal(none, np.array(results) / unit)
+
+
+def test_the_still_blend_does_not_smear_faint_texture_in_a_pan():
+    faint = [100 + image // 16 for image in pan(5, 16)[0]]
+    usual, still = (np.abs(np.array(run(faint, blend), int) - faint).mean() for blend in (HALF, StillBlend(0.7)))
+    assert still < usual + 0.05
+
+
+def test_a_still_image_gives_one_output_bit_for_bit():
+    image = view(scene(6), 0, 0)
+    outputs = run([image] * 20, segment=6)
+    assert all(np.array_equal(output, outputs[0]) for output in outputs)
+
+
+def test_a_hard_cut_bleeds_nothing():
+    first, second = pan(7, 8)[0], pan(8, 8)[0]
+    marked = list(mark_cuts(frames(first + second)))
+    assert [n for n, frame in enumerate(marked) if frame.cut] == [0, 8]
+    together = [image for _, image in blend_frames(unchanged(marked), lambda _: HALF, 1000)]
+    alone = run(second)
+    assert all(np.array_equal(a, b) for a, b in zip(together[8:], alone, strict=True))
+
+
+def test_neither_motion_nor_a_flash_is_a_cut():
+    moving = pan(9, 20, step=(5, 2))[0]
+    assert [n for n, frame in enumerate(mark_cuts(frames(moving))) if frame.cut] == [0]
+    flashed = [*moving[:10], np.full_like(moving[0], 255), *moving[11:]]
+    assert [n for n, frame in enumerate(mark_cuts(frames(flashed))) if frame.cut] == [0]
+    calm, plain = run(flashed), run(moving)
+    assert np.array_equal(calm[10], flashed[10]) and np.abs(calm[14].astype(float) - plain[14]).mean() < 1  # no ghost
+    black = [np.zeros_like(moving[0])] * 10
+    assert [n for n, frame in enumerate(mark_cuts(frames(black))) if frame.cut] == [0]
+    assert len(list(mark_cuts(frames(black[:1])))) == 1 and not list(mark_cuts([]))
+
+
+def test_a_segment_depends_on_its_warm_up_alone():
+    noisy = pan(5, 40, noise=6)[1]
+    whole = run(noisy, segment=20)
+    begun_late = run(noisy[20 - WARMUP_FRAMES :], segment=20, first=20 - WARMUP_FRAMES)
+    assert all(np.array_equal(a, b) for a, b in zip(whole[20:], begun_late[WARMUP_FRAMES:], strict=True))
+    endless = run(noisy)
+    inside = np.abs(whole[19].astype(float) - endless[19]).mean()
+    border = np.abs(whole[20].astype(float) - endless[20]).mean()
+    assert inside == 0 and border < 0.3  # levels of 255: what is older than the warm-up
+
+
+def test_depth_of_the_state_is_more_than_that_of_the_output():
+    image = np.full((32, 32, 3), 100, np.uint8)
+    state = None
+    for step in unchanged(frames([image, image + 1, image])):
+        state = next_state(state, step, HALF)
+    assert state.image.dtype == np.float32 and 100 < state.image.mean() < 101
+
+
+def test_a_jump_that_no_flow_can_follow_leaves_the_frame_alone():
+    texture = scene(11, 96, 1200)
+    before, now = (view(texture, x, 0, 96, 200) for x in (0, 1000))
+    assert motion(before, now).confidence.mean() < 0.15
+    calm = run([before, now])
+    assert (
+        np.abs(calm[1].astype(float) - now).mean() < 2 and np.percentile(np.abs(calm[1].astype(float) - now), 95) < 12
+    )
+
+
+def test_a_fade_changes_the_shot_in_the_black_a_dissolve_nowhere_and_neither_leaves_a_ghost():
+    first, second = pan(7, 30)[0], pan(8, 30)[0]
+    out = [np.rint(image * (1 - n / 15)).astype(np.uint8) for n, image in enumerate(first[:16])]
+    faded = [*out, *(np.rint(image * (n / 15)).astype(np.uint8) for n, image in enumerate(second[:16]))]
+    assert {n for n, frame in enumerate(mark_cuts(frames(faded))) if frame.cut} <= {0, 15, 16, 17}
+    mixed = [
+        np.rint(a * (1 - n / 29) + b * (n / 29)).astype(np.uint8)
+        for n, (a, b) in enumerate(zip(first, second, strict=True))
+    ]
+    assert [n for n, frame in enumerate(mark_cuts(frames(mixed))) if frame.cut] == [0]
+    for images in (faded, mixed):
+        for calm, image in zip(run(images), images, strict=True):
+            assert np.abs(calm.astype(float) - image).mean() < 1.5
