@@ -18,7 +18,6 @@ from image_core.errors import RecipeError
 from train.data.contours import contour_page
 from train.data.damage import KINDS, MATERIALS, damage, jpeg
 from train.data.samples import Sample, draw_kind
-from train.data.shots.distortions import defocused, wobbled
 from train.data.shots.doubled import KEPT_FRAMES, DoubledPool, DoubledShot, is_text
 from train.data.shots.faces import read_faces, tiled_faces
 from train.data.shots.restored import RestoredPool
@@ -49,9 +48,6 @@ Captioned = tuple[str, Arrays]
 DEFOCUSED_SHARE, DEFOCUS_PX = 0.15, (0.7, 2.8)
 """Of damaged samples, whose start and ground truth get the same blur. Without them soft faces turn into posters."""
 
-WOBBLED_SHARE = 0.3
-"""Of damaged video and drawings, whose start alone is warped. Restored real footage has less straight edges."""
-
 STILL_USES, STILL_PERIOD = 4, 2048
 """A single image costs as much to make as to train on, so it returns, mirrored anew, after this many samples."""
 
@@ -80,8 +76,8 @@ class DoubledSamples(Dataset[Sample[str]]):
     def __getitem__(self, number: int) -> Sample[str]:
         rng, data = np.random.default_rng((self.seed, number)), self.data
         caption, arrays = self.repeated_still(number) or self.drawn_sequence(rng)
-        if data.shots.damaged:
-            arrays = distorted(arrays, caption, rng)
+        if data.shots.damaged and rng.random() < DEFOCUSED_SHARE:
+            arrays = defocused(arrays, float(np.exp(rng.uniform(*np.log(DEFOCUS_PX)))))
         start, motion, high = (torch.tensor(array).permute(0, 3, 1, 2) for array in arrays)
         start, motion, high = augmented(start, motion, high, rng, keeps_colors=caption == FACES)
         low = torch.cat([start / 127.5 - 1, motion], 1)
@@ -137,14 +133,9 @@ def lost_detail(shot: DoubledShot) -> float:
     return float((start - high).std() / (high.std() + 1))
 
 
-def distorted(arrays: Arrays, caption: str, rng: Generator) -> Arrays:
-    start, motion, high = arrays
-    if rng.random() < DEFOCUSED_SHARE:
-        sigma_px = float(np.exp(rng.uniform(*np.log(DEFOCUS_PX))))
-        start, high = defocused(start, sigma_px), defocused(high, sigma_px)
-    if caption in ("video", LINES) and rng.random() < WOBBLED_SHARE:
-        start = wobbled(start, rng)
-    return start, motion, high
+def defocused(arrays: Arrays, sigma_px: float) -> Arrays:
+    start, high = (np.stack([cv2.GaussianBlur(frame, (0, 0), sigma_px) for frame in frames]) for frames in arrays[::2])
+    return start, arrays[1], high
 
 
 def still_of(shot: DoubledShot, side: int, kind: str, rng: Generator) -> NDArray[np.uint8]:
