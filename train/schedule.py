@@ -26,9 +26,10 @@ def learning_rate_share(step: int, config: LoopConfig) -> float:
     """Return the share of the learning rate at `step`: up in a line, then constant, or down to 1 %."""
     if step < config.warmup_steps:
         return (step + 1) / config.warmup_steps
-    if config.schedule == "constant":
+    start = max(config.warmup_steps, config.decay_from_step)
+    if config.schedule == "constant" or step < start:
         return 1.0
-    done = (step - config.warmup_steps) / max(1, config.steps - config.warmup_steps)
+    done = (step - start) / max(1, config.steps - start)
     if config.schedule == "linear":
         return 1 - 0.99 * done
     return 0.01 + 0.99 * 0.5 * (1 + math.cos(math.pi * done))

@@ -58,6 +58,7 @@ LEARNT = {
     "loop.learning_rate": ((), "loop.learning_rate=1e-4"),
     "loop.schedule": ((), "loop.schedule=cosine"),
     "loop.warmup_steps": ((), "loop.warmup_steps=2"),
+    "loop.decay_from_step": (("loop.schedule=linear",), "loop.decay_from_step=1"),
     "loop.weight_decay": ((), "loop.weight_decay=0.5"),
     "loop.clip_norm": ((), "loop.clip_norm=1e-6"),
     "loop.ema": ((), "loop.ema=0.9"),

@@ -88,6 +88,12 @@ def test_learning_rate_rises_then_falls_or_stays():
     assert {learning_rate_share(step, LoopConfig()) for step in (0, 10, 10**6)} == {1.0}
 
 
+def test_learning_rate_is_constant_until_the_decay_begins():
+    config = LoopConfig(steps=20, warmup_steps=2, schedule="linear", decay_from_step=10)
+    rates = [learning_rate_share(step, config) for step in (2, 10, 15, 20)]
+    assert rates == pytest.approx([1, 1, 0.505, 0.01])
+
+
 def test_the_noise_schedule_is_that_of_stable_diffusion():
     assert float(alpha_bars()[999]) == pytest.approx(0.004660095, rel=1e-6)
     assert alpha_bar(280) == pytest.approx(float(alpha_bars()[280]), rel=1e-5) and len(alpha_bars()) == 1000

@@ -11,7 +11,7 @@ class LoopConfig:
     """Define the loop: batch, optimiser, schedule, checkpoints.
 
     batch: items per process and pass; accumulate: passes per step. schedule: "constant", "cosine" or "linear", after a
-    linear warm-up. optimizer: "adamw", or "muon" for the weights of hidden layers.
+    linear warm-up; the rate stays constant until decay_from_step. optimizer: "adamw", or "muon" for hidden layers.
     precision: "float32" or "bf16" (float16 is left out: the one step multiplies its rounding by 14.65).
 
     device: "auto" or "cpu". ema: share of the average kept at each step; 0 keeps no average. keep: the last so many
@@ -36,6 +36,7 @@ class LoopConfig:
     sample_every: int = 0
     validate_every: int = 0
     optimizer: Literal["adamw", "muon"] = "adamw"
+    decay_from_step: int = 0
 
     def __post_init__(self) -> None:
         for name in ("steps", "batch", "accumulate", "checkpoint_every", "keep", "log_every"):
