@@ -30,7 +30,7 @@ RESTORERS = {
     "realesr-general-x4v3": "realesr-general",
 }
 CONTROL_FIGURES = {"luma, dB": "{luma_db:+.2f}", "flicker": "{flicker:.2f}", "detail": "{detail:.2f}"}
-VARIANTS = {"lite without the hold": "`hold` off", "lite --temporal latent": "`--temporal latent`"}
+VARIANTS = {"lite-faithful without the hold": "`hold` off", "lite-faithful --temporal latent": "`--temporal latent`"}
 GUARDED = "Set14, whole"
 """The set of which patterns are shown, not distances."""
 
@@ -241,7 +241,7 @@ def variants() -> str:
     """What the fusion, the hold and the latent blend each change."""
     found = {row["method"]: row for row in rows("neighbours") if row["coding"] == "crf 22"}
     forms = {"vgg": ".3f", "psnr_y": ".2f", "flicker": ".2f", "halos": ".2f"}
-    titles = {"lite": "`lite`", "lite --no-fuse": "`--no-fuse`", **VARIANTS}
+    titles = {"lite-faithful": "`lite-faithful`", "lite-faithful --no-fuse": "`--no-fuse`", **VARIANTS}
     body = [[title, *(f"{found[one][key]:{form}}" for key, form in forms.items())] for one, title in titles.items()]
     return table(["H.264 CRF 22", "LPIPS", "PSNR", "flicker", "halos"], body)
 

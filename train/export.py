@@ -180,8 +180,7 @@ def _lite_bundle(
     described = inherited(parent.config) if parent else described_by_name(config.name, config.kind)
     config = dataclasses.replace(config, **described)
     if recipe.data.shots.damaged:  # the generator never sees the fusion's result, so it needs no sharpened one
-        hold = config.hold if parent else "full"
-        config = dataclasses.replace(config, controls=CONTROLS, fusion_head="faithful", hold=hold)
+        config = dataclasses.replace(config, controls=CONTROLS, fusion_head="faithful")
     generator.half()
     assert isinstance(generator.autoencoder, LiteAutoencoder)
     autoencoder, unet = generator.autoencoder, generator.unet

@@ -22,7 +22,7 @@ RELEASED = {
 SHIPPED = {
     "lite": {
         *("cc54c2b1f0e3204b", "9b8a051ed671706a", "b0def1c5aba1222d", "453ea4038fbf5ea1", "515f9b635f9c01ca"),
-        "986da3e88fa99287",
+        *("986da3e88fa99287", "b6c97040869ce229"),
         *("47e7f51d1a627397", "9d78f440e6f3d704"),  # as lite-cascade
     },
     "lite-faithful": {"b5dedfcb551b738d", "badf349da76ae01e", "50b4d2dd0383b72d"},

@@ -29,7 +29,8 @@ def test_the_tones_that_are_kept_are_those_of_the_input_and_not_of_lite_x2(model
     assert (tones(to_tensor([result])) - tones(to_tensor([bicubic(low)]))).abs().max() * 127.5 < 0.3
 
 
-def test_the_queue_counts_all_that_waits_for_the_latent_blend(model, tmp_path):
+def test_the_queue_counts_all_that_waits_for_the_latent_blend(tmp_path):
+    model = load_upscaler("lite-faithful", device="cpu", precision="fp32")  # it has the hold, whose planes wait too
     clip = write_clip(tmp_path / "in.mkv", pan(2, 24, 32), "bgr0")
     plan = plan_video(Order(clip, tmp_path / "out.mkv", 4, Encoding("ffv1"), VideoOptions(temporal="latent")))
     restorer = pipeline_for(plan, model).restorer

@@ -22,7 +22,7 @@ from osediff_video.temporal.blend import WARMUP_FRAMES
 from osediff_video.temporal.flow import dis_flow
 from osediff_video.temporal.hold import held_to_known
 from osediff_video.temporal.model_input import with_optical_flow
-from osediff_video.temporal.neighbours import LEAD_FRAMES, with_neighbours
+from osediff_video.temporal.neighbours import LEAD_FRAMES, fused_shot, with_neighbours
 from osediff_video.types import Frame
 from tests.guards import material
 from tests.support.tiny_lite import write_plain
@@ -127,7 +127,7 @@ def test_each_model_is_shown_its_own_detail(page):
 
 @pytest.mark.parametrize("name", fusion_network.MODELS)
 def test_a_video_is_fused_for_the_model_that_makes_it(page, name, tmp_path):
-    model = load_upscaler(write_plain(tmp_path / name, fusion_head=FUSIONS[name].head).path)
+    model = load_upscaler(write_plain(tmp_path / name, fusion_head=FUSIONS[name].head, hold="full").path)
     lows = [small(truth) for truth in hand_held(page, 2)]
     first, made = upscale_frames(lows, model=model, video=VideoOptions(temporal_strength=1e-4))
     assert np.array_equal(first, model(lows[:1])[0])
@@ -159,7 +159,7 @@ def test_the_hold_leaves_the_finest_texture_to_the_cascade_alone(page):
 def test_small_text_is_taken_from_the_fusion_and_not_from_the_first_stage(model):
     lows = [small(truth) for truth in hand_held(np.pad(material.text(), ((32, 32), (32, 32), (0, 0)), "edge"), 4)]
     *_, made = upscale_frames(lows, model=model, video=VideoOptions(temporal_strength=1e-4))
-    step = fused_steps(lows, model="lite-faithful")[-1]
+    step = fused_shot(lows, HEIGHT, WIDTH, model.fusion)[-1]
     assert np.median(np.abs(made.astype(int) - held(step, step.start)).mean((1, 2))) < 0.3
 
 
@@ -172,7 +172,7 @@ def test_restored_scenes_are_not_fused(page, monkeypatch):
 
 
 def test_the_latent_blend_holds_its_result_too(page):
-    model = load_upscaler("lite-cascade", precision="fp32")
+    model = load_upscaler("lite-faithful", precision="fp32")
     lows = [small(truth) for truth in hand_held(page, 4)]
     pixel, latent = (
         list(upscale_frames(lows, model=model, video=VideoOptions(temporal=name, temporal_strength=1e-4)))[-1]
