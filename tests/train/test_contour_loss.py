@@ -4,7 +4,7 @@ import pytest
 import torch
 from torch.nn import functional as F
 
-from train.losses.contours import crookedness
+from train.losses.contours import LONG, crookedness
 
 ROWS, COLUMNS = torch.meshgrid(torch.arange(64.0), torch.arange(64.0), indexing="ij")
 
@@ -29,6 +29,12 @@ def test_a_wavering_edge_costs_and_a_straight_one_elsewhere_or_harder_does_not(s
     assert cost(edge(slant, width_px=0.6)) < 0.2 * wavering
     assert cost(edge(slant, width_px=3.0)) < 0.2 * wavering
     assert abs(cost(0.3 * edge(slant, waver_px=1.0)) - wavering) < 0.01  # paler, as crooked
+
+
+def test_long_contours_include_faint_and_soft_edges():
+    target, wavering = (0.2 * edge(0.3, waver_px, width_px=4.0) for waver_px in (0.0, 1.0))
+    assert crookedness(wavering, target) == 0
+    assert crookedness(wavering, target, LONG) > 0.05 > 20 * crookedness(target, target, LONG)
 
 
 def test_texture_and_flat_areas_are_not_contours():

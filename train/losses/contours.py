@@ -4,21 +4,34 @@ Out of a codec's blocks a straight frame comes as a staircase. A network that to
 step in its place. Here the slope of the image along the target's contour tells; how sharp it is across does not.
 """
 
+from typing import NamedTuple
+
 import torch
 from torch import Tensor
 from torch.nn import functional as F
 
-NOISE_PX, WINDOW_PX = 1.0, 2.5
-"""Blurs of the target before its slopes are read, and of their products: contours keep one direction over so much."""
-
-LEAST_COHERENCE = 0.8
-"""From here on, up to 1, a place counts: texture and corners have no one direction."""
-
-LEAST_SLOPE, FULL_SLOPE = 0.05, 0.1
-"""Change per pixel in [-1, 1], from which on a place counts, and counts wholly."""
+NOISE_PX = 1.0
+"""Blur of the target before its slopes are read."""
 
 
-def crookedness(image: Tensor, target: Tensor) -> Tensor:
+class Contours(NamedTuple):
+    """Define which places of the target count as contours.
+
+    window_px: they keep one direction over so much. least_coherence: up to 1; texture and corners have less.
+    slope: change per pixel in [-1, 1], from which on a place counts wholly; it begins to count at `least_slope`.
+    """
+
+    window_px: float
+    least_coherence: float
+    least_slope: float
+    slope: float
+
+
+STRONG, LONG = Contours(2.5, 0.8, 0.05, 0.1), Contours(4.0, 0.7, 0.015, 0.04)
+"""At x4 a codec's wobble is twice as long as at x2, and the edges of soft sources are half as steep."""
+
+
+def crookedness(image: Tensor, target: Tensor, contours: Contours = STRONG) -> Tensor:
     """Return the share of the energy of slopes at the target's contours that points along them. Scalar in [0, 1].
 
     image, target: (B, 3, H, W) in [-1, 1], of which grey counts. The squared sine of the angle between the image's
@@ -26,20 +39,21 @@ def crookedness(image: Tensor, target: Tensor) -> Tensor:
     sideways or harder than the target's costs nothing. 0 where there are none. Differentiable in `image`.
     """
     with torch.no_grad():
-        across, down, weight = normals(target.float().mean(1, keepdim=True))
+        across, down, weight = normals(target.float().mean(1, keepdim=True), contours)
     x, y = slopes(image.float().mean(1, keepdim=True))
     along = (weight * (down * x - across * y).square()).sum()
     whole = (weight * (x.square() + y.square())).sum()
     return along / whole.clamp_min(1e-6)
 
 
-def normals(grey: Tensor) -> tuple[Tensor, Tensor, Tensor]:
+def normals(grey: Tensor, contours: Contours) -> tuple[Tensor, Tensor, Tensor]:
     """Return unit normals of contours, x and y, and how much each place counts as one, each (B, 1, H, W)."""
+    window_px, least_coherence, least_slope, slope = contours
     x, y = slopes(blurred(grey, NOISE_PX))
-    xx, yy, xy = (blurred(product, WINDOW_PX) for product in (x * x, y * y, x * y))
+    xx, yy, xy = (blurred(product, window_px) for product in (x * x, y * y, x * y))
     coherence = torch.hypot(xx - yy, 2 * xy) / (xx + yy).clamp_min(1e-9)
-    clear = ((coherence - LEAST_COHERENCE) / (1 - LEAST_COHERENCE)).clamp(0, 1)
-    strong = ((torch.hypot(x, y) - LEAST_SLOPE) / (FULL_SLOPE - LEAST_SLOPE)).clamp(0, 1)
+    clear = ((coherence - least_coherence) / (1 - least_coherence)).clamp(0, 1)
+    strong = ((torch.hypot(x, y) - least_slope) / (slope - least_slope)).clamp(0, 1)
     angle = torch.atan2(2 * xy, xx - yy) / 2
     return angle.cos(), angle.sin(), clear * strong
 

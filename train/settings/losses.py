@@ -37,6 +37,7 @@ class LossConfig:
     low_band: a cascade's error in means over 4 x 4 pixels, from that step on.
     min_contrast: a cascade's perceptual losses fade out where its start has less detail, in 8-bit code values.
     solid: a cascade's error on small images of one colour, which shows what zero padding does to their borders.
+    long_contours: as contours for a cascade, but over a longer stretch and on fainter edges too.
     balance: the weights of LPIPS, VSD, adversarial and feature_matching are shares of the pixel loss's gradient,
     measured at every step where the two meet, instead of plain factors.
     """
@@ -67,6 +68,7 @@ class LossConfig:
     low_band: float = 2.0
     min_contrast: float = 0.0
     solid: float = 0.0
+    long_contours: float = 0.0
 
     def __post_init__(self) -> None:
         if self.honest and not self.spared:

@@ -39,7 +39,7 @@ COMPACT_KEYS = SHOT_KEYS | {"loss": (*SHOT_KEYS["loss"], "pixel", "gradient", "f
 """The keys that the compact model reads, of the tables that it does not read whole."""
 
 MAX_CASCADE_CROP_PX, MAX_CASCADE_FRAMES = 208, 8
-CASCADE_LOSSES = ("perceptual_from_step", "min_contrast", "solid")
+CASCADE_LOSSES = ("perceptual_from_step", "min_contrast", "solid", "long_contours")
 CASCADE_KEYS = SHOT_KEYS | {
     "lite": tuple(key.name for key in fields(LiteShape) if key.name not in ("prompt_width", "attention")),
     "compact": (),

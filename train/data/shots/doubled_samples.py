@@ -22,6 +22,7 @@ from train.data.shots.doubled import KEPT_FRAMES, DoubledPool, DoubledShot, is_t
 from train.data.shots.faces import read_faces, tiled_faces
 from train.data.shots.restored import RestoredPool
 from train.data.shots.scenes import HEIGHT, WIDTH
+from train.data.shots.softness import defocused, reachable
 from train.settings.data import DataConfig
 
 TEXT = "text"
@@ -45,8 +46,8 @@ Arrays = tuple[NDArray[Any], NDArray[Any], NDArray[Any]]
 
 Captioned = tuple[str, Arrays]
 
-DEFOCUSED_SHARE, DEFOCUS_PX = 0.15, (0.7, 2.8)
-"""Of damaged samples, whose start and ground truth get the same blur. Without them soft faces turn into posters."""
+DEFOCUSED_SHARE, DEFOCUS_PX = 0.12, (1, 3)
+"""Of damaged samples, whose start and ground truth get the same blur."""
 
 STILL_USES, STILL_PERIOD = 4, 2048
 """A single image costs as much to make as to train on, so it returns, mirrored anew, after this many samples."""
@@ -68,7 +69,6 @@ class DoubledSamples(Dataset[Sample[str]]):
         self.shots = min(HELD_OUT_SHOTS, data.shots.count) if held_out else data.shots.count
         self.heads = read_faces(Path(data.folder), Path(data.shots.faces)) if data.shots.faces and not held_out else []
         self.stills: dict[int, tuple[tuple[int, int], Captioned | None]] = {}
-        self.losses: dict[int, float] = {}
 
     def __len__(self) -> int:
         return self.length
@@ -76,8 +76,8 @@ class DoubledSamples(Dataset[Sample[str]]):
     def __getitem__(self, number: int) -> Sample[str]:
         rng, data = np.random.default_rng((self.seed, number)), self.data
         caption, arrays = self.repeated_still(number) or self.drawn_sequence(rng)
-        if data.shots.damaged and rng.random() < DEFOCUSED_SHARE:
-            arrays = defocused(arrays, float(np.exp(rng.uniform(*np.log(DEFOCUS_PX)))))
+        if data.shots.damaged:
+            arrays = softened(arrays, caption, rng)
         start, motion, high = (torch.tensor(array).permute(0, 3, 1, 2) for array in arrays)
         start, motion, high = augmented(start, motion, high, rng, keeps_colors=caption == FACES)
         low = torch.cat([start / 127.5 - 1, motion], 1)
@@ -103,16 +103,7 @@ class DoubledSamples(Dataset[Sample[str]]):
 
     def drawn_sequence(self, rng: Generator) -> Captioned:
         index = int(rng.integers(self.shots))
-        if self.data.shots.damaged and not is_text(index):
-            # the milder of two: a sharp ground truth for a start without its detail teaches brush strokes
-            other = int(rng.integers(self.shots))
-            index = index if is_text(other) else min(index, other, key=self.lost_detail)
         return TEXT if is_text(index) else "video", sequence(self.pool[index], self.data, rng)
-
-    def lost_detail(self, index: int) -> float:
-        if index not in self.losses:
-            self.losses[index] = lost_detail(self.pool[index])
-        return self.losses[index]
 
     def still(self, high: NDArray[np.uint8], kind: str, rng: Generator) -> Arrays:
         scale = 2 if kind in MATERIALS and rng.random() < 0.12 else 4
@@ -124,18 +115,14 @@ class DoubledSamples(Dataset[Sample[str]]):
         return start[inner], np.zeros(high.shape, np.float32)[inner], high[inner]
 
 
-def lost_detail(shot: DoubledShot) -> float:
-    """Return the start's error relative to the ground truth's detail, both at the size of the source."""
-    start, high = (
-        cv2.Laplacian(cv2.resize(frames[-1], (WIDTH // 4, HEIGHT // 4), interpolation=cv2.INTER_AREA), cv2.CV_32F)
-        for frames in (shot.start, shot.high)
-    )
-    return float((start - high).std() / (high.std() + 1))
-
-
-def defocused(arrays: Arrays, sigma_px: float) -> Arrays:
-    start, high = (np.stack([cv2.GaussianBlur(frame, (0, 0), sigma_px) for frame in frames]) for frames in arrays[::2])
-    return start, arrays[1], high
+def softened(arrays: Arrays, caption: str, rng: Generator) -> Arrays:
+    """Limit the sharpness of the ground truth, except that of text and drawings, and defocus some samples."""
+    start, motion, high = arrays
+    if caption not in (TEXT, LINES):
+        high = reachable(start, high)
+    if rng.random() < DEFOCUSED_SHARE:
+        start, high = defocused(start, high, float(np.exp(rng.uniform(*np.log(DEFOCUS_PX)))))
+    return start, motion, high
 
 
 def still_of(shot: DoubledShot, side: int, kind: str, rng: Generator) -> NDArray[np.uint8]:
