@@ -39,8 +39,8 @@ VISIBLE = Controls(denoise=0.15, deblur=0.1, dehalo=0.1, deblock=0.1)
 ORDINARY_COMPRESSION = 0.45
 """Up to this, and without other damage, a source counts as clean: the network for clean sources removes as much."""
 
-LEFT_BY_CASCADE = Controls(denoise=0.05, deblur=0.05, dehalo=0.2, deblock=0.1)
-"""What auto removes less than it finds in a video at x4: the generator hardens edges again, and faces look painted."""
+LEFT_BY_CASCADE = Controls(denoise=0.05, dehalo=0.2, deblock=0.1)
+"""What auto removes less than it finds in a video at x4, where faces would look waxy and a faint halo is contrast."""
 
 SD_PIXELS, TINY_PIXELS = 500_000, 15_000
 SLIGHT_IN_HD = Controls(denoise=0.2, deblur=0.4, dehalo=0.3, deblock=0.7)
@@ -82,10 +82,11 @@ def chosen_controls(options: Options, found: Controls, is_image: bool = False, i
     if not any(given.values()) and is_clean(found._replace(**given)):
         return Controls()
     # sharpening amplifies noise, halos and kept grain, and in a single image the artifacts of compression too
-    is_delicate = is_image or visible(found).keys() & {"noise", "halos"} or given.get("denoise") == 0
+    keeps_grain = given.get("denoise") == 0
+    is_delicate = is_image or keeps_grain or visible(found).keys() & {"noise", "halos"}
     chosen = found if is_delicate or is_clean(found) else crisper(found)
     if is_cascade and not is_image and not is_clean(found):
-        chosen = rounded(Controls(*(amount - left for amount, left in zip(found, LEFT_BY_CASCADE, strict=True))))
+        chosen = for_cascade(found, sharpens=not keeps_grain)
     return chosen._replace(denoise=max(chosen.denoise, LEAST_DENOISE))._replace(**given)
 
 
@@ -96,6 +97,12 @@ def crisper(found: Controls) -> Controls:
     """
     deblur = max(found.deblur, min(2 * found.deblur - 0.1, 0.15 + 0.75 * found.deblur))
     return rounded(Controls(found.denoise, deblur, 0, found.deblock - 0.1))
+
+
+def for_cascade(found: Controls, sharpens: bool) -> Controls:
+    """Smooth less than the damage asks, and sharpen a soft source more: the generator leaves soft edges soft."""
+    less = Controls(*(amount - left for amount, left in zip(found, LEFT_BY_CASCADE, strict=True)))
+    return rounded(less._replace(deblur=found.deblur + sharpens * min(found.deblur, 0.1)))
 
 
 def is_clean(amounts: Controls) -> bool:

@@ -65,7 +65,8 @@ class CascadeUpscaler(OneStepUpscaler):
                 latent = torch.lerp(latent, carried, weight.to(latent.device))
             start = image.float() if isinstance(image, Tensor) else image.astype(np.float32)
             padded = self.padded(values_to_tensor(start, white))
-            result = self.decode(latent, padded, size, workload, prediction.mask, stats, reference=prediction.reference)
+            mask, reference, share = prediction.mask, prediction.reference, prediction.share
+            result = self.decode(latent, padded, size, workload, mask, stats, reference=reference, share=share)
             return tensor_to_values(result, white)
 
         workers = self.workers

@@ -95,6 +95,7 @@ class Prediction:
     source: the input, where it was uploaded to a GPU. With `keep_latent`: latent, the clean latent, and reencoded,
     the latent of the image, both (1, C, h, w). Without `decode`: latent, and reference, the upsampled input,
     (1, 3, H, W) in [-1, 1]. mask: the weight of the model's result, (1, 1, h, w) or None for 1.
+    share: with `reference`, how much of the generator's change is kept.
     """
 
     image: AnyImage
@@ -103,6 +104,7 @@ class Prediction:
     source: "Tensor | None" = None
     mask: "Tensor | None" = None
     reference: "Tensor | None" = None
+    share: float = 1.0
 
     @property
     def is_decoded(self) -> bool:

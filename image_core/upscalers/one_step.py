@@ -1,6 +1,7 @@
 """Run the one-step generator: upsample, encode, one UNet call, decode, colour fix."""
 
 from collections.abc import Callable, Sequence
+from dataclasses import replace
 from typing import cast
 
 import torch
@@ -19,6 +20,7 @@ from image_core.images import (
     ImageArray,
     crop,
     dequantize,
+    factor_between,
     pad_to_multiple,
     peak,
     tensor_to_values,
@@ -100,6 +102,10 @@ class OneStepUpscaler(Upscaler):
         """Return the generator's input. upsampled: bicubic or the requests' starts, (B, 3, H, W) in [-1, 1]."""
         return upsampled
 
+    def share_at(self, factor: float) -> float:  # noqa: ARG002
+        """Return how much of what the generator changes in its input is kept at an upscale factor."""
+        return 1.0
+
     def protection(self, batch: Batch, images: Sources, upsampled: Tensor) -> tuple[Tensor | None, Tensor]:
         """Return the mask, and the reference that it and the colour fix take the result back to."""
         return self.mask_for(images, batch.size), upsampled
@@ -117,10 +123,12 @@ class OneStepUpscaler(Upscaler):
         embedding = torch.cat(embeddings) if embeddings else self.embedding_for(upsampled)
         latent = self.clean_latent(padded, embedding, workload, strength_map(images, size, self.options))
         mask, reference = self.protection(batch, originals, upsampled)
+        share = self.share_at(factor_between(images[0].shape, size))
         if not batch.requests[0].decode:
-            predictions = predictions_of(quantize_with_kernel(start, peak(images[0])), sources)
+            rounded = quantize_with_kernel(start, peak(images[0]))
+            predictions = [replace(one, share=share) for one in predictions_of(rounded, sources)]
             return with_tensors(predictions, latent=latent, mask=mask, reference=reference)
-        result = self.decode(latent, padded, size, workload, mask, batch.color_stats, batch.check, reference)
+        result = self.decode(latent, padded, size, workload, mask, batch.color_stats, batch.check, reference, share)
         rounded = quantize_with_kernel(result, peak(images[0]))
         predictions = predictions_of(rounded, sources)
         if not batch.requests[0].keep_latent:
@@ -224,13 +232,17 @@ class OneStepUpscaler(Upscaler):
         color_stats: Sequence[ColorStats] | None = None,
         check: Check = check_result,
         reference: Tensor | None = None,
+        share: float = 1.0,
     ) -> Tensor:
         """Decode, crop to the output size and apply the colour fix.
 
         padded: the generator's input. reference: the upsampled input, if that differs; for the mask and the colour fix.
+        share: see `share_at`.
         """
         result = crop(self.decoded(latent, padded, workload), *size)
         check(result)  # one NaN would spread in the colour fix, and end as black
+        if share < 1:
+            result = torch.lerp(crop(padded, *size), result, share)
         reference = crop(padded, *size) if reference is None else reference.to(result.device)
         if mask is not None:
             result = with_less_of_model(result, reference, mask)

@@ -14,6 +14,8 @@ from image_core.upscalers.cascade import CascadeUpscaler
 from image_core.upscalers.interface import Batch, Request, Size
 from image_core.upscalers.tensors import Sources, on_device
 
+LEAST_SHARE = 0.2
+
 
 class RestoringCascade(CascadeUpscaler):
     """Upscale with a bundle that holds a compact model with its controls, and a generator."""
@@ -37,6 +39,10 @@ class RestoringCascade(CascadeUpscaler):
 
     def start_of(self, images: Sources, upsampled: Tensor) -> Tensor:  # noqa: ARG002
         return upsampled
+
+    def share_at(self, factor: float) -> float:
+        """Keep less below x4: the start is then sharper than those of the training, and would be overdone."""
+        return min(1.0, max(LEAST_SHARE, factor / 2 - 1))
 
     def protection(self, batch: Batch, images: Sources, upsampled: Tensor) -> tuple[Tensor | None, Tensor]:
         """Take small text and faces from the source or from `Request.plain`, since the first stage redraws them."""

@@ -21,7 +21,7 @@ from torch.nn import functional as F
 from image_core.autoencoder import LATENT_PX
 from image_core.device.memory import Workload
 from image_core.generator import Unsure
-from image_core.images import ImageArray, peak, resize_bicubic, scaled_size, to_tensor, values_to_tensor
+from image_core.images import ImageArray, factor_between, peak, resize_bicubic, scaled_size, to_tensor, values_to_tensor
 from image_core.local_strength.degradation import strength_map
 from image_core.options import Draws
 from image_core.upscalers.interface import Size, Upscaler
@@ -112,8 +112,8 @@ def one_draw(
         padded = upscaler.padded(upscaler.start_of([image], guide))
         share = strength_map([image], size, upscaler.options)
         latent = upscaler.clean_latent(padded, embedding, load, share, drawn)
-        mask = upscaler.mask_for([image], size)
-        return upscaler.decode(latent, padded, size, load, mask, reference=guide).float().clamp(-1, 1).cpu()
+        mask, kept = upscaler.mask_for([image], size), upscaler.share_at(factor_between(image.shape, size))
+        return upscaler.decode(latent, padded, size, load, mask, reference=guide, share=kept).float().clamp(-1, 1).cpu()
 
     return upscaler.scheduler.run(work, size)
 

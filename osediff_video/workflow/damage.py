@@ -22,7 +22,7 @@ class Damage:
     amounts: of noise, blur, halos and compression, each from 0 to 1.
     is_image: the source is a single image, which is sharpened less.
     defaults: the numbers that the model takes for controls at auto, whatever is found.
-    is_cascade: the model is an x4 one, which restores video more gently.
+    is_cascade: the model is an x4 one, for which auto chooses other values.
     """
 
     amounts: tuple[float, float, float, float]

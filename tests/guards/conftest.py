@@ -19,8 +19,6 @@ KNOWN_FAILURES = {
     "test_no_grid_in_noise[lite-x2-full]": "0.041, bound 0.029",
     "test_no_grid_in_noise[lite-x2-faithful-weak]": "0.057, bound 0.014",
     "test_no_grid_in_noise[lite-x2-fast-weak]": "0.025, bound 0.014",
-    "test_flat_grey_stays_flat[lite-border]": "2 code values",
-    "test_flat_grey_stays_flat[lite-faithful-border]": "3 code values",
     "test_flat_grey_stays_flat[lite-x2-border]": "2 code values",
     "test_flat_grey_stays_flat[lite-x2-faithful-border]": "2 code values",
     "test_flat_grey_stays_flat[lite-x2-fast-border]": "2 code values",
@@ -29,7 +27,7 @@ KNOWN_FAILURES = {
     "test_denoise_0_keeps_grain[0]": "0.64 of the grain stays, bound 0.7",
     "test_fine_texture_is_not_noise[water]": "0.88 of Lanczos's contrast, bound 0.95",
     "test_black_bars_stay_black[lite-x2-fast]": "5.2 code values",
-    "test_a_still_shot_does_not_drift[lite-500]": "0.36 dB, bound 0.3",
+    "test_a_still_shot_does_not_drift[lite-500]": "0.34 dB, bound 0.3",
 }
 """Where today's weights miss a bound, and by how much. docs/results.md lists them under Limits. Never widen a bound."""
 

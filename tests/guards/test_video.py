@@ -5,7 +5,8 @@ import cv2
 import numpy as np
 import pytest
 
-from osediff_video import Encoding, VideoOptions, upscale
+from osediff_video import Encoding, UpscaleOptions, VideoOptions, load_upscaler, upscale
+from tests.guards.conftest import Model
 from tests.guards.material import PICTURES, PORTABLE
 from tests.support.media_files import read
 from tests.support.tiny_compact import write_clip
@@ -58,6 +59,15 @@ def awkward(kind):
 )
 def test_no_frame_is_worse_than_lanczos(tmp_path, model, kind):
     assert gains_db(tmp_path, awkward(kind), model, cuts="off").min() > 0
+
+
+@pytest.mark.parametrize("temporal", ["pixel", "latent"])
+def test_lite_at_x2_is_about_as_close_as_its_first_stage(tmp_path, temporal):
+    lite, first = (
+        Model(load_upscaler(name, UpscaleOptions(2), device="cpu"), 2) for name in ("lite", "lite-x2-faithful")
+    )
+    images = filmed(4, 3)
+    assert gains_db(tmp_path, images, lite, temporal=temporal).mean() > gains_db(tmp_path, images, first).mean() - 0.3
 
 
 def test_neighbours_add_detail_in_a_sharp_pan(tmp_path, model):

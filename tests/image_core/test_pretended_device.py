@@ -79,11 +79,6 @@ def test_images_and_videos_are_those_of_the_cpu_and_little_crosses(kind, folder)
 
 
 @pytest.mark.slow
-@pytest.mark.xfail(
-    strict=True,
-    raises=AssertionError,
-    reason="up to 0.2 %, by CPU: the first stage rounds a few values otherwise, and the generator spreads that",
-)
 @pytest.mark.parametrize("kind", KINDS)
 def test_images_of_lite_are_those_of_the_cpu(kind, folder):
     check(measured(kind, "pictures", folder), "cascade")

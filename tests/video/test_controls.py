@@ -174,7 +174,7 @@ def test_probe_reports_the_controls_that_the_job_takes(model, clip):
     assert f"found: {facts['found']}" in said and facts["controls"]["deblur"] == 0.4
 
 
-def test_lite_restores_more_gently_and_its_flags_repeat_the_result(tmp_path):
+def test_lite_has_its_own_automatic_values_and_its_flags_repeat_the_result(tmp_path):
     noise = np.random.default_rng(0).normal(60, 10, (3, 48, 64, 1))
     clip, said = write_clip(tmp_path / "in.mkv", list((np.array(pan(3, 48, 64)) // 2 + noise).astype(np.uint8))), []
     found, own = (estimate_damage(probe(clip), model=name) for name in ("lite-x2", "lite"))
@@ -183,6 +183,12 @@ def test_lite_restores_more_gently_and_its_flags_repeat_the_result(tmp_path):
     repeated = frames_of(clip, load_upscaler("lite", UpscaleOptions(**own.controls())))
     assert f"found: {own.describe()}" in said
     assert all(np.array_equal(a.image, b.image) for a, b in zip(automatic, repeated, strict=True))
+
+
+@pytest.mark.parametrize(("blur", "denoise", "deblur"), [(0, "auto", 0), (0.3, "auto", 0.4), (0.3, 0, 0.3)])
+def test_at_x4_auto_adds_sharpness_only_to_a_soft_source_whose_grain_may_go(blur, denoise, deblur):
+    found = Controls(denoise=0.3, deblur=blur, deblock=0.6)
+    assert chosen_controls(UpscaleOptions(denoise=denoise), found, is_cascade=True).deblur == deblur
 
 
 def test_a_number_leaves_the_choice_of_the_model_to_the_factor():

@@ -29,8 +29,8 @@ def reachable(start: Frames, high: Frames) -> Frames:
 
 def blur_of(start: Frames, high: Frames) -> float:
     """Return the blur that brings the slopes of the last ground truth closest to those of its start."""
-    soft, sharp = (frames[-1:, ..., 1].astype(np.float32) for frames in (start, high))
-    return min(BLURS_PX, key=lambda sigma: np.abs(np.diff(blurred(sharp, sigma) - soft)).mean())
+    soft, sharp = (frames[-1, ..., 1].astype(np.float32) for frames in (start, high))
+    return min(BLURS_PX, key=lambda sigma: np.abs(np.diff(cv2.GaussianBlur(sharp, (0, 0), sigma) - soft)).mean())
 
 
 def defocused(start: Frames, high: Frames, sigma: float) -> tuple[Frames, Frames]:
