@@ -5,7 +5,8 @@ import pytest
 
 from image_core.images import resize_bicubic
 from tests.guards import material
-from train.data.shots.softness import BLURS_PX, USUAL_BLUR_PX, blur_of, blurred, defocused, reachable
+from train.data.shots.footage import blurred
+from train.data.shots.softness import BLURS_PX, USUAL_BLUR_PX, blur_of, defocused, reachable
 
 HIGH = material.scene()[None, :128, :128]
 

@@ -28,7 +28,7 @@ class Contours(NamedTuple):
 
 
 STRONG, LONG = Contours(2.5, 0.8, 0.05, 0.1), Contours(4.0, 0.7, 0.015, 0.04)
-"""At x4 a codec's wobble is twice as long as at x2, and the edges of soft sources are half as steep."""
+"""`LONG` is for x4, which stretches a codec's wobble and flattens the edges of soft sources."""
 
 
 def crookedness(image: Tensor, target: Tensor, contours: Contours = STRONG) -> Tensor:

@@ -24,7 +24,7 @@ from osediff_video.temporal import fusion
 from osediff_video.temporal.neighbours import fused_shot
 from train.data.shots import scenes
 from train.data.shots.compression import FILTERS, Yuv420, encoded, pick, scaled, subsampled
-from train.data.shots.footage import Frames
+from train.data.shots.footage import Frames, blurred
 from train.data.shots.pool import ShotPool
 from train.data.shots.scenes import HEIGHT, WIDTH
 from train.settings.data import DataConfig
@@ -120,7 +120,7 @@ def softened(frames: Frames, factor: float, rng: Generator) -> Frames:
     if rng.random() > 0.35:
         return frames
     sigma = factor * rng.uniform(0.12, 0.55)
-    return np.stack([cv2.GaussianBlur(frame, (0, 0), sigma) for frame in frames])
+    return blurred(frames, sigma)
 
 
 def with_noise(shot: Yuv420, rng: Generator) -> Yuv420:

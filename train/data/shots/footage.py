@@ -91,3 +91,7 @@ def resized(image: NDArray[np.uint8], height: int, width: int) -> NDArray[np.uin
         return np.array(image)
     frame = av.VideoFrame.from_ndarray(np.stack(cv2.split(np.ascontiguousarray(image))), "yuv444p")
     return cv2.merge(list(frame.to_ndarray(width=width, height=height, interpolation="LANCZOS")))
+
+
+def blurred(frames: Frames, sigma: float) -> Frames:
+    return np.stack([cv2.GaussianBlur(frame, (0, 0), sigma) for frame in frames])

@@ -9,7 +9,7 @@ from numpy.random import Generator
 from numpy.typing import NDArray
 
 from train.data.contours import patch
-from train.data.shots.footage import Frames
+from train.data.shots.footage import Frames, blurred
 from train.data.shots.graphics import subtitle
 
 FRAMES, HEIGHT, WIDTH = 12, 256, 320
@@ -75,7 +75,7 @@ def with_events(frames: Frames, fonts: Sequence[Path], rng: Generator) -> Frames
 
 def with_defocus(frames: Frames, rng: Generator) -> Frames:
     sigma = rng.uniform(0.5, 1.6)
-    return np.stack([cv2.GaussianBlur(frame, (0, 0), sigma) for frame in frames])
+    return blurred(frames, sigma)
 
 
 def with_edits(frames: Frames, fonts: Sequence[Path], rng: Generator) -> Frames:

@@ -7,7 +7,7 @@ import cv2
 import numpy as np
 
 from image_core.backends.bicubic import resize_with_kernel
-from train.data.shots.footage import Frames
+from train.data.shots.footage import Frames, blurred
 
 BLURS_PX = (1.5, 1.8, 2.2, 2.7, 3.3, 4.0)
 
@@ -45,7 +45,3 @@ def defocused(start: Frames, high: Frames, sigma: float) -> tuple[Frames, Frames
         for frame in blurred(start, (sigma**2 - HALVING_VARIANCE) ** 0.5)
     )
     return np.stack([resize_with_kernel(half, height, width) for half in halves]), blurred(high, sigma)
-
-
-def blurred(frames: Frames, sigma: float) -> Frames:
-    return np.stack([cv2.GaussianBlur(frame, (0, 0), sigma) for frame in frames])
