@@ -1,7 +1,6 @@
 """Decide and check what will be done with one video, before the long work."""
 
 import math
-import shutil
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from fractions import Fraction
@@ -17,6 +16,7 @@ from osediff_video.media.writing.encoder import EncoderPlan
 from osediff_video.media.writing.encoder_check import choose_encoder, try_encoder
 from osediff_video.media.writing.pixel_formats import is_subsampled
 from osediff_video.media.writing.rehearsal import rehearse
+from osediff_video.media.writing.room import check_room
 from osediff_video.media.writing.stdout import MUXER
 from osediff_video.options import Order, VideoOptions, parse_size
 from osediff_video.sources.animation import AnimationSource
@@ -27,8 +27,6 @@ from osediff_video.target import check_target
 from osediff_video.types import Remark, Source, VideoInfo
 
 DEFAULT_ENCODING = Encoding()
-LEAST_BYTES_PER_PIXEL = 0.005
-"""What even a still scene takes once encoded: less room than this is refused before work."""
 
 
 @dataclass(frozen=True)
@@ -155,7 +153,7 @@ def plan_opened(
     if options.strict and lost:
         raise OutputError(f"{target}: with --strict nothing may be lost, but {'; '.join(lost)}")
     if room:
-        check_room(info, height, width, target)
+        notes += check_room(encoder, info.frame_count_estimate or 0, target)
     return VideoPlan(
         opened,
         source,
@@ -255,14 +253,3 @@ def output_size(
             f"choose a {'larger' if min(factors) < MIN_SCALE else 'smaller'} size"
         )
     return target_height, target_width
-
-
-def check_room(info: VideoInfo, height: int, width: int, target: Path) -> None:
-    """Raise OutputError when the disk cannot possibly hold the result twice: as segments and as a whole."""
-    needed = (info.frame_count_estimate or 0) * height * width * LEAST_BYTES_PER_PIXEL * 2
-    free = shutil.disk_usage(target.absolute().parent).free
-    if needed > free:
-        raise OutputError(
-            f"{target}: at least {needed / 1e9:.1f} GB are needed there, {free / 1e9:.1f} GB are free; make room or "
-            "choose another disk"
-        )

@@ -182,7 +182,7 @@ def run_job(plan: VideoPlan, upscaler: Upscaler, progress: Callable[[Progress], 
         for upgrade in job.notes:
             upscaler.report(f"note: {upgrade}")
         resumed = count(job.segments)
-        forecast, startup_s = SizeForecast(plan), 0.0
+        forecast, startup_s = SizeForecast(plan, upscaler.report), 0.0
 
         def report(frames: int) -> None:
             nonlocal startup_s

@@ -53,6 +53,11 @@ def ending(path: Path) -> str:
     return "" if path.suffix[1:].isdigit() else path.suffix.lower()
 
 
+def job_folder(target: Path) -> Path:
+    """Return where the unfinished work of `target` lies."""
+    return target.with_name(target.name + ".osediff")
+
+
 def is_image(path: Path) -> bool:
     """Return whether the suffix of `path` is that of an image."""
     return path.suffix.lower() in IMAGES

@@ -29,7 +29,7 @@ def plan_run(order: Order) -> tuple[VideoPlan, Finished | None]:
     """
     finished = find_earlier(order)
     replaceable = order.overwrite or finished is not None
-    plan = plan_video(replace(as_released(order, finished), overwrite=replaceable))
+    plan = plan_video(replace(as_released(order, finished), overwrite=replaceable), room=finished is None)
     if finished is None:
         check_memory(plan.encoder, order.encoding, plan.info.frame_count_estimate)
     return plan, finished

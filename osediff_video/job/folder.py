@@ -7,6 +7,7 @@ import shutil
 from collections.abc import Sequence
 from concurrent.futures import Future
 from contextlib import suppress
+from dataclasses import replace
 from pathlib import Path
 from types import TracebackType
 from typing import Self
@@ -19,6 +20,7 @@ from osediff_video.job.locks import LOCK, Hold, RangeOfJob, WholeJob
 from osediff_video.job.manifest import Manifest
 from osediff_video.job.record import Record, read_record, write_record
 from osediff_video.media.writing.segment import Segment, load_segment, load_segments
+from osediff_video.suffixes import job_folder
 
 MANIFEST = "manifest.json"
 OUR_NAME = re.compile(
@@ -26,11 +28,6 @@ OUR_NAME = re.compile(
     r"|\.osediff-[0-9a-f]{16}(\.\w+)?"
 )
 """Names of everything that a job writes; nothing else is ever removed."""
-
-
-def job_folder(target: Path) -> Path:
-    """Return where the unfinished work of `target` lies."""
-    return target.with_name(target.name + ".osediff")
 
 
 def unfinished_frames(target: str | os.PathLike[str]) -> int | None:
@@ -152,13 +149,16 @@ class Job:
             record = read_record(path, self.sources)
             if record is None:
                 raise OutputError(f"{path}: is damaged; use --restart to start over")
-            wanted = self._wanted or record.manifest
+            wanted, stored = self._wanted or record.manifest, record.manifest
+            if self.indices is None:
+                record = replace(record, manifest=stored.with_bitrate_of(wanted))
             self._check_settings(record, wanted)
             self.manifest, self.of_preset = record.manifest.completed(wanted), record.manifest.left_to_preset(wanted)
             self.identity = Future()
             self.identity.set_result(record.source)
             if record.format == 1:
                 carry_over(self.folder)
+            if record.format == 1 or record.manifest is not stored:  # `assemble` reads the bitrate from there
                 write_record(path, record.source, self.manifest)
             self.first_pass = read_first_pass(self.folder)
             if self.first_pass is None and self._is_of_others:

@@ -5,6 +5,7 @@ import platform
 import re
 from collections.abc import Iterable, Mapping
 from dataclasses import asdict, dataclass, replace
+from itertools import filterfalse
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -142,6 +143,18 @@ class Manifest:
         versions = differences(self.computation, now.computation, self.computation.keys() - VERSIONS)
         return [f"{version}: frames may differ from the finished ones in the last bit" for version in versions]
 
+    def with_bitrate_of(self, now: "Manifest") -> "Manifest":
+        """Return it with the bitrate and encoder options of `now`, where both have a bitrate and the same encoder.
+
+        The segments of such a job are an intermediate that depends on neither.
+        """
+        before, after = self.settings, now.settings
+        is_alike = before.get("bitrate") and after.get("bitrate") and before["codec"] == after["codec"]
+        if not is_alike or not any(is_of_final_encode(name) for name, _, _ in self.changed_settings(now)):
+            return self
+        usual = (*filterfalse(is_of_final_encode, self.usual), *filter(is_of_final_encode, now.usual))
+        return replace(self, settings=before | {name: after[name] for name in ("bitrate", "options")}, usual=usual)
+
     def completed(self, now: "Manifest") -> "Manifest":
         """Return it with what was not recorded yet when it was written."""
         return replace(self, computation={**now.computation, **COMPUTED_BEFORE, **self.computation})
@@ -151,6 +164,10 @@ def differences(before: Mapping[str, Any], now: Mapping[str, Any], free: set[str
     """Describe what of a computation differs, but for what is free to, or was not recorded yet."""
     names = sorted((before.keys() & now.keys()) - free)
     return [change(name, before[name], now[name]) for name in names if before[name] != now[name]]
+
+
+def is_of_final_encode(name: str) -> bool:
+    return name == "bitrate" or name.startswith("option ")
 
 
 def change(name: str, old: object, new: object) -> str:

@@ -40,7 +40,7 @@ def take_over(target: Path, sources: Sequence[Path], manifest: Manifest, upgrade
     for other, folder in jobs_of_other_containers(target):
         with suppress(OseDiffError, OSError):  # then it is no work for this result
             record = read_record(folder / MANIFEST, sources)
-            if record is None or record.manifest.changes(manifest, upgraded=upgraded):
+            if record is None or record.manifest.with_bitrate_of(manifest).changes(manifest, upgraded=upgraded):
                 continue
             if not is_unchanged(sources, record.source):
                 continue

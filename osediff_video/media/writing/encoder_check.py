@@ -23,6 +23,15 @@ HIGHEST_CRF = {"libx264": 51, "libx265": 51, "libsvtav1": 63, "libvpx-vp9": 63} 
 HELD_BYTES, HELD_FRAMES = {"libx264": 160, "libx265": 220, "libsvtav1": 280}, 48
 """Memory of an encoder with its default settings for each pixel of a frame, measured at 1080p after so many frames."""
 
+HIGHEST_BITRATE = {"libsvtav1": 100_000_000}
+"""In bits a second."""
+
+LEAST_BITS_PER_PIXEL = 0.002
+"""Below this a bitrate is more likely a wrong unit than meant: 124 kbit/s for 1080p at 30 fps."""
+
+TWO_PASSES = {"libx264": "stats", "libx265": "x265-stats"}
+"""The encoders that make two passes for a bitrate, and their option for the file between the two."""
+
 DEEP_X264_CRF = 63
 OWN_SETTINGS = {"libx264": "x264-params", "libx265": "x265-params", "libsvtav1": "svtav1-params"}
 
@@ -82,6 +91,18 @@ def check_quality(encoding: Encoding, plan: EncoderPlan) -> list[str]:
     raise OutputError(f"--crf {encoding.crf:g}: {plan.codec} knows 0 to {most}, lower is better")
 
 
+def check_bitrate(plan: EncoderPlan) -> list[str]:
+    """Return a warning for a bitrate that is far too low. Raises OutputError for one above the encoder's limit."""
+    if plan.bitrate is None:
+        return []
+    asked = f"--bitrate {plan.bitrate / 1000:.0f}k"
+    if plan.bitrate > (most := HIGHEST_BITRATE.get(plan.codec, plan.bitrate)):
+        raise OutputError(f"{asked}: {plan.codec} ends at {most // 10**6}M; choose a lower one, or another --codec")
+    if plan.bitrate < LEAST_BITS_PER_PIXEL * plan.width * plan.height * plan.rate:
+        return [f"{asked} is very low for {plan.width} x {plan.height}: little of a moving picture will be left"]
+    return []
+
+
 def try_encoder(plan: EncoderPlan, container_format: str, encoding: Encoding | None = None) -> list[str]:
     """Open the encoder together with a header of this format in memory, and return what is to be said of its settings.
 
@@ -89,7 +110,7 @@ def try_encoder(plan: EncoderPlan, container_format: str, encoding: Encoding | N
     a --crf or --preset that a codec does not have is only said, since scripts give them for any codec.
     """
     check_size(plan)
-    notes = [] if encoding is None else check_quality(encoding, plan)
+    notes = [] if encoding is None else check_quality(encoding, plan) + check_bitrate(plan)
     try:
         extended = EXTENDED.get(container_format, {})
         with (

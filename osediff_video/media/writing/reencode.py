@@ -2,20 +2,22 @@
 
 import gc
 import itertools
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
-from image_core.errors import MediaError
+from image_core.errors import MediaError, OutputError
 from osediff_video.media.container import open_container
 from osediff_video.media.probe import probe
 from osediff_video.media.reading.reader import VideoSource
 from osediff_video.media.writing.encoder import EncoderPlan
+from osediff_video.media.writing.encoder_check import HIGHEST_BITRATE, TWO_PASSES, try_encoder
 from osediff_video.media.writing.segment import Segment, SegmentWriter
 
-STATISTICS = {"libx264": "stats", "libx265": "x265-stats"}
-"""The encoders that make two passes, and their option for the file between the two."""
+STATISTICS = "statistics"
+"""Name of the file between two passes."""
 
 CLOSE, PROMISED, MOST_ATTEMPTS = 0.06, 0.1, 4
 """A bitrate that misses by more than the first share is corrected; by more than the second, it is reported."""
@@ -31,30 +33,62 @@ def reencode(
 
     Raises OutputError or MediaError.
     """
-    wanted, options, passes = plan.bitrate, dict(plan.options), itertools.count(1)
+    wanted, passes = plan.bitrate, itertools.count(1)
 
     def encoded(**more: str) -> Segment:
-        settings = replace(plan, options=tuple((options | more).items()), bitrate=None)
-        whole = encode(segments, folder, settings, into, partial(progress, next(passes)))
+        whole = encode(segments, folder, with_options(plan, more), into, partial(progress, next(passes)))
         gc.collect()  # an encoder writes its statistics when it is freed
         return whole
 
     if wanted is None:
         return encoded(), []
-    if plan.codec in STATISTICS:
-        options[STATISTICS[plan.codec]] = str(into / "statistics")
-        encoded(flags=options.get("flags", "") + "+pass1")
-        options["flags"] = options.get("flags", "") + "+pass2"
-    asked, before = float(wanted), 0.0
-    for _ in range(MOST_ATTEMPTS):
-        whole = encoded(b=str(round(asked)))
-        found = bitrate_of(whole, into, plan)
-        if abs(found / wanted - 1) <= CLOSE or abs(found - before) < 0.01 * found:
-            break
-        asked, before = asked * min(max(wanted / found, 0.5), 2), found
+    second: dict[str, str] = {}
+    if plan.codec in TWO_PASSES:
+        statistics, flags = {TWO_PASSES[plan.codec]: str(into / STATISTICS)}, dict(plan.options).get("flags", "")
+        encoded(**statistics, flags=f"{flags}+pass1")
+        second = statistics | {"flags": f"{flags}+pass2"}
+        if not opens(with_options(plan, second)):
+            second = {}  # a second pass refuses a rate that it cannot reach; a single pass comes as close as it can
+    whole, found = corrected(lambda bits: encoded(**second, b=str(bits)), wanted, into, plan)
+    for path in into.glob(f"{STATISTICS}*"):  # makes room for the result
+        with suppress(OSError):
+            path.unlink()
     why = "the picture needs no more" if found < wanted else "the encoder goes no lower"
     missed = f"the video has {found / 1000:.0f} kbit/s instead of {wanted / 1000:.0f}: {why}"
     return whole, [missed] if abs(found / wanted - 1) > PROMISED else []
+
+
+def corrected(encoded: Callable[[int], Segment], wanted: int, into: Path, plan: EncoderPlan) -> tuple[Segment, float]:
+    """Encode at a bitrate, and again while it is missed; return the last attempt that succeeded, and its bitrate."""
+    whole = encoded(wanted)
+    asked, before, found = float(wanted), 0.0, bitrate_of(whole, into, plan)
+    for _ in range(MOST_ATTEMPTS - 1):
+        asked *= min(max(wanted / found, 0.5), 2)
+        is_at_limit = abs(found - before) < 0.01 * found or asked > HIGHEST_BITRATE.get(plan.codec, asked)
+        if abs(found / wanted - 1) <= CLOSE or is_at_limit:
+            break
+        try:
+            whole = encoded(round(asked))
+        except OutputError:  # the encoder refuses the corrected rate, or the disk is full
+            if not whole.is_intact(into):
+                raise
+            break
+        before, found = found, bitrate_of(whole, into, plan)
+    return whole, found
+
+
+def with_options(plan: EncoderPlan, options: Mapping[str, str]) -> EncoderPlan:
+    """Return the plan of one pass of the final encode."""
+    return replace(plan, options=tuple({**dict(plan.options), **options}.items()), bitrate=None)
+
+
+def opens(plan: EncoderPlan) -> bool:
+    """Return whether the encoder accepts its settings."""
+    try:
+        try_encoder(plan, "matroska")
+    except OutputError:
+        return False
+    return True
 
 
 def encode(
