@@ -21,8 +21,10 @@ from train.config import DataConfig, Recipe
 from train.recipe import build
 
 ROOT = Path(__file__).parents[1]
-RELEASES = ("0.1.0", "0.2.0", "0.3.0", "0.4.0")
-"""0.3.0 is commit 0fdfca2, which reports itself as 0.2.0; 0.4.0 is commit 447d705."""
+RELEASES = ("0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0")
+"""0.3.0 is commit 0fdfca2, which reports itself as 0.2.0; 0.4.0 is commit 447d705, and 0.5.0 is 978b048."""
+
+WITH_QUEUE = RELEASES[3:]
 
 
 @pytest.fixture(params=RELEASES)
@@ -91,13 +93,15 @@ def test_video_options_take_the_positions_of_every_release(offers, changed):
         assert VideoOptions(*values[: count + 1], **dict(list(zip(names, values, strict=True))[count + 1 :])) == wanted
 
 
-def test_the_web_ui_keeps_its_routes():
+@pytest.mark.parametrize("release", WITH_QUEUE)
+def test_the_web_ui_keeps_its_routes(release):
     pytest.importorskip("starlette")
-    assert set(json.loads((ROOT / "tests/releases/0.4.0/routes.json").read_text())) <= set(routes())
+    assert set(json.loads((ROOT / "tests/releases" / release / "routes.json").read_text())) <= set(routes())
 
 
-def test_a_stored_queue_opens_with_all_that_was_asked():
-    files = sorted((ROOT / "tests/releases/0.4.0/queue").iterdir())
+@pytest.mark.parametrize("release", WITH_QUEUE)
+def test_a_stored_queue_opens_with_all_that_was_asked(release):
+    files = sorted((ROOT / "tests/releases" / release / "queue").iterdir())
     assert [read_entry(file).state for file in files] == ["done", "paused", "waiting"]
     for file in files:
         request = read_entry(file).request
