@@ -17,7 +17,7 @@ def run(name: str | None = None) -> None:
     except Exception as error:
         from image_core.device.installation import complaint, damage
 
-        said = complaint() or (damage(error) if isinstance(error, ImportError) else None)
+        said = complaint() or damage(error)
         if said is None or "--debug" in sys.argv:
             raise
         sys.exit(f"Error: this installation does not work ({type(error).__name__}): {said}")

@@ -14,24 +14,22 @@ def doctor() -> None:
     import platform
     import shutil
 
-    from image_core.device.installation import complaint, record
+    from image_core.device.installation import WITH_TORCH, complaint, import_problem, is_small, record
 
     for name in ("osediff-video", "torch", "torchvision", "diffusers", "av", "opencv-python-headless"):
-        write(f"{name:24} {record(name)['Version'] or 'missing'}")
+        absent = "left out (small installation)" if name in WITH_TORCH and is_small() else "missing"
+        write(f"{name:24} {record(name)['Version'] or absent}")
     write(f"{'python':24} {platform.python_version()} on {platform.platform()}")
-    problems = [said] if (said := complaint()) else []
+    said = complaint()
+    problems = [said] if said else list(filter(None, map(import_problem, ("cv2", "torch"))))
 
     import av  # only now: what is said above may be why it fails
     import psutil
 
     from image_core.backends.vulkan.gpus import find_gpu, free_vram
-    from image_core.bundle import read_bundle, verify_bundle
     from image_core.device.choice import may_have_gpu, processor_features
     from image_core.device.free_memory import free_ram
     from image_core.device.processor import cores
-    from image_core.errors import OseDiffError
-    from image_core.models.catalogue import installed
-    from image_core.models.choice import automatic_models, choose_model
 
     write(f"{'ffmpeg':24} libavcodec {'.'.join(map(str, av.library_versions['libavcodec']))}")
     memory = psutil.virtual_memory()
@@ -51,15 +49,7 @@ def doctor() -> None:
     write(f"{'encoders':24} {' '.join(encoders)}")
     if "libx264" not in encoders:
         problems.append("libx264 is missing from this build of av")
-    for name, folder in installed().items():
-        try:
-            verify_bundle(read_bundle(folder))
-            write(f"{'model ' + name:24} OK, {folder}")
-        except OseDiffError as error:
-            problems.append(str(error))
-    write(f"{'--model auto':24} {choose_model('auto')}")
-    if pair := automatic_models("auto"):
-        write(f"{'--model auto, up to x3':24} {choose_model(pair[1])}")
+    problems += check_models()
     for problem in problems:
         say(f"PROBLEM: {problem}")
     sys.exit(1 if problems else 0)
@@ -74,6 +64,31 @@ FEATURES = ("avx2", "avx512f", "avx512_vnni", "avx512_bf16", "amx_bf16", "amx_in
 """Of a processor: what the speed of a model hangs on."""
 
 HARDWARE = ("nvenc", "qsv", "amf", "videotoolbox")
+
+
+def check_models() -> list[str]:
+    """Print the state of each installed model and what `--model auto` runs. Returns the problems."""
+    from image_core.bundle import read_bundle, verify_bundle
+    from image_core.errors import OseDiffError
+    from image_core.models.catalogue import installed, is_runnable
+    from image_core.models.choice import choose_model, model_for_factor
+    from image_core.options import UpscaleOptions
+
+    problems = []
+    for name, folder in installed().items():
+        try:
+            verify_bundle(bundle := read_bundle(folder))
+            write(f"{'model ' + name:24} {'OK' if is_runnable(bundle) else 'needs torch'}, {folder}")
+        except OseDiffError as error:
+            problems.append(str(error))
+    try:
+        large, small = (model_for_factor("auto", factor, UpscaleOptions(), report=say) for factor in (4, 2))
+        write(f"{'--model auto':24} {choose_model(large)}")
+        if small != large:
+            write(f"{'--model auto, up to x3':24} {choose_model(small)}")
+    except OseDiffError as error:
+        problems.append(str(error))
+    return problems
 
 
 def gpus() -> dict[str, str]:

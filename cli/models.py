@@ -33,6 +33,7 @@ bundle_options = together([
 @command("list")
 def list_models() -> None:
     """Show what each model is for, its scale, size, speed and licence: those installed, then those to download."""
+    from image_core.device.installation import is_small, pip_install
     from image_core.models.catalogue import models_folder
     from image_core.models.downloads import KNOWN
     from osediff_video.workflow.models import list_models as listed
@@ -45,16 +46,21 @@ def list_models() -> None:
                 write(f"{model.name}: damaged. {model.damage}")
                 continue
             speed = "" if model.speed is None else f"speed {model.speed:g}"
-            write(f"{model.name + ':':19} x{model.scale:<2g} {model.bytes / 1e6:6.1f} MB  {speed:11}  {model.licence}")
+            terms = f"{model.licence}{'; needs torch' if model.unavailable else ''}"
+            write(f"{model.name + ':':19} x{model.scale:<2g} {model.bytes / 1e6:6.1f} MB  {speed:11}  {terms}")
             write(f"    {model.description}")
         click.echo("\n" * installed, nl=False)
     for name, known in KNOWN.items():
         if name not in (model.name for model in infos):
             plain, tagged = known.gigabytes
-            write(f"{name + ':':19} {plain:g} GB, {tagged:g} with --tagger. {known.licence}")
+            write(
+                f"{name + ':':19} {plain:g} GB, {tagged:g} with --tagger. {known.licence}{'; needs torch' * is_small()}"
+            )
             write(f"    {known.summary[0].upper()}{known.summary[1:]}.")
     say("Speed is the frame rate on a CPU relative to realesr-general; ours are slower where they remove damage.")
     say(f"Models are kept in {models_folder()}")
+    if is_small():
+        say(f"This installation has no torch. To add it, run {pip_install('.')} in a copy of the repository.")
 
 
 @command()
@@ -113,7 +119,9 @@ def pull(name: str, tagger: bool, offline: bool, output: Path | None, merge: boo
     from huggingface_hub.utils import disable_progress_bars
 
     from image_core.community.catalogue import entries
+    from image_core.device.installation import require_torch
     from image_core.models.catalogue import models_folder
+    from image_core.models.downloads import KNOWN
     from image_core.models.downloads import pull as pull_model
 
     if not sys.stderr.isatty():
@@ -122,6 +130,8 @@ def pull(name: str, tagger: bool, offline: bool, output: Path | None, merge: boo
     target, entry = output or models_folder() / name, entries().get(name)
     if entry and (tagger or merge or prompts):
         raise click.UsageError(f"--tagger, --merge and --prompt are for sd21; leave them out for {name}")
+    if entry or name in KNOWN:
+        require_torch(f"the model {name}")
     try:
         if entry:
             bundle = pull_entry(entry, target, offline)

@@ -28,6 +28,7 @@ from osediff_video.options import Order
 from osediff_video.suffixes import is_photo
 
 if TYPE_CHECKING:
+    from image_core.models.choice import Choice
     from osediff_video.plan import VideoPlan
     from osediff_video.workflow.probe import ImagePlan
 
@@ -65,11 +66,18 @@ def probe(
 
     No output is written. To see the picture, use `preview`.
     """
+    from image_core.models.choice import choose_model, model_for_factor
+    from osediff_video.workflow.damage import factor_of
+
     images, options, how = image_options(values, model), video_options(values), encoding(values)
     loading = {"model": model, "device": device, "precision": precision, "engine": engine}
 
     def measured(target: Path) -> dict[str, Any]:
         return measure(Order(source, target, images.scale, how, options), images, loading) if estimate else {}
+
+    def chosen_for(plan: "VideoPlan | ImagePlan") -> "Choice":
+        name = model_for_factor(model, factor_of(plan), images, device, precision, engine, say)
+        return choose_model(name, device, precision, report=say, engine=engine, fast=images.fast)
 
     new_folder = output if output and names_folder(output) and not output.exists() and source.is_file() else None
     if new_folder:  # `upscale` would create it; nothing is written here
@@ -80,21 +88,18 @@ def probe(
         if is_single_image(source):
             image = plan_single_image(source, output, images.scale, options.size, overwrite=True)
             shown = replace(image, target=new_folder / image.target.name) if new_folder else image
-            tell_image(shown, found_damage(image, images, **loading) | measured(image.target), as_json)
+            facts = {"model": str(chosen_for(image))} | found_damage(image, images, **loading)
+            tell_image(shown, facts | measured(image.target), as_json)
             return
     target = video_target(source, output, options.size or f"x{images.scale:g}", False, options.crop)
     check_named_files(options)
 
-    from image_core.models.choice import automatic_models, choose_model, compact_suits
-    from osediff_video.plan import deciding_factor, plan_video
+    from osediff_video.plan import plan_video
     from osediff_video.workflow.summary import summarize
 
-    choice = choose_model(model, device, precision, report=say, engine=engine, fast=images.fast)
     order = Order(source, target, images.scale, how, options, overwrite=True)  # which `upscale` has to be told
     plan = plan_video(order)
-    pair = automatic_models(model, device)
-    if pair and compact_suits(deciding_factor(plan), images, precision, engine):
-        choice = choose_model(pair[1], device, precision, engine=engine)
+    choice = chosen_for(plan)
     if new_folder:
         plan = replace(plan, target=new_folder / target.name)
     elif target.exists():
@@ -157,6 +162,7 @@ def tell_image(plan: "ImagePlan", estimate: dict[str, Any], as_json: bool) -> No
         return
     write(f"{'size':10} {width} x {height}, {plan.bit_depth} bit{', with transparency' if plan.alpha else ''}")
     write(f"{'output':10} {plan.target} {plan.width} x {plan.height}")
+    write(f"{'model':10} {estimate['model']}")
     tell_damage(estimate)
     for note in plan.notes:
         write(f"{'note':10} {note}")

@@ -64,5 +64,6 @@ def model_facts(model: ModelInfo) -> dict[str, Any]:
         "size": size_of(model.bytes),
         "licence": model.licence,
         "speed": "" if model.speed is None else f"{model.speed:g}",
-        "state": "installed" if model.installed else "absent",
+        "state": "unavailable" if model.unavailable else "installed" if model.installed else "absent",
+        "reason": model.unavailable or "",
     }

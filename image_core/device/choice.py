@@ -29,7 +29,7 @@ def choose_device_name(name: str, report: Callable[[str], None] = lambda _: None
     """
     if name == "cpu" or (name == "auto" and not may_have_gpu()):
         return "cpu"
-    require_torch(f"the device {name}")
+    require_torch(f"--device {name}", "leave it out")
     import torch
 
     wanted = name

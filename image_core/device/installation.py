@@ -5,6 +5,7 @@ import os
 import shlex
 import subprocess
 import sys
+import traceback
 from collections.abc import Iterator
 from email.message import Message
 from functools import cache
@@ -29,11 +30,11 @@ def is_small() -> bool:
 
 
 def require_torch(what: str, instead: str = "") -> None:
-    """Raise ModelNotFoundError in the small installation. instead: what works without torch."""
+    """Raise ModelNotFoundError in the small installation. instead: what to do without torch."""
     if is_small():
         raise ModelNotFoundError(
             f"{what} needs torch, which the small installation lacks: in a copy of the repository, run "
-            f"{pip_install('.')}{instead and f'; or use {instead}'}"
+            f"{pip_install('.')}{instead and f'; or {instead}'}"
         )
 
 
@@ -108,11 +109,34 @@ def import_complaint(error: ImportError, extra: str) -> str:
     return complaint(extra) or damage(error) or str(error)
 
 
-def damage(error: ImportError) -> str | None:
-    """Return how to install a library anew that is here but cannot be imported; None where it is none of others."""
-    module = (error.name or "").partition(".")[0]
-    names = [name for name in metadata.packages_distributions().get(module, ()) if name != PACKAGE]
+def damage(error: Exception) -> str | None:
+    """Return how to reinstall a library that is present but fails to import; None if no library's import failed."""
+    # a DLL that does not load is reported without its package, and by torch as an OSError
+    frames = [frame for frame, _ in traceback.walk_tb(error.__traceback__) if frame.f_code.co_name == "<module>"]
+    importing = [str(frame.f_globals.get("__name__")) for frame in reversed(frames)]
+    named = [error.name] if isinstance(error, ImportError) and error.name else []
+    advice = (reinstall_advice(module, str(error)) for module in (*named, *importing))
+    return next(filter(None, advice), None)
+
+
+def reinstall_advice(module: str, failure: str) -> str | None:
+    """Return the failure of an import with the command that reinstalls its library; None for our own modules."""
+    names = [name for name in metadata.packages_distributions().get(module.partition(".")[0], ()) if name != PACKAGE]
     if not names:
         return None
-    versions = [f"{name}=={record(name)['Version']}" for name in names]
-    return f"{error}; {names[0]} seems to be damaged: {pip_install('--force-reinstall', '--no-deps', *versions)}"
+    command = pip_install("--force-reinstall", "--no-deps", *(f"{name}=={record(name)['Version']}" for name in names))
+    runtime = ", or the Microsoft Visual C++ Redistributable is missing" if "dll" in failure.lower() else ""
+    return f"{' '.join(failure.split())[:300]}; {names[0]} seems to be damaged{runtime}: {command}"
+
+
+def import_problem(module: str) -> str | None:
+    """Return why an installed library cannot be imported, and the remedy. It is tried in a process of its own."""
+    if module in sys.modules or importlib.util.find_spec(module) is None:
+        return None
+    done = subprocess.run(
+        [sys.executable, "-P", "-c", f"import {module}"], capture_output=True, text=True, errors="replace"
+    )
+    if not done.returncode:
+        return None
+    failure = done.stderr.strip().rpartition("\n")[2] or f"importing {module} ends with code {done.returncode}"
+    return reinstall_advice(module, failure) or failure

@@ -10,13 +10,13 @@ import platformdirs
 from image_core.bundle import EMBEDDED, Bundle, check_presence, read_bundle
 from image_core.community.catalogue import entries
 from image_core.device.choice import choose_device_name
-from image_core.device.installation import require_torch
+from image_core.device.installation import is_small, require_torch
 from image_core.errors import CheckpointError, ModelNotFoundError, OutputError
 
 MODEL_FILES = (".safetensors", ".sft", ".pth", ".pt", ".ckpt", ".onnx")
 """How models of others are called, which are one file of weights."""
 
-BEST_FIRST = ("sd21", "lite")
+BEST_FIRST = ("sd21", "lite", "lite-x2")
 """What `--model auto` tries, in this order."""
 
 AUTOMATIC = {"auto-crisp": "lite", "auto-faithful": "lite-faithful"}
@@ -55,7 +55,7 @@ def find_model(name: str, report: Callable[[str], None] = lambda _: None, device
     if Path(name).is_dir():
         return read_bundle(Path(name))
     if Path(name).is_file() or Path(name).suffix.lower() in MODEL_FILES:
-        require_torch(f"the model {name}")
+        require_torch_for_model(name)
         from image_core.models.community import read_model_file
 
         return read_model_file(Path(name))
@@ -65,6 +65,7 @@ def find_model(name: str, report: Callable[[str], None] = lambda _: None, device
         report(f"note: {name} came with version 0.1.0 alone; its successor {SUCCESSORS[name]} runs")
         return find_model(SUCCESSORS[name], report, device)
     if entry := entries().get(name.lower()):
+        require_torch_for_model(name)
         raise ModelNotFoundError(
             f"{name}: is not on this machine; osediff-video models pull {entry.name} downloads it "
             f"({entry.download_bytes / 1e6:.1f} MB, {entry.terms})"
@@ -72,6 +73,7 @@ def find_model(name: str, report: Callable[[str], None] = lambda _: None, device
     from image_core.models.downloads import KNOWN
 
     if name.lower() in KNOWN:
+        require_torch_for_model(name)
         raise ModelNotFoundError(
             f"{name}: is not on this machine; osediff-video models pull {name.lower()} downloads it "
             f"({KNOWN[name.lower()].gigabytes[0]:g} GB)"
@@ -81,6 +83,16 @@ def find_model(name: str, report: Callable[[str], None] = lambda _: None, device
         "or a file of weights (osediff-video models list shows what is here and what osediff-video models pull "
         "can download)"
     )
+
+
+def require_torch_for_model(name: str) -> None:
+    """Raise ModelNotFoundError in the small installation, for a model that runs only with torch."""
+    require_torch(f"the model {name}", "leave it out, as the default model runs without torch")
+
+
+def is_runnable(bundle: Bundle) -> bool:
+    """Return whether this installation has the libraries that a model needs."""
+    return not (bundle.kind.needs_torch and is_small())
 
 
 def pinned_name(bundle: Bundle) -> str:
@@ -107,7 +119,10 @@ def best_model(known: Mapping[str, Path], report: Callable[[str], None], device:
             continue
         if not bundle.kind.is_large or choose_device_name(device) != "cpu":
             return bundle
-        report(f"note: {name} is left out: without a GPU it takes minutes for a frame; --model {name} uses it anyway")
+        if is_runnable(bundle):
+            report(
+                f"note: {name} is left out: without a GPU it takes minutes for a frame; --model {name} uses it anyway"
+            )
     raise CheckpointError(f"{EMBEDDED}: no readable model is left; install the program again")
 
 

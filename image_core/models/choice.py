@@ -9,9 +9,10 @@ from image_core.backends.vulkan.gpus import find_gpu
 from image_core.bundle import Bundle
 from image_core.community.providers import gpu_providers
 from image_core.device.choice import AUTOENCODER_NAMES, DTYPE_NAMES, choose_device_name, choose_precision
+from image_core.device.installation import is_small, pip_install, require_torch
 from image_core.errors import ModelNotFoundError
 from image_core.kinds import ONNX
-from image_core.models.catalogue import AUTOMATIC, find_model, installed
+from image_core.models.catalogue import AUTOMATIC, find_model, installed, require_torch_for_model
 from image_core.options import Engine, Precision, UpscaleOptions, diffusion_settings
 
 MAX_COMPACT_FACTOR = 3.05
@@ -69,6 +70,7 @@ def choose_model(
     Raises ModelNotFoundError or CheckpointError.
     """
     bundle = find_model(str(model), report, device)
+    refuse_without_torch(bundle, precision, engine)
     if bundle.config.kind == ONNX:
         return choose_for_onnx(bundle, device, precision, engine)
     device_name, kind, covered = choose_device_name(device, report), bundle.kind, bundle.kind.has_backends
@@ -76,7 +78,8 @@ def choose_model(
         usable = device_name == "cpu" and precision in ("auto", "fp32") and find_kernel()
         engine = "kernel" if usable else "torch"
         report(f"note: the OpenVINO backend is retired; --engine {engine} runs in its place")
-    preferred = preferred_engine(engine, device_name, covered, fast, allow_gpu=device != "cpu")
+    allow_gpu = device != "cpu" and not is_small()  # Vulkan needs torch too
+    preferred = preferred_engine(engine, device_name, covered, fast, allow_gpu)
     if not kind.is_diffusion and engine == "auto" and preferred != "vulkan":
         preferred = "auto"  # `bench --tune` measured lite
     # not for a generator, whose one step would multiply its errors
@@ -90,8 +93,19 @@ def choose_model(
     chosen = choose_precision(precision, device_name, bundle.config.alpha_bar)
     how = choose_engine(engine, preferred, device_name, chosen, covered, in_parts=not covered)
     if engine == "auto" and device_name == "cpu" and covered and how == "torch" and find_kernel() is None:
+        require_torch("this CPU, for which no kernel was built,")
         report("note: the kernel was not built for this CPU, so torch computes, more slowly")
     return Choice(bundle, device_name, chosen, how, int16=int16 and how == "kernel" and has_int16())
+
+
+def refuse_without_torch(bundle: Bundle, precision: Precision, engine: Engine) -> None:
+    """Raise ModelNotFoundError in the small installation for a model, precision or engine that it cannot run."""
+    if bundle.kind.needs_torch:
+        require_torch_for_model(bundle.config.name)
+    if precision in ("fp16", "bf16", "mixed"):
+        require_torch(f"--precision {precision}", "leave it out")
+    if engine in ("torch", "vulkan"):
+        require_torch(f"--engine {engine}", "leave it out")
 
 
 def choose_for_onnx(bundle: Bundle, device: str, precision: Precision, engine: Engine) -> Choice:
@@ -125,6 +139,49 @@ def automatic_models(name: str, device: str = "auto") -> tuple[str, str] | None:
     bundle = find_model(name, device=device)
     partner = bundle.config.partner
     return (bundle.path.name, partner) if partner and partner in installed() else None
+
+
+def model_for_factor(
+    name: str,
+    factor: float,
+    options: UpscaleOptions,
+    device: str = "auto",
+    precision: Precision = "auto",
+    engine: Engine = "auto",
+    report: Callable[[str], None] = lambda _: None,
+) -> str:
+    """Return the model that runs for a name at an upscale factor; only an automatic name changes.
+
+    Raises as `find_model` and `choose_between`.
+    """
+    if (pair := automatic_models(name, device)) is None:
+        return name
+    return choose_between(name, pair[1], factor, options, precision, engine, report)
+
+
+def choose_between(
+    one_step: str,
+    compact: str,
+    factor: float,
+    options: UpscaleOptions,
+    precision: Precision,
+    engine: Engine,
+    report: Callable[[str], None],
+) -> str:
+    """Return the better of two models that this installation can run.
+
+    report: told when the compact model stands in for the other. Raises ModelNotFoundError for options that need torch.
+    """
+    if not is_small():
+        return compact if compact_suits(factor, options, precision, engine) else one_step
+    for flag in diffusion_settings(options):
+        require_torch(flag, "leave it out")
+    if factor > MAX_COMPACT_FACTOR:
+        report(
+            f"note: {compact} runs, because the sharper model for factors above 3 needs torch; to add it, run "
+            f"{pip_install('.')} in a copy of the repository"
+        )
+    return compact
 
 
 def is_partner(name: str) -> bool:

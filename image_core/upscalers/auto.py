@@ -5,7 +5,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 
 from image_core.images import factor_between
-from image_core.models.choice import compact_suits
+from image_core.models.choice import choose_between
 from image_core.options import Engine, Precision, UpscaleOptions
 from image_core.upscalers.interface import Batch, Prediction, Upscaler
 
@@ -20,14 +20,18 @@ class Candidates:
     engine: Engine
     load: Callable[[str, UpscaleOptions], tuple[Upscaler, str]]
     loaded: dict[str, Upscaler] = field(default_factory=dict)
-    unannounced: dict[str, str] = field(default_factory=dict)
+    announcements: dict[str, str] = field(default_factory=dict)
+    reported: set[str] = field(default_factory=set)
 
     def choose(self, options: UpscaleOptions, factor: float, announce: bool) -> Upscaler:
-        name = self.compact if compact_suits(factor, options, self.precision, self.engine) else self.one_step
+        notes: list[str] = []
+        name = choose_between(self.one_step, self.compact, factor, options, self.precision, self.engine, notes.append)
         if name not in self.loaded:
-            self.loaded[name], self.unannounced[name] = self.load(name, options)
-        if announce and name in self.unannounced:
-            self.loaded[name].report(self.unannounced.pop(name))
+            self.loaded[name], self.announcements[name] = self.load(name, options)
+        for line in (*notes, self.announcements[name]):
+            if announce and line not in self.reported:
+                self.reported.add(line)
+                self.loaded[name].report(line)
         return self.loaded[name].with_options(options)
 
 
@@ -55,8 +59,8 @@ class AutoUpscaler(Upscaler):
         chosen.progress = self.progress
         return chosen
 
-    def require_latent(self, feature: str) -> Upscaler:  # noqa: ARG002
-        return self.for_factor(math.inf)
+    def require_latent(self, feature: str) -> Upscaler:
+        return self.for_factor(math.inf).require_latent(feature)
 
     def forward(self, batch: Batch) -> list[Prediction]:
         return self.for_factor(factor_between(batch.images[0].shape, batch.size)).forward(batch)

@@ -11,6 +11,7 @@ import numpy as np
 from image_core.backends.kernel.choice import NO_KERNEL
 from image_core.bundle import Bundle
 from image_core.controls import Controls, chosen_controls
+from image_core.device.installation import require_torch
 from image_core.device.memory import Planner, Size, Workload
 from image_core.device.precision import Check, check_result
 from image_core.device.scheduler import Pending, Scheduler
@@ -285,5 +286,6 @@ class Upscaler:
     def require_latent(self, feature: str) -> "Upscaler":
         """Return a model with a latent, for the feature that is named. Raises CheckpointError."""
         if not self.has_latent:
+            require_torch(feature, "leave it out")
             raise CheckpointError(f"{feature} needs a model with a latent, which {self.name} has not; use --model lite")
         return self

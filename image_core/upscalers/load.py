@@ -6,7 +6,6 @@ from typing import TYPE_CHECKING
 
 from image_core.bundle import Bundle
 from image_core.device.free_memory import free_bytes
-from image_core.device.installation import require_torch
 from image_core.device.memory import attempt, empty_cache
 from image_core.errors import CheckpointError, ModelNotFoundError, OutOfMemoryError
 from image_core.options import Engine, UpscaleOptions, refuse_diffusion_settings, refuse_missing_controls, with_defaults
@@ -37,10 +36,6 @@ def load_bundle(
     spec = LoadSpec(bundle, options, str(device), main, other, engine, report, gpu, int16)
     name, kind, device_type = bundle.config.name, bundle.kind, spec.device.partition(":")[0]
     refuse_missing_controls(options, name, bundle.config.controls)
-    if kind.needs_torch:
-        require_torch(f"the model {name}", "--scale 2 or --model lite-x2")
-    elif engine == "torch":
-        require_torch(f"{name} without the kernel")
     if not kind.is_diffusion:
         refuse_diffusion_settings(options, name)
         if other != main:

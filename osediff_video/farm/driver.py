@@ -5,10 +5,10 @@ from collections.abc import Callable
 from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import ExitStack
 from dataclasses import dataclass
-from importlib.metadata import version
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from image_core.device.installation import record
 from image_core.errors import OseDiffError, OutputError
 from osediff_video.farm.board import Board, Piece
 from osediff_video.farm.incoming import Incoming, expect
@@ -45,7 +45,7 @@ class Driver:
 
     def __init__(self, videos: list[VideoJob], settings: FarmOptions, tell: Tell, held: ExitStack) -> None:
         self.videos, self.settings, self.tell, self.held = videos, settings, tell, held
-        self.board, self.machines = Board(), Machines(settings.mixed, version("torch"))
+        self.board, self.machines = Board(), Machines(settings.mixed, record("torch")["Version"] or "")
         self.incoming: dict[str, Incoming] = {}
         held.callback(self.forget_all)
         self.finishing: dict[int, Future[Result]] = {}

@@ -7,7 +7,7 @@ from image_core.compact.weights import read_estimator
 from image_core.controls import Controls, chosen_controls, describe
 from image_core.images import factor_between
 from image_core.models.catalogue import find_model
-from image_core.models.choice import automatic_models, compact_suits
+from image_core.models.choice import model_for_factor, refuse_without_torch
 from image_core.options import Engine, Precision, UpscaleOptions, refuse_missing_controls, with_defaults
 from osediff_video.images.image_file import read_image
 from osediff_video.plan import VideoPlan, deciding_factor
@@ -65,9 +65,9 @@ def estimate_damage(
     flat to tell.
     Raises an `OseDiffError` for an unreadable source, or for a control that the model lacks.
     """
-    options, pair = options or UpscaleOptions(), automatic_models(model, device)
-    is_compact = pair and compact_suits(factor_of(plan), options, precision, engine)
-    bundle = find_model(pair[1] if pair and is_compact else model, device=device)
+    options = options or UpscaleOptions()
+    bundle = find_model(model_for_factor(model, factor_of(plan), options, device, precision, engine), device=device)
+    refuse_without_torch(bundle, precision, engine)
     refuse_missing_controls(options, bundle.config.name, bundle.config.controls)
     if (base := bundle.restoration) is None or options.prefilter is not None:
         return None

@@ -6,8 +6,11 @@ from pathlib import Path
 
 from image_core.bundle import check_presence, read_bundle
 from image_core.community.catalogue import entries, relative_speed
+from image_core.device.installation import is_small, require_torch
 from image_core.errors import CheckpointError, ModelNotFoundError
 from image_core.models import catalogue
+
+NEEDS_TORCH = "Needs torch, which the small installation lacks."
 
 
 @dataclass(frozen=True)
@@ -22,6 +25,7 @@ class ModelInfo:
     speed: frame rate on a CPU as a multiple of realesr-general's; None where it was not measured.
     installed: it is on this machine. Otherwise `pull_model` downloads it.
     damage: why an installed model cannot be read; None if it can.
+    unavailable: why this installation cannot run it; None if it can.
     """
 
     name: str
@@ -32,16 +36,20 @@ class ModelInfo:
     speed: float | None = None
     installed: bool = True
     damage: str | None = None
+    unavailable: str | None = None
 
 
 def list_models() -> list[ModelInfo]:
     """Return the installed models, then those of the catalogue that are not. Needs no network."""
-    here = catalogue.installed()
+    here, unavailable = catalogue.installed(), NEEDS_TORCH if is_small() else None
     absent = [
-        ModelInfo(name, one.use, one.terms, one.scale, one.download_bytes, relative_speed(name), installed=False)
+        ModelInfo(
+            name, one.use, one.terms, one.scale, one.download_bytes, relative_speed(name),
+            installed=False, unavailable=unavailable,
+        )
         for name, one in entries().items()
         if name not in here
-    ]
+    ]  # fmt: skip
     return [*_described(here), *absent]
 
 
@@ -54,7 +62,8 @@ def _described(folders: dict[str, Path]) -> Iterator[ModelInfo]:
             yield ModelInfo(name, damage=str(error))
             continue
         parts = " Names tags." * bundle.has_tagger + " Tiny decoder." * bool(bundle.tiny_decoder)
-        yield ModelInfo(name, config.description + parts, config.licence, config.scale, size, relative_speed(name))
+        facts = config.description + parts, config.licence, config.scale, size, relative_speed(name)
+        yield ModelInfo(name, *facts, unavailable=None if catalogue.is_runnable(bundle) else NEEDS_TORCH)
 
 
 def pull_model(name: str, progress: Callable[[int, int], None] = lambda *_: None) -> Path:
@@ -63,10 +72,12 @@ def pull_model(name: str, progress: Callable[[int, int], None] = lambda *_: None
     name: one that `list_models` gives as not installed; read its licence there first.
     progress: called with the bytes so far and in all. What it raises stops the download, and the next call resumes.
 
-    Raises ModelNotFoundError for another name, OutputError if it is installed, DownloadError or CheckpointError.
+    Raises ModelNotFoundError for another name or without torch, OutputError if it is installed, DownloadError or
+    CheckpointError.
     """
     if name not in entries():
         raise ModelNotFoundError(f"no model {name!r} is in the catalogue: expected one of {', '.join(entries())}")
+    require_torch(f"the model {name}")
     from image_core.community.install import install
 
     return install(entries()[name], catalogue.models_folder() / name, progress=progress).path

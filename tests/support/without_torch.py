@@ -4,40 +4,40 @@
 """
 
 import os
+import re
 import shlex
 import sys
 from pathlib import Path
 
-import click
+from click.testing import CliRunner
 from PIL import Image
 
 import page.routes  # noqa: F401
 from cli.main import cli
 from image_core.device.installation import is_small
-from osediff_video import preset_names, read_frame
+from osediff_video import OseDiffError, preset_names, read_frame, upscale_image
 from page.actions import Controls
 from page.facts import setup_facts
 from page.folders import make_folders
+from page.models import Models
 from page.serve import working
 from page.work import carry_out
 
 CROP = "--crop 64x48+96+64"
 
 
-def run(words):
-
-    try:
-        cli(shlex.split(words), standalone_mode=False)
-    except SystemExit as ended:
-        assert not ended.code, words
+def run(words, code=0):
+    """Run a command and return all that it prints."""
+    outcome = CliRunner().invoke(cli, shlex.split(words), catch_exceptions=False)
+    assert outcome.exit_code == code, f"{words}: {outcome.output}"
+    return outcome.output
 
 
 def commands():
-
     Image.fromarray(read_frame("clip.mp4")[64:112, 96:160]).save("frame.png")
-    run("doctor")
     run(f"upscale clip.mp4 {CROP} --end 0.2 --scale 3 --denoise 0.3 --color-fix adain -o x3.mp4")
     run(f"upscale clip.mp4 {CROP} --end 0.2 --scale 1 -o frames/")
+    run(f"upscale clip.mp4 {CROP} --end 0.2 --scale 1 -o x1.mp4")
     run(f"preview clip.mp4 {CROP} --seconds 0.2 --scale 2 -o preview.mp4")
     run(f"still clip.mp4 {CROP} --at 0.5 -o still.png")
     for name in preset_names():
@@ -45,22 +45,53 @@ def commands():
         run(f"image frame.png --preset-file {name} --scale 2 -o {name}.png")
 
 
+def automatic_choice():
+    """Above x3, `auto` takes the compact model with one note, and every command names the same model."""
+    for words, model in (
+        (f"upscale clip.mp4 {CROP} --end 0.2", "lite-x2"),
+        (f"upscale clip.mp4 {CROP} --end 0.2 --size auto", "lite-x2"),
+        (f"upscale clip.mp4 {CROP} --end 0.2 --preset-file archive --scale 4 -o faithful.mp4", "lite-x2-faithful"),
+        (f"preview clip.mp4 {CROP} --seconds 0.2 -o preview_x4.mp4", "lite-x2"),
+        ("image frame.png", "lite-x2"),
+        ("probe clip.mp4", "lite-x2"),
+        ("probe frame.png", "lite-x2"),
+        ("doctor", "lite-x2"),
+    ):
+        assert run(words).count(f"note: {model} runs") == 1, words
+    assert read_frame("clip_x4.mp4").shape == (192, 256, 3)
+    assert upscale_image(read_frame("clip.mp4")[:24, :32]).shape == (96, 128, 3)
+    assert "note:" not in run("probe frame.png --scale 3")
+    assert re.search(r"model lite +needs torch", run("doctor"))
+    assert "torch" in run(f"still clip.mp4 {CROP} --at 0.5 --model auto -o auto.png")
+
+
 def refusals():
-    for words in ("upscale x3.mp4", "image frame.png --scale 2 --engine torch", "train lite-x2 -o run"):
-        try:
-            run(words)
-        except click.ClickException as error:
-            assert "needs torch" in error.message and "pip install" in error.message, error.message
-        else:
-            raise AssertionError(f"{words}: was not refused")
+    """What needs torch is refused alike by `probe`, and the command runs without it, as the message advises."""
+    shared = ("--model lite", "--model realesr-general", "--model sd21", "--fast", "--precision fp16", "--engine torch")
+    cases = [
+        (command, option) for command in ("upscale x3.mp4", "probe x3.mp4", "image frame.png") for option in shared
+    ]
+    for command, option in (*cases, *(("upscale x3.mp4", one) for one in ("--temporal latent", "--prefilter deh264"))):
+        message = run(f"{command} {option} -o refused/", code=1)
+        assert all(words in message for words in ("needs torch", "pip install", "leave it out")), message
+        assert "models pull" not in message, message
+    for words in ("train lite-x2 -o run", "models pull realesr-general", "models pull sd21"):
+        assert "needs torch" in run(words, code=1)
 
 
 def web_ui():
-
-    folders, controls = make_folders((Path.cwd(),), None, Path.cwd() / "uploads"), Controls(size="x2", end=0.2)
+    folders, controls = make_folders((Path.cwd(),), None, Path.cwd() / "uploads"), Controls(end=0.2)
+    states = {model["name"]: model["state"] for model in Models().listed()["models"]}
+    assert [states[name] for name in ("lite-x2", "lite", "realesr-general")] == ["installed", *["unavailable"] * 2]
+    try:
+        Models().pull("realesr-general")
+    except OseDiffError as error:  # which the server answers as a message
+        assert "needs torch" in str(error)
+    else:
+        raise AssertionError("a model was downloaded that cannot run")
     assert setup_facts(folders, 1)["presets"]
     with working(folders, carry_out) as (actions, views):
-        for source in ("x3.mp4", "frame.png"):
+        for source in ("x1.mp4", "frame.png"):
             assert actions.inspect(source, controls)["restoration"]
             assert views.preview(looked := actions.look(source, controls), controls, "tab")["after"]
             assert carry_out(looked.request, lambda _: None).ok
@@ -68,8 +99,9 @@ def web_ui():
 
 if __name__ == "__main__":
     assert is_small()
-    os.environ |= {name: str(Path.cwd() / "home") for name in ("XDG_STATE_HOME", "XDG_CACHE_HOME")}
+    os.environ |= {name: str(Path.cwd() / "home") for name in ("XDG_STATE_HOME", "XDG_CACHE_HOME", "XDG_DATA_HOME")}
     Path("clip.mp4").write_bytes(Path(sys.argv[1]).read_bytes())
     commands()
+    automatic_choice()
     refusals()
     web_ui()
