@@ -6,8 +6,9 @@ from typing import Any
 
 import click
 
+from cli.flags import flag
 from cli.help import OUTPUT, command, option
-from cli.model_options import choice_options, fast_option
+from cli.model_options import choice_options
 from cli.printing import say, write
 
 BENCH = "Measurement"
@@ -59,7 +60,7 @@ BENCH = "Measurement"
     help="Find the fastest engine and number of workers on this CPU, and let later runs of lite use them.",
 )
 @choice_options
-@fast_option
+@flag("fast")
 @option(OUTPUT, "--json", "as_json", is_flag=True, help="Print one JSON object on standard output.")
 def bench(source: Path | None, against: tuple[str, ...], rounds: int, tune: bool, as_json: bool, **values: Any) -> None:
     """Measure a model here: its size, and whole runs on the video SOURCE or on a synthetic clip.

@@ -8,30 +8,38 @@ import click
 from cli.jobs.no_effect import without_effect
 from cli.jobs.typed import as_meant, as_typed, renamed
 from cli.printing import say
+from image_core.option_spec import (
+    ENCODING,
+    LOADING,
+    MODEL,
+    OUTPUT,
+    PICTURE,
+    READING,
+    RESTORATION,
+    SIZE,
+    TEMPORAL,
+    UNCERTAINTY,
+)
+from osediff_video.options import option_specs
 
 Decorated = TypeVar("Decorated", bound=Callable[..., Any])
 
-OUTPUT = "Output"
-SIZE = "Size and range"
 PRESET = "Preset"
-MODEL = "Model"
-RESTORATION = "Restoration"
-TEMPORAL = "Temporal consistency"
-READING = "Input"
-ENCODING = "Encoding"
-UNCERTAINTY = "Uncertainty"
-LOADING = "Speed and memory"
 LIBRARY = "Libraries"
 FARM = "Several machines"
 OTHER = "Other"
+ORDER = (
+    OUTPUT, PRESET, SIZE, MODEL, RESTORATION, PICTURE, None, READING, TEMPORAL, ENCODING, LOADING, UNCERTAINTY, LIBRARY,
+    FARM, OTHER,
+)  # fmt: skip
+"""The headings of a command with many options; None is the place of any other."""
 
 NAMES_WIDTH = 30
 BRIEF_NAMES_WIDTH = 24
 
 COMMON = frozenset({
-    "--output", "--overwrite", "--size", "--scale", "--start", "--end", "--preset-file", "--model", "--strength",
-    "--deinterlace", "--codec", "--crf", "--at", "--seconds", "--format", "--settle", "--once", "--estimate",
-    "--help", "--help-all",
+    "--output", "--overwrite", "--preset-file", "--model", "--at", "--seconds", "--format", "--settle", "--once",
+    "--estimate", "--help", "--help-all", *(spec.flag for spec in option_specs() if spec.short_help),
 })  # fmt: skip
 """What --help shows of a command with more than `MANY` options."""
 MANY = 20
@@ -58,7 +66,7 @@ class Group(ShortHelp, click.Group):
 
 
 class GroupedCommand(ShortHelp):
-    """Define a command whose help shows options under the headings of their groups, in the order of definition.
+    """Define a command whose help shows options under the headings of their groups.
 
     former: options of earlier releases, see `renamed`. examples: what each does, and its arguments.
     """
@@ -93,6 +101,8 @@ class GroupedCommand(ShortHelp):
     def format_options(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
         """Write the common options, or all of them group by group, in columns that are as wide in all groups."""
         options = [parameter for parameter in self.get_params(ctx) if isinstance(parameter, click.Option)]
+        if HELP_ALL in options:
+            options.sort(key=place_in_help)
         if HELP_ALL in options and not ctx.meta.get("help_all"):
             records = [one.get_help_record(ctx) for one in options if COMMON.intersection(one.opts)]
             with formatter.section("Common options"):
@@ -114,6 +124,11 @@ class GroupedCommand(ShortHelp):
             with formatter.section("Examples"):
                 for purpose, arguments in self.examples.items():
                     formatter.write(f"  # {purpose}\n  {ctx.command_path} {arguments}\n")
+
+
+def place_in_help(one: click.Option) -> int:
+    group = getattr(one, "group", OTHER)
+    return ORDER.index(group if group in ORDER else None)
 
 
 def full_help(ctx: click.Context) -> str:

@@ -8,23 +8,16 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
+from cli.flags import flag
 from cli.help import MODEL, OUTPUT, UNCERTAINTY, command, option
 from cli.jobs.image_sources import expand, names_several
 from cli.jobs.progress import ImageProgress
 from cli.jobs.sources import make_folder, told_apart, without_results
 from cli.jobs.typed import names_folder
-from cli.model_options import (
-    build_upscaler,
-    draws_option,
-    image_options,
-    model_options,
-    say_model,
-    seed_option,
-    size_options,
-)
+from cli.model_options import build_upscaler, image_options, model_options, say_model, size_options
 from cli.presets import preset_settings
 from cli.printing import say
-from cli.video_options import on_done_option, overwrite_option, record_option
+from cli.video_options import on_done_option, overwrite_option
 from image_core.errors import OseDiffError, OutputError
 from image_core.options import AsPublished, Draws, UpscaleOptions
 from osediff_video.options import parse_size
@@ -55,7 +48,7 @@ if TYPE_CHECKING:
     help="Image format, unless OUTPUT names one.",
 )
 @option(OUTPUT, "--json", "as_json", is_flag=True, help="Report results as JSON, one object per image.")
-@record_option
+@flag("record")
 @on_done_option
 @size_options
 @model_options
@@ -72,8 +65,8 @@ if TYPE_CHECKING:
     metavar="MAP.png",
     help="Map of per-pixel uncertainty to write, with a coloured one beside it; a folder for several images.",
 )
-@draws_option
-@seed_option(UNCERTAINTY, "--draws and --as-published")
+@flag("draws")
+@flag("seed", help="Random seed for --draws and --as-published.")
 def image(
     sources: tuple[str, ...],
     output: Path | None,

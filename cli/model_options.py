@@ -4,45 +4,22 @@ Shared by every command that runs one.
 """
 
 from collections.abc import Callable
-from contextlib import suppress
 from dataclasses import fields
 from typing import TYPE_CHECKING, Any
 
 import click
 
-from cli.help import LOADING, MODEL, RESTORATION, SIZE, UNCERTAINTY, option, together
-from cli.presets import preset_option, yield_to_scale
+from cli.flags import flag, flags
+from cli.help import LOADING, MODEL, option, together
+from cli.presets import preset_option, without_flag
 from cli.printing import say
-from image_core.controls import Control
-from image_core.options import (
-    COLOR_FIXES,
-    ENGINES,
-    MAX_DRAWS,
-    MAX_SCALE,
-    MIN_SCALE,
-    PRECISIONS,
-    PROMPT_MODES,
-    Draws,
-    UpscaleOptions,
-)
+from image_core.option_spec import specs_of
+from image_core.options import ENGINES, PRECISIONS, UpscaleOptions
 
 if TYPE_CHECKING:
     from image_core.upscalers.interface import Upscaler
 
-DEFAULT = UpscaleOptions()
-
-size_options = together([
-    preset_option,
-    option(
-        SIZE, "--scale", type=click.FloatRange(MIN_SCALE, MAX_SCALE),
-        help="Upscale factor.  [default: 4; for sd21-face 1]",
-    ),
-    option(
-        SIZE, "--size", metavar="SIZE", callback=yield_to_scale,
-        help="Output resolution, instead of --scale: auto (SD and 720p to 1080p, 1080p to 4K), 1080p, 4k, "
-        "WIDTHxHEIGHT, or the short side in pixels.",
-    ),
-])  # fmt: skip
+size_options = together([preset_option, flag("scale"), flag("size")])
 
 choice_options = together([
     option(
@@ -63,116 +40,7 @@ choice_options = together([
     ),
 ])  # fmt: skip
 
-fast_option = option(
-    LOADING, "--fast/--no-fast",
-    help="Skip the UNet, as --strength 0 does: lite looks softer and is hardly faster. For speed, use --model "
-    "lite-x2 or lite-x2-fast.",
-)  # fmt: skip
-
-
-class ControlValue(click.ParamType):
-    """Parse `auto` or a number from 0 to 1."""
-
-    name = "auto|0..1"
-
-    def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> Control:
-        if str(value).lower() == "auto":
-            return "auto"
-        with suppress(ValueError):
-            if 0 <= (number := float(value)) <= 1:
-                return number
-        return self.fail(f"expected auto or a number from 0 to 1, such as 0.4, got {value!r}", param, ctx)
-
-
-CONTROL_HELP = {
-    "denoise": "Amount of noise to remove; 0 keeps film grain. auto estimates it from the source, like the next three.",
-    "deblur": "Amount of blur to remove.",
-    "dehalo": "Amount of halos to remove, which earlier sharpening left along edges.",
-    "deblock": "Amount of blocks and ringing to remove, which compression left.",
-}
-
-control_options = together([
-    option(RESTORATION, f"--{name}", type=ControlValue(), metavar="auto|0..1", default="auto", show_default=True,
-           help=text)
-    for name, text in CONTROL_HELP.items()
-])  # fmt: skip
-
-model_options = together([
-    choice_options,
-    option(
-        MODEL, "--prefilter", metavar="NAME|FILE",
-        help="An x1 model, such as a denoiser or deblocker, that runs before --model.",
-    ),
-    option(MODEL, "--prompt", help="Description of the content, for models that take a text prompt."),
-    option(
-        MODEL, "--prompt-mode", type=click.Choice(PROMPT_MODES), default=DEFAULT.prompt_mode, show_default=True,
-        help="Source of the prompt: tags adds automatic tags to --prompt, tags+text also adds text found in the "
-        "image, fixed is --prompt alone, auto is tags if the model has a tagger.",
-    ),
-    option(MODEL, "--negative-prompt", help="Text that --guidance steers away from.  [default: empty]"),
-    control_options,
-    option(
-        RESTORATION, "--strength", type=float, default=DEFAULT.strength, show_default=True,
-        help="Amount of restoration, from 0 (least) to 1 (full).",
-    ),
-    option(
-        RESTORATION, "--adaptive/--no-adaptive",
-        help="Lower the strength automatically in areas that are already sharp and clean.",
-    ),
-    option(
-        RESTORATION, "--guidance", type=float, default=DEFAULT.guidance, show_default=True,
-        help="Classifier-free guidance scale, 1 to 20: how closely a model that takes a prompt follows it. Above 1 "
-        "the UNet runs twice.",
-    ),
-    option(
-        RESTORATION, "--lora-scale", type=float, default=DEFAULT.lora_scale, show_default=True,
-        help="Weight of unmerged LoRA adapters, 0 to 2. The bundled models have none; use --strength.",
-    ),
-    option(
-        RESTORATION, "--color-fix", type=click.Choice(COLOR_FIXES), default=DEFAULT.color_fix, show_default=True,
-        help="Colour correction towards the input: adain matches the statistics of the whole frame, wavelet its low "
-        "frequencies; auto is the model's recommendation.",
-    ),
-    option(
-        RESTORATION, "--keep-tones/--no-keep-tones",
-        help="Keep the mean brightness and colour of every 16x16 block exactly; stricter than --color-fix.",
-    ),
-    option(
-        LOADING, "--compile/--no-compile",
-        help="Speed up the torch backend with torch.compile. Takes about a minute for each new resolution, then is "
-        "cached; needs a C++ compiler, on CUDA triton.",
-    ),
-    fast_option,
-    option(
-        LOADING, "--tiny-decoder", metavar="FOLDER|own",
-        help="Folder of an AutoencoderTiny (such as TAESD) that replaces sd21's decoder: half the work, less detail. "
-        "own selects the full decoder where the model names a tiny one.",
-    ),
-    option(
-        LOADING, "--batch", type=click.IntRange(1),
-        help="Frames per model call.  [default: as many as fit in memory; 1 on a CPU]",
-    ),
-    option(
-        LOADING, "--tile", "tile_px", type=click.IntRange(128),
-        help="Tile size in output pixels, 128 or more; smaller tiles need less RAM or VRAM.  [default: no tiling if "
-        "the frame fits]",
-    ),
-])  # fmt: skip
-
-draws_option = option(
-    UNCERTAINTY, "--draws", type=click.IntRange(2, MAX_DRAWS), default=Draws.count, show_default=True,
-    help="Results that --uncertainty compares; the model runs once more for each.",
-)  # fmt: skip
-
-
-def seed_option(group: str, users: str) -> Any:
-    """Return the option of a random seed. users: the options that draw by it."""
-    return option(
-        group, "--seed", type=click.IntRange(0), default=Draws.seed, show_default=True, help=f"Random seed for {users}."
-    )
-
-
-drawing_options = together([draws_option, seed_option(UNCERTAINTY, "--draws")])
+model_options = together([choice_options, flags(spec for spec in specs_of(UpscaleOptions) if spec.name != "scale")])
 
 
 def image_options(values: dict[str, Any], model: str = "auto") -> UpscaleOptions:
@@ -184,7 +52,7 @@ def image_options(values: dict[str, Any], model: str = "auto") -> UpscaleOptions
         values["scale"] = UpscaleOptions.scale if values.get("size") else own_scale(values.get("model", model))
     try:
         names = [field.name for field in fields(UpscaleOptions) if field.name in values]
-        return UpscaleOptions(**{name: values.pop(name) for name in names})
+        return UpscaleOptions(**{name: values.pop(name) for name in names}, **without_flag(UpscaleOptions))
     except ValueError as error:
         raise click.UsageError(str(error)) from error
 

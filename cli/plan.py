@@ -7,20 +7,8 @@ import click
 
 from cli.help import OUTPUT, command, option
 from cli.jobs.sources import jobs, make_folders
-from cli.model_options import build_upscaler, image_options, model_options, say_model, size_options
-from cli.video_options import (
-    check_named_files,
-    date_option,
-    encoding,
-    map_options,
-    overwrite_option,
-    range_options,
-    reading_options,
-    record_option,
-    strict_option,
-    video_options,
-    writing_options,
-)
+from cli.model_options import build_upscaler, image_options, say_model
+from cli.video_options import check_named_files, encoding, job_options, overwrite_option, video_options
 from osediff_video.options import Order
 
 
@@ -35,16 +23,8 @@ from osediff_video.options import Order
 )
 @overwrite_option
 @option(OUTPUT, "--restart", is_flag=True, help="Discard unfinished work and start over.")
-@strict_option
-@record_option
-@date_option
 @option(OUTPUT, "--json", "as_json", is_flag=True, help="Report as JSON events on standard output.")
-@size_options
-@range_options
-@model_options
-@reading_options
-@writing_options
-@map_options
+@job_options("plan")
 def plan(
     sources: tuple[Path, ...], output: Path | None, overwrite: bool, restart: bool, as_json: bool, **values: Any
 ) -> None:

@@ -7,6 +7,7 @@ from click.core import ParameterSource
 
 from cli.help import PRESET, Group, command, option
 from cli.printing import write
+from image_core.option_spec import specs_of
 
 
 def take_defaults(ctx: click.Context, _: click.Parameter, name: str | None) -> None:
@@ -29,6 +30,13 @@ def yield_to_scale(ctx: click.Context, _: click.Parameter, size: str | None) -> 
     """Return the size, unless it is the preset's and the user typed a scale."""
     is_default = ctx.get_parameter_source("size") == ParameterSource.DEFAULT_MAP
     return None if is_default and ctx.get_parameter_source("scale") == ParameterSource.COMMANDLINE else size
+
+
+def without_flag(owner: type) -> dict[str, Any]:
+    """Return what the running command's preset says of the options of a class that no command has a flag for."""
+    ctx = click.get_current_context(silent=True)
+    given = (ctx and ctx.default_map) or {}
+    return {spec.name: given[spec.name] for spec in specs_of(owner) if spec.commands == () and spec.name in given}
 
 
 def preset_settings() -> dict[str, Any]:

@@ -11,16 +11,9 @@ from cli.help import MODEL, OUTPUT, SIZE, command, option
 from cli.jobs.headline import size_of
 from cli.jobs.sources import in_folder
 from cli.jobs.value_types import Time
-from cli.model_options import build_upscaler, image_options, model_options, say_model, size_options
+from cli.model_options import build_upscaler, image_options, say_model
 from cli.printing import say
-from cli.video_options import (
-    check_named_files,
-    encoding,
-    overwrite_option,
-    reading_options,
-    video_options,
-    writing_options,
-)
+from cli.video_options import check_named_files, encoding, job_options, overwrite_option, video_options
 from osediff_video.options import Order
 from osediff_video.suffixes import is_photo, split_pattern
 
@@ -44,10 +37,7 @@ from osediff_video.suffixes import is_photo, split_pattern
     show_default=True,
     help="Length of the sample in seconds, 0.1 to 60.",
 )
-@size_options
-@model_options
-@reading_options
-@writing_options
+@job_options("preview")
 def preview(
     source: Path, output: Path | None, overwrite: bool, at_s: Fraction | None, seconds: float, **values: Any
 ) -> None:  # fmt: skip

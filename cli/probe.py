@@ -12,17 +12,9 @@ from cli.jobs.headline import preset_advice, size_of, size_warning
 from cli.jobs.progress import clock, plan_facts
 from cli.jobs.sources import video_target
 from cli.jobs.typed import names_folder
-from cli.model_options import build_upscaler, image_options, model_options, say_backend, size_options
+from cli.model_options import build_upscaler, image_options, say_backend
 from cli.printing import named_as_given, say, write
-from cli.video_options import (
-    check_named_files,
-    encoding,
-    range_options,
-    reading_options,
-    strict_option,
-    video_options,
-    writing_options,
-)
+from cli.video_options import check_named_files, encoding, job_options, video_options
 from image_core.options import UpscaleOptions
 from osediff_video.options import Order
 from osediff_video.suffixes import is_photo
@@ -44,13 +36,8 @@ TRANSFERS = {1: "BT.709", 2: "unspecified", 6: "BT.601", 13: "sRGB", 14: "BT.202
     OUTPUT, "-o", "--output", type=click.Path(path_type=Path), help="Target to plan for.  [default: as for upscale]"
 )
 @option(OUTPUT, "--estimate", is_flag=True, help="Upscale a short sample to predict the time and the file size.")
-@strict_option
 @option(OUTPUT, "--json", "as_json", is_flag=True, help="Print one JSON object on standard output.")
-@size_options
-@range_options
-@model_options
-@reading_options
-@writing_options
+@job_options("probe")
 def probe(
     source: Path,
     output: Path | None,

@@ -12,25 +12,18 @@ from cli.help import OUTPUT, command, option
 from cli.jobs.interrupt import what_is_kept
 from cli.jobs.library import pop_library
 from cli.jobs.sources import jobs, make_folders
-from cli.model_options import build_upscaler, image_options, model_options, say_backend, say_model, size_options
+from cli.model_options import build_upscaler, image_options, say_backend, say_model
 from cli.printing import say
 from cli.video_options import (
     check_named_files,
-    date_option,
     encoding,
     farm_options,
+    job_options,
     library_options,
-    map_options,
     on_done_option,
     overwrite_option,
-    pipe_option,
     pop_farm,
-    range_options,
-    reading_options,
-    record_option,
-    strict_option,
     video_options,
-    writing_options,
 )
 from image_core.device.own_process import setting_up
 from image_core.errors import OseDiffError, OutputError
@@ -62,18 +55,9 @@ EXAMPLES = {
 )
 @overwrite_option
 @option(OUTPUT, "--restart", is_flag=True, help="Discard unfinished work and start over.")
-@strict_option
-@record_option
-@date_option
 @option(OUTPUT, "--json", "as_json", is_flag=True, help="Report progress as JSON events on standard output.")
 @on_done_option
-@size_options
-@range_options
-@model_options
-@reading_options
-@writing_options
-@pipe_option
-@map_options
+@job_options("upscale")
 @library_options
 @farm_options
 def upscale(

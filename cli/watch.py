@@ -8,20 +8,9 @@ import click
 from cli.help import OUTPUT, command, option
 from cli.jobs.library import pop_library
 from cli.jobs.sources import named_in_full
-from cli.model_options import build_upscaler, image_options, model_options, say_model, size_options
+from cli.model_options import build_upscaler, image_options, say_model
 from cli.printing import say
-from cli.video_options import (
-    check_named_files,
-    date_option,
-    encoding,
-    library_options,
-    on_done_option,
-    reading_options,
-    record_option,
-    strict_option,
-    video_options,
-    writing_options,
-)
+from cli.video_options import check_named_files, encoding, job_options, library_options, on_done_option, video_options
 from osediff_video.options import Order
 from osediff_video.suffixes import is_photo
 
@@ -47,13 +36,7 @@ WATCHING = "Watching"
 @option(WATCHING, "--once", is_flag=True, help="End when everything in FOLDER was handled.")
 @on_done_option
 @library_options
-@strict_option
-@record_option
-@date_option
-@size_options
-@model_options
-@reading_options
-@writing_options
+@job_options("watch")
 def watch(
     folder: Path, output: Path, settle_s: float, once: bool, on_done: list[str] | None, **values: Any
 ) -> None:  # fmt: skip

@@ -15,9 +15,11 @@ GROUPS = {
     "Functions": (
         "upscale", "upscale_image", "upscale_frames", "load_upscaler", "probe", "preview", "still", "read_frame",
         "read_preset", "preset_names", "model_names", "unfinished_frames", "discard_unfinished", "summarize",
-        "output_name", "browser_clip", "list_models", "pull_model", "estimate_damage",
+        "output_name", "browser_clip", "list_models", "pull_model", "estimate_damage", "option_specs",
     ),
-    "Models and settings": ("Upscaler", "UpscaleOptions", "AsPublished", "VideoOptions", "Encoding", "Preset"),
+    "Models and settings": (
+        "Upscaler", "UpscaleOptions", "AsPublished", "VideoOptions", "Encoding", "Preset", "OptionSpec",
+    ),
     "Results": ("Result", "Progress", "VideoPlan", "ImagePlan", "Preview", "Still", "Summary", "Damage", "ModelInfo"),
     "Errors": (
         "OseDiffError", "CheckpointError", "DownloadError", "ImageError", "MediaError", "ModelNotFoundError",
@@ -25,7 +27,9 @@ GROUPS = {
     ),
     "Version": ("__version__",),
 }  # fmt: skip
-MEMBERS = {"Upscaler": ("__call__",), "Result": ("complete",), "Progress": ("fps", "eta_s")}
+MEMBERS = {
+    "Upscaler": ("__call__",), "OptionSpec": ("parse", "words"), "Result": ("complete",), "Progress": ("fps", "eta_s"),
+}  # fmt: skip
 """Methods and properties that are public too."""
 NAMES = r"\w+(?:, \w+)*"
 """What a line of a docstring explains."""

@@ -1,13 +1,15 @@
 """Define settings for upscaling images. Standard library only, so that `--help` is instant."""
 
+# ruff: noqa: RUF009 - `option` returns a field
+
 import math
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass, fields, replace
-from numbers import Real
-from typing import Any, Literal, TypeVar, get_args
+from typing import Any, ClassVar, Literal, TypeVar, get_args
 
-from image_core.controls import Control, Controls, given_controls
+from image_core.controls import Control, given_controls
 from image_core.errors import CheckpointError
+from image_core.option_spec import LOADING, MODEL, RESTORATION, SIZE, check_options, documented, option, specs_of
 
 T = TypeVar("T")
 ColorFix = Literal["auto", "adain", "wavelet", "none"]
@@ -15,8 +17,6 @@ PromptMode = Literal["auto", "tags", "tags+text", "fixed", "none"]
 Precision = Literal["auto", "fp32", "fp16", "bf16", "mixed"]
 Engine = Literal["auto", "torch", "kernel", "vulkan", "openvino", "openvino-int8", "onnxruntime"]
 
-COLOR_FIXES: tuple[str, ...] = get_args(ColorFix)
-PROMPT_MODES: tuple[str, ...] = get_args(PromptMode)
 PRECISIONS: tuple[str, ...] = get_args(Precision)
 ENGINES: tuple[str, ...] = get_args(Engine)
 
@@ -27,88 +27,115 @@ INT8_FILE = "int8.json"
 """In bundles up to 0.4.0, the ranges for OpenVINO; no longer read."""
 
 MIN_SCALE, MAX_SCALE = 1.0, 8.0
-MAX_GUIDANCE, MAX_LORA_SCALE, MAX_DRAWS = 20.0, 2.0, 256
+MAX_DRAWS = 256
+NO_STRENGTH = {"strength": 0}
 
 
+def control(help: str) -> Control:
+    """Return the field of a restoration control; releases without it removed nothing."""
+    return option(
+        "auto", help=help, range=(0, 1), group=RESTORATION, short_help=True, per_scene=True, ignored_if=NO_STRENGTH,
+        before=0.0,
+    )  # fmt: skip
+
+
+@documented
 @dataclass(frozen=True)
 class UpscaleOptions:
-    """Hold settings for upscaling one image. Raises ValueError for a value out of range.
+    """Hold settings for upscaling one image. Raises ValueError for a value out of range."""
 
-    scale: output size / input size, 1 to 8.
-    prompt: text for models that read one; None is the model's own default.
-    color_fix: colour correction: "adain", "wavelet", "none", or "auto", which the model recommends.
-    negative_prompt: what the image should not show, used with guidance above 1; None is the empty prompt.
-    guidance: classifier-free guidance scale, 1 to 20; above 1 the model runs twice.
-    strength: blend between the upscaled input (0) and the model's result (1).
-    adaptive: restore less where the input is already sharp and clean.
-    lora_scale: scale of unmerged LoRA adapters, 0 to 2; 1 is as trained.
-    keep_tones: preserve the mean of every 16x16 block exactly.
-    batch: images per model call; None is what fits in memory.
-    tile_px: edge of a tile in output pixels, a multiple of 8; None is no tiles while the image fits in memory.
-    tile_overlap_px: pixels that neighbouring tiles share, a multiple of 8.
-    tiny_decoder: folder of a small decoder (diffusers' AutoencoderTiny) to use in place of Stable Diffusion's, or "own"
-        for that one; None is what the model names, else its own.
-    compile: compile the model for the size of the images with torch.compile; needs a C++ compiler, on CUDA triton, and
-        a minute or so for each new size, then kept for later runs. Where it fails, the model runs as it is.
-    fast: skip the UNet of a model such as lite-faithful: faster, without denoising.
-    prompt_mode: "tags" is a description of the image followed by the prompt, "tags+text" adds what is written in the
-        image (extra ocr), "fixed" is the prompt alone, "none" the empty prompt; "auto" is "tags" where the model has a
-        tagger.
-    denoise: how much noise and grain is removed, 0 to 1; "auto" is as much as is found in each scene or image.
-    deblur: how much blur is removed, 0 to 1 or "auto".
-    dehalo: how much of the halos of earlier sharpening is removed, 0 to 1 or "auto".
-    deblock: how much of the blocks and ringing of compression is removed, 0 to 1 or "auto".
-    prefilter: an x1 model, by name or file, that each image or frame passes through first, such as a denoiser.
-    """
+    for_images: ClassVar[bool] = True
 
-    scale: float = 4.0
-    prompt: str | None = None
-    color_fix: ColorFix = "auto"
-    negative_prompt: str | None = None
-    guidance: float = 1.0
-    strength: float = 1.0
-    adaptive: bool = False
-    lora_scale: float = 1.0
-    keep_tones: bool = False
-    batch: int | None = None
-    tile_px: int | None = None
-    tile_overlap_px: int = 64
-    compile: bool = False
-    fast: bool = False
-    tiny_decoder: str | None = None
-    prompt_mode: PromptMode = "auto"
-    denoise: Control = "auto"
-    deblur: Control = "auto"
-    dehalo: Control = "auto"
-    deblock: Control = "auto"
-    prefilter: str | None = None
+    # fmt: off
+    scale: float = option(
+        4.0, help="Upscale factor.", unset="4; 2 for the x2 models; 1 for sd21-face", range=(MIN_SCALE, MAX_SCALE),
+        group=SIZE, short_help=True,
+    )
+    prompt: str | None = option(
+        None, help="Description of the content, for models that take a text prompt.", unset="the model's own",
+        group=MODEL, web=False, diffusion=True, per_scene=True, ignored_if=NO_STRENGTH,
+    )
+    color_fix: ColorFix = option(
+        "auto", help="Colour correction towards the input: adain matches the statistics of the whole frame, wavelet "
+        "its low frequencies; auto is the model's recommendation.",
+        label="Colour correction", group=RESTORATION, rare=True, per_scene=True,
+    )
+    negative_prompt: str | None = option(
+        None, help="Text that --guidance steers away from.", unset="empty",
+        group=MODEL, rare=True, web=False, diffusion=True, per_scene=True, ignored_if=NO_STRENGTH,
+    )
+    guidance: float = option(
+        1.0, help="Classifier-free guidance scale: how closely a model that takes a prompt follows it. Above 1 the "
+        "UNet runs twice.", range=(1, 20),
+        group=RESTORATION, rare=True, web=False, diffusion=True, per_scene=True, ignored_if=NO_STRENGTH,
+    )
+    strength: float = option(
+        1.0, help="Amount of restoration; 0 is the least.", range=(0, 1),
+        group=RESTORATION, short_help=True, per_scene=True,
+    )
+    adaptive: bool = option(
+        False, help="Lower the strength automatically in areas that are already sharp and clean.",
+        label="Adaptive strength", group=RESTORATION, rare=True, per_scene=True, ignored_if=NO_STRENGTH,
+    )
+    lora_scale: float = option(
+        1.0, help="Weight of unmerged LoRA adapters; 1 is as trained. The bundled models have none; use --strength.",
+        range=(0, 2), group=RESTORATION, rare=True, web=False, diffusion=True, ignored_if=NO_STRENGTH,
+    )
+    keep_tones: bool = option(
+        False, help="Keep the mean brightness and colour of every 16x16 block exactly; stricter than --color-fix.",
+        group=RESTORATION, rare=True, per_scene=True,
+    )
+    batch: int | None = option(
+        None, help="Frames per model call.", unset="as many as fit in memory; 1 on a CPU", range=(1, math.inf),
+        group=LOADING, rare=True, web=False, recorded=False,
+    )
+    tile_px: int | None = option(
+        None, help="Tile size in output pixels, a multiple of 8; smaller tiles need less RAM or VRAM.",
+        unset="no tiling if the frame fits", flag="--tile", group=LOADING, rare=True, web=False,
+    )
+    tile_overlap_px: int = option(
+        64, help="Pixels that neighbouring tiles share, a multiple of 8.",
+        group=LOADING, rare=True, web=False, commands=(),
+    )
+    compile: bool = option(
+        False, help="Speed up the torch backend with torch.compile. Takes about a minute for each new resolution, "
+        "then is cached; needs a C++ compiler, on CUDA triton. Where it fails, the model runs as it is.",
+        group=LOADING, rare=True, web=False, diffusion=True,
+    )
+    fast: bool = option(
+        False, help="Skip the UNet, as --strength 0 does: lite looks softer and is hardly faster. For speed, use "
+        "--model lite-x2 or lite-x2-fast.", group=LOADING, rare=True, web=False, diffusion=True,
+    )
+    tiny_decoder: str | None = option(
+        None, help="Folder of an AutoencoderTiny (such as TAESD) that replaces sd21's decoder: half the work, less "
+        "detail. own selects the full decoder where the model names a tiny one.",
+        metavar="FOLDER|own", group=LOADING, rare=True, web=False, diffusion=True, recorded=False,  # with the model
+    )
+    prompt_mode: PromptMode = option(
+        "auto", help="Source of the prompt: tags adds automatic tags to --prompt, tags+text also adds text found in "
+        "the image (extra ocr), fixed is --prompt alone, auto is tags if the model has a tagger.",
+        group=MODEL, rare=True, web=False, diffusion=True, ignored_if=NO_STRENGTH,
+    )
+    denoise: Control = control("Noise to remove; 0 keeps film grain, auto estimates the amount from the source.")
+    deblur: Control = control("Blur to remove.")
+    dehalo: Control = control("Sharpening halos to remove.")
+    deblock: Control = control("Blocks and ringing to remove.")
+    prefilter: str | None = option(
+        None, help="An x1 model, such as a denoiser or deblocker, that runs before --model.",
+        metavar="NAME|FILE", group=MODEL, recorded=False,  # with the model
+    )
+    # fmt: on
 
     def __post_init__(self) -> None:
-        for name in Controls._fields:
-            value = getattr(self, name)
-            if value != "auto" and (
-                isinstance(value, bool) or not isinstance(value, Real) or not 0 <= float(value) <= 1
-            ):
-                raise ValueError(f"{name} must be auto or a number from 0 to 1, got {value!r}")
-        if self.prompt_mode not in PROMPT_MODES:
-            raise ValueError(f"prompt_mode must be one of {', '.join(PROMPT_MODES)}, got {self.prompt_mode!r}")
+        check_options(self)
         if self.prompt_mode == "none" and self.prompt:
             raise ValueError(f"prompt_mode none uses no prompt, but {self.prompt!r} was given; leave one of them out")
-        if not MIN_SCALE <= self.scale <= MAX_SCALE:
-            raise ValueError(f"scale must be from {MIN_SCALE:g} to {MAX_SCALE:g}, got {self.scale:g}")
-        if self.color_fix not in COLOR_FIXES:
-            raise ValueError(f"color_fix must be one of {', '.join(COLOR_FIXES)}, got {self.color_fix!r}")
-        check_range("guidance", self.guidance, 1, MAX_GUIDANCE)
-        check_range("strength", self.strength, 0, 1)
-        check_range("lora_scale", self.lora_scale, 0, MAX_LORA_SCALE)
         if self.negative_prompt is not None and self.guidance == 1:
             raise ValueError("a negative prompt does nothing at guidance 1; give a guidance above 1, such as 2")
         if self.fast and (self.strength != 1 or self.adaptive or self.guidance != 1):
             raise ValueError(
                 "fast skips the UNet, which strength, adaptive and guidance control; leave fast or them out"
             )
-        if self.batch is not None and self.batch < 1:
-            raise ValueError(f"batch must be at least 1, got {self.batch}")
         if self.tile_overlap_px < 8 or self.tile_overlap_px % 8:
             raise ValueError(f"tile_overlap_px must be a positive multiple of 8, got {self.tile_overlap_px}")
         if self.tile_px is not None and (self.tile_px % 8 or self.tile_px < 2 * self.tile_overlap_px):
@@ -170,14 +197,10 @@ PUBLISHED_SETTINGS = ("scale", "prompt", "prompt_mode", "color_fix")
 """What the authors' test code can be told."""
 
 
-OF_DIFFUSION = ("prompt", "prompt_mode", "negative_prompt", "guidance", "lora_scale", "fast", "tiny_decoder", "compile")
-"""Settings that only a one-step model has."""
-
-
 def diffusion_settings(options: UpscaleOptions) -> list[str]:
     """Return the flags of the settings that are given and that only a one-step model has."""
-    given = [field.name for field in fields(options) if getattr(options, field.name) != field.default]
-    return [f"--{name.replace('_', '-')}" for name in given if name in OF_DIFFUSION]
+    specs = (spec for spec in specs_of(UpscaleOptions) if spec.diffusion)
+    return [spec.flag for spec in specs if getattr(options, spec.name) != spec.default]
 
 
 def refuse_diffusion_settings(options: UpscaleOptions, model: str) -> None:

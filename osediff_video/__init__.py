@@ -21,12 +21,13 @@ if TYPE_CHECKING:
         OutputError,
         PresetError,
     )
+    from image_core.option_spec import OptionSpec
     from image_core.options import AsPublished, UpscaleOptions
     from image_core.upscalers.interface import Upscaler
     from osediff_video.api import load_upscaler, upscale, upscale_frames, upscale_image
     from osediff_video.encoding import Encoding
     from osediff_video.job.folder import discard_unfinished, unfinished_frames
-    from osediff_video.options import VideoOptions
+    from osediff_video.options import VideoOptions, option_specs
     from osediff_video.plan import VideoPlan
     from osediff_video.run import Progress, Result
     from osediff_video.sources.names import output_name
@@ -51,6 +52,7 @@ __all__ = [
     "MediaError",
     "ModelInfo",
     "ModelNotFoundError",
+    "OptionSpec",
     "OseDiffError",
     "OutOfMemoryError",
     "OutputError",
@@ -72,6 +74,7 @@ __all__ = [
     "list_models",
     "load_upscaler",
     "model_names",
+    "option_specs",
     "output_name",
     "preset_names",
     "preview",
@@ -93,6 +96,7 @@ _MODULES = {
     "Encoding": "osediff_video.encoding",
     "ImagePlan": "osediff_video.workflow.probe",
     "ModelInfo": "osediff_video.workflow.models",
+    "OptionSpec": "image_core.option_spec",
     "Preset": "osediff_video.workflow.presets",
     "Preview": "osediff_video.workflow.preview",
     "Progress": "osediff_video.run",
@@ -109,6 +113,7 @@ _MODULES = {
     "list_models": "osediff_video.workflow.models",
     "load_upscaler": "osediff_video.api",
     "model_names": "osediff_video.workflow.probe",
+    "option_specs": "osediff_video.options",
     "output_name": "osediff_video.sources.names",
     "preset_names": "osediff_video.workflow.presets",
     "preview": "osediff_video.workflow.preview",

@@ -17,7 +17,8 @@ from osediff_video.encoding import Encoding
 from osediff_video.job.begin import plan_run
 from osediff_video.job.resume import model_for, resumed_backend
 from osediff_video.media.writing.samples import rgb_of
-from osediff_video.options import AUTO_CROP, Order, VideoOptions, exact_rate
+from osediff_video.options import Order, VideoOptions
+from osediff_video.parsing import AUTO_CROP, exact_rate
 from osediff_video.plan import VideoPlan, output_size, plan_pipe
 from osediff_video.run import Progress, Result, pipeline_for, upscale_planned
 from osediff_video.sources.arrays import ArraySource

@@ -3,7 +3,9 @@
 import re
 from collections.abc import Mapping
 from contextlib import suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass
+
+from image_core.option_spec import ENCODING, check_options, documented, option
 
 DEFAULT_CRF = {"libx264": 16, "libx265": 16, "libsvtav1": 20, "libvpx-vp9": 20}
 """Visually lossless, by codec."""
@@ -46,31 +48,49 @@ ALPHA_CODEC = {".mov": "prores_ks", ".mkv": "ffv1", ".webm": "libvpx-vp9"}
 """The encoder that keeps transparency in each container that can."""
 
 
+@documented
 @dataclass(frozen=True)
 class Encoding:
     """Hold the settings for encoding the result.
 
-    codec: encoder by its common name (x264, x265, av1, vp9, prores, ffv1) or FFmpeg's; None is x264, or x265 for HDR
-        and more than 8 bits; in WebM VP9, or AV1 for more than 8 bits; and one with alpha where the source has
-        alpha and the container can hold it. nvenc, qsv, amf and videotoolbox are hardware encoders of H.264, or of
-        HEVC for HDR, more than 8 bits or 4096 pixels; "hardware" is the first that opens, else the default.
-    crf: quality, lower is better; None is visually lossless.
-    preset: encoder preset, such as "slow"; None is a fast one for x264 and AV1, else the encoder's own.
-    pix_fmt: pixel format; None keeps the source's bit depth, but AV1 gets 10 bits.
-    options: extra encoder options, by the encoder's own names.
-    frames: file name pattern of an image sequence, such as "%06d.tif"; None is frame_%08d.png.
-    bitrate: average bitrate of the video in bits a second, or such as "5M" or "800 kbit/s"; it overrides `crf`.
+    Hardware encoders write H.264, or HEVC for HDR, more than 8 bits or 4096 pixels. In WebM the default codec is VP9,
+    or AV1 for more than 8 bits.
     """
 
-    codec: str | None = None
-    crf: float | None = None
-    preset: str | None = None
-    pix_fmt: str | None = None
-    options: Mapping[str, str] = field(default_factory=dict)
-    frames: str | None = None
-    bitrate: str | int | None = None
+    # fmt: off
+    codec: str | None = option(
+        None, help="Video encoder: x264, x265, av1, vp9, prores, ffv1, an FFmpeg name, or on a GPU nvenc, qsv, amf, "
+        "videotoolbox or hardware (the first that opens).", unset="x264; x265 for 10 bit; one with alpha if needed",
+        group=ENCODING, short_help=True,
+    )
+    crf: float | None = option(
+        None, help="Constant quality; lower is better and larger.", unset="visually lossless",
+        label="Quality (CRF)", group=ENCODING, short_help=True,
+    )
+    preset: str | None = option(
+        None, help="Encoder speed preset, such as slow.", unset="x264 faster, av1 8",
+        group=ENCODING, rare=True, web=False,
+    )
+    pix_fmt: str | None = option(
+        None, help="Pixel format of the output.", unset="the source's bit depth; av1 10",
+        group=ENCODING, rare=True, web=False,
+    )
+    options: Mapping[str, str] = option(
+        {}, help="Extra encoder options, by the encoder's own names.",
+        flag="--encoder-option", group=ENCODING, rare=True, web=False,
+    )
+    frames: str | None = option(
+        None, help="File name pattern of an image sequence, such as %06d.tif.", unset="frame_%08d.png",
+        group=ENCODING, rare=True, web=False, commands=(), in_presets=False,
+    )
+    bitrate: str | int | None = option(
+        None, help="Average video bitrate instead of --crf, such as 5M or 800k. The video is encoded as a whole at "
+        "the end.", metavar="RATE", group=ENCODING, rare=True,
+    )
+    # fmt: on
 
     def __post_init__(self) -> None:
+        check_options(self)
         if self.bitrate is not None:
             parse_bitrate(str(self.bitrate))
 

@@ -1,110 +1,162 @@
 """Define the settings of a video as a whole. Imports only the standard library, so that `--help` is instant."""
 
+# ruff: noqa: RUF009 - `option` returns a field
+
 import math
-import re
 from dataclasses import dataclass, field
 from fractions import Fraction
 from pathlib import Path
 from typing import TYPE_CHECKING, Literal, get_args
 
 from image_core.compat.former import deprecated_names
-from image_core.options import Draws, check_range
+from image_core.option_spec import (
+    ENCODING,
+    OUTPUT,
+    READING,
+    SIZE,
+    TEMPORAL,
+    UNCERTAINTY,
+    OptionSpec,
+    check_options,
+    documented,
+    option,
+    specs_of,
+)
+from image_core.options import MAX_DRAWS, Draws, UpscaleOptions
 from osediff_video.compat.deinterlace import BY_FIELDMATCH, FORMER_AUTO
 from osediff_video.compat.names import accepts_positions_of_0_3_0
 from osediff_video.encoding import Encoding
+from osediff_video.parsing import AUTO_CROP, AUTO_SIZE, parse_crop, parse_rate, parse_size, parse_time
 
 Temporal = Literal["pixel", "latent", "off"]
-TEMPORALS: tuple[str, ...] = get_args(Temporal)
 Layout = Literal["side", "split", "wipe"]
 LAYOUTS: tuple[str, ...] = get_args(Layout)
 Deinterlace = Literal["auto", "fields", "film", "on", "off"]
 PipeFormat = Literal["matroska", "nut", "y4m"]
-PIPE_FORMATS: tuple[str, ...] = get_args(PipeFormat)
-DEINTERLACE: tuple[str, ...] = get_args(Deinterlace)
 
-SHORT_SIDE = {"hd": 720, "fullhd": 1080, "fhd": 1080, "qhd": 1440, "uhd": 2160, "4k": 2160, "8k": 4320}
-"""What people call sizes, beside 720p or 1080i."""
-
-AUTO_SIZE = "auto"
-LEAST_AUTO_SCALE, MOST_AUTO_SCALE = Fraction(6, 5), Fraction(9, 2)
-"""From 900 lines up 1080p gains too little; 240 lines are the least that fill it."""
-
-AUTO_CROP, LEAST_CROP_PX = "auto", 8
-CROP = re.compile(r"(\d{1,6})[x×](\d{1,6})\+(\d{1,6})\+(\d{1,6})", re.ASCII)
-
-HOURS = re.compile(
-    r"(?:([\d.]+) ?(?:h|hrs?|hours?))? ?(?:([\d.]+) ?(?:m|min|minutes?))? ?(?:([\d.]+) ?(?:s|sec|seconds?))?", re.ASCII
-)
-"""Times such as 1h 2m 3s, 90 s or 1.5h."""
-
-NTSC_RATES, ROUNDED_RATE = (24, 30, 48, 60, 120), Fraction(1, 200)
-"""Rates that have a slower sister, and by how much people round it: 23.98 is 23.976..."""
+NO_TEMPORAL = {"temporal": "off"}
+WRITE_FILES = ("upscale", "plan", "watch")
+TRIM = ("upscale", "plan", "probe")
+WRITE_MAPS = ("upscale", "plan")
+"""Commands that have the flags of some options."""
 
 
 @accepts_positions_of_0_3_0
+@documented
 @dataclass(frozen=True)
 class VideoOptions:
     """Hold the input and temporal settings of a video. Raises ValueError for a value out of range.
 
-    size: "1080p", "4k", a short side in pixels, WIDTHxHEIGHT, or "auto": 1080p for SD and 720p, 4k for 1080p. None is
-        the scale of `UpscaleOptions`.
-    start_s: beginning of the part to keep, in seconds from the first frame; None is its beginning.
-    end_s: end of the part to keep, in seconds from the first frame; None is its end.
-    deinterlace: "fields" is double-rate (bob), "on" single-rate, "film" inverse telecine, "off" none; "auto"
-        detects which is needed.
-    keep_rotation: keep the rotation as metadata instead of rotating the frames.
-    temporal: "pixel" blends each output with the previous one along the optical flow, "latent" does so inside the
-        model, "off" leaves frames as the model made them.
-    temporal_strength: weight of the previous output in the temporal blend, between 0 and 1.
-    shots: TOML file with per-scene settings.
-    uncertainty: folder for an uncertainty map of each frame.
-    draws: number of results that an uncertainty map compares, 2 to 256.
-    seed: random seed for the draws.
-    flow: optical flow method: "dis", or a file with weights of RAFT.
-    cuts: scene changes: "auto" detects them, "off" assumes none, else a file with one time per line.
-    fps: frame rate of an image sequence.
-    pipe_format: format of standard output: "matroska", "nut" or "y4m".
-    realtime: keep up with live input on standard output: late frames skip the UNet, or are only resized.
-    latency_s: with `realtime`, how long after it is due a frame may be written, 0.05 to 60 seconds.
-    strict: fail up front if anything would be lost.
-    allow_damaged: accept a truncated video (affects only the exit code), and unreadable frames in an image sequence.
-    fuse: multi-frame super-resolution before the model; None enables it for the lite models.
-    record: write provenance metadata to the comment tag: version, model and scale.
-    auto_size: where `size` is None, use "auto", and the scale only for the default name of the result. Presets set it;
-        the argument `scale` of a function overrides it.
     from_preset: name of the bundled preset that these settings are based on; its jobs outlast changes to it.
-    crop: part of the upright frame to keep, in its pixels: "720x360+0+60" is 720 wide and 360 high, 0 from the left and
-        60 from the top. "auto" removes black bars. `size` and the scale apply to what is kept.
-    keep_date: give the result the modification time of the source.
-    reuse: the x2 models keep their result for frames and regions that differ only by codec noise.
     """
 
-    size: str | None = None
-    start_s: Fraction | None = None
-    end_s: Fraction | None = None
-    deinterlace: Deinterlace = "auto"
-    keep_rotation: bool = False
-    temporal: Temporal = "pixel"
-    temporal_strength: float = 0.7
-    shots: str | None = None
-    uncertainty: str | None = None
-    draws: int = Draws.count
-    seed: int = Draws.seed
-    flow: str = "dis"
-    cuts: str = "auto"
-    fps: Fraction = Fraction(25)
-    pipe_format: PipeFormat = "matroska"
-    realtime: bool = False
-    latency_s: float = 0.5
-    strict: bool = False
-    allow_damaged: bool = False
-    fuse: bool | None = None
-    record: bool = True  # new fields go last: programs may pass these by position
-    auto_size: bool = False
+    # New fields go last: programs may pass these by position.
+    # fmt: off
+    size: str | None = option(
+        None, help="Output resolution, instead of --scale: auto (SD and 720p to 1080p, 1080p to 4K), 1080p, 4k, "
+        "WIDTHxHEIGHT, or the short side in pixels.",
+        metavar="SIZE", choices=("auto",), group=SIZE, short_help=True, images=True,
+    )
+    start_s: Fraction | None = option(
+        None, help="Start time, in seconds or h:mm:ss.", label="Start", flag="--start",
+        metavar="TIME", convert=parse_time, group=SIZE, short_help=True, commands=TRIM, in_presets=False,
+    )
+    end_s: Fraction | None = option(
+        None, help="End time, in seconds or h:mm:ss.", label="End", flag="--end",
+        metavar="TIME", convert=parse_time, group=SIZE, short_help=True, commands=TRIM, in_presets=False,
+    )
+    deinterlace: Deinterlace = option(
+        "auto", help="Deinterlacing: fields is double rate (bob), on is single rate, film is inverse telecine; auto "
+        "detects which is needed.",
+        group=READING, short_help=True, former_choices=(FORMER_AUTO, *BY_FIELDMATCH.values()),
+    )
+    keep_rotation: bool = option(
+        False, help="Keep the rotation as metadata instead of rotating the frames.", group=READING, rare=True
+    )
+    temporal: Temporal = option(
+        "pixel", help="Flicker reduction after the model: pixel blends each frame with the previous one along the "
+        "optical flow, latent does so inside the model (slower).", group=TEMPORAL,
+    )
+    temporal_strength: float = option(
+        0.7, help="Amount of flicker reduction: the weight of the previous frame in --temporal.",
+        range=(0, 1), exclusive=True, group=TEMPORAL, per_scene=True, ignored_if=NO_TEMPORAL,
+    )
+    shots: str | None = option(
+        None, help="TOML file with settings for individual scenes.",
+        metavar="FILE", group=TEMPORAL, rare=True, web=False, in_presets=False,
+    )
+    uncertainty: str | None = option(
+        None, help="Folder for a map of per-pixel uncertainty of each frame.",
+        metavar="FOLDER", group=UNCERTAINTY, rare=True, web=False, commands=WRITE_MAPS, in_presets=False,
+    )
+    draws: int = option(
+        Draws.count, help="Results that --uncertainty compares; the model runs once more for each.",
+        range=(2, MAX_DRAWS), group=UNCERTAINTY, rare=True, web=False, commands=WRITE_MAPS, images=True,
+    )
+    seed: int = option(
+        Draws.seed, help="Random seed for --draws.",
+        range=(0, math.inf), group=UNCERTAINTY, rare=True, web=False, commands=WRITE_MAPS, images=True,
+    )
+    flow: str = option(
+        "dis", help="Optical flow method for --temporal and --fuse: dis needs no weights, a file holds RAFT weights.",
+        metavar="dis|FILE", group=TEMPORAL, rare=True, web=False, ignored_if=NO_TEMPORAL,
+    )
+    cuts: str = option(
+        "auto", help="Scene changes: auto detects them, off assumes none, a file lists their times, one per line.",
+        metavar="auto|off|FILE", group=TEMPORAL, rare=True, web=False,
+    )
+    fps: Fraction = option(
+        Fraction(25), help="Frame rate of an image sequence, such as 25 or 30000/1001. A video keeps its own.",
+        metavar="RATE", convert=parse_rate, group=READING, rare=True, web=False,
+    )
+    pipe_format: PipeFormat = option(
+        "matroska", help="Container for standard output.", group=ENCODING, rare=True, web=False, commands=("upscale",)
+    )
+    realtime: bool = option(
+        False, help="Keep up with a live source on standard output: frames for which the model has no time are only "
+        "resized.", group=OUTPUT, rare=True, web=False, commands=("upscale",), in_presets=False,
+    )
+    latency_s: float = option(
+        0.5, help="Seconds that --realtime may write a frame after it is due.", range=(0.05, 60), flag="--latency",
+        group=OUTPUT, rare=True, web=False, commands=("upscale",), in_presets=False, recorded=False,
+    )
+    strict: bool = option(
+        False, help="Fail up front if anything would be lost.",
+        group=OUTPUT, web=False, commands=(*WRITE_FILES, "probe"), recorded=False,
+    )
+    allow_damaged: bool = option(
+        False, help="Exit with 0 even if the input is truncated; repeat frames over unreadable ones.",
+        group=READING, rare=True, web=False, in_presets=False, recorded=False,
+    )
+    fuse: bool | None = option(
+        None, help="Multi-frame super-resolution before the model: recover detail from earlier frames where the "
+        "camera moves. Turning it off also ends the recurrence of the x2 models. Needs --temporal.",
+        unset="with the lite models", group=TEMPORAL, web=False, before=False,
+    )
+    record: bool = option(
+        True, help="Write provenance metadata into the output: version, model and scale.",
+        group=OUTPUT, web=False, commands=WRITE_FILES, images=True, recorded=False,
+    )
+    auto_size: bool = option(
+        False, help="Where --size is not given, use auto, and --scale only for the default name of the result. "
+        "Presets set it; the argument `scale` of a function overrides it.", group=SIZE, web=False, commands=(),
+    )
     from_preset: str | None = field(default=None, compare=False)
-    crop: str | None = None
-    keep_date: bool = False
-    reuse: bool = True
+    crop: str | None = option(
+        None, help="Part of the upright frame to keep: auto removes black bars; 720x360+0+60 is 720 wide and 360 "
+        "high, 0 from the left and 60 from the top.",
+        metavar="auto|WxH+X+Y", choices=("auto", "none"), group=READING, short_help=True,
+    )
+    keep_date: bool = option(
+        False, help="Give the output the modification time of the source file.",
+        group=OUTPUT, rare=True, commands=WRITE_FILES, recorded=False,
+    )
+    reuse: bool = option(
+        True, help="With the x2 models and lite, keep the result for frames and regions that differ only by codec "
+        "noise: faster on animation, lectures and fixed cameras.",
+        label="Reuse still regions", group=TEMPORAL, rare=True, ignored_if=NO_TEMPORAL, before=False,
+    )
+    # fmt: on
 
     @property
     def needs_torch(self) -> bool:
@@ -112,18 +164,12 @@ class VideoOptions:
         return self.fuse is False or self.flow != "dis"
 
     def __post_init__(self) -> None:
-        if self.deinterlace not in (*DEINTERLACE, FORMER_AUTO, *BY_FIELDMATCH.values()):
-            raise ValueError(f"deinterlace must be one of {', '.join(DEINTERLACE)}, got {self.deinterlace!r}")
-        if self.temporal not in TEMPORALS:
-            raise ValueError(f"temporal must be one of {', '.join(TEMPORALS)}, got {self.temporal!r}")
+        check_options(self)
         if self.fuse and (self.temporal == "off" or self.realtime):
             raise ValueError("fuse needs the optical flow of the temporal blend, and more time than realtime has")
         if not 0 < self.fps <= 1000:
             raise ValueError(f"fps must be above 0, up to 1000, got {float(self.fps):g}")
-        if not 0 < self.temporal_strength < 1:
-            raise ValueError(f"temporal_strength must be between 0 and 1, got {self.temporal_strength:g}")
         Draws(self.draws, self.seed)
-        check_range("latency_s", self.latency_s, 0.05, 60)
         if self.latency_s != VideoOptions.latency_s and not self.realtime:
             raise ValueError("latency_s does nothing without realtime; add that, or leave it out")
         if self.realtime and (self.temporal == "latent" or self.uncertainty):
@@ -163,108 +209,9 @@ class Order:
     restart: bool = False
 
 
-def parse_size(words: str, height: int, width: int, aspect: Fraction | int = 1) -> tuple[int, int]:
-    """Return height and width of the output for an input of this size and sample aspect ratio.
-
-    A name such as 1080p is a 16:9 frame, turned like the input, into which the picture fits with square pixels. A bare
-    number is the short side. Computed sides are even. Raises ValueError for words that are no size.
-    """
-    plain = re.sub(r"\s|(?<=[a-z])[_-](?=[a-z])|px$", "", words.lower())
-    if plain == AUTO_SIZE:
-        return parse_size(standard_size(height, width, aspect), height, width, aspect)
-    if exact := re.fullmatch(r"(\d{1,6})(?:px)?[x×*:](\d{1,6})", plain, re.ASCII):
-        return int(exact[2]), int(exact[1])
-    if percent := re.fullmatch(r"(\d{1,6})%", plain, re.ASCII):
-        raise ValueError(f"size {words} is asked for as --scale {int(percent[1]) / 100:g}")
-    match = re.fullmatch(r"(\d{1,6})[pi]?", plain, re.ASCII)
-    short = int(match[1]) if match else SHORT_SIDE.get(plain, 0)
-    if not short:
-        raise ValueError(f"size must be like 1080p, 4k, 1080, 1920x1080 or auto, got {words!r}")
-    if plain.isdigit():
-        long = nearest_even(Fraction(short * max(height, width), min(height, width)))
-        return (short, long) if height <= width else (long, short)
-    shown = Fraction(width * aspect)
-    shorter, longer = sorted((shown, Fraction(height)))
-    factor = min(short / shorter, nearest_even(Fraction(short * 16, 9)) / longer)
-    return nearest_even(height * factor), nearest_even(shown * factor)
-
-
-def standard_size(height: int, width: int, aspect: Fraction | int = 1) -> str:
-    """Return the size that "auto" stands for, with square pixels: 1080p for SD and 720p, 4k for 1080p and above.
-
-    Below 240 lines it is 720p, below 160 four times the input. What exceeds 4K keeps its size.
-    """
-    factors = {name: Fraction(parse_size(name, height, width, aspect)[0], height) for name in ("720p", "1080p", "4k")}
-    for name, least in (("1080p", LEAST_AUTO_SCALE), ("720p", LEAST_AUTO_SCALE), ("4k", 1)):
-        if least <= factors[name] <= MOST_AUTO_SCALE:
-            return name
-    scale = 4 if factors["4k"] > 1 else 1
-    sides = width * max(Fraction(aspect), Fraction(1)), height / min(Fraction(aspect), Fraction(1))
-    return "x".join(str(math.ceil(side * scale / 2) * 2) for side in sides)
-
-
-def parse_crop(words: str, others: str = "") -> tuple[int, int, int, int]:
-    """Return left, top, width and height of "300x120+640+200". others: for the message. Raises ValueError."""
-    match = CROP.fullmatch("".join(words.lower().split()))
-    if match is None or min(int(match[1]), int(match[2])) < LEAST_CROP_PX:
-        raise ValueError(
-            f"crop must be like 300x120+640+200{others}, at least {LEAST_CROP_PX} pixels a side, got {words[:40]!r}"
-        )
-    wide, high, left, top = map(int, match.groups())
-    return left, top, wide, high
-
-
-def nearest_even(side: Fraction) -> int:
-    return max(2, round(side / 2) * 2)
-
-
-def parse_time(words: str) -> Fraction:
-    """Return the seconds of "90", "1:30", "0:01:30.5", "00:01:30,500" or "1m30s". Raises ValueError."""
-    plain = re.sub(r"\s+", " ", words.strip().lower().replace(",", "."))
-    parts = plain.split(":")
-    if (units := HOURS.fullmatch(plain)) and plain:
-        parts = [part or "0" for part in units.groups()]
-    try:
-        numbers = [parse_number(part) for part in parts]
-    except ValueError:
-        numbers = []
-    if len(numbers) == 4:
-        raise ValueError(f"{words[:40]!r} counts frames; give them as a part of the second, such as 0:01:30.5")
-    if not 1 <= len(numbers) <= 3 or any(number < 0 for number in numbers):
-        raise ValueError(f"expected a time such as 90, 1:30 or 0:01:30.5, got {words[:40]!r}")
-    return sum((number * 60**power for power, number in enumerate(reversed(numbers))), Fraction(0))
-
-
-def parse_segments(words: str) -> range:
-    """Return the numbers that "12-17" or "12" names, both ends included. Raises ValueError."""
-    match = re.fullmatch(r"(\d{1,9})(?:-(\d{1,9}))?", words.strip(), re.ASCII)
-    if match is None or int(match[2] or match[1]) < int(match[1]):
-        raise ValueError(f"expected segments such as 0-14 or 7, got {words[:40]!r}")
-    return range(int(match[1]), int(match[2] or match[1]) + 1)
-
-
-def parse_rate(words: str) -> Fraction:
-    """Return the frames a second of "25 fps", "30000/1001", or "23.976", which means 24000/1001. Raises ValueError."""
-    words = re.sub(r"\s*(fps|hz|p)$", "", words.strip().lower())
-    return parse_number(words) if "/" in words else exact_rate(parse_number(words))
-
-
-def exact_rate(rate: Fraction) -> Fraction:
-    """Return the rate that is meant: those of NTSC are a whole number by 1.001, and people write them short."""
-    nominal = round(rate) * Fraction(1000, 1001)
-    return nominal if round(rate) in NTSC_RATES and abs(rate - nominal) < ROUNDED_RATE else rate
-
-
-def parse_number(words: str) -> Fraction:
-    """Return the exact value of "24", "23.976", "23,976" or "30000/1001": at most 9 digits on each side.
-
-    No exponents: an exact number of a million digits takes minutes, and nobody means it. Raises ValueError.
-    """
-    plain = words.strip().replace(",", ".")
-    match = re.fullmatch(r"(\d{1,9}(?:\.\d{0,9})?|\.\d{1,9})(?:/0*([1-9]\d{0,8}))?", plain, re.ASCII)
-    if match is None:
-        raise ValueError(f"expected a number such as 24, 23.976 or 30000/1001, got {words[:40]!r}")
-    return Fraction(match[1]) / int(match[2] or 1)
+def option_specs() -> tuple[OptionSpec, ...]:
+    """Return the options of `UpscaleOptions`, `VideoOptions` and `Encoding`, in the order of their fields."""
+    return specs_of(UpscaleOptions) + specs_of(VideoOptions) + specs_of(Encoding)
 
 
 if not TYPE_CHECKING:  # which would accept any name

@@ -94,7 +94,7 @@ def test_train_reaches_into_video_only_for_media_flow_and_metrics():
 
 
 VIDEO_LAYERS = [
-    "suffixes types encoding prefetch awake disc",
+    "suffixes types encoding parsing prefetch awake disc",
     "target",
     "images",
     "media",
@@ -115,7 +115,7 @@ VIDEO_LAYERS = [
 """The modules and folders of osediff_video from the bottom up. Each imports only from the layers below its own."""
 
 COMPAT_DOORS = """
-options job/begin job/finished job/folder job/manifest job/order job/record sources/comparison
+options job/begin job/finished job/folder job/manifest job/record sources/comparison
 sources/interlacing workflow/made_images
 """
 """Where arguments, stored jobs and results of earlier releases come in."""
@@ -126,7 +126,7 @@ def imported_modules(path):
 
 
 CORE_LAYERS = [
-    "errors options images plane_fixes storage kinds controls compat.former compat.bundles",
+    "errors option_spec options images plane_fixes storage kinds controls compat.former compat.bundles",
     "device bundle architecture autoencoder generator unets lora perceptual models.identity",
     "local_strength prompts",
     "backends",

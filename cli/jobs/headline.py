@@ -15,7 +15,7 @@ def size_warning(plan: "VideoPlan", summary: "Summary") -> list[str]:
     if plan.options.effective_size is not None or not summary.above_4k:
         return []
 
-    from osediff_video.options import AUTO_SIZE, parse_size
+    from osediff_video.parsing import AUTO_SIZE, parse_size
 
     height, width = parse_size(AUTO_SIZE, plan.info.height, plan.info.width, plan.info.sample_aspect_ratio)
     if height * width >= plan.height * plan.width:

@@ -12,17 +12,15 @@ from click.core import ParameterSource
 
 from cli.jobs.typed import names_folder
 from image_core.errors import OseDiffError
+from osediff_video.options import option_specs
 from osediff_video.suffixes import PIPE, is_image, is_pattern, is_photo
 
 Values = Mapping[str, Any]
 Rule = tuple[str, Callable[[Values], object], str]
 """Names of parameters, when they have no effect, and why."""
 
-ENCODER = "codec crf bitrate preset pix_fmt encoder_options"
-OF_VIDEOS = (
-    f"{ENCODER} start_s end_s deinterlace keep_rotation allow_damaged temporal temporal_strength fuse flow cuts shots "
-    "fps strict crop reuse"
-)
+FLAGS = {spec.name: spec for spec in option_specs() if spec.commands != ()}
+OF_VIDEOS = " ".join("encoder_options" if name == "options" else name for name in FLAGS if not FLAGS[name].images)
 
 
 def sources_of(values: Values) -> list[Path]:
@@ -71,6 +69,12 @@ def ignores_cuts(values: Values) -> bool:
     return is_unused and reads_no_text(values)
 
 
+def declared_rule(name: str, other: str, value: Any) -> Rule:
+    """Return the rule for an option whose field says that it has no effect when another has this value."""
+    state = "not given" if value is None else "off" if value is False else "on" if value is True else value
+    return name, lambda values: other in values and values[other] == value, f"{FLAGS[other].flag} is {state}"
+
+
 RULES: tuple[Rule, ...] = (
     (OF_VIDEOS, is_one_image, "the source is an image"),
     ("fps", lambda v: not reads_sequence(v), "it is the rate of an image sequence; a video keeps its timestamps"),
@@ -81,10 +85,8 @@ RULES: tuple[Rule, ...] = (
      "--output - is a plain stream, not a file"),
     ("draws", lambda v: not v.get("uncertainty", True), "it is for --uncertainty"),
     ("seed", lambda v: not (v.get("uncertainty", True) or v.get("as_published")), "it is for --uncertainty"),
-    ("temporal_strength flow reuse", lambda v: v.get("temporal") == "off", "--temporal is off"),
+    *(declared_rule(name, *pair) for name, spec in FLAGS.items() for pair in spec.ignored_if.items()),
     ("cuts", ignores_cuts, "--temporal is off"),
-    ("prompt prompt_mode negative_prompt guidance lora_scale adaptive denoise deblur dehalo deblock",
-     lambda v: v.get("strength") == 0, "--strength is 0"),
     ("kind", lambda v: v.get("as_published") and v["kind"] != "png", "--as-published writes PNG"),
     ("kind", lambda v: names_file(v) and is_image(v["output"]), "the name given to --output decides"),
     ("naming", names_file, "the name given to --output decides"),

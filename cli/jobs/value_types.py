@@ -1,24 +1,11 @@
-"""Define the click types of option values: frame rates, times, segment ranges and encoder options."""
+"""Define the click types of option values: times, segment ranges and encoder options."""
 
 from fractions import Fraction
 from typing import Any
 
 import click
 
-from osediff_video.options import parse_rate, parse_segments, parse_time
-
-
-class FrameRate(click.ParamType):
-    name = "rate"
-
-    def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> Fraction:
-        try:
-            rate = value if isinstance(value, Fraction) else parse_rate(str(value))
-        except ValueError:
-            rate = Fraction(0)
-        if not 0 < rate <= 1000:
-            self.fail(f"expected a rate such as 25 or 30000/1001, got {value!r}", param, ctx)
-        return rate
+from osediff_video.parsing import parse_segments, parse_time
 
 
 class Time(click.ParamType):

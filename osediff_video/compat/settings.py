@@ -8,7 +8,6 @@ from collections.abc import Collection, Iterator, Mapping
 from typing import Any
 
 from image_core.compat.jobs import predecessors
-from image_core.controls import Controls
 from osediff_video.compat.deinterlace import FORMER_ANIMATION
 
 PROGRAMS = {1: "0.1.0", 3: "0.2.0"}
@@ -17,22 +16,16 @@ PROGRAMS = {1: "0.1.0", 3: "0.2.0"}
 FORMER_DEFAULTS = {"temporal_strength": 0.6}
 """Defaults that changed while jobs had no such list."""
 
-BEFORE_IT_EXISTED: dict[str, Any] = {
-    "fuse": False,
-    "auto_size": False,
-    "from_preset": None,
-    **Controls()._asdict(),
-    "crop": None,
-    "bitrate": None,
-    "reuse": False,
-}
-"""Settings added since 0.2.0, each with the value that gives the former behaviour.
-
-Every new field of `UpscaleOptions`, `VideoOptions` and `EncoderPlan` needs an entry, whatever its default is.
-"""
+OPTIONS_IN_0_2_0 = frozenset({
+    "scale", "prompt", "color_fix", "negative_prompt", "guidance", "strength", "adaptive", "lora_scale", "keep_tones",
+    "tile_px", "tile_overlap_px", "compile", "fast", "prompt_mode", "size", "start_s", "end_s", "deinterlace",
+    "keep_rotation", "temporal", "temporal_strength", "shots", "uncertainty", "draws", "seed", "flow", "cuts", "fps",
+    "pipe_format", "realtime", "codec", "crf", "preset", "pix_fmt", "options", "frames",
+})  # fmt: skip
+"""What that release recorded; it never grows. A later option states the former behaviour in its field, as `before`."""
 
 COMPUTED_BEFORE: Mapping[str, Any] = {"spares_print": False, "light_unet": False}
-"""The same for the parts of a computation that a resumed job keeps."""
+"""The parts of a computation that a resumed job keeps, as they were before they were recorded."""
 
 OPTIONS_OF_0_2_0 = {"libx264": {"threads": "8"}}
 """What that release passed to an encoder unasked, besides the CRF and the encoder's own parameter string."""
@@ -49,16 +42,20 @@ def defaulted(settings: Mapping[str, Any], defaults: Mapping[str, Any]) -> list[
 
 
 def former_fingerprints(
-    settings: Mapping[str, Any], usual: Collection[str], model: str, found: Mapping[str, Any] | None = None
+    settings: Mapping[str, Any],
+    usual: Collection[str],
+    model: str,
+    added: Mapping[str, Any],
+    found: Mapping[str, Any] | None = None,
 ) -> set[str]:
     """Return the hashes by which 0.2.0 recorded a finished result with these settings, by any engine.
 
     usual: the defaulted settings. model: its identity in 0.2.0. found: defaulted settings as the result has them.
-    Empty where the user asks for a newer option.
+    added: the later settings, each with its former value. Empty where the user asks for a newer option.
     """
-    if any(settings.get(name, value) != value and name not in usual for name, value in BEFORE_IT_EXISTED.items()):
+    if any(settings.get(name, value) != value and name not in usual for name, value in added.items()):
         return set()
-    known = {name: value for name, value in settings.items() if name not in BEFORE_IT_EXISTED}
+    known = {name: value for name, value in settings.items() if name not in added}
     models = {model, re.sub(r" \S+ \d+(\.\d+)+$", "", model)}
     models |= {former for name in models for former in predecessors(name)}
     choices = {name: [known[name], value] for name, value in (found or {}).items() if known[name] != value}

@@ -13,7 +13,7 @@ from image_core.errors import OseDiffError
 from image_core.storage.sealed import read_sealed, write_sealed
 from osediff_video.compat.settings import former_fingerprints
 from osediff_video.job.identity import Identity, is_unchanged, stamp_of
-from osediff_video.job.manifest import Manifest, weights_of
+from osediff_video.job.manifest import BEFORE_IT_EXISTED, Manifest, weights_of
 from osediff_video.media.probe import probe
 from osediff_video.plan import VideoPlan
 
@@ -38,7 +38,8 @@ class Finished:
         if isinstance(self.manifest, str):
             former = manifest.as_released()
             found = {name: value for name, value in encoded_as(plan).items() if name in former.usual}
-            is_same = self.manifest in former_fingerprints(former.settings, former.usual, former.former_model, found)
+            hashes = former_fingerprints(former.settings, former.usual, former.former_model, BEFORE_IT_EXISTED, found)
+            is_same = self.manifest in hashes
         else:
             changed = self.manifest.changed_settings(manifest)
             # the precision that "auto" takes depends on the machine and on the release

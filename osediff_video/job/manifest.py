@@ -15,20 +15,26 @@ from image_core.options import UpscaleOptions
 from image_core.storage.files import sha256
 from osediff_video.compat.deinterlace import RECORDED
 from osediff_video.compat.presets import RELEASED_PRESETS
-from osediff_video.compat.settings import BEFORE_IT_EXISTED, COMPUTED_BEFORE
+from osediff_video.compat.settings import COMPUTED_BEFORE, OPTIONS_IN_0_2_0
 from osediff_video.encoding import Encoding
 from osediff_video.job.encoder_pace import encoder_for_device
 from osediff_video.job.preset import bundled_preset
-from osediff_video.options import VideoOptions
+from osediff_video.options import VideoOptions, option_specs
 from osediff_video.plan import VideoPlan
 from osediff_video.shots.overrides import fuses
 
 if TYPE_CHECKING:
     from image_core.upscalers.interface import Upscaler
 
-UNDECISIVE = {"batch", "strict", "record", "allow_damaged", "notes", "losses", "tiny_decoder", "latency_s", "siting"}
-UNDECISIVE |= {"prefilter", "keep_date"}
+UNDECISIVE = {"notes", "losses", "siting"} | {spec.name for spec in option_specs() if not spec.recorded}
 """Settings that say what is reported, follow from others, or are recorded as `computation` or with the model."""
+
+BEFORE_IT_EXISTED: dict[str, Any] = {"from_preset": None} | {
+    spec.name: json.loads(json.dumps(spec.before, default=str))
+    for spec in option_specs()
+    if spec.recorded and spec.name not in OPTIONS_IN_0_2_0
+}
+"""Settings added since 0.2.0, each with the value that gives the former behaviour; also new ones of `EncoderPlan`."""
 
 TAKEN_OVER = {"threads", "workload", *COMPUTED_BEFORE}
 """Parts of a computation that a resumed job can have as they were."""

@@ -3,13 +3,14 @@
 from dataclasses import asdict
 from fractions import Fraction
 from pathlib import Path
-from typing import Any
+from typing import Any, get_args
 
-from osediff_video.compat.settings import BEFORE_IT_EXISTED
+from image_core.option_spec import specs_of
 from osediff_video.encoding import Encoding
 from osediff_video.options import Order, VideoOptions
 
-FRACTIONS = ("start_s", "end_s", "fps")
+FIELDS = VideoOptions.__dataclass_fields__
+FRACTIONS = [name for name, field in FIELDS.items() if Fraction in (field.type, *get_args(field.type))]
 
 
 def order_values(order: Order) -> dict[str, Any]:
@@ -23,8 +24,8 @@ def order_values(order: Order) -> dict[str, Any]:
 
 def order_from(values: dict[str, Any], target: Path) -> Order:
     """Return the order that `order_values` described, for a result. Raises KeyError, TypeError, ValueError."""
-    options = {**BEFORE_IT_EXISTED, **values["options"]}
-    options = {name: value for name, value in options.items() if name in VideoOptions.__dataclass_fields__}
+    options = {spec.name: spec.before for spec in specs_of(VideoOptions)} | values["options"]
+    options = {name: value for name, value in options.items() if name in FIELDS}
     for name in FRACTIONS:
         options[name] = None if options[name] is None else Fraction(options[name])
     encoding = Encoding(**values["encoding"])

@@ -14,81 +14,57 @@ What a table does not say is as on the command line. A table with a number count
 
 import difflib
 from collections import Counter
-from dataclasses import dataclass, fields, replace
+from collections.abc import Mapping
+from dataclasses import dataclass, field, replace
 from datetime import time
 from decimal import Decimal
 from fractions import Fraction
 from pathlib import Path
 from typing import Any
 
-from image_core.controls import Control, Controls
 from image_core.errors import MediaError
-from image_core.options import ColorFix, UpscaleOptions
+from image_core.options import UpscaleOptions
 from image_core.storage.text import parse_toml, read_text
-from osediff_video.options import VideoOptions, parse_time
+from osediff_video.options import VideoOptions, option_specs
+from osediff_video.parsing import parse_time
+
+PER_SCENE = {spec.name: spec for spec in option_specs() if spec.per_scene}
+KEYS = ("number", "start", *PER_SCENE)
 
 
 @dataclass(frozen=True)
 class ShotSettings:
     """Hold one table of the file. Either number, from 1, or start_s, in seconds from the first frame.
 
-    None keeps the setting of the command line.
+    given: the options that it sets, by name; the others are as on the command line.
     """
 
     number: int | None = None
     start_s: Fraction | None = None
-    prompt: str | None = None
-    negative_prompt: str | None = None
-    guidance: float | None = None
-    strength: float | None = None
-    adaptive: bool | None = None
-    keep_tones: bool | None = None
-    color_fix: ColorFix | None = None
-    temporal_strength: float | None = None
-    denoise: Control | None = None
-    deblur: Control | None = None
-    dehalo: Control | None = None
-    deblock: Control | None = None
+    given: Mapping[str, Any] = field(default_factory=dict, hash=False)
 
     def images(self, options: UpscaleOptions) -> UpscaleOptions:
         """Return `options` with the settings of the table. Raises ValueError for invalid values or combinations.
 
         A prompt is all that the shot's images are told, without tags.
         """
-        known = {field.name for field in fields(UpscaleOptions)}
-        changes = {name: value for name, value in self.given().items() if name in known}
-        if self.prompt is not None:
+        changes = self.given_for(UpscaleOptions)
+        if "prompt" in changes:
             changes["prompt_mode"] = "fixed"
         return replace(options, **changes)
 
     def video(self, options: VideoOptions) -> VideoOptions:
         """Return the settings of the video with those of the table. Raises ValueError."""
-        if self.temporal_strength is None:
-            return options
-        if options.temporal == "off":
-            raise ValueError("temporal_strength does nothing with --temporal off")
-        return replace(options, temporal_strength=self.temporal_strength)
+        changes = self.given_for(VideoOptions)
+        options = replace(options, **changes) if changes else options
+        for name in changes:
+            for other, value in PER_SCENE[name].ignored_if.items():
+                if other not in changes and hasattr(options, other) and getattr(options, other) == value:
+                    raise ValueError(f"{name} does nothing with --{other.replace('_', '-')} {value}")
+        return options
 
-    def given(self) -> dict[str, Any]:
-        return {field.name: value for field in fields(self) if (value := getattr(self, field.name)) is not None}
-
-
-KINDS: dict[str, tuple[type, ...]] = {
-    "number": (int,),
-    "start": (str, int, Decimal, time),
-    "prompt": (str,),
-    "negative_prompt": (str,),
-    "guidance": (int, Decimal),
-    "strength": (int, Decimal),
-    "adaptive": (bool,),
-    "keep_tones": (bool,),
-    "color_fix": (str,),
-    "temporal_strength": (int, Decimal),
-    **dict.fromkeys(Controls._fields, (int, Decimal, str)),
-}
-"""What a table may say, and as what."""
-
-WORDS = {time: "a time", str: "a string", int: "a whole number", Decimal: "a number", bool: "true or false"}
+    def given_for(self, owner: type) -> dict[str, Any]:
+        return {name: value for name, value in self.given.items() if PER_SCENE[name].owner is owner}
 
 
 def read_shot_list(path: Path) -> tuple[ShotSettings, ...]:
@@ -117,28 +93,26 @@ def read_shot_list(path: Path) -> tuple[ShotSettings, ...]:
 
 def parsed(table: dict[str, Any], where: str) -> ShotSettings:
     """Parse one table. Raises ValueError for unknown keys, values of another type or out of range."""
-    for key, value in table.items():
-        if key not in KINDS:
-            near = difflib.get_close_matches(key, KINDS, 1)
-            hint = f"did you mean {near[0]!r}?" if near else f"known are {', '.join(KINDS)}"
+    for key in table:
+        if key not in KEYS:
+            near = difflib.get_close_matches(key, KEYS, 1)
+            hint = f"did you mean {near[0]!r}?" if near else f"known are {', '.join(KEYS)}"
             raise ValueError(f"{where} has the unknown key {key!r}; {hint}")
-        kinds = KINDS[key]
-        if not isinstance(value, kinds) or (isinstance(value, bool) and bool not in kinds):
-            expected = " or ".join(WORDS[kind] for kind in kinds)
-            raise ValueError(f"{where}: {key} must be {expected}, got {value!r}")
+    if type(table.get("number", 1)) is not int:
+        raise ValueError(f"{where}: number must be a whole number, got {table['number']!r}")
+    if type(table.get("start", 0)) not in (str, int, Decimal, time):
+        raise ValueError(f'{where}: start must be a time, such as 90 or "1:30", got {table["start"]!r}')
     if ("number" in table) == ("start" in table):
         raise ValueError(f"{where} must have either number or start, which say where it holds")
     if table.get("number", 1) < 1:
         raise ValueError(f"{where}: scenes are numbered from 1, got {table['number']}")
-    settings: dict[str, Any] = {
-        name: float(v) if isinstance(v, Decimal) else v for name, v in table.items() if name != "start"
-    }
     try:
         start_s = parse_time(str(table["start"])) if "start" in table else None
-        shot = ShotSettings(start_s=start_s, **settings)
-        # the ranges are those of the options; guidance that a negative prompt needs may come from the command line
+        given = {name: PER_SCENE[name].parse(value) for name, value in table.items() if name in PER_SCENE}
+        shot = ShotSettings(table.get("number"), start_s, given)
+        # the guidance that a negative prompt needs may come from the command line
         shot.images(UpscaleOptions(guidance=2.0))
-        shot.video(VideoOptions())
+        replace(VideoOptions(), **shot.given_for(VideoOptions))
     except (ValueError, OverflowError) as error:
         raise ValueError(f"{where}: {error}") from error
     return shot

@@ -5,7 +5,8 @@ from pathlib import Path
 
 from image_core.errors import MediaError
 from image_core.options import UpscaleOptions
-from osediff_video.options import AUTO_SIZE, VideoOptions, standard_size
+from osediff_video.options import VideoOptions
+from osediff_video.parsing import AUTO_SIZE, standard_size
 from osediff_video.suffixes import HEIC_IMAGES, PIPE, is_image, is_pattern, is_photo, numbered
 from osediff_video.target import default_image_target, result_name
 

@@ -14,30 +14,22 @@ crf = 18
 """
 
 import difflib
-import typing
 from collections.abc import Mapping
-from dataclasses import dataclass, field, fields, replace
-from fractions import Fraction
+from dataclasses import dataclass, field, replace
 from pathlib import Path
-from types import NoneType
-from typing import Any, Literal
+from typing import Any
 
-from image_core.controls import Control
 from image_core.errors import PresetError
+from image_core.option_spec import OptionSpec, specs_of
 from image_core.options import UpscaleOptions
 from image_core.storage.text import parse_toml, read_text
 from osediff_video.encoding import Encoding
-from osediff_video.options import VideoOptions, parse_rate
+from osediff_video.options import VideoOptions
 
 SHIPPED = Path(__file__).parent / "preset_files"
-OF_ONE_VIDEO = {"start_s", "end_s", "shots", "uncertainty", "allow_damaged", "frames", "realtime", "latency_s"}
-"""Settings that belong to a single video or run, and to no kind of material."""
-
 TABLES: dict[str, type] = {"image": UpscaleOptions, "video": VideoOptions, "encoding": Encoding}
-WORDS = {
-    str: "a string", int: "a whole number", float: "a number", bool: "true or false",
-    Fraction: 'a rate such as 25 or "30000/1001"',
-}  # fmt: skip
+SPECS = {table: {spec.name: spec for spec in specs_of(kind)} for table, kind in TABLES.items()}
+OUTSIDE_TABLES = ("summary", "model")
 
 
 @dataclass(frozen=True)
@@ -102,15 +94,19 @@ def read_preset(name: str | Path) -> Preset:
         raise PresetError(f"{path}: not readable as TOML: {error}") from error
     preset, given = Preset(str(name)), dict[str, Any]()
     for key, value in values.items():
-        if key in ("summary", "model"):
-            preset = replace(preset, **{key: checked(value, str, f"{path}: {key}")})
+        if key in OUTSIDE_TABLES:
+            if not isinstance(value, str):
+                raise PresetError(f"{path}: {key} must be a string, got {value!r:.60}")
+            is_auto = key == "model" and value.lower() in ("auto", "auto-crisp", "auto-faithful")
+            words: dict[str, Any] = {key: value.lower() if is_auto else value}
+            preset = replace(preset, **words)
         elif key not in TABLES:
-            raise PresetError(f"{path}: unknown key {key!r}; {nearest(key, ['summary', 'model', *TABLES])}")
+            raise PresetError(f"{path}: unknown key {key!r}; {advice(key, [*OUTSIDE_TABLES, *TABLES])}")
         elif not isinstance(value, dict):
             raise PresetError(f"{path}: {key} must be a table, [{key}], got {value!r:.60}")
         else:
-            settings = read_table(value, TABLES[key], f"{path}: [{key}]", path.parent)
             try:
+                settings = read_table(value, SPECS[key], path.parent)
                 preset = replace(preset, **{key: TABLES[key](**settings)})
             except (ValueError, OverflowError) as error:
                 raise PresetError(f"{path}: [{key}]: {error}") from error
@@ -121,52 +117,40 @@ def read_preset(name: str | Path) -> Preset:
     return replace(preset, given=model | given)
 
 
-def read_table(table: Mapping[str, Any], kind: type, where: str, folder: Path) -> dict[str, Any]:
-    """Return the settings of one table, checked by the types of `kind`.
-
-    folder: where a relative path of weights of RAFT begins. Raises PresetError.
-    """
-    hints = typing.get_type_hints(kind)
-    known = [field.name for field in fields(kind) if field.name not in (*OF_ONE_VIDEO, "from_preset")]
+def read_table(table: Mapping[str, Any], specs: Mapping[str, OptionSpec], folder: Path) -> dict[str, Any]:
+    """Return the settings of one table. folder: where a relative path of weights of RAFT begins. Raises ValueError."""
     for key in table:
-        if key in OF_ONE_VIDEO:
-            raise PresetError(f"{where}: {key} is a matter of a single run; give it on the command line")
-        if key not in known:
-            raise PresetError(f"{where}: unknown key {key!r}; {nearest(key, known)}")
-    settings = {key: checked(value, hints[key], f"{where}: {key}") for key, value in table.items()}
+        if key not in specs:
+            known = [name for name, spec in specs.items() if spec.in_presets]
+            raise ValueError(f"unknown key {key!r}; {advice(key, known)}")
+        if not specs[key].in_presets:
+            raise ValueError(f"{key} is a matter of a single run; give it on the command line")
+    settings = {key: parsed(specs[key], value) for key, value in table.items()}
     if settings.get("flow", "dis") != "dis":
         settings["flow"] = str(folder / settings["flow"])
     if settings.get("cuts", "auto") not in ("auto", "off"):
-        raise PresetError(f"{where}: cuts must be 'auto' or 'off', got {settings['cuts']!r:.60}")
+        raise ValueError(f"cuts must be 'auto' or 'off', got {settings['cuts']!r:.60}")
     return settings
 
 
-def nearest(key: str, known: list[str]) -> str:
-    """Return a hint at what may have been meant by an unknown key."""
-    near = difflib.get_close_matches(key, known, 1)
-    return f"did you mean {near[0]!r}?" if near else f"known are {', '.join(known)}"
-
-
-def checked(value: Any, declared: Any, where: str) -> Any:
-    """Return a value of TOML as the type that a setting declares. Raises PresetError."""
-    if declared == Control:
-        return value  # the options check it
-    choices = [kind for kind in typing.get_args(declared) or (declared,) if kind is not NoneType]
-    if typing.get_origin(declared) is Literal or typing.get_origin(choices[0]) is Literal:
-        choices = list(typing.get_args(choices[0]) or choices)
-        if value not in choices:
-            raise PresetError(f"{where} must be one of {', '.join(map(repr, choices))}, got {value!r:.60}")
-        return value
-    if declared == Mapping[str, str]:
+def parsed(spec: OptionSpec, value: Any) -> Any:
+    """Return a value of TOML as its field holds it. Raises ValueError."""
+    if spec.name == "options":
         if isinstance(value, dict) and all(isinstance(item, str | int | float) for item in value.values()):
             return {key: str(item) for key, item in value.items()}
-        raise PresetError(f"{where} must be a table of the encoder's options, got {value!r:.60}")
-    kind = type(value) if type(value) in choices else choices[0]
-    if kind is Fraction and isinstance(value, int | float | str) and not isinstance(value, bool):
-        try:
-            return parse_rate(str(value))
-        except ValueError as error:
-            raise PresetError(f"{where}: {error}") from error
-    if type(value) is kind or (kind is float and type(value) is int):
-        return value
-    raise PresetError(f"{where} must be {WORDS[kind]}, got {value!r:.60}")
+        raise ValueError(f"options must be a table of the encoder's options, got {value!r:.60}")
+    return value if spec.name == "bitrate" and type(value) is int else spec.parse(value)
+
+
+def advice(key: str, known: list[str]) -> str:
+    """Return where an unknown key belongs, or what may have been meant by it. A flag's name counts as its key."""
+    if key in OUTSIDE_TABLES:
+        return "it belongs at the top of the file, before the first table"
+    for table, specs in SPECS.items():
+        for spec in specs.values():
+            if key.replace("_", "-") in (spec.name.replace("_", "-"), spec.flag[2:]):
+                if not spec.in_presets:
+                    return "it is a matter of a single run; give it on the command line"
+                return f"{'it belongs' if key == spec.name else f'write {spec.name}'} under [{table}]"
+    near = difflib.get_close_matches(key, known, 1)
+    return f"did you mean {near[0]!r}?" if near else f"known are {', '.join(known)}"

@@ -11,9 +11,10 @@ from image_core.options import UpscaleOptions
 from image_core.storage.sealed import read_sealed, write_sealed
 from osediff_video import Encoding, VideoOptions, load_upscaler, read_preset, run
 from osediff_video.compat.presets import RELEASED_PRESETS
-from osediff_video.compat.settings import BEFORE_IT_EXISTED, fingerprint
+from osediff_video.compat.settings import fingerprint
 from osediff_video.farm.planning import plan_job
 from osediff_video.job.finished import record_file
+from osediff_video.job.manifest import BEFORE_IT_EXISTED
 from osediff_video.options import Order
 from osediff_video.plain_resize import PlainResize
 from osediff_video.workflow import presets

@@ -12,7 +12,7 @@ from PIL import Image
 from cli.help import COMMON, OTHER, GroupedOption, full_help
 from cli.main import COMMANDS, cli
 from osediff_video.media.probe import probe
-from osediff_video.options import VideoOptions
+from osediff_video.options import VideoOptions, option_specs
 from tests.commands.test_cli import run
 from tests.support.media_files import read, sample_image, write_video
 
@@ -57,7 +57,7 @@ def test_numbers_say_their_range(context):
 def test_help_is_short_and_help_all_is_complete():
     brief, full = (run("upscale", flag) for flag in ("--help", "--help-all"))
     assert len(brief.splitlines()) <= 60 and "--help-all" in brief and "--realtime" not in brief
-    assert len(re.findall(r"^  -", brief, re.M)) == 12 + 2
+    assert all(f"  --{name} " in brief for name in ("size", "denoise", "deblur", "dehalo", "deblock", "crop"))
     upscale = next(context for context in ALL if context.info_name == "upscale")
     assert all(one.opts[-1] in full for one in options(upscale))
     assert {flag for context in ALL for one in options(context) for flag in one.opts} >= COMMON - {
@@ -86,14 +86,13 @@ def test_commands_that_share_options_share_their_definition():
     own = {"--output", "--json", "--uncertainty", "--seed"}  # what they write or draw differs
     for name in of_upscale - own:
         assert len(set(shared[name].values())) == 1, name
-    job = {"--restart", "--overwrite", "--strict", "--pipe-format", "--json", "--uncertainty", "--draws", "--seed"}
-    job |= {"--on-done", "--realtime", "--latency", "--record", "--only-below", "--between", "--background", "--name"}
-    job |= {"--keep-date"}
+    job = {"--restart", "--overwrite", "--json", "--on-done", "--only-below", "--between", "--background", "--name"}
+    job |= {spec.flag for spec in option_specs() if spec.commands}
     several_machines = {"--segments", "--allow-mixed", "--workers", "--cluster", "--worker-cores"}
     several_machines |= {"--ship-input", "--allow-public"}
     for name in of_upscale - job - several_machines:
         assert "probe" in shared[name], name
-    for name in of_upscale - job - several_machines - {"--start", "--end"}:
+    for name in of_upscale - job - several_machines:
         assert "preview" in shared[name], name
     assert {"--scale", "--size", "--json", "--model", "--tile"} <= {
         n for n, where in shared.items() if "image" in where

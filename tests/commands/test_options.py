@@ -1,9 +1,10 @@
 """Every option of the commands that upscale reaches the library, alone, under the right name and in the right unit.
 
-A new option needs a row in `SHARED`. The library is replaced by recorders; what it does with a value is tested there.
+The library is replaced by recorders; what it does with a value is tested there. A field gets its row by itself.
 """
 
 import json
+from contextlib import suppress
 from fractions import Fraction
 from pathlib import Path
 
@@ -11,6 +12,7 @@ import numpy as np
 import pytest
 
 from image_core.options import UpscaleOptions
+from osediff_video import Encoding, VideoOptions, option_specs
 from tests.support.recorded_calls import OPTIONS, Row, difference, invoke, recorder
 
 MODEL_CALL, VIDEO, ENCODING = "load.options", "run.options", "run.encoding"
@@ -24,28 +26,28 @@ def video(field, value):
     return {f"{VIDEO}.{field}": value}
 
 
+def row_of(spec):
+    """Return a row with a valid value that is not the default; None where the field suggests none."""
+    call = {UpscaleOptions: MODEL_CALL, VideoOptions: VIDEO, Encoding: ENCODING}[spec.owner]
+    least, most = spec.range or (0, 40)
+    numbers = [round(least) + 1] if spec.integer else [(least + min(most, least + 40)) / 2, least + 0.125]
+    candidates = {"bool": [True, False], "number": numbers}.get(spec.kind, [*spec.choices, "X1"])
+    for value in candidates:
+        with suppress(ValueError):
+            if spec.parse(value) not in (spec.default, "auto"):
+                return Row(spec.words(value), {f"{call}.{spec.name}": spec.parse(value)})
+    return None
+
+
 SHARED = {
+    **{spec.flag: row for spec in option_specs() if (row := row_of(spec))},
     "--scale": Row(["--scale", "3"], model("scale", 3.0)),
-    "--strength": Row(["--strength", "0.4"], model("strength", 0.4)),
-    **{f"--{name}": Row([f"--{name}", "0.5"], model(name, 0.5)) for name in ("denoise", "deblur", "dehalo", "deblock")},
-    "--prefilter": Row(["--prefilter", "X1"], model("prefilter", "X1")),
-    "--crop": Row(["--crop", "16x8+2+2"], video("crop", "16x8+2+2")),
-    "--keep-date": Row(["--keep-date"], video("keep_date", True)),
-    "--adaptive": Row(["--adaptive"], model("adaptive", True)),
-    "--guidance": Row(["--guidance", "3"], model("guidance", 3.0)),
     "--negative-prompt": Row(
         ["--guidance", "3", "--negative-prompt", "blurry"], model("negative_prompt", "blurry") | model("guidance", 3.0)
     ),
-    "--lora-scale": Row(["--lora-scale", "0.2"], model("lora_scale", 0.2)),
-    "--color-fix": Row(["--color-fix", "adain"], model("color_fix", "adain")),
-    "--keep-tones": Row(["--keep-tones"], model("keep_tones", True)),
-    "--prompt": Row(["--prompt", "a cat"], model("prompt", "a cat")),
-    "--prompt-mode": Row(["--prompt-mode", "fixed"], model("prompt_mode", "fixed")),
-    "--batch": Row(["--batch", "3"], model("batch", 3)),
     "--tile": Row(["--tile", "256"], model("tile_px", 256)),
     "--tiny-decoder": Row(["--tiny-decoder", "TINY"], model("tiny_decoder", "TINY")),
-    "--compile": Row(["--compile"], model("compile", True)),
-    "--fast": Row(["--fast"], model("fast", True)),
+    "--crop": Row(["--crop", "16x8+2+2"], video("crop", "16x8+2+2")),
     "--model": Row(["--model", "other"], {"load.model": "other"}),
     "--device": Row(["--device", "cuda:1"], {"load.device": "cuda:1"}),
     "--engine": Row(["--engine", "openvino"], {"load.engine": "openvino"}),
@@ -54,26 +56,11 @@ SHARED = {
     "--start": Row(["--start", "1:02.5"], video("start_s", Fraction(125, 2))),
     "--end": Row(["--end", "2:00"], video("end_s", Fraction(120))),
     "--fps": Row(["--fps", "30000/1001"], video("fps", Fraction(30000, 1001))),
-    "--deinterlace": Row(["--deinterlace", "on"], video("deinterlace", "on")),
-    "--keep-rotation": Row(["--keep-rotation"], video("keep_rotation", True)),
-    "--allow-damaged": Row(["--allow-damaged"], video("allow_damaged", True)),
-    "--temporal": Row(["--temporal", "latent"], video("temporal", "latent")),
-    "--reuse": Row(["--no-reuse"], video("reuse", False)),
-    "--temporal-strength": Row(["--temporal-strength", "0.2"], video("temporal_strength", 0.2)),
-    "--fuse": Row(["--fuse"], video("fuse", True)),
     "--flow": Row(["--flow", "RAFT"], video("flow", "RAFT")),
-    "--cuts": Row(["--cuts", "off"], video("cuts", "off")),
     "--shots": Row(["--shots", "SHOTS"], video("shots", "SHOTS")),
-    "--strict": Row(["--strict"], video("strict", True)),
-    "--record": Row(["--no-record"], video("record", False)),
-    "--pipe-format": Row(["--pipe-format", "nut"], video("pipe_format", "nut")),
-    "--realtime": Row(["--realtime"], video("realtime", True)),
     "--latency": Row(["--realtime", "--latency", "2"], video("latency_s", 2.0) | video("realtime", True)),
     "--uncertainty": Row(["--uncertainty", "MAPS"], video("uncertainty", "MAPS")),
-    "--draws": Row(["--draws", "3"], video("draws", 3)),
-    "--seed": Row(["--seed", "9"], video("seed", 9)),
     "--codec": Row(["--codec", "x265"], {f"{ENCODING}.codec": "x265"}),
-    "--crf": Row(["--crf", "40"], {f"{ENCODING}.crf": 40.0}),
     "--bitrate": Row(["--bitrate", "2M"], {f"{ENCODING}.bitrate": "2M"}),
     "--preset": Row(["--preset", "slow"], {f"{ENCODING}.preset": "slow"}),
     "--pix-fmt": Row(["--pix-fmt", "yuv444p"], {f"{ENCODING}.pix_fmt": "yuv444p"}),

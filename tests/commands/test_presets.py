@@ -6,6 +6,7 @@ from fractions import Fraction
 import pytest
 
 from cli.main import cli
+from cli.model_options import image_options
 from image_core.options import UpscaleOptions
 from osediff_video import Encoding, PresetError, VideoOptions, read_preset
 from osediff_video import probe as plan_of
@@ -66,6 +67,12 @@ def test_a_preset_holds_until_the_user_says_otherwise(tmp_path):
     assert typed["size"] is None and typed["scale"] == 2  # a typed scale wins over the size of a preset
 
 
+def test_a_key_without_a_flag_holds_too(tmp_path):
+    own = write(tmp_path, "[image]\ntile_overlap_px = 32\n")
+    with cli.get_command(None, "upscale").make_context("upscale", ["a.mp4", "--preset-file", str(own)]) as ctx:
+        assert image_options(dict(ctx.params)).tile_overlap_px == 32
+
+
 def test_the_result_is_that_of_the_preset(tmp_path):
     source = write_video(tmp_path / "in.mp4", [512 * n for n in range(3)], size=(16, 24))
     assert "H.264, lite" in run("upscale", source, "--preset-file", "dvd", "--scale", 2)
@@ -97,12 +104,17 @@ def test_a_scale_in_python_overrides_the_size_of_a_preset(tmp_path):
     ("text", "message"),
     [
         ("[image]\nstrenght = 1\n", "[image]: unknown key 'strenght'; did you mean 'strength'?"),
+        ("[video]\ndenoise = 0.3\n", "[video]: unknown key 'denoise'; it belongs under [image]"),
+        ("crf = 18\n", "unknown key 'crf'; it belongs under [encoding]"),
+        ('[image]\nmodel = "lite"\n', "it belongs at the top of the file"),
+        ("[image]\ntile = 256\n", "write tile_px under [image]"),
+        ("[video]\ntemporal-strength = 0.5\n", "write temporal_strength under [video]"),
         ("[image]\nstrength = 2\n", "[image]: strength must be from 0 to 1, got 2"),
         ("[image]\nstrength = true\n", "strength must be a number, got True"),
         ("[image]\nprompt = 3\n", "prompt must be a string, got 3"),
         ("[image]\nadaptive = 1\n", "adaptive must be true or false, got 1"),
         ("[image]\nbatch = 1.5\n", "batch must be a whole number, got 1.5"),
-        ('[image]\ncolor_fix = "warm"\n', "color_fix must be one of 'auto', 'adain', 'wavelet', 'none', got 'warm'"),
+        ('[image]\ncolor_fix = "warm"\n', "color_fix must be one of auto, adain, wavelet, none, got 'warm'"),
         ('[video]\ndeinterlace = ["on"]\n', "deinterlace must be one of"),
         ('[video]\nfps = "fast"\n', "fps: expected a number such as 24"),
         ("[video]\nfps = 0\n", "fps must be above 0"),
@@ -125,6 +137,13 @@ def test_a_mistake_in_a_preset_is_one_line(tmp_path, text, message):
     assert str(own) in str(caught.value) and message in str(caught.value) and "\n" not in str(caught.value)
     output = run("upscale", "none.mp4", "--preset-file", own, code=1)
     assert message in output and len(output.strip().splitlines()) == 1
+
+
+def test_keywords_in_a_preset_are_read_in_any_case(tmp_path):
+    text = 'model = "auto"\n[image]\ndenoise = "auto"\ncolor_fix = "auto"\nprompt = "AUTO"\n[video]\n'
+    text += "".join(f'{key} = "auto"\n' for key in ("size", "crop", "cuts", "deinterlace"))
+    lower = read_preset(write(tmp_path, text))
+    assert read_preset(write(tmp_path, text.replace('"auto"', '"AUTO"'))) == lower and lower.image.prompt == "AUTO"
 
 
 def test_an_unknown_name_is_answered_with_the_nearest(tmp_path):

@@ -19,7 +19,8 @@ from osediff_video.farm.planning import plan_job
 from osediff_video.farm.segment_range import make_range
 from osediff_video.job.folder import Job, job_folder
 from osediff_video.job.locks import RangeOfJob
-from osediff_video.options import Order, VideoOptions, parse_segments
+from osediff_video.options import Order, VideoOptions
+from osediff_video.parsing import parse_segments
 from osediff_video.plain_resize import PlainResize
 from osediff_video.run import upscale_video
 from osediff_video.temporal.neighbours import LEAD_FRAMES

@@ -95,7 +95,7 @@ def test_texts_are_read_as_every_system_saves_them(tmp_path, encoding, end):
     assert caption(tmp_path / "a.png") == "ein Café"
     assert read_cut_list(tmp_path / "cuts.txt") == [1, Fraction(5, 2)]
     (shot,) = read_shot_list(tmp_path / "shots.toml")
-    assert (shot.start_s, shot.prompt) == (1, "Café")
+    assert (shot.start_s, shot.given["prompt"]) == (1, "Café")
 
 
 def test_mistakes_are_named_with_their_line(tmp_path):

@@ -22,7 +22,8 @@ from osediff_video import (
 from osediff_video.farm.joining import assemble_job
 from osediff_video.farm.planning import plan_job
 from osediff_video.farm.segment_range import make_range
-from osediff_video.options import Order, parse_segments
+from osediff_video.options import Order
+from osediff_video.parsing import parse_segments
 from osediff_video.plan import plan_video
 from osediff_video.run import pipeline_for, upscale_video
 from tests.commands.test_cli import run

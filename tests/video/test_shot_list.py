@@ -8,20 +8,20 @@ import pytest
 import torch
 
 from image_core.errors import CheckpointError, MediaError
-from image_core.kinds import CONTROLS
 from image_core.options import UpscaleOptions
 from image_core.upscalers.interface import Workload
 from image_core.upscalers.load import load_bundle
 from osediff_video.images.image_file import ImageFile, write_image
 from osediff_video.job.manifest import manifest_of
-from osediff_video.options import Order, VideoOptions, parse_number, parse_time
+from osediff_video.options import Order, VideoOptions
+from osediff_video.parsing import parse_number, parse_time
 from osediff_video.plan import plan_video
 from osediff_video.restorers.inference import batches
 from osediff_video.run import pipeline_for
 from osediff_video.shots.cuts import read_cut_list
 from osediff_video.shots.overrides import SceneOverrides
 from osediff_video.shots.scenes import Scenes
-from osediff_video.shots.shot_list import KINDS, read_shot_list
+from osediff_video.shots.shot_list import read_shot_list
 from osediff_video.temporal.model_input import ModelInput
 from osediff_video.types import Frame
 from tests.support.media_files import FAST, sample_image
@@ -184,10 +184,6 @@ def test_every_key_of_a_table_changes_its_shot_alone(video, model, key):
     assert equal(results[0][:2], results[1][:2]) and not equal(results[0][2:], results[1][2:])
 
 
-def test_no_key_is_left_out():
-    assert set(KINDS) == set(KEYS) | {"number", "start", *CONTROLS}, "test_controls.py has the controls"
-
-
 def test_a_batch_is_treated_alike(video, generator):
     shots = listed(video, "[[shot]]\nstart = 0\nstrength = 0.5\n")
     model = upscaler(generator)
@@ -299,7 +295,7 @@ def test_numbers_nobody_means_are_one_error_at_once(tmp_path, text):
 
 def test_a_file_from_windows_and_a_long_list_are_read(tmp_path):
     (tmp_path / "bom.toml").write_bytes(b"\xef\xbb\xbf[[shot]]\r\nnumber = 1\r\nstrength = 0.5\r\n")
-    assert read_shot_list(tmp_path / "bom.toml")[0].strength == 0.5
+    assert read_shot_list(tmp_path / "bom.toml")[0].given == {"strength": 0.5}
     (tmp_path / "long.toml").write_text("".join(f"[[shot]]\nnumber = {n}\n" for n in range(1, 3001)))
     assert len(read_shot_list(tmp_path / "long.toml")) == 3000
     (tmp_path / "cuts.txt").write_bytes(b"\xef\xbb\xbf1:00\r\n2:00\r\n")

@@ -17,7 +17,7 @@ from image_core.options import UpscaleOptions
 from image_core.storage.sealed import read_sealed, write_sealed
 from osediff_video import run, upscale
 from osediff_video.compat.deinterlace import FORMER_AUTO
-from osediff_video.compat.settings import BEFORE_IT_EXISTED, fingerprint, former_fingerprints
+from osediff_video.compat.settings import fingerprint, former_fingerprints
 from osediff_video.encoding import Encoding
 from osediff_video.farm.planning import plan_job
 from osediff_video.job import manifest
@@ -121,7 +121,7 @@ def test_a_job_goes_on_with_the_defaults_that_it_was_begun_with(work, monkeypatc
     values["settings"]["temporal_strength"] = 0.5
     values |= {"format": 4, "program": "0.3.0", "usual": "temporal_strength, codec, pix_fmt, frames, seed"}
     write_sealed(path, values)
-    monkeypatch.setitem(BEFORE_IT_EXISTED, "draws", 3)
+    monkeypatch.setitem(manifest.BEFORE_IT_EXISTED, "draws", 3)
     seen = []
     monkeypatch.setattr(run, "pipeline_for", lambda *given: seen.append(given[0].options) or pipeline_for(*given))
     assert go_on(folder, encoding=Encoding()).resumed == 48  # the encoder too: FFV1, which is not the usual one
@@ -192,7 +192,7 @@ def test_every_setting_younger_than_0_2_0_says_what_was_done_before():
     known = read_sealed(RELEASES / "0.2.0" / "out.mkv.osediff" / "manifest.json")["settings"].keys()
     kinds = (UpscaleOptions, VideoOptions, EncoderPlan)
     now = {field.name for kind in kinds for field in dataclasses.fields(kind)} - manifest.UNDECISIVE
-    assert now - known == set(BEFORE_IT_EXISTED)
+    assert now - known == set(manifest.BEFORE_IT_EXISTED)
 
 
 def test_a_finished_result_of_0_2_0_counts(work):
@@ -212,7 +212,8 @@ def test_a_finished_result_of_0_2_0_counts(work):
 def test_a_younger_option_that_is_asked_for_is_not_finished_by_0_2_0():
     """Left to the program it is: the result is there, and as good as it was."""
     for asked, usual, counts in ((True, ("fuse",), True), (True, (), False), (False, (), True)):
-        found = former_fingerprints({"fuse": asked, "deinterlace": "found", "codec": "ffv1", "options": []}, usual, "")
+        settings = {"fuse": asked, "deinterlace": "found", "codec": "ffv1", "options": []}
+        found = former_fingerprints(settings, usual, "", manifest.BEFORE_IT_EXISTED)
         assert bool(found) == counts
 
 

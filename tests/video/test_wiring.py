@@ -12,6 +12,7 @@ from image_core.errors import OutputError
 from image_core.options import UpscaleOptions
 from image_core.storage.sealed import read_sealed, write_sealed
 from image_core.upscalers.interface import Prediction
+from osediff_video.compat.settings import OPTIONS_IN_0_2_0
 from osediff_video.job.folder import Job, job_folder
 from osediff_video.job.identity import identify, is_unchanged
 from osediff_video.job.manifest import UNDECISIVE, Manifest, manifest_of
@@ -53,7 +54,8 @@ def manifest(source, model=None, **options):
 def test_every_setting_that_decides_bits_is_in_the_manifest(video, generator):
     decisive = names(UpscaleOptions) | names(VideoOptions) | names(EncoderPlan) | {"model", "segment_frames"}
     apart = {"batch", "strict", "record", "allow_damaged", "notes", "losses", "tiny_decoder", "latency_s", "siting"}
-    assert apart | {"keep_date", "prefilter"} == UNDECISIVE  # reported, recorded apart, or in no job
+    assert (apart | {"keep_date", "prefilter"}) <= UNDECISIVE  # reported, recorded apart, or in no job
+    assert UNDECISIVE.isdisjoint(OPTIONS_IN_0_2_0)
     assert set(manifest(video).settings) == decisive - UNDECISIVE
     plain, other = (manifest(video, upscaler(generator, strength=strength)) for strength in (1.0, 0.5))
     assert plain.changes(other) == ["strength was 1.0, is 0.5"] and plain.settings != other.settings
@@ -211,7 +213,7 @@ def test_raft_s_last_word_counts():
 
 
 def test_a_prompt_of_a_shot_holds_where_the_video_has_none():
-    steered = ShotSettings(number=1, prompt="a cat").images(UpscaleOptions(prompt_mode="none"))
+    steered = ShotSettings(number=1, given={"prompt": "a cat"}).images(UpscaleOptions(prompt_mode="none"))
     assert (steered.prompt, steered.prompt_mode) == ("a cat", "fixed")
 
 
@@ -232,6 +234,6 @@ def test_shots_count_from_the_first_frame():
     """Recordings of transport streams begin at any time of the clock."""
     facts = info(begins_s=Fraction(100), time_base=Fraction(1, 25))
     scenes = Scenes(VideoOptions(temporal="off"))
-    scenes.shots = (ShotSettings(start_s=Fraction(2, 25), strength=0.2),)
+    scenes.shots = (ShotSettings(start_s=Fraction(2, 25), given={"strength": 0.2}),)
     frames = [Frame(sample_image(n, 16, 16), 2500 + n, cut=n == 0) for n in range(4)]
     assert [frame.settings_index for frame in scenes.marked(frames, facts)] == [None, None, 0, 0]
