@@ -53,9 +53,8 @@ def list_models() -> None:
     for name, known in KNOWN.items():
         if name not in (model.name for model in infos):
             plain, tagged = known.gigabytes
-            write(
-                f"{name + ':':19} {plain:g} GB, {tagged:g} with --tagger. {known.licence}{'; needs torch' * is_small()}"
-            )
+            terms = f"{known.licence}{'; needs torch' if is_small() else ''}"
+            write(f"{name + ':':19} {plain:g} GB, {tagged:g} with --tagger. {terms}")
             write(f"    {known.summary[0].upper()}{known.summary[1:]}.")
     say("Speed is the frame rate on a CPU relative to realesr-general; ours are slower where they remove damage.")
     say(f"Models are kept in {models_folder()}")

@@ -1,6 +1,7 @@
 """Define the command `osediff-video probe`."""
 
 import json
+import math
 from dataclasses import asdict, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -64,7 +65,11 @@ def probe(
 
     def chosen_for(plan: "VideoPlan | ImagePlan") -> "Choice":
         name = model_for_factor(model, factor_of(plan), images, device, precision, engine, say)
-        return choose_model(name, device, precision, report=say, engine=engine, fast=images.fast)
+        return choose_model(name, device, precision, engine=engine, fast=images.fast)
+
+    # a model or device that cannot be used is reported before the source is read
+    best = model_for_factor(model, math.inf, images, device, precision, engine)
+    choose_model(best, device, precision, report=say, engine=engine, fast=images.fast)
 
     new_folder = output if output and names_folder(output) and not output.exists() and source.is_file() else None
     if new_folder:  # `upscale` would create it; nothing is written here

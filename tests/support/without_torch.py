@@ -7,6 +7,7 @@ import os
 import re
 import shlex
 import sys
+from itertools import product
 from pathlib import Path
 
 from click.testing import CliRunner
@@ -66,11 +67,9 @@ def automatic_choice():
 
 
 def refusals():
-    """What needs torch is refused alike by `probe`, and the command runs without it, as the message advises."""
+    """What needs torch is refused alike by `probe`, with the remedies that work here."""
     shared = ("--model lite", "--model realesr-general", "--model sd21", "--fast", "--precision fp16", "--engine torch")
-    cases = [
-        (command, option) for command in ("upscale x3.mp4", "probe x3.mp4", "image frame.png") for option in shared
-    ]
+    cases = product(("upscale x3.mp4", "probe x3.mp4", "image frame.png"), shared)
     for command, option in (*cases, *(("upscale x3.mp4", one) for one in ("--temporal latent", "--prefilter deh264"))):
         message = run(f"{command} {option} -o refused/", code=1)
         assert all(words in message for words in ("needs torch", "pip install", "leave it out")), message
