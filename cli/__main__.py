@@ -11,9 +11,10 @@ def run(name: str | None = None) -> None:
     name: of the program, for help; None is that of the script.
     """
     try:
+        from cli.jobs.wildcards import windows_arguments
         from cli.main import cli
 
-        cli(prog_name=name)
+        cli(list(windows_arguments(sys.argv[1:])) if os.name == "nt" else None, prog_name=name)
     except Exception as error:
         from image_core.device.installation import complaint, damage
 

@@ -113,7 +113,7 @@ def pull(name: str, tagger: bool, offline: bool, output: Path | None, merge: boo
     """Download the model NAME: from its author's address, or sd21 from the Hugging Face Hub and its mirrors.
 
     The licence is shown first, and every file is checked against its hash. Interrupted at any time, the same command
-    resumes. HF_HUB_OFFLINE is honoured, and for sd21 HF_ENDPOINT and HF_TOKEN.
+    resumes; an installed model is only checked. HF_HUB_OFFLINE is honoured, and for sd21 HF_ENDPOINT and HF_TOKEN.
     """
     from huggingface_hub.utils import disable_progress_bars
 

@@ -1,26 +1,28 @@
 """Keep the computer from sleeping during a long job."""
 
+import os
+import subprocess
+import sys
 import threading
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 
 AFTER_S = 30.0
 """No system sleeps sooner, so a short job asks nothing of it."""
 
+LOGIND = ("systemd-inhibit", "--what=sleep", "--who=osediff-video", "--why=Upscaling a video", "cat")
+"""Holds its lock until its input closes, so also a killed job releases it."""
+
 
 @contextmanager
-def staying_awake() -> Iterator[None]:
-    """Prevent sleep, but not the screen lock, until the context ends. Where the system refuses, nothing happens."""
+def staying_awake(report: Callable[[str], None] = lambda _: None) -> Iterator[None]:
+    """Prevent sleep, but not the screen lock, until the context ends. report: told if a desktop refuses."""
     ended = threading.Event()
 
     def hold() -> None:
-        if ended.wait(AFTER_S):
+        if ended.wait(AFTER_S) or hold_with_wakepy(ended) or not has_desktop() or hold_with_logind(ended):
             return
-        with suppress(Exception):  # whatever the desktop answers, the job goes on
-            from wakepy import keep
-
-            with keep.running(on_fail="pass"):
-                ended.wait()
+        report("note: this computer cannot be kept awake; turn off automatic sleep in its power settings")
 
     thread = threading.Thread(target=hold, name="awake", daemon=True)
     thread.start()
@@ -29,3 +31,27 @@ def staying_awake() -> Iterator[None]:
     finally:
         ended.set()
         thread.join(2)
+
+
+def hold_with_wakepy(ended: threading.Event) -> bool:
+    """Prevent sleep until `ended` is set; return False at once if the system refuses."""
+    with suppress(Exception):  # whatever the desktop answers, the job goes on
+        from wakepy import keep
+
+        with keep.running(on_fail="error"):
+            ended.wait()
+    return ended.is_set()
+
+
+def hold_with_logind(ended: threading.Event) -> bool:
+    """Do the same on the Linux desktops that wakepy does not support, such as Xfce."""
+    quiet = subprocess.DEVNULL
+    with suppress(OSError), subprocess.Popen(LOGIND, stdin=subprocess.PIPE, stdout=quiet, stderr=quiet) as lock:
+        while lock.poll() is None and not ended.wait(1):
+            pass
+    return ended.is_set()
+
+
+def has_desktop() -> bool:
+    """Return False on a Linux server or in a container, which do not sleep."""
+    return sys.platform != "linux" or bool(os.environ.get("DISPLAY") or os.environ.get("WAYLAND_DISPLAY"))

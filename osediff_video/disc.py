@@ -16,7 +16,10 @@ VOB = re.compile(r"(VTS_\d\d)_([1-9])\.VOB", re.IGNORECASE)
 SECTOR, FIRST_SECTORS = 2048, 512
 VOLUME_MARKS = (b"CD001", b"BEA01")
 """Of ISO 9660 and UDF, in sector 16."""
-REMUX = "with MakeMKV, or with FFmpeg 7 or newer: ffmpeg -f dvdvideo -title {} -i {} -map 0 -c copy film.mkv"
+REMUX = (
+    "with MakeMKV, or with an FFmpeg 7 or newer that was built with libdvdnav (Homebrew's ffmpeg is not): "
+    "ffmpeg -f dvdvideo -title {} -i {} -map 0 -c copy film.mkv"
+)
 OTHER = " (if that is not the film, try the next title)"
 PADDING_SECTORS = 16
 """A disc may leave so many free between the files of a title set."""

@@ -6,6 +6,7 @@ is there already, also when it appeared while the work was done.
 """
 
 import os
+import re
 import secrets
 from collections.abc import Sequence
 from contextlib import suppress
@@ -30,6 +31,8 @@ LONGEST_NAME_BYTES = 255
 """What nearly every file system takes."""
 JOB_NAME_BYTES = 24
 """Room for what is added to the name of a video while it is made."""
+NOT_ON_WINDOWS = re.compile(r'[<>:"|?*]|^(?:con|prn|aux|nul|com[1-9]|lpt[1-9])(?=\.|$)', re.IGNORECASE)
+IN_USE = "is write-protected or open in another program; close it there, then run the same command again"
 
 
 def check_target(sources: Path | Sequence[Path], target: Path, overwrite: bool, names: str | None = None) -> None:
@@ -70,6 +73,10 @@ def check_name(target: Path, longest: int = LONGEST_NAME_BYTES) -> None:
     """Refuse a name that the file system does not take. Raises OutputError."""
     if (size := len(os.fsencode(target.name))) > longest:
         raise OutputError(f"{target.name[:40]}...: the name has {size} bytes; expected at most {longest}; use --output")
+    if os.name == "nt":
+        for name in target.parts[bool(target.anchor) :]:
+            if found := NOT_ON_WINDOWS.search(name):
+                raise OutputError(f"{target}: Windows does not allow {found[0]} in a name; choose another output")
 
 
 def check_video_name(target: Path) -> None:
@@ -126,6 +133,19 @@ def check_replaceable(target: Path, overwrite: bool, names: str | None = None) -
         )
 
 
+def check_not_in_use(target: Path) -> None:
+    """Refuse a target that Windows will not let us replace when the work is done. Raises OutputError."""
+    if os.name != "nt" or target == PIPE or not target.exists():
+        return
+    try:
+        for path in target.iterdir() if target.is_dir() else [target]:
+            path.rename(path)  # changes nothing, but needs the same access as replacing it
+    except PermissionError as error:
+        raise OutputError(f"{path}: {IN_USE}") from error
+    if not os.access(target, os.W_OK):
+        raise OutputError(f"{target}: {IN_USE}")
+
+
 def is_ours(path: Path, names: str | None) -> bool:
     """Return whether a file in a folder of frames has a name that this program writes, and is a plain file."""
     return bool(matcher(names or FRAME_NAMES).fullmatch(path.name)) and path.is_file() and not path.is_symlink()
@@ -160,6 +180,8 @@ def put_in_place(part: Path, target: Path, overwrite: bool, names: str | None = 
             f"{target}: appeared in the meantime and is not replaced; choose another output, or --overwrite"
         ) from error
     except OSError as error:
+        if isinstance(error, PermissionError) and os.name == "nt" and target.exists():
+            raise OutputError(f"{target}: {IN_USE}") from error
         raise OutputError(f"{target}: cannot be put in place ({error})") from error
 
 

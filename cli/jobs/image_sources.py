@@ -5,6 +5,7 @@ from pathlib import Path
 
 import click
 
+from cli.jobs.wildcards import matching
 from cli.printing import say
 from osediff_video.sources.kinds import folders_below, kind_of, left_out
 from osediff_video.suffixes import IMAGES
@@ -28,7 +29,7 @@ def expand(sources: tuple[str, ...], output: Path | None) -> list[tuple[Path, Pa
         elif path.exists() or not glob.has_magic(source):
             matches = [path]
         else:
-            matches = sorted(Path(match) for match in glob.glob(source, recursive=True))  # noqa: PTH207 - may be absolute
+            matches = matching(source)
         if not matches:
             raise click.UsageError(f"{source}: no images here (expected {' '.join(IMAGES)}){note and f', but {note}'}")
         images += [(match, match.parent.relative_to(path) if path.is_dir() else Path()) for match in matches]

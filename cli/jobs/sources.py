@@ -7,6 +7,7 @@ from pathlib import Path
 import click
 
 from cli.jobs.typed import names_folder
+from cli.jobs.wildcards import matching
 from cli.printing import say
 from image_core.errors import OutputError
 from osediff_video.disc import disc_advice, refuse_disc
@@ -100,10 +101,10 @@ def make_folders(pairs: list[tuple[Path, Path]], named: tuple[Path, ...], output
 
 def expanded(name: Path) -> Iterator[Path]:
     """Yield the path itself, or what a pattern matches that the shell left alone."""
-    if any(mark in str(name) for mark in "*?[") and not name.exists():
-        matches = sorted(Path(name.anchor or ".").glob(str(name.relative_to(name.anchor) if name.anchor else name)))
+    if any(mark in str(name) for mark in "*?[") and not name.exists() and not is_pattern(name):
+        matches = matching(str(name))
         if not matches:
-            raise click.UsageError(f"{name}: nothing matches this pattern")
+            raise click.UsageError(f"{name}: no such file, and nothing matches it as a pattern")
         yield from matches
     else:
         yield name

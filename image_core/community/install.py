@@ -11,34 +11,28 @@ from safetensors.torch import save_file
 
 from image_core.bundle import WITHOUT_DIFFUSION, Bundle, BundleConfig, new_bundle, write_config
 from image_core.community.catalogue import MAIN, WEAK_DENOISE, Entry
-from image_core.community.download import fetch
+from image_core.community.download import fetch_all
 from image_core.community.torch_network import TorchNetwork, read_state
-from image_core.errors import DownloadError, OutputError
+from image_core.errors import DownloadError
 from image_core.kinds import PULLED
-from image_core.models.downloads import downloads_folder
+from image_core.models.downloads import downloads_folder, pulled_before
 
 
 def install(
     entry: Entry, out: Path, offline: bool = False, progress: Callable[[int, int], None] = lambda *_: None
 ) -> Bundle:
-    """Download a model and write the bundle `out`. progress: called with the bytes so far and in all.
+    """Download a model and write the bundle `out`, unless it is there. progress: gets the bytes so far and in all.
 
     Raises DownloadError, OutputError, or CheckpointError for weights that cannot be used.
     """
-    if out.exists():
-        raise OutputError(f"{out}: exists already; remove it, or choose another --output")
-    folder, files, before = downloads_folder() / entry.name, {}, 0
-
-    def report(done: int) -> None:
-        progress(before + done, entry.download_bytes)
-
+    if bundle := pulled_before(entry.name, out):
+        return bundle
+    folder = downloads_folder() / entry.name
     try:
         folder.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
         with FileLock(folder.with_name(f".{entry.name}.lock"), timeout=0):
             folder.mkdir(mode=0o700, exist_ok=True)
-            for role, remote in entry.files.items():
-                files[role] = fetch(remote, folder, offline, report)
-                before += remote.download_bytes
+            files = fetch_all(entry.files, folder, offline, lambda done: progress(done, entry.download_bytes))
             out.parent.mkdir(parents=True, exist_ok=True)
             bundle = write_bundle(entry, files, out)
             shutil.rmtree(folder, ignore_errors=True)

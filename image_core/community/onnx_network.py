@@ -39,20 +39,35 @@ class OnnxNetwork:
     def __init__(self, path: Path, gpu: int | None = None) -> None:
         runtime = import_runtime(str(path))
         self.path, self.graph, self.lock = path, read_graph(path), threading.Lock()
-        providers, options = provider_options(gpu), runtime.SessionOptions()
-        options.log_severity_level, options.intra_op_num_threads = 4, default_threads()
-        options.enable_mem_pattern = "DmlExecutionProvider" not in providers  # which DirectML does not support
-        options.add_session_config_entry("session.intra_op.allow_spinning", "0")  # the encoder needs the cores too
-        try:
-            self.session = runtime.InferenceSession(self.graph.content, options, list(providers.items()))
-        except Exception as error:  # its errors have no common base
-            raise self.failure(error, "onnxruntime cannot load it") from error
-        self.provider: str = next(iter(self.session.get_providers()), CPU)
+        self.providers = list(provider_options(gpu, self.graph.content).items())
+        self.start()
         self.probe_size = tuple(fixed or PROBE_PX for fixed in self.graph.size)
         self.tolerance = HALF_TOLERANCE if self.graph.dtype == "float16" else TOLERANCE
         self.version: str = runtime.__version__
         self.scale, self.multiple = self.probe()
         self.bytes_per_pixel = BYTES_PER_PIXEL["convolutions"] * (X1_MEMORY if self.scale == 1 else 1)
+
+    def start(self) -> None:
+        """Open a session with the first provider that starts, and drop those before it.
+
+        The runtime's own fallback would print to standard output, which may carry a video, and forget the GPU's number.
+        """
+        runtime = import_runtime(str(self.path))
+        options = runtime.SessionOptions()
+        options.log_severity_level, options.intra_op_num_threads = 4, default_threads()
+        options.enable_mem_pattern = "DmlExecutionProvider" not in dict(self.providers)  # which DirectML lacks
+        options.add_session_config_entry("session.intra_op.allow_spinning", "0")  # the encoder needs the cores too
+        try:
+            self.session = runtime.InferenceSession(self.graph.content, options, self.providers, enable_fallback=False)
+        except Exception as error:  # its errors have no common base
+            if len(self.providers) == 1:
+                raise self.failure(error, "onnxruntime cannot load it") from error
+            self.start_next()
+        self.provider: str = next(iter(self.session.get_providers()), CPU)
+
+    def start_next(self) -> None:
+        self.providers = self.providers[1:]
+        self.start()
 
     def __call__(self, image: Tensor) -> Tensor:
         sides = image.shape[-2:]
@@ -77,10 +92,20 @@ class OnnxNetwork:
         values = image.contiguous().numpy().astype(self.graph.dtype, copy=False)
         try:
             with self.lock:  # DirectML allows one call at a time
-                result: Any = self.session.run(None, {self.graph.input: values})[0]
+                result = self.infer(values)
             return torch.from_numpy(result).float()
         except Exception as error:
             raise self.failure(error, f"fails on an image of {image.shape[3]}x{image.shape[2]}") from error
+
+    def infer(self, values: Any) -> Any:
+        try:
+            return self.session.run(None, {self.graph.input: values})[0]
+        except Exception as error:
+            # TensorRT builds its engine for a size only now
+            if type(error).__name__ != "EPFail" or len(self.providers) == 1:
+                raise
+        self.start_next()
+        return self.infer(values)
 
     def probe(self) -> tuple[int, int]:
         """Return the scale, and the number that free sizes must be a multiple of."""

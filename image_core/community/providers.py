@@ -1,5 +1,6 @@
 """Choose the execution providers of onnxruntime."""
 
+import hashlib
 from types import ModuleType
 
 import platformdirs
@@ -7,9 +8,9 @@ import platformdirs
 from image_core.device.installation import import_complaint
 from image_core.errors import ModelNotFoundError
 
-CPU = "CPUExecutionProvider"
-GPUS = ("TensorrtExecutionProvider", "CUDAExecutionProvider", "DmlExecutionProvider", "CoreMLExecutionProvider")
-"""The fastest first. onnxruntime passes over those that do not start."""
+CPU, TENSORRT, CORE_ML = "CPUExecutionProvider", "TensorrtExecutionProvider", "CoreMLExecutionProvider"
+GPUS = (TENSORRT, "CUDAExecutionProvider", "DmlExecutionProvider", CORE_ML)
+"""The fastest first."""
 
 
 def import_runtime(where: str) -> ModuleType:
@@ -26,16 +27,17 @@ def gpu_providers() -> list[str]:
     return [name for name in GPUS if name in available]
 
 
-def provider_options(gpu: int | None) -> dict[str, dict[str, str]]:
+def provider_options(gpu: int | None, model: bytes) -> dict[str, dict[str, str]]:
     """Return the providers in the order of preference, with their options. gpu: its number; None is the CPU alone."""
-    device = {"device_id": str(gpu)}
-    engines = platformdirs.user_cache_path("osediff", appauthor=False) / "tensorrt"  # each takes minutes to build
-    cached = {"trt_engine_cache_enable": "True", "trt_engine_cache_path": str(engines)}
-    options = dict(zip(GPUS, (device | cached, device, device, {}), strict=True))
     chosen = [] if gpu is None else gpu_providers()
-    if GPUS[0] in chosen:
-        engines.parent.mkdir(parents=True, exist_ok=True)
-    return {name: options[name] for name in chosen} | {CPU: {}}
+    options = {name: {} if name == CORE_ML else {"device_id": str(gpu)} for name in chosen}
+    if TENSORRT in options:
+        # An engine takes minutes to build. onnxruntime names it after the graph, not the weights: one folder a model.
+        cache = platformdirs.user_cache_path("osediff", appauthor=False)
+        engines = cache / "tensorrt" / hashlib.sha256(model).hexdigest()[:16]
+        engines.mkdir(parents=True, exist_ok=True)
+        options[TENSORRT] |= {"trt_engine_cache_enable": "True", "trt_engine_cache_path": str(engines)}
+    return options | {CPU: {}}
 
 
 def short_name(provider: str) -> str:

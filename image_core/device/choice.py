@@ -18,6 +18,9 @@ DTYPE_NAMES: Mapping[str, str] = {"fp32": "float32", "fp16": "float16", "bf16": 
 AUTOENCODER_NAMES: Mapping[str, str] = {**DTYPE_NAMES, "mixed": "bfloat16"}
 """As DTYPE_NAMES, of the autoencoder: most of the work, and the one step does not multiply its decoder's errors."""
 
+UNRELIABLE_HALF = re.compile(r"\b(GTX 16\d0|T(400|5[05]0|600|1[02]00|2000)|MX ?[45]50|CMP 30HX)\b")
+"""Turing GPUs without tensor cores, on which fp16 convolutions have returned NaN (pytorch/pytorch#58123)."""
+
 LEAST_FORGIVING = 0.25
 """The share of signal from which bf16 is good enough: see `choose_precision`."""
 
@@ -93,7 +96,10 @@ def choose_precision(precision: Precision, device: str, alpha_bar: float) -> Pre
 
 
 def has_quick_half(device: str) -> bool:
-    """Return whether a GPU multiplies in fp16 quicker than in fp32: of NVIDIA's, those from Volta on."""
+    """Return whether fp16 is reliable on a GPU, and quicker than fp32: of NVIDIA's, those with tensor cores."""
     import torch
 
-    return torch.version.cuda is None or torch.cuda.get_device_capability(device) >= (7, 0)
+    if torch.version.cuda is None:
+        return True
+    capability = torch.cuda.get_device_capability(device)
+    return capability >= (7, 0) and not UNRELIABLE_HALF.search(torch.cuda.get_device_name(device))

@@ -7,9 +7,9 @@ from pathlib import Path
 
 import platformdirs
 
-from image_core.bundle import Bundle
+from image_core.bundle import Bundle, read_bundle, verify_bundle
 from image_core.community.catalogue import entries
-from image_core.errors import ModelNotFoundError, OutputError
+from image_core.errors import CheckpointError, ModelNotFoundError, OutputError
 from image_core.models.licences import LICENCE
 from image_core.models.sources import SPACE, Download, amount
 
@@ -114,6 +114,9 @@ KNOWN: Mapping[str, Known] = {
 }
 
 
+REMOVE = "delete that folder, or choose another --output"
+
+
 def downloads_folder() -> Path:
     """Return the folder of downloads, by the platform's convention. May be deleted once the models are made."""
     return platformdirs.user_cache_path("osediff", appauthor=False) / "downloads"
@@ -137,8 +140,11 @@ def pull(
     """
     if name not in KNOWN:
         raise ModelNotFoundError(f"no model {name!r} can be pulled: expected one of {', '.join([*entries(), *KNOWN])}")
-    if out.exists():
-        raise OutputError(f"{out}: exists already; remove it, or choose another --output")
+    if bundle := pulled_before(name, out):
+        if merge or prompts or (tagger and not bundle.has_tagger):
+            raise OutputError(f"{out}: exists already; to make it anew with these options, {REMOVE}")
+        report(f"{name} is installed already")
+        return bundle
     # with torch and diffusers, for which a list must not wait
     from image_core.models.hub import Fetcher
     from image_core.models.official import Ingredients, make_bundle
@@ -159,6 +165,20 @@ def pull(
         raise OutputError(f"{out.parent}: the folder cannot be created: {error}") from error
     bundle = make_bundle(parts, out, merge=merge, prompts=prompts, half=True)
     report(f"the downloads are kept in {fetcher.root}; delete that folder when you need the room")
+    return bundle
+
+
+def pulled_before(name: str, out: Path) -> Bundle | None:
+    """Return the intact model `name` at `out`; None if nothing is there. Raises OutputError for anything else."""
+    if not out.exists():
+        return None
+    try:
+        verify_bundle(bundle := read_bundle(out))
+    except CheckpointError as error:
+        raise OutputError(f"{out}: exists already, but is no intact model ({error}); {REMOVE}") from error
+    has_its_weights = name in KNOWN and bundle.config.card.get("weights") == KNOWN[name].weights
+    if bundle.config.name != name and not has_its_weights:
+        raise OutputError(f"{out}: exists already, and holds the model {bundle.config.name}; {REMOVE}")
     return bundle
 
 

@@ -29,6 +29,7 @@ from image_core.models.sources import (
     amount,
     content_digest,
     failure,
+    http_client,
     in_short,
     is_passing,
     matches,
@@ -147,6 +148,7 @@ class Fetcher:
             return
         if self.is_offline:
             raise SourceError("not on this machine, and offline")
+        http_client()
         url = f"{source}/{path}"
         if on_hub:
             url = hf_hub_url(repository, path, repo_type=kind, endpoint=self.endpoint)

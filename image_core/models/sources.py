@@ -11,9 +11,11 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, BinaryIO
 
+from huggingface_hub import get_session
 from huggingface_hub.errors import HfHubHTTPError
 from huggingface_hub.file_download import HfFileMetadata
 
+from image_core.device.installation import pip_install
 from image_core.errors import DownloadError
 
 SPACE = "space:"
@@ -82,6 +84,25 @@ def is_passing(error: Exception) -> bool:
     if isinstance(error, HfHubHTTPError):
         return error.response.status_code in (408, 425, 429) or error.response.status_code >= 500
     return bool(names_of(error) & {"TimeoutException", *BROKEN_OFF})
+
+
+def http_client() -> Any:
+    """Return the client that all downloads share. Raises DownloadError for a proxy setting that it cannot use."""
+    try:
+        return get_session()
+    except ImportError as error:
+        raise DownloadError(f"a SOCKS proxy is set, which needs socksio: {pip_install('socksio')}") from error
+    except OSError as error:
+        raise DownloadError(f"SSL_CERT_FILE or SSL_CERT_DIR cannot be read: {in_short(error)}") from error
+    except Exception as error:
+        if not names_of(error) & {"ValueError", "InvalidURL"}:
+            raise
+        # not the address itself, which may hold a password
+        names = [name for name in os.environ if re.fullmatch("(all|https?|no)_proxy", name, re.IGNORECASE)]
+        raise DownloadError(
+            f"the proxy setting ({', '.join(names) or 'of the system'}) is not understood; expected http://HOST:PORT "
+            "or socks5://HOST:PORT"
+        ) from error
 
 
 def names_of(error: Exception) -> set[str]:

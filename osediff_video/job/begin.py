@@ -12,7 +12,7 @@ from osediff_video.media.writing.encoder_check import check_memory
 from osediff_video.options import Order
 from osediff_video.plan import VideoPlan, plan_video
 from osediff_video.suffixes import split_pattern
-from osediff_video.target import check_target, check_video_name
+from osediff_video.target import check_not_in_use, check_target, check_video_name
 
 
 def check_order(order: Order) -> None:
@@ -31,6 +31,7 @@ def plan_run(order: Order) -> tuple[VideoPlan, Finished | None]:
     replaceable = order.overwrite or finished is not None
     plan = plan_video(replace(as_released(order, finished), overwrite=replaceable), room=finished is None)
     if finished is None:
+        check_not_in_use(plan.target)
         check_memory(plan.encoder, order.encoding, plan.info.frame_count_estimate)
     return plan, finished
 

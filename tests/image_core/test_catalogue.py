@@ -1,6 +1,8 @@
 """The catalogue of open models, and their downloads from a local server."""
 
+import os
 import re
+import sys
 import zipfile
 from dataclasses import replace
 from types import SimpleNamespace
@@ -10,6 +12,7 @@ import pytest
 import torch
 from click.testing import CliRunner
 from filelock import FileLock
+from huggingface_hub import close_session
 
 from cli.main import cli
 from image_core.community.catalogue import MAIN, entries, relative_speed
@@ -19,6 +22,7 @@ from image_core.models.catalogue import EMBEDDED
 from osediff_video import UpscaleOptions, list_models, load_upscaler, model_names, pull_model
 from tests.support.community_models import compact, write_catalogue, write_model
 from tests.support.hub_server import serving
+from tests.support.socks_proxy import socks_proxy
 from tests.support.tiny_lite import sample_images
 
 IMAGE = sample_images(1, 20, 24)[0]
@@ -80,7 +84,10 @@ def test_a_pulled_model_runs_by_name_until_it_is_removed(site):
     assert np.array_equal(load_upscaler("tiny")([IMAGE])[0], load_upscaler(str(site.main))([IMAGE])[0])
     assert [(one.installed, one.speed) for one in list_models() if one.name == "tiny"] == [(True, 2.5)]
     assert "match their hashes" in command("verify", "tiny") and not list(site.downloads.glob("*/*"))
-    assert "exists already" in command("pull", "tiny", code=1) and len(site.server.seen) == 1
+    assert "ready" in command("pull", "tiny") and len(site.server.seen) == 1
+    assert "holds the model tiny" in command("pull", "twin", "-o", site.models / "tiny", code=1)
+    (site.models / "tiny" / "model.safetensors").write_bytes(b"cut off")
+    assert "no intact model" in command("pull", "tiny", code=1)
     command("remove", "tiny", "--yes")
     assert "tiny" not in model_names()
 
@@ -163,6 +170,51 @@ def test_a_file_that_was_fetched_by_hand_serves_offline(site):
     assert str(site.downloads / "tiny") in command("pull", "tiny", "--offline", code=1)
     (site.downloads / "tiny" / "main.pth").write_bytes(site.main.read_bytes())
     assert "ready" in command("pull", "tiny", "--offline") and not site.server.seen
+
+
+def test_offline_names_all_missing_files_at_once(site):
+    assert {"main.pth", "weak.pth"} <= set(re.findall(r"\w+\.pth", command("pull", "twin", "--offline", code=1)))
+    (site.downloads / "twin" / "main.pth").write_bytes(site.main.read_bytes())
+    assert re.findall(r"\w+\.pth", command("pull", "twin", "--offline", code=1)) == ["weak.pth"]
+
+
+@pytest.mark.parametrize(("status", "requests"), [(502, 3), (503, 3), (429, 3), (403, 1)])
+def test_a_busy_server_is_asked_again(site, monkeypatch, status, requests):
+    monkeypatch.setattr("image_core.community.download.PAUSES_S", (0, 0))
+    site.server.busy["main.pth"] = [status, status]
+    command("pull", "tiny", code=int(requests == 1))
+    assert len(site.server.seen) == requests
+
+
+@pytest.fixture
+def proxy(monkeypatch):
+    """Set proxy variables alone, for a new HTTP client."""
+    for name in [name for name in os.environ if name.lower().endswith("_proxy")]:
+        monkeypatch.delenv(name)
+    close_session()
+    yield monkeypatch.setenv
+    close_session()
+
+
+def test_a_download_goes_through_a_socks_proxy(site, proxy):
+    with socks_proxy(site.server.address) as server:
+        proxy("all_proxy", f"socks5://127.0.0.1:{server.server_address[1]}")
+        assert pull_model("tiny").is_dir() and server.connections == 1
+
+
+@pytest.mark.parametrize("name", ["tiny", "sd21"])
+@pytest.mark.parametrize("value", ["socks://me:secret@", "socks4://", "htp://"])
+def test_a_proxy_that_is_not_understood_is_named(site, proxy, monkeypatch, name, value):
+    monkeypatch.setattr("image_core.models.downloads.check_room", lambda *_: None)
+    proxy("all_proxy", site.server.address.replace("http://", value))
+    said = command("pull", name, code=1)
+    assert "all_proxy" in said.lower() and "socks5://" in said and "secret" not in said and not site.server.seen
+
+
+def test_a_socks_proxy_without_its_library_is_named(site, proxy, monkeypatch):
+    monkeypatch.setitem(sys.modules, "socksio", None)
+    proxy("all_proxy", site.server.address.replace("http", "socks5"))
+    assert '"socksio"' in command("pull", "tiny", code=1)
 
 
 def test_a_second_download_of_the_same_model_is_refused(site):

@@ -105,7 +105,8 @@ def test_a_model_is_pulled_with_one_command(published, tmp_path, tiny_base, tiny
     requests = len(published.seen)
     command("models", "pull", "sd21", "--output", tmp_path / "again", "--offline", "--merge")
     assert len(published.seen) == requests
-    assert "exists already" in command("models", "pull", "sd21", "--output", out, code=1)
+    assert "installed already" in command("models", "pull", "sd21", "--output", out)
+    assert "exists already" in command("models", "pull", "sd21", "--output", out, "--tagger", code=1)
 
 
 def test_a_model_is_pulled_with_its_tagger(published, tmp_path):

@@ -10,6 +10,7 @@ import torch
 
 from image_core.backends.kernel.choice import find_kernel
 from image_core.community.onnx_network import OnnxNetwork
+from image_core.community.providers import TENSORRT, provider_options
 from image_core.errors import CheckpointError, ModelNotFoundError, OutOfMemoryError
 from image_core.images import resize_bicubic
 from image_core.models.choice import choose_model
@@ -170,15 +171,48 @@ def test_installed_gpu_providers_are_asked_for_in_order(tmp_path, monkeypatch):
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
     monkeypatch.setattr(runtime, "get_available_providers", lambda: ["AzureExecutionProvider", *gpus[::-1]])
 
-    def session(content, options, providers):
+    def session(content, options, providers, enable_fallback):
         asked.append(dict(providers))
-        return own(content, options, providers[-1:], enable_fallback=False)
+        return own(content, options, providers[-1:], enable_fallback=enable_fallback)
 
     monkeypatch.setattr(runtime, "InferenceSession", session)
     load_upscaler(str(path), device="cuda:1", report=said.append)
     assert list(asked[-1]) == [*gpus, "CPUExecutionProvider"] and asked[-1][gpus[1]] == {"device_id": "1"}
     assert "no GPU provider" in said[0]
     assert choose_model(str(path)).gpu == 0 and choose_model(str(path), "cpu").gpu is None
+
+
+@pytest.mark.parametrize("failing", ["at the start", "at the first frame"])
+def test_cuda_follows_a_failed_tensorrt_on_the_same_gpu_and_nothing_is_printed(tmp_path, monkeypatch, capfd, failing):
+    """The runtime's own constructor runs, on mock providers."""
+    gpus, asked = ["TensorrtExecutionProvider", "CUDAExecutionProvider"], []
+    create = runtime.InferenceSession._create_inference_session
+
+    def fail(*_):
+        raise runtime.capi.onnxruntime_pybind11_state.EPFail("TensorRT could not build an engine")
+
+    def create_on_cpu(session, providers, *arguments):
+        asked.append(providers[0])
+        if providers[0][0] == gpus[0] and failing == "at the start":
+            session._fallback_providers = [gpus[1], "CPUExecutionProvider"]
+            raise RuntimeError("libnvinfer.so.10: cannot open shared object file")
+        create(session, ["CPUExecutionProvider"], *arguments)
+        if providers[0][0] == gpus[0]:
+            session.run = fail
+
+    monkeypatch.setattr(runtime, "get_available_providers", lambda: gpus)
+    monkeypatch.setattr(runtime.InferenceSession, "_create_inference_session", create_on_cpu)
+    assert OnnxNetwork(write_onnx(tmp_path / "m.onnx", compact()), gpu=1).scale == 4
+    assert asked[1:] == [(gpus[1], {"device_id": "1"})] and capfd.readouterr().out == ""
+
+
+def test_models_of_one_architecture_share_no_tensorrt_engine(tmp_path, monkeypatch):
+    monkeypatch.setattr(runtime, "get_available_providers", lambda: [TENSORRT])
+    first, second = compact(), compact()
+    second.body[0].weight.mul_(0.5)
+    contents = [write_onnx(tmp_path / "m.onnx", network).read_bytes() for network in (first, second, first)]
+    folders = [provider_options(0, content)[TENSORRT]["trt_engine_cache_path"] for content in contents]
+    assert folders[0] == folders[2] != folders[1]
 
 
 @pytest.mark.parametrize(

@@ -135,10 +135,15 @@ def test_the_choice_of_a_precision_agrees_with_torch():
     assert choose_precision("auto", "cpu", 0.01) == choose_precision("auto", "mps", 0.6) == "fp32"
 
 
-@pytest.mark.parametrize(("maker", "capability", "auto"), [
-    ("13.0", (9, 0), "fp16"), ("12.6", (7, 0), "fp16"), ("12.6", (6, 1), "fp32"), (None, (6, 1), "fp16"),
+@pytest.mark.parametrize(("maker", "capability", "name", "auto"), [
+    ("13.0", (9, 0), "NVIDIA H100", "fp16"), ("12.6", (7, 0), "Tesla V100", "fp16"),
+    ("12.6", (6, 1), "NVIDIA GeForce GTX 1080", "fp32"), (None, (6, 1), "AMD Radeon RX 6600", "fp16"),
+    ("13.0", (7, 5), "NVIDIA GeForce GTX 1660 SUPER", "fp32"), ("13.0", (7, 5), "Quadro T2000", "fp32"),
+    ("13.0", (7, 5), "NVIDIA GeForce MX450", "fp32"), ("13.0", (7, 5), "Tesla T4", "fp16"),
+    ("13.0", (7, 5), "NVIDIA GeForce RTX 2060", "fp16"), ("13.0", (8, 6), "NVIDIA RTX A2000", "fp16"),
 ])  # fmt: skip
-def test_half_precision_is_for_cards_that_are_quick_at_it(monkeypatch, maker, capability, auto):
+def test_half_precision_is_for_cards_that_are_quick_at_it(monkeypatch, maker, capability, name, auto):
+    monkeypatch.setattr(torch.cuda, "get_device_name", lambda _: name)
     monkeypatch.setattr(torch.version, "cuda", maker)
     monkeypatch.setattr(torch.cuda, "get_device_capability", lambda _: capability)
     assert choose_precision("auto", "cuda:0", 0.01) == auto and choose_precision("bf16", "cuda:0", 0.01) == "bf16"
