@@ -34,7 +34,7 @@ def plan(
     options on any machine that sees the folder, then `assemble`. To see what a job would do, use `probe`.
     """
     images, options, how = image_options(values), video_options(values), encoding(values)
-    pairs = jobs(sources, output, options.size or f"x{images.scale:g}", options.crop)
+    pairs = jobs(sources, output, options.size or f"x{images.scale:g}", options)
     check_named_files(options)
 
     from cli.jobs.progress import JsonTeller, Teller

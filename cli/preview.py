@@ -7,6 +7,7 @@ from typing import Any
 
 import click
 
+from cli.flags import flag
 from cli.help import MODEL, OUTPUT, SIZE, command, option
 from cli.jobs.headline import size_of
 from cli.jobs.sources import in_folder
@@ -95,6 +96,7 @@ def preview(
     help="Part of the frame, in its pixels: 300x120+640+200 is 300 wide and 120 high, 640 from the left, 200 from the "
     "top.  [default: all]",
 )
+@flag("aspect")
 @option(SIZE, "--scale", type=float, default=4.0, show_default=True, help="Output size / input size, 1 to 8.")
 @option(OUTPUT, "-o", "--output", type=click.Path(path_type=Path), help="Image to write.  [default: beside SOURCE]")
 @overwrite_option
@@ -105,16 +107,14 @@ def preview(
     show_default=True,
     help="Model that sharpens the result, such as lite. none adds nothing that the video does not hold.",
 )
-def still(
-    source: Path, at_s: Fraction, crop: str | None, scale: float, output: Path | None, overwrite: bool, model: str
-) -> None:
+def still(source: Path, at_s: Fraction, output: Path | None, overwrite: bool, model: str, **geometry: Any) -> None:
     """Make one image of a moment of SOURCE, a video, from as many frames around it as help."""
     from osediff_video.workflow.still import still as make
 
     target = in_folder(output, source.with_name(f"{source.stem}_{float(at_s):g}s.png"))
     name = None if model == "none" else model
     try:
-        done = make(source, target, at_s=at_s, crop=crop, scale=scale, model=name, overwrite=overwrite, report=say)
+        done = make(source, target, at_s=at_s, model=name, overwrite=overwrite, report=say, **geometry)
     except ValueError as error:
         raise click.UsageError(str(error)) from error
     count = "1 frame: no other helped" if done.frames == 1 else f"{done.frames} frames"

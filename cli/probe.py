@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from cli.help import OUTPUT, command, option
-from cli.jobs.headline import preset_advice, size_of, size_warning
+from cli.jobs.headline import hints, size_of, size_warning
 from cli.jobs.progress import clock, plan_facts
 from cli.jobs.sources import video_target
 from cli.jobs.typed import names_folder
@@ -83,7 +83,7 @@ def probe(
             facts = {"model": str(chosen_for(image))} | found_damage(image, images, **loading)
             tell_image(shown, facts | measured(image.target), as_json)
             return
-    target = video_target(source, output, options.size or f"x{images.scale:g}", False, options.crop)
+    target = video_target(source, output, options.size or f"x{images.scale:g}", False, options)
     check_named_files(options)
 
     from osediff_video.plan import plan_video
@@ -111,8 +111,10 @@ def probe(
         for stream in plan.streams:
             where = f"stream {stream.index}" if stream.index >= 0 else "video"
             write(f"{where:10} {stream.kind} {stream.codec}".rstrip() + f" {stream.fate}")
-        for note in (*size_warning(plan, summary), *preset_advice(summary), *plan.notes):
+        for note in (*size_warning(plan, summary), *plan.notes):
             write(f"{'note':10} {named_as_given(note)}")
+        for hint in hints(summary):
+            write(f"{'hint':10} {hint}")
         tell_estimate(measured(target))
 
 
@@ -170,7 +172,8 @@ def rows(plan: "VideoPlan") -> dict[str, str]:
     matrix = MATRICES.get(color.matrix, color.matrix)
     primaries, transfer = PRIMARIES.get(color.primaries, color.primaries), TRANSFERS.get(color.transfer, color.transfer)
     return {
-        "size": f"{info.width} x {info.height}, pixel aspect {info.sample_aspect_ratio}",
+        "size": f"{info.width} x {info.height}, pixel aspect {info.sample_aspect_ratio}"
+        + ("" if info.has_aspect_tag else " (not tagged)"),
         "frames": f"about {info.frame_count_estimate}" if info.frame_count_estimate else "unknown before decoding",
         "duration": f"{info.duration_s:.3f} s" if info.duration_s else "unknown",
         "begins": f"at {float(info.begins_s):.3f} s of the file's clock; --start and --end count from there",

@@ -77,7 +77,7 @@ def upscale(
     """
     library = pop_library(values)
     images, options, how = image_options(values), video_options(values), encoding(values)
-    pairs = jobs(sources, output, options.size or f"x{images.scale:g}", options.crop)
+    pairs = jobs(sources, output, options.size or f"x{images.scale:g}", options)
     several = len(pairs) > 1
     if as_json and any(target == PIPE for _, target in pairs):
         raise click.UsageError("--json and --output - would both write to standard output; leave one of them out")

@@ -92,9 +92,7 @@ def watch(
                 if library.naming == "media-server" and info:
                     place = place_in(output, source, folder, source.name)
                     return version_in(place.parent, source, info, images.scale, options, is_taken)
-                place = place_in(
-                    output, source, folder, result_name(source, resolved_label(source, label, options.crop))
-                )
+                place = place_in(output, source, folder, result_name(source, resolved_label(source, label, options)))
                 return named_in_full(source, place) if is_taken else place
 
             target = target_of()

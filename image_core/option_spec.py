@@ -12,7 +12,7 @@ from decimal import Decimal
 from functools import cache
 from numbers import Real
 from types import NoneType, UnionType
-from typing import Any, Literal, TypeVar, Union, get_args, get_origin
+from typing import Any, Literal, TypeVar, Union, cast, get_args, get_origin
 
 T = TypeVar("T")
 Kind = Literal["bool", "number", "choice", "text"]
@@ -106,9 +106,9 @@ class OptionSpec:
         """Return a value of the field, converted if it is text. Raises ValueError for one out of range."""
         if value is None and self.optional:
             return None
-        if self.convert and isinstance(value, str):
+        if self.convert and (isinstance(value, str) or self._holds_text):
             try:
-                return self.convert(value)
+                return self.convert(str(value))
             except ValueError as error:
                 raise ValueError(str(error) if str(error).startswith(self.name) else f"{self.name}: {error}") from error
         if self.kind == "choice" and value not in (*self.choices, *self.former_choices):
@@ -129,6 +129,11 @@ class OptionSpec:
         if self.kind == "bool":
             return [self.flag if value else f"--no-{self.flag[2:]}"]
         return [self.flag, str(value).removesuffix(".0") if isinstance(value, float) else str(value)]
+
+    @property
+    def _holds_text(self) -> bool:
+        """Return whether the field is a string, as which a number has to be converted too."""
+        return self.owner.__annotations__[self.name] in (str, str | None)
 
     @property
     def _range_words(self) -> str:
@@ -178,13 +183,14 @@ def specs_of(owner: type) -> tuple[OptionSpec, ...]:
 
 def check_options(options: Any) -> None:
     """Check each option of a frozen dataclass, and convert those that were given as text. Raises ValueError."""
-    for spec in specs_of(type(options)):
+    owner: type = type(options)
+    for spec in specs_of(owner):
         object.__setattr__(options, spec.name, spec.checked(getattr(options, spec.name)))
 
 
 def documented(owner: type[T]) -> type[T]:
     """Append the help of each option to the docstring of its class, with field names in place of flags."""
-    specs = specs_of(owner)
+    specs = specs_of(cast(type, owner))
     names = {spec.flag: spec.name for spec in specs}
 
     def in_python(text: str) -> str:

@@ -18,10 +18,11 @@ from osediff_video.job.begin import plan_run
 from osediff_video.job.resume import model_for, resumed_backend
 from osediff_video.media.writing.samples import rgb_of
 from osediff_video.options import Order, VideoOptions
-from osediff_video.parsing import AUTO_CROP, exact_rate
-from osediff_video.plan import VideoPlan, output_size, plan_pipe
+from osediff_video.parsing import AUTO_ASPECT, AUTO_CROP, exact_rate
+from osediff_video.plan import VideoPlan, output_size, plan_pipe, square_size
 from osediff_video.run import Progress, Result, pipeline_for, upscale_planned
 from osediff_video.sources.arrays import ArraySource
+from osediff_video.sources.aspect import with_aspect
 from osediff_video.sources.cropping import cropped_images
 from osediff_video.sources.folder import is_sequence
 from osediff_video.sources.names import resolved_label
@@ -54,8 +55,9 @@ def upscale(
 
     source: a video, an image sequence, or "-" for standard input; never changed.
     target: a video, an image sequence, or "-" for standard output; None is beside the source, such as in_x4.mp4.
-    model: a name, a bundle folder, a community weights file (extra models), or a loaded `Upscaler` with its options.
-    scale: output size / input size, 1 to 8; None is that of `options`, or what the model advises: 4, for sd21-face 1.
+    model: a name, a bundle folder, a community weights file, or a loaded `Upscaler` with its options.
+    scale: output size / input size, 1 to 8; None is that of `options`, or what the model advises: 4, for the x2 models
+        2, for x1 models 1.
     overwrite: replace an existing target.
     progress: called after every frame.
     options: settings for each image.
@@ -63,9 +65,9 @@ def upscale(
     encoding: settings of the encoder.
     device: "auto", "cpu", "cuda", "cuda:1" or "mps".
     precision: "auto", "fp32", "fp16", "bf16", or "mixed": the autoencoder in bf16, the UNet in fp32.
-    engine: backend when the device is the CPU: "torch", "kernel" (lite in fp32), "vulkan" (lite on a GPU that torch
-        does not support), or "auto": what `bench --tune` found fastest, else "vulkan" or "kernel" where they can be
-        used. "openvino" and "openvino-int8" are former names, which choose "kernel".
+    engine: backend when the device is the CPU: "torch", "kernel" (built in), "vulkan" (a GPU that torch does not
+        support), "onnxruntime" (ONNX files), or "auto": what `bench --tune` found fastest, else "vulkan" or "kernel"
+        where they can be used. "openvino" and "openvino-int8" are former names, which choose "kernel".
     restart: discard the unfinished work of an earlier call.
     planned: called with the plan (size, encoder, streams, notes) before the work begins.
     report: called with messages about the model and memory fallbacks.
@@ -79,9 +81,7 @@ def upscale(
     origin = as_path(source, "source")
     label = video.size or f"x{settings.scale:g}"
     output = (
-        default_target(origin, resolved_label(origin, label, video.crop))
-        if target is None
-        else as_path(target, "target")
+        default_target(origin, resolved_label(origin, label, video)) if target is None else as_path(target, "target")
     )
     order = Order(origin, output, settings.scale, encoding, video, overwrite, restart)
     plan, finished = plan_run(order)
@@ -222,7 +222,7 @@ def upscale_frames(
     scale: as in `upscale`.
     fps: frame rate, for settings in seconds.
     options: settings for each image.
-    video: temporal settings.
+    video: temporal settings. A ratio in `aspect` stretches the frames to it.
     device: as in `upscale`.
     precision: as in `upscale`.
     engine: as in `upscale`.
@@ -239,9 +239,15 @@ def upscale_frames(
         raise ValueError("video: realtime is for videos written to standard output; frames in memory can wait")
     if video.crop == AUTO_CROP:
         raise ValueError('video: crop "auto" has to look through a file first; for frames, give the part as WxH+X+Y')
-    source = cropped_images(ArraySource(frames, exact_rate(Fraction(fps))), video.crop)
+    arrays = ArraySource(frames, exact_rate(Fraction(fps)))
+    arrays.info = with_aspect(arrays.info, None if video.aspect == AUTO_ASPECT else video.aspect)
+    source = cropped_images(arrays, video.crop)
     upscaler = _upscaler(model, settings, device, precision, report, engine, video.size)
-    height, width = output_size(source.info.height, source.info.width, upscaler.options.scale, video.size)
+    shape, pixel = (source.info.height, source.info.width), source.info.sample_aspect_ratio
+    if pixel != 1 and video.size is None:  # an array has no tag, so its pixels become square
+        height, width = square_size(*shape, pixel, upscaler.options.scale)
+    else:
+        height, width = output_size(*shape, upscaler.options.scale, video.size, pixel)
     # planned as a pipe, which comes once too; what it would encode is not used
     order = Order(PIPE, PIPE, upscaler.options.scale, options=replace(video, pipe_format="y4m"))
     plan = plan_pipe(source, order, height, width)

@@ -26,7 +26,7 @@ from image_core.options import MAX_DRAWS, Draws, UpscaleOptions
 from osediff_video.compat.deinterlace import BY_FIELDMATCH, FORMER_AUTO
 from osediff_video.compat.names import accepts_positions_of_0_3_0
 from osediff_video.encoding import Encoding
-from osediff_video.parsing import AUTO_CROP, AUTO_SIZE, parse_crop, parse_rate, parse_size, parse_time
+from osediff_video.parsing import AUTO_CROP, AUTO_SIZE, parse_aspect, parse_crop, parse_rate, parse_size, parse_time
 
 Temporal = Literal["pixel", "latent", "off"]
 Layout = Literal["side", "split", "wipe"]
@@ -155,6 +155,12 @@ class VideoOptions:
         True, help="With the x2 models and lite, keep the result for frames and regions that differ only by codec "
         "noise: faster on animation, lectures and fixed cameras.",
         label="Reuse still regions", group=TEMPORAL, rare=True, ignored_if=NO_TEMPORAL, before=False,
+    )
+    aspect: str | None = option(
+        None, help="Display aspect ratio of the source's whole upright frame, such as 4:3, 16:9 or 2.35, where its tag "
+        "is missing or wrong. auto takes an untagged 720x480, 720x576 or 704-wide source as 4:3.", unset="as tagged",
+        label="Aspect ratio", metavar="auto|W:H", choices=("auto", "4:3", "16:9", "none"), convert=parse_aspect,
+        group=READING,
     )
     # fmt: on
 

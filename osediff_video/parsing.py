@@ -1,4 +1,4 @@
-"""Parse sizes, crops, times and rates as people type them. Standard library only, so that `--help` is instant."""
+"""Parse sizes, crops, ratios, times and rates as people type them. Standard library only, for an instant `--help`."""
 
 import math
 import re
@@ -13,6 +13,10 @@ LEAST_AUTO_SCALE, MOST_AUTO_SCALE = Fraction(6, 5), Fraction(9, 2)
 
 AUTO_CROP, LEAST_CROP_PX = "auto", 8
 CROP = re.compile(r"(\d{1,6})[x×](\d{1,6})\+(\d{1,6})\+(\d{1,6})", re.ASCII)
+
+AUTO_ASPECT, MOST_ASPECT = "auto", 10
+ROUNDED_ASPECTS, ROUNDED_ASPECT = (Fraction(4, 3), Fraction(5, 3), Fraction(16, 9), Fraction(9, 16)), Fraction(1, 200)
+"""Ratios that people write as decimals, and by how much they round them: 1.33 is 4:3."""
 
 HOURS = re.compile(
     r"(?:([\d.]+) ?(?:h|hrs?|hours?))? ?(?:([\d.]+) ?(?:m|min|minutes?))? ?(?:([\d.]+) ?(?:s|sec|seconds?))?", re.ASCII
@@ -72,6 +76,33 @@ def parse_crop(words: str, others: str = "") -> tuple[int, int, int, int]:
         )
     wide, high, left, top = map(int, match.groups())
     return left, top, wide, high
+
+
+def parse_aspect(words: str) -> str:
+    """Return "auto", or an aspect ratio in one spelling: 4/3, 4x3 and 1.33 are all "4:3". Raises ValueError."""
+    return AUTO_ASPECT if words.strip().lower() == AUTO_ASPECT else aspect_words(aspect_ratio(words))
+
+
+def aspect_ratio(words: str) -> Fraction:
+    """Return width / height of "4:3", "16x9", "4/3", "2.35:1" or "1.33". Raises ValueError."""
+    sides = re.split(r"[:/x×]", re.sub(r"(?<=[.,]\d{6})\d+", "", words.lower()))
+    try:
+        width, height = map(parse_number, sides if len(sides) > 1 else [*sides, "1"])
+    except ValueError:
+        width = height = Fraction(0)
+    if not height or not Fraction(1, MOST_ASPECT) <= width / height <= MOST_ASPECT:
+        limits = f"from 1:{MOST_ASPECT} to {MOST_ASPECT}:1"
+        raise ValueError(f"aspect must be auto or like 4:3, 16:9 or 2.35, {limits}, got {words[:40]!r}")
+    ratio = width / height
+    rounded = (exact for exact in ROUNDED_ASPECTS if height == 1 and abs(ratio / exact - 1) < ROUNDED_ASPECT)
+    return next(rounded, ratio).limit_denominator(100_000)
+
+
+def aspect_words(ratio: Fraction) -> str:
+    """Return "16:9", or "2.35:1" where that is exact and the whole numbers are large."""
+    decimal = f"{float(ratio):g}:1"
+    is_exact = (1000 * ratio).denominator == 1 and aspect_ratio(decimal) == ratio
+    return decimal if is_exact and ratio.numerator > 21 else f"{ratio.numerator}:{ratio.denominator}"
 
 
 def nearest_even(side: Fraction) -> int:

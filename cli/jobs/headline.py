@@ -32,13 +32,21 @@ def preset_advice(summary: "Summary") -> list[str]:
     return [f"this looks like {summary.detected}; --preset-file {summary.preset}{size} has settings for it"]
 
 
-def crop_advice(summary: "Summary") -> list[str]:
-    """Return the option that removes black bars, where there are some and the running command has it."""
+def hints(summary: "Summary") -> list[str]:
+    """Return advice on the preset, the aspect ratio and black bars, as far as the running command has the options."""
     ctx = click.get_current_context(silent=True)
-    is_offered = ctx is not None and "crop" in ctx.params
-    return ["the picture has black bars; --crop auto removes them, which also saves time"] * (
-        summary.has_bars and is_offered
-    )
+    found = preset_advice(summary)
+    if ctx is None or "crop" not in ctx.params:
+        return found
+    if aspect := summary.likely_aspect:
+        wide = "16:9" if aspect == "4:3" else "9:16"
+        found.append(
+            f"the source has no aspect ratio tag, so its pixels are taken as square; a tape or DVD needs --aspect "
+            f"{aspect}, or {wide} if it is widescreen"
+        )
+    if summary.has_bars:
+        found.append("the picture has black bars; --crop auto removes them, which also saves time")
+    return found
 
 
 def bytes_of(path: Path) -> int | None:

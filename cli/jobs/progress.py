@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from cli.jobs.headline import bytes_of, crop_advice, preset_advice, size_of, size_warning
+from cli.jobs.headline import bytes_of, hints, size_of, size_warning
 from cli.printing import printable, say
 
 if TYPE_CHECKING:
@@ -75,7 +75,7 @@ class Teller:
         for warning in size_warning(plan, summary):
             self.line(f"warning: {warning}")
         self.line(f"{summary}, {upscaler.name}" if upscaler and upscaler.name else str(summary))
-        for advice in (*preset_advice(summary), *crop_advice(summary)):
+        for advice in hints(summary):
             self.line(f"hint: {advice}")
         for stream in plan.streams:
             if stream.action not in ("copy", "upscale"):
@@ -238,6 +238,7 @@ def plan_facts(plan: "VideoPlan") -> dict[str, Any]:
             "time_base": str(info.time_base),
             "interlaced": info.interlaced,
             "alpha": info.alpha,
+            "sample_aspect_ratio": str(info.sample_aspect_ratio),
         },
         "output": {
             "width": plan.width,
@@ -247,6 +248,7 @@ def plan_facts(plan: "VideoPlan") -> dict[str, Any]:
             "pix_fmt": encoder.pix_fmt,
             "options": dict(encoder.options),
             "alpha": encoder.alpha,
+            "sample_aspect_ratio": str(encoder.sample_aspect_ratio),
         },
         "streams": [{key: value for key, value in vars(one).items() if key != "window"} for one in plan.streams],
         "notes": list(plan.notes),

@@ -11,17 +11,20 @@ from cli.jobs.wildcards import matching
 from cli.printing import say
 from image_core.errors import OutputError
 from osediff_video.disc import disc_advice, refuse_disc
+from osediff_video.options import VideoOptions
 from osediff_video.sources.kinds import folders_below, kind_of, left_out
 from osediff_video.sources.names import resolved_label
 from osediff_video.suffixes import CONTAINERS, PIPE, is_image, is_pattern
 from osediff_video.target import default_target, result_name
 
 
-def jobs(named: tuple[Path, ...], output: Path | None, scale: str, crop: str | None = None) -> list[tuple[Path, Path]]:
+def jobs(
+    named: tuple[Path, ...], output: Path | None, scale: str, options: VideoOptions | None = None
+) -> list[tuple[Path, Path]]:
     """Return (source, target) for every video below what was named. Raises UsageError.
 
     A folder is a sequence if it holds images, otherwise a tree of videos and sequences that is mirrored under the
-    output. scale: what the names of results say of their size. crop: as in `VideoOptions`.
+    output. scale: what the names of results say of their size. options: they decide what "auto" is.
     """
     sources = [path for name in named for path in expanded(name)]
     trees = {path for path in sources if path.is_dir() and not holds_images(path)}
@@ -35,10 +38,10 @@ def jobs(named: tuple[Path, ...], output: Path | None, scale: str, crop: str | N
         if source in trees:
             root = output or source.resolve().with_name(f"{source.resolve().name}_{scale}")
             inner = sources_below(source, root)
-            names = {path: result_name(path, resolved_label(path, scale, crop)) for path in inner}
+            names = {path: result_name(path, resolved_label(path, scale, options)) for path in inner}
             pairs += [(path, root / path.relative_to(source).parent / name) for path, name in names.items()]
         else:
-            pairs.append((source, video_target(source, output, scale, several, crop)))
+            pairs.append((source, video_target(source, output, scale, several, options)))
     return without_results(told_apart(pairs, "sources"))
 
 
@@ -157,13 +160,15 @@ def sources_below(folder: Path, root: Path) -> list[Path]:
     return sorted(found)
 
 
-def video_target(source: Path, output: Path | None, scale: str, several: bool, crop: str | None = None) -> Path:
+def video_target(
+    source: Path, output: Path | None, scale: str, several: bool, options: VideoOptions | None = None
+) -> Path:
     """Return where the result of `source` goes: `output` itself, a file of its name inside it, or beside the source."""
     if source == PIPE:
         if output is None:
             raise click.UsageError("reading from a pipe needs --output")
         return output
-    scale = resolved_label(source, scale, crop)
+    scale = resolved_label(source, scale, options)
     if output is None:
         return default_target(source, scale)
     if output == PIPE:

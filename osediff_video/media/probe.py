@@ -81,6 +81,7 @@ def probe(path: Path) -> VideoInfo:
             siting=chroma_siting(stream, color.full_range),
             sample_aspect_ratio=1 / ratio if orientation.transpose else ratio,
             view_aspect=view_aspect,
+            has_aspect_tag=bool(stream.sample_aspect_ratio or stream.codec_context.sample_aspect_ratio),
             orientation=orientation,
             display_matrix=matrix,
             pix_fmt=frame.format.name,

@@ -12,24 +12,28 @@ from osediff_video.target import default_image_target, result_name
 
 
 def output_name(
-    source: str | PathLike[str], scale: float = UpscaleOptions.scale, size: str | None = None, crop: str | None = None
+    source: str | PathLike[str],
+    scale: float = UpscaleOptions.scale,
+    size: str | None = None,
+    crop: str | None = None,
+    aspect: str | None = None,
 ) -> str:
     """Return the file name that the result of a source gets by default, such as in_x4.mp4 or in_1080p.mp4.
 
     source: a video, an image sequence or an image.
     scale: output size / input size.
     size: as in `probe`, in place of the scale.
-    crop: as in `VideoOptions`; it decides which size "auto" is.
+    crop, aspect: as in `VideoOptions`; they decide which size "auto" is.
     """
     from osediff_video.sources.animation import is_animation
 
     path = Path(source)
-    label = resolved_label(path, size or f"x{scale:g}", crop)
+    label = resolved_label(path, size or f"x{scale:g}", VideoOptions(crop=crop, aspect=aspect))
     is_still = is_photo(path) and path.is_file() and not is_animation(path)
     return default_image_target(path, label).name if is_still else result_name(path, label)
 
 
-def resolved_label(source: Path, label: str, crop: str | None = None) -> str:
+def resolved_label(source: Path, label: str, options: VideoOptions | None = None) -> str:
     """Return the label of a result's name, with "auto" replaced by the size it stands for, such as "1080p"."""
     if label.strip().lower() != AUTO_SIZE or source == PIPE or source.suffix.lower() in HEIC_IMAGES:
         return label  # FFmpeg reads one tile of a HEIC photo
@@ -39,10 +43,12 @@ def resolved_label(source: Path, label: str, crop: str | None = None) -> str:
     try:
         frames = numbered(source) if is_pattern(source) else filter(is_image, source.glob("[!.]*"))
         info = probe(min(frames, default=source))
-        if crop is not None:
+        if options and (options.crop or options.aspect):
             from osediff_video.sources.open import open_source
 
-            info = open_source(source, VideoOptions(deinterlace="off", crop=crop))[0].info
+            info = open_source(source, VideoOptions(deinterlace="off", crop=options.crop, aspect=options.aspect))[
+                0
+            ].info
     except (MediaError, OSError):
         return label  # planning reports what is wrong with the source
     return standard_size(info.height, info.width, info.sample_aspect_ratio)

@@ -11,6 +11,7 @@ from osediff_video.media.reading.reader import VideoSource
 from osediff_video.media.side_data import DOLBY_VISION, find_side_data
 from osediff_video.options import VideoOptions
 from osediff_video.sources.animation import AnimationSource, is_animation
+from osediff_video.sources.aspect import aspect_notes, with_aspect
 from osediff_video.sources.cropping import choose_window, crop_notes, cropped_images, cropped_info
 from osediff_video.sources.folder import FolderSource, gaps, is_sequence
 from osediff_video.sources.interlacing import choose_deinterlacer, deinterlaced_info, follows_combs
@@ -31,10 +32,10 @@ def open_source(path: Path, options: VideoOptions) -> tuple[Source, list[str]]:
         missing = gaps(source.paths)
         whole = replace(source.info, duration_s=float((source.first + len(source.paths)) / options.fps))
         notes = [*source.notes, *([missing] if missing else []), *without_effect(whole, options, of_images=True)]
-        return with_crop(source, notes, options)
+        return with_geometry(source, notes, options)
     if is_animation(path):
         animation = AnimationSource(path, options.start_s, options.end_s)
-        return with_crop(animation, [*without_effect(animation.info, options, of_images=True)], options)
+        return with_geometry(animation, [*without_effect(animation.info, options, of_images=True)], options)
     info = probe(path)
     is_still = is_photo(path) and info.container != "apng"
     if path != PIPE and (is_still or info.container.endswith("_pipe")):  # so FFmpeg calls files of one image
@@ -48,7 +49,8 @@ def open_source(path: Path, options: VideoOptions) -> tuple[Source, list[str]]:
     watched = follows_combs(info, options)
     window = choose_window(info, options.crop)
     notes += [*found, *crop_notes(window, options.crop), *without_effect(info, options)]
-    info = cropped_info(info, window)
+    notes += aspect_notes(info, options.aspect)
+    info = cropped_info(with_aspect(info, options.aspect), window)
     info = as_coded(info) if options.keep_rotation else info
     info = deinterlaced_info(info, deinterlacer) if deinterlacer else info
     info = replace(info, frame_count_estimate=frames_within(info, options))
@@ -69,7 +71,12 @@ def open_source(path: Path, options: VideoOptions) -> tuple[Source, list[str]]:
     return video, notes
 
 
-def with_crop(images: Source, notes: list[str], options: VideoOptions) -> tuple[Source, list[str]]:
+def with_geometry(
+    images: FolderSource | AnimationSource, notes: list[str], options: VideoOptions
+) -> tuple[Source, list[str]]:
+    """Return a source of images with the aspect ratio and the crop applied, and the notes on them."""
+    notes = [*notes, *aspect_notes(images.info, options.aspect)]
+    images.info = with_aspect(images.info, options.aspect)
     source = cropped_images(images, options.crop)
     return source, [*notes, *crop_notes(source.info.window, options.crop)]
 

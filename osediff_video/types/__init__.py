@@ -67,6 +67,7 @@ class VideoInfo:
     siting: position (x, y) of the first chroma sample of a coded frame, in luma pixels.
     view_aspect: display aspect ratio that Matroska states for one view of stereo 3D; None for other video.
     window: the part of the picture that the user keeps, which `width` and `height` describe; None is all of it.
+    has_aspect_tag: the file or the user states the aspect ratio; otherwise pixels are taken as square.
     """
 
     path: Path
@@ -101,6 +102,7 @@ class VideoInfo:
     siting: tuple[float, float] = LEFT
     view_aspect: Fraction | None = None
     window: Window | None = None
+    has_aspect_tag: bool = False
 
     @property
     def display_aspect(self) -> Fraction:

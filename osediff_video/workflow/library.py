@@ -16,6 +16,7 @@ from osediff_video.media.file_tags import find_made
 from osediff_video.media.probe import probe
 from osediff_video.options import VideoOptions, parse_size
 from osediff_video.plan import output_size
+from osediff_video.sources.aspect import with_aspect
 from osediff_video.sources.cropping import choose_window, cropped_info
 from osediff_video.target import result_name
 from osediff_video.types import VideoInfo
@@ -67,6 +68,7 @@ def version_in(
     folder: Path, source: Path, info: VideoInfo, scale: float, options: VideoOptions, is_taken: bool = False
 ) -> Path:
     """Return the path of `version_name` in a folder; work begun when a preset went by its scale keeps that name."""
+    info = with_aspect(info, options.aspect)
     with suppress(MediaError):  # the job itself tells of it
         info = cropped_info(info, choose_window(info, options.crop))
     former = folder / version_name(source, info, scale, options.size, is_taken)

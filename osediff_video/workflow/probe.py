@@ -85,7 +85,7 @@ def probe(
     output = None if target is None else as_path(target, "target")
     if is_single_image(origin):
         return plan_single_image(origin, output, scale, size, overwrite)
-    label = resolved_label(origin, size or f"x{scale:g}", video.crop)
+    label = resolved_label(origin, size or f"x{scale:g}", video)
     output = in_folder(output, result_name(origin, label)) or default_target(origin, label)
     options = VideoOptions(**{**vars(video), "size": size})
     return plan_video(Order(origin, output, scale, encoding or Encoding(), options, overwrite))

@@ -22,6 +22,7 @@ from osediff_video.images.record import Record, describe
 from osediff_video.images.video_color import color_note, image_of
 from osediff_video.options import VideoOptions, parse_crop
 from osediff_video.plan import square_size
+from osediff_video.sources.aspect import with_aspect
 from osediff_video.sources.open import open_source
 from osediff_video.target import check_image_target
 from osediff_video.temporal.moment import fuse_moment
@@ -56,6 +57,7 @@ def still(
     *,
     at_s: float | Fraction = 0,
     crop: str | None = None,
+    aspect: str | None = None,
     scale: float = 4.0,
     model: str | Upscaler | None = None,
     overwrite: bool = False,
@@ -68,6 +70,7 @@ def still(
     at_s: the moment, in seconds from the first frame.
     crop: part of the frame, in its pixels: "300x120+640+200" is 300 wide and 120 high, 640 from the left, 200 from the
         top. None is all of it.
+    aspect: as in `VideoOptions`.
     scale: output size / input size, 1 to 8. Anamorphic video is also stretched to square pixels.
     model: what sharpens the result, as in `upscale`. None adds nothing that the video does not hold.
     overwrite: replace an existing target.
@@ -79,6 +82,7 @@ def still(
     check_range("at_s", float(at_s), 0, math.inf)
     check_range("scale", scale, 1, MAX_SCALE)
     part = None if crop is None else parse_crop(crop)
+    aspect = VideoOptions(aspect=aspect).aspect
     check_image_target(origin, output, overwrite)
     if is_single_image(origin):
         raise MediaError(f"{origin}: is an image, not a video; use osediff-video image")
@@ -87,7 +91,7 @@ def still(
     left, top, wide, high = part or (0, 0, width, height)
     if left + wide > width or top + high > height:
         raise MediaError(f"{origin}: is {width}x{height}; the crop {crop} reaches beyond it")
-    size = square_size(high, wide, info.sample_aspect_ratio, scale)
+    size = square_size(high, wide, with_aspect(info, aspect).sample_aspect_ratio, scale)
     if size[0] * size[1] > MOST_PX:
         raise MediaError(
             f"{size[1]}x{size[0]} is more than {MOST_PX // 10**6} megapixels: choose a part by --crop, or a lower scale"

@@ -4,8 +4,10 @@ from dataclasses import dataclass
 from fractions import Fraction
 
 from osediff_video.media.container import open_container
+from osediff_video.media.probe import probe
 from osediff_video.media.reading.reader import VideoSource
 from osediff_video.plan import VideoPlan
+from osediff_video.sources.aspect import sd_aspects
 from osediff_video.sources.cropping import has_wide_bars
 from osediff_video.suffixes import ending
 
@@ -18,6 +20,8 @@ CODEC_NAMES = {
 USUAL_ASPECTS = ((4, 3), (16, 9), (3, 4), (9, 16))
 TALLEST_SD = 576
 CAPTURE_CODECS = ("dvvideo", "huffyuv", "ffvhuff", "utvideo", "lagarith")
+LOSSLESS_CODECS = (*CAPTURE_CODECS, "ffv1", "magicyuv", "rawvideo", "v210")
+"""With these, the frame size of SD tells a capture too: AVI has no flag for interlacing."""
 PHONE_TAGS = ("com.android.", "com.apple.quicktime.model")
 
 
@@ -31,6 +35,7 @@ class Summary:
     preset: name of the preset that fits the source; None where nothing was detected.
     detected: what the source looks like, where a preset fits.
     has_bars: black bars were found, and no crop was asked for.
+    likely_aspect: for an SD source without an aspect ratio tag, the `aspect` that it most likely needs, such as "4:3".
     """
 
     source: str
@@ -41,6 +46,7 @@ class Summary:
     preset: str | None = None
     detected: str = ""
     has_bars: bool = False
+    likely_aspect: str | None = None
 
     def __str__(self) -> str:
         return f"{self.source} -> {self.output}, {self.codec}"
@@ -63,6 +69,7 @@ def summarize(plan: VideoPlan) -> Summary:
         plan.width * plan.height > 4096 * 2160,
         *fitting_preset(plan),
         has_bars(plan),
+        likely_aspect(plan),
     )
 
 
@@ -70,6 +77,15 @@ def has_bars(plan: VideoPlan) -> bool:
     """Return whether an uncropped video file has black bars."""
     is_file = isinstance(plan.source, VideoSource) and plan.path.is_file()
     return is_file and plan.options.crop is None and has_wide_bars(plan.info)
+
+
+def likely_aspect(plan: VideoPlan) -> str | None:
+    """Return the usual aspect ratio of an untagged SD source, upright."""
+    info = plan.info
+    if info.has_aspect_tag:
+        return None
+    usual = sd_aspects(probe(plan.path) if info.display_matrix and plan.path.is_file() else info)
+    return usual[0] if usual else None
 
 
 def resolution(width: int, height: int, pixel_aspect: Fraction = Fraction(1)) -> str:
@@ -93,7 +109,8 @@ def fitting_preset(plan: VideoPlan) -> tuple[str | None, str]:
     height = info.window.height if info.window else info.height
     if height <= TALLEST_SD and info.codec == "mpeg2video":
         return "dvd", "a DVD or an SD broadcast"
-    if height <= TALLEST_SD and info.interlaced and info.codec in CAPTURE_CODECS:
+    is_flagged = height <= TALLEST_SD and info.interlaced and info.codec in CAPTURE_CODECS
+    if is_flagged or (info.codec in LOSSLESS_CODECS and sd_aspects(info)):
         return "vhs", "a tape capture"
     if "mp4" in info.container and plan.path.is_file():
         with open_container(plan.path) as container:

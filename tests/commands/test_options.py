@@ -287,6 +287,7 @@ def test_every_option_of_still_reaches_the_library(monkeypatch):
     rows = {
         "--at": Row(["--at", "1:03"], {"still.at_s": 63}),
         "--crop": Row(["--crop", "30x20+1+2"], {"still.crop": "30x20+1+2"}),
+        "--aspect": Row(["--aspect", "4:3"], {"still.aspect": "4:3"}),
         "--scale": Row(["--scale", "2"], {"still.scale": 2.0}),
         "--output": Row(["--output", "b.png"], {"still.target": Path("b.png")}),
         "--overwrite": Row(["--overwrite"], {"still.overwrite": True}),
