@@ -37,8 +37,8 @@ def gui(
 ) -> None:
     """Start the web UI, to preview, upscale and queue videos and images.
 
-    It reads files below FOLDER, by default the current folder, and files that are dropped on it. It makes no network
-    requests. After an interruption, the queue resumes at the next start.
+    It reads files below FOLDER, by default the current folder, and files that are dropped on it. It uses the network
+    only to download a model that you ask for. After an interruption, the queue resumes at the next start.
     """
     from image_core.device.installation import complaint, import_complaint
     from image_core.errors import ModelNotFoundError

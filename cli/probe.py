@@ -16,6 +16,7 @@ from cli.jobs.typed import names_folder
 from cli.model_options import build_upscaler, image_options, say_backend
 from cli.printing import named_as_given, say, write
 from cli.video_options import check_named_files, encoding, job_options, video_options
+from image_core.controls import KINDS, USING
 from image_core.options import UpscaleOptions
 from osediff_video.options import Order
 from osediff_video.suffixes import is_photo
@@ -132,12 +133,14 @@ def found_damage(plan: "VideoPlan | ImagePlan", images: UpscaleOptions, **loadin
 
     if (damage := estimate_damage(plan, images, **loading)) is None:
         return {}
-    return {"damage": {"found": damage.describe(images), "controls": damage.controls(images)}}
+    amounts = dict(zip(KINDS, damage.amounts, strict=True))
+    return {"damage": {"found": damage.describe(images), "amounts": amounts, "controls": damage.controls(images)}}
 
 
 def tell_damage(facts: dict[str, Any]) -> None:
     if damage := facts.get("damage"):
-        write(f"{'found':10} {damage['found']}")
+        for name, words in zip(("found", "using"), damage["found"].split(USING), strict=True):
+            write(f"{name:10} {words}")
 
 
 def tell_estimate(facts: dict[str, Any]) -> None:

@@ -27,6 +27,9 @@ class Controls(NamedTuple):
 
 KINDS = ("noise", "blur", "halos", "compression")
 
+USING = "; using: "
+"""Separates what was found from what is used, in a description."""
+
 STEP = 0.05
 """Estimates are rounded to it, so that short flags repeat them exactly."""
 
@@ -114,7 +117,20 @@ def visible(amounts: Controls) -> dict[str, float]:
 
 
 def describe(options: Options, found: Controls, is_image: bool = False, is_cascade: bool = False) -> str:
-    """Return the damage in words, such as "noise strong, blur slight", and the flags that repeat the choice."""
-    words = [f"{kind} {degree(amount)}" for kind, amount in visible(found).items()]
-    flags = chosen_controls(options, found, is_image, is_cascade).flags
-    return f"{'a clean source' if is_clean(found) else ', '.join(words)} ({flags})"
+    """Return what was found and, after `USING`, the flags that repeat the choice, with why the two differ.
+
+    Such as "noise 0.5 (strong), blur 0.1 (slight); using: --denoise 0.5 --deblur 0.3 ... (deblur is fixed)".
+    """
+    amounts = zip(KINDS, found, strict=True)
+    words = ", ".join(f"{kind} {amount:g} ({degree(amount)})" for kind, amount in amounts if amount)
+    if is_clean(found):
+        words = f"a clean source, with {words}" if words else "a clean source"
+    chosen, given = chosen_controls(options, found, is_image, is_cascade), given_controls(options)
+    reasons = [f"{', '.join(given)} {'is' if len(given) == 1 else 'are'} fixed"] if given else []
+    # LEAST_DENOISE in place of 0 needs no excuse
+    estimate = found._replace(denoise=max(found.denoise, LEAST_DENOISE))._replace(**given)
+    if any(chosen) and chosen != estimate:
+        reasons.append(f"{'at x4' if is_cascade else 'without noise'}, auto smooths less and may sharpen more")
+    elif not any(chosen) and any(found._replace(**given)):
+        reasons.append("too little damage for the restoration network")
+    return f"{words}{USING}{chosen.flags}" + (f" ({'; '.join(reasons)})" if reasons else "")

@@ -33,10 +33,7 @@ NO_STRENGTH = {"strength": 0}
 
 def control(help: str) -> Control:
     """Return the field of a restoration control; releases without it removed nothing."""
-    return option(
-        "auto", help=help, range=(0, 1), group=RESTORATION, short_help=True, per_scene=True, ignored_if=NO_STRENGTH,
-        before=0.0,
-    )  # fmt: skip
+    return option("auto", help=help, range=(0, 1), group=RESTORATION, short_help=True, per_scene=True, before=0.0)
 
 
 @documented
@@ -48,7 +45,7 @@ class UpscaleOptions:
 
     # fmt: off
     scale: float = option(
-        4.0, help="Upscale factor.", unset="4; 2 for the x2 models; 1 for sd21-face", range=(MIN_SCALE, MAX_SCALE),
+        4.0, help="Upscale factor.", unset="the model's: 4 for auto, 2 for lite-x2", range=(MIN_SCALE, MAX_SCALE),
         group=SIZE, short_help=True,
     )
     prompt: str | None = option(

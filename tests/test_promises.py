@@ -11,7 +11,7 @@ import pytest
 
 from cli.main import cli
 from image_core.models.catalogue import ALIASES, find_model
-from osediff_video import VideoOptions
+from osediff_video import Damage, VideoOptions
 from page.queue import read_entry
 from tests.releases.list_offers import NOT_REPORTED, commands, positions, public_names, recipe_words, reported
 from tests.releases.write_queue import routes
@@ -52,7 +52,8 @@ def test_every_word_of_a_recipe_is_read(offers):
 
 
 def test_reports_keep_their_names(offers):
-    assert set(offers["reported"]) - NOT_REPORTED <= reported(ROOT / "cli")
+    controls = Damage((0, 0, 0, 0)).controls()  # `probe` prints these as the library names them
+    assert set(offers["reported"]) - NOT_REPORTED <= reported(ROOT / "cli") | controls.keys()
 
 
 def test_every_model_has_a_successor(offers):

@@ -11,6 +11,7 @@ import click
 from click.core import ParameterSource
 
 from cli.jobs.typed import names_folder
+from image_core.controls import Controls
 from image_core.errors import OseDiffError
 from osediff_video.options import option_specs
 from osediff_video.suffixes import PIPE, is_image, is_pattern, is_photo
@@ -69,6 +70,19 @@ def ignores_cuts(values: Values) -> bool:
     return is_unused and reads_no_text(values)
 
 
+def skips_restoration(values: Values) -> bool:
+    """Return whether --strength 0 leaves nothing of the restoration; a cascade keeps that of its first stage."""
+    if values.get("strength") != 0:
+        return False
+
+    from image_core.models.catalogue import find_model
+
+    try:
+        return not find_model(values["model"]).is_cascade
+    except OseDiffError:  # loading it reports that
+        return False
+
+
 def declared_rule(name: str, other: str, value: Any) -> Rule:
     """Return the rule for an option whose field says that it has no effect when another has this value."""
     state = "not given" if value is None else "off" if value is False else "on" if value is True else value
@@ -86,6 +100,7 @@ RULES: tuple[Rule, ...] = (
     ("draws", lambda v: not v.get("uncertainty", True), "it is for --uncertainty"),
     ("seed", lambda v: not (v.get("uncertainty", True) or v.get("as_published")), "it is for --uncertainty"),
     *(declared_rule(name, *pair) for name, spec in FLAGS.items() for pair in spec.ignored_if.items()),
+    (" ".join(Controls._fields), skips_restoration, "--strength is 0"),
     ("cuts", ignores_cuts, "--temporal is off"),
     ("kind", lambda v: v.get("as_published") and v["kind"] != "png", "--as-published writes PNG"),
     ("kind", lambda v: names_file(v) and is_image(v["output"]), "the name given to --output decides"),

@@ -39,7 +39,7 @@ class Damage:
         return chosen_controls(options, Controls(*self.amounts), self.is_image, self.is_cascade)._asdict()
 
     def describe(self, options: UpscaleOptions | None = None) -> str:
-        """Return the damage in words and the controls as flags, as a job reports them.
+        """Return the damage that was found and the controls that are used, as a job reports them.
 
         options: as for `controls`.
         """

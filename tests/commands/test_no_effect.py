@@ -48,6 +48,8 @@ def command(name):
         ("upscale in.mkv --preset-file archive --flow dis --cuts off --model lite", "--flow --cuts"),
         ("upscale in.mkv --temporal off --cuts off --shots SHOTS", ""),
         ("upscale in.mkv --strength 0 --adaptive", "--adaptive"),
+        ("upscale in.mkv --strength 0 --denoise 0.3 --model lite-x2", "--denoise"),
+        ("upscale in.mkv --strength 0 --denoise 0.3 --model lite", ""),
         ("upscale in.mkv --name media-server -o out.mkv", "--name"),
         ("upscale in.mkv --name media-server -o out.d/", ""),
         ("image in.png --draws 4 --seed 1 --format jpg -o out.png", "--format --draws --seed"),

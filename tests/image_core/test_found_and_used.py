@@ -1,0 +1,25 @@
+"""A description of damage says what was found and what is used, and why they differ."""
+
+import itertools
+import re
+
+import pytest
+
+from image_core.controls import KINDS, USING, Controls, chosen_controls, degree, describe
+from image_core.options import UpscaleOptions
+
+
+@pytest.mark.parametrize("given", [{}, {"denoise": 0}, {"denoise": 0.4, "deblock": 0.2}])
+@pytest.mark.parametrize(("is_image", "is_cascade"), [(False, False), (False, True), (True, True)])
+def test_words_and_numbers_agree(given, is_image, is_cascade):
+    options = UpscaleOptions(**given)
+    for found in itertools.starmap(Controls, itertools.product((0, 0.05, 0.2, 0.4, 0.5), repeat=4)):
+        words, using = describe(options, found, is_image, is_cascade).split(USING)
+        said = {kind: (float(amount), word) for kind, amount, word in re.findall(r"(\w+) ([\d.]+) \((\w+)\)", words)}
+        assert said == {kind: (amount, degree(amount)) for kind, amount in zip(KINDS, found, strict=True) if amount}
+        chosen = chosen_controls(options, found, is_image, is_cascade)
+        flags, _, reasons = using.partition(" (")
+        assert flags == chosen.flags and all(name in reasons for name in given)
+        automatic = [name for name in Controls._fields if name not in given]
+        if any(abs(getattr(chosen, name) - getattr(found, name)) > 0.051 for name in automatic):
+            assert "auto" in reasons or "too little" in reasons, (found, using)
