@@ -1,35 +1,39 @@
 """Run each guard with every bundled model, at its own scale, in float32 on the CPU."""
 
 from dataclasses import dataclass
-from functools import cache
+from functools import cache, partial
 
 import pytest
 
 from image_core.models.catalogue import EMBEDDED
 from osediff_video import Upscaler, load_upscaler
+from tests.support.bounds import check_bound
 
 KNOWN_FAILURES = {
-    "test_no_grid[lite-x2-face]": "0.027, bound 0.008",
-    "test_no_grid[lite-x2-faithful-face]": "0.023, bound 0.008",
-    "test_no_grid[lite-x2-fast-face]": "0.014, bound 0.008",
-    "test_a_portrait[lite-x2]": "grid 0.033, bound 0.013",
-    "test_a_portrait[lite-x2-faithful]": "grid 0.024, bound 0.013",
-    "test_a_portrait[lite-x2-fast]": "grid 0.016, bound 0.013",
-    "test_no_grid_in_noise[lite-x2-weak]": "0.032, bound 0.014",
-    "test_no_grid_in_noise[lite-x2-full]": "0.041, bound 0.029",
-    "test_no_grid_in_noise[lite-x2-faithful-weak]": "0.057, bound 0.014",
-    "test_no_grid_in_noise[lite-x2-fast-weak]": "0.025, bound 0.014",
-    "test_flat_grey_stays_flat[lite-x2-border]": "2 code values",
-    "test_flat_grey_stays_flat[lite-x2-faithful-border]": "2 code values",
-    "test_flat_grey_stays_flat[lite-x2-fast-border]": "2 code values",
-    "test_degraded_frames_are_no_worse_than_bicubic[lite-x2-faithful-grain]": "SSIM 0.792, bicubic 0.813",
-    "test_degraded_frames_are_no_worse_than_bicubic[lite-x2-fast-grain]": "SSIM 0.7933, bicubic 0.8133",
-    "test_denoise_0_keeps_grain[0]": "0.64 of the grain stays, bound 0.7",
-    "test_fine_texture_is_not_noise[water]": "0.88 of Lanczos's contrast, bound 0.95",
-    "test_black_bars_stay_black[lite-x2-fast]": "5.2 code values",
-    "test_a_still_shot_does_not_drift[lite-500]": "0.34 dB, bound 0.3",
+    "test_no_grid[lite-x2-face]": 0.03,
+    "test_no_grid[lite-x2-faithful-face]": 0.026,
+    "test_no_grid[lite-x2-fast-face]": 0.016,
+    "test_a_portrait[lite-x2]": 0.036,
+    "test_a_portrait[lite-x2-faithful]": 0.0265,
+    "test_a_portrait[lite-x2-fast]": 0.018,
+    "test_no_grid_in_noise[lite-x2-weak]": 0.064,
+    "test_no_grid_in_noise[lite-x2-full]": 0.0445,
+    "test_no_grid_in_noise[lite-x2-faithful-weak]": 0.018,
+    "test_no_grid_in_noise[lite-x2-fast-weak]": 0.0275,
+    "test_flat_grey_stays_flat[lite-x2-border]": 2,
+    "test_flat_grey_stays_flat[lite-x2-faithful-border]": 2,
+    "test_flat_grey_stays_flat[lite-x2-fast-border]": 2,
+    "test_degraded_frames_are_no_worse_than_bicubic[lite-x2-faithful-grain]": 0.024,
+    "test_degraded_frames_are_no_worse_than_bicubic[lite-x2-fast-grain]": 0.022,
+    "test_denoise_0_keeps_grain[0]": 0.4,
+    "test_fine_texture_is_not_noise[water]": 0.125,
+    "test_black_bars_stay_black[lite-x2-fast]": 5.6,
+    "test_a_still_shot_does_not_drift[lite-500]": 0.37,
 }
-"""Where today's weights miss a bound, and by how much. docs/results.md lists them under Limits. Never widen a bound."""
+"""Where today's weights miss a bound: the ceiling of the value, about a tenth above it. `pytest -rx` prints both.
+
+docs/results.md lists them under Limits. Never widen a bound or raise a ceiling.
+"""
 
 
 @dataclass
@@ -48,11 +52,11 @@ def bundled(name):
 
 
 @pytest.fixture
-def known_failure(request):
-    if reason := KNOWN_FAILURES.get(request.node.name):
-        request.applymarker(pytest.mark.xfail(strict=True, raises=AssertionError, reason=reason))
+def below(request):
+    """Return what asserts that a value is below a bound, or for a known failure below its ceiling."""
+    return partial(check_bound, request, ceiling=KNOWN_FAILURES.get(request.node.name))
 
 
 @pytest.fixture(params=sorted(path.name for path in EMBEDDED.iterdir()))
-def model(request, known_failure):  # noqa: ARG001
+def model(request):
     return bundled(request.param)

@@ -30,10 +30,10 @@ def test_closer_and_sharper_than_bicubic(model, name):
 
 
 @pytest.mark.parametrize("name", DETAILED)
-def test_no_grid(model, name):
+def test_no_grid(model, name, below):
     """The measure also counts edges of the image itself, so the ground truth's value is allowed too."""
     result, resized, truth = map(luma, upscaled(model, name))
-    assert grid(result) < max(grid(resized), grid(truth))
+    below(grid(result), max(grid(resized), grid(truth)))
 
 
 @pytest.mark.parametrize("name", DETAILED)
@@ -42,14 +42,14 @@ def test_no_halos(model, name):
     assert halos(result, truth) < 2.5
 
 
-def test_a_portrait(model, shared):
+def test_a_portrait(model, shared, below):
     truth = cv2.imread(str(shared / "data/val/kodak24/kodim15.png"), cv2.IMREAD_COLOR_RGB)[40:424, 160:544]
     low = small(truth, model.scale)
     image = model(low)
     result, resized, reference = luma(image), luma(bicubic(low, model.scale)), luma(truth)
     assert psnr(result, reference) > psnr(resized, reference) and ssim(result, reference) > ssim(resized, reference)
-    assert grid(result) < max(grid(resized), grid(reference))
     assert halos(image, truth) < 1
+    below(grid(result), max(grid(resized), grid(reference)))
 
 
 @pytest.mark.parametrize("name", ["dark", "ramp"])
@@ -68,12 +68,12 @@ def test_flat_colours_stay_flat(model, name):
 
 
 @pytest.mark.parametrize("part", ["middle", "border"])
-def test_flat_grey_stays_flat(model, part):
+def test_flat_grey_stays_flat(model, part, below):
     """One code value is the error of rounding."""
     levels = (0, 8, 60, 128, 250, 255)
     errors = np.stack([np.abs(model(np.full((16, 16, 3), v, np.uint8)).astype(int) - v) for v in levels])
     margin = 2 * model.scale
-    assert (errors[:, margin:-margin, margin:-margin] if part == "middle" else errors).max() <= 1
+    below((errors[:, margin:-margin, margin:-margin] if part == "middle" else errors).max(), 2)
 
 
 def test_grey_gets_no_colour(model):
@@ -98,8 +98,8 @@ def test_noise_is_not_amplified(model, kind):
 
 
 @pytest.mark.parametrize("kind", ["weak", "full"])
-def test_no_grid_in_noise(model, kind):
-    assert grid(luma(model(noise(kind)))) < grid(luma(bicubic(noise(kind), model.scale)))
+def test_no_grid_in_noise(model, kind, below):
+    below(grid(luma(model(noise(kind)))), grid(luma(bicubic(noise(kind), model.scale))))
 
 
 def round_trip_excess(model, low):
@@ -127,19 +127,19 @@ def test_a_wide_image_is_alike_everywhere(model):
 
 
 @pytest.mark.parametrize("name", ["blocks", "grain", "subtitles", "screen", "letterbox"])
-def test_degraded_frames_are_no_worse_than_bicubic(model, name):
+def test_degraded_frames_are_no_worse_than_bicubic(model, name, below):
     """Restoration may cost half a dB, since PSNR favours blur."""
     truth, low = getattr(material, name)(model.scale)
     result, resized = model(low), bicubic(low, model.scale)
     assert psnr(luma(result), luma(truth)) > psnr(luma(resized), luma(truth)) - 0.5
-    assert ssim(luma(result), luma(truth)) > ssim(luma(resized), luma(truth)) - 0.02
     assert np.abs(result.mean((0, 1)) - resized.mean((0, 1))).max() < 3
+    below(ssim(luma(resized), luma(truth)) - ssim(luma(result), luma(truth)), 0.02)
 
 
-def test_black_bars_stay_black(model):
+def test_black_bars_stay_black(model, below):
     _, low = material.letterbox(model.scale)
     difference, away = np.abs(luma(model(low)) - luma(bicubic(low, model.scale))), BAR_PX - 2 * model.scale
-    assert max(difference[:away].max(), difference[-away:].max()) <= 4
+    below(max(difference[:away].max(), difference[-away:].max()), 4)
 
 
 def test_the_edge_of_a_black_bar_stays_in_place(model):

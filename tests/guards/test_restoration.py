@@ -13,8 +13,6 @@ from tests.guards.material import PORTABLE
 from tests.guards.test_video import HEIGHT, WIDTH, filmed
 from tests.support.tiny_compact import write_clip
 
-pytestmark = pytest.mark.usefixtures("known_failure")
-
 
 def planes(path, **size):
     with av.open(str(path)) as container:
@@ -88,9 +86,11 @@ def test_noise_goes_and_brightness_and_colour_stay(tmp_path):
 
 
 @pytest.mark.parametrize("blur", [0, 0.8])
-def test_denoise_0_keeps_grain(tmp_path, blur):
+def test_denoise_0_keeps_grain(tmp_path, blur, below):
     result, lanczos = restored(recorded(tmp_path, filmed(1, 0) * 12, noise=5, blur=blur)[0], tmp_path, denoise=0)
-    assert 0.7 < flicker(result) / flicker(lanczos) < 1.5
+    kept = flicker(result) / flicker(lanczos)
+    assert kept < 1.5
+    below(1 - kept, 0.3)
 
 
 def test_snow_is_not_noise(tmp_path):
@@ -107,7 +107,7 @@ def test_snow_is_not_noise(tmp_path):
 
 
 @pytest.mark.parametrize("kind", ["gravel", "water"])
-def test_fine_texture_is_not_noise(tmp_path, kind):
+def test_fine_texture_is_not_noise(tmp_path, kind, below):
     """Gravel passes by; water changes its shape."""
     rng = np.random.default_rng(2)
     first, second = (cv2.GaussianBlur(rng.normal(0, 110, (HEIGHT, 2 * WIDTH)), (0, 0), 1.3) for _ in range(2))
@@ -115,7 +115,7 @@ def test_fine_texture_is_not_noise(tmp_path, kind):
     fields = ((np.cos(turn * n) * first + np.sin(turn * n) * second)[:, 3 * n :][:, :WIDTH] for n in range(8))
     clip, _ = recorded(tmp_path, [np.uint8((field[..., None] + (110, 120, 125)).clip(0, 255)) for field in fields])
     result, lanczos = (np.abs(np.diff(frames[:, :HEIGHT])).mean() for frames in restored(clip, tmp_path))
-    assert result > 0.95 * lanczos
+    below(1 - result / lanczos, 0.05)
 
 
 @pytest.mark.parametrize("noise", [0, 8])

@@ -80,8 +80,9 @@ def test_neighbours_add_detail_in_a_sharp_pan(tmp_path, model):
 
 
 @pytest.mark.parametrize("count", [40, pytest.param(500, marks=pytest.mark.slow)])
-def test_a_still_shot_does_not_drift(tmp_path, model, count):
+def test_a_still_shot_does_not_drift(tmp_path, model, count, below):
     """With a little noise: equal frames would only be repeated."""
     noise = np.random.default_rng(0).normal(0, 1.5, (count, HEIGHT, WIDTH, 1))
     gains = gains_db(tmp_path, list((filmed(1, 0)[0] + noise).clip(0, 255).astype(np.uint8)), model, 12)
-    assert gains[10:].min() > gains[4:10].mean() - 0.3 > 0
+    assert gains[4:10].mean() > 0.3
+    below(gains[4:10].mean() - gains[10:].min(), 0.3)

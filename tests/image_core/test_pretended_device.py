@@ -14,6 +14,7 @@ from safetensors.torch import save_file
 from torchvision.models.optical_flow import raft_small
 
 from image_core.models.official import Ingredients, import_official, make_bundle
+from tests.support.bounds import check_bound
 from tests.support.media_files import sample_image, write_video
 from tests.support.tiny_models import write_base, write_weights
 from tests.support.tiny_ram import ADAPTERS, WEIGHTS, write_ram
@@ -86,6 +87,21 @@ def test_images_of_lite_are_those_of_the_cpu(kind, folder):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("kind", KINDS)
+def test_videos_at_x4_are_those_of_the_cpu(kind, folder):
+    check(measured(kind, "x4", folder), "video")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("kind", KINDS)
+def test_images_at_x4_are_those_of_the_cpu(kind, folder, request):
+    """Known failure, 0.102 % with AVX2: the first stage rounds a few values otherwise, and the generator spreads it."""
+    images = [value for name, value in measured(kind, "x4", folder).items() if name.startswith("image")]
+    assert max(difference for difference, _ in images) <= 2
+    check_bound(request, max(share for _, share in images), 0.001, ceiling=0.002)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("kind", KINDS)
 def test_every_way_gives_the_images_of_the_cpu(kind, folder):
     results = measured(kind, "pictures", folder)
     for prefix in ("image", "half", "video"):
@@ -111,9 +127,9 @@ def test_a_frame_of_a_bundled_model_comes_down_once_for_each_stage(kind, folder)
 
 
 @pytest.mark.slow
-@pytest.mark.xfail(strict=True, raises=AssertionError, reason="the first stage's result passes through main memory")
-def test_a_frame_of_an_x4_model_comes_down_once(folder):
-    assert measured("cuda", "bundled", folder)["crossing lite"]["down"] <= 1
+def test_a_frame_of_an_x4_model_comes_down_once(folder, request):
+    """Known failure: the first stage's result passes through main memory."""
+    check_bound(request, measured("cuda", "bundled", folder)["crossing lite"]["down"], 1.01, ceiling=2)
 
 
 @pytest.mark.slow

@@ -56,6 +56,7 @@ X2_WAYS = {
     "adjusted": ["--strength", "0.5"],
     "clean": ["--denoise", "0", "--deblock", "0"],
 }
+X4_WAYS = {"lite": IMAGE_WAYS["lite"], "tones": IMAGE_WAYS["lite tones"], "faithful": ["--model", "lite-faithful"]}
 OUT_OF_MEMORY: dict[str, Callable[[], Exception]] = {
     "torch": lambda: torch.OutOfMemoryError("CUDA out of memory. Tried to allocate 2 GiB"),
     "driver": lambda: RuntimeError("CUDA error: out of memory"),
@@ -187,6 +188,16 @@ def bundled() -> dict[str, object]:
     return results
 
 
+def at_x4() -> dict[str, object]:
+    """The x4 models at their own scale, where all of the generator's change is kept."""
+    results: dict[str, object] = {}
+    for name, way in X4_WAYS.items():
+        words = [*way, "--scale", "4"]
+        for make in (image, video):
+            results[f"{make.__name__} {name}"] = differing(of_the_cpu(make, words), make(words, KIND))
+    return results
+
+
 def fail_above(most: int, error: Callable[[], Exception], name: str, tensors: tuple[torch.Tensor, ...]) -> None:
     """Raise where a convolution sees an image of more pixels."""
     if name == "conv2d" and tensors[0].shape[1] == 3 and tensors[0].numel() > 3 * most:
@@ -236,6 +247,7 @@ PARTS: dict[str, Callable[[], dict[str, object]]] = {
     "quick": quick,
     "pictures": images_and_videos,
     "bundled": bundled,
+    "x4": at_x4,
     "shortage": shortage,
     "training": lambda: training(Path.cwd(), Path(tempfile.mkdtemp(dir=Path.cwd()))),
 }

@@ -7,6 +7,7 @@ import pytest
 from osediff_video import VideoOptions, load_upscaler, upscale_frames
 from osediff_video.metrics.image import luma, psnr
 from osediff_video.temporal import fusion_network
+from tests.support.bounds import check_bound
 from tests.video.test_fusion import HEIGHT, WIDTH, hand_held, printed, shown, small
 
 
@@ -83,20 +84,18 @@ SCENES = fade, flash, other_scene, overlay, shake, passing, before_a_grid, still
 
 
 WORSE_FOR_NEIGHBOURS = {
-    ("lite", fade): 0.12,
-    ("lite", before_a_grid): 0.1,
-    ("lite", zoom): 0.07,
+    ("lite", fade): 0.135,
+    ("lite", before_a_grid): 0.115,
+    ("lite", zoom): 0.085,
 }
-"""By how many dB, in the worst frame. docs/results.md lists them under Limits."""
+"""Ceilings of the worst frame's loss, in dB. docs/results.md lists them under Limits."""
 
 
 @pytest.mark.parametrize("scene", SCENES)
 @pytest.mark.slow
 def test_no_frame_of_any_scene_is_worse_for_its_neighbours(page, scene, model, request):
-    if loss := WORSE_FOR_NEIGHBOURS.get((model.name, scene)):
-        request.applymarker(pytest.mark.xfail(strict=True, raises=AssertionError, reason=f"{loss} dB"))
     truths = scene(page)
     lows = [small(truth) for truth in truths]
     fused, alone = (list(upscale_frames(lows, model=model, video=VideoOptions(fuse=on))) for on in (True, False))
     gains = [psnr(luma(a), luma(t)) - psnr(luma(b), luma(t)) for a, b, t in zip(fused, alone, truths, strict=True)]
-    assert min(gains) > -0.05, gains
+    check_bound(request, -min(gains), 0.05, WORSE_FOR_NEIGHBOURS.get((model.name, scene)))
