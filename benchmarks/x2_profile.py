@@ -22,7 +22,7 @@ from image_core.backends.kernel.binding import Binding
 from image_core.device.own_process import setting_up
 from osediff_video import Encoding, load_upscaler, run, upscale
 from osediff_video.media.writing.encoder import Encoder
-from osediff_video.restorers import recurrent
+from osediff_video.stages import recurrent
 
 SPENT: Counter[str] = Counter()
 

@@ -9,6 +9,7 @@ OseDiffError
 ├── OutputError          a target that exists, cannot be written, or equals its source
 ├── PresetError          a preset with an unknown key or a wrong value
 ├── RecipeError          a recipe of training with an unknown key or a wrong value, or what it names
+├── StageError           a stage of the chain that fails, or yields the wrong frames
 ├── OutOfMemoryError     not even the smallest tile of one frame fits
 └── NotFiniteError       a model whose result is no number
 """
@@ -51,6 +52,10 @@ class PresetError(OseDiffError):
 
 class RecipeError(OseDiffError):
     """Report a recipe that cannot be followed: a key, a value, or what it names."""
+
+
+class StageError(OseDiffError):
+    """Report a stage that cannot work in its chain, raises, or yields the wrong size or number of frames."""
 
 
 class OutOfMemoryError(OseDiffError):

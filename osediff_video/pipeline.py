@@ -1,70 +1,136 @@
-"""Run frames from the decoder through a restorer. Stages overlap, and memory does not depend on the video's length."""
+"""Run a chain of stages over a video. The runner owns warm-up, queues and threads; memory is flat with length."""
 
-from collections.abc import Generator, Iterator
-from contextlib import closing
+from collections.abc import Callable, Generator, Iterable, Iterator, Sequence
+from contextlib import ExitStack, closing
 from dataclasses import dataclass, replace
+from functools import partial
 from itertools import islice
+from typing import TypeVar
 
 from image_core.images import resize_bicubic
-from osediff_video.images.edges import extend_colors
+from image_core.upscalers.interface import Upscaler
 from osediff_video.plan import VideoPlan
-from osediff_video.restorers import Restorer
-from osediff_video.restorers.damage import DamageTracker
-from osediff_video.restorers.queues import prefetched
-from osediff_video.shots.scenes import Scenes
+from osediff_video.prefetch import QUEUE_BYTES, prefetch
 from osediff_video.sources.bookmarks import Bookmarks
+from osediff_video.stage import Format, Stage
+from osediff_video.stages.analysis import Analysis
+from osediff_video.stages.pace import Pace
 from osediff_video.types import Frame
+from osediff_video.warmup import NEVER, Driver, Link, Span
+
+T = TypeVar("T")
 
 Numbered = tuple[int, Frame]
 """A frame and the number of its segment."""
 
+MOST_QUEUED = 2
+MOST_KEPT = 4
+"""The context of a stage is kept, which saves its warm-up where a scene or the video ends, up to so many results."""
+
 
 @dataclass(frozen=True)
 class Pipeline:
-    """Decode, detect scene changes and damage, restore."""
+    """Decode a video, mark its scenes, and pass it through the stages.
+
+    upscaler: the model, for its device and threads. pace: the deadlines of live video; None where frames can wait.
+    """
 
     plan: VideoPlan
-    scenes: Scenes
-    restorer: Restorer
-    damage: DamageTracker | None = None
+    analysis: Analysis
+    stages: Sequence[Stage]
+    upscaler: Upscaler
+    pace: Pace | None = None
+
+    @property
+    def context_frames(self) -> int:
+        """Return how many frames before a segment the stages need."""
+        return sum(stage.context for stage in self.stages)
 
     @property
     def lead_frames(self) -> int:
         """Return how many frames before a segment are read for it."""
-        return self.restorer.context_frames + self.scenes.context_frames
+        return self.context_frames + self.analysis.context_frames
 
     def frames(
         self, start: int = 0, end: int | None = None, bookmarks: Bookmarks | None = None
     ) -> Generator[Numbered, None, None]:
-        """Yield the upscaled frames from number `start` to before `end`, which are boundaries of segments.
+        """Yield the results of the source frames from number `start` to before `end`, which are segment boundaries.
 
         bookmarks: where decoding can begin for `start`; those of the following segments are added.
         """
-        plan, restorer = self.plan, self.restorer
-        first, last = max(0, start - self.lead_frames), None if end is None else end + restorer.lookahead_frames
+        plan = self.plan
+        spans = [Span(start, NEVER if end is None else end, plan.segment_frames)]
+        for stage in reversed(self.stages):
+            spans.insert(0, spans[0].needed_by(stage))
         bookmarks = bookmarks or Bookmarks(plan.segment_frames, self.lead_frames)
-        bookmark = None if self.scenes.needs_whole_video else bookmarks.at(start)
-        begin = 0 if self.scenes.needs_whole_video else bookmark.position if bookmark else first
+        first = max(0, spans[0].start)
+        marked = self.analysis.frames(first, start, bookmarks, self.pace.clock if self.pace else None)
+        with ExitStack() as stack:
+            for stage in self.stages:
+                stack.enter_context(stage.running())
+            stack.enter_context(closing(marked))
+            needed = islice(marked, spans[0].end - first)
+            for frame in stack.enter_context(closing(self.connected(needed, spans[1:]))):
+                yield frame.index // plan.segment_frames, frame
 
-        decoded = bookmarks.frames(plan.source, begin, bookmark)
-        if restorer.pace:
-            decoded = restorer.pace.clock.arriving(decoded, plan.info.time_base)
-        marked = self.scenes.marked(prefetched(with_extended_colors(decoded), plan), plan.info, begin)
-        marked = islice(marked, first - begin, None)
-        marked = self.damage.marked(marked, first, start) if self.damage else marked
-        needed = islice(marked, None if last is None else last - first)
-        for position, frame in enumerate(restorer.restore(needed, first, start, end), start):
-            yield position // plan.segment_frames, with_resized_alpha(frame, plan)
+    def connected(self, frames: Iterator[Frame], spans: Sequence[Span]) -> Generator[Frame, None, None]:
+        """Connect the stages, with a thread and a queue between two where the device and the frame's size allow."""
+        source = current = self.plan.source_format
+        on_device = False
+        for number, (stage, span) in enumerate(zip(self.stages, spans, strict=True)):
+            before, after = (frame_bytes(self.stages[:count], source) for count in (number, number + 1))
+            # two threads on an Apple GPU end the process, in torch 2.14
+            if number and stage.own_thread and not (on_device and self.upscaler.device_type == "mps"):
+                frames = self.queued(frames, before)
+            current, on_device = stage.output(current), on_device or stage.uses_device
+            is_retimed, keeps_context = (
+                current.frame_rate != source.frame_rate,
+                stage.context * before <= MOST_KEPT * after,
+            )
+            frames = Driver(Link(stage, span, current, is_retimed, keeps_context), frames).results()
+        result_bytes = picture_bytes(source) + picture_bytes(current)
+        started = self.queued(mapped(partial(fetching, output=current), frames), 2 * result_bytes, most=1)
+        return self.queued(mapped(lambda wait: wait(), started), result_bytes)
+
+    def queued(self, items: Iterator[T], item_bytes: int, most: int = MOST_QUEUED) -> Generator[T, None, None]:
+        """Compute items in a thread of their own, unless a queue has no room for one."""
+
+        def computed() -> Generator[T, None, None]:
+            self.upscaler.workers.set_threads()  # the thread count decides how torch rounds
+            yield from items
+
+        depth = min(most, QUEUE_BYTES // item_bytes)
+        return prefetch(computed(), depth) if depth else computed()
 
 
-def with_extended_colors(frames: Generator[Frame, None, None]) -> Iterator[Frame]:
-    """Fill transparent pixels with the nearest visible colours, so that nothing else bleeds into the result."""
-    with closing(frames):
-        for frame in frames:
-            yield frame if frame.alpha is None else replace(frame, image=extend_colors(frame.image, frame.alpha))
+def frame_bytes(stages: Sequence[Stage], source: Format) -> int:
+    """Return the memory of a frame that has passed some stages."""
+    current = source
+    for stage in stages:
+        current = stage.output(current)
+    return picture_bytes(source) + picture_bytes(current) + sum(stage.frame_bytes for stage in stages)
 
 
-def with_resized_alpha(frame: Frame, plan: VideoPlan) -> Frame:
-    if frame.alpha is None:
-        return frame
-    return replace(frame, alpha=resize_bicubic(frame.alpha, plan.height, plan.width))
+def picture_bytes(picture: Format) -> int:
+    return picture.height * picture.width * 3 * (2 if picture.bit_depth > 8 else 1)
+
+
+def mapped(work: Callable[..., T], items: Iterable[object]) -> Generator[T, None, None]:
+    """Do as `map`, and close a generator of items when this is closed."""
+    try:
+        yield from map(work, items)
+    finally:
+        if isinstance(items, Generator):
+            items.close()
+
+
+def fetching(frame: Frame, output: Format) -> Callable[[], Frame]:
+    """Start to copy a frame from its device; return a function that finishes it for the encoder, in another thread."""
+    wait, bare = frame.fetch(output.bit_depth), replace(frame, pixels=frame.original, motion=None, side={})
+
+    def finished() -> Frame:
+        return replace(
+            bare, pixels=wait(), alpha=None if bare.alpha is None else resize_bicubic(bare.alpha, *output.size)
+        )
+
+    return finished

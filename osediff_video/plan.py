@@ -22,6 +22,7 @@ from osediff_video.options import Order, VideoOptions, parse_size
 from osediff_video.sources.animation import AnimationSource
 from osediff_video.sources.cropping import CroppedSource
 from osediff_video.sources.open import open_source
+from osediff_video.stage import Format
 from osediff_video.suffixes import CONTAINERS, PIPE, ending, split_pattern
 from osediff_video.target import check_target
 from osediff_video.types import Remark, Source, VideoInfo
@@ -65,6 +66,11 @@ class VideoPlan:
         return self.source.info
 
     @property
+    def source_format(self) -> Format:
+        """Return the format of the decoded frames."""
+        return format_of(self.info)
+
+    @property
     def source_frame_rate(self) -> Fraction:
         """Return the frame rate of the file; `info` describes the frames after deinterlacing."""
         deinterlacer = getattr(self.source, "deinterlace", None)
@@ -92,6 +98,10 @@ class VideoPlan:
     def segment_frames(self) -> int:
         """Return the number of frames between two points of resumption: about four seconds."""
         return max(24, min(240, round(4 * self.info.frame_rate)))
+
+
+def format_of(info: VideoInfo) -> Format:
+    return Format(info.height, info.width, info.bit_depth, info.frame_rate, info.time_base)
 
 
 def deciding_factor(plan: VideoPlan) -> float:

@@ -12,6 +12,9 @@ from image_core.errors import MediaError
 S = TypeVar("S")
 T = TypeVar("T")
 
+QUEUE_BYTES = 256 << 20
+"""What may wait in one queue: a frame may have a thousand pixels or millions."""
+
 
 class StageHangsError(MediaError):
     """Report that a stage shows no sign of life; its thread is left behind."""

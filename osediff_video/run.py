@@ -10,6 +10,7 @@ from image_core.device.memory import trim_heap
 from image_core.errors import OutputError
 from image_core.upscalers.interface import Upscaler
 from osediff_video.awake import staying_awake
+from osediff_video.chain import pipeline_for
 from osediff_video.encoding import Encoding
 from osediff_video.job.begin import plan_run
 from osediff_video.job.encoder_pace import could_use_hardware, with_encoder_hint
@@ -24,13 +25,10 @@ from osediff_video.media.verify import Verification
 from osediff_video.media.writing.segment import SegmentWriter
 from osediff_video.media.writing.stdout import write_pipe
 from osediff_video.options import Order, VideoOptions
-from osediff_video.pipeline import Numbered, Pipeline
+from osediff_video.pipeline import Numbered
 from osediff_video.plan import VideoPlan
-from osediff_video.restorers.choice import restorer_for
-from osediff_video.restorers.damage import tracker_for
-from osediff_video.restorers.pace import InTime
-from osediff_video.shots.scenes import Scenes
 from osediff_video.sources.bookmarks import Bookmarks
+from osediff_video.stages.pace import InTime
 from osediff_video.suffixes import PIPE
 from osediff_video.types import Faults, Frame
 
@@ -214,12 +212,6 @@ def job_result(
     return Result(plan.target, frames, resumed, elapsed_s, (*plan.notes, *notes), faults, check)
 
 
-def pipeline_for(plan: VideoPlan, upscaler: Upscaler, job: Job | None = None) -> Pipeline:
-    """Read the files that the options name, and connect the stages. Raises MediaError or CheckpointError."""
-    scenes = Scenes(plan.options, job.first_pass.cuts if job and job.first_pass else None, upscaler.report)
-    return Pipeline(plan, scenes, restorer_for(plan, upscaler, scenes, job), tracker_for(plan, upscaler, scenes, job))
-
-
 def make_segments(plan: VideoPlan, upscaler: Upscaler, job: Job, report: Callable[[int], None]) -> None:
     """Encode the segments that the job lacks, again where the disk does not return what was written.
 
@@ -258,7 +250,7 @@ def run_pipe(plan: VideoPlan, upscaler: Upscaler, progress: Callable[[Progress],
 
     with upscaler.scheduler.running(plan.height, plan.width):
         pipeline = pipeline_for(plan, upscaler)
-        pace, started = pipeline.restorer.pace, time.monotonic()
+        pace, started = pipeline.pace, time.monotonic()
         with closing(pipeline.frames()) as results:
             waited = pace.clock.waited if pace else None
             frames = write_pipe(reported(results), plan.encoder, plan.options.pipe_format, waited)

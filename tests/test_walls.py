@@ -95,7 +95,8 @@ def test_train_reaches_into_video_only_for_media_flow_and_metrics():
 
 VIDEO_LAYERS = [
     "suffixes types encoding parsing prefetch awake disc",
-    "target",
+    "target stage",
+    "warmup",
     "images",
     "media",
     "compat",
@@ -105,8 +106,9 @@ VIDEO_LAYERS = [
     "sources plain_resize",
     "plan",
     "job",
-    "restorers",
+    "stages",
     "pipeline",
+    "chain",
     "run",
     "api",
     "workflow farm upscale",

@@ -1,14 +1,13 @@
 """Plan a job and run its first pass, so that any machine can encode any segment bit-identically."""
 
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable
 from dataclasses import dataclass, replace
 from pathlib import Path
-
-import numpy as np
 
 from image_core.controls import Controls
 from image_core.errors import OutputError
 from image_core.upscalers.interface import Upscaler
+from osediff_video.chain import pipeline_for
 from osediff_video.job.begin import as_released
 from osediff_video.job.first_pass import FirstPass, write_first_pass
 from osediff_video.job.folder import Job
@@ -16,49 +15,22 @@ from osediff_video.job.manifest import manifest_of
 from osediff_video.job.other_container import take_over
 from osediff_video.job.resume import model_for, running_job
 from osediff_video.options import Order
-from osediff_video.pipeline import Pipeline, with_extended_colors
+from osediff_video.pipeline import Pipeline
 from osediff_video.plan import VideoPlan, plan_video
-from osediff_video.restorers.damage import DamageTracker
-from osediff_video.restorers.queues import prefetched
-from osediff_video.run import pipeline_for
-from osediff_video.shots.overrides import SceneOverrides
 from osediff_video.sources.bookmarks import Bookmarks
 from osediff_video.suffixes import PIPE
-from osediff_video.types import Frame
 
 
-def run_first_pass(pipeline: Pipeline, upscaler: Upscaler, order: Order) -> FirstPass:
-    """Read the video once, without the model, for what its segments need. Raises as reading does."""
-    plan, scenes, length = pipeline.plan, pipeline.scenes, pipeline.plan.segment_frames
-    bookmarks = Bookmarks(length, pipeline.restorer.context_frames)
-    cuts: list[int] = []
-    damage: dict[int, Controls | None] = {}
-
-    def noted(frames: Iterable[Frame]) -> Iterator[Frame]:
-        for position, frame in enumerate(frames):
-            if frame.cut:
-                cuts.append(position)
-            yield frame
-
-    def with_damage(tracker: DamageTracker, frames: Iterator[Frame]) -> Iterator[Frame]:
-        for position, frame in enumerate(tracker.marked(frames, 0, 0)):
-            damage[position // length] = frame.damage
-            yield frame
-
-    frames = prefetched(with_extended_colors(bookmarks.frames(plan.source, 0, None)), plan)
-    marked = scenes.with_settings(noted(scenes.with_cuts(frames, plan.info)), plan.info)
-    marked = with_damage(pipeline.damage, marked) if pipeline.damage else marked
-    if SceneOverrides(scenes.shots, plan.options, upscaler).smooths_color_stats:
-        from osediff_video.temporal.color_stats import smooth_color_stats  # these import torch
-        from osediff_video.temporal.model_input import with_optical_flow
-
-        stats = np.array([step.color_stats for step in smooth_color_stats(with_optical_flow(marked, 0, None))], float)
-        count = len(stats)
-    else:
-        stats, count = None, sum(1 for _ in marked)
+def run_first_pass(pipeline: Pipeline, order: Order) -> FirstPass:
+    """Read the video once, without the stages, for what its segments need. Raises as reading does."""
+    plan, length = pipeline.plan, pipeline.plan.segment_frames
+    bookmarks = Bookmarks(length, pipeline.lead_frames)
+    count, cuts, damage = 0, list[int](), dict[int, Controls | None]()
+    for frame in pipeline.analysis.frames(0, 0, bookmarks, on_cut=cuts.append):
+        count, damage[frame.index // length] = frame.index + 1, frame.damage
     marks = tuple(bookmarks.take(first) for first in range(0, count, length))
     faults, jumps = plan.source.faults, tuple(plan.source.jumps)
-    return FirstPass(order, count, length, marks, tuple(cuts), stats, faults, jumps, tuple(damage.values()))
+    return FirstPass(order, count, length, marks, tuple(cuts), faults, jumps, tuple(damage.values()))
 
 
 @dataclass(frozen=True)
@@ -95,7 +67,7 @@ def plan_job(
     ):
         order = replace(order, source=order.source.absolute(), target=plan.target, encoding=plan.encoding)
         if job.first_pass is None:
-            first_pass = run_first_pass(pipeline_for(plan, upscaler, job), upscaler, order)
+            first_pass = run_first_pass(pipeline_for(plan, upscaler, job), order)
             job.begin()
             write_first_pass(job.folder, first_pass)
             job.first_pass = first_pass

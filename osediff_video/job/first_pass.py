@@ -1,26 +1,17 @@
 """Store what the first pass over a video finds, so that each segment can be encoded alone, bit-identically."""
 
-import io
 from dataclasses import asdict, dataclass
 from fractions import Fraction
 from pathlib import Path
-from typing import TYPE_CHECKING
-
-import numpy as np
-from numpy.typing import NDArray
 
 from image_core.controls import Controls
 from image_core.errors import OutputError
-from image_core.storage.files import replacing, sha256
 from image_core.storage.sealed import read_sealed, write_sealed
 from osediff_video.job.order import order_from, order_values
 from osediff_video.options import Order
 from osediff_video.types import Bookmark, Faults, Jump
 
-if TYPE_CHECKING:
-    from image_core.color import ColorStats
-
-FILE, STATS_FILE = "survey.json", "tones.npy"
+FILE = "survey.json"
 
 
 @dataclass(frozen=True)
@@ -31,7 +22,6 @@ class FirstPass:
     frames: how many there are. segment_frames: of each segment but the last.
     bookmarks: where the source is read from for each segment; None is its beginning.
     cuts: positions of the frames that begin a scene, before `--shots` adds its own.
-    color_stats: (frames, 2, 3), shift and gain of every frame for the colour fix; None where it needs none.
     faults, jumps: of the source as a whole.
     damage: for each segment, what the automatic controls found in the scene of its last frame; empty without them.
     """
@@ -41,7 +31,6 @@ class FirstPass:
     segment_frames: int
     bookmarks: tuple[Bookmark | None, ...]
     cuts: tuple[int, ...]
-    color_stats: NDArray[np.float64] | None
     faults: Faults
     jumps: tuple[Jump, ...]
     damage: tuple[Controls | None, ...] = ()
@@ -55,33 +44,16 @@ class FirstPass:
         """Return the number of frames in a segment."""
         return min(self.segment_frames, self.frames - index * self.segment_frames)
 
-    def color_stats_at(self, position: int) -> "ColorStats | None":
-        """Return the smoothed colour statistics of a frame."""
-        if self.color_stats is None:
-            return None
-        from image_core.color import ColorStats  # with torch, which no look at a source needs
-
-        shift, gain = self.color_stats[position].tolist()
-        return ColorStats(tuple(shift), tuple(gain))
-
 
 def write_first_pass(folder: Path, first_pass: FirstPass) -> None:
     """Store a first pass in the folder of a job. Raises OutputError."""
     try:
-        digest = None
-        if first_pass.color_stats is not None:
-            buffer = io.BytesIO()
-            np.save(buffer, first_pass.color_stats, allow_pickle=False)
-            with replacing(folder / STATS_FILE) as part:
-                part.write_bytes(buffer.getvalue())
-            digest = sha256(folder / STATS_FILE)
         values = {
             "order": order_values(first_pass.order),
             "frames": first_pass.frames,
             "segment_frames": first_pass.segment_frames,
             "bookmarks": [None if mark is None else asdict(mark) for mark in first_pass.bookmarks],
             "cuts": list(first_pass.cuts),
-            "tones": digest,
             "faults": asdict(first_pass.faults),
             "jumps": [[str(jump.at_s), str(jump.by_s)] for jump in first_pass.jumps],
             "damage": list(first_pass.damage),
@@ -97,18 +69,12 @@ def read_first_pass(folder: Path) -> FirstPass | None:
     if values is None:
         return None
     try:
-        color_stats = None
-        if values["tones"] is not None:
-            if sha256(folder / STATS_FILE) != values["tones"]:
-                return None
-            color_stats = np.load(folder / STATS_FILE, mmap_mode="r", allow_pickle=False)
         return FirstPass(
             order_from(values["order"], folder.with_suffix("")),  # beside which the folder lies
             values["frames"],
             values["segment_frames"],
             tuple(None if mark is None else Bookmark(**mark) for mark in values["bookmarks"]),
             tuple(values["cuts"]),
-            color_stats,
             Faults(**values["faults"]),
             tuple(Jump(Fraction(at_s), Fraction(by_s)) for at_s, by_s in values["jumps"]),
             tuple(amounts and Controls(*amounts) for amounts in values.get("damage", ())),

@@ -37,10 +37,22 @@ class Scenes:
         """Return whether scenes must be counted from the first frame."""
         return self.counted and self.known is None
 
-    def marked(self, frames: Iterable[Frame], info: VideoInfo, begin: int = 0) -> Iterator[Frame]:
-        """Yield frames from number `begin` on with `cut` and `settings_index` set, where anything needs them."""
+    def marked(
+        self, frames: Iterable[Frame], info: VideoInfo, begin: int = 0, on_cut: Callable[[int], None] = lambda _: None
+    ) -> Iterator[Frame]:
+        """Yield frames from number `begin` on with `cut` and `settings_index` set, where anything needs them.
+
+        on_cut: called with the number of each frame that begins a scene, before the list of shots adds its own.
+        """
+
+        def noted(frames: Iterable[Frame]) -> Iterator[Frame]:
+            for position, frame in enumerate(frames, begin):
+                if frame.cut:
+                    on_cut(position)
+                yield frame
+
         if self.temporal or self.counted:
-            frames = self.with_cuts(frames, info, begin)
+            frames = noted(self.with_cuts(frames, info, begin))
         return self.with_settings(frames, info, sum(cut < begin for cut in self.known or ()))
 
     def with_cuts(self, frames: Iterable[Frame], info: VideoInfo, begin: int = 0) -> Iterator[Frame]:

@@ -24,9 +24,6 @@ from osediff_video.temporal.model_input import Predicted
 from osediff_video.temporal.moving import WarpMixer
 from osediff_video.types import Frame, ImageArray
 
-WARMUP_FRAMES = 11
-"""How far back the blend looks where a segment begins: what is older weighs 0.7^11, less than 2 %."""
-
 BANDS_SIGMA_PX = 1.5
 STEADY_LIGHT = 0.5
 """The change of brightness in a frame, in 8-bit code values, from which on a firm blend would trail behind a fade."""
@@ -245,21 +242,12 @@ def guide_of(step: Predicted) -> AnyValues:
 
 
 def blend_frames(
-    steps: Iterable[Predicted], blend_for: Callable[[Frame], Blend], segment_frames: int
+    steps: Iterable[Predicted], blend_for: Callable[[Frame], Blend]
 ) -> Iterator[tuple[Predicted, AnyImage]]:
-    """Blend the outputs in order. The blend restarts `WARMUP_FRAMES` before each segment.
-
-    So a segment depends on nothing older than its warm-up, wherever decoding began.
-    """
+    """Blend the outputs in order."""
     state: State | None = None
-    warm: State | None = None  # what the next segment begins with; made on the way, since steps are too large to keep
     for step in steps:
-        offset, blend = step.position % segment_frames, blend_for(step.frame)
-        if offset == 0:
-            state, warm = warm, None
-        state = next_state(state, step, blend)
-        if offset >= segment_frames - WARMUP_FRAMES:
-            warm = next_state(warm, step, blend)
+        state = next_state(state, step, blend_for(step.frame))
         yield step, rounded(state.image, step.prediction.image)
 
 

@@ -1,20 +1,22 @@
-"""Attach optical flow to frames, and define what the stages of a frame-by-frame restorer hand on."""
+"""Define what a model for single images is given with a frame, and attach optical flow to it. Imports no torch."""
 
 from collections.abc import Callable, Iterable, Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from itertools import chain, pairwise
-from typing import Any
+from typing import TYPE_CHECKING, Any, cast
 
 import numpy as np
-from torch import Tensor
 
-from image_core.color import ColorStats
-from image_core.device.transfer import Download
 from image_core.images import AnyImage
 from image_core.upscalers.interface import Prediction
 from osediff_video.prefetch import parallel_map
 from osediff_video.temporal.flow import Estimator, Motion, motion
 from osediff_video.types import Frame, ImageArray
+
+if TYPE_CHECKING:
+    from torch import Tensor
+
+    from image_core.color import ColorStats
 
 
 @dataclass(frozen=True)
@@ -30,16 +32,16 @@ class ModelInput:
     frame: Frame
     motion: Motion | None
     repeated: bool = False
-    color_stats: ColorStats | None = None
+    color_stats: "ColorStats | None" = None
     start: AnyImage | None = None
-    known: tuple[Tensor, Tensor] | None = None
-    embedding: Tensor | None = None
+    known: "tuple[Tensor, Tensor] | None" = None
+    embedding: "Tensor | None" = None
     plain: AnyImage | None = None
 
     @property
     def source(self) -> ImageArray:
         """Return the image that the model starts from: the multi-frame upscale, or else the frame."""
-        return self.frame.image if self.start is None else Download(self.start).array()
+        return self.frame.image if self.start is None else Prediction(self.start).array()
 
     def with_prediction(self, prediction: Prediction) -> "Predicted":
         fields: dict[str, Any] = {**vars(self), "prediction": prediction}
@@ -51,6 +53,24 @@ class Predicted(ModelInput):
     """Add the model's result."""
 
     prediction: Prediction
+
+
+def model_input(frame: Frame) -> ModelInput:
+    """Return what earlier stages have prepared for the model; its frame has the source's size."""
+    if (step := frame.side.get(ModelInput)) is None:
+        return ModelInput(frame.index, frame, None)
+    return replace(cast(ModelInput, step), frame=replace(step.frame, boundary=frame.boundary))
+
+
+def predicted(frame: Frame) -> Predicted:
+    """Return the input and the result of the model that a frame has passed."""
+    return cast(Predicted, frame.side[Predicted])
+
+
+def as_frame(step: ModelInput) -> Frame:
+    """Return a frame that carries a step to the next stage."""
+    frame = replace(step.frame, index=step.position).with_side(step)
+    return replace(frame, pixels=step.prediction.image) if isinstance(step, Predicted) else frame
 
 
 def with_optical_flow(

@@ -1,8 +1,7 @@
 """Let the model start from a multi-frame upscale of the scene so far, in place of bicubic."""
 
 import math
-import sys
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import replace
 
 import cv2
@@ -13,7 +12,6 @@ from image_core.backends.bicubic import resize_on_device, resize_with_kernel
 from image_core.device.transfer import upload
 from image_core.images import AnyImage, ImageArray
 from image_core.kinds import Fusion
-from osediff_video.temporal.blend import WARMUP_FRAMES
 from osediff_video.temporal.clues import clues_of, same_scene
 from osediff_video.temporal.flow import Motion, dis_flow
 from osediff_video.temporal.fusion import MOST_SCALE, Estimate, carried, hold_for, initial_estimate
@@ -23,9 +21,6 @@ from osediff_video.temporal.luma import luma_of
 from osediff_video.temporal.model_input import ModelInput, with_optical_flow
 from osediff_video.temporal.planes import as_planes, resized
 from osediff_video.types import Frame
-
-LEAD_FRAMES = 2 * WARMUP_FRAMES
-"""Frames before a segment that its images depend on: for the estimate of the first one that the blend looks at."""
 
 GENTLE = Fusion()
 
@@ -53,28 +48,17 @@ def with_neighbours(
     inputs: Iterable[ModelInput],
     height: int,
     width: int,
-    segment_frames: int,
     device: torch.device | None = None,
     fusion: Fusion = GENTLE,
 ) -> Iterator[ModelInput]:
-    """Give every step its start, (height, width, 3): an array, or a tensor on a device.
-
-    Before every segment an estimate begins anew, some frames before it is used, so that a segment's images depend on
-    nothing older, wherever reading began. It changes where the blend's warm-up begins, as whoever resumes sees it.
-    """
+    """Give every step its start, (height, width, 3): an array, or a tensor on a device."""
     network = load_network(fusion.head, device or torch.device("cpu"))
-    estimate = warm = earlier = None
+    estimate = earlier = None
     before: ImageArray | None = None
     for step in inputs:
-        left = segment_frames - step.position % segment_frames
-        if left == WARMUP_FRAMES:
-            estimate, warm = warm, None
         with torch.inference_mode():
             plain = upsampled(step.frame.image, height, width, device)
-            following = follower(network, step, before, plain)
-            estimate = following(estimate)
-            if WARMUP_FRAMES < left <= LEAD_FRAMES:
-                warm = following(warm)
+            estimate = next_estimate(network, estimate, step, before, plain)
             start = with_detail(plain, estimate.shown)
             known = hold_for(fusion.hold, estimate, step.frame.image.shape[:2])
         yield replace(step, start=start, known=known, motion=step.motion and for_blend(step.motion, earlier))
@@ -84,21 +68,23 @@ def with_neighbours(
 def fused_shot(shot: Iterable[ImageArray], height: int, width: int, fusion: Fusion = GENTLE) -> list[ModelInput]:
     """Return the start and the optical flow of each image of one shot, as a job computes them."""
     inputs = with_optical_flow((Frame(image, number) for number, image in enumerate(shot)), 0, dis_flow, rough=True)
-    return list(with_neighbours(inputs, height, width, sys.maxsize, fusion=fusion))
+    return list(with_neighbours(inputs, height, width, fusion=fusion))
 
 
-def follower(
-    network: FusionNetwork, step: ModelInput, before: ImageArray | None, plain: AnyImage
-) -> Callable[[Estimate | None], Estimate]:
-    """Return what takes an estimate on to a step. An equal input keeps it bit for bit; a cut begins anew."""
+def next_estimate(
+    network: FusionNetwork, last: Estimate | None, step: ModelInput, before: ImageArray | None, plain: AnyImage
+) -> Estimate:
+    """Take an estimate on to a step. An equal input keeps it bit for bit; a cut begins anew."""
+    if last and step.repeated:
+        return last
     image = step.frame.image
     height, width = (min(plain.shape[axis], MOST_SCALE * image.shape[axis]) for axis in (0, 1))
     luma = resized(luma_there(plain), (height, width))
-    if before is None or step.motion is None:
-        return lambda last: last if last and step.repeated else initial_estimate(luma)
+    if last is None or before is None or step.motion is None:
+        return initial_estimate(luma)
     scale = math.sqrt(height * width / math.prod(image.shape[:2]))
     clues = [as_planes(part, luma.device) for part in clues_of(luma_of(before), luma_of(image), step.motion, scale)]
-    return lambda last: carried(network, last, luma, *clues) if last else initial_estimate(luma)
+    return carried(network, last, luma, *clues)
 
 
 def upsampled(image: ImageArray, height: int, width: int, device: torch.device | None) -> AnyImage:

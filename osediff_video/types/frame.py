@@ -1,11 +1,60 @@
 """Define the frame that travels from the decoder to the encoder."""
 
-from dataclasses import dataclass
-from typing import TYPE_CHECKING
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, replace
+from functools import partial
+from typing import TYPE_CHECKING, Any, Union, cast
+
+import cv2
+import numpy as np
+from numpy.typing import NDArray
 
 from image_core.controls import Controls
-from image_core.images import ImageArray
+from image_core.images import AnyImage, ImageArray, white_of
 from osediff_video.types.planes import Plane, Planes
+
+if TYPE_CHECKING:
+    from torch import Tensor
+
+Samples = ImageArray | Planes
+"""A picture in integer code values, in main memory."""
+
+
+@dataclass(frozen=True)
+class Motion:
+    """Describe the optical flow from a frame back to the previous one, in source pixels.
+
+    flow: (H, W, 2): by how many pixels right and down each pixel is found in the previous frame.
+    confidence: (H, W) in [0, 1].
+    noise: the median high-frequency difference of the frames, in 8-bit code values.
+    light: how much the brightness of the whole frame changes, as in a fade, in 8-bit code values.
+    """
+
+    flow: NDArray[np.float32]
+    confidence: NDArray[np.float32]
+    noise: float = 0.0
+    light: float = 0.0
+
+
+class Unrounded:
+    """Hold a stage's result as it was computed, on a CPU or a GPU, until another stage or the encoder asks for it."""
+
+    @property
+    def size(self) -> tuple[int, int]:
+        """Return height and width."""
+        raise NotImplementedError
+
+    def rgb(self) -> AnyImage:
+        """Return the picture as RGB (H, W, 3) in 16-bit code values, on the device where it is."""
+        raise NotImplementedError
+
+    def fetch(self, bit_depth: int) -> Callable[[], Samples]:
+        """Do as `Frame.fetch`."""
+        raise NotImplementedError
+
+
+Picture = Union[Samples, Unrounded, "Tensor"]
+"""A tensor is RGB (H, W, 3) of uint8 or uint16, on a GPU."""
 
 
 @dataclass(frozen=True, init=False)
@@ -24,17 +73,26 @@ class Frame:
     original: the pixels that the frame was first made with, which `replace` hands on. The encoder takes from them
         what models lose: that a picture is grey, and values outside RGB.
     damage: what was found in its scene, for the automatic controls; None where nothing is known.
+    index: the number of its source frame, from 0.
+    motion: the optical flow of the source; None for the first frame of a scene, a repeated frame, and in a chain where
+        no stage uses it.
+    boundary: a resumed job may begin or end the present stage here.
+    side: what stages hand to later ones, by its type.
     """
 
-    pixels: ImageArray | Planes
+    pixels: Picture
     pts: int
     duration: int
     alpha: Plane | None
     cut: bool
     settings_index: int | None
     captions: bytes
-    original: ImageArray | Planes
+    original: Samples
     damage: Controls | None
+    index: int
+    motion: Motion | None
+    boundary: bool
+    side: Mapping[type, Any]
 
     def __init__(
         self,
@@ -47,10 +105,14 @@ class Frame:
         captions: bytes = b"",
         *,
         planes: Planes | None = None,
-        pixels: ImageArray | Planes | None = None,
-        original: ImageArray | Planes | None = None,
+        pixels: Picture | None = None,
+        original: Samples | None = None,
         treatment: int | None = None,
         damage: Controls | None = None,
+        index: int = 0,
+        motion: Motion | None = None,
+        boundary: bool = False,
+        side: Mapping[type, Any] | None = None,
     ) -> None:
         settings_index = settings_index if treatment is None else treatment
         pixels = image if image is not None else planes or pixels
@@ -58,6 +120,7 @@ class Frame:
             raise ValueError("a frame needs either an image or planes")
         vars(self).update(pixels=pixels, original=pixels if original is None else original, pts=pts, duration=duration)
         vars(self).update(alpha=alpha, cut=cut, settings_index=settings_index, captions=captions, damage=damage)
+        vars(self).update(index=index, motion=motion, boundary=boundary, side=side or {})
 
     treatment = property(lambda self: self.settings_index)
 
@@ -68,8 +131,76 @@ class Frame:
 
         @property
         def image(self) -> ImageArray:
-            return self.pixels.rgb if isinstance(self.pixels, Planes) else self.pixels
+            return self.samples.rgb if isinstance(self.samples, Planes) else self.samples
 
         @property
         def planes(self) -> Planes | None:
-            return self.pixels if isinstance(self.pixels, Planes) else None
+            return self.samples if isinstance(self.samples, Planes) else None
+
+    @property
+    def samples(self) -> Samples:
+        """Return the picture in main memory; what is not rounded yet gets 16 bits. Computed once."""
+        if isinstance(self.pixels, np.ndarray | Planes):
+            return self.pixels
+        if "_samples" not in vars(self):
+            vars(self)["_samples"] = self.fetch(16)()
+        return cast(Samples, vars(self)["_samples"])
+
+    @property
+    def size(self) -> tuple[int, int]:
+        """Return height and width."""
+        if isinstance(self.pixels, Unrounded):
+            return self.pixels.size
+        height, width = (self.pixels.y if isinstance(self.pixels, Planes) else self.pixels).shape[:2]
+        return height, width
+
+    @property
+    def source(self) -> "Frame":
+        """Return the frame as it was decoded."""
+        return replace(self, pixels=self.original, side={})
+
+    @property
+    def rgb(self) -> AnyImage:
+        """Return the picture as `image` does, but as a tensor where it is on a GPU."""
+        if isinstance(self.pixels, Unrounded):
+            return self.pixels.rgb()
+        return self.pixels.rgb if isinstance(self.pixels, Planes) else self.pixels
+
+    @property
+    def values(self) -> NDArray[np.float32]:
+        """Return the picture as RGB (H, W, 3) from 0 to 1."""
+        return self.image * np.float32(1 / white_of(self.image))
+
+    def with_values(self, values: NDArray[Any]) -> "Frame":
+        """Return the frame with another picture: RGB (H, W, 3), clipped to 0 to 1. Raises ValueError."""
+        if values.ndim != 3 or values.shape[2] != 3 or values.dtype.kind != "f":
+            raise ValueError(f"expected RGB (H, W, 3) of floats from 0 to 1, got {values.shape} of {values.dtype}")
+        if not np.isfinite(values).all():
+            raise ValueError("expected finite values, got NaN or infinity")
+        return replace(self, image=scaled(np.asarray(values, np.float32), 65535, cv2.CV_16U))
+
+    def with_side(self, data: object) -> "Frame":
+        """Return the frame with side data for later stages, in place of other data of that type."""
+        return replace(self, side={**self.side, type(data): data})
+
+    def fetch(self, bit_depth: int) -> Callable[[], Samples]:
+        """Start to copy the picture from its GPU; return a function that waits for it, and never uses the GPU itself.
+
+        bit_depth: RGB is rounded to 8 bits for up to 8. Planes that are rounded already stay as they are.
+        """
+        pixels = self.pixels
+        if isinstance(pixels, Unrounded):
+            return pixels.fetch(bit_depth)
+        if isinstance(pixels, Planes):
+            return lambda: pixels
+        is_reduced = bit_depth <= 8 and white_of(pixels) > 255
+        if isinstance(pixels, np.ndarray):
+            return partial(scaled, pixels, 1 / 257, cv2.CV_8U) if is_reduced else lambda: pixels
+        from image_core.device.transfer import Download  # imports torch
+
+        return Download((pixels.float() / 257 + 0.5).byte() if is_reduced else pixels).array
+
+
+def scaled(image: NDArray[Any], gain: float, depth: int) -> ImageArray:
+    """Multiply, round and clip to one of OpenCV's depths, in one pass."""
+    return cast(ImageArray, cv2.addWeighted(image, gain, image, 0, 0, dtype=depth))

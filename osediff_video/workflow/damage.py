@@ -11,7 +11,7 @@ from image_core.models.choice import model_for_factor, refuse_without_torch
 from image_core.options import Engine, Precision, UpscaleOptions, refuse_missing_controls, with_defaults
 from osediff_video.images.image_file import read_image
 from osediff_video.plan import VideoPlan, deciding_factor
-from osediff_video.restorers.damage import find_damage
+from osediff_video.stages.damage import find_damage
 from osediff_video.workflow.probe import ImagePlan
 
 

@@ -23,7 +23,7 @@ from osediff_video.options import Order, VideoOptions
 from osediff_video.parsing import parse_segments
 from osediff_video.plain_resize import PlainResize
 from osediff_video.run import upscale_video
-from osediff_video.temporal.neighbours import LEAD_FRAMES
+from osediff_video.stages.blend import TemporalBlend
 from tests.support.media_files import packets, write_video
 from tests.support.tiny_lite import upscaler
 
@@ -115,7 +115,7 @@ def test_a_stretch_reads_no_more_than_its_warm_up(video, plain, tmp_path, monkey
     made = make_range(Order(video, target, 2, EXACT), plain(), range(2, 3))
     assert made.frames == SEGMENT
     # its frames, the warm-up, the bookmarked one, what a queue runs ahead
-    assert len(seen) <= SEGMENT + LEAD_FRAMES + 1 + 10
+    assert len(seen) <= SEGMENT + 2 * TemporalBlend.context + 1 + 10
 
 
 @pytest.mark.slow
@@ -209,8 +209,8 @@ def test_another_torch_is_refused_unless_bits_may_differ(video, plain, tmp_path,
 def test_a_damaged_first_pass_is_no_plan(video, model, tmp_path):
     target = tmp_path / "out.mkv"
     plan_job(Order(video, target, 2, EXACT), model())
-    tones = job_folder(target) / "tones.npy"
-    tones.write_bytes(tones.read_bytes()[:-1] + b"x")
+    survey = job_folder(target) / "survey.json"
+    survey.write_text(survey.read_text().replace('"frames": ', '"frames": 1'))
     with pytest.raises(OutputError, match="holds no plan"):
         make_range(Order(video, target, 2, EXACT), model(), range(1))
 

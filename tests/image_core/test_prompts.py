@@ -26,7 +26,6 @@ from osediff_video.job.folder import Job
 from osediff_video.job.manifest import manifest_of
 from osediff_video.options import Order, VideoOptions
 from osediff_video.plan import plan_video
-from osediff_video.restorers.one_step import scene_prompts
 from osediff_video.run import upscale_video
 from osediff_video.shots.prompts import (
     ShotPrompt,
@@ -36,6 +35,7 @@ from osediff_video.shots.prompts import (
     write_shots,
 )
 from osediff_video.shots.scenes import Scenes
+from osediff_video.stages.inputs import scene_prompts
 from osediff_video.temporal.model_input import with_optical_flow
 from osediff_video.types import Frame
 from tests.support.media_files import read, sample_image, write_video

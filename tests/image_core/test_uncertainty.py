@@ -21,11 +21,13 @@ from image_core.upscalers.one_step import OneStepUpscaler
 from image_core.upscalers.uncertainty import noise_level, spread
 from osediff_video.images.uncertainty_maps import UNITS_PER_LEVEL, overlay, overlay_path, top_level
 from osediff_video.options import VideoOptions
-from osediff_video.restorers.maps import with_maps
 from osediff_video.run import upscale_video
-from osediff_video.temporal.model_input import ModelInput, Predicted
+from osediff_video.shots.overrides import SceneOverrides
+from osediff_video.stages.maps import UncertaintyMaps
+from osediff_video.temporal.model_input import ModelInput, Predicted, as_frame
 from osediff_video.types import Frame
 from tests.support.media_files import FAST, sample_image, write_video
+from tests.support.stages import through
 
 STD, GAIN = 0.05, 0.3
 
@@ -177,8 +179,9 @@ def test_a_map_tells_of_the_noise_as_it_came_where_frames_are_fused(tmp_path):
     noisy = np.clip(120 + np.random.default_rng(0).normal(0, 6, (48, 64, 3)), 0, 255).round().astype(np.uint8)
     model, step = created(Sure(), scale=2.0), ModelInput(0, Frame(noisy, 0), None, start=resize_bicubic(noisy, 96, 128))
     step = step.with_prediction(Prediction(step.start))
-    treatments = types.SimpleNamespace(at=lambda _: types.SimpleNamespace(upscaler=model))
-    list(with_maps([step], tmp_path, Draws(8), treatments, 0, 96))
+    through(
+        UncertaintyMaps(SceneOverrides((), VideoOptions(uncertainty=str(tmp_path), draws=8), model)), [as_frame(step)]
+    )
     with Image.open(tmp_path / "frame_00000001.png") as opened:
         levels = np.asarray(opened) / UNITS_PER_LEVEL
     assert np.abs(levels - spread(model, noisy, Draws(8)).levels).max() <= 0.51 / UNITS_PER_LEVEL and levels.mean() > 2
@@ -190,10 +193,10 @@ def test_maps_of_a_segment_depend_on_nothing_before_it(tmp_path, monkeypatch):
     steps = [
         Predicted(n, Frame(starts[0], n), None, n > 0, start=s, prediction=Prediction(s)) for n, s in enumerate(starts)
     ]
-    treatments, seen = types.SimpleNamespace(at=lambda _: types.SimpleNamespace(upscaler=created(Sure()))), []
-    monkeypatch.setattr("osediff_video.restorers.maps.spread", lambda *given: seen.append(given[-1].max()))
-    monkeypatch.setattr("osediff_video.restorers.maps.write_map", lambda *_: None)
-    list(with_maps(steps, tmp_path, Draws(2), treatments, 0, 2))
+    scenes, seen = SceneOverrides((), VideoOptions(uncertainty=str(tmp_path), draws=2), created(Sure())), []
+    monkeypatch.setattr("osediff_video.stages.maps.spread", lambda *given: seen.append(given[-1].max()))
+    monkeypatch.setattr("osediff_video.stages.maps.write_map", lambda *_: None)
+    through(UncertaintyMaps(scenes), map(as_frame, steps), segment=2)
     assert seen[0] == 100 and seen[-1] == 110
 
 

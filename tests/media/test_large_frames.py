@@ -1,6 +1,7 @@
 """Memory that does not grow with the frame: queues bounded by bytes, motion in parts, RAFT at 512 px."""
 
-from types import SimpleNamespace
+import time
+from contextlib import closing
 
 import cv2
 import numpy as np
@@ -8,19 +9,15 @@ import pytest
 import torch
 from torchvision.models.optical_flow import raft_small
 
-from osediff_video.restorers.queues import MOST_QUEUED, QUEUE_BYTES, depth, overlapped, step_bytes
+from osediff_video.pipeline import MOST_QUEUED, Pipeline
+from osediff_video.plain_resize import PlainResize
+from osediff_video.prefetch import QUEUE_BYTES
+from osediff_video.stages.flow import OpticalFlow
 from osediff_video.temporal import flow, raft
-from osediff_video.temporal.blend import WARMUP_FRAMES, PixelBlend, blend_frames, next_state, rounded
 from osediff_video.temporal.flow import dis_flow, motion, motion_of_part
-from osediff_video.temporal.model_input import Predicted, with_optical_flow
 from osediff_video.temporal.raft import MOST_SIDE_PX, Raft, fitting_size
 from osediff_video.types import Frame
-
-
-def plan(height, width, scale=1, bit_depth=8, alpha=False, temporal="pixel"):
-    info = SimpleNamespace(height=height, width=width, bit_depth=bit_depth, alpha=alpha)
-    options = SimpleNamespace(temporal=temporal)
-    return SimpleNamespace(info=info, height=height * scale, width=width * scale, options=options)
+from tests.support.stages import format_of, through
 
 
 def textured(height, width, seed=0):
@@ -28,36 +25,25 @@ def textured(height, width, seed=0):
     return cv2.resize(noise, (width + 16, height + 16), interpolation=cv2.INTER_CUBIC)
 
 
-@pytest.mark.parametrize("bit_depth", [8, 10])
-@pytest.mark.parametrize("temporal", ["pixel", "latent", "off"])
-@pytest.mark.parametrize(
-    ("height", "width", "scale"), [(180, 320, 4), (1080, 1920, 4), (2160, 3840, 1), (4320, 7680, 1)]
-)
-def test_no_queue_holds_more_bytes_than_it_may(height, width, scale, temporal, bit_depth):
-    sizes = step_bytes(plan(height, width, scale, bit_depth, temporal=temporal), temporal != "off")
-    for size in (sizes.frame, sizes.model_input, sizes.predicted, sizes.result):
-        assert depth(size) * size <= QUEUE_BYTES and depth(size) <= MOST_QUEUED
-
-
-def test_a_step_is_as_large_as_counted():
+def test_a_frame_with_its_flow_is_as_large_as_counted():
     image = textured(64, 96)[:64, :96]
-    (_, step) = with_optical_flow([Frame(image, 0), Frame(np.roll(image, 1, 0), 1)], 0, dis_flow)
-    result = step.frame.image.nbytes + step.motion.flow.nbytes + step.motion.confidence.nbytes
-    assert result == step_bytes(plan(64, 96), True).model_input
+    frames = [Frame(image, 0), Frame(np.roll(image, 1, 0), 1)]
+    stage = OpticalFlow(format_of(frames[0]), dis_flow)
+    _, frame = through(stage, frames)
+    assert frame.motion.flow.nbytes + frame.motion.confidence.nbytes == stage.frame_bytes
 
 
-def test_small_frames_are_worked_on_ahead_and_large_ones_one_at_a_time():
-    begun = []
-
-    def items():
-        for number in range(4):
-            begun.append(number)
-            yield number
-
-    reader = iter(overlapped(items(), QUEUE_BYTES + 1))
-    assert next(reader) == 0 and begun == [0]
-    begun.clear()
-    assert list(overlapped(items(), 1000)) == [0, 1, 2, 3]
+@pytest.mark.parametrize(("item_bytes", "most"), [(1000, MOST_QUEUED + 1), (QUEUE_BYTES, 2), (QUEUE_BYTES + 1, 0)])
+def test_small_frames_are_worked_on_ahead_and_large_ones_one_at_a_time(item_bytes, most):
+    """most: items beyond the reader's, in the queue and in the hand of its thread."""
+    begun, runner = [], Pipeline(None, None, (), PlainResize())
+    with closing(runner.queued((begun.append(number) or number for number in range(9)), item_bytes)) as reader:
+        assert next(reader) == 0
+        deadline = time.monotonic() + 30
+        while len(begun) <= most and time.monotonic() < deadline:
+            time.sleep(0.01)
+        time.sleep(0.05)
+        assert len(begun) == 1 + most and list(reader) == list(range(1, 9))
 
 
 def test_a_rough_check_trusts_what_moved_and_not_what_is_new():
@@ -88,34 +74,6 @@ def test_motion_in_parts_is_the_motion_of_the_whole(monkeypatch):
 
 def test_up_to_4k_is_looked_at_as_a_whole():
     assert 2160 * 4096 <= flow.MOST_PX < 4320 * 7680
-
-
-def kept_steps(upscaled, blend, segment_frames):
-    """The blend as it is defined: at each start of a segment anew, over the eight steps before it."""
-    recent, state = [], None
-    for step in upscaled:
-        if step.position % segment_frames == 0:
-            state = None
-            for earlier in recent[-WARMUP_FRAMES:]:
-                state = next_state(state, earlier, blend)
-        state = next_state(state, step, blend)
-        recent.append(step)
-        yield rounded(state.image, step.prediction.image)
-
-
-@pytest.mark.parametrize("first", [0, 16, 20])
-def test_the_warm_up_on_the_way_is_the_one_of_the_steps_before(first):
-    page = textured(48, 64)
-    images = [np.ascontiguousarray(page[n % 5 : n % 5 + 48, n % 7 : n % 7 + 64]) for n in range(60)]
-    images[30] = images[29]
-    related = with_optical_flow([Frame(i, n, cut=n == 22) for n, i in enumerate(images)], 0, dis_flow)
-    ready = [
-        Predicted(s.position, s.frame, s.motion, s.repeated, prediction=SimpleNamespace(image=s.frame.image))
-        for s in related
-    ]
-    tail, blend = ready[first:], PixelBlend(0.6, 0.6)
-    for (_, result), expected in zip(blend_frames(tail, lambda _: blend, 24), kept_steps(tail, blend, 24), strict=True):
-        assert np.array_equal(result, expected)
 
 
 @pytest.mark.parametrize(

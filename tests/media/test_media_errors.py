@@ -125,13 +125,13 @@ def test_a_source_of_all_frames_but_none_decodable(video, tmp_path):
 def test_a_decoder_that_hangs_is_given_up(video, tmp_path, monkeypatch):
     import time
 
-    from osediff_video.restorers import queues
+    from osediff_video.stages import analysis
 
     def stuck(*_):
         time.sleep(30)
         yield from ()
 
-    monkeypatch.setattr(queues, "DECODER_PATIENCE_S", 0.5)
+    monkeypatch.setattr(analysis, "DECODER_PATIENCE_S", 0.5)
     monkeypatch.setattr("osediff_video.media.reading.reader.readable_packets", stuck)
     started = time.monotonic()
     with pytest.raises(MediaError, match="produced nothing"):

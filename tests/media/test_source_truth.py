@@ -199,7 +199,7 @@ def test_every_name_is_a_file(tmp_path, monkeypatch, name):
 
 
 def test_slow_work_after_the_decoder_is_not_taken_for_a_dead_decoder(tmp_path, monkeypatch):
-    from osediff_video.restorers import queues
+    from osediff_video.stages import analysis
 
     pauses = [1.3, 1.3]  # longer than a second, after which whoever waits looks at the decoder
 
@@ -208,7 +208,7 @@ def test_slow_work_after_the_decoder_is_not_taken_for_a_dead_decoder(tmp_path, m
             time.sleep(pauses.pop() if pauses else 0)
             return super().predict(images, *rest)
 
-    monkeypatch.setattr(queues, "DECODER_PATIENCE_S", 0.3)
+    monkeypatch.setattr(analysis, "DECODER_PATIENCE_S", 0.3)
     source = write_video(tmp_path / "in.mp4", STEADY[:14])
     options = VideoOptions(temporal="off")
     assert upscale_video(source, tmp_path / "out.mkv", Slow(), FAST, options).frames == 14

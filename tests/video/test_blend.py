@@ -5,21 +5,25 @@ import pytest
 
 from image_core.upscalers.interface import Prediction
 from osediff_video.shots.cuts import mark_cuts
-from osediff_video.temporal.blend import WARMUP_FRAMES, LimitedBlend, PixelBlend, StillBlend, blend_frames, next_state
+from osediff_video.stages.blend import TemporalBlend
+from osediff_video.temporal.blend import LimitedBlend, PixelBlend, StillBlend, blend_frames, next_state
 from osediff_video.temporal.flow import dis_flow, motion
-from osediff_video.temporal.model_input import with_optical_flow
+from osediff_video.temporal.model_input import as_frame, with_optical_flow
 from tests.support.pans import frames, pan, scene, spread, view
+from tests.support.stages import through
 
 HALF = PixelBlend.of(0.7, generative=False)
 
 
-def unchanged(marked, first=0):
+def unchanged(marked):
     """Steps whose model is the identity."""
-    return (step.with_prediction(Prediction(step.frame.image)) for step in with_optical_flow(marked, first, dis_flow))
+    return (step.with_prediction(Prediction(step.frame.image)) for step in with_optical_flow(marked, 0, dis_flow))
 
 
-def run(images, blend=HALF, segment=1000, first=0):
-    return [image for _, image in blend_frames(unchanged(frames(images), first), lambda _: blend, segment)]
+def run(images, blend=HALF, segment=1000, start=0):
+    stage = TemporalBlend(None)
+    stage.blend_for = lambda _: blend
+    return [frame.image for frame in through(stage, map(as_frame, unchanged(frames(images))), segment, start)]
 
 
 @pytest.mark.parametrize("generative", [False, True])
@@ -66,7 +70,7 @@ def test_the_still_blend_keeps_a_background_that_the_model_makes_shimmer(depth):
         step.with_prediction(Prediction(one)) for step, one in zip(unchanged(frames(images)), results, strict=True)
     ]
     usual, still, none = (
-        np.array([image for _, image in blend_frames(steps, lambda _, blend=blend: blend, 1000)]) / unit
+        np.array([image for _, image in blend_frames(steps, lambda _, blend=blend: blend)]) / unit
         for blend in (HALF, StillBlend(0.7), StillBlend(0))
     )
     assert np.diff(still[16:, :, :96], axis=0).std() < 0.5 * np.diff(usual[16:, :, :96], axis=0).std()
@@ -90,7 +94,7 @@ def test_a_hard_cut_bleeds_nothing():
     first, second = pan(7, 8)[0], pan(8, 8)[0]
     marked = list(mark_cuts(frames(first + second)))
     assert [n for n, frame in enumerate(marked) if frame.cut] == [0, 8]
-    together = [image for _, image in blend_frames(unchanged(marked), lambda _: HALF, 1000)]
+    together = [image for _, image in blend_frames(unchanged(marked), lambda _: HALF)]
     alone = run(second)
     assert all(np.array_equal(a, b) for a, b in zip(together[8:], alone, strict=True))
 
@@ -110,8 +114,8 @@ def test_neither_motion_nor_a_flash_is_a_cut():
 def test_a_segment_depends_on_its_warm_up_alone():
     noisy = pan(5, 40, noise=6)[1]
     whole = run(noisy, segment=20)
-    begun_late = run(noisy[20 - WARMUP_FRAMES :], segment=20, first=20 - WARMUP_FRAMES)
-    assert all(np.array_equal(a, b) for a, b in zip(whole[20:], begun_late[WARMUP_FRAMES:], strict=True))
+    begun_late = run(noisy, segment=20, start=20)
+    assert all(np.array_equal(a, b) for a, b in zip(whole[20:], begun_late, strict=True))
     endless = run(noisy)
     inside = np.abs(whole[19].astype(float) - endless[19]).mean()
     border = np.abs(whole[20].astype(float) - endless[20]).mean()

@@ -10,11 +10,13 @@ import torch
 
 from image_core.device.memory import Workload
 from image_core.upscalers.interface import Prediction
-from osediff_video.restorers.inference import with_predictions
+from osediff_video.options import VideoOptions
+from osediff_video.stages import model as model_stage
 from osediff_video.temporal.blend import PixelBlend, State, StillBlend, guide_of, next_state, rounded
 from osediff_video.temporal.flow import Motion
 from osediff_video.temporal.model_input import ModelInput, Predicted
 from osediff_video.types import Frame
+from tests.support.stages import format_of
 
 GOALS = [((45, 80), (180, 320)), ((45, 33), (131, 97)), ((64, 48), (64, 48)), ((5, 3), (10, 6))]
 
@@ -84,10 +86,11 @@ def test_a_device_has_the_next_batch_before_the_last_is_waited_for(kind, order):
         planner=SimpleNamespace(has_beside=lambda _: True),
         scheduler=SimpleNamespace(workload_for=lambda *_: Workload(2, None)),
     )  # fmt: skip
-    treatments = SimpleNamespace(usual=SimpleNamespace(upscaler=model), at=lambda _: SimpleNamespace(upscaler=model))
+    treatments = SimpleNamespace(
+        usual=SimpleNamespace(upscaler=model, options=VideoOptions()), at=lambda _: SimpleNamespace(upscaler=model)
+    )
     images = [np.full((4, 6, 3), level, np.uint8) for level in (0, 1, 2, 2, 2, 5)]
     steps = [ModelInput(n, Frame(image, n), None, repeated=n in (3, 4)) for n, image in enumerate(images)]
-    plan = SimpleNamespace(height=4, width=6, segment_frames=96)
-    results = list(with_predictions(steps, plan, treatments, keep_latent=False))
+    results = list(model_stage.Model(treatments, format_of(steps[0].frame), (4, 6)).predictions(steps))
     assert [step.prediction.image.max() for step in results] == [0, 1, 2, 2, 2, 5]
     assert seen == order.split()

@@ -8,6 +8,7 @@ import pytest
 import torch
 
 from image_core.compat.bundles import FUSIONS
+from image_core.errors import StageError
 from image_core.images import resize_bicubic
 from image_core.kinds import Fusion
 from image_core.upscalers.interface import Prediction, Request
@@ -16,15 +17,18 @@ from osediff_video.job.manifest import Manifest
 from osediff_video.job.resume import job_defaults
 from osediff_video.metrics.image import luma, psnr
 from osediff_video.options import VideoOptions
+from osediff_video.plain_resize import PlainResize
 from osediff_video.shots.overrides import fuses
+from osediff_video.stages import inputs
+from osediff_video.stages.flow import OpticalFlow
 from osediff_video.temporal import fusion, fusion_network, moving, planes
-from osediff_video.temporal.blend import WARMUP_FRAMES
 from osediff_video.temporal.flow import dis_flow
 from osediff_video.temporal.hold import held_to_known
-from osediff_video.temporal.model_input import with_optical_flow
-from osediff_video.temporal.neighbours import LEAD_FRAMES, fused_shot, with_neighbours
+from osediff_video.temporal.model_input import model_input, with_optical_flow
+from osediff_video.temporal.neighbours import fused_shot, with_neighbours
 from osediff_video.types import Frame
 from tests.guards import material
+from tests.support.stages import format_of, through
 from tests.support.tiny_lite import write_plain
 from train.data.encoders import encoder_options, transcode
 
@@ -46,10 +50,10 @@ def small(image):
     return cv2.resize(image, (WIDTH // SCALE, HEIGHT // SCALE), interpolation=cv2.INTER_AREA)
 
 
-def fused_steps(images, segment=1000, first=0, cuts=(0,), size=(HEIGHT, WIDTH), device=None, model=""):
+def fused_steps(images, cuts=(0,), size=(HEIGHT, WIDTH), device=None, model=""):
     fusion = FUSIONS.get(model, Fusion())
-    frames = [Frame(image, n, cut=n in cuts) for n, image in enumerate(images, first)]
-    return list(with_neighbours(with_optical_flow(frames, first, dis_flow), *size, segment, device, fusion))
+    frames = [Frame(image, n, cut=n in cuts) for n, image in enumerate(images)]
+    return list(with_neighbours(with_optical_flow(frames, 0, dis_flow), *size, device, fusion))
 
 
 def started(*given, **named):
@@ -164,10 +168,10 @@ def test_small_text_is_taken_from_the_fusion_and_not_from_the_first_stage(model)
 
 
 def test_restored_scenes_are_not_fused(page, monkeypatch):
-    monkeypatch.setattr("osediff_video.restorers.one_step.with_neighbours", None)
+    monkeypatch.setattr("osediff_video.stages.inputs.with_neighbours", None)
     lows = [small(truth) for truth in hand_held(page, 2)]
     assert len(list(upscale_frames(lows, model=load_upscaler("lite", UpscaleOptions(4, denoise=0.3))))) == 2
-    with pytest.raises(TypeError, match="not callable"):
+    with pytest.raises(StageError, match=r"Fusion.*not callable"):
         list(upscale_frames(lows, model=load_upscaler("lite")))
 
 
@@ -211,11 +215,12 @@ def test_frames_are_fused_alike_without_the_kernel(page, monkeypatch):
 def test_a_segment_depends_on_its_lead_alone(page):
     lows = [small(truth) for truth in hand_held(page, 56, shake=0.7)]
     lows[30] = lows[29]  # an equal frame, where the estimate of the next segment begins
-    segment = 52
-    whole = started(lows, segment)
-    late = started(lows[segment - LEAD_FRAMES :], segment, segment - LEAD_FRAMES, cuts=())
-    used = segment - WARMUP_FRAMES
-    assert all(np.array_equal(a, b) for a, b in zip(whole[used:], late[LEAD_FRAMES - WARMUP_FRAMES :], strict=True))
+    frames = [Frame(low, number) for number, low in enumerate(lows)]
+    frames = through(OpticalFlow(format_of(frames[0]), dis_flow), frames)
+    stage = inputs.Fusion(PlainResize(), (HEIGHT, WIDTH), lambda _: True)
+    segment = 30 + stage.context
+    whole, late = ([model_input(one).start for one in through(stage, frames, segment, start)] for start in (0, segment))
+    assert all(np.array_equal(a, b) for a, b in zip(whole[segment:], late, strict=True))
     assert np.array_equal(whole[30], whole[29])
 
 

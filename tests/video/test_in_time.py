@@ -12,14 +12,15 @@ from click.testing import CliRunner
 from cli.main import cli
 from image_core.upscalers.one_step import OneStepUpscaler
 from osediff_video import OutputError, VideoOptions, upscale, upscale_frames
-from osediff_video.restorers.live import LiveScheduler
-from osediff_video.restorers.pace import FAST, FULL, RESIZED, Clock, InTime, Pace
 from osediff_video.shots.overrides import SceneOverrides
+from osediff_video.stages.live import LiveModel
+from osediff_video.stages.pace import FAST, FULL, RESIZED, Clock, InTime, Pace
 from osediff_video.temporal.blend import PixelBlend, blend_frames
 from osediff_video.temporal.model_input import with_optical_flow
 from osediff_video.types import Frame
 from tests.commands.test_cli import run
 from tests.support.media_files import read, read_times, sample_image, write_video
+from tests.support.stages import format_of
 from tests.support.tiny_lite import random_generator, sample_images, upscaler
 
 TIMES = [0, 40, 90, 130, 130 + 40]
@@ -139,7 +140,7 @@ def test_frames_keep_place_and_time_and_are_made_as_is_said(way, source, tmp_pat
     def cost_of(upscaler, *_):
         return 99.0 if ("fast" if upscaler.options.fast else "asked") in slow else 0.0
 
-    monkeypatch.setattr("osediff_video.restorers.live.cost_of", cost_of)
+    monkeypatch.setattr("osediff_video.stages.live.cost_of", cost_of)
     words = ["--model", "lite", "--scale", "2", "--pipe-format", "nut"]
     outcome = piped(source, *words, "--realtime", "--latency", "60")
     images, times = images_of(outcome, tmp_path / "out.nut")
@@ -163,7 +164,7 @@ def test_a_frame_that_is_not_ready_when_it_must_be_is_resized(source, tmp_path, 
         time.sleep(1.5)
         return slow(*given)
 
-    monkeypatch.setattr("osediff_video.restorers.live.cost_of", lambda *_: 0.0)
+    monkeypatch.setattr("osediff_video.stages.live.cost_of", lambda *_: 0.0)
     monkeypatch.setattr(OneStepUpscaler, "forward", forward)
     outcome = piped(source, "--model", "lite", "--scale", "2", "--realtime", "--latency", "0.1")
     images, times = images_of(outcome, tmp_path / "out.mkv")
@@ -177,20 +178,22 @@ def test_a_frame_that_is_not_ready_when_it_must_be_is_resized(source, tmp_path, 
 def test_what_stands_still_is_restored_once_there_is_time(monkeypatch):
     """It equals the frame before, which was resized: a slide would stay soft for as long as it is shown."""
     ways, [image] = iter((RESIZED, FULL, FULL)), sample_images(1, 24, 32)
-    monkeypatch.setattr("osediff_video.restorers.live.cost_of", lambda *_: 0.0)
+    monkeypatch.setattr("osediff_video.stages.live.cost_of", lambda *_: 0.0)
     monkeypatch.setattr(Pace, "choose", lambda *_: next(ways))
     model = upscaler(random_generator(), scale=2)
-    live = LiveScheduler(SceneOverrides((), VideoOptions(), model), (48, 64), image.shape, Fraction(25), 60)
+    live = LiveModel(
+        SceneOverrides((), VideoOptions(realtime=True, latency_s=60), model), format_of(Frame(image)), (48, 64)
+    )
     frames = live.pace.clock.arriving((Frame(image, n) for n in range(3)), Fraction(1, 25))
     inputs = with_optical_flow(frames, 0, None)
-    soft, *others = (made for _, made in blend_frames(live(inputs), lambda _: PixelBlend(0.7, 0.7), 96))
+    soft, *others = (made for _, made in blend_frames(live.predictions(inputs), lambda _: PixelBlend(0.7, 0.7)))
     expected = model([image])[0]
     assert not np.array_equal(soft, expected) and all(np.array_equal(s, expected) for s in others)
 
 
 def test_a_machine_that_is_too_slow_says_so_and_still_gives_every_frame(source, tmp_path, monkeypatch):
     """What it measured first does not hold: frames are late until it has learnt, and then are resized."""
-    monkeypatch.setattr("osediff_video.restorers.live.cost_of", lambda *_: 0.0)
+    monkeypatch.setattr("osediff_video.stages.live.cost_of", lambda *_: 0.0)
     outcome = piped(source, "--model", "lite", "--scale", "4", "--realtime", "--latency", "0.05")
     images, times = images_of(outcome, tmp_path / "out.mkv")
     assert times == read_times(source) and len(images) == len(TIMES)

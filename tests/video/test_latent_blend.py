@@ -55,10 +55,10 @@ def test_a_image_revised_to_what_it_was_stays_as_it_was(name, tile, request):
     assert revised.shape == plain.shape and np.abs(revised - plain).max() <= 0.51  # the rounding of the image
 
 
-def blend_video(upscaler, images, blend, segment=1000, first=0):
-    related = with_optical_flow(frames(images), first, dis_flow)
+def blend_video(upscaler, images, blend):
+    related = with_optical_flow(frames(images), 0, dis_flow)
     drafted = (s.with_prediction(upscaler.predict([Request(s.frame.image, keep_latent=True)])[0]) for s in related)
-    return [image for _, image in blend_frames(drafted, lambda _: blend, segment)]
+    return [image for _, image in blend_frames(drafted, lambda _: blend)]
 
 
 def test_the_blend_in_the_latent_calms_what_each_frame_invents(lite):
@@ -80,9 +80,7 @@ def test_the_blend_in_the_latent_begins_anew_at_a_cut_and_keeps_a_still(lite):
         s.with_prediction(lite.predict([Request(s.frame.image, keep_latent=True)])[0])
         for s in with_optical_flow(related, 0, dis_flow)
     )
-    together = [
-        image for _, image in blend_frames(drafted, lambda _: LatentBlend(PixelBlend.of(0.7, False), lite), 1000)
-    ]
+    together = [image for _, image in blend_frames(drafted, lambda _: LatentBlend(PixelBlend.of(0.7, False), lite))]
     alone = blend_video(lite, second, LatentBlend(PixelBlend.of(0.7, False), lite))
     assert all(np.array_equal(a, b) for a, b in zip(together[3:], alone, strict=True))
     still = blend_video(lite, [*first, first[-1], first[-1]], LatentBlend(PixelBlend.of(0.7, False), lite))

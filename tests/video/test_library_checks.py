@@ -20,15 +20,19 @@ from osediff_video.job import finalize
 from osediff_video.options import Order
 from osediff_video.plain_resize import PlainResize
 from osediff_video.plan import VideoPlan, plan_video
-from osediff_video.restorers import framewise, one_step
 from osediff_video.run import Progress, pipeline_for, upscale_planned, upscale_video
+from osediff_video.shots.overrides import SceneOverrides
 from osediff_video.sources.animation import AnimationSource
 from osediff_video.sources.comparison import compose
 from osediff_video.sources.folder import list_frames
 from osediff_video.sources.open import open_source
-from osediff_video.temporal.model_input import Predicted
+from osediff_video.stages import blend, flow
+from osediff_video.stages import model as model_stage
+from osediff_video.stages.maps import UncertaintyMaps
+from osediff_video.temporal.model_input import Predicted, as_frame
 from osediff_video.types import Frame
 from tests.support.media_files import FAST, sample_image, write_video
+from tests.support.stages import format_of, stage_of, through
 from tests.support.tiny_lite import upscaler
 
 OFF = VideoOptions(temporal="off")
@@ -123,38 +127,34 @@ def plan_of(video, **options):
 
 
 def test_maps_of_a_video_are_asked_for_with_draws_and_seed(video, monkeypatch):
-    seen = []
-    monkeypatch.setattr(one_step, "with_maps", lambda steps, folder, draws, *_: seen.append((folder, draws)) or steps)
     plan = plan_of(video, uncertainty="maps", draws=3, seed=9, temporal="off")
     monkeypatch.setattr(PlainResize, "has_latent", True)
-    assert len(list(pipeline_for(plan, PlainResize()).frames())) == 6
-    assert seen == [(Path("maps"), Draws(3, 9))]
+    stage = stage_of(pipeline_for(plan, PlainResize()), UncertaintyMaps)
+    assert (stage.folder, stage.draws) == (Path("maps"), Draws(3, 9))
 
 
 @pytest.mark.parametrize(("fix", "temporal", "expected"), [
     ("adain", "pixel", True), ("adain", "off", False), ("wavelet", "pixel", False),
 ])  # fmt: skip
-def test_a_video_under_adain_has_steady_tones(video, generator, fix, temporal, expected):
+def test_a_video_under_adain_has_steady_tones(video, generator, fix, temporal, expected, monkeypatch):
     plan, model = plan_of(video, temporal=temporal, cuts="off"), upscaler(generator, scale=1, color_fix=fix)
-    frames = [Frame(sample_image(n, 16, 24), n) for n in range(4)]
-    related = list(pipeline_for(plan, model).restorer.inputs(frames, 0))
-    assert [step.color_stats is not None for step in related] == [expected] * 4
+    steps, request_of = [], model_stage.request_of
+    monkeypatch.setattr(model_stage, "request_of", lambda step, *rest: steps.append(step) or request_of(step, *rest))
+    list(pipeline_for(plan, model).frames())
+    assert [step.color_stats is not None for step in steps] == [expected] * 6
 
 
-def test_a_live_frame_does_not_wait_for_those_that_are_looked_at_beside_it(video, monkeypatch):
+def test_a_live_frame_does_not_wait_for_those_that_are_looked_at_beside_it(monkeypatch):
     """On a machine where several pairs of frames are looked at at once."""
-    monkeypatch.setattr(framewise, "flow_threads", lambda *_: 4)
-    plan, model, read = plan_of(video, temporal="pixel", cuts="off"), PlainResize(), []
+    monkeypatch.setattr(flow, "flow_threads", lambda *_: 4)
 
-    def read_before_the_first(live):
-        read.clear()
+    def read_before_the_first(wanted):
+        read, source = [], format_of(Frame(sample_image(0, 16, 24)))
         frames = (read.append(n) or Frame(sample_image(n, 16, 24), n) for n in range(6))
-        restorer = pipeline_for(plan, model).restorer
-        restorer.live = live
-        next(restorer.inputs(frames, 0))
+        next(flow.OpticalFlow(source, flow.dis_flow, wanted=wanted).run(frames))
         return len(read)
 
-    assert read_before_the_first(SimpleNamespace(wants_flow=lambda: True)) == 1 < read_before_the_first(None)
+    assert read_before_the_first(lambda: True) == 1 < read_before_the_first(None)
 
 
 def test_the_time_code_of_the_images_reaches_the_file(video, tmp_path):
@@ -251,23 +251,23 @@ def test_tones_that_came_from_other_frames_go(generator, kept, place):
     """By the blend, or by what the model started from. A tensor of the CPU stands in for one of a device."""
     image = sample_image(0, 32, 48)
     other = place(image + np.uint8(20))
-    result = framewise.with_source_tones(Frame(image, 1), other, upscaler(generator, scale=1, keep_tones=kept))
-    assert abs(np.asarray(result).mean() - image.mean() - (0 if kept else 20)) < 0.5
+    frame = as_frame(Predicted(0, Frame(image, 1), None, prediction=Prediction(other)))
+    stage = blend.KeepTones(SceneOverrides((), VideoOptions(), upscaler(generator, scale=1, keep_tones=kept)))
+    (result,) = through(stage, [frame])
+    assert abs(result.image.mean() - image.mean() - (0 if kept else 20)) < 0.5
 
 
 def test_what_waits_for_the_encoder_is_one_image(video):
-    frame, blended = Frame(sample_image(0, 32, 48), 0), sample_image(1, 32, 48)
-    step = Predicted(0, frame, None, prediction=Prediction(frame.image))
-    ((source, download),) = pipeline_for(plan_of(video), PlainResize()).restorer.downloads([(step, blended)])
-    assert source is frame and download.array() is blended
+    for _, frame in pipeline_for(plan_of(video), PlainResize()).frames():
+        assert not frame.side and frame.motion is None and frame.pixels.dtype == np.uint8
 
 
-@pytest.mark.parametrize(("least_bytes", "times"), [(0, 3), (3 * 2 * 16 * 24 * 3, 2), (10**9, 0)])
-def test_freed_memory_is_given_back_now_and_then(video, monkeypatch, least_bytes, times):
+@pytest.mark.parametrize(("least_pixels", "times"), [(0, 3), (3 * 16 * 24, 2), (10**9, 0)])
+def test_freed_memory_is_given_back_now_and_then(video, monkeypatch, least_pixels, times):
     calls = []
-    monkeypatch.setattr(framewise, "TRIM_FRAMES", 2)
-    monkeypatch.setattr(framewise, "TRIM_BYTES", least_bytes)
-    monkeypatch.setattr(framewise, "trim_heap", lambda: calls.append(None))
+    monkeypatch.setattr(model_stage, "TRIM_FRAMES", 2)
+    monkeypatch.setattr(model_stage, "TRIM_PIXELS", least_pixels)
+    monkeypatch.setattr(model_stage, "trim_heap", lambda: calls.append(None))
     plan = plan_of(video, temporal="off")
     assert len(list(pipeline_for(plan, PlainResize(1)).frames())) == 6
     assert len(calls) == times
@@ -276,22 +276,16 @@ def test_freed_memory_is_given_back_now_and_then(video, monkeypatch, least_bytes
 def test_each_frame_is_finished_as_its_shot_asks(video, tmp_path, generator, monkeypatch):
     (tmp_path / "shots.toml").write_text("[[shot]]\nstart = 0.1\nkeep_tones = true\n")
     plan, model = plan_of(video, shots=str(tmp_path / "shots.toml"), cuts="off"), upscaler(generator, scale=1)
-    asked, real = [], framewise.with_source_tones
-
-    def with_source_tones(frame, image, own):
-        asked.append(own.options.keep_tones)
-        return real(frame, image, own)
-
-    monkeypatch.setattr(framewise, "with_source_tones", with_source_tones)
-    list(pipeline_for(plan, model).frames())
-    assert asked == [False] * 3 + [True] * 3  # the fourth of 25 a second is the first after 0.1 s
+    monkeypatch.setattr(blend, "with_tones_of", lambda _, image: np.zeros_like(image))
+    kept = [not frame.image.any() for _, frame in pipeline_for(plan, model).frames()]
+    assert kept == [False] * 3 + [True] * 3  # the fourth of 25 a second is the first after 0.1 s
 
 
 def test_the_motion_is_estimated_as_asked(video, monkeypatch, generator):
     monkeypatch.setattr("osediff_video.temporal.raft.load_raft", lambda path, *_: f"raft of {path}")
-    model = upscaler(generator)
-    assert pipeline_for(plan_of(video, flow="x.pth"), model).restorer.estimate == "raft of x.pth"
-    assert pipeline_for(plan_of(video), model).restorer.estimate is framewise.dis_flow
+    raft, usual = (pipeline_for(plan_of(video, flow=name), upscaler(generator)) for name in ("x.pth", "dis"))
+    assert stage_of(raft, flow.OpticalFlow).estimate == "raft of x.pth"
+    assert stage_of(usual, flow.OpticalFlow).estimate is flow.dis_flow
 
 
 def test_what_is_taken_up_later_is_as_if_all_had_been_read(tmp_path, generator):

@@ -16,12 +16,12 @@ from osediff_video.job.manifest import manifest_of
 from osediff_video.options import Order, VideoOptions
 from osediff_video.parsing import parse_number, parse_time
 from osediff_video.plan import plan_video
-from osediff_video.restorers.inference import batches
 from osediff_video.run import pipeline_for
 from osediff_video.shots.cuts import read_cut_list
 from osediff_video.shots.overrides import SceneOverrides
 from osediff_video.shots.scenes import Scenes
 from osediff_video.shots.shot_list import read_shot_list
+from osediff_video.stages.model import batches
 from osediff_video.temporal.model_input import ModelInput
 from osediff_video.types import Frame
 from tests.support.media_files import FAST, sample_image
@@ -194,7 +194,7 @@ def test_a_batch_is_treated_alike(video, generator):
     steps = [
         ModelInput(n, Frame(sample_image(n), n, settings_index=table), None) for n, table in enumerate(tables, 100)
     ]
-    grouped = [[step.frame.settings_index for step in batch] for batch in batches(steps, treatments, 10**6, (64, 64))]
+    grouped = [[step.frame.settings_index for step in batch] for batch in batches(steps, treatments, (64, 64))]
     assert grouped == [[None, None], [0, 0, 0, 0], [0], [None]]
 
 

@@ -23,7 +23,8 @@ from osediff_video.plan import plan_video
 from osediff_video.shots.prompts import ShotPrompt, with_embeddings
 from osediff_video.shots.scenes import Scenes
 from osediff_video.shots.shot_list import ShotSettings
-from osediff_video.temporal.blend import WARMUP_FRAMES, LatentBlend, PixelBlend, State, choose_blend
+from osediff_video.stages.blend import TemporalBlend
+from osediff_video.temporal.blend import LatentBlend, PixelBlend, State, choose_blend
 from osediff_video.temporal.color_stats import smooth_color_stats
 from osediff_video.temporal.flow import Motion, motion
 from osediff_video.temporal.model_input import ModelInput, Predicted, with_optical_flow
@@ -120,7 +121,7 @@ def test_low_bands_of_what_is_invented_are_held_more_than_its_detail():
 
 
 def test_a_segment_forgets_less_than_can_be_seen():
-    assert VideoOptions().temporal_strength ** WARMUP_FRAMES < 0.02
+    assert VideoOptions().temporal_strength ** TemporalBlend.context < 0.02
 
 
 def test_tones_reach_a_revised_image():

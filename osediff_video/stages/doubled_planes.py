@@ -1,18 +1,20 @@
 """Bring a frame of any format to the 4:2:0 planes that the compact network reads, and its result to the output."""
 
-from dataclasses import dataclass, replace
+from collections.abc import Callable
+from dataclasses import dataclass
+from functools import partial
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
 from numpy.typing import NDArray
 
 from image_core.compact.doubler import Doubled, Floats
-from image_core.images import to_eight_bit
+from image_core.images import AnyImage, to_eight_bit
 from image_core.plane_fixes import bilinear, degradation, with_colors_of
-from osediff_video.plan import VideoPlan
-from osediff_video.restorers.resampling import Layout, layout, resampled
+from osediff_video.stages.resampling import Layout, layout, resampled
 from osediff_video.types import ColorTags, Frame, Planes
 from osediff_video.types.color import BT709
+from osediff_video.types.frame import Samples, Unrounded
 from osediff_video.types.planes import CENTER, TOP_LEFT
 
 if TYPE_CHECKING:
@@ -55,47 +57,70 @@ class OutputGrid:
     siting: tuple[float, float]
 
     @classmethod
-    def of(cls, planes: Planes, plan: VideoPlan) -> "OutputGrid":
-        size, subsampled = (plan.height, plan.width), min(planes.subsampling) >= 2
-        subsampling, siting = ((2, 2), plan.encoder.siting) if subsampled else (planes.subsampling, planes.siting)
+    def of(cls, planes: Planes, size: tuple[int, int], encoded_siting: tuple[float, float]) -> "OutputGrid":
+        subsampled = min(planes.subsampling) >= 2
+        subsampling, siting = ((2, 2), encoded_siting) if subsampled else (planes.subsampling, planes.siting)
         chroma_shape = [-(-side // step) for side, step in zip(size, subsampling[::-1], strict=True)]
         return cls((layout(size, size), *2 * [layout(chroma_shape, size, subsampling, siting)]), subsampling, siting)
 
-    def frame(self, source: Frame, planes: Planes, finished: list[NDArray[Any]]) -> Frame:
-        """Return the output frame. finished: its first planes; the others are resampled from the source's `planes`."""
-        depth = planes.bit_depth
-        y, u, v = finished + [lanczos(planes, index, self.layouts[index], depth) for index in range(len(finished), 3)]
-        made = Planes(y, u, v, depth, planes.color, self.subsampling, self.siting)
-        if source.planes is not None:
-            return replace(source, planes=made)
-        return replace(source, image=to_eight_bit(made.rgb) if source.image.dtype == np.uint8 else made.rgb)
 
+@dataclass(frozen=True)
+class DoubledPicture(Unrounded):
+    """Hold the network's result, which is resampled to `grid` when it is asked for.
 
-def restored_planes(planes: Planes, doubled: Doubled | None, model: "Upscaler") -> list[tuple[Any, Layout]]:
-    """Return those of the network's planes that the output gets: luma, and usually chroma."""
-    if doubled is None:
-        return []
-    twice = [2 * side for side in planes.y.shape]
-    restored = [(doubled[0], layout(doubled[0].shape, twice))]
-    # the network's chroma would lose what clean 4:2:2 and 4:4:4 have; flat chroma, as in black and white, stays flat
-    if (min(planes.subsampling) >= 2 or model.restores) and (np.ptp(planes.u) or np.ptp(planes.v)):
-        restored += [(plane, layout(plane.shape, twice, (2, 2), CENTER)) for plane in doubled[1]]
-    return restored
+    planes: of the source, from `planes_of`. doubled: None gives Lanczos. is_rgb: the source was. place: for errors.
+    """
 
+    planes: Planes
+    doubled: Doubled | None
+    grid: OutputGrid
+    model: "Upscaler"
+    is_rgb: int
+    place: str
 
-def is_adjusted(model: "Upscaler") -> bool:
-    return model.options.strength < 1 or model.adjusts_output
+    @property
+    def size(self) -> tuple[int, int]:
+        rows, columns = self.grid.layouts[0]
+        return rows.samples, columns.samples
 
+    @property
+    def is_adjusted(self) -> bool:
+        return self.model.options.strength < 1 or self.model.adjusts_output
 
-def output_frame(frame: Frame, planes: Planes, doubled: Doubled | None, plan: VideoPlan, model: "Upscaler") -> Frame:
-    """Return a frame of the output size: the network's result, or Lanczos without one. planes: from `planes_of`."""
-    grid, restored = OutputGrid.of(planes, plan), restored_planes(planes, doubled, model)
-    targets = grid.layouts
-    if is_adjusted(model):
-        pairs = [(resampled(*own, targets[i]), lanczos(planes, i, targets[i])) for i, own in enumerate(restored)]
-        restored = list(zip(adjusted(pairs, planes, grid.subsampling, model), targets, strict=False))
-    finished = [resampled(*own, targets[i], unit_of(planes), planes.bit_depth) for i, own in enumerate(restored)]
-    return grid.frame(frame, planes, finished)
+    def rgb(self) -> AnyImage:
+        return Frame(pixels=self.fetch(self.is_rgb or self.planes.bit_depth)()).image
+
+    def fetch(self, bit_depth: int) -> Callable[[], Samples]:
+        return partial(self.rounded, bit_depth)
+
+    def restored(self) -> list[tuple[Any, Layout]]:
+        """Return those of the network's planes that the output gets: luma, and usually chroma."""
+        planes, doubled = self.planes, self.doubled
+        if doubled is None:
+            return []
+        twice = [2 * side for side in planes.y.shape]
+        restored = [(doubled[0], layout(doubled[0].shape, twice))]
+        # the network's chroma would lose what clean 4:2:2 and 4:4:4 have; flat chroma, as in black and white, stays so
+        if (min(planes.subsampling) >= 2 or self.model.restores) and (np.ptp(planes.u) or np.ptp(planes.v)):
+            restored += [(plane, layout(plane.shape, twice, (2, 2), CENTER)) for plane in doubled[1]]
+        return restored
+
+    def rounded(self, bit_depth: int) -> Samples:
+        planes, restored, targets = self.planes, self.restored(), self.grid.layouts
+        if self.is_adjusted:
+            pairs = [(resampled(*own, targets[i]), lanczos(planes, i, targets[i])) for i, own in enumerate(restored)]
+            restored = list(zip(adjusted(pairs, planes, self.grid.subsampling, self.model), targets, strict=False))
+        finished = [resampled(*own, targets[i], unit_of(planes), planes.bit_depth) for i, own in enumerate(restored)]
+        return self.completed(finished, bit_depth)
+
+    def completed(self, finished: list[NDArray[Any]], bit_depth: int) -> Samples:
+        """Return the picture. finished: its first planes; the others are resampled from the source's."""
+        planes, grid, depth = self.planes, self.grid, self.planes.bit_depth
+        y, u, v = finished + [lanczos(planes, index, grid.layouts[index], depth) for index in range(len(finished), 3)]
+        made = Planes(y, u, v, depth, planes.color, grid.subsampling, grid.siting)
+        if not self.is_rgb:
+            return made
+        return to_eight_bit(made.rgb) if bit_depth <= 8 else made.rgb
 
 
 def adjusted(

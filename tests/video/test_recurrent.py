@@ -1,4 +1,4 @@
-"""The contract of `Restorer`, for every kind of model; and what the recurrent one does with formats and options."""
+"""What the recurrent stages do with segments, formats and options."""
 
 import subprocess
 import sys
@@ -14,12 +14,13 @@ from osediff_video import Encoding, UpscaleOptions, VideoOptions, load_upscaler,
 from osediff_video.options import Order
 from osediff_video.plain_resize import PlainResize
 from osediff_video.plan import plan_video
-from osediff_video.restorers.recurrent import WARMUP_FRAMES
-from osediff_video.restorers.resampling import layout, resampled
 from osediff_video.run import pipeline_for
+from osediff_video.stages.recurrent import WARMUP_FRAMES, Recurrence
+from osediff_video.stages.resampling import layout, resampled
 from osediff_video.types.planes import CENTER, LEFT
 from tests.support import community_models
 from tests.support.media_files import read
+from tests.support.stages import stage_of
 from tests.support.tiny_compact import pan, write_clip, write_model
 from tests.support.tiny_lite import upscaler as one_step
 
@@ -47,7 +48,7 @@ def restored(*given, **named):
 
 
 def test_the_pipeline_imports_no_torch():
-    code = "import sys, osediff_video.pipeline; sys.exit('torch' in sys.modules)"
+    code = "import sys, osediff_video.chain; sys.exit('torch' in sys.modules)"
     assert subprocess.run([sys.executable, "-c", code], check=False).returncode == 0
 
 
@@ -70,8 +71,9 @@ def test_a_segment_is_the_same_alone_as_in_the_whole(tmp_path, generator, tiny, 
 def test_a_segment_computes_its_frames_and_their_warmup_only(tmp_path, tiny, monkeypatch, cut_s, warmup):
     (cuts := tmp_path / "cuts.txt").write_text(str(cut_s))
     made = pipeline(write_clip(tmp_path / "in.mkv", pan(51, 16, 24)), tiny, cuts=str(cuts))
-    step, positions = made.restorer.step, []
-    monkeypatch.setattr(made.restorer, "step", lambda *given: positions.append(given[0].position) or step(*given))
+    stage = stage_of(made, Recurrence)
+    step, positions = stage.step, []
+    monkeypatch.setattr(stage, "step", lambda *given: positions.append(given[0].frame.index) or step(*given))
     assert len(list(made.frames(24, 48))) == 24 and positions == list(range(24 - warmup, 48))
 
 

@@ -4,7 +4,6 @@ import time
 from collections.abc import Iterable, Iterator
 from concurrent.futures import FIRST_COMPLETED, Future, wait
 from dataclasses import replace
-from fractions import Fraction
 from typing import Any
 
 import cv2
@@ -15,9 +14,10 @@ from image_core.device.transfer import upload
 from image_core.images import ImageArray
 from image_core.upscalers.interface import Prediction, Request, Size, Upscaler
 from osediff_video.prefetch import prefetch
-from osediff_video.restorers.inference import request_of
-from osediff_video.restorers.pace import FAST, FULL, RESIZED, Pace
 from osediff_video.shots.overrides import SceneOverrides
+from osediff_video.stage import Format
+from osediff_video.stages.model import Model, request_of
+from osediff_video.stages.pace import FAST, FULL, RESIZED, Pace
 from osediff_video.temporal.model_input import ModelInput, Predicted
 
 ROUNDS = 3
@@ -27,22 +27,21 @@ WORTHWHILE = 0.9
 """The mode without the UNet is used only if it takes at most this share of the time."""
 
 
-class LiveScheduler:
-    """Replace `with_predictions` for live video. Times each mode first. shape, rate: of the input's frames."""
+class LiveModel(Model):
+    """Run the model within the deadlines of live video. Times each mode first."""
 
-    def __init__(
-        self, overrides: SceneOverrides, size: Size, shape: tuple[int, ...], rate: Fraction, latency_s: float
-    ) -> None:
-        self.overrides, self.size, usual = overrides, size, overrides.usual.upscaler
+    def __init__(self, overrides: SceneOverrides, source: Format, size: Size) -> None:
+        super().__init__(overrides, source, size)
+        usual, shape = self.upscaler, (*source.size, 3)
         costs = {FULL: cost_of(usual, size, shape), RESIZED: 0.0}
         if (fast := without_unet(usual)) and (cost := cost_of(fast, size, shape)) <= WORTHWHILE * costs[FULL]:
             costs[FAST] = cost  # not with a light UNet, which takes next to no time
-        self.pace = Pace(latency_s, usual.workers.count, costs, float(1 / rate))
+        self.pace = Pace(overrides.usual.options.latency_s, usual.workers.count, costs, float(1 / source.frame_rate))
 
-    def __call__(self, inputs: Iterable[ModelInput]) -> Iterator[Predicted]:
+    def predictions(self, inputs: Iterable[ModelInput]) -> Iterator[Predicted]:
         """Add a prediction to each frame, in order. A frame that misses its deadline is resized instead."""
-        was_resized, upscaler = False, self.overrides.usual.upscaler
-        submitted = self.submitted(inputs)
+        was_resized, upscaler = False, self.upscaler
+        submitted = self.scheduled(inputs)
         is_serial = upscaler.device_type == "mps"  # two threads in torch end the process there, in torch 2.14
         for step, pending, mode in submitted if is_serial else prefetch(submitted, self.pace.workers + 1):
             if pending and wait([pending.future], max(0.0, self.pace.time_left(step.position))).not_done:
@@ -56,7 +55,7 @@ class LiveScheduler:
             yield replace(step.with_prediction(prediction), repeated=repeated, motion=motion)
             was_resized = pending is None
 
-    def submitted(self, inputs: Iterable[ModelInput]) -> Iterator[tuple[ModelInput, Pending[Prediction] | None, int]]:
+    def scheduled(self, inputs: Iterable[ModelInput]) -> Iterator[tuple[ModelInput, Pending[Prediction] | None, int]]:
         """Start each frame as it arrives, in the mode that its deadline allows; None is to be resized.
 
         A repeated frame reuses the last one, unless that was resized and there is time now.

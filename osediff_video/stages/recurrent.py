@@ -1,7 +1,8 @@
 """Restore frames on their YUV planes with the compact network, which also reads its last output and the next frame."""
 
 from collections import deque
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterator
+from contextlib import AbstractContextManager
 from dataclasses import dataclass, replace
 from functools import partial
 from itertools import chain, islice, pairwise
@@ -14,23 +15,23 @@ from numpy.typing import NDArray
 from image_core.compact.doubler import Doubled, Floats, FrameInput, Neighbour
 from image_core.compact.upscaler import CompactUpscaler
 from image_core.device.processor import cores
+from image_core.device.workers import Workers
 from image_core.errors import NotFiniteError
+from image_core.upscalers.interface import Size
 from osediff_video.options import VideoOptions
 from osediff_video.plan import VideoPlan
 from osediff_video.prefetch import parallel_map
-from osediff_video.restorers.doubled_planes import network_input, output_frame, planes_of
-from osediff_video.restorers.estimator import flow_estimator
-from osediff_video.restorers.pace import Pace
-from osediff_video.restorers.queues import overlapped, watch
-from osediff_video.restorers.regions import double_regions
-from osediff_video.shots.overrides import SceneOverrides
-from osediff_video.shots.scenes import Scenes
+from osediff_video.shots.overrides import Settings
+from osediff_video.stage import Format, Stage
+from osediff_video.stages.doubled_planes import DoubledPicture, OutputGrid, network_input, planes_of
+from osediff_video.stages.regions import double_regions
 from osediff_video.temporal.coarse_flow import coarse_flow, flow_image
-from osediff_video.temporal.flow import MOST_FLOW_THREADS, dis_flow, in_pixels
+from osediff_video.temporal.flow import MOST_FLOW_THREADS, Estimator, dis_flow, in_pixels
 from osediff_video.temporal.reuse import HELD_AHEAD, Change, Signature, StillBlocks, change_between, is_held, signature
 from osediff_video.types import Frame, Planes
 
 T = TypeVar("T")
+SettingsOf = Callable[[Frame], Settings]
 
 WARMUP_FRAMES = 6
 """The recurrence restarts this many frames before each segment, which costs as many more passes of the network."""
@@ -41,8 +42,8 @@ SETTLING_FRAMES, RESTORATION_SETTLING_FRAMES = 4, 8
 LONGEST_HOLD = 3
 """The network looks so far ahead for the next drawing: a repeated one tells it nothing."""
 
-QUEUED_BYTES = 48
-"""Of a source pixel in a queue: the frame, the network's input and its output."""
+INPUT_BYTES, OUTPUT_BYTES = 12, 24
+"""Of a source pixel: the network's input and its output."""
 
 
 @dataclass
@@ -54,7 +55,6 @@ class Input:
     """
 
     frame: Frame
-    position: int
     planes: Planes
     luma: Floats
     chroma: Floats
@@ -73,66 +73,44 @@ class State:
     still: StillBlocks | None
 
 
-Pair = tuple[Input, Input | None]
-"""A frame and the next one that differs."""
+def reuses(options: VideoOptions) -> bool:
+    return options.temporal != "off" and options.reuse and not options.realtime
 
 
-class RecurrentRestorer:
-    """Implement `Restorer`. Raises MediaError for --shots, CheckpointError for options that need a latent."""
+class CoarseFlow(Stage):
+    """Attach the network's `Input`: its planes, their optical flow, and whether the frame repeats a drawing.
 
-    pace: Pace | None = None
-    keeps_tensors = False
+    wanted: for live video, whether the present frame needs flow.
+    """
 
-    def __init__(self, plan: VideoPlan, upscaler: CompactUpscaler, scenes: Scenes) -> None:
-        if plan.options.uncertainty:
-            upscaler.require_latent("--uncertainty")
-        self.plan, self.upscaler, self.temporal = plan, upscaler, plan.options.temporal != "off"
-        self.overrides = SceneOverrides(scenes.shots, plan.options, upscaler)
-        self.estimate = flow_estimator(plan, upscaler)
-        self.reuses = self.temporal and plan.options.reuse and not plan.options.realtime
-        self.context_frames = WARMUP_FRAMES if self.temporal else 0
-        self.lookahead_frames = LONGEST_HOLD + HELD_AHEAD if self.reuses else int(self.temporal)
-        self.buffers: dict[str, Floats] = {}
+    context, restarts = 1, False
 
-    def restore(self, frames: Iterator[Frame], first: int, start: int, end: int | None) -> Iterator[Frame]:
-        plan, begin = self.plan, max(first, start - self.context_frames)
-        item_bytes = QUEUED_BYTES * plan.info.height * plan.info.width
-        needed = (self.prepared(frame, position) for position, frame in enumerate(frames, first) if position >= begin)
-        inputs: Iterator[Input] = parallel_map(pairwise(chain([None], needed)), self.with_flow, self.flow_threads)
-        if self.estimate is dis_flow or self.upscaler.device_type != "mps":  # torch 2.14 bears one thread there
-            inputs = overlapped(inputs, item_bytes, partial(watch, plan))
-        pairs = (pair for pair in self.paired(inputs) if end is None or pair[0].position < end)
-        return overlapped(self.finished(overlapped(self.doubled(pairs, start), item_bytes, most=1)), item_bytes // 4)
+    def __init__(self, plan: VideoPlan, estimate: Estimator, wanted: Callable[[], bool] | None = None) -> None:
+        self.estimate, self.wanted = estimate, wanted or (lambda: True)
+        self.temporal, self.reuses = plan.options.temporal != "off", reuses(plan.options)
+        self.lookahead, self.uses_device = HELD_AHEAD if self.reuses else 0, estimate is not dis_flow
+        self.frame_bytes = INPUT_BYTES * plan.info.height * plan.info.width
+        # RAFT has the device or all cores as it is; a live frame would wait for the others in flight
+        self.threads = 1 if self.uses_device or wanted else max(1, min(cores() // 2, MOST_FLOW_THREADS))
 
-    def paired(self, inputs: Iterator[Input]) -> Iterator[Pair]:
-        """Mark the frames that repeat a drawing, and give each frame the next one that does not."""
-        if not self.reuses:
-            return ((now, later[0] if later else None) for now, later in with_later(inputs, 1))
-        marked = (
-            replace(now, repeated=True) if is_held(now.change, now.flow, [one.change for one in later]) else now
-            for now, later in with_later(inputs, HELD_AHEAD)
-        )
-        return (
-            (now, next((one for one in later if not one.repeated), later[-1] if later else None))
-            for now, later in with_later(marked, LONGEST_HOLD)
-        )
+    def run(self, frames: Iterator[Frame]) -> Iterator[Frame]:
+        inputs = parallel_map(pairwise(chain([None], map(self.prepared, frames))), self.with_flow, self.threads)
+        for now, later in with_later(inputs, self.lookahead):
+            held = self.reuses and is_held(now.change, now.flow, [one.change for one in later])
+            yield now.frame.with_side(replace(now, repeated=True) if held else now)
 
-    @property
-    def flow_threads(self) -> int:
-        return max(1, min(cores() // 2, MOST_FLOW_THREADS)) if self.estimate is dis_flow else 1
-
-    def prepared(self, frame: Frame, position: int) -> Input:
+    def prepared(self, frame: Frame) -> Input:
         planes = planes_of(frame)
         luma, chroma = network_input(planes)
         smoothed = flow_image(luma) if self.temporal else None
         own = signature(smoothed, chroma) if self.reuses and smoothed is not None else None
-        return Input(frame, position, planes, luma, chroma, smoothed, signature=own)
+        return Input(frame, planes, luma, chroma, smoothed, signature=own)
 
     def with_flow(self, pair: tuple[Input | None, Input | None]) -> Input:
         """Relate the second of two frames to the first."""
         previous, current = pair
         assert current is not None
-        if previous is None or current.frame.cut:
+        if previous is None or current.frame.cut or not self.wanted():
             return current
         if current.signature is not None and previous.signature is not None:
             current.change = change_between(previous.signature, current.signature)
@@ -144,26 +122,51 @@ class RecurrentRestorer:
         if self.estimate is dis_flow:
             current.flow = coarse_flow(current.flow_input, previous.flow_input)
         else:
-            self.upscaler.workers.set_threads()
             flow, shape = self.estimate(current.frame.image, previous.frame.image), current.flow_input.shape
             current.flow = cv2.resize(in_pixels(flow, *shape), shape[::-1]).transpose(2, 0, 1).copy()
         return current
 
-    def doubled(self, pairs: Iterable[Pair], start: int) -> Iterator[tuple[Input, Doubled | None]]:
-        """Run the network, and yield its results from frame number `start` on."""
+
+class Recurrence(Stage):
+    """Run the network after `CoarseFlow`, and resample its result to `size`. Raises NotFiniteError.
+
+    workers: for a first stage, those of the main model, whose number of threads it takes.
+    """
+
+    picture = DoubledPicture
+
+    def __init__(
+        self,
+        plan: VideoPlan,
+        upscaler: CompactUpscaler,
+        settings_of: SettingsOf,
+        size: Size,
+        workers: Workers | None = None,
+    ) -> None:
+        self.plan, self.upscaler, self.settings_of, self.size = plan, upscaler, settings_of, size
+        temporal = plan.options.temporal != "off"
+        self.context = WARMUP_FRAMES if temporal else 0
+        self.lookahead = LONGEST_HOLD if reuses(plan.options) else int(temporal)
+        self.frame_bytes = OUTPUT_BYTES * plan.info.height * plan.info.width
+        self.buffers: dict[str, Floats] = {}
+        self.workers = workers
+
+    def output(self, source: Format) -> Format:
+        return replace(source, height=self.size[0], width=self.size[1])
+
+    def running(self) -> AbstractContextManager[object]:
+        return self.upscaler.scheduler.running(*self.size, self.workers.threads if self.workers else None)
+
+    def run(self, frames: Iterator[Frame]) -> Iterator[Frame]:
         last: State | None = None
-        context: deque[Pair] = deque(maxlen=self.context_frames)
-        for current, following in pairs:
-            if current.frame.cut:  # nothing before it counts
-                context.clear()
-            if current.position >= start:
-                if current.position % self.plan.segment_frames == 0:
-                    last = None
-                    for pair in context:
-                        last = self.step(*pair, last)
-                last = self.step(current, following, last)
-                yield current, last.doubled
-            context.append((current, following))
+        for current, following in self.paired(frames):
+            last = self.step(current, following, last)
+            yield self.result(current, last.doubled)
+
+    def paired(self, frames: Iterator[Frame]) -> Iterator[tuple[Input, Input | None]]:
+        """Yield each frame with the next one that does not repeat it."""
+        for now, later in with_later((frame.side[Input] for frame in frames), self.lookahead):
+            yield now, next((one for one in later if not one.repeated), later[-1] if later else None)
 
     def step(self, current: Input, following: Input | None, last: State | None) -> State:
         """Double one frame. A repeated frame repeats the result within its segment, so that it cannot drift."""
@@ -175,10 +178,10 @@ class RecurrentRestorer:
         if following is not None and following.flow is not None:
             # the negative of its flow is close to the forward flow
             ahead = Neighbour(following.luma, -following.flow, following.chroma)
-        scene = self.overrides.at(current.frame)
+        scene, on_device = self.settings_of(current.frame), not isinstance(current.luma, np.ndarray)
         model, bias = cast(CompactUpscaler, scene.upscaler), temporal_bias(scene.options)
-        frame = FrameInput(current.luma, current.chroma, previous, ahead, bias, self.buffers, self.keeps_tensors)
-        double = partial(model.double, size=(self.plan.height, self.plan.width))
+        frame = FrameInput(current.luma, current.chroma, previous, ahead, bias, self.buffers, on_device)
+        double = partial(model.double, size=self.size)
         try:
             if current.signature is None:
                 return State(double(frame), None)
@@ -189,23 +192,27 @@ class RecurrentRestorer:
             doubled = double(frame) if regions is None else double_regions(double, frame, regions, last.doubled)
             return State(doubled, last.still)
         except NotFiniteError as error:
-            raise self.not_finite(current) from error
+            raise NotFiniteError(0, self.place(current.frame)) from error
 
-    def not_finite(self, source: Input) -> NotFiniteError:
-        time_s = float(source.frame.pts * self.plan.info.time_base)
-        return NotFiniteError(0, f"frame {source.position + 1}, at {time_s:.3f} s")
+    def result(self, source: Input, doubled: Doubled | None) -> Frame:
+        frame, grid = source.frame, OutputGrid.of(source.planes, self.size, self.plan.encoder.siting)
+        model = self.settings_of(frame).upscaler
+        picture = self.picture(
+            source.planes, doubled, grid, model, 0 if frame.planes else 8 * frame.image.itemsize, self.place(frame)
+        )
+        return replace(frame, pixels=picture)
 
-    def finished(self, results: Iterable[tuple[Input, Doubled | None]]) -> Iterator[Frame]:
-        for source, doubled in results:
-            model = self.overrides.at(source.frame).upscaler
-            yield output_frame(source.frame, source.planes, doubled, self.plan, model)
+    def place(self, frame: Frame) -> str:
+        return f"frame {frame.index + 1}, at {float(frame.pts * self.plan.info.time_base):.3f} s"
 
 
 def with_later(items: Iterator[T], count: int) -> Iterator[tuple[T, list[T]]]:
     """Yield each item with up to `count` of those after it."""
     window = deque(islice(items, count))
+    for item in items:
+        window.append(item)
+        yield window.popleft(), list(window)
     while window:
-        window.extend(islice(items, 1))
         yield window.popleft(), list(window)
 
 

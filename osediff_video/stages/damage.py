@@ -29,9 +29,9 @@ from osediff_video.media.reading.glimpse import glimpse
 from osediff_video.media.reading.reader import VideoSource
 from osediff_video.plan import VideoPlan
 from osediff_video.prefetch import parallel_map
-from osediff_video.restorers.doubled_planes import network_input, planes_of
 from osediff_video.shots.scenes import Scenes
 from osediff_video.sources.folder import FolderSource
+from osediff_video.stages.doubled_planes import network_input, planes_of
 from osediff_video.suffixes import PIPE
 from osediff_video.types import Frame, Source
 

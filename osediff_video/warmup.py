@@ -1,0 +1,189 @@
+"""Run one stage over a range of frames: restart it where a resumed job would, and check what it yields."""
+
+import sys
+import threading
+from collections import deque
+from collections.abc import Callable, Generator, Iterator
+from dataclasses import dataclass, replace
+
+from image_core.errors import OseDiffError, StageError
+from osediff_video.stage import Format, Stage
+from osediff_video.types import Frame
+
+NEVER = sys.maxsize // 2
+"""A frame number that no video reaches."""
+
+
+@dataclass(frozen=True)
+class Span:
+    """Hold the numbers of the source frames that a stage yields, from `start` to before `end`.
+
+    It covers whole segments, and `before` and `after` more frames: the context and lookahead of the later stages.
+    start may be negative.
+    """
+
+    start: int
+    end: int
+    segment_frames: int
+    before: int = 0
+    after: int = 0
+
+    def needed_by(self, stage: Stage) -> "Span":
+        """Return the span of the stage's input."""
+        less, more = stage.context, stage.lookahead
+        return Span(self.start - less, self.end + more, self.segment_frames, self.before + less, self.after + more)
+
+    def is_boundary(self, index: int) -> bool:
+        """Return whether the span of some segment starts with this frame, or ends before it."""
+        return 0 in ((index + self.before) % self.segment_frames, (index - self.after) % self.segment_frames)
+
+
+@dataclass(frozen=True)
+class Link:
+    """Hold a stage with what the runner knows of its place in the chain.
+
+    output: its format. is_retimed: a source frame may have several frames by now. keeps_context: the context of the
+    next segment is kept until that begins; else a second run warms up beside the first, and no frames are kept.
+    """
+
+    stage: Stage
+    span: Span
+    output: Format
+    is_retimed: bool = False
+    keeps_context: bool = False
+
+    def error(self, problem: str) -> StageError:
+        return StageError(f"the stage {self.stage.name} {problem}")
+
+
+class Run:
+    """Hold one call of `Stage.run`. It reads from frame `first` on; its results count from `start` to before `stop`.
+
+    read: appends a frame to `waiting`, and returns whether there was one.
+    """
+
+    def __init__(self, link: Link, read: Callable[[], bool], first: int, start: int, stop: int) -> None:
+        self.link, self.read, self.next_index, self.start, self.stop = link, read, first, start, stop
+        self.waiting = deque[Frame]()
+        self.results: Iterator[Frame] | None = None
+        self.ahead: Frame | None = None
+
+    def inputs(self) -> Iterator[Frame]:
+        while (self.waiting or self.read()) and self.waiting[0].index < self.stop + self.link.stage.lookahead:
+            yield self.waiting.popleft()
+
+    def peek(self) -> Frame | None:
+        """Return the stage's next result, without taking it."""
+        self.results = self.results or iter(self.link.stage.run(self.inputs()))
+        if self.ahead is None:
+            self.ahead = next(self.results, None)
+        if not isinstance(self.ahead, Frame | None):
+            raise self.link.error(f"yielded a {type(self.ahead).__name__}; expected a Frame")
+        return self.ahead
+
+    def take(self) -> list[Frame]:
+        """Return the frames that the stage makes of the next source frame."""
+        link, index, found = self.link, self.next_index, list[Frame]()
+        while (link.is_retimed or not found) and (frame := self.peek()) and frame.index <= index:
+            if frame.index < index:
+                raise link.error(f"yielded frame {frame.index + 1} again; expected a changed copy of each, in order")
+            if frame.size != link.output.size:
+                sizes = (f"{width} x {height}" for height, width in (frame.size, link.output.size))
+                raise link.error("yielded a frame of {}; expected {}, as its output() states".format(*sizes))
+            self.ahead, found = None, [*found, frame]
+        if not found:
+            raise link.error(f"yielded nothing for frame {index + 1}; expected a changed copy of each, in order")
+        self.next_index += 1
+        return found
+
+    def close(self) -> None:
+        if isinstance(self.results, Generator):
+            self.results.close()
+        self.results = None  # which refers to this run, and would keep its frames until the next garbage collection
+
+
+class Driver:
+    """Feed the frames of `span.needed_by(stage)` to a stage, and yield those of `span`."""
+
+    def __init__(self, link: Link, frames: Iterator[Frame]) -> None:
+        self.link, self.stage, self.span, self.frames = link, link.stage, link.span, frames
+        self.index = max(0, self.span.start - self.stage.context)
+        self.newest, self.next_start = self.index - 1, self.span.start
+        self.runs: list[Run] = []
+        self.reading = threading.Lock()  # a stage may read in a thread of its own
+        self.upstream_error: Exception | None = None
+
+    def results(self) -> Generator[Frame, None, None]:
+        """Yield the stage's frames. Raises StageError, or the `OseDiffError` that a stage raises."""
+        try:
+            while self.index < self.span.end and self.has_frame():
+                yield from self.step()
+                self.index += 1
+            if self.index < self.span.end and any(run.next_index == self.index and run.peek() for run in self.runs):
+                raise self.link.error("yielded more frames than it was given")
+        except (OseDiffError, MemoryError):
+            raise
+        except Exception as error:
+            if error is self.upstream_error:
+                raise
+            reason = " ".join(str(error).split())
+            raise self.link.error(f"failed at frame {self.index + 1} ({type(error).__name__}: {reason})") from error
+        finally:
+            while self.runs:
+                self.runs.pop().close()
+            if isinstance(self.frames, Generator):
+                self.frames.close()
+
+    def has_frame(self) -> bool:
+        """Return whether the video reaches the present frame."""
+        if self.runs and not self.stage.restarts:
+            self.runs[0].peek()  # live video must not wait for a frame that the stage has not asked for
+        while self.newest < self.index:
+            if not self.read():
+                return self.newest >= self.index
+        return True
+
+    def step(self) -> list[Frame]:
+        """Take the runs past the present source frame, and return the results that count."""
+        index, kept = self.index, list[Frame]()
+        for run in tuple(self.runs):
+            if max(index, run.start) >= run.stop:
+                run.close()
+                self.runs.remove(run)
+            elif index >= run.start or not self.link.keeps_context:
+                while run.next_index <= index:
+                    results = run.take()
+                kept = results if index >= run.start else kept
+        return kept
+
+    def read(self) -> bool:
+        """Hand the next input frame to every run; return whether there was one."""
+        with self.reading:
+            try:
+                frame = next(self.frames, None)
+            except Exception as error:
+                self.upstream_error = error
+                raise
+            if frame is None:
+                return False
+            if frame.index > self.newest:
+                self.start_runs(frame)
+            frame = replace(frame, boundary=self.span.is_boundary(frame.index))
+            for run in tuple(self.runs):
+                run.waiting.append(frame)
+            self.newest = frame.index
+            return True
+
+    def start_runs(self, frame: Frame) -> None:
+        """Add the runs that begin with a frame."""
+        index, span = frame.index, self.span
+        if frame.cut and self.stage.restarts and self.runs:
+            # the scene's run takes the place of all that have begun, also of those that are warming up
+            for run in self.runs:
+                run.stop = min(run.stop, index)
+            self.runs.append(Run(self.link, self.read, index, max(index, span.start), self.next_start))
+        while self.next_start - self.stage.context <= index and self.next_start < span.end:
+            start = self.next_start
+            length = self.stage.beside if start == span.start and self.stage.beside else span.segment_frames
+            self.next_start = start + length if self.stage.restarts else NEVER
+            self.runs.append(Run(self.link, self.read, index, start, self.next_start))
