@@ -133,7 +133,7 @@ class OptionSpec:
     @property
     def _holds_text(self) -> bool:
         """Return whether the field is a string, as which a number has to be converted too."""
-        return self.owner.__annotations__[self.name] in (str, str | None)
+        return any(one.name == self.name and one.type in (str, str | None) for one in fields(self.owner))
 
     @property
     def _range_words(self) -> str:
@@ -202,6 +202,7 @@ def documented(owner: type[T]) -> type[T]:
         facts = [f"One of {', '.join(map(repr, spec.choices))}."] if spec.kind == "choice" else []
         facts += [f"{spec._range_words.capitalize()}{', or auto' * spec.auto}."] if spec.range else []
         facts += [f"None: {spec.unset}."] if spec.unset and spec.optional else []
+        facts += ["Can be set per scene."] if spec.per_scene else []
         lines.append(f"{spec.name}: {in_python(' '.join([text, *facts]))}")
     head, _, rest = (owner.__doc__ or "").partition("\n\n")
     indent = "    " if rest.startswith(" ") else ""  # Python 3.13 dedents docstrings
