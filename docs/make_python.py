@@ -15,10 +15,10 @@ GROUPS = {
     "Functions": (
         "upscale", "upscale_image", "upscale_frames", "load_upscaler", "probe", "preview", "still", "read_frame",
         "read_preset", "preset_names", "model_names", "unfinished_frames", "discard_unfinished", "summarize",
-        "output_name", "browser_clip", "list_models", "pull_model", "estimate_damage", "option_specs",
+        "output_name", "browser_clip", "list_models", "pull_model", "estimate_damage", "option_specs", "chosen_model",
     ),
     "Models and settings": (
-        "Upscaler", "UpscaleOptions", "AsPublished", "VideoOptions", "Encoding", "Preset", "OptionSpec",
+        "Upscaler", "UpscaleOptions", "AsPublished", "VideoOptions", "Encoding", "Preset", "OptionSpec", "ChosenModel",
     ),
     "Results": ("Result", "Progress", "VideoPlan", "ImagePlan", "Preview", "Still", "Summary", "Damage", "ModelInfo"),
     "Errors": (

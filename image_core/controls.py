@@ -36,6 +36,9 @@ STEP = 0.05
 LEAST_DENOISE = STEP
 """What auto chooses for a source without noise. 0 asks to keep grain, and so keeps some of a codec's noise too."""
 
+USUAL_DENOISE = 0.5
+"""What auto is for a community model with this control: the default of realesr-general's authors."""
+
 VISIBLE = Controls(denoise=0.15, deblur=0.1, dehalo=0.1, deblock=0.1)
 """Smaller estimates are within the estimator's error: alone, they do not make a source count as damaged."""
 

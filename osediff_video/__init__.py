@@ -31,6 +31,7 @@ if TYPE_CHECKING:
     from osediff_video.plan import VideoPlan
     from osediff_video.run import Progress, Result
     from osediff_video.sources.names import output_name
+    from osediff_video.workflow.chosen_model import ChosenModel, chosen_model
     from osediff_video.workflow.damage import Damage, estimate_damage
     from osediff_video.workflow.models import ModelInfo, list_models, pull_model
     from osediff_video.workflow.presets import Preset, preset_names, read_preset
@@ -44,6 +45,7 @@ if TYPE_CHECKING:
 __all__ = [
     "AsPublished",
     "CheckpointError",
+    "ChosenModel",
     "Damage",
     "DownloadError",
     "Encoding",
@@ -69,6 +71,7 @@ __all__ = [
     "VideoPlan",
     "__version__",
     "browser_clip",
+    "chosen_model",
     "discard_unfinished",
     "estimate_damage",
     "list_models",
@@ -92,6 +95,7 @@ __all__ = [
 
 _MODULES = {
     "AsPublished": "image_core.options",
+    "ChosenModel": "osediff_video.workflow.chosen_model",
     "Damage": "osediff_video.workflow.damage",
     "Encoding": "osediff_video.encoding",
     "ImagePlan": "osediff_video.workflow.probe",
@@ -108,6 +112,7 @@ _MODULES = {
     "VideoOptions": "osediff_video.options",
     "VideoPlan": "osediff_video.plan",
     "browser_clip": "osediff_video.workflow.preview",
+    "chosen_model": "osediff_video.workflow.chosen_model",
     "discard_unfinished": "osediff_video.job.folder",
     "estimate_damage": "osediff_video.workflow.damage",
     "list_models": "osediff_video.workflow.models",

@@ -69,11 +69,11 @@ class Encoding:
     )
     preset: str | None = option(
         None, help="Encoder speed preset, such as slow.", unset="x264 faster, av1 8",
-        group=ENCODING, rare=True, web=False,
+        label="Encoder speed", group=ENCODING, rare=True,
     )
     pix_fmt: str | None = option(
         None, help="Pixel format of the output.", unset="the source's bit depth; av1 10",
-        group=ENCODING, rare=True, web=False,
+        label="Pixel format", group=ENCODING, rare=True,
     )
     options: Mapping[str, str] = option(
         {}, help="Extra encoder options, by the encoder's own names.",

@@ -122,7 +122,7 @@ class VideoOptions:
     )
     strict: bool = option(
         False, help="Fail up front if anything would be lost.",
-        group=OUTPUT, web=False, commands=(*WRITE_FILES, "probe"), recorded=False,
+        group=OUTPUT, commands=(*WRITE_FILES, "probe"), recorded=False,
     )
     allow_damaged: bool = option(
         False, help="Exit with 0 even if the input is truncated; repeat frames over unreadable ones.",

@@ -7,20 +7,36 @@ import subprocess
 import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
-from dataclasses import dataclass, fields, replace
+from dataclasses import dataclass, field, fields, replace
 from pathlib import Path
 from typing import Any
 
-from osediff_video import Damage, ImagePlan, OutputError, VideoPlan, estimate_damage, output_name, probe, read_frame
+from osediff_video import (
+    ChosenModel,
+    Damage,
+    ImagePlan,
+    OutputError,
+    VideoPlan,
+    chosen_model,
+    estimate_damage,
+    output_name,
+    probe,
+    read_frame,
+)
+from page.disabled import disabled_controls, overridden
 from page.facts import entry_facts, plan_facts
 from page.folders import Folders
+from page.form import PREFIX, RESTORATION_CONTROLS, offered_options
+from page.geometry import geometry_of
 from page.queue import Entry, Queue
-from page.request import NO_PRESET, RESTORATION_CONTROLS, Request
+from page.request import NO_PRESET, Request
 
 STATIC = Path(__file__).parent / "static"
 SAMPLE = STATIC / "sample.mp4"
 SUFFIXES = {".mp4", ".m4v", ".mkv", ".mov", ".webm", ".ts", ".gif", ".png", ".jpg", ".jpeg", ".webp", ".tif", ".tiff"}
 """What counts as an extension in a typed name, unlike the end of "Vol. 2"."""
+
+BOOLEANS = {"true": True, "false": False}
 
 
 @dataclass(frozen=True)
@@ -29,6 +45,7 @@ class Controls:
 
     container, image_format: extension of the output, for a video and for an image.
     start, end: the selection on the timeline, in seconds. only_stretch: upscale the selection alone.
+    options: as in `Request`.
     """
 
     preset: str = NO_PRESET
@@ -51,25 +68,36 @@ class Controls:
     deblur: str = "auto"
     dehalo: str = "auto"
     deblock: str = "auto"
+    options: dict[str, Any] = field(default_factory=dict)
 
     @property
     def restoration(self) -> dict[str, float]:
         """Return the restoration controls that are set to a number. Raises ValueError."""
-        return {name: float(text) for name in RESTORATION_CONTROLS if (text := getattr(self, name)) != "auto"}
+        values = {name: offered_options()[name].parse(getattr(self, name)) for name in RESTORATION_CONTROLS}
+        return {name: value for name, value in values.items() if value != "auto"}
 
 
 def controls_from(values: dict[str, Any]) -> Controls:
     """Return the controls that a browser sent; a form sends numbers as text. Raises ValueError."""
     kinds: dict[str, Any] = {one.name: float if one.default is None else type(one.default) for one in fields(Controls)}
-    return Controls(**{name: kind(values[name]) for name, kind in kinds.items() if values.get(name) is not None})
+    del kinds["options"]
+    own = {name: kind(values[name]) for name, kind in kinds.items() if values.get(name) is not None}
+    options = {
+        name.removeprefix(PREFIX): BOOLEANS.get(value, value.strip()) if isinstance(value, str) else value
+        for name, value in values.items()
+        if name.startswith(PREFIX)
+    }
+    return Controls(**own, options={name: value for name, value in options.items() if value not in ("", None)})
 
 
 @dataclass(frozen=True)
 class Looked:
-    """Hold a request as it would be queued, and its plan."""
+    """Hold a request as it would be queued, its plan, its model, and why some controls do not apply."""
 
     request: Request
     plan: VideoPlan | ImagePlan
+    model: ChosenModel
+    disabled: dict[str, str]
 
 
 @dataclass
@@ -86,11 +114,11 @@ class Actions:
         read_frame(source)
         return {"source": str(source), "label": source.name}
 
-    def look(self, words: str, controls: Controls) -> Looked:
-        """Find a source and plan for it. Raises OseDiffError."""
-        source = self.folders.readable(words)
-        request = Request(
-            source=str(source),
+    def request(self, source: str, controls: Controls) -> Request:
+        """Return what the controls ask for, without a target. Raises OseDiffError or ValueError."""
+        crf = controls.crf.strip()
+        return Request(
+            source=source,
             target="",
             preset=controls.preset,
             model=self.folders.model(controls.model),
@@ -98,26 +126,42 @@ class Actions:
             strength=controls.strength,
             steadiness=controls.steadiness,
             deinterlace=controls.deinterlace,
-            crf=parse_crf(controls.crf),
+            crf=offered_options()["crf"].parse(crf) if crf else None,
             start=seconds(controls.start) if controls.only_stretch else None,
             end=seconds(controls.end) if controls.only_stretch else None,
             codec=controls.codec or None,
             crop=controls.crop.strip().lower() or None,
             prefilter=self.folders.model(controls.prefilter) if controls.prefilter else None,
+            restoration=controls.restoration,
+            options=controls.options,
         )
+
+    def look(self, words: str, controls: Controls) -> Looked:
+        """Find a source and plan for it, without the settings that its model or codec lacks. Raises OseDiffError."""
+        source = self.folders.readable(words)
         with arguments_checked():
-            request = replace(request, restoration=controls.restoration)
-            scale, video = request.image_options().scale, request.video_options()
+            request = self.request(str(source), controls)
+            request = request.without(overridden(request))
+            options, video = request.image_options(), request.video_options()
             plan = probe(
                 source,
-                self.target(output_name(source, scale, video.size, video.crop), controls),
+                self.target(output_name(source, options.scale, video.size, video.crop), controls),
                 model=request.model,
-                scale=scale,
+                scale=options.scale,
                 overwrite=True,  # `add` refuses an existing file
                 video=video,
                 encoding=request.encoding(),
             )
-        return Looked(replace(request, target=str(plan.target), is_image=isinstance(plan, ImagePlan)), plan)
+        model = chosen_model(plan, options, model=request.model)
+        request = replace(request.without(model.lacks), target=str(plan.target), is_image=isinstance(plan, ImagePlan))
+        return Looked(request, plan, model, disabled_controls(request, model, plan))
+
+    def check(self, controls: Controls) -> dict[str, Any]:
+        """Return the controls that do not apply, while no source is open. Raises OseDiffError."""
+        with arguments_checked():
+            request = self.request("", controls)
+            model = chosen_model(None, request.image_options(), model=request.model)
+            return {"disabled": disabled_controls(request, model, None)}
 
     def target(self, usual: str, controls: Controls) -> Path:
         """Return the path of the output: the typed name, or the usual one, numbered if taken. Raises OutputError."""
@@ -134,21 +178,23 @@ class Actions:
         request = looked.request
         if Path(request.source).is_relative_to(self.folders.uploads):  # the user knows the original, not our copy
             request = replace(request, source=Path(request.source).name)
-        more = {"command": command_of(request), "restoration": self.restoration(looked)}
-        return plan_facts(looked.plan, controls.preset, self.folders) | more
+        facts = plan_facts(looked.plan, controls.preset, self.folders, looked.model.notes)
+        facts |= geometry_of(looked.plan, self.folders.uploads) if isinstance(looked.plan, VideoPlan) else {}
+        settings = {"restoration": self.restoration(looked), "model": looked.model.name, "disabled": looked.disabled}
+        return facts | settings | {"command": command_of(request)}
 
     def restoration(self, looked: Looked) -> dict[str, float] | None:
         """Return the values that the restoration controls will have. An estimate takes seconds, so the last is kept."""
         one, options = looked.request, looked.request.image_options()
-        decisive = one.preset, one.model, one.size, one.crop, one.deinterlace, one.prefilter, set(one.restoration)
+        decisive = one.model, looked.model.name, one.crop, one.deinterlace, one.prefilter
         key, estimated = (one.source, Path(one.source).stat().st_mtime_ns, *decisive), self.estimated
         if estimated[0] != key:
             self.estimated = estimated = key, estimate_damage(looked.plan, options, model=one.model)
-        return estimated[1].controls(options) if estimated[1] else None
+        return estimated[1].controls(options) if estimated[1] else (looked.model.controls | one.restoration) or None
 
     def sample(self) -> Path:
         """Return a copy of the bundled sample video, placed like an upload."""
-        place = self.folders.uploads / "sample" / SAMPLE.name
+        place = self.folders.uploads / f"sample_{SAMPLE.stat().st_size}" / SAMPLE.name  # not an earlier release's
         if not place.is_file():  # a new copy would look like a changed source to a queued job
             place.parent.mkdir(exist_ok=True)
             shutil.copy(SAMPLE, place)
@@ -199,16 +245,6 @@ def split_name(name: str) -> tuple[str, str]:
 def seconds(value: float | None) -> str | None:
     """Return seconds as a decimal number, in milliseconds at most."""
     return None if value is None else f"{value:.3f}".rstrip("0").rstrip(".")
-
-
-def parse_crf(words: str) -> float | None:
-    """Return the quality that was typed; None for nothing. Raises OutputError."""
-    if not words.strip():
-        return None
-    try:
-        return float(words)
-    except ValueError as error:
-        raise OutputError(f"CRF must be a number such as 18, got {words[:40]!r}") from error
 
 
 def command_of(request: Request) -> str:

@@ -2,6 +2,8 @@
 
 import os
 import re
+from collections.abc import Sequence
+from dataclasses import asdict
 from pathlib import Path
 from typing import Any
 
@@ -11,40 +13,33 @@ from osediff_video import (
     Preview,
     VideoPlan,
     list_models,
-    model_names,
     preset_names,
     read_preset,
     summarize,
 )
 from page.folders import AUTOMATIC, Folders
+from page.form import OWN_CONTROLS, PREFIX, form
 from page.queue import Entry
-from page.request import NO_PRESET, RESTORATION_CONTROLS
+from page.request import NO_PRESET, preset_values
 from page.units import clock, size_of
-
-CONTROLS = {
-    "--codec x265": "choose the codec HEVC",
-    "--deinterlace on is single-rate": 'Deinterlace "Single rate" avoids that',
-    "--deinterlace on": 'Deinterlace "Single rate"',
-    "--deinterlace film": "inverse telecine",
-    "--size": "resolution",
-    "--crop auto": "automatic crop",
-    "--crop ": "crop ",
-    "run the same command again": "click Retry",
-}
-"""Messages name options of the command; the web UI has controls for them."""
+from page.wording import reworded
 
 
 def setup_facts(folders: Folders, largest_upload: int) -> dict[str, Any]:
     """Return what the web UI offers when it loads."""
     presets = [Preset(NO_PRESET, "None"), *map(read_preset, preset_names())]
-    restorers = [model.name for model in list_models() if model.installed and model.scale == 1]
+    models = list_models()
+    usable = [model for model in models if model.installed and not (model.damage or model.unavailable)]
+    # files need what the catalogue's models need
+    files = [] if any(model.unavailable for model in models if not model.installed) else folders.model_files()
     limit = size_of(largest_upload)
     return {
         "presets": [
             {"name": one.name, "label": one.summary.partition(":")[0], "settings": settings_of(one)} for one in presets
         ],
-        "models": [*AUTOMATIC.items(), *((name, name) for name in model_names()), *folders.model_files()],
-        "prefilters": [*((name, name) for name in restorers), *folders.model_files()],
+        "models": [*AUTOMATIC.items(), *((model.name, model.name) for model in usable), *files],
+        "prefilters": [*((model.name, model.name) for model in usable if model.scale == 1), *files],
+        "controls": [asdict(control) | {"help": reworded(control.help)} for control in form().values()],
         "folder": str(folders.roots[0]),
         "files": folders.names(),
         "output": str(folders.output),
@@ -56,23 +51,28 @@ def setup_facts(folders: Folders, largest_upload: int) -> dict[str, Any]:
 
 def settings_of(preset: Preset) -> dict[str, Any]:
     """Return the values that a preset gives the controls."""
-    video, crf = preset.video, preset.encoding.crf
+    video = preset.video
+    values = {name: "" if value is None else value for name, value in preset_values(preset).items()}
     return {
+        **{name: value for name, value in values.items() if OWN_CONTROLS.get(name) == name},
+        **{PREFIX + name: json_value(value) for name, value in values.items() if name not in OWN_CONTROLS},
         "model": preset.model,
         "size": video.effective_size or (f"x{preset.image.scale:g}" if "scale" in preset.given else "auto"),
-        "strength": preset.image.strength,
-        **{name: getattr(preset.image, name) for name in RESTORATION_CONTROLS},
         "steadiness": 0 if video.temporal == "off" else video.temporal_strength,
-        "deinterlace": video.deinterlace,
-        "crf": "" if crf is None else f"{crf:g}",
+        "crf": "" if preset.encoding.crf is None else f"{preset.encoding.crf:g}",
     }
 
 
-def plan_facts(plan: VideoPlan | ImagePlan, preset: str, folders: Folders) -> dict[str, Any]:
-    """Return the formats, streams and warnings of a plan. preset: the one that is chosen."""
+def json_value(value: Any) -> Any:
+    return value if isinstance(value, bool | int | float) else str(value)
+
+
+def plan_facts(plan: VideoPlan | ImagePlan, preset: str, folders: Folders, notes: Sequence[str] = ()) -> dict[str, Any]:
+    """Return the formats, streams and warnings of a plan. preset: the one that is chosen. notes: further ones."""
     facts = image_facts(plan) if isinstance(plan, ImagePlan) else video_facts(plan, preset)
     warnings = plan.notes if isinstance(plan, ImagePlan) else plan.warnings
-    lists = {"warnings": [*facts["warnings"], *warnings], "notes": [one for one in plan.notes if one not in warnings]}
+    routine = [one for one in (*notes, *plan.notes) if one not in warnings]
+    lists = {"warnings": [*facts["warnings"], *warnings], "notes": routine}
     shown = {name: [sentence(shortened(text, folders)) for text in texts] for name, texts in lists.items()}
     return facts | shown | {"name": plan.target.name}
 
@@ -103,14 +103,12 @@ def video_facts(plan: VideoPlan, preset: str) -> dict[str, Any]:
     streams = [("Video", f"{info.pix_fmt} becomes {plan.encoder.pix_fmt}")]
     streams += [(stream.kind.capitalize(), f"{stream.codec} {stream.fate}") for stream in others]
     warnings = ["the output is larger than 4K, which is slow; Resolution Auto stays within 4K"] * summary.above_4k
-    whole = info.window or info  # the viewer shows the source's frames without the crop
-    shown = plan.width * whole.width / info.width, plan.height * whole.height / info.height
+    whole = f" of {info.window.width}x{info.window.height}" if info.window else ""
     suggests = summary.preset and preset == NO_PRESET
     return {
         "is_image": False,
-        "source_format": f"{summary.source}, {summary.source_codec}{length}",
+        "source_format": f"{summary.source}{whole}, {summary.source_codec}{length}",
         "output_format": f"{summary.output}, {summary.codec}{container}, {float(info.frame_rate):.4g}\u00a0fps",
-        "display_size": [round(shown[0] * plan.encoder.sample_aspect_ratio), round(shown[1])],
         "streams": streams,
         "warnings": warnings + [str(stream) for stream in others if stream.lossy],
         "suggestion": {"preset": summary.preset, "text": f"Looks like {summary.detected}."} if suggests else None,
@@ -174,7 +172,4 @@ def detail_of(entry: Entry) -> str:
 
 def shortened(message: str, folders: Folders) -> str:
     """Return a message without the temporary folder of an upload, and with controls in place of options."""
-    message = re.sub(re.escape(f"{folders.uploads}{os.sep}") + r"\w+[/\\]", "", message)
-    for option, control in CONTROLS.items():
-        message = message.replace(option, control)
-    return message
+    return reworded(re.sub(re.escape(f"{folders.uploads}{os.sep}") + r"\w+[/\\]", "", message))

@@ -6,6 +6,7 @@ from typing import Any
 from osediff_video import DownloadError, ModelInfo, list_models, pull_model
 from page.queue import StoppedError
 from page.units import size_of
+from page.wording import reworded
 
 
 @dataclass
@@ -59,7 +60,7 @@ def model_facts(model: ModelInfo) -> dict[str, Any]:
         return {"name": model.name, "description": f"Damaged: {model.damage}", "state": "damaged"}
     return {
         "name": model.name,
-        "description": model.description,
+        "description": reworded(model.description),
         "scale": f"{model.scale:g}x",
         "size": size_of(model.bytes),
         "licence": model.licence,

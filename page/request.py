@@ -1,14 +1,15 @@
 """Hold what a user asked for on the page, as options of the API and as the words of the equal command."""
 
 import json
+from collections.abc import Collection
 from dataclasses import asdict, dataclass, field, fields, replace
-from fractions import Fraction
-from typing import Any
+from typing import Any, TypeVar
 
 from osediff_video import Encoding, Preset, UpscaleOptions, VideoOptions, read_preset
+from page.form import OWN_CONTROLS, RESTORATION_CONTROLS, offered_options
 
 NO_PRESET = "none"
-RESTORATION_CONTROLS = ("denoise", "deblur", "dehalo", "deblock")
+Options = TypeVar("Options", UpscaleOptions, VideoOptions, Encoding)
 
 
 @dataclass(frozen=True)
@@ -29,6 +30,7 @@ class Request:
     crop: as in `VideoOptions`.
     prefilter: as in `UpscaleOptions`.
     restoration: the restoration controls that are not at auto, by name.
+    options: any other option that the web UI offers, by the name of its field; one left out is the preset's.
     """
 
     source: str
@@ -47,6 +49,7 @@ class Request:
     crop: str | None = None
     prefilter: str | None = None
     restoration: dict[str, float] = field(default_factory=dict)
+    options: dict[str, Any] = field(default_factory=dict)
 
     @property
     def base(self) -> Preset:
@@ -65,67 +68,84 @@ class Request:
         except ValueError as error:
             raise ValueError(f"size must be like x2, 1080p or 1920x1080, got {self.size[:40]!r}") from error
 
+    def values(self) -> dict[str, Any]:
+        """Return the checked value of every option that the web UI offers, by name. Raises ValueError."""
+        for name in unknown_options(self.options):
+            raise ValueError(f"the web UI has no option {name!r:.60}")
+        base = preset_values(self.base)
+        temporal = "pixel" if base["temporal"] == "off" else base["temporal"]
+        given = {
+            "scale": self.scale or base["scale"],
+            "size": None if self.scale else self.size,
+            "temporal": temporal if self.steadiness else "off",
+            "temporal_strength": self.steadiness or base["temporal_strength"],
+            "start_s": self.start or None,
+            "end_s": self.end or None,
+            "crf": base["crf"] if self.crf is None else self.crf,
+            "codec": self.codec or base["codec"],
+            **{name: getattr(self, name) for name in ("strength", "deinterlace", "crop", "prefilter")},
+            **{name: self.restoration.get(name, "auto") for name in RESTORATION_CONTROLS},
+        }
+        return base | {name: offered_options()[name].parse(value) for name, value in (given | self.options).items()}
+
+    def applied_to(self, base: Options) -> Options:
+        own = {name: value for name, value in self.values().items() if offered_options()[name].owner is type(base)}
+        return replace(base, **own)
+
     def image_options(self) -> UpscaleOptions:
         """Return the settings of each image. Raises ValueError."""
-        base = self.base.image
-        amounts: dict[str, Any] = {name: self.restoration.get(name, "auto") for name in RESTORATION_CONTROLS}
-        scale = self.scale or base.scale
-        return replace(base, strength=self.strength, scale=scale, prefilter=self.prefilter, **amounts)
+        return self.applied_to(self.base.image)
 
     def video_options(self) -> VideoOptions:
         """Return the settings of the video. Raises ValueError."""
-        base = self.base.video
-        temporal = "off" if not self.steadiness else "pixel" if base.temporal == "off" else base.temporal
-        return replace(
-            base,
-            size=None if self.scale else self.size,
-            auto_size=False,
-            crop=self.crop,
-            temporal=temporal,
-            temporal_strength=self.steadiness or base.temporal_strength,
-            deinterlace=self.deinterlace,  # type: ignore[arg-type]  # checked on construction
-            start_s=Fraction(self.start) if self.start else None,
-            end_s=Fraction(self.end) if self.end else None,
-        )
+        return self.applied_to(replace(self.base.video, auto_size=False))
 
     def encoding(self) -> Encoding:
-        """Return the settings of the encoder."""
-        base = self.base.encoding
-        return replace(base, crf=base.crf if self.crf is None else self.crf, codec=self.codec or base.codec)
+        """Return the settings of the encoder. Raises ValueError."""
+        return self.applied_to(self.base.encoding)
+
+    def without(self, names: Collection[str]) -> "Request":
+        """Return the request with these options unset."""
+        return replace(
+            self,
+            crf=None if "crf" in names else self.crf,
+            restoration={name: value for name, value in self.restoration.items() if name not in names},
+            options={name: value for name, value in self.options.items() if name not in names},
+        )
 
     def words(self) -> list[str]:
-        """Return the words of the command that does the same. Raises as `image_options`."""
-        base = self.base
+        """Return the words of the command that does the same. Raises ValueError."""
+        base = preset_values(self.base)
         words = ["osediff-video", "image" if self.is_image else "upscale", self.source, "-o", self.target]
         words += [] if self.preset == NO_PRESET else ["--preset-file", self.preset]
         words += ["--scale", f"{self.scale:g}"] if self.scale else ["--size", self.size]
-        words += [] if self.model == base.model else ["--model", self.model]
-        for name in RESTORATION_CONTROLS:
-            if (amount := self.restoration.get(name, "auto")) != getattr(base.image, name):
-                words += [f"--{name}", str(amount)]
-        words += ["--prefilter", self.prefilter] if self.prefilter else []
-        words += [] if self.strength == base.image.strength else ["--strength", f"{self.strength:g}"]
-        return words if self.is_image else words + self._video_words(base)
-
-    def _video_words(self, base: Preset) -> list[str]:
-        video, words = self.video_options(), list[str]()
-        words += [] if video.temporal == base.video.temporal else ["--temporal", video.temporal]
-        if video.temporal_strength != base.video.temporal_strength:
-            words += ["--temporal-strength", f"{video.temporal_strength:g}"]
-        words += [] if video.deinterlace == base.video.deinterlace else ["--deinterlace", video.deinterlace]
-        if self.crf is not None and self.crf != base.encoding.crf:
-            words += ["--crf", f"{self.crf:g}"]
-        words += ["--codec", self.codec] if self.codec else []
-        words += ["--crop", self.crop] if self.crop else []
-        words += ["--start", self.start] if self.start else []
-        return words + (["--end", self.end] if self.end else [])
+        words += [] if self.model == self.base.model else ["--model", self.model]
+        typed = {"start_s": self.start, "end_s": self.end}  # as decimals, not as fractions
+        for name, value in self.values().items():
+            spec = offered_options()[name]
+            if name not in ("scale", "size") and value != base[name] and (spec.images or not self.is_image):
+                words += spec.words(typed.get(name, value))
+        return words
 
     def to_json(self) -> str:
         """Return everything as JSON."""
         return json.dumps(asdict(self))
 
 
+def preset_values(preset: Preset) -> dict[str, Any]:
+    """Return what a preset sets each option of the web UI to, by name."""
+    parts = {type(part): part for part in (preset.image, preset.video, preset.encoding)}
+    return {name: getattr(parts[spec.owner], name) for name, spec in offered_options().items()}
+
+
+def unknown_options(names: Collection[str]) -> list[str]:
+    """Return the names that `Request.options` cannot hold."""
+    return [name for name in names if name not in offered_options() or name in OWN_CONTROLS]
+
+
 def from_json(values: dict[str, Any]) -> tuple[Request, list[str]]:
     """Return the request that was written, and the names of settings that are unknown here. Raises TypeError."""
     known = {one.name for one in fields(Request)}
-    return Request(**{name: value for name, value in values.items() if name in known}), sorted(set(values) - known)
+    request = Request(**{name: value for name, value in values.items() if name in known})
+    unknown = unknown_options(request.options)
+    return request.without(unknown), sorted({*values.keys() - known, *unknown})

@@ -100,6 +100,7 @@ def api_routes(actions: Actions, views: Views, is_local: bool) -> list[BaseRoute
         post("sample", lambda _: {"source": str(actions.sample())}),
         post("open", lambda body: actions.open(body["source"])),
         post("inspect", lambda body: actions.inspect(body["source"], controls_from(body["controls"]))),
+        post("settings", lambda body: actions.check(controls_from(body["controls"]))),
         post("preview", preview),
         post("preview/stop", lambda body: views.stop_preview(body["client"])),
         post("still", lambda body: views.still(actions.folders.readable(body["source"]), body["at"])),

@@ -20,6 +20,7 @@ from osediff_video import Progress, VideoOptions, browser_clip, preview, read_fr
 from page.actions import Controls, Looked, seconds
 from page.facts import estimate_of
 from page.folders import Folders
+from page.geometry import kept_part
 from page.queue import Entry, Queue, StoppedError
 
 MOST_VIEWS = 12
@@ -80,7 +81,7 @@ class Views:
                     folder,
                     model=request.model,
                     options=request.image_options(),
-                    video=replace(request.video_options(), strict=False),
+                    video=replace(request.video_options(), strict=False, keep_rotation=False),
                     encoding=request.encoding(),
                     at_s=Fraction(seconds(start) or 0),
                     seconds=min(LONGEST_PREVIEW_S, (controls.end or LONGEST_PREVIEW_S) - start),
@@ -140,7 +141,8 @@ class Views:
             )
         times = {"offset": offset, "begins": offset, "duration": duration}
         names = {"name": target.name, "summary": entry.summary, "download": f"result/{number}?download"}
-        return pair | times | names | {"video": not request.is_image}
+        window = None if request.is_image else kept_part(Path(request.source), request.video_options(), self.folder)
+        return pair | times | names | {"video": not request.is_image, "window": window}
 
     def excerpt(self, entry: Entry, at_s: float) -> dict[str, str]:
         """Convert a few seconds of a finished job and its source for a browser that cannot play them."""

@@ -14,7 +14,7 @@ from image_core.community.on_kernel import layers_on_kernel, whole_on_kernel
 from image_core.community.onnx_network import OnnxNetwork
 from image_core.community.providers import CPU, short_name
 from image_core.community.torch_network import TorchNetwork, read_state
-from image_core.controls import given_controls
+from image_core.controls import USUAL_DENOISE, given_controls
 from image_core.device.memory import TilePlanner
 from image_core.errors import CheckpointError
 from image_core.kinds import ONNX
@@ -22,9 +22,6 @@ from image_core.models.identity import weights_digest
 from image_core.options import UpscaleOptions
 from image_core.upscalers.direct import Network, signed, upscale_signed
 from image_core.upscalers.interface import Batch, LoadSpec, Prediction, Upscaler
-
-USUAL_DENOISE = 0.5
-"""The default of realesr-general's authors."""
 
 BLEND_LIMIT_PER_SCALE, MOST_BLEND_LIMIT = 4, 8
 """Flicker grows with the share of pixels that a model invents. Measured by benchmarks/community_flicker.py."""

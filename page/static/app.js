@@ -1,5 +1,6 @@
 // The open files and what the buttons do with them. The server owns the queue; this tab remembers files and settings.
 import { $, Offline, api, clock, element, say } from './common.js';
+import * as crop from './crop.js';
 import * as models from './models.js';
 import * as queue from './queue.js';
 import * as settings from './settings.js';
@@ -12,9 +13,12 @@ const POLL_MS = 1000, client = String(Math.random()).slice(2);
 const saved = JSON.parse(sessionStorage.getItem('workspace') ?? '{}');
 const files = saved.files ?? [];  // each {source, label, name, start, end, trim, preview}
 let file = files[saved.current], plan = null, result = null, busy = false, inspections = 0, shownKey = null, finished = null, step = '';
+let drawing = false, general = null;  // the crop is being drawn; what the server says of the settings while no file is open
 
 const controlsOf = (one) => ({ ...settings.read(), name: one.name ?? '', only_stretch: Boolean(one.trim), start: one.start, end: one.end });
 const requestOf = (one) => ({ source: one.source, controls: controlsOf(one), client });
+/** A preview of another part or shape of the frame gives way to the source, on which the crop is drawn. */
+const framingOf = () => JSON.stringify([settings.read().crop, settings.read()['options.aspect']]);
 /** Everything that a preview and its estimate depend on. A comparison of models does not depend on the chosen one. */
 const keyOf = (one, compared) => JSON.stringify([{ ...settings.read(), ...compared && { model: '' } }, one.trim ? [one.start, one.end] : null]);
 
@@ -26,8 +30,10 @@ function render() {
   const valid = plan && !plan.refused;
   const chosen = file?.preview?.compared?.find((made) => made.value === settings.read().model);
   summary.show(valid ? plan : null, stale ? null : (chosen ?? file?.preview)?.estimate);
-  models.showChosen(Boolean(valid) && !busy);
-  settings.showKind(Boolean(plan?.is_image));
+  models.showChosen(Boolean(valid) && !busy, plan?.model);
+  settings.show(plan ?? general);
+  $('analyzing').hidden = !file || Boolean(plan);
+  Object.assign($('crop-draw'), { disabled: !plan?.frame, ariaPressed: drawing });
   timeline.show(file, result ? null : plan?.timeline);
   $('stale').hidden = !stale || Boolean(result) || !previewOf(file);
   $('result').hidden = !result;
@@ -38,10 +44,12 @@ function render() {
   const media = result ?? previewOf(file) ?? sourceOf(file), key = JSON.stringify(media);
   if (key !== shownKey) viewer.show(media && { ...media });
   shownKey = key;
+  crop.show(result || previewOf(file) ? null : plan, drawing);
 }
 
 function previewOf(one) {
   if (!one?.preview || one.preview.start !== one.start) return null;  // elsewhere on the timeline, the source is shown
+  if (drawing || one.preview.framing !== framingOf()) return null;
   const failed = () => { one.preview = null; render(); };  // previews are deleted when the server stops
   return { ...one.preview, name: one.label, failed, use: models.use };
 }
@@ -66,9 +74,9 @@ function renderTabs() {
 }
 
 function select(one) {
-  if (one !== file) plan = null;
+  if (one !== file) [plan, drawing] = [null, false];
   [file, result] = [one, null];
-  $('name').value = file?.name ?? '';
+  settings.controls.name.write(file?.name ?? '');
   renderTabs();
   return inspect();
 }
@@ -78,12 +86,12 @@ async function inspect() {
   const turn = ++inspections;
   say('answer');
   render();
-  if (!file) return;
-  const answer = await api('inspect', requestOf(file)).catch((error) => ({ ...plan, refused: error.message }));
+  const asked = file ? api('inspect', requestOf(file)) : api('settings', { controls: settings.read() });
+  const answer = await asked.catch((error) => ({ ...plan, refused: error.message }));
   if (turn !== inspections) return;
-  plan = answer;
+  [plan, general] = file ? [answer, null] : [null, answer];
   render();
-  say('answer', plan.refused);
+  say('answer', answer.refused);
 }
 
 async function open(path, show = true) {
@@ -114,16 +122,16 @@ async function work(text, task, stoppable = false) {
 }
 
 function preview() {
-  const one = file, key = keyOf(one), { start } = one;
+  const one = file, key = keyOf(one), framing = framingOf(), { start } = one;
   work('Loading the model', async () => {
     const made = await api('preview', requestOf(one));
-    if (made.after) [one.preview, result] = [{ ...made, key, start }, null];
+    if (made.after) [one.preview, result, drawing] = [{ ...made, key, framing, start }, null, false];
   }, true);
 }
 
 /** Preview the selection with each model in turn. What is finished is shown even if a later one fails or is stopped. */
 function compareModels(chosen) {
-  const one = file, key = keyOf(one, true), request = requestOf(one), { start } = one, compared = [];
+  const one = file, key = keyOf(one, true), framing = framingOf(), request = requestOf(one), { start } = one, compared = [];
   work('Loading the model', async () => {
     for (const [number, { value, label }] of chosen.entries()) {
       step = `${label} (${number + 1} of ${chosen.length}). `;
@@ -135,12 +143,12 @@ function compareModels(chosen) {
       if (made) compared.push({ ...made, value, model: label });
     }
     step = '';
-    if (compared.length) [one.preview, result] = [{ ...compared[0], estimate: null, compared, key, start }, null];
+    if (compared.length) [one.preview, result, drawing] = [{ ...compared[0], estimate: null, compared, key, framing, start }, null, false];
   }, true);
 }
 
 function showResult(shown) {
-  result = shown;
+  [result, drawing] = [shown, false];
   $('result-name').textContent = shown.name;
   $('result-summary').textContent = shown.summary;
   $('result-download').href = shown.download;
@@ -157,7 +165,7 @@ async function compare(number) {
     const at = Number($('excerpt-at').value), current = result;
     $('excerpt-time').value = clock(at);
     const made = await api(`queue/${number}/excerpt`, { at });
-    if (result === current) showResult({ ...job, ...made, offset: 0, begins: job.begins + at, excerpt: true, failed: unplayable });
+    if (result === current) showResult({ ...job, ...made, offset: 0, window: null, begins: job.begins + at, excerpt: true, failed: unplayable });
   });
   Object.assign($('excerpt-at'), { max: Math.max(0, job.duration - 1), value: 0, onchange: excerpt });
   showResult({ ...job, failed: job.video ? excerpt : unplayable });
@@ -196,8 +204,10 @@ const setup = await api('setup');
 $('path').placeholder = `or open a file in ${setup.folder}`;
 $('known-files').append(...setup.files.map((name) => new Option(name)));
 $('limit').textContent = setup.limit;
-settings.start(setup, saved.settings, () => { if (file) file.name = $('name').value; inspect(); });
-await models.start(setup, compareModels);
+settings.start(setup, saved.settings, () => { if (file) file.name = settings.controls.name.read(); inspect(); });
+settings.controls.crop.field.oninput = render;
+settings.controls.crop.field.onchange = () => { result = null; };
+await models.start(setup, compareModels, render);
 let first = true;  // of several files that are dropped together, the first is shown
 uploads.start(setup, {
   began: () => { say('notice'); first = true; },
@@ -208,6 +218,11 @@ timeline.onPick(inspect);
 queue.onCompare(compare);
 $('open').onsubmit = (event) => { event.preventDefault(); openNamed($('path').value); };
 $('sample').onclick = () => openNamed(api('sample', {}).then((answer) => answer.source));
+$('crop-draw').onclick = () => {
+  [drawing, result] = [!drawing, null];
+  render();
+  if (drawing) { viewer.setZoom(0); $('crop-box').focus(); }
+};
 $('preview').onclick = preview;
 $('stop').onclick = () => api('preview/stop', { client }).catch(() => {});
 $('upscale').onclick = () => upscale([file]);

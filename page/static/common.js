@@ -7,6 +7,8 @@ export function element(tag, text) {
   return made;
 }
 
+export const clamp = (value, low, high) => Math.min(high, Math.max(low, value));
+
 export function clock(seconds) {
   const tenths = Math.round(seconds * 10), minutes = Math.floor(tenths / 600), hours = Math.floor(minutes / 60);
   const rest = (tenths % 600 / 10).toFixed(1).padStart(4, '0');

@@ -1,19 +1,20 @@
 // The list of models: what each is for, downloads, and the choice of up to four to compare.
-import { $, api, say } from './common.js';
+import { $, api, element, say } from './common.js';
 import * as settings from './settings.js';
 
-const MOST_COMPARED = 4, dialog = $('models'), { model: select, prefilter } = $('settings').elements, rows = new Map();
+const MOST_COMPARED = 4, dialog = $('models'), rows = new Map();
+const AUTOMATIC = ['auto', 'auto-crisp', 'auto-faithful'];
 let models = [], files = [], downloads = {}, canCompare = false;
 const pulling = new Set();  // asked for by this tab, and perhaps not yet in the server's status
 
-/** compare: called with the models that are ticked, each {value, label}. */
-export async function start(setup, compare) {
-  const named = new Set(['auto', 'auto-crisp', 'auto-faithful']);
+/** compare: called with the models that are ticked, each {value, label}. closed: called when the list closes. */
+export async function start(setup, compare, closed) {
   await reload();
-  files = setup.models.filter(([label, value]) => label !== value && !named.has(value))
-    .map(([label, value]) => ({ name: value, label, description: 'Your own file.', state: 'installed' }));
+  files = setup.models.filter(([label, value]) => label !== value && !AUTOMATIC.includes(value))
+    .map(([label, value]) => ({ name: value, label, description: 'Your own file', state: 'installed' }));
   render();
   $('models-open').onclick = () => { dialog.showModal(); reload().catch((error) => say('models-error', error.message)); };
+  dialog.onclose = closed;
   $('models-close').onclick = () => dialog.close();
   $('models-compare').onclick = () => { dialog.close(); compare(ticked()); };
 }
@@ -22,11 +23,12 @@ export function use(name) {
   settings.set('model', name);
 }
 
-/** Describe the chosen model below its field. ready: a file is open that can be previewed. */
-export function showChosen(ready) {
-  const model = models.find((one) => one.name === select.value);
-  const facts = [model?.size, model?.licence, model?.speed && `relative speed ${model.speed}`].filter(Boolean).join(', ');
-  $('model-about').textContent = model ? `${model.description} ${facts}` : '';
+/** Describe the chosen model below its field. ready: a file is open that can be previewed. runs: what Auto takes for it. */
+export function showChosen(ready, runs) {
+  const chosen = settings.controls.model.read(), name = AUTOMATIC.includes(chosen) ? runs : chosen;
+  const model = models.find((one) => one.name === name), terms = model?.licence?.includes('non-commercial') ? ` ${model.licence}.` : '';
+  if (model) $('model-about').replaceChildren(element('strong', name), ` – ${model.description}${terms}`);
+  else $('model-about').textContent = name ? '' : 'Auto picks a model for the source and the resolution.';
   canCompare = ready;
   showButtons();
 }
@@ -47,8 +49,14 @@ const boxOf = (name) => rows.get(name).querySelector('input');
 const ticked = () => [...models, ...files].filter((model) => rows.has(model.name) && boxOf(model.name).checked)
   .map((model) => ({ value: model.name, label: model.label ?? model.name }));
 
+/** Split a description into its use, which is its first clause, and the rest. */
+function useOf(model) {
+  const [, use, rest] = model.description.match(/^(.*?)(?:[:;.](?: |$)|$)(.*)$/s);
+  return { use, rest: rest.charAt(0).toUpperCase() + rest.slice(1) };
+}
+
 function render() {
-  const all = [...models, ...files];
+  const all = [...models, ...files], [select, prefilter] = ['model', 'prefilter'].map((name) => settings.controls[name].field);
   for (const [name, row] of rows) {
     if (!all.some((model) => model.name === name)) { row.remove(); rows.delete(name); }
   }
@@ -56,18 +64,19 @@ function render() {
     if (!rows.has(model.name)) rows.set(model.name, $('model-rows').appendChild($('model-row').content.firstElementChild.cloneNode(true)));
     fill(rows.get(model.name), model);
     for (const list of model.scale === '1x' ? [select, prefilter] : [select]) {
-      const offered = [...list.options].some((option) => option.value === model.name);
-      if (model.state === 'installed' && !offered) list.append(new Option(model.name, model.name));
+      if (model.state !== 'installed' || model.label) continue;
+      const option = [...list.options].find((one) => one.value === model.name) ?? list.appendChild(new Option('', model.name));
+      const { use } = useOf(model), text = use ? `${use} (${model.name})` : model.name;
+      if (option.textContent !== text) option.textContent = text;
     }
   }
-  $('prefilter').hidden = prefilter.length < 2;
   showButtons();
 }
 
 function fill(row, model) {
   const part = (selector) => row.querySelector(selector), label = model.label ?? model.name;
   const loading = model.state === 'absent' && (pulling.has(model.name) || model.name in downloads);
-  for (const [name, text] of Object.entries({ ...model, name: label })) {
+  for (const [name, text] of Object.entries({ ...model, ...useOf(model), name: label })) {
     const cell = part('.' + name);
     if (cell && cell.textContent !== text) cell.textContent = text;
   }
@@ -76,7 +85,7 @@ function fill(row, model) {
   Object.assign(part('progress'), { ariaLabel: 'Download of ' + label, hidden: !loading, value: downloads[model.name] ?? 0 });
   const [text, onclick] = loading ? ['Stop', () => api('models/stop', { name: model.name }).catch(() => {})]
     : model.state === 'absent' ? ['Download', () => pull(model.name)] : ['Use', () => { use(model.name); dialog.close(); }];
-  Object.assign(part('button'), { textContent: text, ariaLabel: `${text} ${label}`, onclick, hidden: model.state === 'damaged' });
+  Object.assign(part('button'), { textContent: text, ariaLabel: `${text} ${label}`, onclick, hidden: !['installed', 'absent'].includes(model.state) });
 }
 
 function showButtons() {

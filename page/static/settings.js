@@ -1,59 +1,100 @@
-// The settings form. Its values apply to every file in the list.
-import { $ } from './common.js';
+// The settings form: named groups, each with its rare controls folded away. The values apply to every open file.
+import { $, element } from './common.js';
+import { build } from './controls.js';
 
-const form = $('settings'), fields = form.elements;
-let presets = {}, automatic = null;
+const form = $('settings'), groups = new Map();
+/** By name, as `build` returns them. */
+export const controls = {};
+let presets = {}, preset = 'none';
 
-/** Fill the lists with what the server offers, and restore saved values. changed: called after every change. */
+/** Build the form from what the server offers, and restore saved values. changed: called after every change. */
 export function start(setup, saved, changed) {
   presets = Object.fromEntries(setup.presets.map((preset) => [preset.name, preset.settings]));
-  fields.preset.append(...setup.presets.map((preset) => new Option(preset.label, preset.name)));
-  fields.model.append(...setup.models.map(([label, value]) => new Option(label, value)));
-  fields.prefilter.append(...setup.prefilters.map(([label, value]) => new Option(label, value)));
-  write(presets.none);
-  write(saved ?? {});
+  for (const description of setup.controls) {
+    const control = controls[description.name] = build(description), group = groupOf(control.group);
+    (control.rare ? group.folded : group.common).append(control.row);
+  }
+  controls.preset.field.append(...setup.presets.map((preset) => new Option(preset.label, preset.name)));
+  controls.model.field.append(...setup.models.map(([label, value]) => new Option(label, value)));
+  controls.prefilter.field.append(...setup.prefilters.map(([label, value]) => new Option(label, value)));
+  controls.model.field.after($('models-open'));
+  controls.model.row.append($('model-about'));
+  controls.crop.field.after($('crop-draw'));
+  controls.crop.field.setAttribute('list', 'crops');
+  write({ ...presets.none, ...saved });
   form.onsubmit = (event) => event.preventDefault();
-  form.oninput = showValues;
   form.onchange = (event) => {
-    if (event.target === fields.preset) write(presets[fields.preset.value]);
+    if (event.target === controls.preset.field) choosePreset();
     changed();
   };
 }
 
+/** Fill in a preset. Of Picture and Output, only what it or the previous one sets changes: a crop or a codec stays. */
+function choosePreset() {
+  const before = presets[preset], after = presets[preset = controls.preset.read()];
+  const ofSource = (name) => ['Picture', 'Output'].includes(controls[name].group);
+  write(Object.fromEntries(Object.entries(after)
+    .filter(([name, value]) => !ofSource(name) || value !== presets.none[name] || before[name] !== presets.none[name])));
+}
+
+function groupOf(name) {
+  if (!groups.has(name)) {
+    const section = $('group').content.firstElementChild.cloneNode(true), [heading, common, folded] = section.children;
+    const [title, more] = heading.children;
+    [title.textContent, section.ariaLabel, heading.hidden] = [name, name || null, !name];
+    more.ariaLabel = `More ${name.toLowerCase()} settings`;
+    more.onclick = () => { unfold(name, folded.hidden); section.scrollIntoView({ block: 'nearest' }); };
+    groups.set(name, { section: form.appendChild(section), common, folded, more });
+  }
+  return groups.get(name);
+}
+
+function unfold(name, open) {
+  const { folded, more } = groups.get(name);
+  [folded.hidden, more.ariaExpanded] = [!open, open];
+}
+
+/** Return the values of all controls but the file name, which belongs to one file. */
 export function read() {
-  const { custom, ...values } = Object.fromEntries(new FormData(form));
-  for (const slider of form.querySelectorAll('.auto')) if (slider.value < 0) values[slider.name] = 'auto';
-  return { ...values, size: values.size || custom || 'auto' };
+  return Object.fromEntries(Object.values(controls).filter(({ name }) => name !== 'name').map((one) => [one.name, one.read()]));
 }
 
 export function set(name, value) {
-  fields[name].value = value;
-  fields[name].dispatchEvent(new Event('change', { bubbles: true }));
-}
-
-export function showKind(isImage) {
-  for (const label of form.querySelectorAll('.video, .image')) label.hidden = label.matches('.image') !== isImage;
-}
-
-/** values: what the restoration controls choose for the current file, or null. */
-export function showAutomatic(values) {
-  automatic = values;
-  showValues();
+  controls[name].write(value);
+  controls[name].field.dispatchEvent(new Event('change', { bubbles: true }));
 }
 
 function write(values) {
-  for (const [name, value] of Object.entries(values)) {
-    const field = fields[name], offered = !field?.options || [...field.options].some((option) => option.value === value);
-    if (field && offered) field.value = value === 'auto' && field.matches('.auto') ? field.min : value;
-    else if (name === 'size') { field.value = ''; fields.custom.value = value; }
-  }
-  showValues();
+  for (const [name, value] of Object.entries(values)) controls[name]?.write(value);
+  preset = controls.preset.read();
 }
 
-function showValues() {
-  $('custom').hidden = fields.size.value !== '';
-  for (const slider of form.querySelectorAll('[type=range]')) {
-    const chosen = automatic?.[slider.name]?.toFixed(2) ?? '';
-    slider.nextElementSibling.value = slider.value < 0 ? `Auto ${chosen}` : Number(slider.value).toFixed(2);
+/** plan: what the server says of the current file and settings, {is_image, restoration, disabled, refused}, or null. */
+export function show(plan) {
+  const reasons = { ...!plan?.refused && plan?.disabled };  // after a refusal, any control may be the one to correct
+  if (controls.prefilter.field.length < 2) reasons.prefilter = 'No 1x model is installed; see Browse.';
+  for (const control of Object.values(controls)) {
+    control.row.hidden = control.media === (plan?.is_image ? 'video' : 'image');
+    control.showAutomatic?.(plan?.restoration?.[control.name]);
+    for (const part of control.parts) part.disabled = control.name in reasons;
+    control.reason.textContent = reasons[control.name] ?? '';
+    const wrong = Boolean(plan?.refused?.toLowerCase().startsWith(control.label.toLowerCase()));
+    if (wrong && control.rare && control.field.ariaInvalid !== 'true') unfold(control.group, true);
+    control.field.ariaInvalid = wrong;
+  }
+  for (const name of groups.keys()) showGroup(name);
+}
+
+function showGroup(name) {
+  const { section, more } = groups.get(name);
+  const shown = Object.values(controls).filter((one) => one.group === name && !one.row.hidden), rare = shown.filter((one) => one.rare);
+  const changed = rare.filter((one) => !one.field.disabled && String(one.read()) !== String(presets.none[one.name]));
+  section.hidden = !shown.length;
+  more.hidden = !rare.length;
+  more.textContent = changed.length ? `More (${changed.length} set)` : 'More';
+  more.title = rare.map((one) => one.label).join(', ');
+  for (const [number, one] of shown.entries()) {  // neighbours with the same reason show it once, below the last
+    const next = shown[number + 1];
+    one.reason.hidden = next?.rare === one.rare && next.reason.textContent === one.reason.textContent;
   }
 }

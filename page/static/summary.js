@@ -9,13 +9,12 @@ export function show(plan, estimate) {
   $('suggestion').hidden = !plan?.suggestion;
   $('bars').hidden = !plan?.has_bars;
   for (const id of ['notes', 'warnings']) $(id).replaceChildren(...(plan?.[id] ?? []).map((text) => element('li', text)));
-  settings.showAutomatic(plan?.restoration);
   if (!plan) return;
   $('source-format').textContent = plan.source_format;
   $('output-format').textContent = plan.output_format;
   $('estimate').textContent = estimate ?? 'Preview measures time and size';
   $('estimate').classList.toggle('dim', !estimate);
-  $('name').placeholder = plan.name;
+  settings.controls.name.field.placeholder = plan.name;
   $('streams').replaceChildren(...plan.streams.flatMap(([name, text]) => [element('dt', name), element('dd', text)]));
   $('command').value = plan.command;
   $('suggestion').firstElementChild.textContent = plan.suggestion?.text ?? '';

@@ -1,5 +1,5 @@
 // Source and result in one place: wipe, side by side or a grid of models, zoom and pan, and videos played in sync.
-import { $, clock, element } from './common.js';
+import { $, clamp, clock, element } from './common.js';
 
 const view = $('view'), after = view.querySelector('.after'), before = view.querySelector('.before');
 const lead = after.querySelector('video'), follow = before.querySelector('video'), image = after.querySelector('img');
@@ -10,9 +10,11 @@ let shown = null, zoom = 0, split = 50, centre = [0.5, 0.5], frameRequest = 0, p
  * Show a pair {before, after}, a single picture {after, label}, or nothing.
  * video: both are videos. offset: seconds by which `before` is ahead. begins: time of the first frame in the source.
  * size: the pixels at 100%, where they are not the file's. name: for saved frames. failed: called if it cannot be shown.
+ * window: the part of `before` that `after` shows: left, top, width and height as shares of it.
  * compared: the results of several models, each {after, model, value, estimate}. use: called with the value of one.
  */
 export function show(media) {
+  const wasComparing = Boolean(shown?.before);
   shown = media;
   view.hidden = $('toolbar').hidden = !media;
   $('empty').hidden = Boolean(media);
@@ -35,7 +37,9 @@ export function show(media) {
     image.src = media.after;
     if (media.before) before.querySelector('img').src = media.before;
   }
-  place();
+  for (const [number, name] of ['--x', '--y', '--w', '--h'].entries()) view.style.setProperty(name, (media.window ?? [0, 0, 1, 1])[number]);
+  // Fitted to the window, a result looks much like its source; the source alone is for choosing a scene and a crop.
+  setZoom(media.before ? zoom || 1 : wasComparing ? 0 : zoom);
 }
 
 /** Give each compared model a pane with a caption. The source takes a pane that is left over. */
@@ -59,13 +63,13 @@ const followers = () => [follow, ...view.querySelectorAll('.other video')];
 export const position = () => (shown.begins ?? 0) + (shown.video ? lead.currentTime : 0);
 
 const natural = () => (shown.video ? [lead.videoWidth, lead.videoHeight] : [image.naturalWidth, image.naturalHeight]);
-const clamp = (value, low, high) => Math.min(high, Math.max(low, value));
 
 /** Size and place both pictures alike. 100% is one pixel of the output on one pixel of the screen. */
 function place() {
   const size = shown && (shown.size ?? natural()), room = [after.clientWidth, after.clientHeight];
   if (!size?.[0]) return;
   const scale = zoom ? zoom / devicePixelRatio : Math.min(room[0] / size[0], room[1] / size[1]);
+  view.classList.toggle('pannable', size.some((side, axis) => side * scale > room[axis] + 1));
   for (const [axis, length, edge] of [[0, '--width', '--left'], [1, '--height', '--top']]) {
     const extent = size[axis] * scale, margin = Math.min(0.5, room[axis] / extent / 2);
     centre[axis] = clamp(centre[axis], margin, 1 - margin);
@@ -91,10 +95,10 @@ function press(group, value) {
   for (const button of $(group).children) button.ariaPressed = button.value === String(value);
 }
 
-function setZoom(value) {
+export function setZoom(value) {
   zoom = value;
   press('zooms', zoom);
-  view.classList.toggle('zoomed', zoom > 0);
+  view.classList.toggle('magnified', zoom > 1);
   place();
 }
 
@@ -156,7 +160,7 @@ function fail() {
 
 view.addEventListener('pointerdown', (down) => {
   if (down.button || down.target.matches('button')) return;
-  const wipes = down.target === $('wipe') || !zoom, box = view.getBoundingClientRect();
+  const wipes = down.target === $('wipe') || !view.matches('.pannable'), box = view.getBoundingClientRect();
   let last = down;
   view.setPointerCapture(down.pointerId);
   view.onpointermove = (move) => {
@@ -191,6 +195,12 @@ $('play').onclick = () => (playing ? pause() : play());
 $('seek').oninput = () => seek($('seek').value * (lead.duration || 0));
 $('audio').onclick = () => { lead.muted = !lead.muted; $('audio').ariaPressed = !lead.muted; };
 $('save-frame').onclick = saveFrame;
+lead.onloadeddata = () => {
+  const tracks = lead.captureStream?.().getTracks();  // browsers have no plainer way to tell
+  const silent = tracks?.length > 0 && !tracks.some((track) => track.kind === 'audio');
+  tracks?.forEach((track) => track.stop());
+  Object.assign($('audio'), { disabled: silent, title: silent ? 'This video has no audio.' : '' });
+};
 lead.onended = () => { if (playing) { seek(0); play(); } };
 lead.ontimeupdate = () => {
   $('seek').value = lead.currentTime / lead.duration || 0;

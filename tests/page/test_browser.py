@@ -6,22 +6,11 @@ from PIL import Image
 
 from osediff_video import probe
 from osediff_video.job.folder import job_folder
-from tests.support.browser import LONG_MS, button, clear, job, looking, open_source, shown_in, until
+from tests.support.browser import LONG_MS, box, button, clear, control, drag, job, looking, open_source, shown_in, until
 from tests.support.media_files import read, read_times, sample_image, write_video
 
 pytestmark = pytest.mark.browser
 VIDEOS = "['.after', '.before'].map((side) => document.querySelector(side + ' video'))"
-
-
-def box(page, selector):
-    return page.locator(selector).bounding_box()
-
-
-def drag(page, x, y, to_x, to_y):
-    page.mouse.move(x, y)
-    page.mouse.down()
-    page.mouse.move(to_x, to_y, steps=2)
-    page.mouse.up()
 
 
 def playing(page):
@@ -56,10 +45,10 @@ def test_a_preview_plays_in_sync_is_saved_as_shown_and_goes_stale(page, films):
     saved = np.asarray(Image.open(download.value.path()).convert("RGB"), int)
     assert np.argmin([np.abs(saved - frame.image).mean() for frame in read(films / "shown.mp4")]) == 5
 
-    page.get_by_label("Preset").select_option("archive")
+    control(page, "Preset").select_option("archive")
     page.locator("#stale").wait_for()
     assert "file size" not in page.locator("#estimate").inner_text()
-    page.get_by_label("Preset").select_option("none")
+    control(page, "Preset").select_option("none")
     page.locator("#stale").wait_for(state="hidden")
 
     page.get_by_text("Multi-frame still").click()
@@ -71,12 +60,11 @@ def test_a_preview_plays_in_sync_is_saved_as_shown_and_goes_stale(page, films):
 def test_the_wipe_zooms_and_pans_both_pictures_alike(page, films):
     Image.fromarray(sample_image(0, 96, 160)).save(films / "photo.png")
     open_source(page, "photo.png", "x4")
-    assert page.get_by_label("Format").is_visible() and not page.get_by_label("Codec").is_visible()
+    assert control(page, "Format").is_visible() and not control(page, "Codec").is_visible()
     button(page, "Preview").click()
     page.locator("#wipe").wait_for(timeout=LONG_MS)
     until(page, "document.querySelector('.before img').naturalWidth === 640")
-    button(page, "100%").click()
-    assert box(page, ".after img")["width"] == 640
+    assert box(page, ".after img")["width"] == 640 and button(page, "100%").get_attribute("aria-pressed") == "true"
     button(page, "200%").click()
     first, view = box(page, ".after img"), box(page, "#view")
     drag(page, view["x"] + 200, view["y"] + 200, view["x"] + 150, view["y"] + 200)
@@ -91,15 +79,18 @@ def test_the_wipe_zooms_and_pans_both_pictures_alike(page, films):
 
 def test_the_sample_takes_two_clicks_and_everything_fits_the_screen(page, films):
     button(page, "Try a sample").click()
-    shown_in(page.locator("#summary"), "1280x720")
-    page.get_by_label("Resolution").select_option("x1")
+    shown_in(page.locator("#summary"), "1920x1080")
+    for name in ("denoise", "deblur", "dehalo", "deblock"):  # it has every kind of damage
+        assert float(page.locator(f"[name={name}] + output").inner_text()) >= 0.2
+    control(page, "Resolution").select_option("x1")
     button(page, "Upscale").click()
-    shown_in(job(page, "sample_x1.mp4"), "320x180, H.264, ", LONG_MS)
+    shown_in(job(page, "sample_x1.mp4"), "640x360, H.264, ", LONG_MS)
     assert len(read_times(films / "sample_x1.mp4")) == 24
-    for selector in ("#view", "#name", "#summary", "#upscale", "#queue li"):
+    for selector in ("#view", "[name=name]", "#summary", "#upscale", "#queue li"):
         place = box(page, selector)
-        assert place["y"] >= 0 and place["y"] + place["height"] <= 900, selector
-    assert page.evaluate("document.documentElement.scrollHeight") == 900 and box(page, "#view")["height"] > 500
+        assert place["y"] >= 0 and place["y"] + place["height"] <= 768, selector
+    assert page.evaluate("document.documentElement.scrollHeight") == 768 and box(page, "#view")["height"] > 400
+    assert box(page, "[name=name]")["y"] + 26 <= box(page, "#go")["y"]
     page.set_viewport_size({"width": 420, "height": 800})
     assert page.evaluate("document.documentElement.scrollWidth") == 420
     button(page, "Compare sample_x1.mp4").click()
@@ -121,10 +112,11 @@ def test_a_job_is_paused_survives_a_reload_and_its_result_plays_beside_the_sourc
     button(page, "Resume clip_x2.mp4").click()
     button(page, "Log clip_x2.mp4").click(timeout=LONG_MS)
     assert all(words in row.inner_text() for words in ("30 of them made", "130 of 130", str(films / "clip_x2.mp4")))
-    until(page, "document.querySelector('#name').placeholder === 'clip_x2_2.mp4'")
+    until(page, "document.querySelector('[name=name]').placeholder === 'clip_x2_2.mp4'")
     button(page, "Compare clip_x2.mp4").click()
     playing(page)
     assert page.evaluate(f"{VIDEOS}.map((video) => video.videoWidth)") == [128, 64]
+    assert box(page, ".after video")["width"] == box(page, ".before video")["width"] == 128  # at 100%
     with page.expect_download() as download:
         row.get_by_role("link").click()
     assert download.value.suggested_filename == "clip_x2.mp4"
@@ -142,9 +134,9 @@ def test_several_dropped_files_are_queued_in_a_codec_that_the_browser_cannot_pla
         data,
     )
     page.dispatch_event("#viewer", "drop", {"dataTransfer": dropped})
-    page.get_by_label("Resolution").select_option("x2")
-    page.get_by_label("Codec").select_option("ffv1")
-    page.get_by_label("Container").select_option(".mkv")
+    control(page, "Resolution").select_option("x2")
+    control(page, "Codec").select_option("ffv1")
+    control(page, "Container").select_option(".mkv")
     button(page, "Upscale all 2").click()
     shown_in(job(page, "b_x2.mkv"), "128x72, FFV1", LONG_MS)
     assert probe(films / "a_x2.mkv").info.codec == "ffv1"
@@ -199,7 +191,7 @@ def test_the_keyboard_and_a_screen_reader_find_everything(page):
     page.get_by_label("Start of the selection").press("ArrowRight")
     assert page.locator("#start-time").input_value() == "0:01.8"
     seen = set()
-    for _ in range(30):
+    for _ in range(45):
         page.keyboard.press("Tab")
         seen.add(page.evaluate("(e => e.ariaLabel || e.innerText)(document.activeElement)"))
     assert {"End of the selection", "Preview", "Upscale"} <= seen

@@ -1,32 +1,133 @@
-"""The sliders of the restoration controls in a browser."""
+"""The settings in a browser: their groups, the Auto sliders, and controls that do not apply."""
+
+from fractions import Fraction
 
 import numpy as np
 import pytest
 
 from osediff_video import estimate_damage, probe
-from tests.support.browser import LONG_MS, button, looking, open_source, serving, shown_in, until
+from tests.support.browser import (
+    LONG_MS,
+    button,
+    command_has,
+    control,
+    looking,
+    open_source,
+    serving,
+    shown_in,
+    unfold,
+    until,
+)
+from tests.support.community_models import compact, write_model
+from tests.support.media_files import write_video
 from tests.support.tiny_compact import pan, write_clip
 
 pytestmark = pytest.mark.browser
 
 
-def test_a_slider_shows_what_auto_found_and_sets_the_command(chromium, tmp_path):
-    (films := tmp_path / "films").mkdir()
+def command_lacks(page, words):
+    until(page, f"!document.querySelector('#command').value.includes({words!r})")
+
+
+def test_an_auto_slider_stands_at_its_value_and_a_nudge_starts_there(page, films):
     rng = np.random.default_rng(0)
     frames = [(frame + rng.normal(0, 8, (96, 128, 1))).clip(0, 255).astype(np.uint8) for frame in pan(12, 96, 128)]
     found = estimate_damage(probe(write_clip(films / "noisy.mkv", frames), scale=2)).controls()["denoise"]
-    assert found > 0.3
-    with serving(films, tmp_path) as (served, _), looking(chromium, served) as page:
-        open_source(page, "noisy.mkv")
-        slider, value = page.locator("[name=denoise]"), page.locator("[name=denoise] + output")
-        shown_in(value, f"Auto {found:.2f}")
+    assert 0.3 < found < 1
+    open_source(page, "noisy.mkv")
+    slider, value = control(page, "Denoise"), page.locator("[name=denoise] + output")
+    auto = button(page, "Auto denoise")
+    shown_in(value, f"{found:.2f}")
+    assert float(slider.input_value()) == found and auto.get_attribute("aria-pressed") == "true"
+    button(page, "Preview").click()
+    until(page, "[...document.querySelectorAll('#view video')].some((video) => video.currentTime > 0)", LONG_MS)
+
+    slider.press("ArrowRight")
+    command_has(page, f"--denoise {found + 0.05:g}")
+    assert auto.get_attribute("aria-pressed") == "false" and page.locator("#stale").is_visible()
+    slider.press("Home")
+    shown_in(value, "0.00")
+    page.reload()
+    command_has(page, "--denoise 0")
+
+    auto.click()
+    command_lacks(page, "--denoise")
+    assert float(slider.input_value()) == found and value.inner_text() == f"{found:.2f}"
+
+
+def test_rare_settings_are_folded_and_tell_when_they_are_set(page):
+    open_source(page, "clip.mp4")
+    assert page.locator("#settings h2:visible").all_text_contents() == ["Upscaling", "Restoration", "Picture", "Output"]
+    assert page.locator("#settings label:visible").count() <= 13 and control(page, "Keep tones").is_hidden()
+    control(page, "Codec").select_option("x265")
+    control(page, "Preset").select_option("film-scan")
+    command_has(page, "--preset-file film-scan --scale 2 --codec x265")
+    assert button(page, "More restoration settings").inner_text() == "More (3 set)"
+    unfold(page, "restoration")
+    control(page, "Keep tones").uncheck()
+    command_has(page, "--no-keep-tones")
+    control(page, "Preset").select_option("none")
+    command_lacks(page, "--preset-file")
+    assert page.locator("#command").input_value().endswith("--size auto --codec x265")
+
+
+def test_a_control_that_does_not_apply_is_disabled_with_the_reason(page, films):
+    write_model(films / "mine.pth", compact(2))
+    page.reload()
+    control(page, "Deblur").fill("0.4")
+    control(page, "Model").select_option(label="mine.pth")
+    shown_in(page.locator(".reason:visible"), "Not available with mine.pth.", LONG_MS)  # before a file is open
+    open_source(page, "clip.mp4")
+    assert control(page, "Deblur").is_disabled() and button(page, "Auto denoise").is_disabled()
+    assert button(page, "Upscale").is_enabled() and "--deblur" not in page.locator("#command").input_value()
+    control(page, "Model").select_option("auto")
+    command_has(page, "--deblur 0.4")
+    shown_in(page.locator("#model-about"), "lite-x2 – Most video")
+
+    unfold(page, "output")
+    control(page, "Quality (CRF)").fill("20")
+    control(page, "Bitrate").fill("2M")
+    control(page, "Bitrate").press("Tab")
+    command_has(page, "--bitrate 2M")
+    assert control(page, "Quality (CRF)").is_disabled() and "--crf" not in page.locator("#command").input_value()
+    shown_in(page.locator("#reason-crf"), "Bitrate")
+
+    control(page, "Bitrate").fill("fast")
+    unfold(page, "output")  # folds it; the error opens it again
+    shown_in(page.locator("#answer"), "Bitrate must be")
+    assert control(page, "Bitrate").is_visible() and control(page, "Bitrate").get_attribute("aria-invalid") == "true"
+
+
+def test_the_audio_button_is_disabled_for_a_silent_video(page, films):
+    write_video(films / "sound.mp4", [512 * n for n in range(12)], size=(36, 64), sound_from=Fraction(0))
+    for name, silent in (("clip.mp4", "true"), ("sound.mp4", "false")):
+        open_source(page, name)
         button(page, "Preview").click()
-        until(page, "[...document.querySelectorAll('#view video')].some((video) => video.currentTime > 0)", LONG_MS)
+        until(page, "document.querySelector('.after video').currentTime > 0", LONG_MS)
+        until(page, f"document.querySelector('#audio').disabled === {silent}")
 
-        slider.press("ArrowRight")
-        until(page, "document.querySelector('#command').value.includes('--denoise 0')")
-        assert value.inner_text() == "0.00" and page.locator("#stale").is_visible()
 
-        slider.press("Home")
-        until(page, "!document.querySelector('#command').value.includes('--denoise')")
-        shown_in(value, f"Auto {found:.2f}")
+def test_a_new_option_field_gets_a_control(chromium, films, tmp_path, monkeypatch):
+    fields = (
+        'glitter: float = option(1.0, help="Amount of glitter.", range=(0, 5), group="Effects", '
+        'ignored_if={"temporal": "off"})',
+        'mood: Literal["calm", "wild"] = option("calm", help="Kind of mood.")',
+        'mirror: bool | None = option(None, help="Mirror the frames.", rare=True)',
+    )
+    monkeypatch.setenv("TEST_VIDEO_FIELDS", "; ".join(fields))
+    with serving(films, tmp_path) as (served, _), looking(chromium, served) as page:
+        open_source(page, "clip.mp4")
+        assert page.get_by_role("region", name="Effects").get_by_label("Glitter").input_value() == "1"
+        control(page, "Glitter").fill("2.5")
+        control(page, "Mood").select_option(label="Wild")
+        unfold(page, "picture")
+        control(page, "Mirror").select_option(label="Off")
+        command_has(page, "--glitter 2.5 --mood wild --no-mirror")
+        button(page, "Upscale").click()
+        page.locator("#queue li").wait_for()
+        (stored,) = tmp_path.rglob("000001.json")
+        assert '"glitter": "2.5", "mood": "wild", "mirror": false' in stored.read_text()
+        button(page, "Cancel clip_x2.mp4").click()
+        unfold(page, "restoration")
+        control(page, "Flicker reduction").fill("0")
+        shown_in(page.locator("[id='reason-options.glitter']"), "No effect while Flicker reduction is 0.")

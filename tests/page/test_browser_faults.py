@@ -6,7 +6,7 @@ from urllib.parse import urlsplit
 
 import pytest
 
-from tests.support.browser import LONG_MS, MARKUP, button, job, looking, open_source, serving, shown_in, until
+from tests.support.browser import LONG_MS, MARKUP, button, control, job, looking, open_source, serving, shown_in, until
 
 pytestmark = pytest.mark.browser
 
@@ -34,13 +34,13 @@ def test_an_upload_that_breaks_off_is_reported(page, films):
 
 def test_wrong_settings_are_reported_beside_the_button(page):
     open_source(page, "clip.mp4")
-    page.get_by_label("Resolution").select_option(label="Custom")
-    page.get_by_label("Custom size").fill("9x")
-    page.get_by_label("Custom size").press("Tab")
-    shown_in(page.locator("#answer"), "scale must be from 1 to 8")
+    control(page, "Resolution").select_option(label="Custom")
+    page.get_by_label("Custom resolution").fill("9x")
+    page.get_by_label("Custom resolution").press("Tab")
+    shown_in(page.locator("#answer"), "Resolution must be from 1 to 8")
     assert 0 < page.locator("#upscale").bounding_box()["y"] - page.locator("#answer").bounding_box()["y"] < 100
     assert button(page, "Upscale").is_disabled()
-    page.get_by_label("Resolution").select_option("x2")
+    control(page, "Resolution").select_option("x2")
     shown_in(page.locator("#summary"), "128x72")
 
 

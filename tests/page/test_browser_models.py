@@ -27,7 +27,7 @@ def test_a_model_is_downloaded_compared_and_chosen(chromium, tmp_path, monkeypat
         with serving(films, tmp_path) as (served, _), looking(chromium, served) as page:
             open_source(page, "clip.mp4")
             button(page, "Browse").click()
-            shown_in(page.locator("#model-rows tr", has_text="What tiny is for."), "non-commercial")
+            shown_in(page.locator("#model-rows tr", has_text="What tiny is for"), "non-commercial")
             assert page.get_by_label("Compare tiny").is_disabled() and not files.seen
             files.busy["tiny.pth"], files.slow_s["tiny.pth"] = [404], 1
             button(page, "Download tiny").click()
@@ -44,6 +44,8 @@ def test_a_model_is_downloaded_compared_and_chosen(chromium, tmp_path, monkeypat
             until(page, "[...document.querySelectorAll('#view video')].every((video) => video.currentTime > 0)")
             button(page, "Pause").click()
             page.locator("#seek").fill("0.5")
+            assert {picture.split(",")[1] for picture in page.evaluate(PICTURES)} == {"640"}  # at 100%
+            button(page, "Fit").click()
             fitted = page.evaluate(PICTURES)
             button(page, "200%").click()
             page.locator("#view").press("ArrowRight")
@@ -58,3 +60,4 @@ def test_a_model_is_downloaded_compared_and_chosen(chromium, tmp_path, monkeypat
             page.locator("#view").get_by_label("Use tiny").click()
             shown_in(page.locator("#model-about"), "What tiny is for.")
             assert page.locator("#stale").is_hidden()
+            assert page.locator("[name=model] option:checked").inner_text() == "What tiny is for (tiny)"

@@ -52,6 +52,10 @@ CHOICES = {
     "steadiness": [0.7, 0.3, 0],
     "deinterlace": ["auto", "fields", "on", "off"],
     "crf": [None, 21.0],
+    "options": [
+        {"keep_tones": False, "adaptive": True, "color_fix": "wavelet", "reuse": False, "strict": False},
+        {"bitrate": "5M", "preset": "slow", "pix_fmt": "yuv420p10le", "keep_date": True, "keep_rotation": True},
+    ],
 }
 
 
@@ -141,7 +145,7 @@ def test_a_source_is_looked_at_planned_and_queued(actions, tmp_path):
         (Controls(size="x9"), "scale must be from 1 to 8"),
         (Controls(size="large"), "size must be like 1080p"),
         (Controls(size="x"), "size must be like x2"),
-        (Controls(crf="fine"), "CRF must be a number"),
+        (Controls(crf="fine"), "crf must be a number"),
         (Controls(name="../in.mp4"), "without a folder"),
         (Controls(codec="x264", container=".webm"), "webm"),
     ):

@@ -69,9 +69,9 @@ def is_failure(message):
 
 
 @contextmanager
-def looking(chromium, address):
+def looking(chromium, address, **settings):
     """Open the page in a fresh browser; at the end nothing outside was asked, and no script has failed."""
-    context = chromium.new_context(viewport={"width": 1440, "height": 900})
+    context = chromium.new_context(viewport={"width": 1366, "height": 768}, **settings)
     page = context.new_page()
     page.set_default_timeout(SHORT_MS)
     asked, failures = [], []
@@ -97,6 +97,29 @@ def button(page, name):
     return page.get_by_role("button", name=name, exact=True)
 
 
+def control(page, label):
+    return page.get_by_label(label, exact=True)
+
+
+def unfold(page, group):
+    button(page, f"More {group} settings").click()
+
+
+def box(page, selector):
+    return page.locator(selector).bounding_box()
+
+
+def drag(page, x, y, to_x, to_y):
+    page.mouse.move(x, y)
+    page.mouse.down()
+    page.mouse.move(to_x, to_y, steps=2)
+    page.mouse.up()
+
+
+def command_has(page, words):
+    until(page, f"document.querySelector('#command').value.includes({words!r})")
+
+
 def shown_in(box, words, timeout=SHORT_MS):
     box.filter(has_text=words).wait_for(timeout=timeout)
 
@@ -106,7 +129,7 @@ def until(page, condition, timeout=SHORT_MS):
 
 
 def open_source(page, name, size="x2"):
-    page.get_by_label("Resolution").select_option(size)
+    control(page, "Resolution").select_option(size)
     page.get_by_label("Path of a file").fill(name)
     button(page, "Open").click()
     shown_in(page.locator("#files [aria-current=true]"), name)

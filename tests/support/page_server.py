@@ -1,18 +1,30 @@
 """Run the page as a program that notes every address outside this machine that it asks: FOLDER OUTSIDE SECONDS PORT.
 
 SECONDS: by which each frame in the queue takes longer, so that there is time to pause it.
+TEST_VIDEO_FIELDS in the environment: a line of code that is added to `VideoOptions`.
 """
 
 import functools
 import os
 import sys
 import time
+from importlib.machinery import SourceFileLoader
 from pathlib import Path
 
-import page.serve
-import page.uploads
-from image_core.community import catalogue
-from page.work import carry_out
+
+def with_more_fields(loader, name, get_code=SourceFileLoader.get_code):
+    if name != "osediff_video.options" or "TEST_VIDEO_FIELDS" not in os.environ:
+        return get_code(loader, name)
+    source = loader.get_source(name).replace("    # fmt: on\n", f"    {os.environ['TEST_VIDEO_FIELDS']}\n", 1)
+    return compile(source, loader.path, "exec")
+
+
+SourceFileLoader.get_code = with_more_fields
+
+import page.serve  # noqa: E402
+import page.uploads  # noqa: E402
+from image_core.community import catalogue  # noqa: E402
+from page.work import carry_out  # noqa: E402
 
 folder, outside, slower_s = Path(sys.argv[1]), Path(sys.argv[2]), float(sys.argv[3])
 

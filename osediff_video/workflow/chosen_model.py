@@ -1,0 +1,50 @@
+"""Tell which model a job will run and which options it has, without loading it."""
+
+from dataclasses import dataclass
+
+from image_core.controls import USUAL_DENOISE, Controls
+from image_core.models.catalogue import find_model
+from image_core.models.choice import model_for_factor
+from image_core.options import UpscaleOptions
+from osediff_video.options import option_specs
+from osediff_video.plan import VideoPlan
+from osediff_video.workflow.damage import factor_of
+from osediff_video.workflow.probe import ImagePlan
+
+
+@dataclass(frozen=True)
+class ChosenModel:
+    """Describe the model that a name stands for in one job.
+
+    name: its own name, such as "lite-x2" for "auto".
+    lacks: names of the options that it refuses or ignores.
+    controls: the values of its restoration controls at auto where no damage is estimated.
+    notes: sentences on why a better model does not run.
+    """
+
+    name: str
+    lacks: tuple[str, ...]
+    controls: dict[str, float]
+    notes: tuple[str, ...]
+
+
+def chosen_model(
+    plan: VideoPlan | ImagePlan | None, options: UpscaleOptions | None = None, *, model: str = "auto"
+) -> ChosenModel:
+    """Return the model that will run for a plan on this machine.
+
+    plan: as `probe` returns it; None lets the scale of the options decide.
+    options, model: as for `load_upscaler`.
+
+    Raises ModelNotFoundError or CheckpointError.
+    """
+    options, notes = options or UpscaleOptions(), list[str]()
+    factor = options.scale if plan is None else factor_of(plan)
+    bundle = find_model(model_for_factor(model, factor, options, report=notes.append))
+    config = bundle.config
+    lacks = [name for name in Controls._fields if name not in config.controls]
+    lacks += [spec.name for spec in option_specs() if spec.diffusion and not bundle.kind.is_diffusion]
+    lacks += ["reuse"] * ("network" not in config.networks)  # only the x2 network keeps results
+    unestimated = 0.0 if bundle.restoration else USUAL_DENOISE
+    controls = dict.fromkeys(config.controls, unestimated) | (config.defaults or {})
+    return ChosenModel(config.name, tuple(lacks), controls, tuple(note.removeprefix("note: ") for note in notes))

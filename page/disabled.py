@@ -1,0 +1,36 @@
+"""Decide which controls do not apply to a source, a model or the other settings, and say why."""
+
+from osediff_video import ChosenModel, ImagePlan, VideoPlan
+from page.form import control_name, form, offered_options
+from page.request import Request
+from page.wording import reworded
+
+WITHOUT_RATE = ("prores", "ffv1")
+ANIMATIONS = (".gif", ".webp", ".png", ".apng", ".avif")
+
+
+def overridden(request: Request) -> dict[str, str]:
+    """Return the options that the codec or the bitrate overrides, each with the reason. Raises ValueError."""
+    encoding = request.encoding()
+    if encoding.codec in WITHOUT_RATE:
+        reason = f"{dict(form()['codec'].choices)[encoding.codec]} has a fixed quality."
+        return dict.fromkeys(("crf", "bitrate", "preset"), reason)
+    return {"crf": "Bitrate decides the quality."} if encoding.bitrate else {}
+
+
+def disabled_controls(request: Request, model: ChosenModel, plan: VideoPlan | ImagePlan | None) -> dict[str, str]:
+    """Return the reason for each control that has no effect, by its name. Raises ValueError."""
+    values, specs = request.values(), offered_options()
+    reasons = {
+        name: reworded(f"No effect while {specs[other].flag} is {value}.")
+        for name, spec in specs.items()
+        for other, value in spec.ignored_if.items()
+        if other in values and values[other] == value and control_name(other) != control_name(name)
+    }
+    reasons |= dict.fromkeys(model.lacks, f"Not available with {model.name}.") | overridden(request)
+    if isinstance(plan, VideoPlan):
+        if plan.path.is_dir() or plan.path.suffix.lower() in ANIMATIONS:
+            reasons["deinterlace"] = "Image sequences and animations are progressive."
+        if not plan.options.keep_rotation and not any(vars(plan.info.orientation).values()):
+            reasons["keep_rotation"] = "The source has no rotation tag."
+    return {control_name(name): reason for name, reason in reasons.items() if name in specs}

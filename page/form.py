@@ -1,0 +1,142 @@
+"""Describe the controls of the web UI. They follow from `option_specs`; only wording and order are decided here."""
+
+import math
+from dataclasses import dataclass, replace
+from functools import cache
+from typing import Literal
+
+from osediff_video import OptionSpec, option_specs
+
+PREFIX = "options."
+"""Begins the name of a control whose value goes into `Request.options`."""
+
+RESTORATION_CONTROLS = ("denoise", "deblur", "dehalo", "deblock")
+OWN_CONTROLS = {
+    **{name: name for name in (*RESTORATION_CONTROLS, "strength", "deinterlace", "crop", "prefilter", "codec", "crf")},
+    "scale": "size", "size": "size", "temporal": "steadiness", "temporal_strength": "steadiness",
+    "start_s": "start", "end_s": "end",
+}  # fmt: skip
+"""The options that have a field of their own in requests and stored queues, and the name of that field."""
+
+UPSCALING, RESTORATION, PICTURE, OUTPUT = "Upscaling", "Restoration", "Picture", "Output"
+GROUPS = {
+    "Size and range": UPSCALING, "Model": UPSCALING, "Temporal consistency": RESTORATION, "Input": PICTURE,
+    "Encoding": OUTPUT,
+}  # fmt: skip
+"""Groups of the command's help that are merged here; any other keeps its name."""
+
+SIZES = {
+    "auto": "Auto", "720p": "720p", "1080p": "1080p (Full HD)", "1440p": "1440p", "4k": "4K (UHD)",
+    "x1": "1x (restore only)", "x2": "2x", "x3": "3x", "x4": "4x",
+}  # fmt: skip
+CODECS = {
+    "": "Auto", "x264": "H.264", "x265": "HEVC (H.265)", "av1": "AV1", "vp9": "VP9", "prores": "ProRes",
+    "ffv1": "FFV1 (lossless)", "hardware": "Hardware encoder (GPU)",
+}  # fmt: skip
+CONTAINERS = {"": "Auto", ".mp4": "MP4", ".mkv": "MKV", ".mov": "MOV", ".webm": "WebM"}
+IMAGE_FORMATS = {"": "PNG", ".jpg": "JPEG", ".webp": "WebP", ".tif": "TIFF"}
+CHOICE_LABELS = {
+    "deinterlace": {"fields": "Double rate (bob)", "on": "Single rate", "film": "Inverse telecine"},
+    "color_fix": {"adain": "AdaIN"},
+}
+
+
+@dataclass(frozen=True)
+class Control:
+    """Describe one row of the settings.
+
+    name: its key in a request. choices: value and label of each entry of a select.
+    placeholder: of a text; a select that has one also takes typed text.
+    range: minimum, maximum and step of a slider. auto: the slider has an Auto button.
+    rare: it is folded away. media: the only kind of source that it is shown for.
+    """
+
+    name: str
+    label: str
+    group: str
+    kind: Literal["select", "slider", "checkbox", "text"] = "select"
+    help: str = ""
+    choices: tuple[tuple[str, str], ...] = ()
+    placeholder: str = ""
+    range: tuple[float, float, float] | None = None
+    auto: bool = False
+    rare: bool = False
+    media: Literal["video", "image"] | None = None
+
+
+@cache
+def offered_options() -> dict[str, OptionSpec]:
+    """Return the options that a request may set, by name. The others name files, or have no meaning in a browser."""
+    return {spec.name: spec for spec in option_specs() if spec.web}
+
+
+def control_name(option: str) -> str:
+    return OWN_CONTROLS.get(option, PREFIX + option)
+
+
+@cache
+def form() -> dict[str, Control]:
+    """Return all controls by name, in the order in which they are shown."""
+    made = {name: control_of(spec) for name, spec in offered_options().items()}
+    crop_help = "Part of the frame to keep. Type auto to remove black bars, or width x height + left + top."
+    flicker_help = "Blends each frame with the previous one along the optical flow. Lower it if you see ghosting."
+    first = [
+        Control("preset", "Preset", "", help="Fills in the settings for one kind of source."),
+        Control("size", "Resolution", UPSCALING, choices=tuple(SIZES.items()), placeholder="1920x1080 or 1.5x",
+                help="Auto makes 1080p of SD and 720p, and 4K of 1080p."),
+        Control("model", "Model", UPSCALING),
+        replace(made["prefilter"], kind="select", choices=(("", "None"),), placeholder="", rare=True),
+        *(made[name] for name in RESTORATION_CONTROLS),
+        replace(made["strength"], rare=True),
+        Control("steadiness", "Flicker reduction", RESTORATION, "slider", flicker_help, range=(0, 0.95, 0.05),
+                rare=True, media="video"),
+        replace(made["crop"], kind="text", choices=(), placeholder="none", help=crop_help),
+        replace(made["deinterlace"], help="Auto detects interlaced and telecined video."),
+        replace(made["codec"], kind="select", choices=tuple(CODECS.items()), placeholder="",
+                help="Auto is H.264, or HEVC for HDR and 10-bit video."),
+        Control("container", "Container", OUTPUT, choices=tuple(CONTAINERS.items()), media="video"),
+        Control("image_format", "Format", OUTPUT, choices=tuple(IMAGE_FORMATS.items()), media="image"),
+        Control("name", "File name", OUTPUT, "text"),
+        replace(made["crf"], rare=True),
+        replace(made["bitrate"], placeholder="such as 5M"),
+        replace(made["preset"], placeholder="such as slow"),
+        replace(made["pix_fmt"], placeholder="such as yuv420p10le"),
+        replace(made["strict"], rare=True),
+    ]  # fmt: skip
+    controls = {one.name: one for one in first}
+    for name, control in made.items():
+        if name not in OWN_CONTROLS:
+            controls.setdefault(control.name, control)
+    return controls
+
+
+def control_of(spec: OptionSpec) -> Control:
+    """Return the control that suits the type of an option."""
+    group = GROUPS.get(spec.group, spec.group)
+    media: Literal["video"] | None = None if spec.images else "video"
+    plain = Control(control_name(spec.name), spec.label, group, help=spec.help, rare=spec.rare, media=media)
+    if spec.kind == "bool" and spec.optional:
+        return replace(plain, choices=(("", "Auto"), ("true", "On"), ("false", "Off")))
+    if spec.kind == "bool":
+        return replace(plain, kind="checkbox")
+    if steps := slider_range(spec):
+        return replace(plain, kind="slider", range=steps, auto=spec.auto)
+    if spec.kind == "number" or not spec.choices:
+        return replace(plain, kind="text", placeholder=spec.unset)
+    labels = CHOICE_LABELS.get(spec.name, {})
+    choices = (("", "Auto"),) * spec.optional + tuple(
+        (value, labels.get(value, value.capitalize())) for value in spec.choices if value != "auto" or not spec.optional
+    )
+    return replace(plain, choices=choices, placeholder="" if spec.kind == "choice" else spec.metavar or spec.label)
+
+
+def slider_range(spec: OptionSpec) -> tuple[float, float, float] | None:
+    """Return minimum, maximum and step; None for an option whose default or range a slider cannot show."""
+    if spec.kind != "number" or spec.optional or spec.range is None or math.inf in map(abs, spec.range):
+        return None
+    least, most = spec.range
+    step = 1 if spec.integer else 0.05 if most - least == 1 else 10.0 ** math.floor(math.log10(most - least) - 1.5)
+    if spec.default != "auto" and abs(math.remainder(spec.default - least, step)) > 1e-9:
+        return None
+    margin = step * spec.exclusive
+    return round(least + margin, 9), round(most - margin, 9), step

@@ -1,0 +1,68 @@
+// One row of the settings, built from the server's description of a control (page/form.py).
+import { element } from './common.js';
+
+const make = (tag, properties) => Object.assign(element(tag), properties);
+
+/** Each kind returns its elements, the first of which takes the label, and functions that read and write its value. */
+const KINDS = {
+  text({ placeholder }) {
+    const input = make('input', { placeholder, spellcheck: false, autocomplete: 'off' });
+    return { parts: [input], read: () => input.value, write: (value) => { input.value = value; } };
+  },
+
+  checkbox() {
+    const input = make('input', { type: 'checkbox' });
+    return { parts: [input], read: () => input.checked, write: (value) => { input.checked = value; } };
+  },
+
+  /** With a placeholder, the last entry reveals a field for any other value. */
+  select({ label, choices, placeholder }) {
+    const select = element('select'), other = new Option('Custom', 'custom');
+    const typed = make('input', { placeholder, ariaLabel: `Custom ${label.toLowerCase()}`, spellcheck: false, hidden: true });
+    select.append(...choices.map(([value, text]) => new Option(text, value)), ...placeholder ? [other] : []);
+    select.addEventListener('input', () => { typed.hidden = !other.selected; });
+    return {
+      parts: placeholder ? [select, typed] : [select],
+      read: () => (other.selected ? typed.value.trim() || choices[0][0] : select.value),
+      write(value) {
+        if ([...select.options].some((option) => option.value === String(value))) select.value = value;
+        else if (placeholder) [other.selected, typed.value] = [true, value];
+        typed.hidden = !other.selected;
+      },
+    };
+  },
+
+  /** At Auto the thumb stands at the value that the server found, so that a nudge starts from there. */
+  slider({ label, range: [min, max, step], auto }) {
+    const input = make('input', { type: 'range', min, max, step }), output = make('output', { ariaLive: 'off' });
+    const toggle = make('button', { type: 'button', className: 'auto', textContent: 'Auto', ariaLabel: `Auto ${label.toLowerCase()}` });
+    const decimals = String(step).split('.')[1]?.length ?? 0;
+    let isAuto = false, found;
+    function show() {
+      if (isAuto) input.value = found ?? min;
+      output.value = isAuto && found === undefined ? '–' : Number(input.value).toFixed(decimals);
+      input.ariaValueText = isAuto ? `Auto, ${found ?? 'not estimated'}` : output.value;
+      toggle.ariaPressed = isAuto;
+    }
+    input.addEventListener('input', () => { isAuto = false; show(); });
+    toggle.onclick = () => { isAuto = !isAuto; show(); input.dispatchEvent(new Event('change', { bubbles: true })); };
+    return {
+      parts: auto ? [input, output, toggle] : [input, output],
+      read: () => (isAuto ? 'auto' : input.value),
+      write(value) { isAuto = value === 'auto'; if (!isAuto) input.value = value; show(); },
+      showAutomatic(value) { found = value; show(); },
+    };
+  },
+};
+
+/** Return the description with {row, field, reason, parts, read, write}. */
+export function build(description) {
+  const { name, label, help } = description, control = KINDS[description.kind](description);
+  const field = Object.assign(control.parts[0], { id: `control-${name}`, name });
+  const row = make('div', { className: 'control', title: help }), parts = make('span', { className: 'row' });
+  const reason = make('p', { className: 'reason', id: `reason-${name}` });
+  field.setAttribute('aria-describedby', reason.id);
+  parts.append(...control.parts);
+  row.append(make('label', { textContent: label, htmlFor: field.id }), parts, reason);
+  return { ...description, ...control, row, field, reason };
+}

@@ -1,0 +1,104 @@
+"""The controls follow from the option fields, and so do the checks of a request and the words of an error."""
+
+import ast
+import json
+import re
+from pathlib import Path
+
+import pytest
+
+from osediff_video import OutputError, option_specs, preset_names, read_preset
+from page.actions import Actions, controls_from
+from page.facts import settings_of, setup_facts, shortened
+from page.folders import make_folders
+from page.form import control_name, form
+from page.queue import Entry, Queue, read_entry, write_entry
+from page.request import Request
+from page.wording import reworded
+from tests.support.media_files import write_video
+
+ROOT = Path(__file__).parents[2]
+
+
+@pytest.fixture
+def actions(tmp_path):
+    write_video(tmp_path / "in.mp4", [0, 512], size=(16, 24))
+    return Actions(make_folders((tmp_path,), None, tmp_path / "uploads"), Queue(tmp_path / "queue", print))
+
+
+def test_every_offered_option_has_a_control_and_no_help_names_a_flag(actions):
+    on_timeline = {"start", "end"}
+    assert {control_name(spec.name) for spec in option_specs() if spec.web} - on_timeline <= form().keys()
+    setup = json.loads(json.dumps(setup_facts(actions.folders, 1)))
+    assert not [one for one in setup["controls"] if "--" in one["help"]]
+
+
+@pytest.mark.parametrize("name", preset_names())
+def test_the_controls_can_hold_a_preset_unchanged(actions, name):
+    values = settings_of(read_preset(name))
+    for key, value in values.items():
+        if (steps := form()[key].range) and value != "auto":
+            assert steps[0] <= value <= steps[1] and value / steps[2] == pytest.approx(round(value / steps[2]))
+    words = actions.request("in.mp4", controls_from(values | {"preset": name})).words()
+    assert words[5:7] == ["--preset-file", name] and len(words) == 9  # and the size
+
+
+@pytest.mark.parametrize(
+    ("values", "said"),
+    [
+        ({"options.color_fix": "pink"}, "Colour correction must be one of"),
+        ({"options.keep_tones": 3}, "Keep tones must be true or false"),
+        ({"options.bitrate": "5"}, "Bitrate 5 needs its unit"),
+        ({"denoise": "2"}, "Denoise must be"),
+        ({"crf": "fine"}, "Quality (CRF) must be a number"),
+        ({"steadiness": "1"}, "Flicker reduction must be"),
+        ({"crop": "10x"}, "Crop must be like"),
+        ({"size": "4k"}, 'Resolution "4K (UHD)" is'),
+        ({"options.pix_fmt": "pink"}, "pink"),
+        ({"options.shots": "shots.toml"}, "the web UI has no option 'shots'"),
+        ({"options.uncertainty": "maps"}, "the web UI has no option 'uncertainty'"),
+        ({"options.prefilter": "../other.pth"}, "the web UI has no option 'prefilter'"),
+    ],
+)
+def test_a_wrong_value_is_named_by_its_control(actions, values, said):
+    with pytest.raises(OutputError) as caught:
+        actions.add("in.mp4", controls_from(values))
+    message = shortened(str(caught.value), actions.folders)
+    assert said in message and "--" not in message and "\n" not in message
+
+
+def test_messages_name_controls_and_leave_other_words_alone():
+    assert reworded("use --codec x265 or --pix-fmt yuv420p") == 'use Codec "HEVC (H.265)" or Pixel format yuv420p'
+    assert (
+        reworded("a smaller --scale or --size, or --tile 512")
+        == "a smaller Resolution, or the command line's --tile 512"
+    )
+    for kept in ("run uv pip install --python python3 .", "my--crop.mp4: no such file", "a --size.mp4: is damaged"):
+        assert reworded(kept) == kept
+
+
+def test_no_message_of_the_library_keeps_the_flag_of_a_control():
+    flags = "|".join(spec.flag for spec in option_specs() if spec.web)
+    checked = 0
+    for path in (ROOT / "osediff_video").rglob("*.py"):
+        for raised in (node for node in ast.walk(ast.parse(path.read_text("utf-8"))) if isinstance(node, ast.Raise)):
+            for text in (node.value for node in ast.walk(raised) if isinstance(node, ast.Constant)):
+                checked += "--" in str(text)
+                assert not re.search(rf"({flags})(?![\w-])", reworded(str(text))), path
+    assert checked > 10
+
+
+def test_what_the_codec_or_the_source_lacks_is_disabled_and_left_out(actions):
+    facts = actions.inspect("in.mp4", controls_from({"codec": "ffv1", "container": ".mkv", "crf": "20", "size": "x2"}))
+    assert facts["disabled"].keys() == {"crf", "options.bitrate", "options.preset", "options.keep_rotation"}
+    assert "--crf" not in facts["command"] and not facts["warnings"] and facts["model"] == "lite-x2"
+    assert actions.check(controls_from({"model": "lite", "strength": 0}))["disabled"].keys() == {"options.adaptive"}
+
+
+def test_a_stored_job_keeps_its_options_and_names_those_of_another_version(tmp_path):
+    request, file = Request("in.mp4", "out.mp4", options={"keep_tones": True}), tmp_path / "1.json"
+    write_entry(file, Entry(1, request, (0, 0)))
+    assert read_entry(file).request.image_options().keep_tones
+    file.write_text(file.read_text().replace('"keep_tones"', '"glitter": 2, "keep_tones"'))
+    entry = read_entry(file)
+    assert entry.state == "failed" and "glitter" in entry.lines[0] and entry.request == request
