@@ -143,9 +143,10 @@ class Actions:
             request = self.request(str(source), controls)
             request = request.without(overridden(request))
             options, video = request.image_options(), request.video_options()
+            usual = output_name(source, options.scale, video.size, video.crop, aspect=video.aspect)
             plan = probe(
                 source,
-                self.target(output_name(source, options.scale, video.size, video.crop), controls),
+                self.target(usual, controls),
                 model=request.model,
                 scale=options.scale,
                 overwrite=True,  # `add` refuses an existing file

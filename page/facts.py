@@ -18,7 +18,7 @@ from osediff_video import (
     summarize,
 )
 from page.folders import AUTOMATIC, Folders
-from page.form import OWN_CONTROLS, PREFIX, form
+from page.form import OWN_CONTROLS, PREFIX, form, offered_options, unset_value
 from page.queue import Entry
 from page.request import NO_PRESET, preset_values
 from page.units import clock, size_of
@@ -52,7 +52,8 @@ def setup_facts(folders: Folders, largest_upload: int) -> dict[str, Any]:
 def settings_of(preset: Preset) -> dict[str, Any]:
     """Return the values that a preset gives the controls."""
     video = preset.video
-    values = {name: "" if value is None else value for name, value in preset_values(preset).items()}
+    specs = offered_options()
+    values = {name: unset_value(specs[name]) if one is None else one for name, one in preset_values(preset).items()}
     return {
         **{name: value for name, value in values.items() if OWN_CONTROLS.get(name) == name},
         **{PREFIX + name: json_value(value) for name, value in values.items() if name not in OWN_CONTROLS},
@@ -113,6 +114,7 @@ def video_facts(plan: VideoPlan, preset: str) -> dict[str, Any]:
         "warnings": warnings + [str(stream) for stream in others if stream.lossy],
         "suggestion": {"preset": summary.preset, "text": f"Looks like {summary.detected}."} if suggests else None,
         "has_bars": summary.has_bars,
+        "likely_aspect": summary.likely_aspect,
         "timeline": timeline_of(info.duration_s),
     }
 

@@ -37,6 +37,7 @@ CONTAINERS = {"": "Auto", ".mp4": "MP4", ".mkv": "MKV", ".mov": "MOV", ".webm": 
 IMAGE_FORMATS = {"": "PNG", ".jpg": "JPEG", ".webp": "WebP", ".tif": "TIFF"}
 CHOICE_LABELS = {
     "deinterlace": {"fields": "Double rate (bob)", "on": "Single rate", "film": "Inverse telecine"},
+    "aspect": {"auto": "4:3 if untagged SD"},
     "color_fix": {"adain": "AdaIN"},
 }
 
@@ -79,6 +80,7 @@ def form() -> dict[str, Control]:
     """Return all controls by name, in the order in which they are shown."""
     made = {name: control_of(spec) for name, spec in offered_options().items()}
     crop_help = "Part of the frame to keep. Type auto to remove black bars, or width x height + left + top."
+    aspect_help = "Shape of the source's whole frame, where its tag is missing or wrong, as in many tape captures."
     flicker_help = "Blends each frame with the previous one along the optical flow. Lower it if you see ghosting."
     first = [
         Control("preset", "Preset", "", help="Fills in the settings for one kind of source."),
@@ -91,6 +93,7 @@ def form() -> dict[str, Control]:
         Control("steadiness", "Flicker reduction", RESTORATION, "slider", flicker_help, range=(0, 0.95, 0.05),
                 rare=True, media="video"),
         replace(made["crop"], kind="text", choices=(), placeholder="none", help=crop_help),
+        replace(made["aspect"], placeholder="such as 2.35 or 5:4", help=aspect_help),
         replace(made["deinterlace"], help="Auto detects interlaced and telecined video."),
         replace(made["codec"], kind="select", choices=tuple(CODECS.items()), placeholder="",
                 help="Auto is H.264, or HEVC for HDR and 10-bit video."),
@@ -123,11 +126,15 @@ def control_of(spec: OptionSpec) -> Control:
         return replace(plain, kind="slider", range=steps, auto=spec.auto)
     if spec.kind == "number" or not spec.choices:
         return replace(plain, kind="text", placeholder=spec.unset)
-    labels = CHOICE_LABELS.get(spec.name, {})
-    choices = (("", "Auto"),) * spec.optional + tuple(
-        (value, labels.get(value, value.capitalize())) for value in spec.choices if value != "auto" or not spec.optional
-    )
+    labels = {value: value.capitalize() for value in spec.choices} | CHOICE_LABELS.get(spec.name, {})
+    unset = {unset_value(spec): spec.unset.capitalize() or "Default"} if spec.optional else {}
+    choices = tuple((unset | labels | unset).items())  # `unset` comes first and keeps its label
     return replace(plain, choices=choices, placeholder="" if spec.kind == "choice" else spec.metavar or spec.label)
+
+
+def unset_value(spec: OptionSpec) -> str:
+    """Return how a control holds None. An empty text leaves the preset's value; the keyword overrides it."""
+    return "none" if "none" in spec.choices and spec.name not in OWN_CONTROLS else ""
 
 
 def slider_range(spec: OptionSpec) -> tuple[float, float, float] | None:

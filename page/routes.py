@@ -90,6 +90,10 @@ def api_routes(actions: Actions, views: Views, is_local: bool) -> list[BaseRoute
         controls = controls_from(body["controls"])
         return views.preview(actions.look(body["source"], controls), controls, body["client"])
 
+    def still(body: Body) -> Body:
+        aspect = actions.request("", controls_from(body.get("controls", {}))).video_options().aspect
+        return views.still(actions.folders.readable(body["source"]), body["at"], aspect)
+
     return [
         Route("/api/setup", lambda _: answer(setup_facts(actions.folders, uploads.LARGEST_BYTES))),
         Route("/api/status", status),
@@ -103,7 +107,7 @@ def api_routes(actions: Actions, views: Views, is_local: bool) -> list[BaseRoute
         post("settings", lambda body: actions.check(controls_from(body["controls"]))),
         post("preview", preview),
         post("preview/stop", lambda body: views.stop_preview(body["client"])),
-        post("still", lambda body: views.still(actions.folders.readable(body["source"]), body["at"])),
+        post("still", still),
         post("queue", add),
         post("queue/{number:int}/compare", lambda body: views.compare(actions.finished(body["number"]))),
         post("queue/{number:int}/excerpt", lambda body: views.excerpt(actions.finished(body["number"]), body["at"])),

@@ -112,11 +112,11 @@ class Views:
         if running := self.previews.get(client):
             running.stopped = True
 
-    def still(self, source: Path, at_s: float) -> dict[str, Any]:
+    def still(self, source: Path, at_s: float, aspect: str | None = None) -> dict[str, Any]:
         """Combine the frames around a moment into an image in the output folder. Raises OseDiffError."""
         target = self.folders.unused(f"{source.stem}_at_{seconds(at_s)}s", ".png")
         with self.new_view() as folder:
-            made = still(source, target, at_s=at_s)
+            made = still(source, target, at_s=at_s, aspect=aspect)
             view = address(Path(shutil.copy(target, folder / "still.png")))
         summary = f"{made.width}x{made.height}, merged from {made.frames} frames, saved in the output folder"
         return {

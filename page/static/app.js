@@ -227,7 +227,7 @@ $('preview').onclick = preview;
 $('stop').onclick = () => api('preview/stop', { client }).catch(() => {});
 $('upscale').onclick = () => upscale([file]);
 $('upscale-all').onclick = () => upscale([...files]);
-$('still').onclick = () => work('Merging frames', async () => showResult(await api('still', { source: file.source, at: viewer.position() })));
+$('still').onclick = () => work('Merging frames', async () => showResult(await api('still', { ...requestOf(file), at: viewer.position() })));
 $('result-close').onclick = () => { result = null; render(); };
 addEventListener('pagehide', () => { if (busy) navigator.sendBeacon('api/preview/stop', JSON.stringify({ client })); });
 $('output-folder').textContent = `Output folder: ${setup.output}`;

@@ -8,6 +8,7 @@ export function show(plan, estimate) {
   $('still-box').hidden = !plan?.timeline;
   $('suggestion').hidden = !plan?.suggestion;
   $('bars').hidden = !plan?.has_bars;
+  $('shape').hidden = !plan?.likely_aspect;
   for (const id of ['notes', 'warnings']) $(id).replaceChildren(...(plan?.[id] ?? []).map((text) => element('li', text)));
   if (!plan) return;
   $('source-format').textContent = plan.source_format;
@@ -19,6 +20,10 @@ export function show(plan, estimate) {
   $('command').value = plan.command;
   $('suggestion').firstElementChild.textContent = plan.suggestion?.text ?? '';
   $('suggestion').lastElementChild.onclick = () => settings.set('preset', plan.suggestion.preset);
+  $('shape').firstElementChild.textContent = `Untagged, but probably ${plan.likely_aspect}.`;
+  Object.assign($('shape').lastElementChild, {
+    textContent: `Use ${plan.likely_aspect}`, onclick: () => settings.set('options.aspect', plan.likely_aspect),
+  });
 }
 
 $('bars').lastElementChild.onclick = () => settings.set('crop', 'auto');

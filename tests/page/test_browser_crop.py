@@ -17,6 +17,7 @@ from tests.support.browser import (
     drag,
     looking,
     open_source,
+    shown_in,
     until,
 )
 from tests.support.tiny_compact import write_clip
@@ -113,3 +114,40 @@ def test_a_cropped_job_lies_on_the_same_part_of_its_source(page, crop):
     )
     assert (result > 50).mean() > 0.05 and (np.abs(source - result) > 60).mean() < 0.002
     clear(page, name)
+
+
+def test_the_picture_takes_the_shape_that_aspect_gives_it(page):
+    def has_shape(selector, ratio):
+        size = f"document.querySelector('{selector}').getBoundingClientRect()"
+        until(page, f"Math.abs({size}.width / {size}.height - {ratio}) < 0.01", LONG_MS)
+
+    open_source(page, "bars.mp4")
+    has_shape(".after img", 2)
+    control(page, "Aspect ratio").select_option("4:3")
+    command_has(page, "--aspect 4:3")
+    has_shape(".after img", 4 / 3)
+    button(page, "Preview").click()
+    has_shape(".after video", 4 / 3)
+    has_shape(".before video", 4 / 3)
+    control(page, "Aspect ratio").select_option(label="Custom")
+    control(page, "Custom aspect ratio").fill("2.5")
+    control(page, "Crop").fill("60x40+100+0")
+    control(page, "Crop").press("Enter")
+    assert_crop(page, 60, 40, 100, 0)
+    has_shape(".after img", 2.5)
+    page.get_by_text("Multi-frame still").click()
+    button(page, "Make still").click()
+    shown_in(page.locator("#result"), "960x384", LONG_MS)
+
+
+def test_an_untagged_tape_capture_gets_a_hint_and_the_preset_can_be_overridden(page, films):
+    write_clip(films / "tape.mkv", [np.full((480, 720, 3), 128, np.uint8)] * 2)
+    open_source(page, "tape.mkv", "auto")
+    shown_in(page.locator("#output-format"), "1620x1080")
+    button(page, "Use 4:3").click()
+    shown_in(page.locator("#output-format"), "1440x1080")
+    assert page.locator("#shape").is_hidden()
+    control(page, "Preset").select_option("vhs")
+    control(page, "Aspect ratio").select_option(label="As tagged")
+    command_has(page, "--preset-file vhs --size auto --aspect none")
+    shown_in(page.locator("#output-format"), "1620x1080")

@@ -49,6 +49,7 @@ def test_the_controls_can_hold_a_preset_unchanged(actions, name):
         ({"options.color_fix": "pink"}, "Colour correction must be one of"),
         ({"options.keep_tones": 3}, "Keep tones must be true or false"),
         ({"options.bitrate": "5"}, "Bitrate 5 needs its unit"),
+        ({"options.aspect": "0"}, "Aspect ratio must be"),
         ({"denoise": "2"}, "Denoise must be"),
         ({"crf": "fine"}, "Quality (CRF) must be a number"),
         ({"steadiness": "1"}, "Flicker reduction must be"),

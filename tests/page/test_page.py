@@ -54,6 +54,7 @@ CHOICES = {
     "crf": [None, 21.0],
     "options": [
         {"keep_tones": False, "adaptive": True, "color_fix": "wavelet", "reuse": False, "strict": False},
+        *({"aspect": aspect} for aspect in ("none", "auto", "16x9", "2,35")),
         {"bitrate": "5M", "preset": "slow", "pix_fmt": "yuv420p10le", "keep_date": True, "keep_rotation": True},
     ],
 }
