@@ -25,7 +25,8 @@ INTEGRATION = {
     "guards": "*",
     "image_core": """as_published backend_choice fold hostile_bundles hub layouts memory mixing models onnx_models
         precision prompts tagger tiny_decoder""",
-    "media": "bitrate changing_fields fields hardware_encoders media_time sound source_truth streams",
+    "media": """bitrate changing_fields fields hardware_encoders media_time sound source_truth streams
+        trimmed_audio""",
     "oracle": "*",
     "page": "queue",
     "train": """cascade cascade_stage clips compact data kept_runs models recipe_fields released_recipes restoration

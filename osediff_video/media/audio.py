@@ -1,8 +1,10 @@
 """Transcode audio that the container cannot hold, to a channel layout and sample rate that the encoder supports."""
 
+from dataclasses import replace
 from fractions import Fraction
 
 import av
+import numpy as np
 from av.audio.codeccontext import AudioCodecContext
 from av.audio.frame import AudioFrame
 from av.audio.layout import AudioLayout
@@ -27,6 +29,9 @@ USUAL_LAYOUTS = ("mono", "stereo", "2.1", "4.0", "5.0", "5.1", "6.1", "7.1")
 
 OPUS_RATE = 48000
 BITS_A_CHANNEL = 96_000
+
+LEAD_IN_S = 2
+"""Decoded on both sides of a part: decoders need earlier packets and lag, and a WMA packet can last a second."""
 
 
 def encodable_layout(source: AudioLayout, codec: str) -> str:
@@ -54,6 +59,23 @@ def is_deep(decoder: AudioCodecContext) -> bool:
     return sample.startswith("s32") or (decoder.name.startswith("pcm_f") and sample != "")
 
 
+def trimmed(frame: AudioFrame, cut: Cut) -> AudioFrame | None:
+    """Return the samples of a frame that lie within the cut; None if there are none. Its pts counts samples."""
+    if frame.pts is None or not cut.is_part:
+        return frame
+    first = 0 if cut.start_s is None else max(0, round(cut.start_s * frame.rate) - frame.pts)
+    end = frame.samples if cut.end_s is None else min(frame.samples, round(cut.end_s * frame.rate) - frame.pts)
+    if end - first == frame.samples:
+        return frame
+    if end <= first:
+        return None
+    step = 1 if frame.format.is_planar else frame.layout.nb_channels
+    samples = np.ascontiguousarray(frame.to_ndarray()[:, first * step : end * step])
+    part = AudioFrame.from_ndarray(samples, frame.format.name, frame.layout.name)
+    part.rate, part.time_base, part.pts = frame.rate, frame.time_base, frame.pts + first
+    return part
+
+
 class AudioTranscoder(StreamCopy):
     """Decode audio and encode it again at a high bitrate."""
 
@@ -77,13 +99,13 @@ class AudioTranscoder(StreamCopy):
         return self.decoded(packet) if self.is_within(packet) else []
 
     def is_within(self, packet: Packet) -> bool:
-        """Return whether a packet begins in the part that is kept."""
+        """Return whether a packet is needed for the part that is kept."""
         time = packet.pts if packet.pts is not None else packet.dts
         if not self.cut or time is None:
             return True
         time_s = time * packet.time_base
-        before = self.cut.start_s is not None and time_s < self.cut.start_s
-        return not before and (self.cut.end_s is None or time_s < self.cut.end_s)
+        before = self.cut.start_s is not None and time_s < self.cut.start_s - LEAD_IN_S
+        return not before and (self.cut.end_s is None or time_s < self.cut.end_s + LEAD_IN_S)
 
     def decoded(self, packet: Packet | None) -> list[Packet]:
         """Return what becomes of a packet, or of what the decoder still holds."""
@@ -116,11 +138,13 @@ class AudioTranscoder(StreamCopy):
         self.resampler = None if frame is None else resampler
         packets = []
         for whole in resampler.resample(frame):
-            if whole is None:  # where there is nothing to convert, what empties it comes back too
+            # where there is nothing to convert, what empties it comes back too
+            if whole is None or (part := trimmed(whole, self.cut)) is None:
                 continue
-            if whole.pts is not None:
-                whole.pts -= self.shifted
-            packets += self.encoder.encode(whole)
+            self.cut = replace(self.cut, start_s=None)  # a later frame is kept whole, even if its timestamp strays
+            if part.pts is not None:
+                part.pts -= self.shifted
+            packets += self.encoder.encode(part)
         return packets
 
     def flush(self) -> list[Packet]:

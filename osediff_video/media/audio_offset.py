@@ -1,6 +1,7 @@
 """Measure the audio offset between two files by cross-correlation, which sees through encoder delay."""
 
-from collections.abc import Iterator
+import itertools
+from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from fractions import Fraction
 from pathlib import Path
@@ -34,6 +35,12 @@ MIN_CORRELATION = 0.5
 LEAST_GAP_S = Fraction(1, 50)
 """A shorter gap between audio frames is the container's rounding; players ignore it."""
 
+FRAME_S, ROUNDING_S = Fraction(1, 20), Fraction(3, 2000)
+"""How long a compressed audio frame lasts at most, and by how much Matroska's milliseconds move it."""
+
+Piece = tuple[Fraction, NDArray[np.float32]]
+"""Mono samples, and the time of the first one in seconds."""
+
 
 def audio_offset(
     source: Path, index: int | None, target: Path, moved_s: Fraction, tolerance_s: Fraction
@@ -49,19 +56,41 @@ def audio_offset(
     return lag(before, excerpt(target, None, begin_s - BEFORE_S + moved_s), tolerance_s)
 
 
-def part_offset(source: Path, index: int, target: Path, moved_s: Fraction, tolerance_s: Fraction) -> Fraction | None:
-    """Return the same for a `target` that holds a part of `source`, by the first audio of that part."""
+def part_offset(
+    source: Path, index: int, target: Path, moved_s: Fraction, tolerance_s: Fraction, start_s: Fraction | None = None
+) -> Fraction | None:
+    """Return the same for a `target` that holds a part of `source`, by the first audio of that part.
+
+    start_s: where the part begins in the source; None is its beginning.
+    """
     begin_s = first_audible(target, None)
     if begin_s is None:
         return None
-    after = excerpt(target, None, begin_s)
-    before = excerpt(source, index, begin_s - moved_s, seek=True)
+    from_s = None if start_s is None else start_s - SEEK_MARGIN_S
+    before, after = excerpt(source, index, begin_s - moved_s, from_s), excerpt(target, None, begin_s)
     before[len(np.trim_zeros(after, "b")) :] = 0
-    return lag(before, after, tolerance_s)
+    offset_s = lag(before, after, tolerance_s)
+    if offset_s is None or start_s is None:
+        return offset_s
+    return min([offset_s, *(offset_s - stray_s for stray_s in stray_stamps(source, index, start_s))], key=abs)
+
+
+def stray_stamps(path: Path, index: int, start_s: Fraction) -> list[Fraction]:
+    """Return by how much the timestamps of the frames at a cut lie after the time that their samples have reached.
+
+    Those of phones and screen recorders stray by several milliseconds. A part begins at one of them, as a player does
+    after a seek.
+    """
+    pieces = stamped_samples(path, index, start_s - SEEK_MARGIN_S)
+    stamped = list(itertools.takewhile(lambda piece: piece[0] <= start_s + FRAME_S, pieces))
+    times = [(stamp_s, time_s) for (stamp_s, _), (time_s, _) in zip(stamped, gapless(stamped), strict=True)]
+    strays = [stamp_s - time_s for stamp_s, time_s in times if stamp_s >= start_s - FRAME_S]
+    return [stray_s for stray_s in strays if abs(stray_s) > ROUNDING_S]
 
 
 def first_audible(path: Path, index: int | None) -> Fraction | None:
-    return next((time_s for time_s, samples in mono_samples(path, index) if np.abs(samples).max() > SILENCE), None)
+    pieces = gapless(stamped_samples(path, index))
+    return next((time_s for time_s, samples in pieces if np.abs(samples).max() > SILENCE), None)
 
 
 def lag(before: NDArray[np.float32], after: NDArray[np.float32], tolerance_s: Fraction) -> Fraction | None:
@@ -76,10 +105,10 @@ def lag(before: NDArray[np.float32], after: NDArray[np.float32], tolerance_s: Fr
     return Fraction((close if correlation[close] >= NEAR_PEAK * correlation[best] else best) - MAX_LAG, SAMPLE_RATE)
 
 
-def excerpt(path: Path, index: int | None, begin_s: Fraction, seek: bool = False) -> NDArray[np.float32]:
-    """Return the samples from `begin_s` on, with silence where there are none."""
+def excerpt(path: Path, index: int | None, begin_s: Fraction, from_s: Fraction | None = None) -> NDArray[np.float32]:
+    """Return the samples from `begin_s` on, with silence where there are none. from_s: where to seek to."""
     result = np.zeros(LENGTH_S * SAMPLE_RATE, np.float32)
-    for time_s, samples in mono_samples(path, index, begin_s - SEEK_MARGIN_S if seek else None):
+    for time_s, samples in gapless(stamped_samples(path, index, from_s)):
         at = round((time_s - begin_s) * SAMPLE_RATE)
         if at >= len(result):
             break
@@ -93,13 +122,20 @@ def audio_stream(container: InputContainer, index: int | None) -> AudioStream | 
     return next((s for s in container.streams.audio if index in (None, s.index) and s.codec_context is not None), None)
 
 
-def mono_samples(
-    path: Path, index: int | None, from_s: Fraction | None = None
-) -> Iterator[tuple[Fraction, NDArray[np.float32]]]:
-    """Yield the audio downmixed to mono, each frame with its time in seconds; damaged packets are skipped."""
+def gapless(pieces: Iterable[Piece]) -> Iterator[Piece]:
+    """Yield the pieces at the times at which they are played: each follows the one before, unless there is a gap."""
+    end_s = Fraction(-1)
+    for stamp_s, samples in pieces:
+        time_s = end_s if abs(stamp_s - end_s) < LEAST_GAP_S else stamp_s
+        end_s = time_s + Fraction(len(samples), SAMPLE_RATE)
+        yield time_s, samples
+
+
+def stamped_samples(path: Path, index: int | None, from_s: Fraction | None = None) -> Iterator[Piece]:
+    """Yield the audio downmixed to mono, each frame with its timestamp; damaged packets are skipped."""
     with open_container(path) as container:
         stream = audio_stream(container, index)
-        end_s, first_s = Fraction(-1), Fraction(container.start_time or 0, 1_000_000)
+        first_s = Fraction(container.start_time or 0, 1_000_000)
         if from_s is not None and from_s > first_s:
             first_s = from_s
             with suppress(av.FFmpegError):  # then it is read from the beginning
@@ -112,9 +148,6 @@ def mono_samples(
                         if piece is None or piece.pts is None or piece.time_base is None:
                             continue
                         time_s = piece.pts * Fraction(piece.time_base)
-                        if abs(time_s - end_s) < LEAST_GAP_S:
-                            time_s = end_s
-                        end_s = time_s + Fraction(piece.samples, SAMPLE_RATE)
                         if time_s > FARTHEST_S + first_s:
                             return
                         yield time_s, piece.to_ndarray()[0]

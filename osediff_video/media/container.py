@@ -128,6 +128,15 @@ def readable_packets(container: InputContainer, streams: Sequence[Stream]) -> It
         yield with_true_stamps(packet, container.format.name) if packet.stream.type == "video" else packet
 
 
+def refine(packet: Packet, finer: int) -> None:
+    """Count the times of a packet in units that are so many times finer."""
+    if finer > 1:
+        packet.pts = None if packet.pts is None else packet.pts * finer
+        packet.dts = None if packet.dts is None else packet.dts * finer
+        packet.duration = (packet.duration or 0) * finer
+        packet.time_base = Fraction(packet.time_base) / finer
+
+
 def ticks(stream: VideoStream) -> Fraction:
     """Return the seconds per unit of the stream's timestamps."""
     assert stream.time_base is not None, "every demuxed stream has a time base"

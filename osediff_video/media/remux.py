@@ -1,5 +1,6 @@
 """Remux one stream into the output: by stream copy, or by converting text subtitles."""
 
+import math
 import struct
 from fractions import Fraction
 
@@ -11,9 +12,10 @@ from av.subtitles.stream import SubtitleStream
 from av.subtitles.subtitle import AssSubtitle, SubtitleSet
 
 from image_core.storage.text import decode_text
+from osediff_video.media.container import refine
 from osediff_video.media.cut import Cut
 from osediff_video.media.image_subtitles import MOVERS
-from osediff_video.media.stream_plan import add_copy
+from osediff_video.media.stream_plan import add_copy, codec_name
 from osediff_video.media.subtitle_lines import UNSAID_MS, Line, LineSplitter, in_letters, joined, text_of
 from osediff_video.types import MILLISECOND, Window
 
@@ -22,6 +24,12 @@ LATE_S = 5
 
 MOST_TICKS = 2**31 - 1
 """How long a packet can last in MP4."""
+
+FINE_TICKS_PER_S = 48000
+"""For shifting a stream with a coarse clock: AVI counts audio in whole packets, of about 25 ms."""
+
+WITH_SYNC_FRAMES = ("truehd", "mlp")
+"""Audio codecs whose decoding can begin only at a keyframe."""
 
 
 class StreamCopy:
@@ -34,6 +42,7 @@ class StreamCopy:
     def __init__(self, stream: Stream, output: OutputContainer, cut: Cut) -> None:
         self.stream, self.cut = add_copy(output, stream), cut
         self.last_dts: int | None = None
+        self.awaits_keyframe = cut.start_s is not None and codec_name(stream) in WITH_SYNC_FRAMES
 
     def convert(self, packet: Packet) -> list[Packet]:
         if (
@@ -43,6 +52,9 @@ class StreamCopy:
         self.give_duration(packet)
         if self.cut and not self.move(packet):
             return []
+        if self.awaits_keyframe and not packet.is_keyframe:
+            return []
+        self.awaits_keyframe = False
         packet.stream = self.stream
         return [packet]
 
@@ -60,6 +72,8 @@ class StreamCopy:
 
     def move(self, packet: Packet) -> bool:
         """Shift a packet to the clock of the cut; return False if it lies outside."""
+        if packet.time_base > MILLISECOND:
+            refine(packet, math.ceil(packet.time_base * FINE_TICKS_PER_S))
         base = Fraction(packet.time_base)
         start = None if self.cut.start_s is None else self.cut.start_s / base
         end = None if self.cut.end_s is None else self.cut.end_s / base

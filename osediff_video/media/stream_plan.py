@@ -26,7 +26,7 @@ SOUND = {"mp4": "aac", "mov": "aac", "mpegts": "aac", "webm": "libopus", "matros
 
 TRANSPORT_STREAM = {
     "video": {"mpeg1video", "mpeg2video", "mpeg4", "h264", "hevc", "vc1"},
-    "audio": {"mp2", "mp3", "mp3float", "aac", "aac_latm", "ac3", "eac3", "dca", "truehd", "opus", "libopus"},
+    "audio": {"mp2", "mp3", "mp3float", "aac", "aac_latm", "ac3", "eac3", "dca", "opus", "libopus"},
     "subtitle": {"dvbsub", "dvb_subtitle", "dvb_teletext", "libzvbi_teletextdec"},
     "data": {"scte_35", "timed_id3", "klv"},
 }

@@ -113,7 +113,7 @@ def verify(
     audio_error = None
     if audio is not None and found and expected:
         moved_s = found[0] - expected[0] - cut.shift(time_base) * time_base
-        audio_error = audio_moved(source, target, audio, moved_s, cut.is_part)
+        audio_error = audio_moved(source, target, audio, moved_s, cut)
         if audio_error is not None and abs(audio_error) <= tolerance:
             audio_error = Fraction(0)  # both times are rounded by the container
     is_heard = audio is not None and (audio.action == "convert" or cut.is_part)
@@ -124,12 +124,10 @@ def verify(
     return Verification(*times, audio_error, IMAGES not in wrong, changed, audio_tolerance)
 
 
-def audio_moved(
-    source: Path, target: Path, audio: StreamPlan, moved_s: Fraction, is_part: bool = False
-) -> Fraction | None:
+def audio_moved(source: Path, target: Path, audio: StreamPlan, moved_s: Fraction, cut: Cut = WHOLE) -> Fraction | None:
     """Return by how many seconds the audio came to lie later against the images, which moved by `moved_s`."""
-    if is_part:
-        return part_offset(source, audio.index, target, moved_s, HEARD_TOLERANCE_S)
+    if cut.is_part:
+        return part_offset(source, audio.index, target, moved_s, HEARD_TOLERANCE_S, cut.start_s)
     if audio.action == "convert":
         return audio_offset(source, audio.index, target, moved_s, SOUND_TOLERANCE_S)
     before, after = copied_audio(source, audio.index), copied_audio(target, None)

@@ -20,6 +20,7 @@ from osediff_video.media.container import (
     open_container,
     readable_packets,
     reason,
+    refine,
     ticks,
     video_stream,
 )
@@ -276,15 +277,6 @@ class VideoSource:
         at_s, known = float(self.info.since_start(stamp)), self.faults.corrupt_s
         if not known or at_s - known[-1] > 1:
             known.append(at_s)
-
-
-def refine(packet: Packet, finer: int) -> None:
-    """Count the times of a packet in units that are so many times finer."""
-    if finer > 1:
-        packet.pts = None if packet.pts is None else packet.pts * finer
-        packet.dts = None if packet.dts is None else packet.dts * finer
-        packet.duration = (packet.duration or 0) * finer
-        packet.time_base = Fraction(packet.time_base) / finer
 
 
 def is_marked(frame: Frame, bookmark: Bookmark) -> bool:

@@ -86,10 +86,14 @@ class Sample:
                     return
                 with suppress(av.FFmpegError):  # then reading goes on where it was
                     container.seek(round((container.start_time or 0) + share * container.duration))
+            # after a seek in MPEG-PS or -TS, audio begins with the rest of a frame, which MP4 refuses
+            partial = {stream.index for stream in streams if share and stream.type == "audio"}
             # packets of the video count too: lines of text may be far apart
             for packet in itertools.islice(readable_packets(container, list(container.streams)), PACKETS):
                 index, time = packet.stream.index, packet.dts if packet.dts is not None else packet.pts or 0
-                if packet.size and index in wanted and time > self.last_dts.get(index, time - 1):
+                if index in partial:
+                    partial.remove(index)
+                elif packet.size and index in wanted and time > self.last_dts.get(index, time - 1):
                     self.last_dts[index] = time
                     yield packet
 
