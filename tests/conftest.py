@@ -6,6 +6,7 @@ What takes seconds to import is imported where it is needed: pytest's first proc
 import gc
 import os
 import sys
+from importlib.util import find_spec
 from pathlib import Path
 
 os.environ.setdefault("HF_HUB_OFFLINE", "1")
@@ -29,6 +30,7 @@ INTEGRATION = {
         trimmed_audio""",
     "oracle": "*",
     "page": "queue",
+    "platforms": "commands",
     "train": """cascade cascade_stage clips compact data kept_runs models recipe_fields released_recipes restoration
         runs shift_tolerant training""",
     "video": """chain_jobs combinations default_jobs fusion job job_folder latent_blend lite_x2 metrics prefilter raft
@@ -55,10 +57,11 @@ def pytest_collection_finish():
 
 @pytest.fixture(autouse=True, scope="session")
 def _one_thread():
-    import torch
-
     # tiny models: a second thread costs more than it brings, and results do not depend on the machine
-    torch.set_num_threads(1)
+    if find_spec("torch"):  # .ci/emulated runs without it
+        import torch
+
+        torch.set_num_threads(1)
     with pytest.MonkeyPatch.context() as patch:
         patch.setenv("OMP_NUM_THREADS", "1")  # of the processes that tests start
         yield

@@ -6,7 +6,7 @@ import pytest
 from image_core.backends.kernel.binding import LARGEST_INPUT, Binding, fixed_point
 from image_core.backends.kernel.choice import has_int16
 from osediff_video import UpscaleOptions, load_upscaler
-from tests.image_core.test_kernel import HERE
+from tests.support.kernels import HERE
 from tests.support.media_files import sample_image
 
 pytestmark = pytest.mark.skipif(not HERE, reason="no library was built for this CPU")

@@ -20,7 +20,6 @@ from image_core.backends.kernel.layers import Convolution, Normalization, Projec
 from image_core.backends.kernel.library import Library
 from image_core.backends.tuned import Tuned, write_tuned
 from image_core.device import choice as device_choice
-from image_core.device.processor import processor_features
 from image_core.errors import ModelNotFoundError
 from image_core.generator import Generator
 from image_core.images import quantize, resize_bicubic, to_tensor
@@ -28,12 +27,8 @@ from image_core.models.choice import choose_model
 from image_core.options import UpscaleOptions
 from image_core.unets.small import SmallUNet, SmallUNetConfig
 from image_core.upscalers.one_step import OneStepUpscaler
+from tests.support.kernels import HERE
 from tests.support.tiny_lite import write_plain
-
-FILES = {
-    path.stem.rpartition("-")[2]: path for path in BUILT.glob(f"{platform.system()}-{platform.machine()}-*".lower())
-}
-HERE = {kind: Kernel(FILES[kind], kind) for kind in NEEDED if kind in FILES and NEEDED[kind] <= processor_features()}
 
 pytestmark = pytest.mark.skipif(not HERE, reason="no library was built for this processor")
 

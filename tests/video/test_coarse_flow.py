@@ -7,7 +7,7 @@ import pytest
 from image_core.backends.kernel.binding import Binding
 from osediff_video.temporal import coarse_flow as module
 from osediff_video.temporal.coarse_flow import coarse_flow, flow_image
-from tests.image_core.test_kernel import HERE
+from tests.support.kernels import HERE
 
 
 def texture(height=270, width=480, seed=0):

@@ -1,4 +1,4 @@
-"""What differs between systems, as far as any system can test it. tests/emulated runs the commands on the others."""
+"""What differs between systems, as far as any system can test it. Needs no torch."""
 
 import os
 import subprocess
