@@ -3,7 +3,7 @@
 OSEDiff, https://arxiv.org/abs/2406.08177.
 """
 
-from typing import TYPE_CHECKING, Protocol, runtime_checkable
+from typing import TYPE_CHECKING, Any, Protocol, runtime_checkable
 
 import torch
 from torch import Tensor, nn
@@ -60,11 +60,15 @@ class KLAutoencoder(nn.Module):
         image: (B, 3, H, W) in [-1, 1], H and W multiples of 8. Returns (B, 4, H/8, W/8).
         """
         # mode(), not sample(): fresh noise on every frame would flicker
-        return self.vae.encode(image).latent_dist.mode() * self.latent_scale
+        return self.posterior(image).mode() * self.latent_scale
+
+    def posterior(self, image: Tensor) -> Any:
+        """Return the encoder's distribution, a `DiagonalGaussianDistribution` of diffusers."""
+        return self.vae.encode(image).latent_dist
 
     def encode_draw(self, image: Tensor, noise: Tensor) -> Tensor:
         """Encode to the draw from the posterior that standard normal `noise` (B, 4, H/8, W/8) stands for."""
-        posterior = self.vae.encode(image).latent_dist
+        posterior = self.posterior(image)
         return (posterior.mean + posterior.std * noise) * self.latent_scale
 
     def decode(self, latent: Tensor, image: Tensor) -> Tensor:  # noqa: ARG002 - this decoder needs the latent alone

@@ -25,7 +25,7 @@ INTEGRATION = {
     "farm": "*",
     "guards": "*",
     "image_core": """as_published backend_choice fold hostile_bundles hub layouts memory mixing models onnx_models
-        precision prompts tagger tiny_decoder""",
+        precision prompts strips tagger tiny_decoder""",
     "media": """bitrate changing_fields fields hardware_encoders media_time sound source_truth streams
         trimmed_audio""",
     "oracle": "*",
@@ -33,8 +33,8 @@ INTEGRATION = {
     "platforms": "commands",
     "train": """cascade cascade_stage clips compact data kept_runs models recipe_fields released_recipes restoration
         runs shift_tolerant training""",
-    "video": """chain_jobs combinations default_jobs fusion job job_folder latent_blend lite_x2 metrics prefilter raft
-        reuse stored_work workers workflow""",
+    "video": """chain_jobs combinations default_jobs feature_blend fusion job job_folder latent_blend lite_x2
+        metrics prefilter raft reuse stored_work workers workflow""",
 }
 """By folder, the files whose tests run whole jobs or trainings, and take over 0.15 s each on average."""
 

@@ -17,7 +17,9 @@ from image_core.options import UpscaleOptions
 SMALLEST_TILE_PX = 256
 MAX_BATCH = 8  # on a CPU one image for each worker: eight in one batch took 1.8 times as long each
 SHARE_OF_FREE = 0.6
-SAYS_NO_MEMORY = ("out of memory", "can't allocate memory", "alloc_failed", "bad_alloc", "not enough memory")
+SAYS_NO_MEMORY = (
+    "out of memory", "can't allocate memory", "alloc_failed", "bad_alloc", "not enough memory", "invalid buffer size",
+)  # fmt: skip
 """How torch's backends say it in a plain RuntimeError: the CPU's, MPS, cuDNN and cuBLAS."""
 
 Size = tuple[int, int]
@@ -27,10 +29,19 @@ T = TypeVar("T")
 
 @dataclass(frozen=True)
 class Workload:
-    """Hold how much goes through the model at once. tile_px: None is whole images."""
+    """Hold how much goes through the model at once. tile_px: None is whole images.
+
+    in_strips: in place of tiles, and in their memory; see `StripPlanner`, the only one that decides it.
+    """
 
     batch: int
     tile_px: int | None
+    in_strips: bool | None = None
+
+    @property
+    def division(self) -> str:
+        """Return how an image is divided, for messages."""
+        return "strips" if self.in_strips else f"tiles of {self.tile_px} px" if self.tile_px else "no tiles"
 
     def pixels(self, height: int, width: int) -> int:
         """Return how many output pixels are worked on at once, for images of this size."""
@@ -109,11 +120,15 @@ class Planner:
                 workload = Workload(options.batch or min(most, max(1, fitting)), options.tile_px)
             else:
                 tile_px = max(SMALLEST_TILE_PX, int(room_px**0.5) // LATENT_PX * LATENT_PX)
-                workload = Workload(options.batch or 1, tile_px)
+                workload = self.completed(Workload(options.batch or 1, tile_px), size)
                 if size not in self.reported:
-                    report(f"{width} x {height} is more than fits in memory: working in tiles of {tile_px} px")
+                    report(f"{width} x {height} is more than fits in memory: working in {workload.division}")
                     self.reported.add(size)
-            return self._within_most(workload, size)
+            return self.completed(self._within_most(workload, size), size)
+
+    def completed(self, workload: Workload, size: Size) -> Workload:  # noqa: ARG002
+        """Return the workload with what a planner decides beyond batch and tile."""
+        return workload
 
     def layout(self, size: Size, options: UpscaleOptions, threads: int | None = None) -> WorkerLayout:
         """Return how many workers a CPU and its memory hold for this size. threads: of each, where a job began so."""
@@ -139,7 +154,7 @@ class Planner:
                 raise OutOfMemoryError(f"{error}{self._other_device}") from None
             pixels = lighter.pixels(*size)
             self._most_pixels = min(pixels, self._most_pixels or pixels)
-            return lighter
+            return self.completed(lighter, size)
 
     @property
     def _other_device(self) -> str:

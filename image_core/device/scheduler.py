@@ -116,8 +116,7 @@ class Scheduler:
     def _lower(self, size: Size, failed: Workload) -> Workload:
         empty_cache(self.planner.device_type)
         workload = self.planner.lower(size, failed)
-        tiles = f"tiles of {workload.tile_px} px" if workload.tile_px else "no tiles"
-        self.report(f"out of memory: retrying with batches of {workload.batch}, {tiles}")
+        self.report(f"out of memory: retrying with batches of {workload.batch}, {workload.division}")
         return workload
 
     def _report_once(self, message: str) -> None:

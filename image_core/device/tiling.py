@@ -9,19 +9,23 @@ from collections.abc import Callable, Sequence
 import torch
 from torch import Tensor
 
+Inputs = Sequence[tuple[Tensor | None, int]]
+
 
 def run_tiled(
     function: Callable[..., Tensor],
-    inputs: Sequence[tuple[Tensor, int]],
+    inputs: Inputs,
     output_cell_px: int,
     tile: int,
     overlap: int,
     progress: Callable[[float], None] = lambda _: None,
+    even: bool = False,
 ) -> Tensor:
     """Apply `function` tile by tile.
 
-    inputs: (tensor (B, C, rows * px, columns * px), px) each; `function` gets one crop of each. output_cell_px: pixels
-    of the function's output along a cell. tile, overlap: in cells, overlap at most half a tile.
+    inputs: (tensor (B, C, rows * px, columns * px), px) each; `function` gets one crop of each, and None for None.
+    output_cell_px: pixels of the function's output along a cell. tile, overlap: in cells, overlap at most half a tile.
+    even: tiles shrink along each axis until they overlap no more than they must.
     progress: called with the share that is done.
 
     Returns (B, C', rows * output_cell_px, columns * output_cell_px). When the grid fits in one tile the function is
@@ -29,19 +33,22 @@ def run_tiled(
     """
     if not 0 < overlap <= tile // 2:
         raise ValueError(f"overlap must be from 1 to half the tile of {tile} cells, got {overlap}")
-    grids = {tuple(side // px for side in tensor.shape[-2:]) for tensor, px in inputs}
-    if len(grids) != 1 or any(side % px for tensor, px in inputs for side in tensor.shape[-2:]):
-        raise ValueError(f"inputs do not cover the same cells: {[(tuple(t.shape), px) for t, px in inputs]}")
+    shapes = [(tuple(tensor.shape), px) for tensor, px in inputs if tensor is not None]
+    grids = {tuple(side // px for side in shape[-2:]) for shape, px in shapes}
+    if len(grids) != 1 or any(side % px for shape, px in shapes for side in shape[-2:]):
+        raise ValueError(f"inputs do not cover the same cells: {shapes}")
     rows, columns = grids.pop()
     if rows <= tile and columns <= tile:
         result = function(*(tensor for tensor, _ in inputs))
         progress(1.0)
         return result
     total: Tensor | None = None
-    places = [(top, left) for top in starts(rows, tile, overlap) for left in starts(columns, tile, overlap)]
+    down, across = (max(2 * overlap, even_tile([side], tile, overlap)) if even else tile for side in (rows, columns))
+    height, width = min(down, rows), min(across, columns)
+    places = [(top, left) for top in starts(rows, down, overlap) for left in starts(columns, across, overlap)]
     for done, (top, left) in enumerate(places, 1):
-        height, width = min(tile, rows), min(tile, columns)
-        result = function(*(_cut(tensor, px, top, left, height, width) for tensor, px in inputs)).float()
+        crops = (None if tensor is None else _cut(tensor, px, top, left, height, width) for tensor, px in inputs)
+        result = function(*crops).float()
         if total is None:
             size = (rows * output_cell_px, columns * output_cell_px)
             total = result.new_zeros(*result.shape[:2], *size)

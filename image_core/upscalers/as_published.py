@@ -5,8 +5,8 @@ sides are cut to multiples of 8 by a second resize; the latent is one draw from 
 seed; the UNet sees large latents in tiles, with Gaussian weights on the noise it predicts; 8 bits are made by rounding
 down, before the colour fix and after it.
 
-The VAE takes the image whole as long as memory allows. Theirs tiles what is larger than 1088 px (its decoder: 1968 px),
-which no image of the paper's sets is.
+The VAE takes the image whole, or in strips with the same result. Theirs tiles what is larger than 1088 px (its decoder:
+1968 px), which no image of the paper's sets is.
 
 OSEDiff, https://arxiv.org/abs/2406.08177, and its published test_osediff.py.
 """
@@ -63,7 +63,7 @@ def upscale_as_published(
     @torch.inference_mode()
     def work(load: Workload) -> Tensor:
         def encode(tile: Tensor, noise: Tensor) -> Tensor:
-            return generator.encode_draw(tile, noise).float()
+            return upscaler.generator_for(load, guide).encode_draw(tile, noise).float()
 
         def predict(tile: Tensor) -> Tensor:
             return generator.predict_noise(tile, text)

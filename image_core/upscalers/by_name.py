@@ -80,9 +80,11 @@ def load_choice(choice: Choice, options: UpscaleOptions, report: Callable[[str],
     """Return the model, and the line that says where it runs."""
     bundle, dtype, other = choice.bundle, DTYPE_NAMES[choice.precision], AUTOENCODER_NAMES[choice.precision]
     if bundle.kind.is_large and choice.device == "cpu":
+        from image_core.backends.kernel.engine import use_kernel
         from image_core.device.estimate import cpu_minutes_per_megapixel
 
-        minutes = cpu_minutes_per_megapixel(dtype, other, bundle.chosen_tiny_decoder(options.tiny_decoder) is not None)
+        is_tiny = bundle.chosen_tiny_decoder(options.tiny_decoder) is not None
+        minutes = cpu_minutes_per_megapixel(dtype, other, is_tiny, None if choice.engine == "torch" else use_kernel)
         report(
             f"note: {bundle.config.name} wants a GPU, and none is used: about {minutes:.1f} minutes for each million "
             "pixels of the output; --model lite is made for CPUs"

@@ -66,7 +66,8 @@ class CascadeUpscaler(OneStepUpscaler):
             start = image.float() if isinstance(image, Tensor) else image.astype(np.float32)
             padded = self.padded(values_to_tensor(start, white))
             mask, reference, share = prediction.mask, prediction.reference, prediction.share
-            result = self.decode(latent, padded, size, workload, mask, stats, reference=reference, share=share)
+            result = self.decoded(latent, padded, workload)
+            result = self.finished(result, padded, size, mask, stats, reference=reference, share=share)
             return tensor_to_values(result, white)
 
         workers = self.workers

@@ -21,6 +21,7 @@ from image_core.upscalers.cascade import CascadeUpscaler
 from image_core.upscalers.interface import LoadSpec
 from image_core.upscalers.one_step import OneStepUpscaler
 from image_core.upscalers.restoring_cascade import RestoringCascade
+from image_core.upscalers.stable_diffusion import StableDiffusionUpscaler
 
 BYTES_PER_PIXEL = {"lite": 600, "kl": 7000, "tiny": 5300}
 """Peak memory for each output pixel in float32, by the decoder, estimated with room to spare."""
@@ -61,7 +62,7 @@ def load(spec: LoadSpec, light: bool = True) -> OneStepUpscaler:
         from image_core.backends.compiled import compile_networks
 
         compile_networks(generator, report)
-    build: Callable[..., OneStepUpscaler] = OneStepUpscaler
+    build: Callable[..., OneStepUpscaler] = StableDiffusionUpscaler if kind.is_large else OneStepUpscaler
     if bundle.is_cascade:  # the compact network computes in code values, which need float32
         own = replace(spec, dtype="float32")
         if bundle.restoration:  # it has its own thread, and two on an Apple GPU end the process

@@ -2,6 +2,7 @@
 
 from collections.abc import Callable, Sequence
 from dataclasses import replace
+from functools import partial
 from typing import cast
 
 import torch
@@ -12,7 +13,7 @@ from image_core.backends.kernel.conversion import quantize_with_kernel
 from image_core.color import ColorStats, fix_colors
 from image_core.device.memory import Planner, Size, Workload
 from image_core.device.precision import Check, check_result
-from image_core.device.tiling import run_tiled
+from image_core.device.tiling import Inputs, run_tiled
 from image_core.generator import Generator
 from image_core.images import (
     LATENT_PX,
@@ -37,6 +38,9 @@ from image_core.upscalers.tensors import Sources, on_device, predictions_of, wit
 
 DECODING_BEGINS = 0.43
 """Share of the multiplications of Stable Diffusion that lie before its decoder, at 512 px."""
+
+Span = tuple[float, float] | None
+"""Where a part of the work begins and ends in `Upscaler.progress`; None is not reported."""
 
 
 class OneStepUpscaler(Upscaler):
@@ -121,17 +125,23 @@ class OneStepUpscaler(Upscaler):
         start = self.start_of(originals, upsampled)
         padded = self.padded(start)
         embedding = torch.cat(embeddings) if embeddings else self.embedding_for(upsampled)
-        latent = self.clean_latent(padded, embedding, workload, strength_map(images, size, self.options))
+        strength = strength_map(images, size, self.options)
         mask, reference = self.protection(batch, originals, upsampled)
-        share = self.share_at(factor_between(images[0].shape, size))
-        if not batch.requests[0].decode:
+        share, request = self.share_at(factor_between(images[0].shape, size)), batch.requests[0]
+        if not request.decode:
+            latent = self.clean_latent(padded, embedding, workload, strength)
             rounded = quantize_with_kernel(start, peak(images[0]))
             predictions = [replace(one, share=share) for one in predictions_of(rounded, sources)]
             return with_tensors(predictions, latent=latent, mask=mask, reference=reference)
-        result = self.decode(latent, padded, size, workload, mask, batch.color_stats, batch.check, reference, share)
+        if request.keep_latent:
+            latent = self.clean_latent(padded, embedding, workload, strength)
+            result = self.decoded(latent, padded, workload)
+        else:
+            result = self.generated(padded, embedding, workload, strength)
+        result = self.finished(result, padded, size, mask, batch.color_stats, batch.check, reference, share)
         rounded = quantize_with_kernel(result, peak(images[0]))
         predictions = predictions_of(rounded, sources)
-        if not batch.requests[0].keep_latent:
+        if not request.keep_latent:
             return predictions
         reencoded = self.latent_of(self.padded(dequantize(rounded)), workload)
         return with_tensors(predictions, latent=latent, mask=mask, reencoded=reencoded)
@@ -153,11 +163,24 @@ class OneStepUpscaler(Upscaler):
             padded = self.padded(values_to_tensor(guide, white))
             moved = self.latent_of(self.padded(values_to_tensor(target, white)), workload)
             latent = prediction.latent + moved - prediction.reencoded
-            result = self.decode(latent, padded, (height, width), workload, prediction.mask, stats)
+            result = self.finished(
+                self.decoded(latent, padded, workload), padded, (height, width), prediction.mask, stats
+            )
             return tensor_to_values(result, white)
 
         result = self.scheduler.run(call, (height, width))
         return result if isinstance(prediction.image, Tensor) else result.cpu().numpy()
+
+    def generated(
+        self,
+        image: Tensor,
+        embedding: Tensor,
+        workload: Workload,
+        strength: Tensor | None = None,
+        noise: Tensor | None = None,
+    ) -> Tensor:
+        """Encode, denoise and decode. Takes what `clean_latent` does, and returns like `image`."""
+        return self.decoded(self.clean_latent(image, embedding, workload, strength, noise), image, workload)
 
     def clean_latent(
         self,
@@ -172,16 +195,19 @@ class OneStepUpscaler(Upscaler):
         embedding: (B or 1, L, D). strength: of the UNet at each position, (B, 1, H/8, W/8) in [0, 1]; None is 1.
         noise: standard normal, of the result's shape, to sample the encoder's posterior instead of taking its mode.
         """
+        span = (0.0, DECODING_BEGINS)
+        function = partial(self.restored, self.generator_for(workload, image, span), embedding)
+        return self.tiled(function, [(image, LATENT_PX), *planes_of(image, strength, noise)], 1, workload, span)
 
-        def encode_and_denoise(tile: Tensor, *planes: Tensor) -> Tensor:
-            latent = self.generator.encode(tile) if noise is None else self.generator.encode_draw(tile, planes[-1])
-            if not self.options.runs_unet:
-                return self.generator.as_clean(latent)
-            clean = self.denoised(latent, embedding)
-            return clean if strength is None else torch.lerp(self.generator.as_clean(latent), clean, planes[0])
-
-        planes = [(plane.to(image.device), 1) for plane in (strength, noise) if plane is not None]
-        return self.tiled(encode_and_denoise, [(image, LATENT_PX), *planes], 1, workload, (0.0, DECODING_BEGINS))
+    def restored(
+        self, generator: Generator, embedding: Tensor, image: Tensor, strength: Tensor | None, noise: Tensor | None
+    ) -> Tensor:
+        """Do as `clean_latent` for one tile."""
+        latent = generator.encode(image) if noise is None else generator.encode_draw(image, noise)
+        if not self.options.runs_unet:
+            return generator.as_clean(latent)
+        clean = self.denoised(latent, embedding)
+        return clean if strength is None else torch.lerp(generator.as_clean(latent), clean, strength)
 
     def denoised(self, latent: Tensor, embedding: Tensor) -> Tensor:
         if self.negative is None:
@@ -190,56 +216,53 @@ class OneStepUpscaler(Upscaler):
 
     def latent_of(self, image: Tensor, workload: Workload) -> Tensor:
         """Return the clean latent, in float32, of a padded image that needs no restoration."""
-        return self.tiled(self.generator.encode_clean, [(image, LATENT_PX)], 1, workload)
+        return self.tiled(self.generator_for(workload, image).encode_clean, [(image, LATENT_PX)], 1, workload)
 
     def decoded(self, latent: Tensor, image: Tensor, workload: Workload) -> Tensor:
         """Decode a clean latent, (B, C, h, w). image: the upsampled input, (B, 3, 8h, 8w), as is the result."""
-        inputs = [(latent, 1), (image, LATENT_PX)]
-        return self.tiled(self.generator.decode, inputs, LATENT_PX, workload, (DECODING_BEGINS, 1.0)).float()
+        inputs, span = [(latent, 1), (image, LATENT_PX)], (DECODING_BEGINS, 1.0)
+        return self.tiled(self.generator_for(workload, image, span).decode, inputs, LATENT_PX, workload, span).float()
+
+    def generator_for(self, workload: Workload, image: Tensor, span: Span = None) -> Generator:  # noqa: ARG002
+        """Return the generator that `tiled` calls on the parts of a padded image."""
+        return self.generator
 
     def tiled(
-        self,
-        function: Callable[..., Tensor],
-        inputs: list[tuple[Tensor, int]],
-        output_px: int,
-        workload: Workload,
-        span: tuple[float, float] | None = None,
+        self, function: Callable[..., Tensor], inputs: Inputs, output_px: int, workload: Workload, span: Span = None
     ) -> Tensor:
-        """Apply `function` in the workload's tiles; see `run_tiled`. span: of `progress`, from its start to its end."""
-
-        def report_share(share: float) -> None:
-            if span:
-                self.progress(span[0] + (span[1] - span[0]) * share)
-
-        if workload.tile_px is None:
+        """Apply `function` in the workload's tiles; see `run_tiled`."""
+        if workload.tile_px is None or workload.in_strips:
             result = function(*(tensor for tensor, _ in inputs))
-            report_share(1.0)
+            self.report_share(span, 1.0)
             return result
-        overlap = self.options.tile_overlap_px // LATENT_PX
-        return run_tiled(function, inputs, output_px, workload.tile_px // LATENT_PX, overlap, report_share)
+        tile, overlap = workload.tile_px // LATENT_PX, self.options.tile_overlap_px // LATENT_PX
+        return run_tiled(function, inputs, output_px, tile, overlap, partial(self.report_share, span), even=True)
+
+    def report_share(self, span: Span, share: float) -> None:
+        if span:
+            self.progress(span[0] + (span[1] - span[0]) * share)
 
     def padded(self, image: Tensor) -> Tensor:
         """Move an image to the model's device and pad it to sides that it can take."""
         return pad_to_multiple(image, LATENT_PX, MIN_IMAGE_PX).to(self.device)
 
-    def decode(
+    def finished(
         self,
-        latent: Tensor,
+        decoded: Tensor,
         padded: Tensor,
         size: Size,
-        workload: Workload,
         mask: Tensor | None,
         color_stats: Sequence[ColorStats] | None = None,
         check: Check = check_result,
         reference: Tensor | None = None,
         share: float = 1.0,
     ) -> Tensor:
-        """Decode, crop to the output size and apply the colour fix.
+        """Crop a decoded image to the output size and apply the colour fix.
 
         padded: the generator's input. reference: the upsampled input, if that differs; for the mask and the colour fix.
         share: see `share_at`.
         """
-        result = crop(self.decoded(latent, padded, workload), *size)
+        result = crop(decoded, *size)
         check(result)  # one NaN would spread in the colour fix, and end as black
         if share < 1:
             result = torch.lerp(crop(padded, *size), result, share)
@@ -255,3 +278,8 @@ class OneStepUpscaler(Upscaler):
     def mask_for(self, images: Sources, size: Size) -> Tensor | None:
         """Return the weight of the model's result, which is low on small text and small faces."""
         return left_of_model(images, size) if self.protects_detail else None
+
+
+def planes_of(image: Tensor, *planes: Tensor | None) -> Inputs:
+    """Return planes of the latent's size as inputs of `run_tiled`, on the device of an image."""
+    return [(None if plane is None else plane.to(image.device), 1) for plane in planes]

@@ -111,9 +111,9 @@ def one_draw(
     def work(load: Workload) -> Tensor:
         padded = upscaler.padded(upscaler.start_of([image], guide))
         share = strength_map([image], size, upscaler.options)
-        latent = upscaler.clean_latent(padded, embedding, load, share, drawn)
+        result = upscaler.generated(padded, embedding, load, share, drawn)
         mask, kept = upscaler.mask_for([image], size), upscaler.share_at(factor_between(image.shape, size))
-        return upscaler.decode(latent, padded, size, load, mask, reference=guide, share=kept).float().clamp(-1, 1).cpu()
+        return upscaler.finished(result, padded, size, mask, reference=guide, share=kept).float().clamp(-1, 1).cpu()
 
     return upscaler.scheduler.run(work, size)
 

@@ -9,7 +9,7 @@ from image_core.upscalers.uncertainty import Spread, spread
 from osediff_video.images.uncertainty_maps import write_map
 from osediff_video.shots.overrides import SceneOverrides
 from osediff_video.stage import Stage
-from osediff_video.temporal.blend import decoded
+from osediff_video.temporal.latent_blend import decoded
 from osediff_video.temporal.model_input import predicted
 from osediff_video.types import Frame
 

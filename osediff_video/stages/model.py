@@ -21,6 +21,9 @@ BLEND_BYTES = 200
 LATENT_BYTES = 4 + 12
 """Of a pixel of the output, at most: 64 latent channels a block of 8 x 8, and a cascade's reference."""
 
+FEATURE_BYTES = 128 * 4 + 12
+"""The same for Stable Diffusion, which hands on the features of its decoder."""
+
 TRIM_FRAMES, TRIM_PIXELS = 16, 8 << 20
 """Freed memory is returned to the system after this many frames and pixels, not sooner: it has to be cleared again."""
 
@@ -36,7 +39,8 @@ class Model(Stage):
     def __init__(self, overrides: SceneOverrides, source: Format, size: Size) -> None:
         self.overrides, self.time_base, self.size = overrides, source.time_base, size
         self.upscaler, self.keeps_latent = overrides.usual.upscaler, overrides.usual.options.temporal == "latent"
-        self.frame_bytes = size[0] * size[1] * LATENT_BYTES * self.keeps_latent
+        latent_bytes = FEATURE_BYTES if self.keeps_latent and self.upscaler.generative else LATENT_BYTES
+        self.frame_bytes = size[0] * size[1] * latent_bytes * self.keeps_latent
 
     def output(self, source: Format) -> Format:
         return replace(source, height=self.size[0], width=self.size[1])

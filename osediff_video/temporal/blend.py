@@ -1,204 +1,20 @@
-"""Reduce flicker: blend each output with the previous one, warped by the optical flow of the input."""
+"""Reduce flicker: choose the blend for a model, and apply it from frame to frame."""
 
-import math
 from collections.abc import Callable, Iterable, Iterator
-from dataclasses import dataclass, replace
 from typing import cast
 
-import cv2
-import numpy as np
-from numpy.typing import NDArray
-from torch import Tensor
-
-from image_core.backends.bicubic import resize_on_device
-from image_core.device.recycling import recycled
-from image_core.images import AnyImage, AnyValues, resize_bicubic, strips, white_of
-from image_core.upscalers.cascade import CascadeUpscaler, Previous
-from image_core.upscalers.interface import Prediction, Upscaler
+from image_core.images import AnyImage
+from image_core.upscalers.cascade import CascadeUpscaler
+from image_core.upscalers.interface import Upscaler
 from image_core.upscalers.one_step import OneStepUpscaler
+from image_core.upscalers.stable_diffusion import StableDiffusionUpscaler
 from osediff_video.options import VideoOptions
-from osediff_video.temporal import on_device
-from osediff_video.temporal.flow import Motion, largest, resize_motion, warp
-from osediff_video.temporal.hold import held_to_known
+from osediff_video.temporal.latent_blend import FeatureBlend, LatentBlend, LearntLatentBlend
 from osediff_video.temporal.model_input import Predicted
-from osediff_video.temporal.moving import WarpMixer
-from osediff_video.types import Frame, ImageArray
+from osediff_video.temporal.pixel_blend import LimitedBlend, PixelBlend, State, StillBlend, rounded
+from osediff_video.types import Frame
 
-BANDS_SIGMA_PX = 1.5
-STEADY_LIGHT = 0.5
-"""The change of brightness in a frame, in 8-bit code values, from which on a firm blend would trail behind a fade."""
-
-STILL_CHANGE, STILL_FLOW_PX, STILL_SIGMA_PX = 2.0, 0.5, 2.0
-"""A place of the source is still below this change in 8-bit code values, in the mean around it, and this flow."""
-
-UNSETTLED = 4.0
-"""The change with which a scene begins. It fades in a few frames, in which a recurrent first stage settles."""
-
-
-@dataclass(frozen=True)
-class State:
-    """Carry images from frame to frame, (H, W, 3), in the units of the output.
-
-    image: the last output, before rounding. guide: the upsampled input that its decoder saw.
-    source: the source frames blended like the output, in 8-bit code values.
-    """
-
-    image: AnyValues
-    guide: AnyValues | None = None
-    source: AnyValues | None = None
-
-
-@dataclass(frozen=True)
-class PixelBlend:
-    """Mix the previous output, warped, into the next one.
-
-    low, high: weights of the previous output, at full confidence, for low and high spatial frequencies. Equal weights
-    are one blend. A generative model invents texture that is not coherent in time and would be averaged away: it gets
-    less in the high band.
-    limit: how far the result may be from the model's own, in 8-bit code values; no ghost can be stronger.
-    """
-
-    low: float
-    high: float
-    limit: float = math.inf
-
-    @staticmethod
-    def of(strength: float, generative: bool) -> "PixelBlend":
-        """Return the blend of a strength; 0.7 gives what measured best for `lite`, 0.7 in both bands.
-
-        For a generative model that is 0.85 and 0.3: reasoned, and tried on a small stand-in for its autoencoder alone.
-        """
-        if generative:
-            return PixelBlend(1 - (1 - strength) / 2, strength * 3 / 7)
-        return PixelBlend(strength, strength)
-
-    def begin(self, step: Predicted) -> State:
-        return State(values_of(step))
-
-    def carry(self, state: State, step: Predicted) -> State:
-        image = step.prediction.image
-        current = values_of(step) if isinstance(image, Tensor) else image
-        return State(self.mixed(current, state.image, motion_at(step), white_of(image)))
-
-    def mixed(
-        self, current: AnyImage | AnyValues, previous: AnyValues, motion: Motion | Tensor, white: int = 255
-    ) -> AnyValues:
-        """Warp `previous` and mix it into `current`. motion: from current to previous, see `motion_at`."""
-        limit = self.limit * white / 255
-        if isinstance(motion, Tensor):
-            assert isinstance(current, Tensor) and isinstance(previous, Tensor)
-            mixture = on_device.mixed(current, previous, motion, self.low, self.high, BANDS_SIGMA_PX)
-            return mixture if limit == math.inf else mixture.clamp(current - limit, current + limit)
-        assert isinstance(current, np.ndarray) and isinstance(previous, np.ndarray)
-        if self.low == self.high:
-            height, width = previous.shape[:2]
-            mixer, result = WarpMixer(motion, height, width, self.low, limit), recycled(*previous.shape)
-            for rows in strips(height, width):
-                mixer.mix(previous, current[rows].astype(np.float32, copy=False), rows, result[rows])
-            return result
-        large = resize_motion(motion, *previous.shape[:2])
-        difference = warp(previous, large.flow) - current
-        low = cv2.GaussianBlur(difference, (0, 0), BANDS_SIGMA_PX)
-        change = large.confidence[..., None] * (self.high * difference + (self.low - self.high) * low)
-        return current + change.clip(-limit, limit)
-
-
-@dataclass(frozen=True)
-class LimitedBlend:
-    """Blend more firmly than `strength`, but stay within `limit` of the model's result; see `PixelBlend`.
-
-    Flicker is many small differences, while ghosts and lost detail are a few large ones.
-    """
-
-    strength: float
-    limit: float
-
-    def begin(self, step: Predicted) -> State:
-        return State(values_of(step))
-
-    def carry(self, state: State, step: Predicted) -> State:
-        assert step.motion is not None
-        steady = math.exp(-((step.motion.light / STEADY_LIGHT) ** 2) / 2)
-        weight = self.strength * (1 + steady * (1 - self.strength))
-        return PixelBlend(weight, weight, self.limit).carry(state, step)
-
-
-@dataclass(frozen=True)
-class StillBlend:
-    """Blend as `PixelBlend` does, but keep the previous output where the source is still.
-
-    There the model's result shimmers with what moves nearby, and so does the flow. The source is compared with its own
-    blend, not with the previous one, so that slow changes add up and get through.
-    """
-
-    strength: float
-
-    def begin(self, step: Predicted) -> State:
-        return State(values_of(step), source=source_values(step) + UNSETTLED)
-
-    def carry(self, state: State, step: Predicted) -> State:
-        assert step.motion is not None and isinstance(state.source, np.ndarray)
-        flow, current = step.motion.flow, source_values(step)
-        change = cv2.GaussianBlur(largest(current - state.source), (0, 0), STILL_SIGMA_PX)
-        still = np.exp(-np.square(change / STILL_CHANGE) - np.square(cv2.magnitude(*cv2.split(flow)) / STILL_FLOW_PX))
-        kept = min(1, self.strength / VideoOptions.temporal_strength)
-        weight = still * kept + (1 - still) * self.strength * step.motion.confidence
-        motion = Motion(flow * (1 - still[..., None]), weight)
-        whole = PixelBlend(1, 1)
-        image = whole.carry(state, replace(step, motion=motion)).image
-        return State(image, source=whole.mixed(current, state.source, motion))
-
-
-@dataclass(frozen=True)
-class LatentBlend:
-    """Bring the result of the pixel blend into the clean latent and decode it from there.
-
-    z + E(blend) - E(D(z)): the difference takes the error of the round trip through the latent out of the sum, or it
-    would grow from frame to frame. Warping the latent itself blurs, since a latent position is eight pixels wide.
-    The idea is that of Upscale-A-Video, https://arxiv.org/abs/2312.06640, section 3.3, at the accuracy of pixels.
-    """
-
-    pixel: PixelBlend
-    upscaler: OneStepUpscaler
-
-    def begin(self, step: Predicted) -> State:
-        return State(values_of(step), guide_of(step))
-
-    def carry(self, state: State, step: Predicted) -> State:
-        motion = motion_at(step)
-        assert state.guide is not None
-        blended = self.pixel.mixed(values_of(step), state.image, motion)
-        guide = guide_of(step)
-        if self.upscaler.generator.autoencoder.decoder_sees_image:
-            guide = self.pixel.mixed(guide, state.guide, motion)  # or what flickers in it comes back
-        return State(self.upscaler.revise(step.prediction, blended, guide, step.color_stats), guide)
-
-
-@dataclass(frozen=True)
-class LearntLatentBlend:
-    """Mix the latent of the warped previous output into the clean latent, and decode once. A cascade is trained so."""
-
-    strength: float
-    upscaler: CascadeUpscaler
-
-    def begin(self, step: Predicted) -> State:
-        return State(values_of(decoded(step, self.upscaler)))
-
-    def carry(self, state: State, step: Predicted) -> State:
-        assert step.motion is not None
-        previous = PixelBlend(1, 1).carry(state, step).image, np.float32(self.strength) * step.motion.confidence
-        return State(values_of(decoded(step, self.upscaler, previous)))
-
-
-def decoded(step: Predicted, upscaler: Upscaler, previous: Previous | None = None) -> Predicted:
-    """Decode a cascade's prediction that stopped at its latent. Any other is returned as it is."""
-    if step.prediction.is_decoded:
-        return step
-    values = cast(CascadeUpscaler, upscaler).decode_blended(step.prediction, step.color_stats, previous)
-    return held_to_known(step.with_prediction(Prediction(rounded(values, step.prediction.image))))
-
-
-Blend = PixelBlend | LimitedBlend | StillBlend | LatentBlend | LearntLatentBlend
+Blend = PixelBlend | LimitedBlend | StillBlend | LatentBlend | LearntLatentBlend | FeatureBlend
 """`begin` returns the state at the first frame of a scene, `carry` that after a frame with optical flow."""
 
 
@@ -210,35 +26,11 @@ def choose_blend(options: VideoOptions, upscaler: Upscaler) -> Blend:
             return StillBlend(options.temporal_strength)
         return pixel if upscaler.blend_limit is None else LimitedBlend(options.temporal_strength, upscaler.blend_limit)
     model = OneStepUpscaler.of(upscaler, "--temporal latent")
+    if isinstance(model, StableDiffusionUpscaler):
+        return FeatureBlend(options.temporal_strength * 5 / 7, pixel, model)
     if model.blends_latent:
         return LearntLatentBlend(options.temporal_strength, cast(CascadeUpscaler, model))
     return LatentBlend(pixel, model)
-
-
-def values_of(step: Predicted) -> AnyValues:
-    image = step.prediction.image
-    return image.float() if isinstance(image, Tensor) else image.astype(np.float32)
-
-
-def source_values(step: Predicted) -> NDArray[np.float32]:
-    """Return the source frame in 8-bit code values."""
-    return step.frame.image * np.float32(255 / white_of(step.frame.image))
-
-
-def motion_at(step: Predicted) -> Motion | Tensor:
-    """Return the optical flow; for an output on a GPU, uploaded and at the output's size."""
-    assert step.motion is not None
-    image = step.prediction.image
-    if isinstance(image, Tensor):
-        return on_device.upload_motion(step.motion, image)
-    return step.motion
-
-
-def guide_of(step: Predicted) -> AnyValues:
-    height, width = step.prediction.image.shape[:2]
-    if step.prediction.source is not None:
-        return resize_on_device(step.prediction.source[None], height, width)[0].permute(1, 2, 0)
-    return resize_bicubic(step.source, height, width).astype(np.float32)
 
 
 def blend_frames(
@@ -258,12 +50,3 @@ def next_state(state: State | None, step: Predicted, blend: Blend) -> State:
     if state is None or step.motion is None:
         return blend.begin(step)
     return blend.carry(state, step)
-
-
-def rounded(values: AnyValues, like: AnyImage) -> AnyImage:
-    """Round to the nearest code value of `like`, clamped."""
-    if isinstance(values, Tensor):
-        assert isinstance(like, Tensor)
-        return on_device.rounded(values, like)
-    depth = cv2.CV_8U if like.dtype == np.uint8 else cv2.CV_16U
-    return cast(ImageArray, cv2.addWeighted(values, 1, values, 0, 0, dtype=depth))

@@ -16,7 +16,7 @@ from image_core.backends import bicubic, tuned
 from image_core.backends.kernel import choice, conversion, engine, usable
 from image_core.backends.kernel.build import SYSTEMS, build
 from image_core.backends.kernel.choice import BUILT, NEEDED, Kernel, find_kernel
-from image_core.backends.kernel.layers import Convolution, Normalization, Projection
+from image_core.backends.kernel.layers import Convolution, LeanConvolution, Normalization, Projection
 from image_core.backends.kernel.library import Library
 from image_core.backends.tuned import Tuned, write_tuned
 from image_core.device import choice as device_choice
@@ -40,6 +40,13 @@ def library(request):
 
 def layer_of(inputs, outputs, side=3):
     return nn.Conv2d(inputs, outputs, side, padding=side // 2).requires_grad_(False)
+
+
+def test_weights_that_are_transformed_when_used_give_the_same_bits(library):
+    layers, image = [layer_of(32, 48), layer_of(32, 48), layer_of(32, 16)], torch.randn(2, 32, 7, 13)
+    lean = [LeanConvolution(layer, library) for layer in layers]
+    for number in (0, 0, 1, 2, 0):
+        assert torch.equal(lean[number](image), Convolution(layers[number], library)(image))
 
 
 @pytest.mark.parametrize("side", [1, 3])

@@ -49,6 +49,7 @@ VIDEO_WAYS = {
     "pixel": [], "latent": ["--temporal", "latent"], "off": ["--temporal", "off"],
     "raft": ["--flow", "raft.safetensors"], "adain": ["--color-fix", "adain"], "batch": ["--batch", "3"],
     "maps": ["--uncertainty", "maps", "--draws", "2"], "tags": ["--model", "tagging"],
+    "latent strips": ["--temporal", "latent", "--scale", "4", "--tile", "128"],
     "lite latent": ["--model", "lite", "--temporal", "latent", "--no-fuse"],
 }  # fmt: skip
 X2_WAYS = {

@@ -12,8 +12,9 @@ from image_core.device.memory import Workload
 from image_core.upscalers.interface import Prediction
 from osediff_video.options import VideoOptions
 from osediff_video.stages import model as model_stage
-from osediff_video.temporal.blend import PixelBlend, State, StillBlend, guide_of, next_state, rounded
+from osediff_video.temporal.blend import PixelBlend, State, StillBlend, next_state, rounded
 from osediff_video.temporal.flow import Motion
+from osediff_video.temporal.latent_blend import guide_of
 from osediff_video.temporal.model_input import ModelInput, Predicted
 from osediff_video.types import Frame
 from tests.support.stages import format_of

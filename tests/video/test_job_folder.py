@@ -264,7 +264,8 @@ def test_a_resumed_job_computes_as_the_first_run_did(video, tmp_path, monkeypatc
     stopped_copy(video, target, 36, LOSSLESS)
     path = job_folder(target) / "manifest.json"
     values = read_sealed(path)
-    assert values["computation"]["threads"] == 1 and values["computation"]["workload"] == {"batch": 1, "tile_px": None}
+    assert values["computation"]["threads"] == 1
+    assert values["computation"]["workload"] == {"batch": 1, "tile_px": None, "in_strips": None}
     values["computation"] |= {"threads": 2, "workload": {"batch": 3, "tile_px": 256}}
     write_sealed(path, values)
     used = []

@@ -6,7 +6,7 @@ from torch import nn
 
 from image_core.autoencoder import LiteAutoencoder, ResidualBlock
 from image_core.backends.kernel.choice import NO_KERNEL
-from image_core.backends.kernel.layers import Convolution, Projection, fits
+from image_core.backends.kernel.layers import Convolution, LeanConvolution, Projection, fits
 from image_core.backends.kernel.library import Library
 from image_core.backends.kernel.lite import KernelAutoencoder, KernelBlock, KernelLayer, is_covered
 from image_core.backends.kernel.usable import usable_library
@@ -16,6 +16,9 @@ from image_core.unets.small import ResidualLayer
 
 GROWTH = 64 / 9
 """How much more the weights of a 3x3 convolution take as the kernel wants them."""
+
+LEAN_WEIGHTS = 9 * 512 * 512
+"""From this size on a layer keeps its weights as they are: in Stable Diffusion's VAE that saves 1.7 GB."""
 
 
 def with_kernel(generator: Generator, report: Callable[[str], None]) -> tuple[Generator, str]:
@@ -44,9 +47,12 @@ def with_kernel(generator: Generator, report: Callable[[str], None]) -> tuple[Ge
 
 def bytes_for(network: nn.Module) -> float:
     """Return how much memory the weights of a network take as the kernel wants them."""
-    return sum(
-        GROWTH * layer.weight.nbytes for layer in network.modules() if isinstance(layer, nn.Conv2d) and fits(layer)
-    )
+    layers = [layer for layer in network.modules() if isinstance(layer, nn.Conv2d) and fits(layer)]
+    return sum(layer.weight.nbytes * (1 if is_lean(layer) else GROWTH) for layer in layers)
+
+
+def is_lean(layer: nn.Conv2d) -> bool:
+    return layer.kernel_size == (3, 3) and layer.weight.numel() >= LEAN_WEIGHTS
 
 
 def replace_layers(parent: nn.Module, library: Library) -> None:
@@ -57,8 +63,14 @@ def replace_layers(parent: nn.Module, library: Library) -> None:
         elif isinstance(layer, ResidualBlock) and fits(layer.conv1):
             setattr(parent, name, KernelBlock(layer, library))
         elif isinstance(layer, nn.Conv2d) and fits(layer):
-            setattr(parent, name, Convolution(layer, library))
+            setattr(parent, name, (LeanConvolution if is_lean(layer) else Convolution)(layer, library))
         elif isinstance(layer, nn.Linear) and fits(layer):
             setattr(parent, name, Projection(layer, library))
         else:
             replace_layers(layer, library)
+
+
+def use_kernel(network: nn.Module) -> None:
+    """Do as `replace_layers` with the library of this machine, where that is usable."""
+    if library := usable_library(lambda _: None):
+        replace_layers(network, library)

@@ -3,11 +3,28 @@
 What a model computes around them stays torch's, so that batches, prompts, tiles and odd sizes need no second way.
 """
 
+import threading
+
+import numpy as np
 import torch
+from numpy.typing import NDArray
 from torch import Tensor, nn
 
-from image_core.backends.kernel.binding import CHANNELS
+from image_core.backends.kernel.binding import ALL_TO_PRODUCTS, CHANNELS, aligned
 from image_core.backends.kernel.library import Library, new_image
+
+CACHED_WEIGHTS = 256
+"""Transformed at once: they stay in the cache, and are too few for NumPy to start threads."""
+
+
+class _Transformed(threading.local):
+    """Hold the weights of a thread's last `LeanConvolution`, which the next strip of an image needs again."""
+
+    of: NDArray[np.float32] | None = None
+    weights = np.empty((0, 0), np.float32)
+
+
+_TRANSFORMED = _Transformed()
 
 
 def fits(layer: nn.Module) -> bool:
@@ -49,6 +66,36 @@ class Convolution(nn.Module):
         work = self.library.convolve if len(self.weights) > 1 else self.library.project
         work(pixel_by_pixel(image), self.weights, bias, silu, into, output)
         return output
+
+
+class LeanConvolution(nn.Module):
+    """Convolve as `Convolution` does, bit for bit, but transform the 3x3 weights when they are used.
+
+    Transformed, they take seven times the memory: too much to keep for a wide layer, whose call is long anyway.
+    """
+
+    def __init__(self, layer: nn.Conv2d, library: Library) -> None:
+        super().__init__()
+        self.library, self.outputs = library, layer.out_channels
+        self.packed = library.packed(layer.weight.detach().numpy()).reshape(9, -1)
+        self.bias = torch.zeros(1, self.outputs) if layer.bias is None else layer.bias.detach()[None].clone()
+
+    def forward(self, image: Tensor) -> Tensor:
+        output = new_image(len(image), self.outputs, *image.shape[2:])
+        self.library.convolve(pixel_by_pixel(image), self.transformed(), self.bias, False, None, output)
+        return output
+
+    def transformed(self) -> Tensor:
+        count, room = self.packed.shape[1], _TRANSFORMED
+        if room.of is not self.packed:
+            room.of = None
+            if room.weights.shape[1] != count:
+                room.weights = aligned(len(ALL_TO_PRODUCTS) * count).reshape(-1, count)
+            for first in range(0, count, CACHED_WEIGHTS):
+                part = slice(first, first + CACHED_WEIGHTS)
+                room.weights[:, part] = ALL_TO_PRODUCTS @ self.packed[:, part]
+            room.of = self.packed
+        return torch.from_numpy(room.weights)
 
 
 class Projection(nn.Module):

@@ -1,0 +1,90 @@
+"""Models of the kind of sd21 around the real VAE of Stable Diffusion. Their UNet is tiny: the real one is 3.5 GB."""
+
+import shutil
+from pathlib import Path
+
+import cv2
+import numpy as np
+import torch
+from huggingface_hub import hf_hub_download
+from torch import nn
+from torch.nn import functional as F
+from torch.overrides import TorchFunctionMode
+
+from image_core.bundle import Bundle, BundleConfig
+from image_core.models.base import load_unet, load_vae
+from image_core.models.write_bundle import write_bundle
+from image_core.prompts.text_encoder import TextEncoder
+from osediff_video.temporal.flow import warp
+from tests.support.tiny_models import write_base
+
+REPOSITORY, FILES = "stabilityai/sd-vae-ft-mse", ("config.json", "diffusion_pytorch_model.safetensors")
+NO_NOISE = 1 - 1e-6
+"""The largest alpha_bar that a bundle may have: with no predicted noise, the step then changes nothing."""
+
+
+def download_vae() -> list[Path]:
+    """Return the files of the VAE, 335 MB, from the Hugging Face cache or the Hub."""
+    return [Path(hf_hub_download(REPOSITORY, name)) for name in FILES]
+
+
+def write_real_base(folder: Path, files: list[Path]) -> Path:
+    """Write a base in diffusers layout: the real VAE, and a random UNet and text encoder."""
+    write_base(folder)
+    for file in files:
+        shutil.copyfile(file, folder / "vae" / file.name)
+    return folder
+
+
+def write_round_trip(base: Path, out: Path) -> Bundle:
+    """Write a bundle whose UNet predicts no noise, so that it encodes and decodes its input."""
+    vae, unet, text = load_vae(base), load_unet(base), TextEncoder(base)
+    for parameter in unet.conv_out.parameters():
+        nn.init.zeros_(parameter)
+    config = BundleConfig(
+        name=out.name,
+        autoencoder="kl",
+        timestep=0,
+        alpha_bar=NO_NOISE,
+        latent_scale=vae.config.scaling_factor,
+        color_fix="adain",
+        prompts=("",),
+        licence=f"see {REPOSITORY}",
+        card={"summary": "A VAE round trip for tests; restores nothing."},
+    )
+    return write_bundle(out, config, autoencoder=vae, unet=unet, prompts=[text.encode([""])], parts=[text.save])
+
+
+def shift_tones(model) -> None:
+    """Let the UNet shift the tone by all that it sees in one call, as the normalizations of the real one do."""
+    denoise = model.generator.denoise
+    model.generator.denoise = lambda latent, text: denoise(latent, text) + 0.2 * latent.mean((2, 3), keepdim=True)
+
+
+def tone_error(result: np.ndarray, reference: np.ndarray) -> tuple[float, float]:
+    """Return RMS and peak of the difference of two images, blurred with a sigma of 8."""
+    error = cv2.GaussianBlur(result.astype(np.float32) - reference, (0, 0), 8)
+    return float(np.sqrt(np.square(error).mean())), float(np.abs(error).max())
+
+
+def flicker_and_sharpness(results, truths, motions, settled: int = 3) -> tuple[float, float]:
+    """Return the mean change of the error along the flow, where that is valid, and the relative high-pass RMS."""
+    inner, flicker, sharpness = np.s_[8:-8, 8:-8], [], []
+    results, truths = (np.asarray(frames, np.float32) for frames in (results, truths))
+    for number in range(settled, len(results)):
+        before, now = results[number - 1 : number + 1] - truths[number - 1 : number + 1]
+        valid = motions[number].confidence[inner] > 0.5
+        flicker.append(np.abs(now - warp(before, motions[number].flow))[inner][valid].mean())
+        own, true = ((one - cv2.GaussianBlur(one, (0, 0), 1.5))[inner] for one in (results[number], truths[number]))
+        sharpness.append(own.std() / true.std())
+    return float(np.mean(flicker)), float(np.mean(sharpness))
+
+
+class SumsInFloat32(TorchFunctionMode):
+    """Compute products of half precision as a GPU does: summed in float32 and rounded once. Most CPUs crawl there."""
+
+    def __torch_function__(self, function, types, args=(), kwargs=None):
+        if function not in (F.conv2d, F.linear, F.scaled_dot_product_attention):
+            return function(*args, **kwargs or {})
+        wide = [one.float() if isinstance(one, torch.Tensor) else one for one in args]
+        return function(*wide, **kwargs or {}).to(args[0].dtype)
