@@ -153,7 +153,7 @@ def test_models_import(tiny_base, tiny_weights, tmp_path):
         (["upscale", "VIDEO", "-o", "out.avi"], 1, "cannot write .avi"),
         (["upscale", "VIDEO", "--codec", "no-such"], 1, "no-such"),
         (["upscale", "VIDEO", "--tile", "130"], 2, "tile"),
-        (["upscale", "VIDEO", "--fps", "fast"], 2, "expected a rate"),
+        (["upscale", "VIDEO", "--fps", "fast"], 2, "'--fps': expected a number"),
         (["upscale", "VIDEO", "--encoder-option", "x"], 2, "key=value"),
         (["upscale", "VIDEO", "-o", "new"], 1, "or a folder that is there already"),
         (["upscal", "VIDEO"], 2, "Did you mean cli upscale?"),
@@ -411,7 +411,7 @@ def test_a_folder_of_images_goes_on_and_its_results_are_no_sources(tmp_path, mon
 def test_options_that_do_nothing_beside_the_others_are_named(video):
     said = run("probe", video, "--fps", 50, "--temporal", "off", "--temporal-strength", 0.3, "--flow", "dis")
     assert [line.split(":")[1] for line in said.splitlines() if "without effect" in line] == [
-        " --fps", " --temporal-strength", " --flow"
+        " --temporal-strength", " --flow", " --fps"
     ]  # fmt: skip
     assert "without effect" not in run("probe", video, "--temporal-strength", 0.3)
 

@@ -88,7 +88,7 @@ def test_auto_holds_for_a_scene_and_changes_only_for_one_that_is_unlike_the_vide
 def test_the_reported_flags_repeat_the_result(model, clip):
     said = []
     automatic = frames_of(clip, by_brightness(model, said.append, deblur=0.2), end_s=2)
-    words = said[-1].partition("(")[2].removesuffix(")").split()
+    words = said[1].partition("using: ")[2].split()[:8]
     flags = {flag[2:]: float(value) for flag, value in zip(words[::2], words[1::2], strict=True)}
     repeated = frames_of(clip, by_brightness(model, **flags), end_s=2)
     assert flags["deblur"] == 0.2 and flags["denoise"] > 0
