@@ -30,6 +30,8 @@ def expand(sources: tuple[str, ...], output: Path | None) -> list[tuple[Path, Pa
             matches = [path]
         else:
             matches = matching(source)
+            if not matches and "*" not in source:
+                raise click.UsageError(f"{source}: no such file, and nothing matches it as a pattern")
         if not matches:
             raise click.UsageError(f"{source}: no images here (expected {' '.join(IMAGES)}){note and f', but {note}'}")
         images += [(match, match.parent.relative_to(path) if path.is_dir() else Path()) for match in matches]

@@ -16,7 +16,8 @@ def matching(pattern: str) -> list[Path]:
     path = Path(pattern)
     folder = next((parent for parent in path.parents if os.path.isdir(parent)), Path(path.anchor))  # noqa: PTH112
     rest = str(path.relative_to(folder))
-    for reading in (rest.replace("[", "[[]"), rest):
+    # a set of one character is no pattern that anybody means
+    for reading in (rest.replace("[", "[[]"), re.sub(r"\[(?=[^][]\])", "[[]", rest)):
         if names := glob.glob(reading, root_dir=folder, recursive=True):  # noqa: PTH207 - skips hidden files
             return sorted(folder / name for name in names)
     return []

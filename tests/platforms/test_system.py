@@ -31,6 +31,7 @@ def _files(tmp_path, monkeypatch):
         ("*[1080p].mkv", ["a [1080p].mkv"]),
         ("*.mkv", ["a [1080p].mkv", "b0.mkv"]),
         ("clip [12].mp4", ["clip 1.mp4", "clip 2.mp4"]),
+        ("clip [2].mp4", []),
         ("s [1]/*.ts", ["s [1]/e1.ts"]),
         ("s [1]/e[12].ts", ["s [1]/e1.ts"]),
         ("s [1]/e2.*", []),
