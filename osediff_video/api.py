@@ -19,7 +19,7 @@ from osediff_video.job.resume import model_for, resumed_backend
 from osediff_video.media.writing.samples import rgb_of
 from osediff_video.options import Order, VideoOptions
 from osediff_video.parsing import AUTO_ASPECT, AUTO_CROP, exact_rate
-from osediff_video.plan import VideoPlan, output_size, plan_pipe, square_size
+from osediff_video.plan import VideoPlan, output_size, plan_pipe, video_size
 from osediff_video.run import Progress, Result, pipeline_for, upscale_planned
 from osediff_video.sources.arrays import ArraySource
 from osediff_video.sources.aspect import with_aspect
@@ -56,8 +56,7 @@ def upscale(
     source: a video, an image sequence, or "-" for standard input; never changed.
     target: a video, an image sequence, or "-" for standard output; None is beside the source, such as in_x4.mp4.
     model: a name, a bundle folder, a community weights file, or a loaded `Upscaler` with its options.
-    scale: output size / input size, 1 to 8; None is that of `options`, or what the model advises: 4, for the x2 models
-        2, for x1 models 1.
+    scale: output size / input size, 1 to 8; None is that of `options`, or the model's: 4 for auto, 2 for lite-x2.
     overwrite: replace an existing target.
     progress: called after every frame.
     options: settings for each image.
@@ -243,11 +242,8 @@ def upscale_frames(
     arrays.info = with_aspect(arrays.info, None if video.aspect == AUTO_ASPECT else video.aspect)
     source = cropped_images(arrays, video.crop)
     upscaler = _upscaler(model, settings, device, precision, report, engine, video.size)
-    shape, pixel = (source.info.height, source.info.width), source.info.sample_aspect_ratio
-    if pixel != 1 and video.size is None:  # an array has no tag, so its pixels become square
-        height, width = square_size(*shape, pixel, upscaler.options.scale)
-    else:
-        height, width = output_size(*shape, upscaler.options.scale, video.size, pixel)
+    as_images = Order(PIPE, Path(), upscaler.options.scale, options=replace(video, auto_size=False))
+    height, width = video_size(source.info, as_images)  # with square pixels, since an array has no tag
     # planned as a pipe, which comes once too; what it would encode is not used
     order = Order(PIPE, PIPE, upscaler.options.scale, options=replace(video, pipe_format="y4m"))
     plan = plan_pipe(source, order, height, width)

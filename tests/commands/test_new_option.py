@@ -55,7 +55,7 @@ found["no effect"] = given("upscale", "--made-up", "2", "--temporal", "off")
 Path("own.toml").write_text('[video]\nmade_up = 3\n[image]\nmood = "wild"')
 found["preset"] = given("upscale", "--preset-file", "own.toml")
 
-from osediff_video import UpscaleOptions, VideoOptions, option_specs
+from osediff_video import UpscaleOptions, VideoOptions
 from osediff_video.job.manifest import manifest_of
 from osediff_video.job.order import order_from, order_values
 from osediff_video.job.resume import job_defaults
@@ -81,7 +81,10 @@ found["record"].append(job_defaults(VideoOptions(), old)["made_up"])
 found["order"] = [order_from(stored, Path("out.mkv")).options.made_up]
 del stored["options"]["made_up"]
 found["order"].append(order_from(stored, Path("out.mkv")).options.made_up)
-found["web"] = [[s.kind, s.label, s.range, s.choices, s.web] for s in option_specs() if s.name in ("made_up", "mood")]
+
+from page.form import form
+
+found["web"] = [[one.kind, one.label, one.group] for one in (form()["options.made_up"], form()["options.mood"])]
 
 import make_cli, make_python
 found["docs"] = [make_cli.reference(), make_python.reference()]
@@ -106,7 +109,7 @@ def test_one_field_is_all_that_an_option_needs(tmp_path, monkeypatch):
     assert found["preset"] == [3, "wild"] and found["scene"] == [0.5, "wild"]
     assert found["record"] == [["made_up was 1.0, is 2.0"], [], ["made_up was 0.0, is 2.0"], 0]
     assert found["order"] == [2, 0]
-    assert found["web"] == [["choice", "Mood", None, ["calm", "wild"], True], ["number", "Made up", [0, 5], [], True]]
+    assert found["web"] == [["slider", "Made up", "Effects"], ["select", "Mood", "Picture"]]
     assert "--made-up FLOAT" in found["docs"][0] and "`made_up` (default `1.0`): amount of glitter" in found["docs"][1]
 
 

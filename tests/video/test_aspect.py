@@ -129,8 +129,9 @@ def test_previews_stills_sequences_and_arrays_follow(tmp_path):
     (tmp_path / "frames").mkdir()
     Image.new("RGB", (48, 32)).save(tmp_path / "frames" / "1.png")
     assert shown(plan_of(tmp_path / "frames", tmp_path / "a.mkv", video=video)) == 2
-    (frame,) = upscale_frames([np.zeros((32, 48, 3), np.uint8)], model="lite-x2-fast", video=video)
-    assert frame.shape == (64, 128, 3)
+    for size in (None, "64"):
+        frames = [np.zeros((32, 48, 3), np.uint8)]
+        assert next(upscale_frames(frames, model="lite-x2-fast", video=replace(video, size=size))).shape == (64, 128, 3)
 
 
 def test_the_name_tells_the_size_that_comes_out(tmp_path):
