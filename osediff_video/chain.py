@@ -27,7 +27,10 @@ from osediff_video.types import Frame
 
 def pipeline_for(plan: VideoPlan, upscaler: Upscaler, job: Job | None = None) -> Pipeline:
     """Read the files that the options name, and connect the stages. Raises MediaError or CheckpointError."""
-    scenes = Scenes(plan.options, job.first_pass.cuts if job and job.first_pass else None, upscaler.report)
+    known = job.first_pass.cuts if job and job.first_pass else None
+    scenes = Scenes(
+        plan.options, known, upscaler.report, wanted=upscaler.estimator is not None and not plan.options.realtime
+    )
     stages = list(chain(plan, upscaler, scenes, job))
     pace = next((stage.pace for stage in stages if hasattr(stage, "pace")), None)
     return Pipeline(plan, Analysis(plan, scenes, tracker_for(plan, upscaler, scenes, job)), stages, upscaler, pace)

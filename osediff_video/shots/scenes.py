@@ -14,23 +14,29 @@ from osediff_video.types import Frame, VideoInfo
 class Scenes:
     """Read the lists of cuts and shots that the options name. Raises MediaError.
 
-    known: the numbers of the frames that begin a scene, if the video was read before.
+    known: the numbers of the frames that begin a scene, if the video was read before. wanted: scene changes matter
+    even with `--temporal off`.
     """
 
     def __init__(
-        self, options: VideoOptions, known: Sequence[int] | None = None, report: Callable[[str], None] = lambda _: None
+        self,
+        options: VideoOptions,
+        known: Sequence[int] | None = None,
+        report: Callable[[str], None] = lambda _: None,
+        wanted: bool = False,
     ) -> None:
-        self.known, self.report, self.temporal = known, report, options.temporal != "off"
+        self.known, self.report = known, report
         self.times = (
             None if options.cuts == "auto" else [] if options.cuts == "off" else read_cut_list(Path(options.cuts))
         )
         self.shots = read_shot_list(Path(options.shots)) if options.shots else ()
         self.counted = any(shot.number is not None for shot in self.shots)
+        self.marks_cuts = wanted or self.counted or options.temporal != "off"
 
     @property
     def context_frames(self) -> int:
         """Return after how many frames the marks no longer depend on where decoding began."""
-        return SETTLED if self.temporal and self.known is None else 0
+        return SETTLED if self.marks_cuts and self.known is None else int(bool(self.shots))
 
     @property
     def needs_whole_video(self) -> bool:
@@ -51,7 +57,7 @@ class Scenes:
                     on_cut(position)
                 yield frame
 
-        if self.temporal or self.counted:
+        if self.marks_cuts:
             frames = noted(self.with_cuts(frames, info, begin))
         return self.with_settings(frames, info, sum(cut < begin for cut in self.known or ()))
 
