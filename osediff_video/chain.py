@@ -112,9 +112,7 @@ def framewise_stages(plan: VideoPlan, overrides: SceneOverrides, scenes: Scenes,
         yield Prompts(plan, upscaler, scenes, job, size)
     if fused:
         # in a restored scene, whatever is taken for text would stay a patch of noise
-        fusion = Fusion(upscaler, size, lambda frame: not (is_cascade and first_stage(frame).upscaler.restores))
-        fusion.beside = 6 if is_cascade else 0
-        yield fusion
+        yield Fusion(upscaler, size, lambda frame: not (is_cascade and first_stage(frame).upscaler.restores))
     if is_cascade:
         compact = cast(RestoringCascade, upscaler).first_stage
         yield from recurrent_stages(

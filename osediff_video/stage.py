@@ -59,9 +59,6 @@ class Stage:
     frame_bytes: int = 0
     """The memory that it adds to a frame, beyond the picture. This limits the queues behind it."""
 
-    beside: int = 0
-    """The context of later stages that do not read its result."""
-
     @property
     def name(self) -> str:
         """Return what messages and the job's record call it."""

@@ -184,6 +184,5 @@ class Driver:
             self.runs.append(Run(self.link, self.read, index, max(index, span.start), self.next_start))
         while self.next_start - self.stage.context <= index and self.next_start < span.end:
             start = self.next_start
-            length = self.stage.beside if start == span.start and self.stage.beside else span.segment_frames
-            self.next_start = start + length if self.stage.restarts else NEVER
+            self.next_start = start + span.segment_frames if self.stage.restarts else NEVER
             self.runs.append(Run(self.link, self.read, index, start, self.next_start))
