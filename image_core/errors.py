@@ -67,12 +67,16 @@ class NotFiniteError(OseDiffError):
 
     index: position of the image in its batch.
     where: what its user calls it, such as a frame and its time.
+    in_half: it was computed in 16-bit floats only.
     """
 
-    def __init__(self, index: int, where: str = "") -> None:
-        super().__init__(
-            f"{where or f'image {index + 1}'}: the model's result is not a finite number (NaN or infinity), in float32 "
-            "too; the weights are damaged or do not belong together: osediff-video models verify, or choose "
-            "another --model"
+    def __init__(self, index: int, where: str = "", in_half: bool = False) -> None:
+        cause = (
+            "in 16-bit floats, which some GPUs compute wrongly; add --precision fp32 --restart"
+            if in_half
+            else "in float32 too; the weights are damaged or do not belong together: osediff-video models verify, or "
+            "choose another --model"
         )
+        problem = "the model's result is not a finite number (NaN or infinity)"
+        super().__init__(f"{where or f'image {index + 1}'}: {problem}, {cause}")
         self.index = index

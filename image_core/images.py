@@ -56,6 +56,13 @@ def to_eight_bit(plane: NDArray[Any]) -> NDArray[np.uint8]:
     return ((plane.astype(np.uint32) + 128) // 257).astype(np.uint8)
 
 
+def with_depth(plane: NDArray[Any], dtype: np.dtype[Any] | type) -> NDArray[Any]:
+    """Convert between uint8 and uint16 at full range; a plane of that type is returned as it is."""
+    if dtype == np.uint8:
+        return to_eight_bit(plane)
+    return plane if plane.dtype == dtype else plane * np.uint16(257)
+
+
 def factor_between(source: Sequence[int], output: Sequence[int]) -> float:
     """Return the upscale factor between two shapes; the geometric mean where width and height differ in it."""
     return (output[0] * output[1] / (source[0] * source[1])) ** 0.5

@@ -5,6 +5,7 @@ from dataclasses import replace
 from typing import cast
 
 from image_core.compact.upscaler import CompactUpscaler
+from image_core.device.installation import require_torch
 from image_core.device.workers import Workers
 from image_core.errors import CheckpointError
 from image_core.images import LEAST_SCALE
@@ -53,6 +54,7 @@ def chain(plan: VideoPlan, upscaler: Upscaler, scenes: Scenes, job: Job | None) 
             plan, cast(CompactUpscaler, upscaler), overrides.at, size, flow_estimator(options, upscaler)
         )
     else:
+        require_torch("--no-fuse", "leave it out")  # any other model of this kind has loaded it
         yield from framewise_stages(plan, overrides, scenes, job)
 
 

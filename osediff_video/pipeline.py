@@ -7,8 +7,9 @@ from functools import partial
 from itertools import islice
 from typing import TypeVar
 
-from image_core.images import resize_bicubic
+from image_core.images import resize_bicubic, with_depth
 from image_core.upscalers.interface import Upscaler
+from osediff_video.media.yuv import depth_of
 from osediff_video.plan import VideoPlan
 from osediff_video.prefetch import QUEUE_BYTES, prefetch
 from osediff_video.sources.bookmarks import Bookmarks
@@ -88,9 +89,10 @@ class Pipeline:
                 stage.context * before <= MOST_KEPT * after,
             )
             frames = Driver(Link(stage, span, current, is_retimed, keeps_context), frames).results()
-        result_bytes = picture_bytes(source) + picture_bytes(current)
-        started = self.queued(mapped(partial(fetching, output=current), frames), 2 * result_bytes, most=1)
-        return self.queued(mapped(lambda wait: wait(), started), result_bytes)
+        bit_depth = max(current.bit_depth, depth_of(self.plan.encoder.pix_fmt))
+        started = mapped(partial(fetching, bit_depth=bit_depth), frames)
+        finished = mapped(lambda wait: wait(), self.queued(started, frame_bytes(self.stages, source), most=1))
+        return self.queued(finished, picture_bytes(source, source.bit_depth) + picture_bytes(current, bit_depth))
 
     def queued(self, items: Iterator[T], item_bytes: int, most: int = MOST_QUEUED) -> Generator[T, None, None]:
         """Compute items in a thread of their own, unless a queue has no room for one."""
@@ -108,11 +110,11 @@ def frame_bytes(stages: Sequence[Stage], source: Format) -> int:
     current = source
     for stage in stages:
         current = stage.output(current)
-    return picture_bytes(source) + picture_bytes(current) + sum(stage.frame_bytes for stage in stages)
+    return picture_bytes(source, source.bit_depth) + picture_bytes(current) + sum(stage.frame_bytes for stage in stages)
 
 
-def picture_bytes(picture: Format) -> int:
-    return picture.height * picture.width * 3 * (2 if picture.bit_depth > 8 else 1)
+def picture_bytes(picture: Format, bit_depth: int = 16) -> int:
+    return picture.height * picture.width * 3 * (2 if bit_depth > 8 else 1)
 
 
 def mapped(work: Callable[..., T], items: Iterable[object]) -> Generator[T, None, None]:
@@ -124,13 +126,16 @@ def mapped(work: Callable[..., T], items: Iterable[object]) -> Generator[T, None
             items.close()
 
 
-def fetching(frame: Frame, output: Format) -> Callable[[], Frame]:
+def fetching(frame: Frame, bit_depth: int) -> Callable[[], Frame]:
     """Start to copy a frame from its device; return a function that finishes it for the encoder, in another thread."""
-    wait, bare = frame.fetch(output.bit_depth), replace(frame, pixels=frame.original, motion=None, side={})
+    wait, size = frame.fetch(bit_depth), frame.size
+    bare = replace(frame, pixels=frame.original, motion=None, side={})
 
     def finished() -> Frame:
-        return replace(
-            bare, pixels=wait(), alpha=None if bare.alpha is None else resize_bicubic(bare.alpha, *output.size)
-        )
+        result = replace(bare, pixels=wait())
+        if bare.alpha is None:
+            return result
+        alpha = resize_bicubic(bare.alpha, *size)
+        return replace(result, alpha=alpha if result.planes else with_depth(alpha, result.image.dtype))
 
     return finished

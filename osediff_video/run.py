@@ -153,7 +153,7 @@ def upscale_planned(
     if finished is not None:
         return earlier_result(plan, finished, manifest_of(plan, upscaler))
     planned(plan)
-    with staying_awake():
+    with staying_awake(upscaler.report):
         return (run_pipe if plan.is_piped else run_job)(plan, upscaler, progress)
 
 

@@ -16,6 +16,7 @@ from torch import Tensor
 from torch.nn import functional as F
 
 from image_core.backends.kernel.conversion import to_tensor_with_kernel
+from image_core.backends.kernel.resampling import Filter, filtered
 from image_core.backends.kernel.usable import kernel
 from image_core.images import ImageArray, peak, resize_bicubic, white_of
 
@@ -26,9 +27,31 @@ ONE, FINE, COARSE_ONE = 1 << WEIGHT_BITS, 1 << FINE_BITS, 1 << (WEIGHT_BITS - FI
 def upsample(images: Sequence[ImageArray] | Tensor, size: tuple[int, int]) -> Tensor:
     """Upsample images where they are: arrays, or a stack of them on a device. Returns (B, 3, *size) in [-1, 1]."""
     if not isinstance(images, Tensor):
+        rows, columns = images[0].shape[:2]
+        if peak(images[0]) > 255 and rows < size[0] and columns < size[1]:
+            return stretched(images, size)
         return to_tensor_with_kernel([resize_with_kernel(image, *size) for image in images])
     values = resize_on_device(images, *size).to(memory_format=torch.channels_last)
     return values * (2 / white_of(images)) - 1
+
+
+def stretched(images: Sequence[ImageArray], size: tuple[int, int]) -> Tensor:
+    """Do as `upsample` with images of 16 bits that grow, by the kernel's filter, without rounding."""
+    rows, columns = images[0].shape[:2]
+    down, across = bicubic_filter(rows, size[0], 1), bicubic_filter(columns, size[1], 3)
+    results = [filtered(image.reshape(rows, -1), down, across, 2 / 65535, None) for image in images]
+    values = torch.from_numpy(np.stack(results) if len(results) > 1 else results[0])
+    return values.view(-1, *size, 3).sub_(1).clamp_(-1, 1).permute(0, 3, 1, 2)
+
+
+@functools.lru_cache(maxsize=8)
+def bicubic_filter(source: int, target: int, channels: int) -> Filter:
+    """Return the weights of `taps` for an axis along which the samples of so many channels alternate."""
+    indices, whole = taps(source, target)
+    weights = np.zeros((target, 4 * channels), np.float32)
+    np.add.at(weights, (np.arange(target)[:, None], channels * (indices - indices[:, :1])), whole / ONE)
+    starts = (channels * indices[:, :1] + np.arange(channels)).ravel()
+    return Filter(starts.astype(np.int32), weights.repeat(channels, 0), is_shift=False)
 
 
 def resize_with_kernel(image: ImageArray, height: int, width: int) -> ImageArray:

@@ -11,7 +11,7 @@ from image_core.backends.kernel.conversion import quantize_with_kernel
 from image_core.color import fix_colors
 from image_core.device.memory import SMALLEST_TILE_PX
 from image_core.device.tiling import even_tile, run_tiled
-from image_core.images import LATENT_PX, crop, dequantize, peak, to_tensor
+from image_core.images import LATENT_PX, crop, dequantize, to_tensor
 from image_core.local_strength.degradation import strength_map
 from image_core.upscalers.interface import Batch, Prediction, Upscaler
 from image_core.upscalers.tensors import on_device, predictions_of
@@ -49,4 +49,4 @@ def upscale_signed(upscaler: Upscaler, batch: Batch, network: Network, scale: in
         result = torch.lerp(reference, result, crop(weights, *size))
     batch.check(result)
     result = fix_colors(result, reference, fix, batch.color_stats, options.keep_tones)
-    return predictions_of(quantize_with_kernel(result, peak(batch.images[0])), sources)
+    return predictions_of(quantize_with_kernel(result, batch.white), sources)

@@ -17,7 +17,7 @@ from image_core.device.precision import Check, check_result
 from image_core.device.scheduler import Pending, Scheduler
 from image_core.device.workers import Workers
 from image_core.errors import CheckpointError, NotFiniteError
-from image_core.images import AnyImage, ImageArray, factor_between, grey_as, scaled_size
+from image_core.images import AnyImage, ImageArray, factor_between, grey_as, peak, scaled_size
 from image_core.kinds import Fusion
 from image_core.options import Engine, UpscaleOptions, refuse_diffusion_settings, refuse_missing_controls, with_defaults
 
@@ -60,6 +60,7 @@ class Request:
     start: a larger image that is upsampled in its place. keep_latent: for the latent blend.
     decode: False stops at the latent, and the image of the prediction is the upsampled start.
     plain: what stands in for the result on small text, where that is not the start.
+    deep: the result may have 16 bits whatever the image has, for a later stage.
     """
 
     image: ImageArray
@@ -69,6 +70,7 @@ class Request:
     keep_latent: bool = False
     decode: bool = True
     plain: AnyImage | None = None
+    deep: bool = False
 
 
 @dataclass(frozen=True)
@@ -83,6 +85,11 @@ class Batch:
     @property
     def images(self) -> list[ImageArray]:
         return [request.image for request in self.requests]
+
+    @property
+    def white(self) -> int:
+        """Return the code value of white in the results."""
+        return 65535 if self.requests[0].deep else peak(self.requests[0].image)
 
     @property
     def color_stats(self) -> "list[ColorStats] | None":

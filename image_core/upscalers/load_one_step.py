@@ -65,8 +65,8 @@ def load(spec: LoadSpec, light: bool = True) -> OneStepUpscaler:
     build: Callable[..., OneStepUpscaler] = StableDiffusionUpscaler if kind.is_large else OneStepUpscaler
     if bundle.is_cascade:  # the compact network computes in code values, which need float32
         own = replace(spec, dtype="float32")
-        if bundle.restoration:  # it has its own thread, and two on an Apple GPU end the process
-            compact = CompactUpscaler(replace(own, device="cpu", engine="kernel") if spec.device == "mps" else own)
+        if bundle.restoration:
+            compact = CompactUpscaler(own)
             build, kernel = partial(RestoringCascade, compact), compact.kernel if spec.int16 else kernel
         else:
             build = partial(CascadeUpscaler, CompactUpscaler(own).doubler)

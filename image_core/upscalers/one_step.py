@@ -23,7 +23,6 @@ from image_core.images import (
     dequantize,
     factor_between,
     pad_to_multiple,
-    peak,
     tensor_to_values,
     values_to_tensor,
     white_of,
@@ -130,7 +129,7 @@ class OneStepUpscaler(Upscaler):
         share, request = self.share_at(factor_between(images[0].shape, size)), batch.requests[0]
         if not request.decode:
             latent = self.clean_latent(padded, embedding, workload, strength)
-            rounded = quantize_with_kernel(start, peak(images[0]))
+            rounded = quantize_with_kernel(start, batch.white)
             predictions = [replace(one, share=share) for one in predictions_of(rounded, sources)]
             return with_tensors(predictions, latent=latent, mask=mask, reference=reference)
         if request.keep_latent:
@@ -139,7 +138,7 @@ class OneStepUpscaler(Upscaler):
         else:
             result = self.generated(padded, embedding, workload, strength)
         result = self.finished(result, padded, size, mask, batch.color_stats, batch.check, reference, share)
-        rounded = quantize_with_kernel(result, peak(images[0]))
+        rounded = quantize_with_kernel(result, batch.white)
         predictions = predictions_of(rounded, sources)
         if not request.keep_latent:
             return predictions

@@ -49,7 +49,7 @@ def upscale_batch(
             tell.failed(order.source, str(error))
     if videos:
         choice = replace(choice, factor=max(deciding_factor(video.plan) for video in videos))
-        with staying_awake(), ExitStack() as held:
+        with staying_awake(tell.note), ExitStack() as held:
             driver = Driver(videos, settings, tell, held)
             driver.run(held.enter_context(open_pool(choice, settings, place)))
 

@@ -43,7 +43,7 @@ def make_range(
     """
     plan = plan_video(as_released(order), room=False)
     planned(plan)
-    with staying_awake():
+    with staying_awake(upscaler.report):
         return make_planned(plan, upscaler, segments, mixed=mixed, progress=progress)
 
 

@@ -5,6 +5,7 @@ from dataclasses import dataclass
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
+import cv2
 import numpy as np
 from numpy.typing import NDArray
 
@@ -13,9 +14,9 @@ from image_core.images import AnyImage, to_eight_bit
 from image_core.plane_fixes import bilinear, degradation, with_colors_of
 from osediff_video.stages.resampling import Layout, layout, resampled
 from osediff_video.types import ColorTags, Frame, Planes
-from osediff_video.types.color import BT709
-from osediff_video.types.frame import Samples, Unrounded
-from osediff_video.types.planes import CENTER, TOP_LEFT
+from osediff_video.types.color import BT709, FULL_RGB
+from osediff_video.types.frame import Samples, Unrounded, scaled
+from osediff_video.types.planes import CENTER, TOP_LEFT, weighted_sum
 
 if TYPE_CHECKING:
     from image_core.upscalers.interface import Upscaler
@@ -33,11 +34,15 @@ def unit_of(planes: Planes) -> int:
     return 1 << (planes.bit_depth - 8)
 
 
-def lanczos(planes: Planes, index: int, target: Layout, bit_depth: int | None = None) -> NDArray[Any]:
-    """Return Y, U or V on another grid: in 8-bit code values, or rounded to the planes' own `bit_depth`."""
+def placed(planes: Planes, index: int) -> tuple[NDArray[Any], Layout]:
+    """Return Y, U or V with its place on the picture."""
     plane, grid = (planes.y, planes.u, planes.v)[index], (planes.subsampling, planes.siting) if index else ()
-    gain = 1 if bit_depth else 1 / unit_of(planes)
-    return resampled(plane, layout(plane.shape, planes.y.shape, *grid), target, gain, bit_depth)
+    return plane, layout(plane.shape, planes.y.shape, *grid)
+
+
+def lanczos(planes: Planes, index: int, target: Layout) -> Floats:
+    """Return Y, U or V on another grid, in 8-bit code values."""
+    return resampled(*placed(planes, index), target, 1 / unit_of(planes))
 
 
 def network_input(planes: Planes) -> tuple[Floats, Floats]:
@@ -75,7 +80,7 @@ class DoubledPicture(Unrounded):
     doubled: Doubled | None
     grid: OutputGrid
     model: "Upscaler"
-    is_rgb: int
+    is_rgb: bool
     place: str
 
     @property
@@ -88,7 +93,24 @@ class DoubledPicture(Unrounded):
         return self.model.options.strength < 1 or self.model.adjusts_output
 
     def rgb(self) -> AnyImage:
-        return Frame(pixels=self.fetch(self.is_rgb or self.planes.bit_depth)()).image
+        if self.is_adjusted:
+            return Frame(pixels=self.fetch(16)()).image
+        planes, full, restored = self.planes, self.grid.layouts[0], self.restored()
+        yuv = [resampled(*own, full) for own in restored] + [lanczos(planes, i, full) for i in range(len(restored), 3)]
+        return scaled(cv2.transform(cv2.merge(yuv), self.to_rgb), 1, cv2.CV_16U)
+
+    @property
+    def to_rgb(self) -> NDArray[np.float64]:
+        """Return the affine map (3, 4) from the network's planes to RGB in 16-bit code values."""
+        planes = self.planes
+        matrix = FULL_RGB.coding(16) @ np.linalg.inv(planes.color.coding(planes.bit_depth))
+        return matrix[:3] * [*3 * [unit_of(planes)], 1]
+
+    def coding(self, index: int, bit_depth: int) -> tuple[float, float]:
+        """Return gain and offset from the network's Y, U or V to code values of at least the source's depth."""
+        color, own = self.planes.color, self.planes.bit_depth
+        row = (color.coding(max(bit_depth, own)) @ np.linalg.inv(color.coding(own))).round(9)[index]
+        return float(row[index] * unit_of(self.planes)), float(row[3])
 
     def fetch(self, bit_depth: int) -> Callable[[], Samples]:
         return partial(self.rounded, bit_depth)
@@ -110,14 +132,22 @@ class DoubledPicture(Unrounded):
         if self.is_adjusted:
             pairs = [(resampled(*own, targets[i]), lanczos(planes, i, targets[i])) for i, own in enumerate(restored)]
             restored = list(zip(adjusted(pairs, planes, self.grid.subsampling, self.model), targets, strict=False))
-        finished = [resampled(*own, targets[i], unit_of(planes), planes.bit_depth) for i, own in enumerate(restored)]
-        return self.completed(finished, bit_depth)
+        return self.completed([self.coded(*own, index, bit_depth) for index, own in enumerate(restored)], bit_depth)
+
+    def coded(self, plane: NDArray[Any], own: Layout, index: int, bit_depth: int, unit: int = 1) -> NDArray[Any]:
+        """Resample Y, U or V to the output and round it. unit: the plane's code values for one of 8 bits."""
+        (gain, offset), target = self.coding(index, bit_depth), self.grid.layouts[index]
+        depth = max(bit_depth, self.planes.bit_depth)
+        if offset:  # chroma of full range in another depth
+            return weighted_sum([resampled(plane, own, target, gain / unit)], np.ones(1), offset, depth)
+        return resampled(plane, own, target, gain / unit, depth)
 
     def completed(self, finished: list[NDArray[Any]], bit_depth: int) -> Samples:
         """Return the picture. finished: its first planes; the others are resampled from the source's."""
-        planes, grid, depth = self.planes, self.grid, self.planes.bit_depth
-        y, u, v = finished + [lanczos(planes, index, grid.layouts[index], depth) for index in range(len(finished), 3)]
-        made = Planes(y, u, v, depth, planes.color, grid.subsampling, grid.siting)
+        planes, grid = self.planes, self.grid
+        rest = [self.coded(*placed(planes, i), i, bit_depth, unit_of(planes)) for i in range(len(finished), 3)]
+        y, u, v = finished + rest
+        made = Planes(y, u, v, max(bit_depth, planes.bit_depth), planes.color, grid.subsampling, grid.siting)
         if not self.is_rgb:
             return made
         return to_eight_bit(made.rgb) if bit_depth <= 8 else made.rgb

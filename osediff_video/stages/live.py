@@ -50,7 +50,7 @@ class LiveModel(Model):
             prediction = pending.result() if pending else resized(step.frame.image, self.size, upscaler)
             self.pace.clock.predicted(step.position)
             # a resized frame is neither blended into a restored one nor repeated in its place
-            repeated = step.repeated and not (pending and was_resized)
+            repeated = step.repeated and (pending is None) == was_resized
             motion = step.motion if pending and not was_resized else None
             yield replace(step.with_prediction(prediction), repeated=repeated, motion=motion)
             was_resized = pending is None

@@ -4,6 +4,7 @@ from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
 
+from image_core.images import with_depth
 from image_core.options import Draws
 from image_core.upscalers.uncertainty import Spread, spread
 from osediff_video.images.uncertainty_maps import write_map
@@ -29,7 +30,7 @@ class UncertaintyMaps(Stage):
         measured: Spread | None = None
         for frame in frames:
             step, upscaler = predicted(frame), self.overrides.at(frame).upscaler
-            image = decoded(step, upscaler).prediction.array()
+            image = with_depth(decoded(step, upscaler).prediction.array(), step.frame.image.dtype)
             if measured is None or not step.repeated:
                 text = step.embedding if upscaler.prompter is not None else None
                 start = None if step.start is None else step.source

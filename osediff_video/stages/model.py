@@ -56,7 +56,7 @@ class Model(Stage):
         upscaler, pixels = self.upscaler, self.size[0] * self.size[1]
         workers, on_gpu = upscaler.workers.count, upscaler.device_type != "cpu"
         # a GPU or a worker that is done has one more batch to start with; more would only take memory
-        in_flight = workers + min(workers, QUEUE_BYTES // (3 * pixels)) if workers > 1 else int(on_gpu)
+        in_flight = workers + min(workers, QUEUE_BYTES // (6 * pixels)) if workers > 1 else int(on_gpu)
         stays_on_gpu = on_gpu and upscaler.planner.has_beside(pixels * BLEND_BYTES)
         for batch, is_computed, wait in buffered(self.submitted(inputs), in_flight):
             try:
@@ -133,6 +133,5 @@ def settings_of(frame: Frame) -> tuple[object, ...]:
 def request_of(step: ModelInput, upscaler: Upscaler, keep_latent: bool = False) -> Request:
     embedding = None if upscaler.prompter is None else step.embedding  # a scene's own prompt replaces its tags
     decodes_later = keep_latent and upscaler.blends_latent
-    return Request(
-        step.frame.image, step.color_stats, embedding, step.start, keep_latent, not decodes_later, step.plain
-    )
+    arguments = step.color_stats, embedding, step.start, keep_latent, not decodes_later, step.plain
+    return Request(step.frame.image, *arguments, deep=True)

@@ -197,9 +197,7 @@ class Recurrence(Stage):
     def result(self, source: Input, doubled: Doubled | None) -> Frame:
         frame, grid = source.frame, OutputGrid.of(source.planes, self.size, self.plan.encoder.siting)
         model = self.settings_of(frame).upscaler
-        picture = self.picture(
-            source.planes, doubled, grid, model, 0 if frame.planes else 8 * frame.image.itemsize, self.place(frame)
-        )
+        picture = self.picture(source.planes, doubled, grid, model, frame.planes is None, self.place(frame))
         return replace(frame, pixels=picture)
 
     def place(self, frame: Frame) -> str:

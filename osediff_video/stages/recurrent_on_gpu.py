@@ -13,8 +13,9 @@ from torch import Tensor
 from image_core.compact.upscaler import CompactUpscaler
 from image_core.device.transfer import Download, upload
 from image_core.errors import NotFiniteError
+from image_core.images import AnyImage
 from osediff_video.stage import Stage
-from osediff_video.stages.doubled_planes import DoubledPicture, unit_of
+from osediff_video.stages.doubled_planes import DoubledPicture, lanczos
 from osediff_video.stages.recurrent import Input, Recurrence
 from osediff_video.stages.resampling import Axis, Layout, lanczos_filter
 from osediff_video.types import Frame
@@ -41,25 +42,41 @@ class Upload(Stage):
 class GpuPicture(DoubledPicture):
     """Hold the network's result as tensors, which are not checked for NaN yet."""
 
+    def rgb(self) -> AnyImage:
+        """Return floats, so that the next model's check finds a NaN."""
+        if self.is_adjusted:
+            return super().rgb()
+        full, restored = self.grid.layouts[0], self.restored()
+        yuv = [resampled(*own, full) for own in restored]
+        if len(yuv) < 3:
+            yuv += upload([lanczos(self.planes, index, full) for index in (1, 2)], yuv[0].device).unbind()
+        rows = self.to_rgb.tolist()
+        return torch.stack([a * yuv[0] + b * yuv[1] + c * yuv[2] + d for a, b, c, d in rows], -1).clamp(0, 65535)
+
     def fetch(self, bit_depth: int) -> Callable[[], Samples]:
         planes = cast(Sequence[Tensor], self.doubled)
         is_finite = planes[0].sum().isfinite()
         if not self.is_adjusted:  # else the CPU has more to do with the planes
-            pairs, gain = zip(self.restored(), self.grid.layouts, strict=False), unit_of(self.planes)
-            planes = [rounded(gain * resampled(*own, target), self.planes.bit_depth) for own, target in pairs]
+            planes = [self.coded_there(*own, index, bit_depth) for index, own in enumerate(self.restored())]
         download = Download(torch.cat([*(plane.flatten() for plane in planes), is_finite.to(planes[0].dtype)[None]]))
         shapes, bare = [tuple(plane.shape) for plane in planes], replace(self, doubled=None)
 
         def wait() -> Samples:
             packed = download.array()
             if not packed[-1]:
-                raise NotFiniteError(0, bare.place)
+                raise NotFiniteError(0, bare.place, cast(CompactUpscaler, bare.model).placement[1] != "float32")
             found = unpacked(packed.view(np.uint16) if packed.dtype == np.int16 else packed, shapes)
             if bare.is_adjusted:
                 return replace(bare, doubled=(found[0], found[1])).rounded(bit_depth)
             return bare.completed(found, bit_depth)
 
         return wait
+
+    def coded_there(self, plane: Tensor, own: Layout, index: int, bit_depth: int) -> Tensor:
+        """Do as `coded`, where the plane is."""
+        gain, offset = self.coding(index, bit_depth)
+        values = gain * resampled(plane, own, self.grid.layouts[index]) + offset
+        return rounded(values, max(bit_depth, self.planes.bit_depth))
 
 
 class GpuRecurrence(Recurrence):

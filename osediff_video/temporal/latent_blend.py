@@ -7,7 +7,7 @@ from typing import cast
 import numpy as np
 
 from image_core.backends.bicubic import resize_on_device
-from image_core.images import AnyValues, resize_bicubic
+from image_core.images import AnyValues, resize_bicubic, white_of
 from image_core.upscalers.cascade import CascadeUpscaler, Previous
 from image_core.upscalers.interface import Prediction, Upscaler
 from image_core.upscalers.one_step import OneStepUpscaler
@@ -100,7 +100,10 @@ def with_values(step: Predicted, values: AnyValues) -> Predicted:
 
 
 def guide_of(step: Predicted) -> AnyValues:
-    height, width = step.prediction.image.shape[:2]
-    if step.prediction.source is not None:
-        return resize_on_device(step.prediction.source[None], height, width)[0].permute(1, 2, 0)
-    return resize_bicubic(step.source, height, width).astype(np.float32)
+    """Return the upsampled input, in the code values of the prediction."""
+    image, source = step.prediction.image, step.prediction.source
+    if source is not None:
+        return resize_on_device(source[None], *image.shape[:2])[0].permute(1, 2, 0) * (
+            white_of(image) / white_of(source)
+        )
+    return resize_bicubic(step.source, *image.shape[:2]) * np.float32(white_of(image) / white_of(step.frame.image))

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any, cast
 
 import numpy as np
 
-from image_core.images import AnyImage
+from image_core.images import AnyImage, with_depth
 from image_core.upscalers.interface import Prediction
 from osediff_video.prefetch import parallel_map
 from osediff_video.temporal.flow import Estimator, Motion, motion
@@ -40,8 +40,10 @@ class ModelInput:
 
     @property
     def source(self) -> ImageArray:
-        """Return the image that the model starts from: the multi-frame upscale, or else the frame."""
-        return self.frame.image if self.start is None else Prediction(self.start).array()
+        """Return the image that the model starts from, in the frame's depth: an earlier upscale, or else the frame."""
+        image = self.frame.image
+        start = image if self.start is None else Prediction(self.start).array()
+        return with_depth(start.astype(np.uint16) if start.dtype == np.float32 else start, image.dtype)
 
     def with_prediction(self, prediction: Prediction) -> "Predicted":
         fields: dict[str, Any] = {**vars(self), "prediction": prediction}

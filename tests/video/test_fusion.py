@@ -231,10 +231,10 @@ def test_tensors_are_fused_as_arrays_are(page, size, dtype, monkeypatch):
     white = np.iinfo(dtype).max
     lows = [small(truth).astype(dtype) * (white // 255) for truth in hand_held(page, 26)]
     lows[5] = lows[4]
-    arrays = started(lows, 24, size=size)
+    arrays = started(lows, size=size)
     without_kernel(monkeypatch)
     monkeypatch.setattr(planes, "is_array", lambda _: False)
-    for there, here in zip(started(lows, 24, size=size, device=torch.device("cpu")), arrays, strict=True):
+    for there, here in zip(started(lows, size=size, device=torch.device("cpu")), arrays, strict=True):
         assert there.numpy().dtype == dtype
         apart = np.abs(there.numpy().astype(int) - here) * 255 / white
         assert (apart > 1).mean() <= 1e-3 and apart.mean() < 0.1

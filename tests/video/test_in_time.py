@@ -10,6 +10,7 @@ import pytest
 from click.testing import CliRunner
 
 from cli.main import cli
+from image_core.images import to_eight_bit
 from image_core.upscalers.one_step import OneStepUpscaler
 from osediff_video import OutputError, VideoOptions, upscale, upscale_frames
 from osediff_video.shots.overrides import SceneOverrides
@@ -188,7 +189,7 @@ def test_what_stands_still_is_restored_once_there_is_time(monkeypatch):
     inputs = with_optical_flow(frames, 0, None)
     soft, *others = (made for _, made in blend_frames(live.predictions(inputs), lambda _: PixelBlend(0.7, 0.7)))
     expected = model([image])[0]
-    assert not np.array_equal(soft, expected) and all(np.array_equal(s, expected) for s in others)
+    assert not np.array_equal(soft, expected) and all(np.array_equal(to_eight_bit(s), expected) for s in others)
 
 
 def test_a_machine_that_is_too_slow_says_so_and_still_gives_every_frame(source, tmp_path, monkeypatch):

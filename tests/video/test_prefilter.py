@@ -52,7 +52,10 @@ def test_one_job_gives_what_two_would(cleaner, model, tmp_path):
     second, cleaned = load_upscaler(model, UpscaleOptions(2)).for_factor(2), load_upscaler(cleaner)(frames)
     second.estimator = None
     assert np.array_equal(both(frames[:1]), second(cleaned[:1])) and not np.array_equal(cleaned, frames)
-    assert np.array_equal(list(upscale_frames(frames, model=both)), list(upscale_frames(cleaned, model=second)))
+    deep = [frame * np.uint16(257) for frame in frames]  # a job of two stages keeps 16 bits between them
+    cleaned = load_upscaler(cleaner)(deep)
+    assert np.array_equal(list(upscale_frames(deep, model=both)), list(upscale_frames(cleaned, model=second)))
+    assert next(upscale_frames(frames, model=both)).dtype == np.uint8
 
 
 def test_the_command_keeps_the_colours_and_knows_the_prefilter_by_its_weights(tmp_path):

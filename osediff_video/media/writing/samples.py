@@ -5,6 +5,7 @@ from dataclasses import replace
 import cv2
 import numpy as np
 
+from image_core.images import with_depth
 from osediff_video.images.grey import keep_grey
 from osediff_video.types import ColorTags, Frame, ImageArray, Planes
 from osediff_video.types.planes import weighted_sum
@@ -17,7 +18,7 @@ def rgb_of(frame: Frame) -> ImageArray:
     """Return the RGB image of an upscaled frame."""
     if frame.original is frame.pixels:
         return frame.image
-    return keep_grey(Frame(pixels=frame.original).image, frame.image)
+    return keep_grey(with_depth(frame.source.image, frame.image.dtype), frame.image)
 
 
 def planes_of(
