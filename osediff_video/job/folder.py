@@ -8,6 +8,7 @@ from collections.abc import Sequence
 from concurrent.futures import Future
 from contextlib import suppress
 from dataclasses import replace
+from importlib.metadata import version
 from pathlib import Path
 from types import TracebackType
 from typing import Self
@@ -173,16 +174,22 @@ class Job:
 
     def _check_settings(self, record: Record, wanted: Manifest) -> None:
         """Refuse to go on with what would make other frames, or from another source. Raises OutputError."""
-        # segments that several processes make at once are to be the same whoever makes them
-        changes = record.manifest.changes(wanted, self.mixed, upgraded=self.indices is None)
+        # segments that several processes make at once are to be the same whoever makes them; after an upgrade of this
+        # program they cannot be
+        is_upgraded = record.program != version("osediff-video")
+        changes = record.manifest.changes(wanted, self.mixed, upgraded=self.indices is None or is_upgraded)
         if not is_unchanged(self.sources, record.source):
             changes.insert(0, "the input file changed")
         if not changes:
             self.notes = [] if self.mixed else record.manifest.upgrades(wanted)
+            if is_upgraded and self.indices is not None:
+                self.notes.append(f"osediff-video {record.program} planned this job: new segments may differ slightly")
             return
         remedy = "Run the first command again to finish it"
         if record.manifest.is_of_another_release(wanted):
             remedy = f"It was started by osediff-video {record.program}: finish it with that version"
+        elif self.indices is not None and not record.manifest.changes(wanted, mixed=True):
+            remedy = "Add --allow-mixed to accept other rounding, or leave out --segments"
         raise OutputError(
             f"{self.folder}: holds unfinished work with other settings: {'; '.join(changes)}. {remedy}, or use "
             "--restart to start over"
@@ -193,7 +200,7 @@ class Job:
         if self.first_pass is None:
             return load_segments(self.folder)
         segments = (load_segment(self.folder, index) for index in self._range(self.first_pass))
-        return [one for one in segments if one is not None and len(one.order) == self.first_pass.length(one.index)]
+        return [one for one in segments if one is not None and len(one.order) >= self.first_pass.length(one.index)]
 
     def _range(self, first_pass: FirstPass) -> range:
         """Return the numbers of the segments that are made here. Raises OutputError for some that there are not."""

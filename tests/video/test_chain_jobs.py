@@ -55,6 +55,7 @@ def test_a_split_job_goes_on_by_segments(name, job, is_planned_again):
     outcomes.append(run("upscale", name, *JOBS[job], "--segments", "1-1"))
     outcomes.append(CliRunner().invoke(cli, ["assemble", f"{name}.mp4"]))
     assert not [outcome.output for outcome in outcomes if outcome.exit_code]
+    assert "note: osediff-video 0.5.0" in outcomes[-2].output
     check_result(name, job)
 
 
