@@ -20,6 +20,9 @@ from osediff_video import Encoding, UpscaleOptions, VideoOptions, upscale
 from tests.support import community_models, tiny_models
 
 HEIGHT, WIDTH = 72, 96
+CLEAN = dict.fromkeys(("denoise", "deblur", "dehalo", "deblock"), 0.0)
+"""Only scenes that are not restored pass through the fusion."""
+
 CHAINS: dict[str, tuple[str, float, dict[str, Any], dict[str, Any]]] = {
     "x2": ("auto", 2, {}, {}),
     "x2.5, strength": ("auto", 2.5, {"strength": 0.5}, {}),
@@ -29,6 +32,8 @@ CHAINS: dict[str, tuple[str, float, dict[str, Any], dict[str, Any]]] = {
     "x2, prefilter": ("lite-x2", 2, {"prefilter": "x1.safetensors"}, {}),
     "x4": ("auto", 4, {}, {}),
     "x4, faithful": ("lite-faithful", 4, {}, {}),
+    "x4, clean": ("lite", 4, CLEAN, {}),
+    "x4, faithful, clean": ("lite-faithful", 4, CLEAN, {}),
     "x4, latent": ("lite", 4, {}, {"temporal": "latent"}),
     "x4, no fuse, tones": ("lite", 4, {"keep_tones": True}, {"fuse": False}),
     "x4, prefilter": ("lite", 4, {"prefilter": "x1.safetensors"}, {}),

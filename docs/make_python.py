@@ -20,15 +20,18 @@ GROUPS = {
     "Models and settings": (
         "Upscaler", "UpscaleOptions", "AsPublished", "VideoOptions", "Encoding", "Preset", "OptionSpec", "ChosenModel",
     ),
+    "Stages": ("Stage", "Format", "Frame"),
     "Results": ("Result", "Progress", "VideoPlan", "ImagePlan", "Preview", "Still", "Summary", "Damage", "ModelInfo"),
     "Errors": (
         "OseDiffError", "CheckpointError", "DownloadError", "ImageError", "MediaError", "ModelNotFoundError",
-        "OutOfMemoryError", "OutputError", "PresetError",
+        "OutOfMemoryError", "OutputError", "PresetError", "StageError",
     ),
     "Version": ("__version__",),
 }  # fmt: skip
 MEMBERS = {
     "Upscaler": ("__call__",), "OptionSpec": ("parse", "words"), "Result": ("complete",), "Progress": ("fps", "eta_s"),
+    "Stage": ("run", "output", "running", "options", "name"), "Format": ("size",),
+    "Frame": ("values", "with_values", "source", "size", "with_side"),
 }  # fmt: skip
 """Methods and properties that are public too."""
 NAMES = r"\w+(?:, \w+)*"
@@ -53,6 +56,8 @@ def described(name: str) -> list[str]:
     if inspect.isfunction(thing):
         return [*signature(name, thing), *documented(thing)]
     assert isinstance(thing, type)
+    if name in ("Stage", "Frame"):  # users subclass the one, and are given the other
+        return [*documented(thing), *members(thing)]
     if is_dataclass(thing):
         defaults = {field.name: default_of(thing, field.name) for field in fields(thing)}
         return [*documented(thing, defaults), *members(thing)]

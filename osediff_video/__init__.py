@@ -20,6 +20,7 @@ if TYPE_CHECKING:
         OutOfMemoryError,
         OutputError,
         PresetError,
+        StageError,
     )
     from image_core.option_spec import OptionSpec
     from image_core.options import AsPublished, UpscaleOptions
@@ -31,6 +32,8 @@ if TYPE_CHECKING:
     from osediff_video.plan import VideoPlan
     from osediff_video.run import Progress, Result
     from osediff_video.sources.names import output_name
+    from osediff_video.stage import Format, Stage
+    from osediff_video.types import Frame
     from osediff_video.workflow.chosen_model import ChosenModel, chosen_model
     from osediff_video.workflow.damage import Damage, estimate_damage
     from osediff_video.workflow.models import ModelInfo, list_models, pull_model
@@ -49,6 +52,8 @@ __all__ = [
     "Damage",
     "DownloadError",
     "Encoding",
+    "Format",
+    "Frame",
     "ImageError",
     "ImagePlan",
     "MediaError",
@@ -63,6 +68,8 @@ __all__ = [
     "Preview",
     "Progress",
     "Result",
+    "Stage",
+    "StageError",
     "Still",
     "Summary",
     "UpscaleOptions",
@@ -98,6 +105,8 @@ _MODULES = {
     "ChosenModel": "osediff_video.workflow.chosen_model",
     "Damage": "osediff_video.workflow.damage",
     "Encoding": "osediff_video.encoding",
+    "Format": "osediff_video.stage",
+    "Frame": "osediff_video.types",
     "ImagePlan": "osediff_video.workflow.probe",
     "ModelInfo": "osediff_video.workflow.models",
     "OptionSpec": "image_core.option_spec",
@@ -105,6 +114,7 @@ _MODULES = {
     "Preview": "osediff_video.workflow.preview",
     "Progress": "osediff_video.run",
     "Result": "osediff_video.run",
+    "Stage": "osediff_video.stage",
     "Still": "osediff_video.workflow.still",
     "Summary": "osediff_video.workflow.summary",
     "UpscaleOptions": "image_core.options",

@@ -1,6 +1,6 @@
 """Upscale a video, an image, or frames in memory: the public functions, which commands and programs call."""
 
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import closing
 from dataclasses import replace
 from fractions import Fraction
@@ -26,8 +26,10 @@ from osediff_video.sources.aspect import with_aspect
 from osediff_video.sources.cropping import cropped_images
 from osediff_video.sources.folder import is_sequence
 from osediff_video.sources.names import resolved_label
+from osediff_video.stage import Stage, checked_stages
 from osediff_video.suffixes import PIPE
 from osediff_video.target import check_image_target, default_image_target, default_target
+from osediff_video.warmup import filter_image
 
 AnyPath = str | PathLike[str]
 MAX_FPS = 1000
@@ -50,6 +52,7 @@ def upscale(
     restart: bool = False,
     planned: Callable[[VideoPlan], None] | None = None,
     report: Callable[[str], None] | None = None,
+    stages: Sequence[Stage] = (),
 ) -> Result:
     """Upscale a video or an image sequence and keep every frame, timestamp and stream.
 
@@ -70,6 +73,7 @@ def upscale(
     restart: discard the unfinished work of an earlier call.
     planned: called with the plan (size, encoder, streams, notes) before the work begins.
     report: called with messages about the model and memory fallbacks.
+    stages: filters of your own, which follow the model in this order.
 
     Returns what was written and how it compares with the source. Interrupted at any moment, the same call resumes.
     Raises TypeError or ValueError for a wrong argument, and an `OseDiffError` for everything that the command refuses.
@@ -82,7 +86,7 @@ def upscale(
     output = (
         default_target(origin, resolved_label(origin, label, video)) if target is None else as_path(target, "target")
     )
-    order = Order(origin, output, settings.scale, encoding, video, overwrite, restart)
+    order = Order(origin, output, settings.scale, encoding, video, overwrite, restart, checked_stages(stages))
     plan, finished = plan_run(order)
     upscaler = _upscaler(model, settings, device, precision, report, engine, video.effective_size)
     if report and video.fps != VideoOptions.fps and not is_sequence(origin):
@@ -107,6 +111,7 @@ def upscale_image(
     scale: float | None = ...,
     size: str | None = ...,
     as_published: AsPublished | None = ...,
+    stages: Sequence[Stage] = ...,
 ) -> ImageArray: ...
 @overload
 def upscale_image(
@@ -124,6 +129,7 @@ def upscale_image(
     as_published: AsPublished | None = ...,
     record: bool = ...,
     report: Callable[[str], None] | None = ...,
+    stages: Sequence[Stage] = ...,
 ) -> Path: ...
 def upscale_image(
     source: ImageArray | AnyPath,
@@ -140,6 +146,7 @@ def upscale_image(
     as_published: AsPublished | None = None,
     record: bool = True,
     report: Callable[[str], None] | None = None,
+    stages: Sequence[Stage] = (),
 ) -> ImageArray | Path:
     """Upscale one image: an array gives an array, a file gives a file.
 
@@ -156,6 +163,7 @@ def upscale_image(
     as_published: follow OSEDiff's published test code; needs sd21 with a tagger, and refuses other settings.
     record: write provenance metadata to the XMP.
     report: called with messages about the model, memory fallbacks and lost metadata.
+    stages: as in `upscale`; they get the image as a video of one frame.
 
     Returns an array of the same type, (H * scale, W * scale, 3) or of `size`, or the path of the file that was written.
     Alpha, ICC profile, EXIF and 16 bits are kept where the target can hold them.
@@ -167,7 +175,10 @@ def upscale_image(
     from osediff_video.images.restore import check_size_fits, restore_file
 
     settings = _settings(model, scale, options)
+    stages = checked_stages(stages)
     if as_published is not None:
+        if stages:
+            raise ValueError("stages: as_published follows the published code alone; leave one of them out")
         checked(as_published, AsPublished, "as_published").check(settings)
         if size is not None:
             raise ValueError("size: as_published goes by scale, a whole number, as the published code does")
@@ -181,7 +192,8 @@ def upscale_image(
 
             return upscale_as_published(upscaler, image, as_published)
         shape = output_size(image.shape[0], image.shape[1], settings.scale, size)
-        return keep_grey(image, _upscaler(model, settings, device, precision, report, engine, size)([image], shape)[0])
+        (upscaled,) = _upscaler(model, settings, device, precision, report, engine, size)([image], shape)
+        return keep_grey(image, filter_image(image, upscaled, stages))
     origin = as_path(source, "source")
     output = (
         default_image_target(origin, resolved_label(origin, size or f"x{settings.scale:g}"))
@@ -193,7 +205,7 @@ def upscale_image(
     shape = output_size(file.image.shape[0], file.image.shape[1], settings.scale, size)
     check_size_fits(output, shape)
     upscaler = _upscaler(model, settings, device, precision, report, engine, size)
-    made, notes = restore_file(upscaler, file, str(origin), shape, as_published, record)
+    made, notes = restore_file(upscaler, file, str(origin), shape, as_published, record, stages)
     result, lost = made.fitted(output.suffix)
     for note in (*file.notes, *notes, *lost) if report else ():
         report(f"{origin}: {note}")  # type: ignore[misc]
@@ -213,6 +225,7 @@ def upscale_frames(
     precision: Precision = "auto",
     engine: Engine = "auto",
     report: Callable[[str], None] | None = None,
+    stages: Sequence[Stage] = (),
 ) -> Iterator[ImageArray]:
     """Upscale frames as they arrive, with temporal consistency; memory does not depend on their number.
 
@@ -226,6 +239,7 @@ def upscale_frames(
     precision: as in `upscale`.
     engine: as in `upscale`.
     report: as in `upscale`.
+    stages: as in `upscale`.
 
     Yields one array for each frame, in order, (H * scale, W * scale, 3), of the same type.
     Raises TypeError or ValueError for a wrong argument, MediaError for a frame that is not like the first.
@@ -245,7 +259,9 @@ def upscale_frames(
     as_images = Order(PIPE, Path(), upscaler.options.scale, options=replace(video, auto_size=False))
     height, width = video_size(source.info, as_images)  # with square pixels, since an array has no tag
     # planned as a pipe, which comes once too; what it would encode is not used
-    order = Order(PIPE, PIPE, upscaler.options.scale, options=replace(video, pipe_format="y4m"))
+    order = Order(
+        PIPE, PIPE, upscaler.options.scale, options=replace(video, pipe_format="y4m"), stages=checked_stages(stages)
+    )
     plan = plan_pipe(source, order, height, width)
     upscaler = model_for(plan, upscaler)
     pipeline = pipeline_for(plan, upscaler)

@@ -1,15 +1,15 @@
 """List the stages that a video passes through, for its model and its options."""
 
 from collections.abc import Iterator
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from typing import cast
 
 from image_core.compact.upscaler import CompactUpscaler
 from image_core.device.installation import require_torch
-from image_core.device.workers import Workers
 from image_core.errors import CheckpointError
 from image_core.images import LEAST_SCALE
-from image_core.upscalers.interface import Upscaler
+from image_core.upscalers.interface import Size, Upscaler
+from osediff_video.filters import filters_for
 from osediff_video.job.folder import Job
 from osediff_video.pipeline import Pipeline
 from osediff_video.plan import VideoPlan
@@ -28,104 +28,108 @@ from osediff_video.types import Frame
 
 def pipeline_for(plan: VideoPlan, upscaler: Upscaler, job: Job | None = None) -> Pipeline:
     """Read the files that the options name, and connect the stages. Raises MediaError or CheckpointError."""
-    known = job.first_pass.cuts if job and job.first_pass else None
-    scenes = Scenes(
-        plan.options, known, upscaler.report, wanted=upscaler.estimator is not None and not plan.options.realtime
-    )
-    stages = list(chain(plan, upscaler, scenes, job))
-    pace = next((stage.pace for stage in stages if hasattr(stage, "pace")), None)
+    options, known = plan.options, job.first_pass.cuts if job and job.first_pass else None
+    needs_cuts = bool(plan.stages) or (upscaler.estimator is not None and not options.realtime)
+    scenes = Scenes(options, known, upscaler.report, needs_cuts)
+    if not (upscaler.uses_torch or upscaler.is_recurrent):  # a resize for viewing, whatever the settings
+        stages: list[Stage] = [
+            Model(
+                SceneOverrides((), replace(options, temporal="off"), upscaler), plan.source_format, plan.upscaled_size
+            )
+        ]
+    else:
+        stages = list(Chain(plan, SceneOverrides(scenes.shots, options, upscaler), scenes, job).stages())
+    pace = next((stage.pace for stage in stages if isinstance(stage, Model | Recurrence) and stage.pace), None)
     return Pipeline(plan, Analysis(plan, scenes, tracker_for(plan, upscaler, scenes, job)), stages, upscaler, pace)
 
 
-def chain(plan: VideoPlan, upscaler: Upscaler, scenes: Scenes, job: Job | None) -> Iterator[Stage]:
-    options, size = plan.options, (plan.height, plan.width)
-    if options.uncertainty:
-        upscaler.require_latent("--uncertainty")
-    if upscaler.prefilter is not None:
-        if options.realtime:
-            raise CheckpointError("--realtime cannot keep its deadlines with --prefilter; leave one of them out")
-        yield Prefilter(upscaler.prefilter, plan.source_format)
-    if not (upscaler.uses_torch or upscaler.is_recurrent):  # a resize for viewing
-        yield Model(SceneOverrides((), replace(options, temporal="off"), upscaler), plan.source_format, size)
-        return
-    overrides = SceneOverrides(scenes.shots, options, upscaler)
-    if upscaler.is_recurrent and (options.fuse is not False or options.temporal == "off"):
-        yield from recurrent_stages(
-            plan, cast(CompactUpscaler, upscaler), overrides.at, size, flow_estimator(options, upscaler)
-        )
-    else:
-        require_torch("--no-fuse", "leave it out")  # any other model of this kind has loaded it
-        yield from framewise_stages(plan, overrides, scenes, job)
+@dataclass(frozen=True)
+class Chain:
+    """Build the stages of one video. job: stores the prompts of its scenes."""
 
+    plan: VideoPlan
+    overrides: SceneOverrides
+    scenes: Scenes
+    job: Job | None
 
-def recurrent_stages(
-    plan: VideoPlan,
-    model: CompactUpscaler,
-    settings_of: SettingsOf,
-    size: tuple[int, int],
-    estimate: Estimator,
-    workers: Workers | None = None,
-) -> Iterator[Stage]:
-    """Yield the stages of the compact network, which reads YUV planes, its last result and the next frame."""
-    if plan.options.realtime:
-        live = LiveRecurrence(plan, model, settings_of, size)
-        yield from (CoarseFlow(plan, estimate, live.wants_flow), live)
-        return
-    yield CoarseFlow(plan, estimate)
-    if model.stays_on_gpu:
-        from osediff_video.stages.recurrent_on_gpu import GpuRecurrence, Upload
+    @property
+    def upscaler(self) -> Upscaler:
+        return self.overrides.usual.upscaler
 
-        yield from (Upload(model), GpuRecurrence(plan, model, settings_of, size, workers))
-    else:
-        yield Recurrence(plan, model, settings_of, size, workers)
+    def stages(self) -> Iterator[Stage]:
+        plan, options, upscaler = self.plan, self.plan.options, self.upscaler
+        filters = [*plan.stages, *filters_for(options, [scene.options for scene in self.overrides.own])]
+        uses_flow, estimate = any(stage.uses_flow for stage in filters), flow_estimator(options, upscaler)
+        if options.uncertainty:
+            upscaler.require_latent("--uncertainty")
+        if upscaler.prefilter is not None:
+            if options.realtime:
+                raise CheckpointError("--realtime cannot keep its deadlines with --prefilter; leave one of them out")
+            yield Prefilter(upscaler.prefilter, plan.source_format)
+        if upscaler.is_recurrent and (options.fuse is not False or options.temporal == "off"):
+            if uses_flow:
+                yield OpticalFlow(plan.source_format, estimate)
+            yield from self.recurrent(cast(CompactUpscaler, upscaler), self.overrides.at, plan.upscaled_size, estimate)
+        else:
+            require_torch("--no-fuse", "leave it out")  # any other model of this kind has imported it
+            yield from self.framewise(estimate if uses_flow or options.temporal != "off" else None)
+        yield from filters
 
+    def recurrent(
+        self, model: CompactUpscaler, settings_of: SettingsOf, size: Size, estimate: Estimator
+    ) -> Iterator[Stage]:
+        """Yield the stages of the compact network, which reads YUV planes, its last result and the next frame."""
+        plan, arguments = self.plan, (self.plan, model, settings_of, size, self.upscaler.workers)
+        if plan.options.realtime:
+            live = LiveRecurrence(*arguments)
+            yield from (CoarseFlow(plan, estimate, live.wants_flow), live)
+        elif model.stays_on_gpu:
+            from osediff_video.stages.recurrent_on_gpu import GpuRecurrence, Upload
 
-def framewise_stages(plan: VideoPlan, overrides: SceneOverrides, scenes: Scenes, job: Job | None) -> Iterator[Stage]:
-    """Yield the stages of a model for single RGB images: what it is given, the model, and the temporal blend."""
-    # these import torch
-    from image_core.upscalers.restoring_cascade import RestoringCascade, first_size
-    from osediff_video.stages.blend import Hold, KeepTones, TemporalBlend
-    from osediff_video.stages.inputs import ColorStatistics, Fusion, Prompts
-    from osediff_video.stages.live import LiveModel
-    from osediff_video.stages.maps import UncertaintyMaps
+            yield from (CoarseFlow(plan, estimate), Upload(model), GpuRecurrence(*arguments))
+        else:
+            yield from (CoarseFlow(plan, estimate), Recurrence(*arguments))
 
-    options, upscaler, source, size = (
-        plan.options,
-        overrides.usual.upscaler,
-        plan.source_format,
-        (plan.height, plan.width),
-    )
-    if options.fuse:
-        upscaler.require_latent("--fuse")
-    temporal, multi_frame = options.temporal != "off", fuses(options, upscaler)
-    fused = multi_frame and min(size[0] / source.height, size[1] / source.width) >= LEAST_SCALE
-    live = LiveModel(overrides, source, size) if options.realtime else None
+    def framewise(self, estimate: Estimator | None) -> Iterator[Stage]:
+        """Yield the stages of a model for single RGB images: what it is given, the model, and the temporal blend."""
+        # these import torch
+        from image_core.upscalers.restoring_cascade import RestoringCascade, first_size
+        from osediff_video.stages.blend import Hold, KeepTones, TemporalBlend
+        from osediff_video.stages.inputs import ColorStatistics, Fusion, Prompts
+        from osediff_video.stages.live import LiveModel
+        from osediff_video.stages.maps import UncertaintyMaps
 
-    def first_stage(frame: Frame) -> Settings:
-        scene = overrides.at(frame)
-        return Settings(cast(RestoringCascade, scene.upscaler).first_stage, replace(scene.options, temporal="pixel"))
+        plan, overrides, upscaler = self.plan, self.overrides, self.upscaler
+        options, source, size = plan.options, plan.source_format, plan.upscaled_size
+        if options.fuse:
+            upscaler.require_latent("--fuse")
+        temporal, multi_frame = options.temporal != "off", fuses(options, upscaler)
+        fused = multi_frame and min(size[0] / source.height, size[1] / source.width) >= LEAST_SCALE
+        is_cascade = multi_frame and isinstance(upscaler, RestoringCascade)
+        live = LiveModel(overrides, source, size) if options.realtime else None
 
-    is_cascade = isinstance(upscaler, RestoringCascade) and multi_frame
-    if overrides.smooths_color_stats:
-        yield ColorStatistics()
-    estimate = flow_estimator(options, upscaler) if temporal else None
-    yield OpticalFlow(source, estimate, rough=fused, wanted=live.wants_flow if live else None)
-    if upscaler.prompter is not None:
-        yield Prompts(plan, upscaler, scenes, job, size)
-    if fused:
-        # in a restored scene, whatever is taken for text would stay a patch of noise
-        yield Fusion(upscaler, size, lambda frame: not (is_cascade and first_stage(frame).upscaler.restores))
-    if is_cascade:
-        compact = cast(RestoringCascade, upscaler).first_stage
-        yield from recurrent_stages(
-            plan, compact, first_stage, first_size(source.size, size), dis_flow, upscaler.workers
-        )
-    yield live or Model(overrides, source, size)
-    if fused and upscaler.fusion.hold != "none":
-        yield Hold()
-    if temporal:
-        yield TemporalBlend(overrides)
-    if options.uncertainty:
-        yield UncertaintyMaps(overrides)
-    if temporal and any(scene.upscaler.options.keep_tones for scene in (overrides.usual, *overrides.own)):
-        yield KeepTones(overrides)
+        def first_stage(frame: Frame) -> Settings:
+            scene = overrides.at(frame)
+            return Settings(
+                cast(RestoringCascade, scene.upscaler).first_stage, replace(scene.options, temporal="pixel")
+            )
+
+        if overrides.smooths_color_stats:
+            yield ColorStatistics()
+        yield OpticalFlow(source, estimate, rough=fused, wanted=live.wants_flow if live else None)
+        if upscaler.prompter is not None:
+            yield Prompts(plan, upscaler, self.scenes, self.job)
+        if fused:  # not in a restored scene, where whatever is taken for text would stay a patch of noise
+            yield Fusion(upscaler, size, lambda frame: not (is_cascade and first_stage(frame).upscaler.restores))
+        if is_cascade:
+            compact = cast(RestoringCascade, upscaler).first_stage
+            yield from self.recurrent(compact, first_stage, first_size(source.size, size), dis_flow)
+        yield live or Model(overrides, source, size)
+        if fused and upscaler.fusion.hold != "none":
+            yield Hold()
+        if temporal:
+            yield TemporalBlend(overrides)
+        if options.uncertainty:
+            yield UncertaintyMaps(overrides)
+        if temporal and any(scene.upscaler.options.keep_tones for scene in (overrides.usual, *overrides.own)):
+            yield KeepTones(overrides)

@@ -28,6 +28,9 @@ from osediff_video.compat.names import accepts_positions_of_0_3_0
 from osediff_video.encoding import Encoding
 from osediff_video.parsing import AUTO_CROP, AUTO_SIZE, parse_aspect, parse_crop, parse_rate, parse_size, parse_time
 
+if TYPE_CHECKING:
+    from osediff_video.stage import Stage
+
 Temporal = Literal["pixel", "latent", "off"]
 Layout = Literal["side", "split", "wipe"]
 LAYOUTS: tuple[str, ...] = get_args(Layout)
@@ -162,6 +165,10 @@ class VideoOptions:
         label="Aspect ratio", metavar="auto|W:H", choices=("auto", "4:3", "16:9", "none"), convert=parse_aspect,
         group=READING,
     )
+    grain: float = option(
+        0.0, help="Fine luma grain to add last, as its deviation in 8-bit code values: about 1.5 hides waxy skin and "
+        "foliage. Black bars and flat graphics get none.", range=(0, 10), per_scene=True,
+    )
     # fmt: on
 
     @property
@@ -204,6 +211,7 @@ class Order:
     scale: output size / input size, where `options` name no size.
     overwrite: an existing target may be replaced.
     restart: unfinished work is discarded, and says nothing of how to go on.
+    stages: the user's own, which follow the model.
     """
 
     source: Path
@@ -213,6 +221,7 @@ class Order:
     options: VideoOptions = field(default_factory=VideoOptions)
     overwrite: bool = False
     restart: bool = False
+    stages: "tuple[Stage, ...]" = ()
 
 
 def option_specs() -> tuple[OptionSpec, ...]:

@@ -6,10 +6,11 @@ from dataclasses import dataclass, replace
 from fractions import Fraction
 from pathlib import Path
 
-from image_core.errors import OutputError
+from image_core.errors import OutputError, StageError
 from image_core.images import factor_between, scaled_size
 from image_core.options import MAX_SCALE, MIN_SCALE
 from osediff_video.encoding import Encoding
+from osediff_video.filters import filters_for
 from osediff_video.media.image_subtitles import MOVERS
 from osediff_video.media.stream_plan import StreamPlan, plan_streams
 from osediff_video.media.writing.encoder import EncoderPlan
@@ -22,7 +23,7 @@ from osediff_video.options import Order, VideoOptions, parse_size
 from osediff_video.sources.animation import AnimationSource
 from osediff_video.sources.cropping import CroppedSource
 from osediff_video.sources.open import open_source
-from osediff_video.stage import Format
+from osediff_video.stage import Format, Stage, output_of
 from osediff_video.suffixes import CONTAINERS, PIPE, ending, split_pattern
 from osediff_video.target import check_target
 from osediff_video.types import Remark, Source, VideoInfo
@@ -45,6 +46,8 @@ class VideoPlan:
     overwrite: an existing target may be replaced.
     encoding: what was asked of the encoder.
     restart: unfinished work is discarded.
+    stages: the user's own, which follow the model.
+    model_size: height and width of the model's result, where a later stage changes the size.
     """
 
     source: Source
@@ -60,6 +63,8 @@ class VideoPlan:
     overwrite: bool = False
     encoding: Encoding = DEFAULT_ENCODING
     restart: bool = False
+    stages: tuple[Stage, ...] = ()
+    model_size: tuple[int, int] | None = None
 
     @property
     def info(self) -> VideoInfo:
@@ -69,6 +74,20 @@ class VideoPlan:
     def source_format(self) -> Format:
         """Return the format of the decoded frames."""
         return format_of(self.info)
+
+    @property
+    def upscaled_size(self) -> tuple[int, int]:
+        """Return height and width of the model's result."""
+        return self.model_size or (self.height, self.width)
+
+    @property
+    def is_retimed(self) -> bool:
+        """Return whether a stage raises the frame rate."""
+        return self.encoder.rate != self.info.frame_rate
+
+    def output_frames(self, source_frames: int | None) -> int | None:
+        """Return how many frames are made of a number of source frames; None for None."""
+        return source_frames and round(source_frames * self.encoder.rate / self.info.frame_rate)
 
     @property
     def source_frame_rate(self) -> Fraction:
@@ -104,11 +123,22 @@ def format_of(info: VideoInfo) -> Format:
     return Format(info.height, info.width, info.bit_depth, info.frame_rate, info.time_base)
 
 
+def after_stages(info: VideoInfo, order: Order, height: int, width: int) -> tuple[VideoInfo, int, int]:
+    """Return what the encoder is planned for, once the stages have followed the model. Raises StageError."""
+    upscaled = replace(format_of(info), height=height, width=width)
+    output = output_of((*order.stages, *filters_for(order.options)), upscaled)
+    if order.options.realtime and output.frame_rate != info.frame_rate:
+        raise StageError("--realtime cannot keep its deadlines with a stage that raises the frame rate")
+    rate, count = Fraction(output.frame_rate), info.frame_count_estimate
+    changes = {"frame_rate": rate, "frame_count_estimate": count and round(count * rate / info.frame_rate)}
+    return replace(info, bit_depth=output.bit_depth, time_base=output.time_base, **changes), *output.size  # type: ignore[arg-type]
+
+
 def deciding_factor(plan: VideoPlan) -> float:
     """Return the upscale factor by which a model is chosen; infinite where only a one-step model will do."""
     if plan.options.temporal == "latent" or plan.options.uncertainty:
         return math.inf
-    return factor_between((plan.info.height, plan.info.width), (plan.height, plan.width))
+    return factor_between((plan.info.height, plan.info.width), plan.upscaled_size)
 
 
 def plan_video(order: Order, *, room: bool = True) -> VideoPlan:
@@ -137,13 +167,14 @@ def plan_opened(
     """
     source, target, encoding, options = order.source, order.target, order.encoding, order.options
     info, notes = opened.info, list(notes)
-    height, width = video_size(info, order)
+    size = video_size(info, order)
     suffix = ending(target)
     if target == PIPE:
-        return plan_pipe(opened, order, height, width, notes)
+        return plan_pipe(opened, order, *size, notes)
     if options.realtime:
         raise OutputError(f"{target}: a file can wait; --realtime is for standard output (--output -): leave it out")
-    encoder = choose_encoder(info, width, height, encoding, suffix, CONTAINERS.get(suffix))
+    output, height, width = after_stages(info, order, *size)
+    encoder = choose_encoder(output, width, height, encoding, suffix, CONTAINERS.get(suffix))
     notes += encoder.notes
     streams: list[StreamPlan] = []
     if suffix not in ("", ".gif"):
@@ -153,7 +184,10 @@ def plan_opened(
         if source == PIPE:
             notes.append("only the video stream is read from a pipe; give the file itself to keep audio and subtitles")
         elif is_video(source, opened):
-            streams = [cut_timecode(stream, options) for stream in plan_streams(source, CONTAINERS[suffix])]
+            streams = [
+                cut_timecode(stream, options, output.frame_rate != info.frame_rate)
+                for stream in plan_streams(source, CONTAINERS[suffix])
+            ]
             streams = [with_window(stream, info) for stream in streams]
             streams = rehearse(source, streams, CONTAINERS[suffix], info)
             notes += [str(stream) for stream in streams if (stream.kind, stream.action) == ("video", "copy")]
@@ -163,7 +197,7 @@ def plan_opened(
     if options.strict and lost:
         raise OutputError(f"{target}: with --strict nothing may be lost, but {'; '.join(lost)}")
     if room:
-        notes += check_room(encoder, info.frame_count_estimate or 0, target)
+        notes += check_room(encoder, output.frame_count_estimate or 0, target)
     return VideoPlan(
         opened,
         source,
@@ -178,13 +212,16 @@ def plan_opened(
         overwrite=order.overwrite,
         encoding=encoding,
         restart=order.restart,
+        stages=order.stages,
+        model_size=None if size == (height, width) else size,
     )
 
 
-def cut_timecode(stream: StreamPlan, options: VideoOptions) -> StreamPlan:
-    if stream.kind != "timecode" or not options.start_s:
+def cut_timecode(stream: StreamPlan, options: VideoOptions, is_retimed: bool) -> StreamPlan:
+    if stream.kind != "timecode" or not (options.start_s or is_retimed):
         return stream
-    return replace(stream, action="drop", reason="the cut begins at another timecode than the video")
+    reason = "the frame rate changes" if is_retimed else "the cut begins at another timecode than the video"
+    return replace(stream, action="drop", reason=reason)
 
 
 def with_window(stream: StreamPlan, info: VideoInfo) -> StreamPlan:
@@ -204,7 +241,9 @@ def plan_pipe(source: Source, order: Order, height: int, width: int, notes: Sequ
     encoding, options, notes = order.encoding, order.options, list(notes)
     codec = "rawvideo" if options.pipe_format == "y4m" else encoding.codec or "ffv1"
     muxer = MUXER[options.pipe_format]
-    encoder = choose_encoder(source.info, width, height, replace(encoding, codec=codec), ".mkv", muxer)
+    size = height, width
+    output, height, width = after_stages(source.info, order, *size)
+    encoder = choose_encoder(output, width, height, replace(encoding, codec=codec), ".mkv", muxer)
     if options.pipe_format == "y4m":
         encoder = replace(encoder, time_base=1 / encoder.rate)
         notes.append("y4m knows a frame rate but no times: a video of varying rate plays at its average")
@@ -215,9 +254,10 @@ def plan_pipe(source: Source, order: Order, height: int, width: int, notes: Sequ
     notes += try_encoder(encoder, muxer, encoding)
     if options.strict and encoder.losses:
         raise OutputError(f"standard output: with --strict nothing may be lost, but {'; '.join(encoder.losses)}")
-    return VideoPlan(
+    plan = VideoPlan(
         source, source.info.path, PIPE, height, width, encoder, (), tuple(notes), options, (source.info.path,)
     )
+    return replace(plan, stages=order.stages, model_size=size)
 
 
 def video_size(info: VideoInfo, order: Order) -> tuple[int, int]:

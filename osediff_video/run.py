@@ -177,8 +177,6 @@ def run_job(plan: VideoPlan, upscaler: Upscaler, progress: Callable[[Progress], 
         Job(plan.target, plan.sources, manifest, restart=restart) as job,
         running_job(plan, upscaler, job) as (plan, upscaler),
     ):
-        for upgrade in job.notes:
-            upscaler.report(f"note: {upgrade}")
         resumed = count(job.segments)
         forecast, startup_s = SizeForecast(plan, upscaler.report), 0.0
 
@@ -186,7 +184,7 @@ def run_job(plan: VideoPlan, upscaler: Upscaler, progress: Callable[[Progress], 
             nonlocal startup_s
             kept, total = (
                 count(job.segments),
-                job.first_pass.frames if job.first_pass else plan.info.frame_count_estimate,
+                plan.output_frames(job.first_pass.frames if job.first_pass else plan.info.frame_count_estimate),
             )
             elapsed_s, size = time.monotonic() - started, forecast.whole_bytes(job.segments, total)
             startup_s = startup_s or elapsed_s
@@ -218,12 +216,14 @@ def make_segments(plan: VideoPlan, upscaler: Upscaler, job: Job, report: Callabl
     report: called with the number of frames encoded after those of finished segments. Raises OutputError where that
     is so time and again.
     """
+    for upgrade in job.notes:
+        upscaler.report(f"note: {upgrade}")
     length, first_pass, pipeline = plan.segment_frames, job.first_pass, pipeline_for(plan, upscaler, job)
     for _ in range(MOST_ATTEMPTS):
         for first, after in job.gaps():
             begin, end = first * length, None if after is None else after * length
             if first_pass is None:
-                begin, bookmark = count(job.segments), job.segments[-1].bookmark if job.segments else None
+                bookmark = job.segments[-1].bookmark if job.segments else None
             else:
                 bookmark = first_pass.bookmarks[first]
             bookmarks = Bookmarks(length, pipeline.lead_frames, bookmark)
@@ -246,9 +246,9 @@ def run_pipe(plan: VideoPlan, upscaler: Upscaler, progress: Callable[[Progress],
             yield replace(frame, pts=done - 1, duration=1) if plan.options.pipe_format == "y4m" else frame
             if pace:
                 pace.clock.written(done - 1)
-            progress(Progress(done, plan.info.frame_count_estimate, time.monotonic() - started))
+            progress(Progress(done, plan.output_frames(plan.info.frame_count_estimate), time.monotonic() - started))
 
-    with upscaler.scheduler.running(plan.height, plan.width):
+    with upscaler.scheduler.running(*plan.upscaled_size):
         pipeline = pipeline_for(plan, upscaler)
         pace, started = pipeline.pace, time.monotonic()
         with closing(pipeline.frames()) as results:

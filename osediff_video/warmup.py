@@ -3,11 +3,13 @@
 import sys
 import threading
 from collections import deque
-from collections.abc import Callable, Generator, Iterator
+from collections.abc import Callable, Generator, Iterator, Sequence
 from dataclasses import dataclass, replace
+from fractions import Fraction
 
 from image_core.errors import OseDiffError, StageError
-from osediff_video.stage import Format, Stage
+from image_core.images import ImageArray, with_depth
+from osediff_video.stage import Format, Stage, output_of
 from osediff_video.types import Frame
 
 NEVER = sys.maxsize // 2
@@ -67,6 +69,7 @@ class Run:
         self.waiting = deque[Frame]()
         self.results: Iterator[Frame] | None = None
         self.ahead: Frame | None = None
+        self.pts: int | None = None
 
     def inputs(self) -> Iterator[Frame]:
         while (self.waiting or self.read()) and self.waiting[0].index < self.stop + self.link.stage.lookahead:
@@ -90,7 +93,10 @@ class Run:
             if frame.size != link.output.size:
                 sizes = (f"{width} x {height}" for height, width in (frame.size, link.output.size))
                 raise link.error("yielded a frame of {}; expected {}, as its output() states".format(*sizes))
-            self.ahead, found = None, [*found, frame]
+            if link.is_retimed and self.pts is not None and frame.pts <= self.pts:
+                raise link.error(f"yielded pts {frame.pts} after {self.pts}; expected rising timestamps")
+            found.append(replace(frame, captions=b"") if found else frame)  # a copy would show them twice
+            self.ahead, self.pts = None, frame.pts
         if not found:
             raise link.error(f"yielded nothing for frame {index + 1}; expected a changed copy of each, in order")
         self.next_index += 1
@@ -127,7 +133,7 @@ class Driver:
             if error is self.upstream_error:
                 raise
             reason = " ".join(str(error).split())
-            raise self.link.error(f"failed at frame {self.index + 1} ({type(error).__name__}: {reason})") from error
+            raise self.link.error(f"failed at frame {self.newest + 1} ({type(error).__name__}: {reason})") from error
         finally:
             while self.runs:
                 self.runs.pop().close()
@@ -186,3 +192,16 @@ class Driver:
             start = self.next_start
             self.next_start = start + span.segment_frames if self.stage.restarts else NEVER
             self.runs.append(Run(self.link, self.read, index, start, self.next_start))
+
+
+def filter_image(source: ImageArray, result: ImageArray, stages: Sequence[Stage]) -> ImageArray:
+    """Pass the model's result for an image through stages, as a video of one frame. Raises StageError."""
+    frame, first = Frame(result, 0, 1, cut=True, original=source), Fraction(1)
+    current = Format(*frame.size, 8 * result.itemsize, first, first)
+    for stage in stages:
+        current = output_of([stage], current)
+        if current.frame_rate != first:
+            raise StageError(f"the stage {stage.name} changes the frame rate, which an image has not")
+        with stage.running():
+            (frame,) = Driver(Link(stage, Span(0, 1, 1), current), iter([frame])).results()
+    return with_depth(frame.image, result.dtype)

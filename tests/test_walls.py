@@ -102,7 +102,7 @@ VIDEO_LAYERS = [
     "compat",
     "options",
     "temporal",
-    "shots metrics",
+    "shots metrics filters",
     "sources plain_resize",
     "plan",
     "job",

@@ -1,5 +1,6 @@
 """Make the result of an image file: what the model gives, with what the file says of itself; or as published."""
 
+from collections.abc import Sequence
 from dataclasses import replace
 from pathlib import Path
 
@@ -12,6 +13,8 @@ from osediff_video.images.grey import keep_grey
 from osediff_video.images.image_file import ImageFile
 from osediff_video.images.parts import upscale_in_parts
 from osediff_video.images.record import Record, describe
+from osediff_video.stage import Stage
+from osediff_video.warmup import filter_image
 
 LONGEST_SIDE_PX = {".jpg": 65500, ".jpeg": 65500, ".webp": 16383, ".avif": 65536}
 """What a side of an image can have in formats with a narrow limit."""
@@ -43,11 +46,13 @@ def restore_file(
     size: Size,
     wish: AsPublished | None = None,
     record: bool = True,
+    stages: Sequence[Stage] = (),
 ) -> tuple[ImageFile, list[str]]:
     """Return the result for an image file, and sentences on what is special about it.
 
     where: what errors call the file. size: height and width of the result.
     wish: make it as the authors' test code does, by the scale. record: the file says what was done with it.
+    stages: follow the model.
 
     Raises NotFiniteError, OutOfMemoryError, and what `upscale_as_published` raises.
     """
@@ -55,7 +60,8 @@ def restore_file(
         if wish is not None:
             return published_file(upscaler, file, wish)
         upscaler = upscaler.for_factor(factor_between(file.image.shape, size))
-        result = file.with_image(upscale_in_parts(upscaler, file.model_input, size))
+        upscaled = upscale_in_parts(upscaler, file.model_input, size)
+        result = file.with_image(filter_image(file.model_input, upscaled, stages))
         if not file.is_grey:  # which is written with one channel
             result = replace(result, image=keep_grey(file.model_input, result.image))
         text = describe(upscaler.identity, file.image.shape[0], size[0]) if record else None

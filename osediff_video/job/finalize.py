@@ -70,7 +70,7 @@ def cut_of(plan: VideoPlan, segments: list[Segment]) -> Cut:
     end_s = None if options.end_s is None else options.end_s + info.begins_s
     if not options.start_s:  # --start 0 is the beginning, with its sound and time code
         return Cut(None, end_s, info.zero_s)
-    return Cut(min(segments[0].order) * Fraction(info.time_base), end_s)
+    return Cut(min(segments[0].order) * Fraction(plan.encoder.time_base), end_s)
 
 
 def export_images(plan: VideoPlan, folder: Path, segments: list[Segment], part: Path, made: str | None) -> None:
@@ -94,7 +94,7 @@ def assembly_of(plan: VideoPlan, track: Track, cut: Cut, jumps: tuple[Jump, ...]
         cut=cut,
         display_matrix=plan.info.display_matrix if plan.options.keep_rotation else None,
         jumps=jumps,
-        timecode=plan.info.timecode,
+        timecode=None if plan.is_retimed else plan.info.timecode,
         made=made,
         sample_aspect_ratio=plan.encoder.sample_aspect_ratio,
         view_aspect=plan.info.view_aspect,
@@ -120,7 +120,13 @@ def verify_result(
     source, result = plan.source, probe(part)
     result = as_coded(result) if plan.options.keep_rotation else result
     differences = [*tag_differences(plan.info, result), *decoding_differences(part, track.segments, track.folder)]
-    if plan.path != PIPE and isinstance(source, VideoSource) and not faults.moved:
+    finer = plan.info.time_base / plan.encoder.time_base
+    segments = (
+        [replace(one, order=tuple(round(pts / finer) for pts in one.order)) for one in segments]
+        if finer != 1
+        else segments
+    )
+    if plan.path != PIPE and isinstance(source, VideoSource) and not (faults.moved or plan.is_retimed):
         differences += time_differences(source, segments, faults.is_complete and cut.end_s is None)
     if plan.path != PIPE and check.ok and not faults:  # a damaged source need not decode the same way twice
         moved_s = check.shift_s - shift * track.time_base - track.earlier_s

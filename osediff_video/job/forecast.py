@@ -25,7 +25,7 @@ class SizeForecast:
     @cached_property
     def audio_bytes_per_frame(self) -> float:
         """Return what copied audio adds to each frame; the source is read when this is first needed."""
-        return audio_bytes_per_s(self.plan.path, self.plan.streams) / self.plan.info.frame_rate
+        return audio_bytes_per_s(self.plan.path, self.plan.streams) / self.plan.encoder.rate
 
     def whole_bytes(self, segments: Sequence[Segment], total: int | None) -> int | None:
         """Return the expected size of `total` frames; None while too few are encoded, and for images or a GIF."""
@@ -37,7 +37,7 @@ class SizeForecast:
             video = total * sum(segment.bytes for segment in segments) / frames
             self.watch_room(len(segments), peak_bytes(self.plan.encoder, total, video, audio))
         if self.plan.encoder.bitrate:
-            video = float(total * self.plan.encoder.bitrate / 8 / self.plan.info.frame_rate)
+            video = float(total * self.plan.encoder.bitrate / 8 / self.plan.encoder.rate)
         return None if video is None else round(video + audio)
 
     def watch_room(self, segments: int, needed: float) -> None:

@@ -22,6 +22,7 @@ from osediff_video.job.preset import bundled_preset
 from osediff_video.options import VideoOptions, option_specs
 from osediff_video.plan import VideoPlan
 from osediff_video.shots.overrides import fuses
+from osediff_video.stage import Stage
 
 if TYPE_CHECKING:
     from image_core.upscalers.interface import Upscaler
@@ -135,7 +136,7 @@ class Manifest:
         """Return whether all that differs was not for the user to say: facts of the source, or a model's weights."""
         changed = self.changed_settings(now)
         return bool(changed) and all(
-            name not in DEFAULTS and name not in ASKED and not name.startswith("option ")
+            name not in DEFAULTS and name not in (*ASKED, "stages") and not name.startswith("option ")
             if name != "model"
             else old.split(" ")[0] == new.split(" ")[0]
             for name, old, new in changed
@@ -211,12 +212,13 @@ def manifest_of(plan: VideoPlan, upscaler: "Upscaler") -> Manifest:
     values["deinterlace"] = RECORDED.get(values["deinterlace"], values["deinterlace"])
     values["fuse"] = fuses(plan.options, upscaler)  # whatever another machine would choose
     values["from_preset"] = bundled_preset(plan.options.from_preset)
+    values |= {"stages": [stage_record(stage) for stage in plan.stages]} if plan.stages else {}
     decisive = {name: value for name, value in values.items() if name not in UNDECISIVE}
     settings = json.loads(json.dumps(decisive, default=str))
     computation = {
         **computation_of(upscaler, upscaler.uses_torch or plan.options.needs_torch),
-        "threads": upscaler.scheduler.layout_for(plan.height, plan.width).threads,
-        "workload": asdict(upscaler.scheduler.workload_for(plan.height, plan.width)),
+        "threads": upscaler.scheduler.layout_for(*plan.upscaled_size).threads,
+        "workload": asdict(upscaler.scheduler.workload_for(*plan.upscaled_size)),
         **later_features(upscaler),
     }
     usual = [name for name, value in settings.items() if name in DEFAULTS and value == DEFAULTS[name]]
@@ -225,6 +227,14 @@ def manifest_of(plan: VideoPlan, upscaler: "Upscaler") -> Manifest:
     # the source's own colour tags are no choice: read otherwise, they would change the colours in mid-video
     usual += [name for name in DERIVED if name != "color" or plan.encoder.color != plan.info.color]
     return Manifest(settings, computation, tuple(usual), former_identity(upscaler))
+
+
+def stage_record(stage: Stage) -> list[Any]:
+    """Return the name, the options and the hashes of the weights of a user's stage. Raises OutputError."""
+    try:
+        return [stage.name, dict(stage.options), [sha256(Path(file)) for file in stage.files]]
+    except OSError as error:
+        raise OutputError(f"the weights of the stage {stage.name} cannot be read ({error})") from error
 
 
 def unasked(encoding: Encoding, options: Iterable[tuple[str, str]]) -> list[str]:

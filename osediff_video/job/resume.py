@@ -39,10 +39,10 @@ def running_job(plan: VideoPlan, upscaler: Upscaler, job: Job) -> Iterator[tuple
     manifest, computation = job.manifest, job.manifest.computation
     images, video = (job_defaults(options, manifest, job.of_preset) for options in (upscaler.options, plan.options))
     images = {name: value for name, value in images.items() if name not in CONTROLS or name in upscaler.controls}
-    with upscaler.scheduler.running(plan.height, plan.width, computation["threads"]):
+    with upscaler.scheduler.running(*plan.upscaled_size, computation["threads"]):
         plan = replace(with_job_encoder(plan, manifest), options=replace(plan.options, **video))
         upscaler = upscaler.with_options(replace(upscaler.options, **images)) if images else upscaler
-        upscaler.scheduler.use_workload(plan.height, plan.width, Workload(**computation["workload"]))
+        upscaler.scheduler.use_workload(*plan.upscaled_size, Workload(**computation["workload"]))
         yield plan, as_recorded(upscaler, computation)
 
 

@@ -1,7 +1,7 @@
 """Prepare the video track of a result from a job's segments: one header, the asked bitrate, and an even clock."""
 
 import shutil
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from fractions import Fraction
 from pathlib import Path
 
@@ -56,9 +56,10 @@ def video_track(
 
 def evenly_timed(plan: VideoPlan, segments: list[Segment], folder: Path) -> tuple[Track, list[str]]:
     """Return the track at a constant rate where the source has one, else with the source's times; and notes."""
-    info, deinterlacer = plan.info, getattr(plan.source, "deinterlace", None)
+    deinterlacer = getattr(plan.source, "deinterlace", None)
+    info = replace(plan.info, time_base=plan.encoder.time_base, frame_rate=plan.encoder.rate)
     times = sorted(pts for segment in segments for pts in segment.order)
-    tick_s = info.time_base * (deinterlacer.finer if deinterlacer else 1)
+    tick_s = plan.info.time_base * (deinterlacer.finer if deinterlacer else 1)
     seconds = [(pts - times[0]) * float(info.time_base) for pts in times]
     rate = constant_rate(seconds, info.frame_rate, tick_s, info.codec in WITH_PULLDOWN)
     if rate is None:

@@ -54,5 +54,5 @@ class SceneOverrides:
         return adain and self.usual.options.temporal != "off"
 
     def at(self, frame: Frame) -> Settings:
-        scene = self.usual if frame.settings_index is None else self.own[frame.settings_index]
+        scene = self.usual if frame.settings_index is None or not self.own else self.own[frame.settings_index]
         return replace(scene, upscaler=scene.upscaler.for_damage(frame.damage)) if scene.upscaler.estimator else scene

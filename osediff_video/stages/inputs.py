@@ -36,9 +36,13 @@ class Prompts(Stage):
 
     restarts = own_thread = False
 
-    def __init__(self, plan: VideoPlan, upscaler: Upscaler, scenes: Scenes, job: Job | None, size: Size) -> None:
+    def __init__(self, plan: VideoPlan, upscaler: Upscaler, scenes: Scenes, job: Job | None) -> None:
         assert upscaler.prompter is not None
-        self.prompter, self.size, self.shots = upscaler.prompter, size, scene_prompts(plan, upscaler, scenes, job)
+        self.prompter, self.size, self.shots = (
+            upscaler.prompter,
+            plan.upscaled_size,
+            scene_prompts(plan, upscaler, scenes, job),
+        )
 
     def run(self, frames: Iterator[Frame]) -> Iterator[Frame]:
         return map(as_frame, with_embeddings(map(model_input, frames), self.shots, self.prompter, *self.size))
@@ -74,7 +78,7 @@ def scene_prompts(plan: VideoPlan, upscaler: Upscaler, scenes: Scenes, job: Job 
     if shots is None:
         upscaler.report("reading the video once to find the sharpest frame of each scene, for its prompt")
         frames = scenes.with_cuts(prefetched(plan.source.frames(), plan), plan.info)
-        shots = describe_shots(frames, prompter, plan.height, plan.width)
+        shots = describe_shots(frames, prompter, *plan.upscaled_size)
         upscaler.report(f"scenes: {len(shots)}; prompt of the first: {shots[0].prompt}")
         if job:
             job.begin()

@@ -30,6 +30,8 @@ WORTHWHILE = 0.9
 class LiveModel(Model):
     """Run the model within the deadlines of live video. Times each mode first."""
 
+    pace: Pace
+
     def __init__(self, overrides: SceneOverrides, source: Format, size: Size) -> None:
         super().__init__(overrides, source, size)
         usual, shape = self.upscaler, (*source.size, 3)

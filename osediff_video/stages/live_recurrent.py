@@ -6,6 +6,7 @@ import numpy as np
 
 from image_core.compact.doubler import FrameInput
 from image_core.compact.upscaler import CompactUpscaler
+from image_core.device.workers import Workers
 from image_core.upscalers.interface import Size
 from osediff_video.plan import VideoPlan
 from osediff_video.stages.pace import FULL, RESIZED, Clock, Pace
@@ -17,9 +18,12 @@ class LiveRecurrence(Recurrence):
     """Run the network for a pipe, which has no segments. Measures first what a frame takes here."""
 
     restarts = False
+    pace: Pace
 
-    def __init__(self, plan: VideoPlan, upscaler: CompactUpscaler, settings_of: SettingsOf, size: Size) -> None:
-        super().__init__(plan, upscaler, settings_of, size)
+    def __init__(
+        self, plan: VideoPlan, upscaler: CompactUpscaler, settings_of: SettingsOf, size: Size, workers: Workers
+    ) -> None:
+        super().__init__(plan, upscaler, settings_of, size, workers)
         self.clock = Clock()
         costs = {FULL: min(self.trial_s(), self.trial_s()), RESIZED: 0.0}
         self.pace = Pace(plan.options.latency_s, 1, costs, float(1 / plan.info.frame_rate), clock=self.clock)

@@ -12,6 +12,7 @@ from osediff_video.options import VideoOptions
 from osediff_video.prefetch import QUEUE_BYTES, buffered
 from osediff_video.shots.overrides import SceneOverrides
 from osediff_video.stage import Format, Stage
+from osediff_video.stages.pace import Pace
 from osediff_video.temporal.model_input import ModelInput, Predicted, as_frame, model_input, with_optical_flow
 from osediff_video.types import Frame
 
@@ -35,6 +36,7 @@ class Model(Stage):
     """
 
     restarts = False  # the workers would run dry at every segment
+    pace: Pace | None = None
 
     def __init__(self, overrides: SceneOverrides, source: Format, size: Size) -> None:
         self.overrides, self.time_base, self.size = overrides, source.time_base, size

@@ -24,6 +24,7 @@ from osediff_video.prefetch import parallel_map
 from osediff_video.shots.overrides import Settings
 from osediff_video.stage import Format, Stage
 from osediff_video.stages.doubled_planes import DoubledPicture, OutputGrid, network_input, planes_of
+from osediff_video.stages.pace import Pace
 from osediff_video.stages.regions import double_regions
 from osediff_video.temporal.coarse_flow import coarse_flow, flow_image
 from osediff_video.temporal.flow import MOST_FLOW_THREADS, Estimator, dis_flow, in_pixels
@@ -130,10 +131,11 @@ class CoarseFlow(Stage):
 class Recurrence(Stage):
     """Run the network after `CoarseFlow`, and resample its result to `size`. Raises NotFiniteError.
 
-    workers: for a first stage, those of the main model, whose number of threads it takes.
+    workers: those of the main model, whose number of threads a first stage takes.
     """
 
     picture = DoubledPicture
+    pace: Pace | None = None
 
     def __init__(
         self,
@@ -141,7 +143,7 @@ class Recurrence(Stage):
         upscaler: CompactUpscaler,
         settings_of: SettingsOf,
         size: Size,
-        workers: Workers | None = None,
+        workers: Workers,
     ) -> None:
         self.plan, self.upscaler, self.settings_of, self.size = plan, upscaler, settings_of, size
         temporal = plan.options.temporal != "off"
@@ -155,7 +157,7 @@ class Recurrence(Stage):
         return replace(source, height=self.size[0], width=self.size[1])
 
     def running(self) -> AbstractContextManager[object]:
-        return self.upscaler.scheduler.running(*self.size, self.workers.threads if self.workers else None)
+        return self.upscaler.scheduler.running(*self.size, self.workers.threads if self.workers.is_active else None)
 
     def run(self, frames: Iterator[Frame]) -> Iterator[Frame]:
         last: State | None = None

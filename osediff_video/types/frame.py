@@ -63,7 +63,7 @@ class Frame:
 
     image: (H, W, 3) RGB, uint8 or uint16; of a frame with planes it is computed on first use.
     planes: the YUV samples; None for a frame that was made from RGB.
-    pixels: whichever of the two the frame was made from. As the only field that holds the picture, it lets
+    pixels: the picture as it was made, also unrounded or on a GPU. As the only field that holds it, it lets
         `dataclasses.replace` copy a frame without converting it, and a new `image` or new `planes` replace it whole.
     pts, duration: in the time base of its VideoInfo; duration 0 is unknown.
     alpha: (H, W) of the same dtype as the image, or None.

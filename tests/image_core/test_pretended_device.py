@@ -133,6 +133,12 @@ def test_a_frame_of_an_x4_model_comes_down_once(folder, request):
 
 
 @pytest.mark.slow
+def test_every_chain_uses_an_apple_gpu_from_one_thread(folder):
+    """Two at once end the process there."""
+    assert set(measured("mps", "threads", folder).values()) == {1}
+
+
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", KINDS)
 def test_shortage_of_memory_in_any_words_steps_down(kind, folder):
     results = measured(kind, "shortage", folder)

@@ -30,6 +30,7 @@ from cli.main import cli  # noqa: E402
 from image_core.generator import Generator  # noqa: E402
 from image_core.models.catalogue import EMBEDDED  # noqa: E402
 from osediff_video.stages import model as model_stage  # noqa: E402
+from tests.support.community_models import compact, write_model  # noqa: E402
 from tests.support.media_files import read  # noqa: E402
 from tests.support.train_recipes import tiny, tiny_sd21  # noqa: E402
 from train.loop import run as train  # noqa: E402
@@ -58,6 +59,14 @@ X2_WAYS = {
     "clean": ["--denoise", "0", "--deblock", "0"],
 }
 X4_WAYS = {"lite": IMAGE_WAYS["lite"], "tones": IMAGE_WAYS["lite tones"], "faithful": ["--model", "lite-faithful"]}
+CHAINS = {
+    "default": ["--model", "auto", "--scale", "4"], "x2": ["--model", "lite-x2", "--grain", "1"],
+    "x2 raft": ["--model", "lite-x2", "--flow", "raft.safetensors"],
+    "x2 prefilter": ["--model", "lite-x2", "--prefilter", "x1.safetensors"],
+    "x4 latent": ["--model", "lite-faithful", "--temporal", "latent", "--keep-tones", "--prefilter", "x1.safetensors"],
+    "community": ["--model", "x2.safetensors", "--prefilter", "x1.safetensors", "--grain", "1"],
+    "tags": ["--model", "tagging", "--uncertainty", "more maps", "--draws", "2"],
+}  # fmt: skip
 OUT_OF_MEMORY: dict[str, Callable[[], Exception]] = {
     "torch": lambda: torch.OutOfMemoryError("CUDA out of memory. Tried to allocate 2 GiB"),
     "driver": lambda: RuntimeError("CUDA error: out of memory"),
@@ -199,6 +208,18 @@ def at_x4() -> dict[str, object]:
     return results
 
 
+def threads() -> dict[str, object]:
+    """For each kind of chain, how many threads use the device, beside the one that loads the model."""
+    write_model(Path("x1.safetensors"), compact(1))
+    write_model(Path("x2.safetensors"), compact(2))
+    results: dict[str, object] = {}
+    for name, words in CHAINS.items():
+        pretended.THREADS.clear()
+        video(words, KIND)
+        results[name] = len(pretended.THREADS - {threading.get_ident()})
+    return results
+
+
 def fail_above(most: int, error: Callable[[], Exception], name: str, tensors: tuple[torch.Tensor, ...]) -> None:
     """Raise where a convolution sees an image of more pixels."""
     if name == "conv2d" and tensors[0].shape[1] == 3 and tensors[0].numel() > 3 * most:
@@ -249,6 +270,7 @@ PARTS: dict[str, Callable[[], dict[str, object]]] = {
     "pictures": images_and_videos,
     "bundled": bundled,
     "x4": at_x4,
+    "threads": threads,
     "shortage": shortage,
     "training": lambda: training(Path.cwd(), Path(tempfile.mkdtemp(dir=Path.cwd()))),
 }

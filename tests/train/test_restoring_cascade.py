@@ -9,9 +9,9 @@ import torch
 
 from image_core.bundle import EMBEDDED, read_bundle
 from image_core.errors import CheckpointError, RecipeError
-from image_core.images import resize_bicubic
+from image_core.images import resize_bicubic, to_eight_bit
 from image_core.kinds import CONTROLS
-from osediff_video import Encoding, UpscaleOptions, VideoOptions, estimate_damage, load_upscaler, probe
+from osediff_video import Encoding, Stage, UpscaleOptions, VideoOptions, estimate_damage, load_upscaler, probe, upscale
 from osediff_video.options import Order
 from osediff_video.plan import plan_video
 from osediff_video.run import pipeline_for
@@ -82,8 +82,10 @@ def test_untrained_it_returns_the_restored_image(untrained, controls):
 def test_untrained_it_returns_the_restored_video(untrained, tmp_path, controls):
     clip, unblended = write_clip(tmp_path / "in.mkv", noisy(4)), {"controls": controls, "temporal": "latent"}
     chosen = estimate_damage(probe(clip), model=untrained).controls(UpscaleOptions(**controls))
-    doubled = frames_of(clip, "lite-x2-faithful", 2, controls=chosen).astype(np.uint8)
-    starts = [resize_bicubic(image, 192, 256) for image in doubled]
+    doubled, first = [], UpscaleOptions(2, **chosen)
+    unrounded = type("Tap", (Stage,), {"run": lambda _, frames: (doubled.append(one.rgb) or one for one in frames)})
+    upscale(clip, model="lite-x2-faithful", options=first, device="cpu", stages=[unrounded()])
+    starts = [to_eight_bit(resize_bicubic(image, 192, 256)) for image in doubled]
     assert np.abs(frames_of(clip, untrained, 4, **unblended) - starts).max() <= 1
 
 

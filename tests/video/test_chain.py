@@ -1,0 +1,135 @@
+"""The contract of every chain: a whole, a killed and resumed, a split and a distributed job give the same bits."""
+
+import random
+import subprocess
+import sys
+
+import numpy as np
+import pytest
+from click.testing import CliRunner
+
+from benchmarks.output_hashes import CLEAN, write_models, write_source
+from cli.main import cli
+from osediff_video import Encoding, UpscaleOptions, VideoOptions, load_upscaler
+from osediff_video.chain import pipeline_for
+from osediff_video.options import Order
+from osediff_video.plan import plan_video
+from tests.support.media_files import packets
+from tests.support.ray_nodes import ENVIRONMENT, PATIENCE_S, finished, wait_until
+
+MODELS = {
+    "lite-x2": [["--no-reuse"], ["--no-fuse"], ["--strength", "0.6"], ["--deblur", "0.3"]],
+    "lite": [["--temporal", "latent"], ["--no-fuse"], ["--keep-tones"]],
+    "lite-faithful": [["--temporal", "latent"], ["--color-fix", "adain"]],
+    "x2.safetensors": [["--color-fix", "adain"], ["--keep-tones"]],
+    "sd": [["--temporal", "latent"], ["--fuse"]],
+}
+"""Each model with options of its own, of which a chain takes one."""
+
+OPTIONS = [["--prefilter", "x1.safetensors"], ["--grain", "2"], ["--shots", "shots.toml"], ["--cuts", "cuts.txt"]]
+"""Options of all models, of which a chain takes any."""
+
+FIXED = {
+    "no cuts for the blend": ["--model", "lite-x2", "--temporal", "off"],
+    "statistics after a prefilter": ["--model", "x2.safetensors", "--color-fix", "adain", *OPTIONS[0]],
+    "a scene's settings alone": ["--model", "lite-x2", "--temporal", "off", "--cuts", "off", *OPTIONS[2]],
+    "cascade": ["--model", "lite"],
+    "fusion before the recurrence": ["--model", "lite-faithful", *(f"--{name}=0" for name in CLEAN)],
+}
+"""Chains that are easy to get wrong."""
+
+
+def drawn(seed):
+    draw, model = random.Random(seed), list(MODELS)[seed % len(MODELS)]
+    options = [draw.choice(MODELS[model]), *(words for words in OPTIONS if draw.random() < 0.5)]
+    return ["--model", model, *(word for words in options for word in words)]
+
+
+def chains(seeds, names=FIXED):
+    every = [*(FIXED[name] for name in names), *map(drawn, seeds)]
+    return pytest.mark.parametrize("words", every, ids=" ".join)
+
+
+@pytest.fixture(scope="module")
+def folder(tmp_path_factory):
+    """A source of three segments, with a noisy scene across the first boundary and repeats across the second."""
+    folder = tmp_path_factory.mktemp("chain")
+    write_source(folder / "in.mkv")
+    write_models(folder)
+    (folder / "cuts.txt").write_text("3\n4.67\n7.5\n")
+    (folder / "shots.toml").write_text("[[shot]]\nstart = 3.5\nstrength = 0.5\ngrain = 3\n[[shot]]\nstart = 8.5\n")
+    return folder
+
+
+@pytest.fixture(autouse=True)
+def _in_the_folder(folder, monkeypatch):
+    monkeypatch.chdir(folder)
+
+
+def command(name, target, words):
+    return [name, "in.mkv", "-o", str(target), "--scale", "2", "--codec", "ffv1", "--device", "cpu", *words]
+
+
+def call(words):
+    outcome = CliRunner().invoke(cli, words)
+    assert outcome.exit_code == 0, outcome.output
+    return outcome.output
+
+
+def in_one_run(target, words):
+    call(command("upscale", target, words))
+    return packets(target, "video")
+
+
+def by_segments(target, words):
+    call(command("plan", target, words))
+    for segments in ("2-2", "0-0", "1-1"):
+        call(command("upscale", target, [*words, "--segments", segments]))
+    call(["assemble", str(target)])
+    return packets(target, "video")
+
+
+def started(target, words):
+    arguments = [sys.executable, "-m", "cli", *command("upscale", target, words)]
+    return subprocess.Popen(arguments, env=ENVIRONMENT, stderr=target.with_suffix(".log").open("wb"))
+
+
+def killed_and_resumed(target, words):
+    process = started(target, words)
+    wait_until(lambda: finished(target) or process.poll() is not None)
+    process.kill()
+    process.wait()
+    assert finished(target) or target.exists(), target.with_suffix(".log").read_text()
+    return in_one_run(target, words)
+
+
+def by_workers(target, words):
+    process = started(target, [*words, "--workers", "2"])
+    assert process.wait(PATIENCE_S) == 0, target.with_suffix(".log").read_text()
+    return packets(target, "video")
+
+
+@chains(range(5, 10))
+def test_a_split_job_gives_the_bits_of_a_whole_run(words, tmp_path):
+    assert by_segments(tmp_path / "split.mkv", words) == in_one_run(tmp_path / "whole.mkv", words)
+
+
+@pytest.mark.slow
+@pytest.mark.filterwarnings("ignore")
+@chains(range(5), ["no cuts for the blend"])
+def test_every_kind_of_run_gives_the_same_bits(words, tmp_path):
+    pytest.importorskip("ray", reason="needs ray: pip install '.[cluster]'")
+    whole = in_one_run(tmp_path / "whole.mkv", words)
+    for kind in (killed_and_resumed, by_segments, by_workers):
+        assert kind(tmp_path / f"{kind.__name__}.mkv", words) == whole, kind.__name__
+
+
+@pytest.mark.parametrize("temporal", ["pixel", "off"])
+def test_the_damage_of_the_source_changes_at_its_cuts(folder, temporal):
+    """Or the tests above would miss a segment that takes another scene's."""
+    order = Order(folder / "in.mkv", folder / "none.mkv", 2, Encoding("ffv1"), VideoOptions(temporal=temporal))
+    frames = [
+        frame for _, frame in pipeline_for(plan_video(order), load_upscaler("lite-x2", UpscaleOptions(2))).frames()
+    ]
+    noisy = [bool(frame.damage and frame.damage.denoise > 0.2) for frame in frames]
+    assert np.flatnonzero(noisy).tolist() == list(range(18, 28))
