@@ -37,6 +37,9 @@ LAYOUTS: tuple[str, ...] = get_args(Layout)
 Deinterlace = Literal["auto", "fields", "film", "on", "off"]
 PipeFormat = Literal["matroska", "nut", "y4m"]
 
+FIRST_DETECTION = 1
+"""Up to 0.5.0 fine patterns passed for combs, and a crop could cut a subtitle."""
+
 NO_TEMPORAL = {"temporal": "off"}
 WRITE_FILES = ("upscale", "plan", "watch")
 TRIM = ("upscale", "plan", "probe")
@@ -169,7 +172,16 @@ class VideoOptions:
         0.0, help="Fine luma grain to add last, as its deviation in 8-bit code values: about 1.5 hides waxy skin and "
         "foliage. Black bars and flat graphics get none.", range=(0, 10), per_scene=True,
     )
+    detection: int = option(
+        2, help="Version of the rules by which deinterlace and crop \"auto\" decide. Unfinished work keeps its own.",
+        commands=(), web=False, in_presets=False, before=FIRST_DETECTION,
+    )
     # fmt: on
+
+    @property
+    def detects_as_before(self) -> bool:
+        """Return whether interlacing and bars are detected as they were up to 0.5.0."""
+        return self.detection == FIRST_DETECTION
 
     @property
     def needs_torch(self) -> bool:

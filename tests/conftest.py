@@ -26,8 +26,8 @@ INTEGRATION = {
     "guards": "*",
     "image_core": """as_published backend_choice fold hostile_bundles hub layouts memory mixing models onnx_models
         precision prompts strips tagger tiny_decoder""",
-    "media": """bitrate changing_fields fields hardware_encoders media_time sound source_truth streams
-        trimmed_audio""",
+    "media": """bitrate changing_fields crop_text fields fine_patterns hardware_encoders media_time sound source_truth
+        streams trimmed_audio""",
     "oracle": "*",
     "page": "queue",
     "platforms": "commands",

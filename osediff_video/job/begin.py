@@ -9,7 +9,7 @@ from osediff_video.job.finished import Finished, find_finished
 from osediff_video.job.folder import MANIFEST
 from osediff_video.job.other_container import resumable_folder
 from osediff_video.media.writing.encoder_check import check_memory
-from osediff_video.options import Order
+from osediff_video.options import FIRST_DETECTION, Order
 from osediff_video.parsing import AUTO_ASPECT
 from osediff_video.plan import VideoPlan, plan_video
 from osediff_video.suffixes import split_pattern
@@ -58,6 +58,8 @@ def as_released(order: Order, finished: Finished | None = None) -> Order:
         options = replace(options, deinterlace=deinterlace, auto_size=options.auto_size and not options.from_preset)
     if record and "aspect" not in record.get("settings", {}) and options.from_preset and options.aspect == AUTO_ASPECT:
         options = replace(options, aspect=None)  # up to 0.5.0 no preset assumed one
+    if record:
+        options = replace(options, detection=record.get("settings", {}).get("detection", FIRST_DETECTION))
     return replace(order, options=options)
 
 

@@ -118,18 +118,18 @@ class Deinterlacer:
                 yield from [five] if was_film else ([moment] for moment in five)
 
 
-def stretches(frames: Iterator[Timed], first: str, reach: int) -> Iterator[Stretch]:
+def stretches(frames: Iterator[Timed], first: str, reach: int, strict: bool = False) -> Iterator[Stretch]:
     """Yield the runs of frames of one size and format."""
     for _, run in itertools.groupby(frames, lambda timed: buffer_arguments(timed[0])):
-        yield Stretch(run, first, reach)
+        yield Stretch(run, first, reach, strict)
 
 
-def without_combs(frames: Iterator[Timed], found: Callable[[int | None], None]) -> Iterator[Timed]:
+def without_combs(frames: Iterator[Timed], found: Callable[[int | None], None], strict: bool = True) -> Iterator[Timed]:
     """Yield the frames of a progressive video, with interlaced sections and regions deinterlaced at single rate.
 
-    found: called with the time of each frame that is changed.
+    found: called with the time of each frame that is changed. strict: as in `Stretch`.
     """
-    for stretch in stretches(frames, "auto", REACH):
+    for stretch in stretches(frames, "auto", REACH, strict):
         for number in stretch:
             image = frame = stretch.frames[number]
             if not frame.format.has_palette and stretch.evidence.is_in_combed_section(number):

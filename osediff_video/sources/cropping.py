@@ -18,8 +18,13 @@ LEAST_BAR_SHARE = 0.05
 SAMPLED_IMAGES = 60
 
 
-def choose_window(info: VideoInfo, crop: str | None, images: Source | None = None) -> Window | None:
-    """Return the part that is kept, None for all. images: the source, where it is no video. Raises MediaError."""
+def choose_window(
+    info: VideoInfo, crop: str | None, images: Source | None = None, as_before: bool = False
+) -> Window | None:
+    """Return the part that is kept, None for all. Raises MediaError.
+
+    images: the source, where it is no video. as_before: bars are found as they were up to 0.5.0.
+    """
     if crop is None:
         return None
     if crop != AUTO_CROP:
@@ -29,14 +34,16 @@ def choose_window(info: VideoInfo, crop: str | None, images: Source | None = Non
             raise MediaError(f"{info.path}: is {info.width}x{info.height}; the crop {crop} reaches beyond it")
     elif info.path == PIPE:
         raise MediaError("--crop auto has to look through a file first; for a pipe, give the part as WxH+X+Y")
+    elif images:
+        margins = find_bars(sampled_images(images), as_before)
     else:
-        margins = find_bars(sampled_images(images)) if images else bars_of(info, info.path.stat().st_mtime_ns, False)
+        margins = bars_of(info, info.path.stat().st_mtime_ns, False, as_before)
     return None if margins == Crop() else Window(info.width, info.height, margins, crop == AUTO_CROP)
 
 
 @lru_cache(8)  # a preview opens its source several times
-def bars_of(info: VideoInfo, changed_ns: int, quick: bool) -> Crop:  # noqa: ARG001 - part of the cache key
-    return find_bars(sampled(info, quick))
+def bars_of(info: VideoInfo, changed_ns: int, quick: bool, as_before: bool = False) -> Crop:  # noqa: ARG001 - a key
+    return find_bars(sampled(info, quick, as_before), as_before)
 
 
 def sampled_images(source: Source) -> Iterator[Luma]:
@@ -99,7 +106,7 @@ class CroppedSource:
             yield replace(frame, pixels=pixels, original=pixels, alpha=alpha)
 
 
-def cropped_images(source: Source, crop: str | None) -> Source:
+def cropped_images(source: Source, crop: str | None, as_before: bool = False) -> Source:
     """Return a source of images with the crop applied. Raises MediaError."""
-    window = choose_window(source.info, crop, source)
+    window = choose_window(source.info, crop, source, as_before)
     return source if window is None else CroppedSource(source, window)

@@ -30,7 +30,8 @@ def choose_deinterlacer(info: VideoInfo, options: VideoOptions) -> tuple[Deinter
         return None, []
     if option == FORMER_AUTO:
         return (Deinterlacer("frames") if is_flagged_and_combed(info.path) else None), []
-    fields = Fields() if info.path == PIPE else find_fields(info, closely=not is_former)
+    strict = option == "auto" and not info.interlaced and not options.detects_as_before
+    fields = Fields() if info.path == PIPE else find_fields(info, closely=not is_former, strict=strict)
     if option == "auto":
         method, notes = as_found(info, fields, matches=not is_former or info.bit_depth <= 8)
     elif option == "film":

@@ -146,10 +146,17 @@ class Evidence:
         is_apart = self.misfit(top, bottom) > 0.5 * np.minimum(*self.crossed(step))
         likely, either = combs.likely & is_apart, (combs.likely | combs.text) & is_apart
         plain = likely & combs.plain
-        if touch(plain) and not combs.are_stripes and plain.sum() > 0.2 * likely.sum():
+        if touch(plain) and not combs.are_stripes and plain.sum() > 0.2 * likely.sum() and self.confirms_combs(number):
             return not scrolls(*frames, likely)
         counts = either.sum(1)
-        return any(counts[row] > 1 and is_ticker(luma, frames, either, row) for row in np.argsort(-counts)[:3])
+        rows = (row for row in np.argsort(-counts)[:3] if counts[row] > 1 and is_ticker(luma, frames, either, row))
+        return any(self.confirms_ticker(step, top, bottom, either, row) for row in rows)
+
+    def confirms_combs(self, number: int) -> bool:  # noqa: ARG002 - `StrictEvidence` asks for more
+        return True
+
+    def confirms_ticker(self, step: int, top: int, bottom: int, blocks: Mask, row: int) -> bool:  # noqa: ARG002 - too
+        return True
 
     def is_combed(self, number: int) -> bool:
         return self.has_combs(number, number, number)

@@ -4,6 +4,7 @@ from collections.abc import Iterator
 
 from av.video.frame import VideoFrame
 
+from osediff_video.media.interlace.confirmation import StrictEvidence
 from osediff_video.media.interlace.evidence import Evidence
 from osediff_video.media.interlace.frames import Interpolator, patch, woven
 from osediff_video.media.reading.luma import LumaReader
@@ -19,21 +20,27 @@ class Stretch:
     """Iterate over the numbers of frames; each is yielded once those `reach` after it are read.
 
     first: the field that comes first where motion does not tell. frames, times: by number, from a cycle back on.
+    strict: combs count only where motion has caused them.
     """
 
     BEHIND = 6
 
-    def __init__(self, source: Iterator[Timed], first: str, reach: int) -> None:
+    def __init__(self, source: Iterator[Timed], first: str, reach: int, strict: bool = False) -> None:
         self.source, self.reach = source, reach
         self.frames: dict[int, VideoFrame] = {}
         self.times: dict[int, int | None] = {}
-        self.evidence, self.interpolate = Evidence(first), Interpolator(self.frames)
+        self.evidence, self.interpolate = (
+            StrictEvidence(first) if strict else Evidence(first),
+            Interpolator(self.frames),
+        )
 
     def __iter__(self) -> Iterator[int]:
         luma, count = LumaReader(fine=True), 0
         for count, (frame, pts) in enumerate(self.source, 1):
             self.frames[count - 1], self.times[count - 1] = frame, pts
             self.evidence.add(count - 1, luma(frame))
+            if isinstance(self.evidence, StrictEvidence):
+                self.evidence.frames[count - 1] = frame
             if (number := count - 1 - self.reach) >= 0:
                 yield number
                 self.evidence.forget(number - self.reach - self.BEHIND)

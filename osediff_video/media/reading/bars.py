@@ -1,7 +1,8 @@
 """Find the black bars around a picture.
 
 A bar is as dark as the frame's edge in every sample, and ends at a straight, visible edge in at least one. A dark scene
-or a title on black has no such edge, and the tallest picture of a film decides.
+or a title on black has no such edge, and the tallest picture of a film decides. The outermost lines may
+carry data, as the captions of a broadcast do. A bar into which text reaches stays as far as that text needs it.
 """
 
 import itertools
@@ -20,6 +21,8 @@ from osediff_video.types import Crop, VideoInfo
 
 Luma = NDArray[np.uint8]
 """(H, W), with black at 0."""
+Lines = NDArray[np.float32]
+"""(4, N): what `profile` measures of N rows or columns, from one side of the frame on."""
 
 DARKEST_PICTURE = 20
 """The bars of a tape lie up to about here."""
@@ -27,40 +30,64 @@ NOISE, SPOT, EDGE = 3, 40, 10
 """How far above the bar's level the mean of a row may lie, and a spot in it; and how far the picture must."""
 RINGING_PX = 8
 """A codec spills the picture's edge over a block."""
+STROKE = 60
+"""How far above the bar's level the stroke of a letter lies, in the mean of two pixels."""
+RINGING_SHARE, BORDER_SHARE = 0.35, 0.5
+"""Of the picture's brightest stroke: what ringing reaches, and the line at the edge, which a resize has blended."""
+TEXT_MARGIN = 1 / 24
+"""Of the frame, kept beyond text: other lines have descenders."""
+LEAST_GAP_PX = 4
+"""So many black lines part a data line from the picture."""
 
 SHORT_S, SAMPLE_EVERY_S, MOST_SAMPLES = 30, 2, 600
 QUICK_SAMPLES, QUICK_FRAMES = 12, 48
+MOST_PIXELS, DENSE_EVERY_S = 2e9, 0.2
+"""A video with no more pixels than 30 s of 1080p is decoded as a whole, and sampled more often than text changes."""
 
 
-def find_bars(samples: Iterable[Luma]) -> Crop:
-    """Return the even margins that are bars in all samples. Reading ends once each side is known to have none."""
-    rows = columns = None
-    edges = []
+def find_bars(samples: Iterable[Luma], as_before: bool = False) -> Crop:
+    """Return the even margins that are bars in all samples. Reading ends once each side is known to have none.
+
+    as_before: without regard to data lines and text, for work that was begun up to 0.5.0.
+    """
+    sides: list[Lines] = []
+    shape, edges = None, []
     for luma in samples:
-        down, across = profile(luma), profile(luma.T)
-        if rows is None or columns is None:
-            rows, columns = down, across
-        elif luma.shape != (rows.shape[1], columns.shape[1]):
+        if luma.shape != (shape := shape or luma.shape):
             continue
-        rows, columns = np.maximum(rows, down), np.maximum(columns, across)
-        edges.append([across[0, 0], down[0, 0], across[0, -1], down[0, -1]])
+        rim = 0 if as_before else data_lines(luma)
+        down, across = (profile(one[:, rim : one.shape[1] - rim]) for one in (luma, luma.T))
+        seen = [across, down, across[:, ::-1], down[:, ::-1]]
+        sides = list(map(np.maximum, sides or seen, seen))
+        edges.append([(lines[0, 0], lines[0, rim]) for lines in seen])
         if np.max(edges, 0).min() > DARKEST_PICTURE:
             break
-    if rows is None or columns is None:
+    if not sides:
         return Crop()
-    levels = np.quantile(edges, 0.25, axis=0, method="lower")
-    return Crop(*map(bar, (columns, rows, columns[:, ::-1], rows[:, ::-1]), levels))
+    margins = []
+    for lines, (outer, inner) in zip(sides, np.quantile(edges, 0.25, axis=0, method="lower"), strict=True):
+        skipped, level = (rim, inner) if bar(lines[:, rim:], inner) >= LEAST_GAP_PX else (0, outer)
+        size = bar(lines[:, skipped:], level)
+        margins.append(size if as_before else beyond_text(lines[3] - level, skipped, skipped + size))
+    return Crop(*margins)
 
 
-def profile(luma: Luma) -> NDArray[np.float32]:
-    """Return the mean, the median and the brightest spot of each row, (3, H)."""
-    spots = cv2.resize(luma, (max(1, luma.shape[1] // 8), luma.shape[0]), interpolation=cv2.INTER_AREA)
-    return np.stack([spots.mean(1), np.median(spots, 1), spots.max(1)]).astype(np.float32)
+def data_lines(luma: NDArray[Any]) -> int:
+    """Return how many lines at each side may hold captions, teletext or a tape's head switch; an even number."""
+    return min(max(6, min(luma.shape) // 48), 12, min(luma.shape) // 8) // 2 * 2
 
 
-def bar(lines: NDArray[np.float32], level: float) -> int:
-    """Return how many lines from the first on are a bar. lines: as `profile` returns them. level: its black."""
-    mean, median, spot = lines - level
+def profile(luma: Luma) -> Lines:
+    """Return the mean, the median, the brightest spot and the brightest stroke of each row."""
+    spots, strokes = (
+        cv2.resize(luma, (max(1, luma.shape[1] // px), len(luma)), interpolation=cv2.INTER_AREA) for px in (8, 2)
+    )
+    return np.stack([spots.mean(1), np.median(spots, 1), spots.max(1), strokes.max(1)]).astype(np.float32)
+
+
+def bar(lines: Lines, level: float) -> int:
+    """Return how many lines from the first on are a bar. level: its black."""
+    mean, median, spot = lines[:3] - level
     is_picture = (mean > NOISE) | (spot > SPOT)
     first = int(is_picture.argmax())
     near = mean[first : first + RINGING_PX + 2]
@@ -71,24 +98,49 @@ def bar(lines: NDArray[np.float32], level: float) -> int:
     return edge + edge % 2
 
 
+def beyond_text(strokes: NDArray[np.float32], first: int, size: int) -> int:
+    """Return how many of the `size` lines of a bar can go without cutting text.
+
+    strokes: the brightest of each line, above black. first: the first line that is no data line.
+    """
+    picture = strokes[size : size + 2].max()
+    limits = np.full(size + 1, STROKE, np.float32)
+    limits[-RINGING_PX - 2 :] = max(STROKE, RINGING_SHARE * picture)
+    is_lit = strokes[: size + 1] > limits
+    # text is more than one line tall, unlike a dropout. The last line may be one of the picture, for an even size
+    is_text = (is_lit[:-1] & is_lit[1:])[first : size - 1]
+    if len(is_text):
+        is_text[-1] &= strokes[size - 2] > BORDER_SHARE * picture
+    if not size or not is_text.any():
+        return size
+    return max(0, first + int(is_text.argmax()) - round(TEXT_MARGIN * len(strokes))) // 2 * 2
+
+
 def shows_picture(luma: NDArray[Any], bars: Crop, bit_depth: int) -> bool:
-    """Return whether something is seen in the bars of a frame, away from the picture's edge."""
-    left, top, right, bottom = (max(0, side - RINGING_PX) for side in (bars.left, bars.top, bars.right, bars.bottom))
-    height, width = luma.shape
-    parts = luma[:top], luma[height - bottom :], luma[:, :left], luma[:, width - right :]
-    bright = 16 + DARKEST_PICTURE + SPOT << bit_depth - 8
-    return any(np.count_nonzero(part[::2, ::2] > bright) > max(4, part.size / 2000) for part in parts)
+    """Return whether something is seen in the bars of a frame; near the picture it must be brighter than ringing."""
+    rim = data_lines(luma)
+    sides = (luma.T, bars.left), (luma, bars.top), (luma.T[::-1], bars.right), (luma[::-1], bars.bottom)
+    for lines, size in sides:
+        inner = max(rim, size - RINGING_PX)
+        for first, end, level in ((rim, inner, DARKEST_PICTURE + SPOT), (inner, max(0, size - 2), 2 * STROKE)):
+            part = lines[first:end, rim : lines.shape[1] - rim]
+            if np.count_nonzero(part[:, ::2] > 16 + level << bit_depth - 8) > max(8, part.size / 4000):
+                return True
+    return False
 
 
-def sampled(info: VideoInfo, quick: bool) -> Iterator[Luma]:
-    """Yield upright frames from all over a video: of a short one all. quick: a few. Raises MediaError."""
+def sampled(info: VideoInfo, quick: bool, as_before: bool = False) -> Iterator[Luma]:
+    """Yield upright frames from all over a video: of a short one all. Raises MediaError.
+
+    quick: a few. as_before: as in `find_bars`.
+    """
     reformatter = VideoReformatter()
-    for frame in decoded(info, quick):
+    for frame in decoded(info, quick, as_before):
         gray = reformatter.reformat(frame, format="gray", dst_color_range=2, threads=1).to_ndarray()
         yield info.orientation(info.crop(gray.astype(np.uint8, copy=False)))
 
 
-def decoded(info: VideoInfo, quick: bool) -> Iterator[av.VideoFrame]:
+def decoded(info: VideoInfo, quick: bool, as_before: bool) -> Iterator[av.VideoFrame]:
     with open_container(info.path) as container:
         stream = video_stream(container, info.path)
 
@@ -99,6 +151,9 @@ def decoded(info: VideoInfo, quick: bool) -> Iterator[av.VideoFrame]:
 
         if info.duration_s is None or (info.duration_s < SHORT_S and not quick):
             yield from itertools.islice(from_here(), QUICK_FRAMES if quick else None)
+            return
+        if not (quick or as_before) and info.duration_s * info.frame_rate * info.width * info.height <= MOST_PIXELS:
+            yield from itertools.islice(from_here(), 0, None, max(1, int(DENSE_EVERY_S * info.frame_rate)))
             return
         count = min(QUICK_SAMPLES if quick else MOST_SAMPLES, max(3, round(info.duration_s / SAMPLE_EVERY_S)))
         for number in sorted(range(count), key=lambda number: abs(number - count / 2)):  # films begin in black

@@ -15,10 +15,12 @@ import av
 import cv2
 import numpy as np
 from av.container import InputContainer
+from av.video.frame import VideoFrame
 from av.video.stream import VideoStream
 from numpy.typing import NDArray
 
 from osediff_video.media.container import UnreadableError, open_container, readable_packets, video_stream
+from osediff_video.media.interlace.confirmation import StrictEvidence
 from osediff_video.media.interlace.evidence import Evidence
 from osediff_video.media.interlace.measures import is_scrolled
 from osediff_video.media.reading.luma import LumaReader
@@ -64,20 +66,32 @@ class Fields:
     first: Literal["tff", "bff", "auto"] = "auto"
 
 
-def find_fields(info: VideoInfo, closely: bool = True) -> Fields:
+def find_fields(info: VideoInfo, closely: bool = True, strict: bool = False) -> Fields:
     """Look at several places of a video, until enough of them have told something. Raises MediaError.
 
     closely: also by region, where discs and tapes may be; whole frames tell little where only a face moves.
+    strict: a place counts as other than progressive only with repeated fields, or combs that motion has caused.
     """
     closely = closely and (info.interlaced or info.height <= TALLEST_SD)
     told: list[Place] = []
-    for images in stretches(info):
+    luma = LumaReader()
+    for frames in stretches(info):
+        images = [luma(frame) for frame in frames]
         place = judged_closely(images, info.interlaced) if closely else judged(images)
-        told += [place] if place else []
+        if place and (not strict or place.kind == "whole" or is_confirmed(frames, images)):
+            told.append(place)
         if len(told) == ENOUGH:
             break
     first = sum(np.sign(place.first) for place in told if place.kind != "whole" and abs(place.first) > 0.45)
     return Fields(Counter(place.kind for place in told), "tff" if first > 0 else "bff" if first < 0 else "auto")
+
+
+def is_confirmed(frames: list[VideoFrame], images: list[NDArray[np.uint8]]) -> bool:
+    """Return whether consecutive frames repeat fields as telecine does, or have combs that motion has caused."""
+    evidence, numbers = StrictEvidence("auto", frames=dict(enumerate(frames))), range(1, len(images) - 1)
+    for number, image in enumerate(images):
+        evidence.add(number, image)
+    return 2 * sum(bool(evidence.pulldown(one)) for one in numbers) > len(numbers) or evidence.shows_motion(numbers)
 
 
 def judged_closely(images: list[NDArray[np.uint8]], is_flagged: bool) -> Place | None:
@@ -175,34 +189,32 @@ def in_fives(values: NDArray[np.float64], numbers: NDArray[np.int64]) -> float:
     return float(means.var() / max(values.var(), 1e-9))
 
 
-def stretches(info: VideoInfo) -> Iterator[list[NDArray[np.uint8]]]:
-    """Yield consecutive frames from several places, (H, W) each. Raises MediaError."""
+def stretches(info: VideoInfo) -> Iterator[list[VideoFrame]]:
+    """Yield consecutive frames from several places. Raises MediaError."""
     with open_container(info.path) as container:
         stream = video_stream(container, info.path)
         stream.thread_type = "AUTO"  # the job waits for this
         if info.duration_s is None or info.duration_s < SEEK_S:
-            frames = brightness(container, stream)
+            frames = decoded(container, stream)
             for _ in PLACES:
                 yield from enough(frames)
             return
         for share in PLACES:
             with suppress(av.FFmpegError):
                 container.seek(round((float(info.begins_s) + share * info.duration_s) * 1_000_000))
-                yield from enough(brightness(container, stream))
+                yield from enough(decoded(container, stream))
 
 
-def enough(frames: Iterator[NDArray[np.uint8]]) -> Iterator[list[NDArray[np.uint8]]]:
+def enough(frames: Iterator[VideoFrame]) -> Iterator[list[VideoFrame]]:
     """Yield the next frames of one size, if there are as many as tell something."""
-    images = list(itertools.islice(frames, PLACE_FRAMES))
-    images = [image for image in images if image.shape == images[0].shape]
-    if len(images) > LEAST_FRAMES:
-        yield images
+    taken = list(itertools.islice(frames, PLACE_FRAMES))
+    taken = [frame for frame in taken if (frame.width, frame.height) == (taken[0].width, taken[0].height)]
+    if len(taken) > LEAST_FRAMES:
+        yield taken
 
 
-def brightness(container: InputContainer, stream: VideoStream) -> Iterator[NDArray[np.uint8]]:
-    """Yield the brightness of frames from where the container is; damage is reported by the reader."""
-    luma = LumaReader()
+def decoded(container: InputContainer, stream: VideoStream) -> Iterator[VideoFrame]:
+    """Yield the frames from where the container is; damage is reported by the reader."""
     with suppress(av.FFmpegError, UnreadableError):
         for packet in readable_packets(container, [stream]):
-            for frame in stream.decode(packet):
-                yield luma(frame)
+            yield from stream.decode(packet)
