@@ -31,6 +31,8 @@ def disabled_controls(request: Request, model: ChosenModel, plan: VideoPlan | Im
     if isinstance(plan, VideoPlan):
         if plan.path.is_dir() or plan.path.suffix.lower() in ANIMATIONS:
             reasons["deinterlace"] = "Image sequences and animations are progressive."
+        if not plan.is_video:
+            reasons |= dict.fromkeys(("codec", "crf", "bitrate", "preset"), "Choose a container to write a video.")
         if not plan.options.keep_rotation and not any(vars(plan.info.orientation).values()):
             reasons["keep_rotation"] = "The source has no rotation tag."
     return {control_name(name): reason for name, reason in reasons.items() if name in specs}

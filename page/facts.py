@@ -30,8 +30,7 @@ def setup_facts(folders: Folders, largest_upload: int) -> dict[str, Any]:
     presets = [Preset(NO_PRESET, "None"), *map(read_preset, preset_names())]
     models = list_models()
     usable = [model for model in models if model.installed and not (model.damage or model.unavailable)]
-    # files need what the catalogue's models need
-    files = [] if any(model.unavailable for model in models if not model.installed) else folders.model_files()
+    files = [] if any(model.unavailable for model in models) else folders.model_files()  # they need torch too
     limit = size_of(largest_upload)
     return {
         "presets": [
@@ -79,7 +78,8 @@ def plan_facts(plan: VideoPlan | ImagePlan, preset: str, folders: Folders, notes
 
 
 def sentence(text: str) -> str:
-    return text[0].upper() + text[1:]
+    """Capitalize a text, unless it begins with the name of a file or a model."""
+    return text[0].upper() + text[1:] if text.partition(" ")[0].rstrip(":,").isalpha() else text
 
 
 def image_facts(plan: ImagePlan) -> dict[str, Any]:
@@ -173,5 +173,8 @@ def detail_of(entry: Entry) -> str:
 
 
 def shortened(message: str, folders: Folders) -> str:
-    """Return a message without the temporary folder of an upload, and with controls in place of options."""
-    return reworded(re.sub(re.escape(f"{folders.uploads}{os.sep}") + r"\w+[/\\]", "", message))
+    """Return a message without the folder of the file that it names, and with controls in place of options."""
+    message = re.sub(re.escape(f"{folders.uploads}{os.sep}") + r"\w+[/\\]", "", message)
+    for folder in (folders.output, *folders.roots):
+        message = message.removeprefix(f"{folder}{os.sep}")
+    return reworded(message)

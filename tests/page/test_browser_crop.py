@@ -76,6 +76,10 @@ def test_the_crop_is_drawn_and_follows_the_mouse_and_the_keyboard(page):
     for _ in range(2):
         page.get_by_label("Bottom edge").press("Shift+ArrowUp")
     assert_crop(page, 30, 8, 0, 20)
+    button(page, "200%").click()
+    page.set_viewport_size({"width": 390, "height": 800})
+    page.get_by_label("Left edge").focus()  # out of sight
+    assert box(page, ".after")["x"] == box(page, "#view")["x"]
 
 
 def test_draw_starts_from_the_whole_frame_and_takes_a_finger(chromium, served):

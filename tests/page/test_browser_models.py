@@ -61,3 +61,18 @@ def test_a_model_is_downloaded_compared_and_chosen(chromium, tmp_path, monkeypat
             shown_in(page.locator("#model-about"), "What tiny is for.")
             assert page.locator("#stale").is_hidden()
             assert page.locator("[name=model] option:checked").inner_text() == "What tiny is for (tiny)"
+
+
+def test_the_small_installation_previews_and_offers_nothing_that_needs_torch(chromium, films, tmp_path, monkeypatch):
+    monkeypatch.setenv("TEST_WITHOUT_TORCH", "1")
+    with serving(films, tmp_path) as (served, _), looking(chromium, served) as page:
+        open_source(page, "clip.mp4", "x4")
+        shown_in(page.locator("#notes"), "lite-x2 runs")
+        button(page, "Preview").click()
+        shown_in(page.locator(".tag.right"), "lite-x2", LONG_MS)
+        assert page.locator("[name=model] option[value=lite]").count() == 0
+        button(page, "Browse").click()
+        shown_in(page.locator("#model-rows tr", has_text="realesr-general"), "Needs torch")
+        assert page.get_by_label("Compare lite", exact=True).is_disabled()
+        shown = [one.get_attribute("aria-label") for one in page.locator("#model-rows button:visible").all()]
+        assert shown == ["Use lite-x2", "Use lite-x2-faithful", "Use lite-x2-fast"]

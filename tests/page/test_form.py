@@ -3,11 +3,13 @@
 import ast
 import json
 import re
+import sys
 from pathlib import Path
 
 import pytest
+from PIL import Image
 
-from osediff_video import OutputError, option_specs, preset_names, read_preset
+from osediff_video import OseDiffError, option_specs, preset_names, read_preset
 from page.actions import Actions, controls_from
 from page.facts import settings_of, setup_facts, shortened
 from page.folders import make_folders
@@ -54,6 +56,7 @@ def test_the_controls_can_hold_a_preset_unchanged(actions, name):
         ({"crf": "fine"}, "Quality (CRF) must be a number"),
         ({"steadiness": "1"}, "Flicker reduction must be"),
         ({"crop": "10x"}, "Crop must be like"),
+        ({"crop": "64x16+0+0"}, "in.mp4: is 24x16"),
         ({"size": "4k"}, 'Resolution "4K (UHD)" is'),
         ({"options.pix_fmt": "pink"}, "pink"),
         ({"options.shots": "shots.toml"}, "the web UI has no option 'shots'"),
@@ -62,10 +65,12 @@ def test_the_controls_can_hold_a_preset_unchanged(actions, name):
     ],
 )
 def test_a_wrong_value_is_named_by_its_control(actions, values, said):
-    with pytest.raises(OutputError) as caught:
+    with pytest.raises(OseDiffError) as caught:
         actions.add("in.mp4", controls_from(values))
     message = shortened(str(caught.value), actions.folders)
-    assert said in message and "--" not in message and "\n" not in message
+    assert (
+        said in message and "--" not in message and "\n" not in message and str(actions.folders.output) not in message
+    )
 
 
 def test_messages_name_controls_and_leave_other_words_alone():
@@ -82,7 +87,8 @@ def test_no_message_of_the_library_keeps_the_flag_of_a_control():
     flags = "|".join(spec.flag for spec in option_specs() if spec.web)
     checked = 0
     for path in (ROOT / "osediff_video").rglob("*.py"):
-        for raised in (node for node in ast.walk(ast.parse(path.read_text("utf-8"))) if isinstance(node, ast.Raise)):
+        source = path.read_text("utf-8")
+        for raised in (node for node in ast.walk(ast.parse(source * ("--" in source))) if isinstance(node, ast.Raise)):
             for text in (node.value for node in ast.walk(raised) if isinstance(node, ast.Constant)):
                 checked += "--" in str(text)
                 assert not re.search(rf"({flags})(?![\w-])", reworded(str(text))), path
@@ -94,6 +100,17 @@ def test_what_the_codec_or_the_source_lacks_is_disabled_and_left_out(actions):
     assert facts["disabled"].keys() == {"crf", "options.bitrate", "options.preset", "options.keep_rotation"}
     assert "--crf" not in facts["command"] and not facts["warnings"] and facts["model"] == "lite-x2"
     assert actions.check(controls_from({"model": "lite", "strength": 0}))["disabled"].keys() == {"options.adaptive"}
+    Image.new("RGB", (24, 16)).save(actions.folders.output / "in.gif", append_images=[Image.new("RGB", (24, 16), 99)])
+    assert actions.inspect("in.gif", controls_from({}))["disabled"].keys() >= {"deinterlace", "codec", "crf"}
+
+
+def test_the_small_installation_offers_only_what_it_runs(actions, monkeypatch):
+    (actions.folders.output / "mine.pth").touch()
+    monkeypatch.setitem(sys.modules, "torch", None)
+    offered = {value for _, value in setup_facts(actions.folders, 1)["models"]}
+    assert "lite-x2" in offered and not any(name == "lite" or name.endswith(".pth") for name in offered)
+    facts = actions.inspect("in.mp4", controls_from({"size": "x4"}))
+    assert facts["model"] == "lite-x2" and facts["notes"][0].startswith("lite-x2 runs")
 
 
 def test_a_stored_job_keeps_its_options_and_names_those_of_another_version(tmp_path):

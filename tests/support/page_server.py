@@ -2,13 +2,14 @@
 
 SECONDS: by which each frame in the queue takes longer, so that there is time to pause it.
 TEST_VIDEO_FIELDS in the environment: a line of code that is added to `VideoOptions`.
+TEST_WITHOUT_TORCH: run as the small installation.
 """
 
 import functools
 import os
 import sys
 import time
-from importlib.machinery import SourceFileLoader
+from importlib.machinery import PathFinder, SourceFileLoader
 from pathlib import Path
 
 
@@ -19,7 +20,13 @@ def with_more_fields(loader, name, get_code=SourceFileLoader.get_code):
     return compile(source, loader.path, "exec")
 
 
+def without_torch(name, path=None, target=None, find_spec=PathFinder.find_spec):
+    return None if name == "torch" else find_spec(name, path, target)
+
+
 SourceFileLoader.get_code = with_more_fields
+if "TEST_WITHOUT_TORCH" in os.environ:
+    PathFinder.find_spec = without_torch
 
 import page.serve  # noqa: E402
 import page.uploads  # noqa: E402

@@ -1,0 +1,32 @@
+"""Make docs/pictures/page.png: the web UI at 1366x768 with a preview of its sample.
+
+python -m docs.make_page_picture ADDRESS, with a running `osediff-video gui` and what the browser tests need
+"""
+
+import io
+import sys
+from pathlib import Path
+
+from PIL import Image
+from playwright.sync_api import sync_playwright
+
+from tests.support.browser import ARGUMENTS, CHROMIUM, LONG_MS, button, looking, until
+
+
+def main(address: str) -> None:
+    with sync_playwright() as playwright:
+        chromium = playwright.chromium.launch(executable_path=CHROMIUM, args=ARGUMENTS)
+        with looking(chromium, address) as page:
+            button(page, "Try a sample").click()
+            button(page, "Preview").click(timeout=LONG_MS)
+            button(page, "Pause").click(timeout=LONG_MS)
+            until(page, "[...document.querySelectorAll('#view video')].every((video) => video.duration)")
+            page.get_by_label("Playback position").fill("0.9")
+            until(page, "[...document.querySelectorAll('#view video')].every((video) => !video.seeking)")
+            page.evaluate("document.activeElement.blur()")
+            picture = Image.open(io.BytesIO(page.screenshot()))
+    picture.save(Path(__file__).parent / "pictures" / "page.png", optimize=True)
+
+
+if __name__ == "__main__":
+    main(sys.argv[1])
