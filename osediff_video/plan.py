@@ -6,6 +6,7 @@ from dataclasses import dataclass, replace
 from fractions import Fraction
 from pathlib import Path
 
+from image_core.device.installation import require_torch
 from image_core.errors import OutputError, StageError
 from image_core.images import factor_between, scaled_size
 from image_core.options import MAX_SCALE, MIN_SCALE
@@ -141,6 +142,17 @@ def deciding_factor(plan: VideoPlan) -> float:
     return factor_between((plan.info.height, plan.info.width), plan.upscaled_size)
 
 
+def torch_settings(options: VideoOptions) -> list[str]:
+    """Return the flags of the given settings that need torch with any model."""
+    given = {
+        "--temporal latent": options.temporal == "latent",
+        "--uncertainty": options.uncertainty,
+        "--no-fuse": options.fuse is False and options.temporal != "off",
+        "--flow with RAFT": options.flow != "dis" and options.temporal != "off",
+    }
+    return [flag for flag, is_given in given.items() if is_given]
+
+
 def plan_video(order: Order, *, room: bool = True) -> VideoPlan:
     """Probe, choose and try everything. Raises MediaError or OutputError for what would fail later.
 
@@ -149,6 +161,8 @@ def plan_video(order: Order, *, room: bool = True) -> VideoPlan:
     target, names = split_pattern(order.target)
     order = replace(order, target=target, encoding=replace(order.encoding, frames=names or order.encoding.frames))
     check_target(order.source, target, order.overwrite, order.encoding.frames)
+    for flag in torch_settings(order.options):
+        require_torch(flag, "leave it out")
     opened, notes = open_source(order.source, order.options)
     return plan_opened(opened, order, notes, room=room)
 

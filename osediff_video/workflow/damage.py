@@ -5,6 +5,7 @@ from dataclasses import dataclass
 from image_core.compact.estimator import image_damage
 from image_core.compact.weights import read_estimator
 from image_core.controls import Controls, chosen_controls, describe
+from image_core.device.installation import is_small
 from image_core.images import factor_between
 from image_core.models.catalogue import find_model
 from image_core.models.choice import model_for_factor, refuse_without_torch
@@ -68,6 +69,8 @@ def estimate_damage(
     options = options or UpscaleOptions()
     bundle = find_model(model_for_factor(model, factor_of(plan), options, device, precision, engine), device=device)
     refuse_without_torch(bundle, precision, engine)
+    if options.prefilter is not None and is_small():
+        refuse_without_torch(find_model(str(options.prefilter)), "auto", "auto")
     refuse_missing_controls(options, bundle.config.name, bundle.config.controls)
     if (base := bundle.restoration) is None or options.prefilter is not None:
         return None

@@ -68,9 +68,10 @@ def automatic_choice():
 
 def refusals():
     """What needs torch is refused alike by `probe`, with the remedies that work here."""
-    shared = ("--model lite", "--model realesr-general", "--model sd21", "--fast", "--precision fp16", "--engine torch")
-    cases = product(("upscale x3.mp4", "probe x3.mp4", "image frame.png"), shared)
-    for command, option in (*cases, *(("upscale x3.mp4", one) for one in ("--temporal latent", "--prefilter deh264"))):
+    of_all = "--model lite", "--model realesr-general", "--model sd21", "--prefilter deh264", "--fast", "--engine torch"
+    of_videos = *of_all, "--precision fp16", "--temporal latent", "--no-fuse", "--flow frame.png"
+    cases = *product(["upscale x3.mp4", "probe x3.mp4"], of_videos), *product(["image frame.png"], of_all)
+    for command, option in cases:
         message = run(f"{command} {option} -o refused/", code=1)
         assert all(words in message for words in ("needs torch", "pip install", "leave it out")), message
         assert "models pull" not in message, message
