@@ -236,6 +236,17 @@ class Order:
     stages: "tuple[Stage, ...]" = ()
 
 
+def torch_settings(options: VideoOptions) -> list[str]:
+    """Return the flags of the given settings that need torch with any model."""
+    given = {
+        "--temporal latent": options.temporal == "latent",
+        "--uncertainty": options.uncertainty,
+        "--no-fuse": options.fuse is False and options.temporal != "off",
+        "--flow with RAFT": options.flow != "dis" and options.temporal != "off",
+    }
+    return [flag for flag, is_given in given.items() if is_given]
+
+
 def option_specs() -> tuple[OptionSpec, ...]:
     """Return the options of `UpscaleOptions`, `VideoOptions` and `Encoding`, in the order of their fields."""
     return specs_of(UpscaleOptions) + specs_of(VideoOptions) + specs_of(Encoding)

@@ -20,7 +20,7 @@ from osediff_video.media.writing.pixel_formats import is_subsampled
 from osediff_video.media.writing.rehearsal import rehearse
 from osediff_video.media.writing.room import check_room
 from osediff_video.media.writing.stdout import MUXER
-from osediff_video.options import Order, VideoOptions, parse_size
+from osediff_video.options import Order, VideoOptions, parse_size, torch_settings
 from osediff_video.sources.animation import AnimationSource
 from osediff_video.sources.cropping import CroppedSource
 from osediff_video.sources.open import open_source
@@ -140,17 +140,6 @@ def deciding_factor(plan: VideoPlan) -> float:
     if plan.options.temporal == "latent" or plan.options.uncertainty:
         return math.inf
     return factor_between((plan.info.height, plan.info.width), plan.upscaled_size)
-
-
-def torch_settings(options: VideoOptions) -> list[str]:
-    """Return the flags of the given settings that need torch with any model."""
-    given = {
-        "--temporal latent": options.temporal == "latent",
-        "--uncertainty": options.uncertainty,
-        "--no-fuse": options.fuse is False and options.temporal != "off",
-        "--flow with RAFT": options.flow != "dis" and options.temporal != "off",
-    }
-    return [flag for flag, is_given in given.items() if is_given]
 
 
 def plan_video(order: Order, *, room: bool = True) -> VideoPlan:

@@ -172,7 +172,7 @@ def test_models_import(tiny_base, tiny_weights, tmp_path):
         (["image", "EMPTY"], 1, "not a readable image"),
         (["image", "VIDEO"], 1, "osediff-video upscale makes videos"),
         (["image", "EMPTYDIR"], 2, "no images here"),
-        (["image", "IMAGE", "IMAGE", "-o", "new"], 2, "two images would both be written to new/in.png_x4.png"),
+        (["image", "IMAGE", "IMAGE", "-o", "new"], 2, f"both be written to {Path('new/in.png_x4.png')}"),
         (["image", "IMAGE", "-o", "o.png", "--uncertainty", "o.png"], 2, "both be written to o.png"),
         (["image", "IMAGE", "EMPTY", "-o", "EMPTY"], 1, "exists and is not a folder"),
         (["image", "IMAGE", "-o", "new/out.png"], 1, "no such folder"),
@@ -239,7 +239,7 @@ def test_a_tree_of_videos_is_mirrored(video, tmp_path):
         (tree / name).write_bytes(video.read_bytes())
     (tree / "deep" / "notes.txt").write_text("no video")
     run("upscale", tree, "-o", tmp_path / "out", "--scale", "1")
-    result = sorted(str(path.relative_to(tmp_path / "out")) for path in (tmp_path / "out").rglob("*.*"))
+    result = sorted(path.relative_to(tmp_path / "out").as_posix() for path in (tmp_path / "out").rglob("*.*"))
     assert result == ["a_x1.mp4", "deep/b_x1.mp4"]
     run("upscale", str(tmp_path / "tree" / "*.mp4"), "-o", tmp_path / "out2.mp4", "--scale", "1")
     assert (tmp_path / "out2.mp4").exists()

@@ -1,5 +1,6 @@
 """A whole library overnight: what is small, in its hours, named as media servers group it, told in the morning."""
 
+import os
 from datetime import datetime
 
 import pytest
@@ -121,6 +122,7 @@ def test_what_are_no_hours_is_refused(tmp_path, words):
     assert "expected hours such as 22:00-07:00" in run("upscale", tmp_path, "--between", words, code=2)
 
 
+@pytest.mark.skipif(os.name == "nt", reason="Windows has priority classes")
 def test_other_programs_go_first(monkeypatch):
     changed = []
     monkeypatch.setattr(library.os, "setpriority", lambda *words: changed.append(words))
@@ -172,6 +174,7 @@ def test_a_flat_folder_is_reported(tmp_path, capsys):
         assert ("Jellyfin groups" in capsys.readouterr().err) == is_flat
 
 
+@pytest.mark.skipif(os.name == "nt", reason="Windows has priority classes")
 def test_only_on_linux_threads_have_priorities_of_their_own(monkeypatch):
     asked = []
     monkeypatch.setattr("sys.platform", "darwin")

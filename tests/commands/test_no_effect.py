@@ -2,6 +2,7 @@
 
 import re
 from fractions import Fraction
+from pathlib import Path
 
 import click
 import pytest
@@ -85,7 +86,7 @@ def test_an_interrupt_says_how_many_frames_are_kept(here, monkeypatch, stop_at, 
 
 def test_probe_plans_for_a_folder_without_creating_it(here):
     for name, made in (("in.mkv", "new/in_x4.mkv"), ("in.png", "new/in_x4.png")):
-        assert made in CliRunner().invoke(cli, ["probe", name, "-o", "new/"]).stdout
+        assert str(Path(made)) in CliRunner().invoke(cli, ["probe", name, "-o", "new/"]).stdout
     assert not (here / "new").exists()
 
 

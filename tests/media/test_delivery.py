@@ -1,5 +1,6 @@
 """Files that editors and players accept: a constant rate, the asked bitrate, one header, and no silent loss."""
 
+import os
 import random
 import struct
 import sys
@@ -283,7 +284,8 @@ def test_a_disc_is_answered_with_the_commands_that_make_one_file_of_it(tmp_path)
     for place in (folder, folder.parent, folder / "VIDEO_TS.IFO", tmp_path / "film.iso"):
         said = CliRunner().invoke(cli, ["upscale", str(place)])
         assert said.exit_code == 1 and said.output.count("\n") == 1 and "ffmpeg -f dvdvideo" in said.output
-        assert place.suffix == ".iso" or f"'{folder}/VTS_02_1.VOB' '{folder}/VTS_02_2.VOB' > film.vob" in said.output
+        joining = 'copy /b "{}"+"{}" film.vob' if os.name == "nt" else "cat '{}' '{}' > film.vob"
+        assert place.suffix == ".iso" or joining.format(folder / "VTS_02_1.VOB", folder / "VTS_02_2.VOB") in said.output
     (folder / "VTS_02_1.VOB").write_bytes(b"\0\0\1\xba" + bytes(10) + b"\0\0\1\xe0\7\xec\x90" + bytes(99))
     with pytest.raises(MediaError, match="encrypted"):
         probe(folder.parent)

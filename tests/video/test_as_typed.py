@@ -1,5 +1,6 @@
 """Values, texts and names of files as people write them."""
 
+import os
 from fractions import Fraction
 
 import pytest
@@ -75,7 +76,7 @@ def test_names_of_files(tmp_path, monkeypatch):
     words = {
         "-holiday.avi": "./-holiday.avi", "-oout.mp4": "-oout.mp4", "-": "-", "--fast": "--fast",
         "~/out": "/home/me/out",
-        "--output=~/m": "--output=/home/me/m", '"in.mp4"': "in.mp4", "file:///a%20b.mp4": "/a b.mp4",
+        "--output=~/m": "--output=/home/me/m", '"in.mp4"': "in.mp4", "file:///a%20b.mp4": f"{os.sep}a b.mp4",
         '"a cat"': '"a cat"', "a~b": "a~b", "100%.mp4": "100%.mp4",
     }  # fmt: skip
     assert {word: as_meant(word) for word in words} == words
