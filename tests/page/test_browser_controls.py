@@ -6,6 +6,7 @@ import numpy as np
 import pytest
 
 from osediff_video import estimate_damage, probe
+from page.form import form
 from tests.support.browser import (
     LONG_MS,
     button,
@@ -58,7 +59,8 @@ def test_an_auto_slider_stands_at_its_value_and_a_nudge_starts_there(page, films
 def test_rare_settings_are_folded_and_tell_when_they_are_set(page):
     open_source(page, "clip.mp4")
     assert page.locator("#settings h2:visible").all_text_contents() == ["Upscaling", "Restoration", "Picture", "Output"]
-    assert page.locator("#settings label:visible").count() <= 13 and control(page, "Keep tones").is_hidden()
+    common = {one.label for one in form().values() if not one.rare and one.media != "image"}
+    assert set(page.locator("#settings label:visible").all_text_contents()) == common and "Keep tones" not in common
     control(page, "Codec").select_option("x265")
     control(page, "Preset").select_option("film-scan")
     command_has(page, "--preset-file film-scan --scale 2 --codec x265")
