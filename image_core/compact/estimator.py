@@ -18,6 +18,9 @@ GRID = 5, 6
 LEAST_CONTRAST = 1.5
 """In code values. Flatter patches, such as black bars and fades, say nothing about the source."""
 
+BAR_LEVEL, BAR_SPREAD = 22, 1.5
+"""Half of a row of a bar is at most so bright, and so even, in code values."""
+
 FEATURES, HEADS = 18, 4
 CONVOLUTIONS = ((FEATURES, 32, 3, 1), (32, 64, 2, 2), (64, 64, 3, 1), (64, 64, 3, 1))
 """Inputs, outputs, kernel size and stride."""
@@ -42,6 +45,10 @@ class DamageEstimator:
 
         The planes are as the compact network reads them. following: the next frame's luma, to tell noise from texture.
         """
+        rows, columns = between_bars(luma), between_bars(luma.T)
+        if min(luma[rows, columns].shape) >= PATCH_PX:  # a patch across a bar's edge would look noiseless and sharp
+            luma, following = luma[rows, columns], None if following is None else following[rows, columns]
+            chroma = chroma[:, rows.start // 2 : rows.stop // 2, columns.start // 2 : columns.stop // 2]
         if min(luma.shape) < PATCH_PX:
             return None
         starts = [patch_starts(side, most) for side, most in zip(luma.shape, GRID, strict=True)]
@@ -66,6 +73,17 @@ class DamageEstimator:
         weight, bias = self.arrays[f"{name}.weight"], self.arrays[f"{name}.bias"]
         products = values.reshape(-1, values.shape[-1]) @ weight.reshape(len(bias), -1).T
         return products.reshape(*values.shape[:-1], -1) + bias
+
+
+def between_bars(luma: Floats) -> slice:
+    """Return the rows between dark bars, on the grid of a codec's blocks. A bar may hold subtitles or a logo."""
+    samples = luma[:, ::4]
+    low, middle = np.percentile(samples, (10, 50), axis=1)
+    picture = np.flatnonzero((middle > BAR_LEVEL) | (middle - low > BAR_SPREAD))
+    if not picture.size:
+        return slice(0, len(luma))
+    first, end = int(picture[0]), int(picture[-1]) + 1
+    return slice(-(-first // 8) * 8, len(luma) if end == len(luma) else end // 8 * 8)
 
 
 def patch_starts(side: int, most: int) -> list[int]:
