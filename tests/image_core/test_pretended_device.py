@@ -114,7 +114,7 @@ def test_every_way_gives_the_images_of_the_cpu(kind, folder):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("kind", KINDS)
-def test_a_frame_of_a_bundled_model_comes_down_once_for_each_stage(kind, folder):
+def test_a_frame_of_a_bundled_model_comes_down_once(kind, folder):
     results = measured(kind, "bundled", folder)
     check(results, "video")
     assert all(value[0] <= 1 for name, value in results.items() if name.startswith("half")), results
@@ -122,14 +122,8 @@ def test_a_frame_of_a_bundled_model_comes_down_once_for_each_stage(kind, folder)
     assert len(crossings) == 5
     for name, crossed in crossings.items():
         stages = 1 if "x2" in name else 2
-        assert crossed["up"] <= stages and crossed["down"] <= stages, results
+        assert crossed["up"] <= stages and crossed["down"] <= 1, results
         assert crossed["wait"] <= stages + (crossed["up"] if kind == "mps" else 0), results
-
-
-@pytest.mark.slow
-def test_a_frame_of_an_x4_model_comes_down_once(folder, request):
-    """Known failure: the first stage's result passes through main memory."""
-    check_bound(request, measured("cuda", "bundled", folder)["crossing lite"]["down"], 1.01, ceiling=2)
 
 
 @pytest.mark.slow
