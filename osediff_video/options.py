@@ -13,6 +13,7 @@ from image_core.option_spec import (
     ENCODING,
     OUTPUT,
     READING,
+    RESTORATION,
     SIZE,
     TEMPORAL,
     UNCERTAINTY,
@@ -175,6 +176,11 @@ class VideoOptions:
     detection: int = option(
         2, help="Version of the rules by which deinterlace and crop \"auto\" decide. Unfinished work keeps its own.",
         commands=(), web=False, in_presets=False, before=FIRST_DETECTION,
+    )
+    guard: bool = option(
+        False, help="Fidelity guard: put back what the model erased and noise cannot explain, such as rain and stars, "
+        "and remove ghosts of moving objects. Some noise and blocks return with it.",
+        label="Fidelity guard", group=RESTORATION, per_scene=True,
     )
     # fmt: on
 

@@ -5,11 +5,13 @@ from contextlib import AbstractContextManager, ExitStack
 from itertools import chain
 
 from osediff_video.filters.grain import Grain
+from osediff_video.filters.guard import Guard
 from osediff_video.options import VideoOptions
 from osediff_video.stage import Format, Stage
 from osediff_video.types import Frame
 
 FILTERS: dict[str, Callable[[VideoOptions], Stage]] = {
+    "guard": Guard,
     "grain": Grain,
 }
 """In the order in which they run, by the option that turns each on when it is not at its default."""

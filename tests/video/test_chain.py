@@ -26,7 +26,13 @@ MODELS = {
 }
 """Each model with options of its own, of which a chain takes one."""
 
-OPTIONS = [["--prefilter", "x1.safetensors"], ["--grain", "2"], ["--shots", "shots.toml"], ["--cuts", "cuts.txt"]]
+OPTIONS = [
+    ["--prefilter", "x1.safetensors"],
+    ["--grain", "2"],
+    ["--shots", "shots.toml"],
+    ["--cuts", "cuts.txt"],
+    ["--guard"],
+]
 """Options of all models, of which a chain takes any."""
 
 FIXED = {

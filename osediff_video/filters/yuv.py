@@ -1,0 +1,61 @@
+"""Read and change a picture as luma and chroma, whether it has planes or is RGB."""
+
+from collections.abc import Sequence
+from dataclasses import replace
+
+import cv2
+import numpy as np
+from numpy.typing import NDArray
+
+from image_core.images import white_of
+from osediff_video.types import ColorTags, Frame, Planes
+from osediff_video.types.color import BT709
+
+Floats = NDArray[np.float32]
+
+CODING = ColorTags(BT709, BT709, BT709, full_range=True).coding(8)[:3, :3]
+"""From RGB in 0 to 1, to luma in 0 to 255 and chroma around 0."""
+
+
+def yuv_of(frame: Frame, size: tuple[int, int]) -> list[Floats]:
+    """Return luma of `size`, 0 for black to 255 for white, and both chroma planes at half of that, around 0."""
+    half = (size[0] + 1) // 2, (size[1] + 1) // 2
+    if (planes := frame.planes) is None:
+        small = resized(frame.image, size).astype(np.float32)
+        y, u, v = cv2.split(cv2.transform(small, CODING / white_of(frame.image)))
+        return [np.asarray(y, np.float32), resized(u, half), resized(v, half)]
+    gains, zeros = units_of(planes)
+    parts = zip((planes.y, planes.u, planes.v), (size, half, half), gains, zeros, strict=True)
+    return [(resized(plane, shape) - np.float32(zero)) / np.float32(gain) for plane, shape, gain, zero in parts]
+
+
+def with_changes(frame: Frame, changes: Sequence[Floats]) -> Frame:
+    """Add planes of any size, in the units of `yuv_of`, to luma and chroma. The result has 16 bits."""
+    if (planes := frame.planes) is None:
+        size = changes[0].shape[0], changes[0].shape[1]
+        yuv = cv2.merge([resized(change, size) for change in changes])
+        rgb = resized(cv2.transform(yuv, np.linalg.inv(CODING)[:, : len(changes)]), frame.size)
+        return replace(frame, image=added(frame.image, 65535 / white_of(frame.image), rgb, 65535))
+    deep = planes.converted(16, planes.color, planes.subsampling, planes.siting)
+    result = [deep.y, deep.u, deep.v]
+    for index, (change, gain) in enumerate(zip(changes, units_of(deep)[0], strict=False)):
+        result[index] = added(result[index], 1, resized(change, result[index].shape), gain)
+    return replace(frame, planes=replace(deep, y=result[0], u=result[1], v=result[2]))
+
+
+def units_of(planes: Planes) -> tuple[list[float], list[float]]:
+    """Return for each plane the code values of one unit of `yuv_of`, and that of its 0."""
+    coding = planes.color.coding(planes.bit_depth)
+    gains = np.diag(coding @ np.linalg.inv(replace(planes.color, full_range=True).coding(8)))
+    return gains[:3].tolist(), coding[:3, 3].tolist()
+
+
+def resized(plane: NDArray, size: Sequence[int]) -> NDArray:
+    if plane.shape[:2] == tuple(size):
+        return plane
+    method = cv2.INTER_AREA if plane.shape[0] > size[0] else cv2.INTER_CUBIC
+    return cv2.resize(plane, (size[1], size[0]), interpolation=method)
+
+
+def added(samples: NDArray, own_gain: float, change: Floats, gain: float) -> NDArray[np.uint16]:
+    return np.asarray(cv2.addWeighted(samples, own_gain, change, gain, 0, dtype=cv2.CV_16U), np.uint16)
