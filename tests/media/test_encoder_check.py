@@ -3,6 +3,7 @@
 import os
 import subprocess
 import sys
+import threading
 
 import av.logging
 import pytest
@@ -11,6 +12,7 @@ from image_core.errors import OutputError
 from osediff_video.encoding import Encoding
 from osediff_video.media.writing.encoder import plan_encoder
 from osediff_video.media.writing.encoder_check import try_encoder
+from osediff_video.media.writing.encoder_log import refusing_ignored
 from tests.support.media_files import copy, info, write_video
 
 FORMATS = {".mp4": "mp4", ".mkv": "matroska", ".mov": "mov", ".webm": "webm"}
@@ -110,3 +112,27 @@ def test_two_frames_of_hevc_are_written_whatever_memory_held(tmp_path):
     command = [sys.executable, "-m", "cli", "upscale", source, "--codec", "libx265"]
     dirty = os.environ | {"MALLOC_PERTURB_": "1"}
     subprocess.run(command, env=dirty, check=True)
+
+
+def test_overlapping_trials_restore_the_log_level():
+    level, is_inside, is_released = av.logging.get_level(), threading.Event(), threading.Event()
+
+    def second():
+        with refusing_ignored("libx264"):
+            is_inside.set()
+            is_released.wait()
+
+    with refusing_ignored("libx264"):
+        (thread := threading.Thread(target=second)).start()
+        is_inside.wait(0.05)
+    is_released.set()
+    thread.join()
+    assert av.logging.get_level() == level
+
+
+@pytest.mark.parametrize("preset", ["ultrafast", "medium", "veryslow"])
+def test_x265_gets_smaller_blocks_in_a_narrow_frame(preset):
+    encoding = Encoding("x265", preset=preset)
+    narrow, wide = (plan_encoder(info(), width, 32, encoding, ".mkv") for width in (48, 64))
+    assert "ctu=16" in dict(narrow.options)["x265-params"] and "ctu" not in dict(wide.options)["x265-params"]
+    assert not try_encoder(narrow, "matroska", encoding)

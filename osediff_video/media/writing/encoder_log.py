@@ -1,6 +1,7 @@
 """Read the log of an encoder while it opens: what it passes over, and why it fails, stands nowhere else."""
 
 import re
+import threading
 from collections.abc import Iterator
 from contextlib import contextmanager
 
@@ -12,19 +13,23 @@ from osediff_video.media.container import reason
 IGNORED = re.compile(r"Error parsing option '?(\S+)|Unknown option: (\S+)|Invalid value for (\S+)")
 """What encoders say of a setting within x264-params, x265-params or svtav1-params that they pass over."""
 
+LOG_SETTINGS = threading.RLock()
+"""They are global: of two threads that overlap, the second would restore what the first has set."""
+
 
 @contextmanager
 def refusing_ignored(codec: str) -> Iterator[None]:
     """Raise OutputError when the encoder that is opened inside passes over a setting."""
-    level, skips = av.logging.get_level(), av.logging.get_skip_repeated()
-    av.logging.set_level(av.logging.WARNING)
-    av.logging.set_skip_repeated(False)  # the second of two equal messages counts too
-    try:
-        with av.logging.Capture() as messages:
-            yield
-    finally:
-        av.logging.set_level(level)
-        av.logging.set_skip_repeated(skips)
+    with LOG_SETTINGS:
+        level, skips = av.logging.get_level(), av.logging.get_skip_repeated()
+        av.logging.set_level(av.logging.WARNING)
+        av.logging.set_skip_repeated(False)  # the second of two equal messages counts too
+        try:
+            with av.logging.Capture() as messages:
+                yield
+        finally:
+            av.logging.set_level(level)
+            av.logging.set_skip_repeated(skips)
     for _, name, message in messages:
         if name == codec and (match := IGNORED.search(message)):
             setting = next(filter(None, match.groups())).strip("':.")
