@@ -47,7 +47,7 @@ def with_data(image, rows, seed=0):
 )
 def test_a_subtitle_stays_whole_however_far_it_reaches_into_a_bar(height, width, bar, size, words, level):
     plain, even = letterboxed(height, width, bar), bar + bar % 2
-    for depth in (2, 3, 5, 8, 11, bar // 2, bar - 1):
+    for depth in (1, 2, 3, 5, 8, 11, bar // 2, bar - 1):
         image, _ = with_text(plain, words, height - bar - 1 + depth, size, level)
         found = find_bars([plain, image, plain])
         assert found.top == even and found.bottom <= bar - depth, depth
@@ -109,7 +109,7 @@ def test_a_subtitle_on_the_edge_that_no_sample_showed_is_reported(tmp_path, monk
         copy(source, tmp_path / "out.mkv", crop="auto", strict=True)
 
 
-@pytest.mark.parametrize(("kind", "before", "now"), [("subtitle", 56, 66), ("data", 76, 56)])
+@pytest.mark.parametrize(("kind", "before", "now"), [("subtitle", 56, 70), ("data", 76, 56)])
 def test_a_job_of_a_release_keeps_its_crop(tmp_path, kind, before, now):
     images = subtitled(3, [1]) if kind == "subtitle" else [with_data(image, [0]) for image in subtitled(3, [])]
     source = write(tmp_path / "in.mkv", images)

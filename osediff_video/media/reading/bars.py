@@ -32,8 +32,8 @@ RINGING_PX = 8
 """A codec spills the picture's edge over a block."""
 STROKE = 60
 """How far above the bar's level the stroke of a letter lies, in the mean of two pixels."""
-RINGING_SHARE, BORDER_SHARE = 0.35, 0.5
-"""Of the picture's brightest stroke: what ringing reaches, and the line at the edge, which a resize has blended."""
+RINGING_SHARE = 0.35
+"""Of the picture's brightest stroke: what ringing reaches, and a line at the edge that a resize has blended."""
 TEXT_MARGIN = 1 / 24
 """Of the frame, kept beyond text: other lines have descenders."""
 LEAST_GAP_PX = 4
@@ -68,13 +68,13 @@ def find_bars(samples: Iterable[Luma], as_before: bool = False) -> Crop:
     for lines, (outer, inner) in zip(sides, np.quantile(edges, 0.25, axis=0, method="lower"), strict=True):
         skipped, level = (rim, inner) if bar(lines[:, rim:], inner) >= LEAST_GAP_PX else (0, outer)
         size = bar(lines[:, skipped:], level)
-        margins.append(size if as_before else beyond_text(lines[3] - level, skipped, skipped + size))
+        margins.append(size if as_before else beyond_text(lines - level, skipped, skipped + size))
     return Crop(*margins)
 
 
 def data_lines(luma: NDArray[Any]) -> int:
-    """Return how many lines at each side may hold captions, teletext or a tape's head switch; an even number."""
-    return min(max(6, min(luma.shape) // 48), 12, min(luma.shape) // 8) // 2 * 2
+    """Return how many lines at each side may hold captions, teletext or a head switch, and their ringing."""
+    return min(max(RINGING_PX, min(luma.shape) // 48), 12, min(luma.shape) // 8) // 2 * 2
 
 
 def profile(luma: Luma) -> Lines:
@@ -98,22 +98,22 @@ def bar(lines: Lines, level: float) -> int:
     return edge + edge % 2
 
 
-def beyond_text(strokes: NDArray[np.float32], first: int, size: int) -> int:
+def beyond_text(lines: Lines, first: int, size: int) -> int:
     """Return how many of the `size` lines of a bar can go without cutting text.
 
-    strokes: the brightest of each line, above black. first: the first line that is no data line.
+    lines: above black. first: the first line that is no data line.
     """
-    picture = strokes[size : size + 2].max()
+    _, median, _, strokes = lines
     limits = np.full(size + 1, STROKE, np.float32)
-    limits[-RINGING_PX - 2 :] = max(STROKE, RINGING_SHARE * picture)
+    limits[-RINGING_PX - 2 :] = max(STROKE, RINGING_SHARE * strokes[size : size + 2].max())
     is_lit = strokes[: size + 1] > limits
-    # text is more than one line tall, unlike a dropout. The last line may be one of the picture, for an even size
-    is_text = (is_lit[:-1] & is_lit[1:])[first : size - 1]
-    if len(is_text):
-        is_text[-1] &= strokes[size - 2] > BORDER_SHARE * picture
-    if not size or not is_text.any():
+    is_text = (is_lit[:-1] & is_lit[1:])[first:]  # it is more than one line tall, unlike a dropout
+    if size and median[size - 1] > median[size : size + 3].max() / 4:  # a line of the picture, for an even size
+        is_text = is_text[:-1]
+    if not is_text.any():
         return size
-    return max(0, first + int(is_text.argmax()) - round(TEXT_MARGIN * len(strokes))) // 2 * 2
+    margin = max(first, round(TEXT_MARGIN * len(strokes)))  # text may go on among the data lines
+    return max(0, first + int(is_text.argmax()) - margin) // 2 * 2
 
 
 def shows_picture(luma: NDArray[Any], bars: Crop, bit_depth: int) -> bool:
