@@ -11,6 +11,7 @@ from image_core.images import LEAST_SCALE
 from image_core.upscalers.interface import Size, Upscaler
 from osediff_video.filters import filters_for
 from osediff_video.job.folder import Job
+from osediff_video.options import VideoOptions
 from osediff_video.pipeline import Pipeline
 from osediff_video.plan import VideoPlan
 from osediff_video.shots.overrides import SceneOverrides, Settings, fuses
@@ -19,7 +20,7 @@ from osediff_video.stage import Stage
 from osediff_video.stages.analysis import Analysis
 from osediff_video.stages.damage import tracker_for
 from osediff_video.stages.flow import OpticalFlow, flow_estimator
-from osediff_video.stages.live_recurrent import LiveRecurrence
+from osediff_video.stages.live import LiveModel, LiveRecurrence
 from osediff_video.stages.model import Model, Prefilter
 from osediff_video.stages.recurrent import CoarseFlow, Recurrence, SettingsOf
 from osediff_video.temporal.flow import Estimator, dis_flow
@@ -31,14 +32,11 @@ def pipeline_for(plan: VideoPlan, upscaler: Upscaler, job: Job | None = None) ->
     options, known = plan.options, job.first_pass.cuts if job and job.first_pass else None
     needs_cuts = bool(plan.stages) or (upscaler.estimator is not None and not options.realtime)
     scenes = Scenes(options, known, upscaler.report, needs_cuts)
-    if not (upscaler.uses_torch or upscaler.is_recurrent):  # a resize for viewing, whatever the settings
-        stages: list[Stage] = [
-            Model(
-                SceneOverrides((), replace(options, temporal="off"), upscaler), plan.source_format, plan.upscaled_size
-            )
-        ]
-    else:
+    if upscaler.uses_torch or upscaler.is_recurrent:
         stages = list(Chain(plan, SceneOverrides(scenes.shots, options, upscaler), scenes, job).stages())
+    else:  # a resize for viewing, whatever the settings
+        plain = SceneOverrides((), VideoOptions(temporal="off"), upscaler)
+        stages = [Model(plain, plan.source_format, plan.upscaled_size)]
     pace = next((stage.pace for stage in stages if isinstance(stage, Model | Recurrence) and stage.pace), None)
     return Pipeline(plan, Analysis(plan, scenes, tracker_for(plan, upscaler, scenes, job)), stages, upscaler, pace)
 
@@ -96,7 +94,6 @@ class Chain:
         from image_core.upscalers.restoring_cascade import RestoringCascade, first_size
         from osediff_video.stages.blend import Hold, KeepTones, TemporalBlend
         from osediff_video.stages.inputs import ColorStatistics, Fusion, Prompts
-        from osediff_video.stages.live import LiveModel
         from osediff_video.stages.maps import UncertaintyMaps
 
         plan, overrides, upscaler = self.plan, self.overrides, self.upscaler

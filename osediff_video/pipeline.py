@@ -84,10 +84,8 @@ class Pipeline:
             if number and stage.own_thread and not (on_device and self.upscaler.device_type == "mps"):
                 frames = self.queued(frames, before)
             current, on_device = stage.output(current), on_device or stage.uses_device
-            is_retimed, keeps_context = (
-                current.frame_rate != source.frame_rate,
-                stage.context * before <= MOST_KEPT * after,
-            )
+            is_retimed = current.frame_rate != source.frame_rate
+            keeps_context = stage.context * before <= MOST_KEPT * after
             frames = Driver(Link(stage, span, current, is_retimed, keeps_context), frames).results()
         bit_depth = max(current.bit_depth, depth_of(self.plan.encoder.pix_fmt))
         started = mapped(partial(fetching, bit_depth=bit_depth), frames)
@@ -129,7 +127,7 @@ def mapped(work: Callable[..., T], items: Iterable[object]) -> Generator[T, None
 def fetching(frame: Frame, bit_depth: int) -> Callable[[], Frame]:
     """Start to copy a frame from its device; return a function that finishes it for the encoder, in another thread."""
     wait, size = frame.fetch(bit_depth), frame.size
-    bare = replace(frame, pixels=frame.original, motion=None, side={})
+    bare = replace(frame, pixels=frame.original, flow=None, flow_confidence=None, side={})
 
     def finished() -> Frame:
         result = replace(bare, pixels=wait())

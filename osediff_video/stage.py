@@ -44,7 +44,7 @@ class Stage:
     context: earlier source frames that it needs; default 0. After a restart, their results are computed and dropped.
     lookahead: later source frames that it reads before it yields a frame; default 0.
     files: its weights. A job resumes only with the same contents.
-    uses_flow: True sets `Frame.motion`.
+    uses_flow: True sets `Frame.flow`.
     uses_device: False promises that it neither computes on the model's GPU nor reads a frame that is there. On an Apple
         GPU all other stages share one thread.
     own_thread: False lets a cheap stage share the thread of the previous one.

@@ -111,7 +111,7 @@ VIDEO_LAYERS = [
     "chain",
     "run",
     "api",
-    "workflow farm upscale",
+    "workflow farm upscale restorers",
     "__init__ __main__",
 ]
 """The modules and folders of osediff_video from the bottom up. Each imports only from the layers below its own."""

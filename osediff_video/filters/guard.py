@@ -58,7 +58,7 @@ class Guard(Stage):
             wanted, made = (yuv_of(one, source.size) for one in (source, frame))
             floor = LEAST_NOISE + NOISE_OF_BLOCKS * (frame.damage.deblock if frame.damage else USUAL_COMPRESSION)
             differences = [unexplained(*pair) for pair in zip(wanted, made, strict=True)]
-            slopes = [RINGING * np.minimum(*map(slope, pair)) for pair in zip(wanted, made, strict=True)]
+            slopes = [np.float32(RINGING) * np.minimum(slope(a), slope(b)) for a, b in zip(wanted, made, strict=True)]
             luma = content(differences[0], slopes[0], floor, (SPOT, STREAK))
             chroma = [content(one, edges, floor) for one, edges in zip(differences[1:], slopes[1:], strict=True)]
             lasting = content(mean.update(differences[0] - luma, made[0]), slopes[0], floor)

@@ -140,7 +140,7 @@ def estimate(estimator: DamageEstimator, frame: Frame, following: Frame | None =
 
 
 def sample_pairs(source: Source) -> Iterator[list[Frame]]:
-    """Yield one or two consecutive frames from evenly spread places; none of what can be read only once."""
+    """Yield one or two consecutive frames from evenly spread places; none of a non-seekable input."""
     info = source.info
     if info.path == PIPE or not isinstance(source, VideoSource | FolderSource):
         return

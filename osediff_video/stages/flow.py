@@ -16,7 +16,7 @@ FLOW_BYTES = 12
 
 
 class OpticalFlow(Stage):
-    """Set `Frame.motion`, and find repeated frames.
+    """Set `Frame.flow`, and find repeated frames.
 
     estimate: None only finds those. rough: see `motion`. wanted: for live video, whether the present frame needs flow.
     """
@@ -35,7 +35,9 @@ class OpticalFlow(Stage):
     def run(self, frames: Iterator[Frame]) -> Iterator[Frame]:
         for found in with_optical_flow(frames, 0, self.estimate, self.wanted, self.threads, self.rough):
             step = replace(model_input(found.frame), motion=found.motion, repeated=found.repeated)
-            yield as_frame(replace(step, frame=replace(step.frame, motion=found.motion)))
+            if motion := found.motion:
+                step = replace(step, frame=replace(step.frame, flow=motion.flow, flow_confidence=motion.confidence))
+            yield as_frame(step)
 
 
 def flow_estimator(options: VideoOptions, upscaler: Upscaler) -> Estimator:

@@ -69,7 +69,7 @@ class Fusion(Stage):
 def scene_prompts(plan: VideoPlan, upscaler: Upscaler, scenes: Scenes, job: Job | None) -> list[ShotPrompt] | None:
     """Read the video once for the prompt of each scene, unless the job has stored them.
 
-    Returns None where all frames have the same prompt, and for a video that can be read only once.
+    Returns None where all frames have the same prompt, and for a non-seekable input.
     """
     prompter = upscaler.prompter
     if prompter is None or plan.path == PIPE:

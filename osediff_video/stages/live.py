@@ -1,4 +1,4 @@
-"""Keep up with live video with a single-image model: each frame is made in the mode that `Pace` chooses."""
+"""Keep up with live video: each frame is made in the mode that `Pace` chooses, at worst by a resize."""
 
 import time
 from collections.abc import Iterable, Iterator
@@ -9,16 +9,21 @@ from typing import Any
 import cv2
 import numpy as np
 
+from image_core.compact.doubler import FrameInput
+from image_core.compact.upscaler import CompactUpscaler
 from image_core.device.scheduler import Pending
-from image_core.device.transfer import upload
+from image_core.device.workers import Workers
 from image_core.images import ImageArray
 from image_core.upscalers.interface import Prediction, Request, Size, Upscaler
+from osediff_video.plan import VideoPlan
 from osediff_video.prefetch import prefetch
 from osediff_video.shots.overrides import SceneOverrides
 from osediff_video.stage import Format
 from osediff_video.stages.model import Model, request_of
-from osediff_video.stages.pace import FAST, FULL, RESIZED, Pace
+from osediff_video.stages.pace import FAST, FULL, RESIZED, Clock, Pace
+from osediff_video.stages.recurrent import Recurrence, SettingsOf
 from osediff_video.temporal.model_input import ModelInput, Predicted
+from osediff_video.types import Frame
 
 ROUNDS = 3
 """How often each mode is timed at the start."""
@@ -84,8 +89,43 @@ class LiveModel(Model):
             upscaler = without_unet(upscaler) or upscaler
         began = now()
         pending = upscaler.submit(request_of(step, upscaler), self.size)
-        pending.future.add_done_callback(lambda _: self.pace.took(mode, now() - began, waiting))
+        pending.future.add_done_callback(lambda _: self.pace.record_latency(mode, now() - began, waiting))
         return pending
+
+
+class LiveRecurrence(Recurrence):
+    """Run the compact network for a pipe, which has no segments. Measures first what a frame takes here."""
+
+    restarts = False
+    pace: Pace
+
+    def __init__(
+        self, plan: VideoPlan, upscaler: CompactUpscaler, settings_of: SettingsOf, size: Size, workers: Workers
+    ) -> None:
+        super().__init__(plan, upscaler, settings_of, size, workers)
+        self.clock = Clock()
+        costs = {FULL: min(self.trial_s(), self.trial_s()), RESIZED: 0.0}
+        self.pace = Pace(plan.options.latency_s, 1, costs, float(1 / plan.info.frame_rate), clock=self.clock)
+
+    def trial_s(self) -> float:
+        rows, columns = (-(-side // 4) * 2 for side in (self.plan.info.height, self.plan.info.width))
+        luma, chroma = np.zeros((2 * rows, 2 * columns), np.float32), np.zeros((2, rows, columns), np.float32)
+        began = self.clock.now()
+        self.upscaler.double(FrameInput(luma, chroma, buffers=self.buffers), self.size)
+        return self.clock.now() - began
+
+    def wants_flow(self) -> bool:
+        return self.pace.mode != RESIZED
+
+    def run(self, frames: Iterator[Frame]) -> Iterator[Frame]:
+        clock, pace, last = self.clock, self.pace, None
+        for current, following in self.paired(frames):
+            began, left_s = clock.now(), pace.time_left(current.frame.index)
+            last = self.step(current, following, last) if pace.choose(began, left_s, 0) == FULL else None
+            if last is not None and not current.repeated:
+                pace.record_latency(FULL, clock.now() - began, 0)
+            clock.predicted(current.frame.index)
+            yield self.result(current, None if last is None else last.doubled)
 
 
 def without_unet(upscaler: Upscaler) -> Upscaler | None:
@@ -114,4 +154,6 @@ def resized(image: ImageArray, size: Size, upscaler: Upscaler) -> Prediction:
     large = cv2.resize(image, size[::-1], interpolation=cv2.INTER_CUBIC)
     if upscaler.device_type == "cpu":
         return Prediction(large)
+    from image_core.device.transfer import upload  # imports torch
+
     return Prediction(upload([large], upscaler.device)[0], source=upload([image], upscaler.device)[0])

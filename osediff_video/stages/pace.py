@@ -169,7 +169,7 @@ class Pace:
             self.changes += self.mode != RESIZED
             self.mode, self.recovering_since = RESIZED, None
 
-    def took(self, mode: int, seconds: float, waiting: int) -> None:
+    def record_latency(self, mode: int, seconds: float, waiting: int) -> None:
         """Note how long a frame took from its beginning. waiting: what `choose` was told."""
         with self.lock:
             self.costs[mode] = 0.8 * self.costs[mode] + 0.2 * seconds / self.turns(waiting)

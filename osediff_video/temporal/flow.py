@@ -4,6 +4,7 @@ import functools
 import threading
 from collections import deque
 from collections.abc import Callable
+from dataclasses import dataclass
 from typing import Any
 
 import cv2
@@ -13,7 +14,6 @@ from numpy.typing import NDArray
 from image_core.device.processor import cores
 from image_core.images import to_eight_bit
 from osediff_video.types import ImageArray
-from osediff_video.types.frame import Motion
 
 Flow = NDArray[np.float32]
 """(H, W, 2): for every pixel, by how many pixels right and down it is found in the other frame."""
@@ -39,6 +39,22 @@ COARSE_PX = 4
 SAME_LIGHT = 2 / 255
 NOISE_TO_TAU = 3.0
 SMALLEST_TAU, LARGEST_TAU = 10 / 255, 16 / 255  # less keeps what a codec makes flicker; more leaves ghosts
+
+
+@dataclass(frozen=True)
+class Motion:
+    """Describe the optical flow from a frame back to the previous one, in source pixels.
+
+    flow: (H, W, 2).
+    confidence: (H, W) in [0, 1].
+    noise: the median high-frequency difference of the frames, in 8-bit code values.
+    light: how much the brightness of the whole frame changes, as in a fade, in 8-bit code values.
+    """
+
+    flow: Flow
+    confidence: NDArray[np.float32]
+    noise: float = 0.0
+    light: float = 0.0
 
 
 def dis_flow(source: ImageArray, target: ImageArray, halvings: int = 0) -> Flow:

@@ -20,22 +20,6 @@ Samples = ImageArray | Planes
 """A picture in integer code values, in main memory."""
 
 
-@dataclass(frozen=True)
-class Motion:
-    """Describe the optical flow from a frame back to the previous one, in source pixels.
-
-    flow: (H, W, 2): by how many pixels right and down each pixel is found in the previous frame.
-    confidence: (H, W) in [0, 1].
-    noise: the median high-frequency difference of the frames, in 8-bit code values.
-    light: how much the brightness of the whole frame changes, as in a fade, in 8-bit code values.
-    """
-
-    flow: NDArray[np.float32]
-    confidence: NDArray[np.float32]
-    noise: float = 0.0
-    light: float = 0.0
-
-
 class Unrounded:
     """Hold a stage's result as it was computed, on a CPU or a GPU, until another stage or the encoder asks for it."""
 
@@ -74,8 +58,9 @@ class Frame:
         what models lose: that a picture is grey, and values outside RGB.
     damage: what was found in its scene, for the automatic controls; None where nothing is known.
     index: the number of its source frame, from 0.
-    motion: the optical flow of the source; None for the first frame of a scene, a repeated frame, and in a chain where
-        no stage uses it.
+    flow: (h, w, 2): by how many pixels right and down each pixel of the source is found in the previous frame. None
+        for the first frame of a scene, for a repeated frame, and unless a stage sets `uses_flow`.
+    flow_confidence: (h, w) from 0 to 1, with `flow`.
     boundary: a resumed job may begin or end the present stage here.
     side: what stages hand to later ones, by its type.
     """
@@ -90,7 +75,8 @@ class Frame:
     original: Samples
     damage: Controls | None
     index: int
-    motion: Motion | None
+    flow: NDArray[np.float32] | None
+    flow_confidence: NDArray[np.float32] | None
     boundary: bool
     side: Mapping[type, Any]
 
@@ -110,7 +96,8 @@ class Frame:
         treatment: int | None = None,
         damage: Controls | None = None,
         index: int = 0,
-        motion: Motion | None = None,
+        flow: NDArray[np.float32] | None = None,
+        flow_confidence: NDArray[np.float32] | None = None,
         boundary: bool = False,
         side: Mapping[type, Any] | None = None,
     ) -> None:
@@ -120,7 +107,7 @@ class Frame:
             raise ValueError("a frame needs either an image or planes")
         vars(self).update(pixels=pixels, original=pixels if original is None else original, pts=pts, duration=duration)
         vars(self).update(alpha=alpha, cut=cut, settings_index=settings_index, captions=captions, damage=damage)
-        vars(self).update(index=index, motion=motion, boundary=boundary, side=side or {})
+        vars(self).update(index=index, flow=flow, flow_confidence=flow_confidence, boundary=boundary, side=side or {})
 
     treatment = property(lambda self: self.settings_index)
 

@@ -30,7 +30,7 @@ def test_a_frame_with_its_flow_is_as_large_as_counted():
     frames = [Frame(image, 0), Frame(np.roll(image, 1, 0), 1)]
     stage = OpticalFlow(format_of(frames[0]), dis_flow)
     _, frame = through(stage, frames)
-    assert frame.motion.flow.nbytes + frame.motion.confidence.nbytes == stage.frame_bytes
+    assert frame.flow.nbytes + frame.flow_confidence.nbytes == stage.frame_bytes
 
 
 @pytest.mark.parametrize(("item_bytes", "most"), [(1000, MOST_QUEUED + 1), (QUEUE_BYTES, 2), (QUEUE_BYTES + 1, 0)])

@@ -108,7 +108,7 @@ def test_frames_that_wait_count_and_what_they_took_is_learnt():
     assert live.choose(0.0, 0.06, 1) == FULL and live.choose(0.0, 0.06, 3) == FAST
     learnt = pace()
     for _ in range(30):
-        learnt.took(FULL, 0.4, waiting=1)  # it waited for one: 0.2 s each
+        learnt.record_latency(FULL, 0.4, waiting=1)  # it waited for one: 0.2 s each
     assert learnt.costs[FULL] == pytest.approx(0.2, rel=0.01) and not learnt.keeps_up(FULL)
     learnt.mode = RESIZED
     for n in range(800):  # the machine may be free again: it is tried after a while

@@ -259,7 +259,7 @@ def test_tones_that_came_from_other_frames_go(generator, kept, place):
 
 def test_what_waits_for_the_encoder_is_one_image(video):
     for _, frame in pipeline_for(plan_of(video), PlainResize()).frames():
-        assert not frame.side and frame.motion is None and frame.pixels.dtype == np.uint8
+        assert not frame.side and frame.flow is None and frame.pixels.dtype == np.uint8
 
 
 @pytest.mark.parametrize(("least_pixels", "times"), [(0, 3), (3 * 16 * 24, 2), (10**9, 0)])

@@ -7,7 +7,7 @@ import numpy as np
 import pytest
 
 from osediff_video import Encoding, UpscaleOptions, VideoOptions, upscale
-from osediff_video.stages import live_recurrent
+from osediff_video.stages import live as live_stages
 from osediff_video.stages.pace import Clock
 from osediff_video.types import Frame
 from tests.support.tiny_compact import pan, write_clip
@@ -18,7 +18,7 @@ FRAMES = 8
 @pytest.fixture
 def piped(tmp_path, monkeypatch, capsysbinary):
     """Return what pipes a clip, and gives the frames and the counts. cost_s: of each frame in the network."""
-    source, live = write_clip(tmp_path / "in.mkv", pan(FRAMES, 32, 48)), live_recurrent.LiveRecurrence
+    source, live = write_clip(tmp_path / "in.mkv", pan(FRAMES, 32, 48)), live_stages.LiveRecurrence
     step = live.step
 
     def run(trial_s=None, cost_s=0.0, strength=1.0):
@@ -28,7 +28,7 @@ def piped(tmp_path, monkeypatch, capsysbinary):
             now[0] += cost_s
             return step(*arguments)
 
-        monkeypatch.setattr(live_recurrent, "Clock", partial(Clock, lambda: now[0]))
+        monkeypatch.setattr(live_stages, "Clock", partial(Clock, lambda: now[0]))
         monkeypatch.setattr(live, "step", timed)
         if trial_s:
             monkeypatch.setattr(live, "trial_s", lambda _: trial_s)

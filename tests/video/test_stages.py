@@ -232,7 +232,7 @@ def test_frames_carry_their_source_and_its_flow(tmp_path, temporal, recurrent):
     made = list(upscale_frames(images, model=model, scale=2, video=VideoOptions(temporal=temporal), stages=[stage]))
     assert [frame.size for frame in seen] == [(96, 128)] * 3 and made[0].dtype == np.uint8
     assert all(np.array_equal(frame.source.image, image) for frame, image in zip(seen, images, strict=True))
-    assert seen[0].motion is None and np.median(seen[2].motion.flow, (0, 1)) == pytest.approx((2, 0), abs=0.2)
+    assert seen[0].flow is None and np.median(seen[2].flow, (0, 1)) == pytest.approx((2, 0), abs=0.2)
 
 
 @pytest.mark.parametrize("model", ["lite-x2", "lite"])
