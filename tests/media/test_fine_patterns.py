@@ -72,6 +72,7 @@ PROGRESSIVE = {
     "slats in a tilt": lambda: slats("tilt", 2.15, slope=0.05),
     "slats in a pan": lambda: slats("pan", 2.5, 50, slope=0.05),
     "a small louvre": lambda: slats("shake", 2.3, 50, (24, 40)),
+    "slanted slats": lambda: slats("shake", 2, size=(80, 120), slope=0.05),
     "blinds all over": lambda: slats("tilt", 2.5, size=(400, 400)),
     "checkerboard": lambda: game("checkerboard", 3),
     "checkerboard, diagonally": lambda: game("checkerboard", 1, 1),

@@ -5,6 +5,7 @@ the picture over time: it is no larger than the change from frame to frame, and 
 measured after a vertical low-pass filter, which removes the alternation.
 """
 
+import itertools
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 from typing import NamedTuple, cast
@@ -71,18 +72,25 @@ def comb_correlation(before: Luma, luma: Luma, after: Luma) -> Correlation:
     return Correlation(float(total), int(combed.sum()), int(patterns.sum()))
 
 
-def aligns_fields(band: Luma, before: Luma, after: Luma, columns: NDArray[np.bool_]) -> bool:
-    """Return whether the fields of a band fit far better with half of its sideways step between them.
+def is_steady_ticker(band: Luma, frames: Sequence[Luma], columns: NDArray[np.bool_]) -> bool:
+    """Return whether a band moves sideways at a steady pace, and its fields fit far better with half a step between.
 
-    before, after: the band in two consecutive frames. columns: those that count.
+    frames: the band in consecutive frames. columns: those that count.
     """
+
+    def step_between(before: Luma, after: Luma) -> int:
+        reach = max(32, band.shape[1] // 30)
+        return min(
+            range(-reach, reach + 1), key=lambda px: cv2.absdiff(np.roll(before, px, 1), after)[:, columns].sum()
+        )
 
     def misfit_at(right: int) -> float:
         both = weave(band, np.roll(band, right, 1)).astype(np.float32)
         return float(np.square(np.diff(both, 2, 0))[:, columns].sum())
 
-    reach = max(32, band.shape[1] // 30)
-    step = min(range(-reach, reach + 1), key=lambda px: cv2.absdiff(np.roll(before, px, 1), after)[:, columns].sum())
+    step, *others = itertools.starmap(step_between, itertools.pairwise(frames))
+    if any(abs(other - step) > 1 for other in others):
+        return False
     best, opposite = sorted(min(misfit_at(px // 2), misfit_at(-(-px // 2))) for px in (step, -step))
     # the rows of a checkerboard fit with a shift in either direction
     return best < ALIGNED * min(misfit_at(0), opposite) and opposite > misfit_at(0) / 2
@@ -121,7 +129,10 @@ class StrictEvidence(Evidence):
         return self.shows_motion([other for other, _ in self.around(number, WITNESSES)])
 
     def confirms_ticker(self, step: int, top: int, bottom: int, blocks: Mask, row: int) -> bool:
-        images = weave(self.gray(top), self.gray(bottom)), self.gray(step), self.gray(step + 1)
-        first = row * len(images[0]) // len(blocks) // 2 * 2
-        columns = blocks[row][np.arange(images[0].shape[1]) * blocks.shape[1] // images[0].shape[1]]
-        return aligns_fields(*(one[max(0, first - 2) : first + BLOCK[0] + 2] for one in images), columns)
+        start = step - 1 if step - 1 in self.frames else step
+        frames = [self.gray(number) for number in range(start, start + 3) if number in self.frames]
+        height, width = frames[0].shape
+        first = row * height // len(blocks) // 2 * 2
+        rows, columns = slice(max(0, first - 2), first + BLOCK[0] + 2), np.arange(width) * blocks.shape[1] // width
+        band = weave(self.gray(top), self.gray(bottom))[rows]
+        return is_steady_ticker(band, [frame[rows] for frame in frames], blocks[row][columns])
