@@ -25,7 +25,7 @@ from tests.test_docs import PAGES, ROOT, blocks, commands_of, read
 
 SMALLER = {
     "1080p": "72p", "720p": "54p", "4k": "96p", "300x120+640+200": "16x16+4+4", "0-449": "0",
-    "450-899": "1", "22:00-07:00": "00:00-23:59",
+    "450-899": "1", "22:00-07:00": "00:00-23:59", "704x472+8+0": "60x40+2+0",
 }  # fmt: skip
 """Values that are replaced, so that a command takes seconds."""
 
