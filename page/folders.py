@@ -36,7 +36,10 @@ class Folders:
             words = words[1:-1]  # as Windows copies a path
         if not words or "\0" in words:
             raise MediaError("enter the path of a video, an image or an image sequence, or drop a file")
-        path = self.roots[0] / os.path.expanduser(words)  # noqa: PTH111 - leaves ~clip.mp4 alone, where pathlib raises
+        # Windows would take ~clip.mp4 for the home of a user clip.mp4
+        if os.name != "nt" or Path(words).parts[:1] == ("~",):
+            words = os.path.expanduser(words)  # noqa: PTH111 - leaves ~clip.mp4 alone, where pathlib raises
+        path = self.roots[0] / words
         try:
             place = path.resolve()
         except (OSError, RuntimeError) as error:  # a circle of links, a name too long

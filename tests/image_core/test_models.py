@@ -221,6 +221,13 @@ def test_auto_passes_over_a_damaged_model(remaining, monkeypatch):
     assert len(messages) == 1 and "sd21 is skipped" in messages[0]
 
 
+def test_auto_takes_the_compact_model_where_lite_is_damaged(remaining):
+    (remaining / "lite").mkdir()
+    (remaining / "lite" / "bundle.json").write_text("{}")
+    messages = []
+    assert find_model("auto", messages.append).config.name == "lite-x2" and "lite is skipped" in messages[0]
+
+
 def test_a_large_model_on_a_cpu_says_what_it_takes(tiny_bundle):
     from osediff_video import load_upscaler
 
