@@ -171,7 +171,7 @@ class VideoOptions:
     )
     grain: float = option(
         0.0, help="Fine luma grain to add last, as its deviation in 8-bit code values: about 1.5 hides waxy skin and "
-        "foliage. Black bars and flat graphics get none.", range=(0, 10), per_scene=True,
+        "foliage. Black bars and flat graphics get none.", range=(0, 10), rare=True, per_scene=True,
     )
     detection: int = option(
         2, help="Version of the rules by which deinterlace and crop \"auto\" decide. Unfinished work keeps its own.",
