@@ -4,7 +4,6 @@ from dataclasses import replace
 from fractions import Fraction
 
 import av
-import numpy as np
 from av.audio.codeccontext import AudioCodecContext
 from av.audio.frame import AudioFrame
 from av.audio.layout import AudioLayout
@@ -70,7 +69,7 @@ def trimmed(frame: AudioFrame, cut: Cut) -> AudioFrame | None:
     if end <= first:
         return None
     step = 1 if frame.format.is_planar else frame.layout.nb_channels
-    samples = np.ascontiguousarray(frame.to_ndarray()[:, first * step : end * step])
+    samples = frame.to_ndarray()[:, first * step : end * step].copy()
     part = AudioFrame.from_ndarray(samples, frame.format.name, frame.layout.name)
     part.rate, part.time_base, part.pts = frame.rate, frame.time_base, frame.pts + first
     return part

@@ -101,7 +101,7 @@ class CroppedSource:
     def frames(self, skip: int = 0, bookmark: Bookmark | None = None) -> Iterator[Frame]:  # noqa: ARG002 - as `Source`
         """Yield every frame after the first `skip`."""
         for frame in self.whole.frames(skip):
-            whole, alpha = frame.pixels, None if frame.alpha is None else self.margins(frame.alpha)
+            whole, alpha = frame.samples, None if frame.alpha is None else self.margins(frame.alpha)
             pixels = whole.cropped(self.margins) if isinstance(whole, Planes) else self.margins(whole)
             yield replace(frame, pixels=pixels, original=pixels, alpha=alpha)
 
