@@ -1,6 +1,7 @@
 """Real workers on a real Ray cluster of several node processes on this machine, and the loss of each of them."""
 
 import signal
+from contextlib import suppress
 from fractions import Fraction
 
 import psutil
@@ -8,7 +9,7 @@ import pytest
 
 from tests.farm.test_stretches import everything
 from tests.support.media_files import write_video
-from tests.support.ray_nodes import cluster, end, finished, on_cluster, said, upscale, wait_until
+from tests.support.ray_nodes import cluster, end, finished, on_cluster, said, suspended, upscale, wait_until
 
 pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore")]
 
@@ -71,16 +72,21 @@ def test_a_killed_worker_and_a_killed_node(nodes, video, whole, tmp_path):
 
 
 def test_a_node_that_joins_late_takes_part_and_another_processor_does_not(nodes, video, tmp_path):
-    larger = ["--scale", "5"]  # long enough for a node to start and load the model meanwhile
+    with_torch = ["--model", "lite"]
     nodes.join("a")
     target = tmp_path / "a.mkv"
-    driver = upscale(video, target, *larger, *on_cluster(nodes, "--ship-input"))
-    wait_until(lambda: nodes.workers("a"), driver)
+    driver = upscale(video, target, *with_torch, *on_cluster(nodes, "--ship-input"))
+    wait_until(lambda: finished(target), driver)
+    first = suspended(nodes, "a", driver)  # or the job is over before a node has started
     nodes.join("old", ATEN_CPU_CAPABILITY="default")
+    wait_until(lambda: "processor is DEFAULT" in said(driver), driver)
+    made = finished(target)
     nodes.join("late")
-    wait_until(lambda: nodes.workers("late"), driver)
-    assert "processor is DEFAULT" in end(driver)
-    end(upscale(video, tmp_path / "whole.mkv", *larger))
+    wait_until(lambda: driver.poll() is not None or finished(target) > made)
+    with suppress(psutil.NoSuchProcess):
+        first.resume()
+    end(driver)
+    end(upscale(video, tmp_path / "whole.mkv", *with_torch))
     assert everything(target) == everything(tmp_path / "whole.mkv")
 
 

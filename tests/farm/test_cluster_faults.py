@@ -27,6 +27,7 @@ from tests.support.ray_nodes import (
     on_cluster,
     pretend,
     said,
+    suspended,
     upscale,
     wait_until,
 )
@@ -85,14 +86,6 @@ def small_disk(folder, size):
         yield folder
     finally:
         subprocess.run(["umount", "-l", str(folder)], check=True)
-
-
-def suspended(nodes, name, driver):
-    """Stop the worker of a node as soon as it is there; returns it."""
-    wait_until(lambda: nodes.workers(name), driver)
-    [worker] = nodes.workers(name)
-    worker.suspend()
-    return worker
 
 
 def test_a_node_with_a_full_disk_gets_no_more_work(nodes, video, whole, tmp_path):
@@ -177,7 +170,9 @@ def test_a_segment_larger_than_the_memory_for_objects_passes_through_it(nodes, t
     times = [1024 * number for number in range(50)]  # four seconds: one segment
     video = write_video(tmp_path / "in.mkv", times, images=images, size=(180, 320))
     target, seen = tmp_path / "a.mkv", []
-    driver = upscale(video, target, *on_cluster(nodes), "--scale", "6")
+    driver = upscale(
+        video, target, *on_cluster(nodes), "--model", "lite-x2-fast", "--scale", "4", "--pix-fmt", "yuv444p16le"
+    )
     while driver.poll() is None:
         seen.append(max(nodes.store_bytes(name) for name in nodes.roots))
         assert not nodes.spilled()
@@ -191,6 +186,8 @@ def test_two_commands_on_one_job_and_a_job_of_another_input(nodes, video, whole,
     target = tmp_path / "a.mkv"
     driver = upscale(video, target, *on_cluster(nodes))
     wait_until(lambda: finished(target), driver)
+    for name in ("good", "second"):  # or the job is over before the second command has started
+        suspended(nodes, name, driver)
     second = upscale(video, target, "--workers", "1")
     assert second.wait(timeout=PATIENCE_S) == 1 and "Traceback" not in said(second), said(second)
     os.kill(driver.pid, signal.SIGINT)

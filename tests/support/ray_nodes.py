@@ -182,6 +182,14 @@ def wait_until(condition, process=None):
         time.sleep(0.05)
 
 
+def suspended(nodes, name, driver):
+    """Stop the worker of a node as soon as it is there; returns it."""
+    wait_until(lambda: nodes.workers(name), driver)
+    [worker] = nodes.workers(name)
+    worker.suspend()
+    return worker
+
+
 def end(process):
     """Wait for the end of the command, which must be a good one, and return what it said."""
     process.wait(timeout=PATIENCE_S)
