@@ -36,4 +36,4 @@ def windows_arguments(arguments: Sequence[str]) -> Iterator[str]:
         if variable and not Path(variable[0]).exists():
             argument = os.path.expanduser(os.path.expandvars(variable[0])) + argument[variable.end() :]  # noqa: PTH111
         matches = matching(argument) if "*" in argument or "?" in argument else []
-        yield from map(str, matches or [argument])
+        yield from [str(path) for path in matches] or [argument]
