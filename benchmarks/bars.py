@@ -27,7 +27,7 @@ import torch
 
 from benchmarks.bar_sets import SETS, Sample
 from benchmarks.bar_sheets import row, write_sheet
-from benchmarks.methods import PEER, SCALE, Method, bicubic, checkpoint, model, peer, x4plus
+from benchmarks.methods import PEER, SCALE, Method, bicubic, checkpoint, model, peer, stamp_of, x4plus
 from image_core.images import ImageArray, to_tensor
 from osediff_video.metrics.artifacts import chroma_rims, error_flicker, hatch
 from osediff_video.metrics.contours import contour_score
@@ -140,7 +140,8 @@ def main() -> None:
         samples = list(SETS[kind](arguments.data, arguments.each))
         sheet = arguments.sheets / f"{kind.replace(' ', '_')}.jpg" if arguments.sheets else None
         for name, found in compare(methods, samples, distance, sheet, arguments.seconds).items():
-            print(json.dumps({"set": kind, "samples": len(samples), "method": name, **found, **machine()}), flush=True)
+            line = {"set": kind, "samples": len(samples), "method": name, **found, **machine()}
+            print(json.dumps(line | stamp_of(name, "image", engine="torch")), flush=True)
 
 
 if __name__ == "__main__":

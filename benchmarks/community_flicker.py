@@ -24,15 +24,12 @@ from PIL import Image
 
 from benchmarks.bars import Distance, vgg_distance
 from benchmarks.low_quality import ImageArrays, good_frames, through_h264
+from benchmarks.stamp import stamp
 from image_core.images import resize_bicubic
-from osediff_video import Upscaler, VideoOptions, load_upscaler
+from osediff_video import Upscaler, VideoOptions, load_upscaler, upscale_frames
 from osediff_video.metrics.image import gradient, luma
 from osediff_video.metrics.video import dense_flow, still_or_seen
-from osediff_video.restorers.inference import request_of
-from osediff_video.temporal.blend import blend_frames, choose_blend
-from osediff_video.temporal.flow import dis_flow, warp
-from osediff_video.temporal.model_input import with_optical_flow
-from osediff_video.types import Frame
+from osediff_video.temporal.flow import warp
 
 GOOD = [
     "clips/sam2_01_dog.mp4",
@@ -59,12 +56,10 @@ def damaged(truth: ImageArrays, scale: int) -> ImageArrays:
 
 def results_of(source: ImageArrays, upscaler: Upscaler, strengths: list[float]) -> dict[float, ImageArrays]:
     """Return the frames by the strength of the blend; 0 is the plain model."""
-    steps = with_optical_flow([Frame(image, number) for number, image in enumerate(source)], 0, dis_flow)
-    done = [step.with_prediction(upscaler.predict([request_of(step, upscaler)])[0]) for step in steps]
-    results = {0.0: [step.prediction.image for step in done]}
-    for strength in strengths:
-        blend = choose_blend(VideoOptions(temporal_strength=strength), upscaler)
-        results[strength] = [image for _, image in blend_frames(done, lambda _, blend=blend: blend, 10**9)]
+    results = {}
+    for strength in (0.0, *strengths):
+        video = VideoOptions(temporal_strength=strength, cuts="off") if strength else VideoOptions(temporal="off")
+        results[strength] = list(upscale_frames(source, model=upscaler, video=video))
     return {strength: frames[SETTLED:] for strength, frames in results.items()}
 
 
@@ -121,7 +116,7 @@ def main() -> None:
                 values = [row[strength][key] for row in rows]
                 summary = statistics.mean(values), statistics.median(values), min(values), max(values)
                 line[key] = dict(zip(("mean", "median", "least", "most"), np.round(summary, 3).tolist(), strict=True))
-            print(json.dumps(line), flush=True)
+            print(json.dumps(line | stamp(file, temporal_strength=strength, cuts="off")), flush=True)
 
 
 if __name__ == "__main__":

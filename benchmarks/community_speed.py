@@ -33,6 +33,7 @@ from safetensors.torch import save_file
 from spandrel.architectures import ESRGAN, PLKSR, RCAN, SPAN, Compact
 from torch import nn
 
+from benchmarks.stamp import stamp
 from image_core.backends.kernel.feedforward import SPAN_BLOCKS, Conv
 from image_core.backends.vulkan.graph import GraphWriter
 from image_core.community.onnx_graph import read_graph
@@ -161,7 +162,7 @@ def against(clip: Path, file: Path, frames: int, turns: int, folder: Path) -> di
         "error": {"mean": round(errors["ours"].mean(), 3), "most": int(errors["ours"].max())},
     }
     row |= {"ours_s": round(ours, 1), "loop_s": round(loop, 1), "ratio": round(loop / ours, 2)}
-    return row | {"ratio_after_first": round((loop - first[1]) / (ours - first[0]), 2)}
+    return row | {"ratio_after_first": round((loop - first[1]) / (ours - first[0]), 2)} | stamp(file)
 
 
 def relative(folder: Path) -> dict[str, float]:

@@ -12,7 +12,7 @@ from pathlib import Path
 import numpy as np
 
 from benchmarks.encoded_clips import CLIPS, HEIGHT, WIDTH, decoded, ground_truth, scaled
-from benchmarks.restoration import SOURCES, ours, scores, write_damaged
+from benchmarks.restoration import SOURCES, ours, scores, stamp_of, write_damaged
 from benchmarks.small_factors import Frames
 
 DAMAGE = {
@@ -58,7 +58,8 @@ def main() -> None:
             means = np.mean([measure(model, scale, control, truth, Path(folder)) for truth in truths], 0).round(2)
         for value, row in zip(VALUES, means.tolist(), strict=True):
             figures = dict(zip(("luma_db", "flicker", "detail"), row, strict=True))
-            print(json.dumps({"scale": scale, "control": control, "value": value, **figures}), flush=True)
+            used = stamp_of(f"{model},{OTHERS},{control}={value}", scale)
+            print(json.dumps({"scale": scale, "control": control, "value": value, **figures, **used}), flush=True)
 
 
 if __name__ == "__main__":

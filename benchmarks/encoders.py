@@ -16,6 +16,7 @@ import cv2
 import numpy as np
 
 from benchmarks.encoded_clips import CLIPS, decoded, planes, scaled
+from benchmarks.stamp import stamp
 from osediff_video import Encoding, probe, upscale
 from osediff_video.media.writing.encoder import add_video, plan_encoder
 from osediff_video.media.yuv import depth_of, samples
@@ -82,7 +83,7 @@ def main() -> None:
             found = [measure(*clip, encoding, Path(folder, "encoded.mkv")) for clip in clips]
             means = {key: round(float(np.mean([one[key] for one in found])), 2) for key in found[0]}
             by_clip = {name: round(one["vmaf"], 2) for name, one in zip(NAMES, found, strict=True)}
-            print(json.dumps({"setting": setting, **means, "vmaf_by_clip": by_clip}), flush=True)
+            print(json.dumps({"setting": setting, **means, "vmaf_by_clip": by_clip, **stamp("lite-x2")}), flush=True)
 
 
 if __name__ == "__main__":

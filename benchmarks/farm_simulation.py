@@ -12,6 +12,8 @@ import random
 from dataclasses import dataclass, fields, replace
 from typing import Any
 
+from benchmarks.stamp import stamp
+
 SEGMENT_S = 4.0
 
 
@@ -111,7 +113,7 @@ def main() -> None:
         parser.add_argument(f"--{field.name}", type=type(field.default))
     given = {name: value for name, value in vars(parser.parse_args()).items() if value is not None}
     for name, case in ({"yours": Case(**given)} if given else cases()).items():
-        print(json.dumps({"case": name, **simulate(case)}), flush=True)
+        print(json.dumps({"case": name, **simulate(case), **stamp(None)}), flush=True)
 
 
 if __name__ == "__main__":

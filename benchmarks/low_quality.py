@@ -1,4 +1,4 @@
-"""Good clips made bad: what the benchmarks of steadiness upscale."""
+"""Good clips made bad: what `benchmarks.community_flicker` upscales."""
 
 import tempfile
 from fractions import Fraction
@@ -12,7 +12,7 @@ from image_core.images import ImageArray
 from osediff_video.media.probe import probe
 from osediff_video.media.reading.reader import VideoSource
 
-SCALE, BLUR, NOISE, CRF = 4, 1.6, 6.0, 28
+CRF = 28
 LARGEST_PX = 800
 ImageArrays = list[ImageArray]
 
@@ -29,16 +29,6 @@ def good_frames(path: Path, count: int) -> ImageArrays:
         if len(result) == count:
             break
     return result
-
-
-def small_frames(good: ImageArrays, noise: float, h264: bool) -> ImageArrays:
-    """Blurred, a quarter of the size, with Gaussian noise fresh in every frame, and through H.264."""
-    draw, result = np.random.default_rng(0), []
-    for image in good:
-        blurred = cv2.GaussianBlur(image.astype(np.float32), (0, 0), BLUR)[::SCALE, ::SCALE]
-        noisy = blurred + draw.normal(0, noise, blurred.shape) if noise else blurred
-        result.append(np.clip(np.rint(noisy), 0, 255).astype(np.uint8))
-    return through_h264(result) if h264 else result
 
 
 def through_h264(frames: ImageArrays) -> ImageArrays:

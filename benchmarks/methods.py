@@ -7,6 +7,7 @@ from pathlib import Path
 
 import torch
 
+from benchmarks.stamp import Scope, stamp
 from image_core.images import ImageArray, resize_bicubic
 from image_core.options import UpscaleOptions
 from image_core.upscalers.by_name import load_upscaler
@@ -20,6 +21,17 @@ from train.state import read_run
 SCALE, PEER = 4, "realesr-general-x4v3"
 Method = Callable[[ImageArray], ImageArray]
 """From (H, W, 3) uint8 RGB to (4H, 4W, 3)."""
+
+
+def stamp_of(method: str, scope: Scope, **options: object) -> dict[str, object]:
+    """Return the stamp of a row. scope, options: of our own models; the peers see single images."""
+    if method in ("bicubic", "truth"):
+        return stamp(None)
+    if method in (PEER, "x4plus", "OSEDiff (published)"):
+        return stamp(method, "image" if method == PEER else None)
+    name, _, flag = method.partition(" ")
+    flags = {"--no-fuse": {"fuse": False}, "--fast": {"fast": True}}
+    return stamp(name, scope, scale=SCALE, **options, **flags.get(flag, {}))
 
 
 def bicubic(low: ImageArray) -> ImageArray:

@@ -15,14 +15,13 @@ import time
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
-from unittest.mock import patch
 
 import cv2
 import numpy as np
 
 from benchmarks.bars import machine, vgg_distance
 from benchmarks.drawn_pages import text_page
-from benchmarks.methods import PEER, bicubic, peer
+from benchmarks.methods import PEER, bicubic, peer, stamp_of
 from image_core.images import ImageArray
 from image_core.options import UpscaleOptions
 from osediff_video import VideoOptions, load_upscaler, upscale_frames
@@ -31,7 +30,6 @@ from osediff_video.media.probe import probe
 from osediff_video.media.reading.reader import VideoSource
 from osediff_video.metrics.artifacts import error_flicker, halos, hatch
 from osediff_video.metrics.image import luma, psnr
-from osediff_video.options import Temporal
 from train.data.encoders import encoder_options, transcode
 
 Images = Sequence[ImageArray]
@@ -107,15 +105,9 @@ def one_by_one(enlarged: Callable[[ImageArray], ImageArray]) -> Method:
     return lambda lows: [enlarged(low) for low in lows]
 
 
-def whole(name: str, fuse: bool, temporal: Temporal = "pixel") -> Method:
+def whole(name: str, fuse: bool) -> Method:
     upscaler = load_upscaler(name, UpscaleOptions(SCALE))
-    return lambda lows: list(upscale_frames(lows, model=upscaler, video=VideoOptions(fuse=fuse, temporal=temporal)))
-
-
-def variants(name: str) -> dict[str, Method]:
-    """Return a model with the latent blend, and without the hold, for which there is no option."""
-    without_hold = patch("osediff_video.temporal.neighbours.hold_for", lambda *_: None)(whole(name, True))
-    return {f"{name} --temporal latent": whole(name, True, "latent"), f"{name} without the hold": without_hold}
+    return lambda lows: list(upscale_frames(lows, model=upscaler, video=VideoOptions(fuse=fuse)))
 
 
 def measured(results: Images, truths: Images) -> dict[str, float]:
@@ -132,7 +124,6 @@ def main() -> None:
     parser.add_argument("--codings", nargs="+", choices=list(CODINGS), default=list(CODINGS), metavar="CODING")
     parser.add_argument("--vgg", action="store_true", help="needs pip install '.[train]'")
     parser.add_argument("--peer", action="store_true", help=f"also {PEER}")
-    parser.add_argument("--variants", action="store_true", help="of the last model: latent blend, no hold")
     parser.add_argument("--sheet", type=Path, help="write the last frames side by side, the truth at the right")
     arguments = parser.parse_args()
     methods: dict[str, Method] = {"bicubic": one_by_one(bicubic)}
@@ -140,7 +131,6 @@ def main() -> None:
     methods |= {
         f"{name}{'' if fuse else ' --no-fuse'}": whole(name, fuse) for name in arguments.model for fuse in (False, True)
     }
-    methods |= variants(arguments.model[-1]) if arguments.variants else {}
     distance, rows = vgg_distance() if arguments.vgg else None, []
     scores = defaultdict[tuple[str, str], list[dict[str, float]]](list)
     for name, truths in clips(arguments.data, arguments.sets):
@@ -159,7 +149,9 @@ def main() -> None:
             rows.append(np.concatenate([*shown, truths[-1]], 1))
     for (coding, method), each in scores.items():
         means = {key: round(float(np.mean([one[key] for one in each])), 3) for key in each[0]}
-        print(json.dumps({"clips": len(each), "coding": coding, "method": method, **means}))
+        print(
+            json.dumps({"clips": len(each), "coding": coding, "method": method, **means, **stamp_of(method, "video")})
+        )
     if arguments.sheet:
         cv2.imwrite(str(arguments.sheet), np.concatenate(rows)[..., ::-1], [cv2.IMWRITE_JPEG_QUALITY, 88])
 

@@ -17,8 +17,9 @@ import numpy as np
 
 from benchmarks.encoded_clips import CLIPS, HEIGHT, WIDTH, decoded, ground_truth, scaled
 from benchmarks.methods import PEER
-from benchmarks.small_factors import PEER_FRAMES, Frames, peer, perceptual_distance
-from image_core.controls import Controls
+from benchmarks.small_factors import PEER_FRAMES, Frames, mean_and_median, peer, perceptual_distance
+from benchmarks.stamp import stamp
+from image_core.controls import Controls, given_controls
 from osediff_video import Encoding, UpscaleOptions, VideoOptions, load_upscaler, upscale
 from train.data.encoders import encoder_options
 
@@ -30,7 +31,6 @@ SOURCES = {
         "chromashift=cbh=1:crh=1,unsharp=7:3:1.2,noise=alls=10:allf=t",
         20,
     ),
-    "clean": ("{reduce}", 23),
     "slight noise": ("{reduce},noise=alls=8:allf=t", 23),
     "strong noise": ("{reduce},noise=alls=20:allf=t", 20),
 }
@@ -60,6 +60,11 @@ def parse_method(method: str, scale: int = 2) -> tuple[str, UpscaleOptions]:
     controls = Controls()._asdict() if "off" in settings else {}
     controls |= {name: float(value) for name, _, value in (part.partition("=") for part in settings) if value}
     return model, UpscaleOptions(scale, **controls)
+
+
+def stamp_of(method: str, scale: int = 2) -> dict[str, object]:
+    model, options = parse_method(method, scale)
+    return stamp(model, scale=scale, deinterlace="off", **given_controls(options))
 
 
 def ours(method: str, found: list[str], scale: int = 2) -> Callable[[Path], Frames]:
@@ -94,8 +99,7 @@ def summary(ratios: dict[str, dict[str, float]]) -> dict[str, object]:
     }
     result: dict[str, object] = {}
     for name in next(iter(ratios.values())):
-        values = [units[name](own[name]) for own in ratios.values()]
-        result[name] = {"mean": round(float(np.mean(values)), 2), "median": round(float(np.median(values)), 2)}
+        result[name] = mean_and_median([units[name](own[name]) for own in ratios.values()])
     return result | {
         "luma_by_clip": {clip: round(float(units["luma"](own["luma"])), 2) for clip, own in ratios.items()}
     }
@@ -104,7 +108,7 @@ def summary(ratios: dict[str, dict[str, float]]) -> dict[str, object]:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--data", type=Path, required=True, help="see benchmarks/README.md")
-    parser.add_argument("--methods", nargs="+", default=["lite-x2", "lite-x2,off", PEER])
+    parser.add_argument("--methods", nargs="+", default=["lite-x2", PEER])
     parser.add_argument("--sources", nargs="+", choices=SOURCES, default=list(SOURCES))
     parser.add_argument("--clips", nargs="+", choices=CLIPS, default=list(CLIPS))
     parser.add_argument("--no-lpips", action="store_true", help="it takes most of the time")
@@ -131,7 +135,8 @@ def main() -> None:
                     chosen[name][clip] = list(found)
         for name in methods:
             more = {"found": chosen[name]} if arguments.found else {}
-            print(json.dumps({"source": source, "method": name, **summary(ratios[name]), **more}), flush=True)
+            row = {"source": source, "method": name, **summary(ratios[name]), **more}
+            print(json.dumps(row | (stamp(PEER, "image") if name == PEER else stamp_of(name))), flush=True)
 
 
 if __name__ == "__main__":

@@ -19,6 +19,7 @@ import cv2
 import numpy as np
 
 from benchmarks.encoded_clips import CLIPS, decoded, scaled
+from benchmarks.stamp import stamp
 from image_core.compact.upscaler import CompactUpscaler
 from image_core.device.own_process import keep_memory
 from osediff_video import Encoding, VideoOptions, load_upscaler, upscale
@@ -26,6 +27,7 @@ from osediff_video import Encoding, VideoOptions, load_upscaler, upscale
 Scene = Callable[[int], np.ndarray]
 """From the number of a frame to its RGB image."""
 
+SHOWN = ("drawing on twos", "drawing on threes", "lecture", "moving camera")
 LOSSLESS = Encoding("x264", crf=0, preset="ultrafast", pix_fmt="yuv420p")
 
 
@@ -123,19 +125,19 @@ PIXELS: list[int] = []
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--data", type=Path, required=True, help="see benchmarks/README.md")
-    parser.add_argument("--size", type=int, nargs=2, default=(1280, 720), help="of the result")
+    parser.add_argument("--size", type=int, nargs=2, default=(960, 540), help="of the result")
     parser.add_argument("--frames", type=int, default=48)
     parser.add_argument("--rounds", type=int, default=1)
-    parser.add_argument("--only", default="", help="a part of the name of a kind")
+    parser.add_argument("--kinds", nargs="+", default=SHOWN, help="by default those of the manual")
     given, double = parser.parse_args(), CompactUpscaler.double
     CompactUpscaler.double = lambda model, frame, size: PIXELS.append(frame.luma.size) or double(model, frame, size)
     keep_memory()
     for name, scene in scenes(given.data, *given.size, given.frames).items():
-        if given.only in name:
+        if name in given.kinds:
             frames = [av.VideoFrame.from_ndarray(scene(number), "rgb24") for number in range(given.frames)]
             with tempfile.TemporaryDirectory() as folder:
                 row = measure(scaled(frames, *given.size, "bicubic"), Path(folder), given.rounds)
-            print(json.dumps({"video": name, **row}), flush=True)
+            print(json.dumps({"video": name, **row, **stamp("lite-x2")}), flush=True)
 
 
 if __name__ == "__main__":

@@ -21,22 +21,35 @@ import torch
 from benchmarks.encoded_clips import CASES, CLIPS, HEIGHT, WIDTH, decoded, ground_truth, planes, scaled, write_reduced
 from benchmarks.methods import PEER
 from benchmarks.methods import peer as general
+from benchmarks.stamp import stamp
 from osediff_video import Encoding, VideoOptions, load_upscaler, upscale
 from osediff_video.metrics.vmaf import Vmaf
 from osediff_video.workflow.bench import peers
+from train.losses.fast_lpips import accelerated
 from train.losses.shift_tolerant import load_shift_tolerant
 
 Frames = Sequence[av.VideoFrame]
 PEER_FRAMES, CROP_PX = slice(10, 12), 192
-PEERS = ("span", "animevideov3", PEER)
+SPAN = "2xLiveActionV1_SPAN"
+PEERS = (SPAN, "realesr-animevideov3", PEER)
+VIDEO = {"size": f"{WIDTH}x{HEIGHT}", "deinterlace": "off"}
+SHOWN = {
+    "x1 H.264 CRF 30": ["lite-x2"],
+    "x1.5 HEVC CRF 26": ["lite-x2"],
+    "x2 H.264 CRF 23": ["lite-x2", "lite-x2-faithful", "lite-x2-fast", SPAN, PEER],
+    "x2.4 MPEG-2 q 5": ["lite-x2"],
+    "x3 H.264 CRF 23": ["lite-x2", "lite"],
+    "x4 H.264 CRF 23": ["lite-x2", "lite", "lite-faithful", PEER],
+}
+"""The methods of each case in the manual."""
 
 
 def peer(name: str, folder: Path) -> Callable[[Path], Frames]:
     """Return what upscales two frames of a file with a peer."""
-    if name == "span":
+    if name == SPAN:
         import onnxruntime
 
-        session = onnxruntime.InferenceSession(folder / "2xLiveActionV1_SPAN.onnx")
+        session = onnxruntime.InferenceSession(folder / f"{SPAN}.onnx")
 
         def network(image: np.ndarray) -> np.ndarray:
             values = session.run(None, {session.get_inputs()[0].name: image.transpose(2, 0, 1)[None] / np.float32(255)})
@@ -59,10 +72,8 @@ def peer(name: str, folder: Path) -> Callable[[Path], Frames]:
 
 
 def ours(name: str) -> Callable[[Path], Frames]:
-    """Return what upscales a file with one of our models. name: may end in `:off`, for `--temporal off`."""
-    model, _, temporal = name.partition(":")
-    upscaler = load_upscaler(model)
-    video = VideoOptions(size=f"{WIDTH}x{HEIGHT}", temporal=temporal or "pixel", deinterlace="off")
+    """Return what upscales a file with one of our models."""
+    upscaler, video = load_upscaler(name), VideoOptions(**VIDEO)
 
     def run(low: Path) -> Frames:
         encoding = Encoding("x264", crf=0, preset="ultrafast", pix_fmt="yuv420p")
@@ -75,20 +86,25 @@ def ours(name: str) -> Callable[[Path], Frames]:
     return run
 
 
-def load_methods(names: Sequence[str], data: Path) -> dict[str, Callable[[Path], Frames]]:
-    return {name: peer(name, data / "peers") if name in PEERS else ours(name) for name in names}
+@cache
+def load_method(name: str, data: Path) -> Callable[[Path], Frames]:
+    return peer(name, data / "peers") if name in PEERS else ours(name)
+
+
+def stamp_of(name: str) -> dict[str, object]:
+    return stamp(name, "image" if name == PEER else None) if name in PEERS else stamp(name, **VIDEO)
 
 
 @cache
 def lpips() -> torch.nn.Module:
-    return load_shift_tolerant("vgg")
+    return accelerated(load_shift_tolerant("vgg"), torch.device("cpu"))
 
 
 def perceptual_distance(result: av.VideoFrame, truth: av.VideoFrame) -> float:
     detail = cv2.blur(np.abs(cv2.Laplacian(planes(truth)[0], cv2.CV_32F)), (CROP_PX, CROP_PX), anchor=(0, 0))
     top, left = np.unravel_index(detail[:-CROP_PX, :-CROP_PX].argmax(), (HEIGHT - CROP_PX, WIDTH - CROP_PX))
     crops = (frame.to_ndarray(format="rgb24")[top : top + CROP_PX, left : left + CROP_PX] for frame in (result, truth))
-    with torch.inference_mode():
+    with torch.no_grad():
         return float(lpips()(*(torch.tensor(crop).permute(2, 0, 1)[None] / 127.5 - 1 for crop in crops)))
 
 
@@ -98,7 +114,7 @@ def scores(results: Frames, truth: Frames, scored_frame: int) -> dict[str, float
     for result, reference in zip(results, truth, strict=True):
         vmaf.add(planes(result)[0], planes(reference)[0])
     return {
-        "psnr": float(10 * np.log10(255**2 / np.mean(luma**2))),
+        "luma": float(10 * np.log10(255**2 / np.mean(luma**2))),
         "chroma": float(10 * np.log10(255**2 / np.mean(chroma**2))),
         "lpips": perceptual_distance(results[scored_frame], truth[scored_frame]),
         "flicker": float(np.abs(np.diff(luma, axis=0)).mean()),
@@ -106,32 +122,36 @@ def scores(results: Frames, truth: Frames, scored_frame: int) -> dict[str, float
     }
 
 
+def mean_and_median(values: Sequence[float]) -> dict[str, float]:
+    return {"mean": round(float(np.mean(values)), 2), "median": round(float(np.median(values)), 2)}
+
+
 def summary(pairs: dict[str, tuple[dict[str, float], dict[str, float]]]) -> dict[str, object]:
-    """Return the means over clips. pairs: the scores of a method and of Lanczos, by clip."""
-
-    def mean(name: str, compare: Callable[[float, float], float]) -> float:
-        return float(np.mean([compare(own[name], lanczos[name]) for own, lanczos in pairs.values()]))
-
-    return {
-        "psnr_db": round(mean("psnr", np.subtract), 2),
-        "chroma_db": round(mean("chroma", np.subtract), 2),
-        "lpips_percent": round(100 * mean("lpips", np.divide) - 100, 1),
-        "vmaf": round(mean("vmaf", np.subtract), 1),
-        "flicker": round(mean("flicker", np.divide), 3),
-        "lanczos": {name: round(mean(name, lambda _, value: value), 3) for name in ("psnr", "lpips", "vmaf")},
-        "psnr_db_by_clip": {clip: round(own["psnr"] - other["psnr"], 2) for clip, (own, other) in pairs.items()},
+    """Return mean and median over clips. pairs: the scores of a method and of Lanczos, by clip."""
+    gains = {
+        "luma": np.subtract,
+        "chroma": np.subtract,
+        "lpips": lambda own, lanczos: 100 * own / lanczos - 100,
+        "vmaf": np.subtract,
+        "flicker": np.divide,
     }
+    result = {
+        name: mean_and_median([gain(own[name], lanczos[name]) for own, lanczos in pairs.values()])
+        for name, gain in gains.items()
+    }
+    return result | {"luma_by_clip": {clip: round(a["luma"] - b["luma"], 2) for clip, (a, b) in pairs.items()}}
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--data", type=Path, required=True, help="see benchmarks/README.md")
-    parser.add_argument("--methods", nargs="+", default=["lite-x2", "lite-x2-faithful", "lite-x2-fast", "lite", *PEERS])
-    parser.add_argument("--cases", nargs="+", choices=CASES, default=list(CASES)[:5], metavar="CASE")
+    parser.add_argument("--methods", nargs="+", help=f"models, or of {PEERS}; by default those of the manual")
+    parser.add_argument("--cases", nargs="+", choices=CASES, default=list(SHOWN), metavar="CASE")
     arguments = parser.parse_args()
     truths = {clip: ground_truth(arguments.data / path) for clip, path in CLIPS.items()}
-    methods = load_methods(arguments.methods, arguments.data)
     for case in arguments.cases:
+        names = arguments.methods or SHOWN.get(case, ["lite-x2"])
+        methods = {name: load_method(name, arguments.data) for name in names}
         pairs: dict[str, dict] = {name: {} for name in methods}
         for clip, truth in truths.items():
             with tempfile.TemporaryDirectory() as folder:
@@ -143,7 +163,7 @@ def main() -> None:
                         baselines[scored] = scores(lanczos[part], truth[part], scored)
                     pairs[name][clip] = scores(run(low), truth[part], scored), baselines[scored]
         for name in methods:
-            print(json.dumps({"case": case, "method": name, **summary(pairs[name])}), flush=True)
+            print(json.dumps({"case": case, "method": name, **summary(pairs[name]), **stamp_of(name)}), flush=True)
 
 
 if __name__ == "__main__":

@@ -17,7 +17,6 @@ import argparse
 import json
 from collections.abc import Sequence
 from pathlib import Path
-from unittest.mock import patch
 
 import numpy as np
 
@@ -25,7 +24,7 @@ from benchmarks import neighbours
 from benchmarks.bar_sets import SETS, Sample
 from benchmarks.bars import machine
 from benchmarks.drawn_pages import text_page
-from benchmarks.methods import PEER, bicubic, peer
+from benchmarks.methods import PEER, bicubic, peer, stamp_of
 from image_core.images import ImageArray
 from image_core.prompts.written import Line, Reader, load_reader
 from osediff_video.metrics.text import text_kept
@@ -60,7 +59,6 @@ def main() -> None:
     parser.add_argument("--count", type=int, default=10)
     parser.add_argument("--data", type=Path, help=f"see benchmarks/README.md; adds {PEER}")
     parser.add_argument("--filmed", choices=["hand", "tripod"])
-    parser.add_argument("--variants", action="store_true", help="add the last model without the fusion network")
     arguments = parser.parse_args()
     samples, reader = list(SETS["text"](Path(), arguments.count)), load_reader()
     if arguments.filmed:
@@ -70,14 +68,9 @@ def main() -> None:
         name: neighbours.one_by_one(method) for name, method in {"bicubic": bicubic, **peers}.items()
     }
     methods |= {name: neighbours.whole(name, fuse=True) for name in arguments.model}
-    if arguments.variants:
-        skipped = patch("osediff_video.restorers.cascade.CascadeRestorer.fused", lambda _, inputs: inputs)
-        methods[f"{arguments.model[-1]} without the fusion network"] = skipped(
-            neighbours.whole(arguments.model[-1], True)
-        )
     for name, method in (methods | {"truth": None}).items():
-        found = {"filmed": arguments.filmed, **measure(method, samples, reader)}
-        print(json.dumps({"method": name, "samples": len(samples), **found, **machine()}), flush=True)
+        found = {"filmed": arguments.filmed, **measure(method, samples, reader), **machine()}
+        print(json.dumps({"method": name, "samples": len(samples), **found, **stamp_of(name, "video")}), flush=True)
 
 
 if __name__ == "__main__":

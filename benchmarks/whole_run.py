@@ -1,7 +1,8 @@
-"""Time whole runs of `osediff-video upscale`, start-up included, in turns with a Compact model: one JSON line a model.
+"""Time whole runs of `osediff-video upscale`, start-up included, in turns: one JSON line a model.
 
-Times are medians of CPU seconds (user and system) on one core. The peer runs in our own program, or with `--ncnn` at
-its own scale in a plain loop with the same encoder settings, which needs the extra vulkan.
+Figures are medians of CPU seconds (user and system) on one core, and of peak memory; on Linux. The source is the first
+frames of CLIP. `--ncnn` adds a Compact model at its own scale in a plain loop with the same encoder settings, which
+needs the extra vulkan.
 """
 
 import argparse
@@ -11,36 +12,67 @@ import statistics
 import subprocess
 import sys
 import tempfile
-from functools import partial
 from pathlib import Path
 
-from benchmarks.community_speed import LOOP, timed, write_ncnn
+import av
+
+from benchmarks.community_speed import LOOP, write_ncnn
+from benchmarks.encoded_clips import decoded, scaled
+from benchmarks.stamp import stamp
 from image_core.community.torch_network import TorchNetwork, read_state
+
+LAUNCHER = """
+import resource, subprocess, sys
+subprocess.run(sys.argv[1:], stdout=subprocess.DEVNULL, check=True)
+used = resource.getrusage(resource.RUSAGE_CHILDREN)
+print(used.ru_utime + used.ru_stime, used.ru_maxrss)
+"""
+"""A small process starts each command: a child's peak memory is at least that of its parent, which here has torch."""
+
+
+def write_start(clip: Path, count: int, target: Path) -> str:
+    """Write the first frames of a clip losslessly, and return their size."""
+    frames = decoded(clip, count)
+    with av.open(str(target), "w") as container:
+        stream = container.add_stream("libx264", 25, options={"crf": "0", "preset": "ultrafast"})
+        stream.width, stream.height = frames[0].width, frames[0].height
+        for frame in (*scaled(frames, stream.width, stream.height, "neighbor"), None):
+            container.mux(stream.encode(frame))
+    return f"{stream.width}x{stream.height}"
+
+
+def usage(command: list[str | Path]) -> tuple[float, float]:
+    """Run a command, and return its CPU seconds and its peak memory in GB."""
+    done = subprocess.run([sys.executable, "-c", LAUNCHER, *command], stdout=subprocess.PIPE, check=True)
+    cpu_s, peak_kib = map(float, done.stdout.split())
+    return cpu_s, peak_kib * 1024 / 1e9
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("clip", type=Path)
-    parser.add_argument("peer", type=Path, help="such as realesr-general-x4v3.safetensors")
-    parser.add_argument("--models", nargs="+", default=["lite"])
-    parser.add_argument("--scale", default="4")
-    parser.add_argument("--ncnn", action="store_true")
+    parser.add_argument("models", nargs="+", help="names or files")
+    parser.add_argument("--scale", type=float, default=4)
+    parser.add_argument("--frames", type=int, default=24)
+    parser.add_argument("--ncnn", type=Path, help="such as realesr-general-x4v3.safetensors")
     parser.add_argument("--turns", type=int, default=1)
-    arguments = parser.parse_args()
+    given = parser.parse_args()
     os.sched_setaffinity(0, {min(os.sched_getaffinity(0))})
-    run = partial(subprocess.run, check=True, capture_output=True)
     with tempfile.TemporaryDirectory() as folder:
-        clip, target = arguments.clip, Path(folder, "out.mp4")
-        ours = [sys.executable, "-m", "cli", "upscale", clip, "-o", target, "--overwrite", "--scale", arguments.scale]
-        commands = [[*ours, "--model", model] for model in (*arguments.models, arguments.peer)]
-        if arguments.ncnn:
-            convs = TorchNetwork(read_state(arguments.peer), str(arguments.peer)).convs()
-            commands[-1] = [sys.executable, "-c", LOOP, clip, target, write_ncnn(convs, Path(folder, "peer"))]
-        turns = [[timed(partial(run, command)) for command in commands] for _ in range(arguments.turns)]
-    *times, peer = map(statistics.median, zip(*turns, strict=True))
-    for model, own in zip(arguments.models, times, strict=True):
-        figures = {"ours_s": round(own, 1), "peer_s": round(peer, 1), "ratio": round(peer / own, 2)}
-        print(json.dumps({"model": model, **figures}))
+        source, target = Path(folder, "in.mkv"), Path(folder, "out.mp4")
+        facts = {"clip": given.clip.name, "size": write_start(given.clip, given.frames, source), "frames": given.frames}
+        ours = [sys.executable, "-m", "cli", "upscale", source, "-o", target, "--overwrite", f"--scale={given.scale}"]
+        commands = [[*ours, "--model", model] for model in given.models]
+        rows = [{"model": Path(model).stem, **stamp(model, scale=given.scale)} for model in given.models]
+        if given.ncnn:
+            convs = TorchNetwork(read_state(given.ncnn), str(given.ncnn)).convs()
+            commands.append([sys.executable, "-c", LOOP, source, target, write_ncnn(convs, Path(folder, "peer"))])
+            rows.append({"model": f"{given.ncnn.stem} in ncnn", **stamp(given.ncnn, None)})
+        turns = [[usage(command) for command in commands] for _ in range(given.turns)]
+    for row, runs in zip(rows, zip(*turns, strict=True), strict=True):
+        cpu_s, peak_gb = (round(statistics.median(values), 2) for values in zip(*runs, strict=True))
+        figures = {"scale": given.scale, "turns": given.turns, "cpu_s": cpu_s, "peak_gb": peak_gb}
+        print(json.dumps(facts | figures | row))
 
 
 if __name__ == "__main__":

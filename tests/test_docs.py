@@ -38,8 +38,6 @@ FOREIGN_OPTIONS = {
     "--data",
     "--each",
     "--sets",
-    "--variants",
-    "--kodak",
     "--vgg",
     "--cpu-time",
     "--models",
