@@ -175,7 +175,7 @@ def sky(data: Path, work: Path) -> None:
     [result] = model([image])
     Image.fromarray(result).save(work / "sky 1080p.png")
     show(cpu_s=time.process_time() - began, bytes_per_pixel=(resident("VmHWM") - before) // image[..., 0].size)
-    show(against_input=tone_error(result, image), in_the_sky=tone_error(result[:400, 800:], image[:400, 800:]))
+    show(against_input=tone_error(result, image), in_the_sky=tone_error(result[:400, 1000:], image[:400, 1000:]))
 
 
 def main() -> None:

@@ -1,34 +1,28 @@
 """Run the recipe sd21 with the real VAE and a tiny UNet on a CPU: train, export, and upscale held-out images.
 
-python -m benchmarks.sd21_training PHOTOS WORK [--steps 120]
+python -m benchmarks.sd21_training PHOTOS WORK [--steps 60]
 
-The UNet first learns to predict noise in real latents, as a base has; else VSD would have a random teacher. Then the
-recipe runs through the command line. Prints a JSON line for each stage. The weights restore nothing worth keeping.
+The UNet, and so the teacher of VSD, is a linear noise predictor. All runs through the command line. Prints the scores
+of the start and of the trained model as JSON lines. The weights restore nothing worth keeping.
 """
 
 import argparse
 import json
-import subprocess
-import sys
 from pathlib import Path
 
 import numpy as np
 import torch
 from PIL import Image
-from torch.nn import functional as F
 
+from cli.main import cli
 from image_core.images import to_images, to_tensor
-from image_core.models.base import load_unet, load_vae
-from image_core.prompts.text_encoder import TextEncoder
 from osediff_video.metrics.image import luma, psnr
 from tests.support.real_vae import download_vae, write_real_base
 from train.data.material import held_out
 from train.losses.shift_tolerant import load_shift_tolerant
-from train.losses.vsd import add_noise
 from train.runs import plan_runs
-from train.schedule import LEVELS, alpha_bars
 
-SIDE_PX, CROP_PX, HELD_OUT, PRIOR_IMAGES, PRIOR_STEPS = 128, 64, 6, 96, 1500
+SIDE_PX, CROP_PX, HELD_OUT = 128, 64, 6
 
 
 def reduce_photos(photos: Path, out: Path) -> None:
@@ -38,25 +32,6 @@ def reduce_photos(photos: Path, out: Path) -> None:
         Image.open(path).convert("RGB").resize((SIDE_PX, SIDE_PX), Image.Resampling.LANCZOS).save(
             out / f"{number:04}.png"
         )
-
-
-def train_prior(base: Path, photos: Path) -> None:
-    """Teach the base's UNet to predict noise; half of the samples are at the timestep of the generator."""
-    vae, unet, embedding = load_vae(base), load_unet(base).train(), TextEncoder(base).encode([""]).clone()
-    images = to_tensor([np.array(Image.open(path).reduce(2)) for path in sorted(photos.iterdir())[:PRIOR_IMAGES]])
-    with torch.no_grad():
-        latents = torch.cat([vae.encode(part).latent_dist.mode() for part in images.split(8)]) * 0.18215
-    optimizer = torch.optim.AdamW(unet.requires_grad_(True).parameters(), 3e-3)
-    schedule, shares = torch.optim.lr_scheduler.CosineAnnealingLR(optimizer, PRIOR_STEPS), alpha_bars()
-    for _ in range(PRIOR_STEPS):
-        clean, timesteps = latents[torch.randint(len(latents), (8,))], torch.randint(2 * LEVELS, (8,)).clamp(max=999)
-        noise = torch.randn_like(clean)
-        predicted = unet(add_noise(clean, noise, shares[timesteps]), timesteps, embedding.expand(8, -1, -1)).sample
-        optimizer.zero_grad()
-        F.mse_loss(predicted, noise).backward()
-        optimizer.step()
-        schedule.step()
-    unet.save_pretrained(base / "unet")
 
 
 def settings(work: Path, steps: int, rate: float) -> list[str]:
@@ -71,7 +46,7 @@ def settings(work: Path, steps: int, rate: float) -> list[str]:
 
 
 def command(*arguments: object) -> None:
-    subprocess.run([sys.executable, "-m", "cli", *map(str, arguments)], check=True, stdout=sys.stderr)
+    cli.main(list(map(str, arguments)), standalone_mode=False)
 
 
 def trained(work: Path, name: str, steps: int, rate: float) -> dict[str, object]:
@@ -98,12 +73,13 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("photos", type=Path)
     parser.add_argument("work", type=Path)
-    parser.add_argument("--steps", type=int, default=120)
+    parser.add_argument("--steps", type=int, default=60)
     given = parser.parse_args()
     if not (work := given.work).exists():
         work.mkdir()
         reduce_photos(given.photos, work / "photos")
-        train_prior(write_real_base(work / "base", download_vae()), work / "photos")
+    if not (work / "base").exists():
+        write_real_base(work / "base", download_vae())
     for name, steps, rate in (("start", 1, 0.0), ("trained", given.steps, 2e-4)):
         print(json.dumps({"model": name, **trained(work, name, steps, rate)}), flush=True)
 

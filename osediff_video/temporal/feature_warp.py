@@ -13,7 +13,7 @@ STRIP_ROWS, BICUBIC_ROWS = 64, 2
 
 
 def mixed_features(current: Tensor, previous: Tensor, motion: Motion, weight: float, device: torch.device) -> Tensor:
-    """Return the mixture in float16, where `current` is: it is kept for the next frame, and is large.
+    """Return the mixture, where `current` is.
 
     current, previous: (1, C, H, W), on any device. motion: at the size of the output, which the maps may exceed by
     their padding. weight: of `previous` at full confidence. device: computes, one strip at a time.
@@ -21,12 +21,12 @@ def mixed_features(current: Tensor, previous: Tensor, motion: Motion, weight: fl
     height, width = current.shape[2:]
     fields = np.dstack([motion.flow, motion.confidence * np.float32(weight)])
     fields = np.pad(fields, ((0, height - len(fields)), (0, width - fields.shape[1]), (0, 0)), mode="edge")
-    result, largest = torch.empty_like(current, dtype=torch.float16), torch.finfo(torch.float16).max
+    result = torch.empty_like(current)
     for top in range(0, height, STRIP_ROWS):
         rows = slice(top, top + STRIP_ROWS)
         moved = warped_strip(previous, fields[rows, :, :2], top, device)
         mixture = torch.lerp(current[:, :, rows].to(device).float(), moved, upload([fields[rows, :, 2]], device))
-        result[:, :, rows] = mixture.clamp(-largest, largest).half().to(result.device)
+        result[:, :, rows] = mixture.to(result.dtype).to(result.device)
     return result
 
 

@@ -40,7 +40,7 @@ def made_with(photo, tiny_bundle, tmp_path_factory):
 @pytest.mark.parametrize(
     "words",
     ["--scale 3", "--strength 0.4", "--adaptive", "--guidance 3", "--guidance 3 + --negative-prompt blurry",
-     "--lora-scale 0.2", "--color-fix none", "--keep-tones", "--prompt cat", "--scale 4 + --tile 128",
+     "--lora-scale 0.2", "--color-fix none", "--keep-tones", "--prompt cat", "--model lite --scale 8 + --tile 128",
      "--precision bf16"],
 )  # fmt: skip
 def test_an_option_changes_the_image(words, made_with):

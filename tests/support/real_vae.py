@@ -6,6 +6,7 @@ from pathlib import Path
 import cv2
 import numpy as np
 import torch
+from diffusers import UNet2DConditionModel
 from huggingface_hub import hf_hub_download
 from torch import nn
 from torch.nn import functional as F
@@ -17,6 +18,7 @@ from image_core.models.write_bundle import write_bundle
 from image_core.prompts.text_encoder import TextEncoder
 from osediff_video.temporal.flow import warp
 from tests.support.tiny_models import write_base
+from train.schedule import alpha_bar
 
 REPOSITORY, FILES = "stabilityai/sd-vae-ft-mse", ("config.json", "diffusion_pytorch_model.safetensors")
 NO_NOISE = 1 - 1e-6
@@ -29,11 +31,35 @@ def download_vae() -> list[Path]:
 
 
 def write_real_base(folder: Path, files: list[Path]) -> Path:
-    """Write a base in diffusers layout: the real VAE, and a random UNet and text encoder."""
+    """Write a base in diffusers layout: the real VAE, `linear_unet` and a random text encoder."""
     write_base(folder)
+    linear_unet(folder).save_pretrained(folder / "unet")
     for file in files:
         shutil.copyfile(file, folder / "vae" / file.name)
     return folder
+
+
+@torch.no_grad()
+def linear_unet(base: Path) -> UNet2DConditionModel:
+    """Return a tiny UNet that is the best linear noise predictor at the last timestep, as a real one roughly is.
+
+    The step multiplies what a UNet gets wrong by 14.65: with random weights, latents and training run away.
+    The latent z takes the outermost skip connection, in groups of channels (z, -z, large, -large). The large values
+    make the last normalization linear, and silu(z) - silu(-z) is z. The other channels are random, for LoRA to use.
+    """
+    width, large = 32, 30.0
+    unet = UNet2DConditionModel.from_config(load_unet(base).config, block_out_channels=(width, width))
+    resnet, attention = unet.up_blocks[-1].resnets[-1], unet.up_blocks[-1].attentions[-1]
+    for layer in (unet.conv_in, resnet.conv_shortcut, resnet.conv2, attention.proj_out, unet.conv_out):
+        layer.weight[:16] = layer.bias[:16] = 0
+    for channel in range(4):
+        group, signs = 4 * channel, torch.tensor([1.0, -1.0])
+        unet.conv_in.weight[channel, channel, 1, 1] = 1
+        resnet.conv_shortcut.weight[group : group + 2, width + channel, 0, 0] = signs
+        resnet.conv_shortcut.bias[group + 2 : group + 4] = large * signs
+        unet.conv_norm_out.weight[group : group + 4] = torch.tensor([1, 1, 0, 0]) * large / 2**0.5
+        unet.conv_out.weight[channel, group : group + 2, 1, 1] = (1 - alpha_bar(999)) ** 0.5 * signs
+    return unet
 
 
 def write_round_trip(base: Path, out: Path) -> Bundle:

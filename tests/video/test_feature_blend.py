@@ -46,7 +46,7 @@ def test_features_are_warped_in_strips_as_a_whole_map_is():
     moved = on_device.warped(previous[0].permute(1, 2, 0), torch.from_numpy(fields)).permute(2, 0, 1)
     expected = torch.lerp(current, moved, torch.from_numpy(fields[..., 2]) / 2)
     result = mixed_features(current, previous, Motion(fields[..., :2], fields[..., 2]), 0.5, CPU)
-    assert torch.allclose(result.float(), expected, atol=5e-3)
+    assert torch.allclose(result, expected, atol=1e-3)
 
 
 @pytest.mark.parametrize("decoder", ["own", "tiny"])
