@@ -71,7 +71,7 @@ class Clip:
 
     def blended(self, blend: Any, keep_latent: bool, decode: bool = True) -> tuple[list[np.ndarray], float]:
         began, requests = time.process_time(), (request_of(step, self.model, keep_latent) for step in self.steps)
-        made = (self.model.predict([replace(request, decode=decode)])[0] for request in requests)
+        made = (self.model.predict([replace(request, decode=decode, deep=False)])[0] for request in requests)
         steps = (step.with_prediction(one) for step, one in zip(self.steps, made, strict=True))
         frames = (
             [one for _, one in blend_frames(steps, lambda _: blend)] if blend else [s.prediction.image for s in steps]

@@ -47,7 +47,7 @@ def assert_as_on_linux(name, result):
     expected = linux_result(name, result)
     assert result.shape == expected.shape and result.std() > 10
     errors = np.abs(result.astype(int) - expected)
-    print(f"{name}: {np.mean(errors > 0):.3%} of the samples differ, by at most {errors.max()}")
+    print(f"{name}: {np.mean(errors > 0):.3%} of the samples differ, by at most {errors.max()}")  # noqa: T201
     is_exact = not IS_ARM and "avx512f" not in (Path(REFERENCE) / "features").read_text().split()
     assert errors.max() <= (0 if is_exact else 4) and errors.mean() < 0.05
 

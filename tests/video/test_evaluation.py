@@ -36,7 +36,7 @@ def pyiqa(monkeypatch):
     """The package where only three metrics have weights."""
 
     def create_metric(name, device, **settings):  # noqa: ARG001
-        print("Loading pretrained model")
+        print("Loading pretrained model")  # noqa: T201 - as pyiqa does
         if name == "clipiqa":
             raise ModuleNotFoundError("No module named 'pkg_resources'", name="pkg_resources")
         if name in ("musiq", "maniqa-pipal"):
