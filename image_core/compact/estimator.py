@@ -45,12 +45,12 @@ class DamageEstimator:
 
         The planes are as the compact network reads them. following: the next frame's luma, to tell noise from texture.
         """
+        if min(luma.shape) < PATCH_PX:
+            return None
         rows, columns = between_bars(luma), between_bars(luma.T)
         if min(luma[rows, columns].shape) >= PATCH_PX:  # a patch across a bar's edge would look noiseless and sharp
             luma, following = luma[rows, columns], None if following is None else following[rows, columns]
             chroma = chroma[:, rows.start // 2 : rows.stop // 2, columns.start // 2 : columns.stop // 2]
-        if min(luma.shape) < PATCH_PX:
-            return None
         starts = [patch_starts(side, most) for side, most in zip(luma.shape, GRID, strict=True)]
         patches = [patch_features(luma, chroma, following, top, left) for top, left in product(*starts)]
         usable = [patch for patch in patches if patch is not None]
