@@ -97,7 +97,7 @@ def test_a_job_computes_what_was_trained(small, trained, tmp_path, monkeypatch):
     steps, low = fused_shot(images, 96, 128, model.fusion), torch.zeros(3, 6, 96, 128)
     for frame, step in zip(low, steps, strict=True):
         start = model.start_of([step.frame.image], to_tensor([step.start]))
-        frame[:3] = to_tensor(to_images(start, np.uint8))[0]
+        frame[:3] = to_tensor(to_images(start, np.uint16))[0]  # the depth between stages
         if step.motion:
             motion = resize_motion(step.motion, 96, 128)
             frame[3:] = torch.from_numpy(np.dstack([motion.flow, motion.confidence])).permute(2, 0, 1)
