@@ -24,7 +24,9 @@ T = TypeVar("T")
 Numbered = tuple[int, Frame]
 """A frame and the number of its segment."""
 
-MOST_QUEUED = 2
+MOST_QUEUED, MOST_FOR_ENCODER = 1, 2
+"""Each thread holds one more frame. Longer queues only fill up before the slowest stage."""
+
 MOST_KEPT = 4
 """The context of a stage is kept, which saves its warm-up where a scene or the video ends, up to so many results."""
 
@@ -89,8 +91,9 @@ class Pipeline:
             frames = Driver(Link(stage, span, current, is_retimed, keeps_context), frames).results()
         bit_depth = max(current.bit_depth, depth_of(self.plan.encoder.pix_fmt))
         started = mapped(partial(fetching, bit_depth=bit_depth), frames)
-        finished = mapped(lambda wait: wait(), self.queued(started, frame_bytes(self.stages, source), most=1))
-        return self.queued(finished, picture_bytes(source, source.bit_depth) + picture_bytes(current, bit_depth))
+        finished = mapped(lambda wait: wait(), self.queued(started, frame_bytes(self.stages, source)))
+        result_bytes = picture_bytes(source, source.bit_depth) + picture_bytes(current, bit_depth)
+        return self.queued(finished, result_bytes, MOST_FOR_ENCODER)
 
     def queued(self, items: Iterator[T], item_bytes: int, most: int = MOST_QUEUED) -> Generator[T, None, None]:
         """Compute items in a thread of their own, unless a queue has no room for one."""

@@ -57,8 +57,8 @@ class Model(Stage):
     def predictions(self, inputs: Iterable[ModelInput]) -> Iterator[Predicted]:
         upscaler, pixels = self.upscaler, self.size[0] * self.size[1]
         workers, on_gpu = upscaler.workers.count, upscaler.device_type != "cpu"
-        # a GPU or a worker that is done has one more batch to start with; more would only take memory
-        in_flight = workers + min(workers, QUEUE_BYTES // (6 * pixels)) if workers > 1 else int(on_gpu)
+        # a GPU, and every second worker, has one more batch to start with; more would only take memory
+        in_flight = workers + min(workers // 2, QUEUE_BYTES // (6 * pixels)) if workers > 1 else int(on_gpu)
         stays_on_gpu = on_gpu and upscaler.planner.has_beside(pixels * BLEND_BYTES)
         for batch, is_computed, wait in buffered(self.submitted(inputs), in_flight):
             try:
