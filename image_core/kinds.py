@@ -32,6 +32,7 @@ class Kind:
     is_diffusion: it has a latent and a prompt. is_large: it generates texture, and needs a GPU to be practical.
     has_backends: the kernel and Vulkan run all of it. needs_torch: also where the kernel runs it.
     precision: the default of its bundles. is_folder: False for a single file without a `bundle.json`.
+    guarded: the fidelity guard is on by default.
     """
 
     module: str
@@ -44,6 +45,7 @@ class Kind:
     needs_torch: bool = True
     precision: Literal["half", "fp32"] = "half"
     is_folder: bool = True
+    guarded: bool = False
 
     @property
     def files(self) -> list[str]:
@@ -58,14 +60,16 @@ ONE_STEP, GENERATOR = "image_core.upscalers.load_one_step", ("unet", "autoencode
 
 KINDS = {
     COMPACT: Kind(
-        "image_core.compact.upscaler", "compact", ("network",), has_backends=True, needs_torch=False, precision="fp32"
+        "image_core.compact.upscaler", "compact", ("network",), has_backends=True, needs_torch=False, precision="fp32",
+        guarded=True,
     ),
     LITE: Kind(ONE_STEP, "lite", GENERATOR, is_diffusion=True, has_backends=True),
     CASCADE: Kind(
-        ONE_STEP, "lite", (*GENERATOR, "network"), ("network", "restoration"), is_diffusion=True, has_backends=True
+        ONE_STEP, "lite", (*GENERATOR, "network"), ("network", "restoration"), is_diffusion=True, has_backends=True,
+        guarded=True,
     ),
     STABLE_DIFFUSION: Kind(ONE_STEP, "kl", GENERATOR, is_diffusion=True, is_large=True),
     COMMUNITY: Kind("image_core.upscalers.community", "none", (), is_folder=False),
     PULLED: Kind("image_core.upscalers.community", "none", ("model",)),
     ONNX: Kind("image_core.upscalers.community", "none", (), precision="fp32", is_folder=False),
-}
+}  # fmt: skip

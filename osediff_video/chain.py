@@ -9,7 +9,7 @@ from image_core.device.installation import require_torch
 from image_core.errors import CheckpointError
 from image_core.images import LEAST_SCALE
 from image_core.upscalers.interface import Size, Upscaler
-from osediff_video.filters import filters_for
+from osediff_video.filters import filters_for, with_model_defaults
 from osediff_video.job.folder import Job
 from osediff_video.options import VideoOptions
 from osediff_video.pipeline import Pipeline
@@ -56,7 +56,8 @@ class Chain:
 
     def stages(self) -> Iterator[Stage]:
         plan, options, upscaler = self.plan, self.plan.options, self.upscaler
-        filters = [*plan.stages, *filters_for(options, [scene.options for scene in self.overrides.own])]
+        scenes = [with_model_defaults(scene.options, upscaler) for scene in self.overrides.own]
+        filters = [*plan.stages, *filters_for(with_model_defaults(options, upscaler), scenes)]
         uses_flow, estimate = any(stage.uses_flow for stage in filters), flow_estimator(options, upscaler)
         if options.uncertainty:
             upscaler.require_latent("--uncertainty")

@@ -177,10 +177,10 @@ class VideoOptions:
         2, help="Version of the rules by which deinterlace and crop \"auto\" decide. Unfinished work keeps its own.",
         commands=(), web=False, in_presets=False, before=FIRST_DETECTION,
     )
-    guard: bool = option(
-        False, help="Fidelity guard: put back what the model erased and noise cannot explain, such as rain and stars, "
-        "and remove ghosts of moving objects. Some noise and blocks return with it.",
-        label="Fidelity guard", group=RESTORATION, per_scene=True,
+    guard: bool | None = option(
+        None, help="Fidelity guard: put back what the model erased and noise cannot explain, such as rain and stars, "
+        "and remove ghosts of moving objects.", unset="with the lite models",
+        label="Fidelity guard", group=RESTORATION, per_scene=True, before=False,
     )
     # fmt: on
 

@@ -155,6 +155,8 @@ class Upscaler:
     """Whether it is trained with the latent blend, and so decodes after that; see `Request.decode`."""
     blend_limit: float | None = None
     """How far the temporal blend may change its result, in 8-bit code values; None is any amount."""
+    guarded = False
+    """Whether the fidelity guard follows it by default."""
     shimmers = False
     """Whether still regions of its result change with motion nearby, so that the temporal blend must keep them."""
     controls: tuple[str, ...] = ()

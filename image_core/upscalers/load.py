@@ -59,5 +59,5 @@ def load_bundle(
             f"close other programs, or use {lighter}"
         )
     upscaler.name, upscaler.controls, upscaler.fusion = name, bundle.config.controls, bundle.config.fusion
-    upscaler.defaults = bundle.config.defaults
+    upscaler.defaults, upscaler.guarded = bundle.config.defaults, kind.guarded
     return upscaler

@@ -2,7 +2,9 @@
 
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import AbstractContextManager, ExitStack
+from dataclasses import replace
 from itertools import chain
+from typing import TYPE_CHECKING
 
 from osediff_video.filters.grain import Grain
 from osediff_video.filters.guard import Guard
@@ -10,19 +12,25 @@ from osediff_video.options import VideoOptions
 from osediff_video.stage import Format, Stage
 from osediff_video.types import Frame
 
+if TYPE_CHECKING:
+    from image_core.upscalers.interface import Upscaler
+
 FILTERS: dict[str, Callable[[VideoOptions], Stage]] = {
     "guard": Guard,
     "grain": Grain,
 }
-"""In the order in which they run, by the option that turns each on when it is not at its default."""
+"""In the order in which they run, by the option that turns each on when it is set and not 0 or False."""
+
+
+def with_model_defaults(options: VideoOptions, upscaler: "Upscaler") -> VideoOptions:
+    """Fill in the filters that the options leave to the model. Live video has no time for them."""
+    return replace(options, guard=upscaler.guarded and not options.realtime) if options.guard is None else options
 
 
 def filters_for(options: VideoOptions, scenes: Sequence[VideoOptions] = ()) -> Iterator[Stage]:
     """Yield the stages that the options ask for. scenes: the options of each entry of `--shots`."""
     for name, build in FILTERS.items():
-        stages = [
-            None if getattr(one, name) == getattr(VideoOptions, name) else build(one) for one in (options, *scenes)
-        ]
+        stages = [build(one) if getattr(one, name) else None for one in (options, *scenes)]
         if scenes and any(stages):
             yield PerScene(stages[0], stages[1:])
         elif stages[0]:
