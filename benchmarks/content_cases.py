@@ -19,6 +19,7 @@ import numpy as np
 
 Scores = dict[str, float]
 WIDTH, SETTLED = 512, 8
+PROGRAM = sys.executable, "-m", "cli"
 
 
 @dataclass(frozen=True)
@@ -139,8 +140,10 @@ def main() -> None:
             for name in arguments.cases:
                 (measure, own), source = CASES[name], next(arguments.folder.resolve().glob(f"{name}.*"))
                 target = Path(arguments.keep or scratch, f"{name}_x{scale}.mkv").resolve()
-                command = ["upscale", source, "--scale", scale, "-o", target, "--overwrite", "--quiet", *own.split()]
-                subprocess.run([sys.executable, "-m", "cli", *command, *flags], cwd=arguments.checkout, check=True)
+                command = ["upscale", source, "--scale", scale, "-o", target, "--overwrite", *own.split(), *flags]
+                run = subprocess.run([*PROGRAM, *command], cwd=arguments.checkout, capture_output=True, text=True)
+                if run.returncode:
+                    sys.exit(run.stderr)
                 scores = measure(Case(source, target, read(target), read(source)))
                 rounded = {key: round(float(value), 1) for key, value in scores.items()}
                 print(json.dumps({"case": name, "scale": int(scale), **rounded}), flush=True)
