@@ -46,7 +46,8 @@ def double(
     inputs = [*own, *neighbour_features(squashed(mismatch), squashed(ahead))]
     chroma_base, carried_chroma = bicubic(chroma), None
     if other_chroma is not None:
-        carried_chroma = None if other_chroma[0] is None else F.pixel_unshuffle(other_chroma[0] - chroma_base, 2)
+        if other_chroma[0] is not None:
+            carried_chroma = bounded(F.pixel_unshuffle(other_chroma[0] - chroma_base, 2))
         inputs.append(chroma_features(chroma, carried_chroma, other_chroma[1]))
     outputs = network(torch.cat(inputs, 1).contiguous(memory_format=torch.channels_last))
     detail, colour, gate, guide, more = outputs.contiguous().split([16, 8, 4, 4, outputs.shape[1] - FEATURES], 1)
@@ -60,6 +61,17 @@ def double(
     if carried_chroma is not None:
         change = gated(change, carried_chroma, more[:, :2], temporal_bias)
     return luma, chroma_base + F.pixel_shuffle(change, 2)
+
+
+def bounded(carried: Tensor) -> Tensor:
+    """Drop the carried chroma of cells where it differs from the source's by more than the noise of their row.
+
+    The flow follows luma, so an object that differs in colour alone would fade and leave ghosts.
+    """
+    u, v = (plane.mean(1, keepdim=True).abs() for plane in carried.detach().float().chunk(2, 1))
+    distance = u + v
+    noise = distance.sum(3, keepdim=True) / (1 + distance.clamp(max=1).sum(3, keepdim=True))  # bars do not count
+    return carried * (3 - 2 * distance / (5 + 3 * noise)).clamp(0, 1).to(carried.dtype)
 
 
 def gated(new: Tensor, carried: Tensor, gate: Tensor, temporal_bias: float) -> Tensor:

@@ -17,7 +17,7 @@ from image_core.device.processor import default_threads
 
 Floats = NDArray[np.float32]
 
-VERSION = 3
+VERSION = 4
 """Counts up with every change of a bit of the results."""
 
 CHANNELS = 16

@@ -195,6 +195,27 @@ static void local_features(const float *above, const float *here, const float *b
     }
 }
 
+// As `bounded` of step.py, for a row of differences in `features`: write them to `carried`, and squash them in place.
+static void bound_chroma(const frame *in, int row, float *features, float *carried, float *distances) {
+    ptrdiff_t columns = in->columns;
+    float sum = 0, count = 1;
+    for (int column = 0; column < columns; column++) {
+        const float *own = features + column * in->channels;
+        float distance = (__builtin_fabsf(total(load_four(own))) + __builtin_fabsf(total(load_four(own + 4)))) / 4;
+        distances[column] = distance, sum += distance, count += distance < 1 ? distance : 1;
+    }
+    float slope = 2 / (5 + 3 * sum / count);
+    for (int column = 0; column < columns; column++, features += in->channels) {
+        float share = 3 - slope * distances[column];
+        for (int plane = 0; plane < 2; plane++) {
+            four difference = load_four(features + 4 * plane) * (share < 0 ? 0 : share < 1 ? share : 1);
+            float *corner = carried + 4 * (plane * in->rows + row) * columns + 2 * column;
+            for (int k = 0; k < 4; k++) corner[k / 2 * 2 * columns + k % 2] = difference[k];
+            store_four(features + 4 * plane, SQUASHED(2 * difference));
+        }
+    }
+}
+
 // Write a row of `chroma_features` of step.py. carried: gets the warped previous chroma less bicubic.
 static void chroma_features(const frame *in, int row, float *features, float *carried, float *base) {
     int rows = in->rows, columns = in->columns;
@@ -209,10 +230,7 @@ static void chroma_features(const frame *in, int row, float *features, float *ca
             float *to = features + column * in->channels;
             if (in->previous) {
                 warp_cell(in->previous_chroma + 4 * plane * cells, in->to_previous, rows, columns, 2, row, column, &by_previous, &warped);
-                four difference = warped.s0145 - cell_of(base, 0, column, columns);
-                float *corner = carried + 4 * (plane * cells + (ptrdiff_t)row * columns) + 2 * column;
-                for (int k = 0; k < 4; k++) corner[k / 2 * 2 * columns + k % 2] = difference[k];
-                store_four(to + 4 * plane, SQUASHED(2 * difference));
+                store_four(to + 4 * plane, warped.s0145 - cell_of(base, 0, column, columns));
             }
             if (in->following) {
                 warp_cell(in->following_chroma + plane * cells, in->to_following, rows, columns, 1, row, column, &by_following, &warped);
@@ -220,6 +238,7 @@ static void chroma_features(const frame *in, int row, float *features, float *ca
             }
         }
     }
+    if (in->previous) bound_chroma(in, row, features, carried, base);
 }
 
 // Write rows of the network's input, of `carried` and `carried_chroma`, which have the output's size, and of `products`,
