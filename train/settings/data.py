@@ -90,6 +90,7 @@ class ShotsConfig:
     file with the columns file, x, y and width of faces in `data.folder`; some samples then show these.
     damaged: add noise, blur, halos, tape and old codecs, for a restoration network, of which at most 8,000 are on disk
     at once; or for a cascade, which then starts from the doubler's restoration network and has its controls.
+    fragile: for the compact network, the share of samples from `count` further shots, with rain, dither and the like.
     """
 
     count: int = 0
@@ -100,6 +101,7 @@ class ShotsConfig:
     doubler: str = ""
     faces: str = ""
     damaged: bool = False
+    fragile: float = 0.0
 
 
 @dataclass(frozen=True)
@@ -141,9 +143,9 @@ class DataConfig:
     shots: ShotsConfig = ShotsConfig()
 
     def __post_init__(self) -> None:
-        chances = {"clip_share": self.clip_share, "drawn": self.drawn, "codec": self.codec} | {
-            f"mixture.{preset}": chance for preset, chance in self.mixture.items()
-        }
+        chances = {"clip_share": self.clip_share, "drawn": self.drawn, "codec": self.codec}
+        chances["shots.fragile"] = self.shots.fragile
+        chances |= {f"mixture.{preset}": chance for preset, chance in self.mixture.items()}
         for name, chance in chances.items():
             if not isinstance(chance, int | float) or not 0 <= chance <= 1:
                 raise RecipeError(f"data.{name} is a probability, a number from 0 to 1; got {chance!r}")

@@ -31,6 +31,8 @@ class LossConfig:
     contours: edges less straight than the target's. gradient: the error's slopes. flat: fine error where
     the target is smooth, such as speckles. frames: the losses see only so many of `data.frames`, after a varying number
     of earlier ones, which run without gradients; 0 is all. The last three are for the compact network only.
+    anchor: the target for luma is the output of `start.generator`, except on the content of `data.shots.fragile`.
+    outliers: the compact network's squared error, beside an absolute one, which hardly notices a small lost object.
     A cascade's discriminator sees the detail of grey or, with discriminator "features", frozen ResNet-18 features, as
     the compact network's always does. The two weights of such a discriminator are shares as with `balance`.
     perceptual_from_step: before it, a cascade learns from the absolute error, warp and solid alone.
@@ -69,6 +71,8 @@ class LossConfig:
     min_contrast: float = 0.0
     solid: float = 0.0
     long_contours: float = 0.0
+    anchor: bool = False
+    outliers: float = 0.0
 
     def __post_init__(self) -> None:
         if self.honest and not self.spared:

@@ -35,7 +35,7 @@ SHOT_KEYS = {
         "shots",
     ),
 }
-COMPACT_KEYS = SHOT_KEYS | {"loss": (*SHOT_KEYS["loss"], "pixel", "gradient", "flat", "frames")}
+COMPACT_KEYS = SHOT_KEYS | {"loss": (*SHOT_KEYS["loss"], "pixel", "gradient", "flat", "frames", "anchor", "outliers")}
 """The keys that the compact model reads, of the tables that it does not read whole."""
 
 MAX_CASCADE_CROP_PX, MAX_CASCADE_FRAMES = 208, 8
@@ -101,6 +101,8 @@ class Recipe:
 
     def _check_cascade(self) -> None:
         self._check_learns_from_shots(CASCADE_KEYS)
+        if self.data.shots.fragile:
+            raise RecipeError("data.shots.fragile does nothing without model = 'compact'")
         if not self.vsd.weight and (self.start.prior or self.vsd != VsdConfig()):
             raise RecipeError("start.prior and [vsd] do nothing in a recipe of the cascade model without vsd.weight")
         for name, most in (("crop_px", MAX_CASCADE_CROP_PX), ("frames", MAX_CASCADE_FRAMES)):
@@ -109,6 +111,8 @@ class Recipe:
 
     def _check_compact(self) -> None:
         self._check_learns_from_shots(COMPACT_KEYS)
+        if self.loss.anchor and not (self.start.generator and self.data.shots.fragile):
+            raise RecipeError("loss.anchor needs start.generator to keep to, and data.shots.fragile to learn from")
         if self.data.crop_px > MAX_COMPACT_CROP_PX:
             raise RecipeError(f"data.crop_px is {self.data.crop_px}; shots are {MAX_COMPACT_CROP_PX} px high")
         if min(self.compact.width, self.compact.coarse_width) < 1 or min(astuple(self.compact)) < 0:
@@ -147,7 +151,7 @@ class Recipe:
         is_judged = self.loss.adversarial or self.loss.feature_matching
         if is_judged and (self.loss.on_features or self.model == "compact") and self.data.crop_px < MIN_JUDGED_CROP_PX:
             raise RecipeError(f"data.crop_px is {self.data.crop_px}; the discriminator needs {MIN_JUDGED_CROP_PX}")
-        for name in ("gradient", "flat", "frames"):
+        for name in ("gradient", "flat", "frames", "anchor", "outliers"):
             if getattr(self.loss, name) and self.model != "compact":
                 raise RecipeError(f"loss.{name} does nothing without model = 'compact'")
         if self.loss.frames and not 2 <= self.loss.frames < self.data.frames:

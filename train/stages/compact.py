@@ -14,7 +14,7 @@ from image_core.compact.weights import RESTORATION, read_weights
 from image_core.errors import RecipeError
 from image_core.models.catalogue import find_model
 from train.batch import Batch
-from train.data.shots.samples import unpack_controls, unpack_high, unpack_low
+from train.data.shots.samples import unpack_controls, unpack_high, unpack_low, unpack_mask
 from train.losses.pixel import CHROMA_WEIGHT, error_on_flat, gain_db, log_magnitude, log_power
 from train.networks.compact import ControlNetwork, grown
 from train.networks.on_kernel import on_kernel
@@ -59,9 +59,8 @@ class CompactStage:
     """Minimize the logarithm of each sequence's squared error, so that every shot counts by its decibels."""
 
     def __init__(self, recipe: Recipe, device: torch.device, lpips: nn.Module | None) -> None:
-        unrolled = Unrolled(CompactNetwork(recipe.compact), device)
-        if start := recipe.start.generator:
-            load_partial(unrolled, start_weights(start, recipe.compact), start)
+        unrolled = started(recipe, device)
+        self.anchor = started(recipe, device).requires_grad_(False) if recipe.loss.anchor else None
         self.modules: dict[str, nn.Module] = {"network": unrolled}
         self.learning_rates = {"network": recipe.loop.learning_rate}
         self.weights, self.lpips, self.warp = recipe.loss, lpips, unrolled.warp
@@ -77,10 +76,15 @@ class CompactStage:
         low, weights = batch.low.unflatten(0, (-1, batch.frames)), self.weights
         first, end = scored_frames(batch.step, batch.frames - 1, weights.frames)
         luma, chroma = self.modules[turn](low[:, : end + 1], first)
-        true_luma, true_chroma = unpack_high(batch.high.unflatten(0, (len(low), -1))[:, first:end])
+        high = batch.high.unflatten(0, (len(low), -1))[:, first:end]
+        true_luma, true_chroma = unpack_high(high)
+        if self.anchor:  # keeps the look that perceptual losses gave to luma, at a fraction of their cost
+            true_luma = true_luma.where(unpack_mask(high), self.anchor(low[:, : end + 1], first)[0])
         error = luma - true_luma
         size = log_magnitude if weights.pixel == "charbonnier" else log_power
         losses = {"luma": size(error), "chroma": CHROMA_WEIGHT * size(chroma - true_chroma)}
+        if weights.outliers:
+            losses["outliers"] = weights.outliers * (log_power(error) + CHROMA_WEIGHT * log_power(chroma - true_chroma))
         if weights.gradient:
             slopes = torch.cat([error.diff(dim=axis).flatten(1) for axis in (-2, -1)], 1)
             losses["gradient_error"] = weights.gradient * size(slopes)
@@ -137,6 +141,13 @@ def scored_frames(step: int, frames: int, scored: int) -> tuple[int, int]:
         return 0, frames
     first = 1 + step // 3 % (frames - scored) if step % 3 else 0
     return first, first + scored
+
+
+def started(recipe: Recipe, device: torch.device) -> Unrolled:
+    unrolled = Unrolled(CompactNetwork(recipe.compact), device)
+    if start := recipe.start.generator:
+        load_partial(unrolled, start_weights(start, recipe.compact), start)
+    return unrolled
 
 
 def start_weights(name: str, shape: CompactShape) -> dict[str, Tensor]:

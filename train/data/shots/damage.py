@@ -163,9 +163,9 @@ def lens(rng: Generator) -> tuple[Filter, Filter]:
     return lambda plane: cv2.filter2D(plane, -1, kernel / kernel.sum()), gaussian(across / 2, down / 2)
 
 
-def add_noise(signal: Signal, rng: Generator) -> None:
+def add_noise(signal: Signal, rng: Generator, most: float = 20) -> None:
     """Add sensor noise or film grain: of some size, perhaps coloured, stronger in shadows or in highlights."""
-    sigma, size = 2 * 10 ** rng.random(), rng.choice([0, rng.uniform(0.4, 1.1)])
+    sigma, size = 2 * (most / 2) ** rng.random(), rng.choice([0, rng.uniform(0.4, 1.1)])
     sigma /= 1 + size
     persistence = rng.choice([0, rng.uniform(0.2, 0.8)], p=[0.8, 0.2])  # a camera's own temporal filter leaves this
     luma = sigma * noise(signal.luma.shape, size, size, rng, persistence)

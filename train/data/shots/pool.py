@@ -35,6 +35,7 @@ class Shot(NamedTuple):
     """Hold the ground truth, its degraded half, and the optical flow from each degraded frame to the previous one.
 
     controls: that undo the damage, of a `DamagedPool`. is_measurable: the ground truth has no grain or blur of its own.
+    mask: of a `FragilePool`, where its content is, (T, 1, H, W) at the source's size.
     """
 
     high: Yuv420
@@ -42,6 +43,7 @@ class Shot(NamedTuple):
     flow: NDArray[np.float16]
     controls: NDArray[np.float32] | None = None
     is_measurable: bool = True
+    mask: NDArray[np.bool_] | None = None
 
 
 class ShotPool:

@@ -12,6 +12,7 @@ from image_core.controls import LEAST_DENOISE
 from train.data.samples import Sample
 from train.data.shots.compression import Yuv420
 from train.data.shots.damaged_pool import DamagedPool
+from train.data.shots.fragile_pool import FragilePool
 from train.data.shots.pool import Shot, ShotPool
 from train.data.shots.scenes import FRAMES, HEIGHT, WIDTH
 from train.settings.data import DataConfig
@@ -25,22 +26,27 @@ class ShotSamples(Dataset[Sample[str]]):
     """Provide `length` samples, each a function of the seed and its number. Raises RecipeError.
 
     A sample lies on half the source's grid; `unpack` names its channels. low: (T + 1, 9, h, w), since the last frame
-    looks ahead too; damaged shots have four more channels, their controls. high: (T, 24, h, w).
+    looks ahead too; damaged shots have four more channels, their controls. high: (T, 24, h, w); with
+    `data.shots.fragile` four more, the mask.
     """
 
     def __init__(self, data: DataConfig, seed: int, length: int) -> None:
         self.pool, self.data, self.seed, self.length = open_pool(data), data, seed, length
+        self.fragile = FragilePool(data) if data.shots.fragile else None
 
     def __len__(self) -> int:
         return self.length
 
     def __getitem__(self, number: int) -> Sample[str]:
         rng = np.random.default_rng((self.seed, number))
-        shot = self.pool.draw(number / self.length, rng)
+        pool = self.fragile if self.fragile and rng.random() < self.data.shots.fragile else self.pool
+        shot = pool.draw(number / self.length, rng)
         times = draw_times(self.data.frames + 1, rng)
         low, high, flow = tracked_crop(shot, times, self.data.crop_px // 4, rng)
-        if shot.controls is None and rng.random() < ALIASED_SHARE:
+        if shot.controls is None and shot.mask is None and rng.random() < ALIASED_SHARE:
             low = [F.avg_pool2d(plane, 2).round() for plane in high]
+        if self.fragile and shot.mask is None:
+            high.append(torch.zeros_like(low[0]))
         visible = rng.random(len(times)) > np.where(np.arange(len(times)) == 1, 0.45, 0.05)  # images have no next frame
         frames = augmented(low, high, flow, rng, transposes=shot.controls is None)  # tape smears along its lines
         controls = None if shot.controls is None else told(shot, misjudged(shot.controls, rng))
@@ -104,10 +110,11 @@ def tracked_crop(
     """Return the planes of low and high, and the flow, in a square of `side` cells that moves with its content.
 
     A fixed crop would lose most of the previous frame in a fast pan, which a whole frame does not.
+    A shot's mask is a third plane of high.
     """
     limit = np.array([WIDTH // 4 - side, HEIGHT // 4 - side])
     grid = 2 if rng.random() < 0.85 else 1  # a codec's blocks are aligned with the coarse level, unless it was cropped
-    sources = (*planes(shot.low), *planes(shot.high))
+    sources = (*planes(shot.low), *planes(shot.high), *([] if shot.mask is None else [shot.mask]))
 
     def cut(array: NDArray[np.generic], corner: NDArray[np.int64]) -> NDArray[np.generic]:
         scale = array.shape[-1] * 4 // WIDTH
@@ -124,7 +131,7 @@ def tracked_crop(
         flow = sign * cut(field, corner).astype(np.float32) + (corner - last)[:, None, None]
         crops.append((*(cut(source[time], corner) for source in sources), flow))
     stacks = tensors(*map(np.stack, zip(*crops, strict=True)))
-    return stacks[:2], stacks[2:4], stacks[4]
+    return stacks[:2], stacks[2:-1], stacks[-1]
 
 
 def augmented(
@@ -142,7 +149,7 @@ def augmented(
     if rng.random() < 0.15:
         images[1::2] = [256 - chroma for chroma in images[1::2]]
     if rng.random() < 0.08:
-        images[::2] = [255 - luma for luma in images[::2]]
+        images[:4:2] = [255 - luma for luma in images[:4:2]]
     return images[:2], images[2:], flow
 
 
@@ -153,7 +160,7 @@ def pack(
     flags = visible.view(-1, 1, 1, 1).expand_as(flow[:, :1])
     more = [] if controls is None else [torch.tensor(controls).view(1, -1, 1, 1).expand(len(flow), -1, *flow.shape[2:])]
     packed = torch.cat([F.pixel_unshuffle(low[0], 2), low[1], flow, flags, *more], 1)
-    return packed, torch.cat([F.pixel_unshuffle(high[0][:-1], 4), F.pixel_unshuffle(high[1][:-1], 2)], 1)
+    return packed, torch.cat([F.pixel_unshuffle(plane[:-1], plane.shape[-1] // flow.shape[-1]) for plane in high], 1)
 
 
 def unpack_low(low: Tensor) -> tuple[Tensor, Tensor, Tensor, Tensor]:
@@ -169,5 +176,10 @@ def unpack_controls(low: Tensor) -> Tensor:
 
 def unpack_high(high: Tensor) -> tuple[Tensor, Tensor]:
     """Return luma and chroma of the ground truth."""
-    luma, chroma = high.split([16, 8], -3)
+    luma, chroma = high[..., :24, :, :].split([16, 8], -3)
     return F.pixel_shuffle(luma, 4), F.pixel_shuffle(chroma, 2)
+
+
+def unpack_mask(high: Tensor) -> Tensor:
+    """Return where the ground truth's luma shows fragile content."""
+    return F.pixel_shuffle(high[..., 24:, :, :], 2).repeat_interleave(2, -1).repeat_interleave(2, -2) > 0
