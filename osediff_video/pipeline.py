@@ -9,7 +9,7 @@ from typing import TypeVar
 
 from image_core.images import resize_bicubic, with_depth
 from image_core.upscalers.interface import Upscaler
-from osediff_video.media.yuv import depth_of
+from osediff_video.media.yuv import depth_of, planar_format
 from osediff_video.plan import VideoPlan
 from osediff_video.prefetch import QUEUE_BYTES, prefetch
 from osediff_video.sources.bookmarks import Bookmarks
@@ -36,6 +36,7 @@ class Pipeline:
     """Decode a video, mark its scenes, and pass it through the stages.
 
     upscaler: the model, for its device and threads. pace: the deadlines of live video; None where frames can wait.
+    is_encoded: False where the caller takes the frames as arrays.
     """
 
     plan: VideoPlan
@@ -43,6 +44,7 @@ class Pipeline:
     stages: Sequence[Stage]
     upscaler: Upscaler
     pace: Pace | None = None
+    is_encoded: bool = True
 
     @property
     def context_frames(self) -> int:
@@ -90,6 +92,8 @@ class Pipeline:
             keeps_context = stage.context * before <= MOST_KEPT * after
             frames = Driver(Link(stage, span, current, is_retimed, keeps_context), frames).results()
         bit_depth = max(current.bit_depth, depth_of(self.plan.encoder.pix_fmt))
+        if self.is_encoded and self.pace is None and planar_format(self.plan.encoder.pix_fmt):
+            bit_depth = 16 if bit_depth == 8 else bit_depth  # the encoder rounds, with dither
         started = mapped(partial(fetching, bit_depth=bit_depth), frames)
         finished = mapped(lambda wait: wait(), self.queued(started, frame_bytes(self.stages, source)))
         result_bytes = picture_bytes(source, source.bit_depth) + picture_bytes(current, bit_depth)

@@ -53,6 +53,8 @@ def units_of(planes: Planes) -> tuple[list[float], list[float]]:
 def resized(plane: NDArray, size: Sequence[int]) -> NDArray:
     if plane.shape[:2] == tuple(size):
         return plane
+    while plane.shape[:2] in [(factor * size[0], factor * size[1]) for factor in (4, 8)]:
+        plane = cv2.resize(plane, None, fx=0.5, fy=0.5, interpolation=cv2.INTER_AREA)  # OpenCV's fast case
     method = cv2.INTER_AREA if plane.shape[0] > size[0] else cv2.INTER_CUBIC
     return cv2.resize(plane, (size[1], size[0]), interpolation=method)
 

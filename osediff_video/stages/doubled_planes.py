@@ -1,7 +1,7 @@
 """Bring a frame of any format to the 4:2:0 planes that the compact network reads, and its result to the output."""
 
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
@@ -12,10 +12,11 @@ from numpy.typing import NDArray
 from image_core.compact.doubler import Doubled, Floats
 from image_core.images import AnyImage, to_eight_bit
 from image_core.plane_fixes import bilinear, degradation, with_colors_of
+from osediff_video.filters.yuv import resized
 from osediff_video.stages.resampling import Layout, layout, resampled
 from osediff_video.types import ColorTags, Frame, Planes
 from osediff_video.types.color import BT709, FULL_RGB
-from osediff_video.types.frame import Samples, Unrounded, scaled
+from osediff_video.types.frame import Compare, Samples, Unrounded, scaled
 from osediff_video.types.planes import CENTER, TOP_LEFT, weighted_sum
 
 if TYPE_CHECKING:
@@ -111,6 +112,20 @@ class DoubledPicture(Unrounded):
         color, own = self.planes.color, self.planes.bit_depth
         row = (color.coding(max(bit_depth, own)) @ np.linalg.inv(color.coding(own))).round(9)[index]
         return float(row[index] * unit_of(self.planes)), float(row[3])
+
+    def corrected(self, compare: Compare) -> "DoubledPicture":
+        if self.doubled is None or not self.model.restores:
+            return self  # the network for clean sources removes no noise, and `patterns` bounds what it adds
+        picture, (luma, chroma) = self.on_cpu(), network_input(self.planes)
+        assert picture.doubled is not None
+        made, source = [picture.doubled[0], *picture.doubled[1]], [luma, *chroma]
+        changes = compare(source, [resized(a, b.shape) for a, b in zip(made, source, strict=True)])
+        y, u, v = (a if b is None else a + resized(b, a.shape) for a, b in zip(made, changes, strict=True))
+        return replace(picture, doubled=(y, np.stack([u, v])))
+
+    def on_cpu(self) -> "DoubledPicture":
+        """Return it with the network's planes in main memory."""
+        return self
 
     def fetch(self, bit_depth: int) -> Callable[[], Samples]:
         return partial(self.rounded, bit_depth)

@@ -14,6 +14,7 @@ from numpy.typing import NDArray
 
 from image_core.compact.doubler import Doubled, Floats, FrameInput, Neighbour
 from image_core.compact.upscaler import CompactUpscaler
+from image_core.controls import given_controls
 from image_core.device.processor import cores
 from image_core.device.workers import Workers
 from image_core.errors import NotFiniteError
@@ -25,6 +26,7 @@ from osediff_video.shots.overrides import Settings
 from osediff_video.stage import Format, Stage
 from osediff_video.stages.doubled_planes import DoubledPicture, OutputGrid, network_input, planes_of
 from osediff_video.stages.pace import Pace
+from osediff_video.stages.patterns import without_patterns
 from osediff_video.stages.regions import double_regions
 from osediff_video.temporal.coarse_flow import coarse_flow, flow_image
 from osediff_video.temporal.flow import MOST_FLOW_THREADS, Estimator, dis_flow, in_pixels
@@ -183,7 +185,7 @@ class Recurrence(Stage):
         scene, on_device = self.settings_of(current.frame), not isinstance(current.luma, np.ndarray)
         model, bias = cast(CompactUpscaler, scene.upscaler), temporal_bias(scene.options)
         frame = FrameInput(current.luma, current.chroma, previous, ahead, bias, self.buffers, on_device)
-        double = partial(model.double, size=self.size)
+        double = partial(self.double, model, scene.options)
         try:
             if current.signature is None:
                 return State(double(frame), None)
@@ -195,6 +197,12 @@ class Recurrence(Stage):
             return State(doubled, last.still)
         except NotFiniteError as error:
             raise NotFiniteError(0, self.place(current.frame)) from error
+
+    def double(self, model: CompactUpscaler, options: VideoOptions, frame: FrameInput) -> Doubled:
+        doubled = model.double(frame, self.size)
+        if options.guard is False:
+            return doubled
+        return without_patterns(frame, doubled, given_controls(model.options).get("deblur", 0))
 
     def result(self, source: Input, doubled: Doubled | None) -> Frame:
         frame, grid = source.frame, OutputGrid.of(source.planes, self.size, self.plan.encoder.siting)

@@ -10,6 +10,7 @@ import torch
 from numpy.typing import NDArray
 from torch import Tensor
 
+from image_core.compact.doubler import Floats
 from image_core.compact.upscaler import CompactUpscaler
 from image_core.device.transfer import Download, upload
 from image_core.errors import NotFiniteError
@@ -54,21 +55,30 @@ class GpuPicture(DoubledPicture):
         return torch.stack([a * yuv[0] + b * yuv[1] + c * yuv[2] + d for a, b, c, d in rows], -1).clamp(0, 65535)
 
     def fetch(self, bit_depth: int) -> Callable[[], Samples]:
-        planes = cast(Sequence[Tensor], self.doubled)
-        is_finite = planes[0].sum().isfinite()
-        if not self.is_adjusted:  # else the CPU has more to do with the planes
-            planes = [self.coded_there(*own, index, bit_depth) for index, own in enumerate(self.restored())]
+        bare = replace(self, doubled=None)
+        if self.is_adjusted:  # the CPU has more to do with the planes
+            wait = self.download(cast(Sequence[Tensor], self.doubled))
+            return lambda: bare.with_planes(*wait()).rounded(bit_depth)
+        wait = self.download([self.coded_there(*own, index, bit_depth) for index, own in enumerate(self.restored())])
+        return lambda: bare.completed(wait(), bit_depth)
+
+    def on_cpu(self) -> DoubledPicture:
+        return self.with_planes(*self.download(cast(Sequence[Tensor], self.doubled))())
+
+    def with_planes(self, luma: Floats, chroma: Floats) -> DoubledPicture:
+        return DoubledPicture(self.planes, (luma, chroma), self.grid, self.model, self.is_rgb, self.place)
+
+    def download(self, planes: Sequence[Tensor]) -> Callable[[], list[Any]]:
+        """Start one transfer. Returns a function that waits for it, and raises NotFiniteError."""
+        is_finite = cast(Sequence[Tensor], self.doubled)[0].sum().isfinite()
         download = Download(torch.cat([*(plane.flatten() for plane in planes), is_finite.to(planes[0].dtype)[None]]))
         shapes, bare = [tuple(plane.shape) for plane in planes], replace(self, doubled=None)
 
-        def wait() -> Samples:
+        def wait() -> list[Any]:
             packed = download.array()
             if not packed[-1]:
                 raise NotFiniteError(0, bare.place, cast(CompactUpscaler, bare.model).placement[1] != "float32")
-            found = unpacked(packed.view(np.uint16) if packed.dtype == np.int16 else packed, shapes)
-            if bare.is_adjusted:
-                return replace(bare, doubled=(found[0], found[1])).rounded(bit_depth)
-            return bare.completed(found, bit_depth)
+            return unpacked(packed.view(np.uint16) if packed.dtype == np.int16 else packed, shapes)
 
         return wait
 

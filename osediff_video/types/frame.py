@@ -1,6 +1,6 @@
 """Define the frame that travels from the decoder to the encoder."""
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
 from typing import TYPE_CHECKING, Any, Union, cast
@@ -19,6 +19,9 @@ if TYPE_CHECKING:
 Samples = ImageArray | Planes
 """A picture in integer code values, in main memory."""
 
+Compare = Callable[[Sequence[NDArray[np.float32]], Sequence[NDArray[np.float32]]], Sequence[NDArray[np.float32] | None]]
+"""Takes Y, U and V of a source and of its reduced result, and returns what to add to each plane, or None."""
+
 
 class Unrounded:
     """Hold a stage's result as it was computed, on a CPU or a GPU, until another stage or the encoder asks for it."""
@@ -35,6 +38,10 @@ class Unrounded:
     def fetch(self, bit_depth: int) -> Callable[[], Samples]:
         """Do as `Frame.fetch`."""
         raise NotImplementedError
+
+    def corrected(self, compare: Compare) -> "Unrounded | None":  # noqa: ARG002
+        """Apply the fidelity guard without a conversion at the output's size; None if it cannot."""
+        return None
 
 
 Picture = Union[Samples, Unrounded, "Tensor"]

@@ -7,6 +7,7 @@ import numpy as np
 
 from image_core.images import with_depth
 from osediff_video.images.grey import keep_grey
+from osediff_video.media.writing.dither import dithered
 from osediff_video.types import ColorTags, Frame, ImageArray, Planes
 from osediff_video.types.planes import weighted_sum
 
@@ -25,6 +26,8 @@ def planes_of(
     frame: Frame, bit_depth: int, color: ColorTags, subsampling: tuple[int, int], siting: tuple[float, float]
 ) -> Planes:
     """Return the planes of an upscaled frame in this description; those that it has do not go through RGB."""
+    if bit_depth == 8 and (frame.planes.y if frame.planes else frame.image).dtype == np.uint16:
+        return dithered(planes_of(frame, 16, color, subsampling, siting))
     original = frame.original if isinstance(frame.original, Planes) else None
     if frame.planes is None:
         planes = Planes.from_rgb(rgb_of(frame), bit_depth, color, subsampling, siting)
