@@ -82,11 +82,11 @@ def stars(case: Case) -> Scores:
 
 
 def game(case: Case) -> Scores:
-    # along a row or a column, a checkerboard has the same mean everywhere
+    # what the result adds to the checkerboard, in the means of its rows and columns
     stripes = [0.0]
     for result, plain in zip(case.result[:, 0, 216:288], case.plain[:, 0, 216:288], strict=True):
         inside = cv2.erode((cv2.blur(plain.std(0)[None], (5, 1)) > 3).view(np.uint8), np.ones((1, 25)))[0] > 0
-        stripes += [result[:, inside].mean(axis).std() for axis in (0, 1) if inside.sum() > 32]
+        stripes += [(result - plain)[:, inside].mean(axis).std() for axis in (0, 1) if inside.sum() > 32]
     return {"contrast": case.percent(lambda video: video[:, 0, 310:].std()), "stripes": max(stripes)}
 
 

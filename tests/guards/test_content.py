@@ -6,7 +6,7 @@ import cv2
 import numpy as np
 import pytest
 
-from osediff_video import Encoding, UpscaleOptions, VideoOptions, estimate_damage, probe, upscale
+from osediff_video import Encoding, Stage, UpscaleOptions, VideoOptions, estimate_damage, probe, upscale
 from tests.guards import material
 from tests.support.media_files import read
 from tests.support.tiny_compact import write_clip
@@ -33,10 +33,10 @@ def flat(*colour):
     return np.full((HEIGHT, WIDTH, 3), colour, np.float32)
 
 
-def restored(folder, frames, scale=2, guard=True):
+def restored(folder, frames, scale=2, guard=None, controls=NOISY):
     """Return the result at the source's size, in 8-bit code values."""
     source = write_clip(folder / "in.mkv", frames, rate=25)
-    video, options = VideoOptions(guard=guard, deinterlace="off", cuts="off"), UpscaleOptions(scale, **NOISY)
+    video, options = VideoOptions(guard=guard, deinterlace="off", cuts="off"), UpscaleOptions(scale, **controls)
     made = upscale(source, folder / "out.mkv", options=options, video=video, encoding=Encoding("ffv1"), overwrite=True)
     return np.array(
         [cv2.resize(255 * one.values, (WIDTH, HEIGHT), None, 0, 0, cv2.INTER_AREA) for one in read(made.target)]
@@ -82,9 +82,63 @@ def test_faint_stars_stay_and_the_noise_goes(tmp_path, scale):
     assert kept(result, clean, night) > 0.6 and result[SETTLED:].std(0).mean() < 0.3 * 4
 
 
+@pytest.mark.parametrize("step", [(0.6, 0), (-2, 1)])
+def test_faint_stars_stay_in_a_pan(tmp_path, step):
+    night, (y, x) = flat(25, 28, 45), np.mgrid[:HEIGHT, :WIDTH]
+    stars = np.random.default_rng(2).uniform(-15, (WIDTH + 30, HEIGHT), (70, 2))
+    shots = [
+        sum(np.exp(-((x - a) ** 2 + (y - b) ** 2) / 1.3) for a, b in stars + n * np.array(step)) for n in range(14)
+    ]
+    clean = [night + 12 * shot[..., None] for shot in shots]
+    assert kept(restored(tmp_path, noisy(clean)), clean, night) > 0.6
+
+
+@pytest.mark.parametrize("contrast", [-25, 25], ids=["birds", "snow"])
+def test_small_fast_objects_stay(tmp_path, contrast):
+    draw, sky = np.random.default_rng(3), flat(120, 140, 170)
+    spots = [cv2.dilate(np.float32(draw.random((HEIGHT, WIDTH)) < 0.001), np.ones((2, 2))) for _ in range(FRAMES)]
+    clean = [sky + contrast * one[..., None] for one in spots]
+    assert kept(restored(tmp_path, noisy(clean)), clean, sky) > 0.6
+
+
+@pytest.mark.parametrize("guard", [None, False])
+def test_a_red_clock_does_not_show_its_previous_digit(tmp_path, guard):
+    wall = flat(80, 105, 70)
+    one, eight = (cv2.putText(wall.astype(np.uint8), text, (20, 45), 0, 0.8, (230, 30, 30), 2) for text in ("21", "28"))
+    clean = [one] * SETTLED + [eight] * 2
+    result, before = restored(tmp_path, noisy(clean), guard=guard), one.astype(np.float32)
+    source = [255 * frame.values for frame in read(tmp_path / "in.mkv")]
+    assert kept(result, clean, before) > 0.8 * kept(source, clean, before)
+
+
+@pytest.mark.parametrize("controls", [NOISY, dict.fromkeys(NOISY, 0)], ids=["restoration", "clean"])
+@pytest.mark.parametrize("speed", [0, 1])
+def test_a_checkerboard_grows_no_stripes_or_colours(tmp_path, controls, speed):
+    frames = [flat(128, 128, 128).astype(np.uint8) for _ in range(FRAMES)]
+    for n, frame in enumerate(frames):
+        frame[:8] = 90, 140, 250
+        frame[20:60, 10 + speed * n :][:, :60] = 98 + 60 * (np.indices((40, 60)).sum(0) % 2)[..., None]
+    error = (restored(tmp_path, frames, controls=controls) - frames)[:, 24:56, 28:66]
+    assert max(np.abs(cv2.blur(one, (2, 2))).mean() for one in error) < 2
+
+
+def test_the_guard_does_not_undo_a_stage_of_the_user(tmp_path):
+    class Mask(Stage):
+        def run(self, frames):
+            return (one.with_values(cv2.circle(one.values, (50, 50), 8, (0, 0, 0), -1)) for one in frames)
+
+    source = write_clip(tmp_path / "in.mkv", noisy([flat(128, 128, 128)] * 2), rate=25)
+    made = upscale(source, tmp_path / "out.mkv", options=UpscaleOptions(2, **NOISY), stages=[Mask()])
+    assert all(frame.image[47:53, 47:53].max() < 8 for frame in read(made.target))
+
+
 def with_bars(frame):
     frame[:14], frame[-14:] = 0, 0
     return frame
+
+
+def jpeg(frame):
+    return cv2.imdecode(cv2.imencode(".jpg", frame, [cv2.IMWRITE_JPEG_QUALITY, 12])[1], cv2.IMREAD_COLOR)
 
 
 RAMP = np.linspace(30, 200, WIDTH, dtype=np.float32)[None, :, None] + flat(0, 0, 0)
@@ -95,6 +149,7 @@ EMPTY = {
     "fade": lambda: noisy([flat(1, 1, 1) * (40 + 10 * n) for n in range(FRAMES)]),
     "flash": lambda: noisy([flat(1, 1, 1) * (220 if n == 10 else 90) for n in range(FRAMES)]),
     "noisy shadows": lambda: noisy([RAMP] * FRAMES, 9 - RAMP[..., :1] / 25),
+    "heavy blocks": lambda: [jpeg(frame) for frame in noisy([building()] * FRAMES)],
     "one frame": lambda: noisy([flat(128, 128, 128)]),
     "three frames": lambda: noisy([flat(128, 128, 128)] * 3),
 }

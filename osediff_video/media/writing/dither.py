@@ -33,7 +33,11 @@ def with_pattern(plane: Plane) -> Plane:
 
 @lru_cache(2)
 def pattern(height: int, width: int) -> NDArray[np.int16]:
-    """Return a Bayer matrix of less than half a code value. It stands still, which costs an encoder least."""
+    """Return a Bayer matrix of less than half a code value.
+
+    It stands still and has cells of two pixels: an encoder would spend more on a finer one, and keep less of it.
+    """
     two = np.array([[0, 2], [3, 1]])
     four = 4 * np.tile(two, (2, 2)) + two.repeat(2, 0).repeat(2, 1)
-    return np.tile(((four - 7.5) * UNIT / 16).astype(np.int16), (-(-height // 4), -(-width // 4)))[:height, :width]
+    block = ((four - 7.5) * UNIT / 16).astype(np.int16).repeat(2, 0).repeat(2, 1)
+    return np.tile(block, (-(-height // BLOCK_PX), -(-width // BLOCK_PX)))[:height, :width]
