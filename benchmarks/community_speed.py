@@ -36,6 +36,8 @@ from torch import nn
 from benchmarks.stamp import stamp
 from image_core.backends.kernel.feedforward import SPAN_BLOCKS, Conv
 from image_core.backends.vulkan.graph import GraphWriter
+from image_core.community.catalogue import MAIN, entries
+from image_core.community.install import write_bundle
 from image_core.community.onnx_graph import read_graph
 from image_core.community.torch_network import TorchNetwork, read_state
 from image_core.models.catalogue import EMBEDDED
@@ -171,6 +173,10 @@ def relative(folder: Path) -> dict[str, float]:
     for names, build in ARCHITECTURES.items():
         save_file({key: one.clone() for key, one in build().state_dict().items()}, folder / f"{names}.safetensors")
         models[names] = str(folder / f"{names}.safetensors")
+    for name, entry in entries().items():
+        if entry.weights:
+            file = next(Path(model) for names, model in models.items() if entry.weights in names.split())
+            models[name] = str(write_bundle(entry, {MAIN: file}, folder / name).path)
     seconds = {}
     for names, model in models.items():
         work = partial(load_upscaler(model, device="cpu").for_damage(None), [image])

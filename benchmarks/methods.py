@@ -1,14 +1,23 @@
 """What enlarges an image four times and is compared with the embedded model: bicubic, another model, the peer."""
 
 import importlib.util
+import os
 import tempfile
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from itertools import pairwise
 from pathlib import Path
+from unittest.mock import patch
 
+import numpy as np
 import torch
+from safetensors.torch import save_file
 
 from benchmarks.stamp import Scope, stamp
+from image_core.community.catalogue import MAIN, entries
+from image_core.community.install import write_bundle
 from image_core.images import ImageArray, resize_bicubic
+from image_core.models.catalogue import models_folder
 from image_core.options import UpscaleOptions
 from image_core.upscalers.by_name import load_upscaler
 from image_core.upscalers.interface import Upscaler
@@ -65,6 +74,34 @@ def checkpoint(path: Path) -> Method:
 def peer(data: Path) -> Method:
     """realesr-general-x4v3, from the benchmarks' data."""
     return with_upscaler(load_upscaler(str(data / "peers" / f"{PEER}.safetensors")))
+
+
+@contextmanager
+def peers_installed(data: Path | None) -> Iterator[None]:
+    """Let the names best, best-anime and those of their weights run the files in the benchmarks' data. Linux only."""
+    if data is None:
+        yield
+        return
+    with tempfile.TemporaryDirectory() as folder, patch.dict(os.environ, XDG_DATA_HOME=folder):
+        anime = Path(folder, "anime.safetensors")
+        save_file(compact_state(data / "peers" / "realesr-animevideov3-x4.bin"), anime)
+        models_folder().mkdir(parents=True)
+        for name, file in (("realesr-general", data / "peers" / f"{PEER}.safetensors"), ("realesr-animevideo", anime)):
+            write_bundle(entries()[name], {MAIN: file}, models_folder() / name)
+        yield
+
+
+def compact_state(path: Path) -> dict[str, torch.Tensor]:
+    """Read realesr-animevideov3 from ncnn's file: for each layer a tag, float16 weights, biases and PReLU slopes."""
+    state, widths = {}, [3, *[64] * 17, 48]
+    with path.open("rb") as file:
+        for layer, (inputs, outputs) in enumerate(pairwise(widths)):
+            weights = np.fromfile(file, np.float16, outputs * inputs * 9, offset=4)
+            state[f"body.{2 * layer}.weight"] = weights.reshape(outputs, inputs, 3, 3)
+            state[f"body.{2 * layer}.bias"] = np.fromfile(file, np.float32, outputs)
+            if outputs != widths[-1]:
+                state[f"body.{2 * layer + 1}.weight"] = np.fromfile(file, np.float32, outputs)
+    return {name: torch.from_numpy(values).float() for name, values in state.items()}
 
 
 def x4plus() -> Method:

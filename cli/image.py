@@ -109,6 +109,7 @@ def image(
         for folder in {target.parent for target in (*targets, *filter(None, maps))}:
             folder.mkdir(parents=True, exist_ok=True)
 
+    from osediff_video.filters import image_filters
     from osediff_video.images.image_file import read_image, write_image
     from osediff_video.images.restore import check_size_fits, restore_file
     from osediff_video.plan import output_size
@@ -138,7 +139,7 @@ def image(
             check_size_fits(target, shape)
             progress = ImageProgress(path)
             upscaler.progress = progress
-            made, notes = restore_file(upscaler, file, str(path), shape, published, record)
+            made, notes = restore_file(upscaler, file, str(path), shape, published, record, image_filters(upscaler))
             progress.end()
             result, lost = made.fitted(target.suffix)
             write_image(target, result, overwrite=overwrite)
@@ -254,10 +255,14 @@ def check_outputs(jobs: Sequence[tuple[Path, Path, Path | None]], overwrite: boo
 
 def tell_uncertainty(upscaler: "Upscaler", image: "ImageArray", result: "ImageArray", path: Path, draws: Draws) -> None:
     """Draw, write the map and its overlay, and say what they show. Raises OutputError or OutOfMemoryError."""
+    from image_core.upscalers.after_restoration import AfterRestoration
     from image_core.upscalers.uncertainty import spread
     from osediff_video.images.uncertainty_maps import overlay_path, write_map
 
-    measured = spread(upscaler, upscaler.prefilter([image])[0] if upscaler.prefilter else image, draws)
+    model, shown = upscaler, upscaler.prefilter([image])[0] if upscaler.prefilter else image
+    if isinstance(upscaler, AfterRestoration):
+        model, shown = upscaler.model, upscaler.restored(shown, (result.shape[0], result.shape[1]))[1]
+    measured = spread(model, shown, draws)
     write_map(path, result, measured, draws, upscaler.identity)
     say(f"{path}, {overlay_path(path)}: {measured}")
 

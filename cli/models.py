@@ -67,17 +67,20 @@ def list_models() -> None:
 def show(name: str) -> None:
     """Show the model card of NAME: data, recipe, measurements, limits."""
     from image_core.community.catalogue import entries
-    from image_core.models.catalogue import find_model, installed
+    from image_core.models.catalogue import find_model, usable_names
 
-    if name not in installed() and (entry := entries().get(name)):
-        for line in _lines(asdict(entry) | {"licence": entry.terms, "installed": "no"}, ""):
+    if name not in usable_names() and (entry := entries().get(name)):
+        for line in _lines(
+            asdict(entry) | {"licence": entry.terms, "grain": "auto" if entry.grain else None, "installed": "no"}, ""
+        ):
             write(line)
         return
     bundle = find_model(name)
     config = bundle.config
     facts: dict[str, object] = {"name": config.name, "licence": config.licence, "kind": config.kind}
-    stated = {"networks": config.networks, "controls": config.controls, "partner up to x3": config.partner}
-    stated |= {"setting of": config.setting_of}
+    controls = find_model(config.prefilter).config.controls if config.prefilter else config.controls
+    stated = {"networks": config.networks, "controls": controls, "partner up to x3": config.partner}
+    stated |= {"setting of": config.setting_of, "prefilter": config.prefilter, "grain": "auto" * config.grain}
     facts |= {key: value for key, value in stated.items() if value}
     if config.defaults:
         facts["in place of auto"] = " ".join(f"--{name} {value:g}" for name, value in config.defaults.items())
@@ -126,7 +129,9 @@ def pull(name: str, tagger: bool, offline: bool, output: Path | None, merge: boo
     if not sys.stderr.isatty():
         disable_progress_bars()
     name = name.lower()
-    target, entry = output or models_folder() / name, entries().get(name)
+    if (entry := entries().get(name)) and not output:
+        entry = entries()[entry.installed_as]
+    target = output or models_folder() / (entry.name if entry else name)
     if entry and (tagger or merge or prompts):
         raise click.UsageError(f"--tagger, --merge and --prompt are for sd21; leave them out for {name}")
     if entry or name in KNOWN:

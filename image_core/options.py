@@ -67,7 +67,7 @@ class UpscaleOptions:
         group=RESTORATION, rare=True, web=False, diffusion=True, per_scene=True, ignored_if=NO_STRENGTH,
     )
     strength: float = option(
-        1.0, help="Amount of restoration; 0 is the least.", range=(0, 1),
+        1.0, help="Amount of restoration; 0 is the least. With best, the amount of added detail.", range=(0, 1),
         group=RESTORATION, short_help=True, per_scene=True,
     )
     adaptive: bool = option(
@@ -118,7 +118,8 @@ class UpscaleOptions:
     dehalo: Control = control("Sharpening halos to remove.")
     deblock: Control = control("Blocks and ringing to remove.")
     prefilter: str | None = option(
-        None, help="An x1 model, such as a denoiser or deblocker, that runs before --model.",
+        None, help="A model that runs before --model. lite-x2 restores the source, takes --denoise and the other "
+        "controls, and leaves only fine detail to --model. The result of an x1 model replaces the source.",
         metavar="NAME|FILE", group=MODEL, recorded=False,  # with the model
     )
     # fmt: on

@@ -14,6 +14,7 @@ from image_core.options import AsPublished, Engine, Precision, UpscaleOptions, c
 from image_core.upscalers.by_name import load_upscaler
 from image_core.upscalers.interface import Upscaler
 from osediff_video.encoding import Encoding
+from osediff_video.filters import image_filters
 from osediff_video.job.begin import plan_run
 from osediff_video.job.resume import model_for, resumed_backend
 from osediff_video.media.writing.samples import rgb_of
@@ -192,8 +193,8 @@ def upscale_image(
 
             return upscale_as_published(upscaler, image, as_published)
         shape = output_size(image.shape[0], image.shape[1], settings.scale, size)
-        (upscaled,) = _upscaler(model, settings, device, precision, report, engine, size)([image], shape)
-        return keep_grey(image, filter_image(image, upscaled, stages))
+        upscaler = _upscaler(model, settings, device, precision, report, engine, size)
+        return keep_grey(image, filter_image(image, upscaler([image], shape)[0], [*image_filters(upscaler), *stages]))
     origin = as_path(source, "source")
     output = (
         default_image_target(origin, resolved_label(origin, size or f"x{settings.scale:g}"))
@@ -205,6 +206,7 @@ def upscale_image(
     shape = output_size(file.image.shape[0], file.image.shape[1], settings.scale, size)
     check_size_fits(output, shape)
     upscaler = _upscaler(model, settings, device, precision, report, engine, size)
+    stages = [*image_filters(upscaler), *stages]
     made, notes = restore_file(upscaler, file, str(origin), shape, as_published, record, stages)
     result, lost = made.fitted(output.suffix)
     for note in (*file.notes, *notes, *lost) if report else ():

@@ -57,15 +57,18 @@ class Chain:
     def stages(self) -> Iterator[Stage]:
         plan, options, upscaler = self.plan, self.plan.options, self.upscaler
         scenes = [with_model_defaults(scene.options, upscaler) for scene in self.overrides.own]
-        filters = [*plan.stages, *filters_for(with_model_defaults(options, upscaler), scenes)]
+        filters = list(filters_for(with_model_defaults(options, upscaler), scenes, plan.stages))
         uses_flow, estimate = any(stage.uses_flow for stage in filters), flow_estimator(options, upscaler)
         if options.uncertainty:
             upscaler.require_latent("--uncertainty")
+        if options.realtime and (upscaler.prefilter or upscaler.follows_restoration):
+            cause = "--prefilter" if upscaler.options.prefilter else f"--model {upscaler.name}"
+            raise CheckpointError(f"--realtime cannot keep its deadlines with {cause}; leave one of them out")
         if upscaler.prefilter is not None:
-            if options.realtime:
-                raise CheckpointError("--realtime cannot keep its deadlines with --prefilter; leave one of them out")
             yield Prefilter(upscaler.prefilter, plan.source_format)
-        if upscaler.is_recurrent and (options.fuse is not False or options.temporal == "off"):
+        if upscaler.follows_restoration:
+            yield from self.after_restoration(estimate if uses_flow or options.temporal != "off" else None)
+        elif upscaler.is_recurrent and (options.fuse is not False or options.temporal == "off"):
             if uses_flow:
                 yield OpticalFlow(plan.source_format, estimate)
             yield from self.recurrent(cast(CompactUpscaler, upscaler), self.overrides.at, plan.upscaled_size, estimate)
@@ -88,6 +91,30 @@ class Chain:
             yield from (CoarseFlow(plan, estimate), Upload(model), GpuRecurrence(*arguments))
         else:
             yield from (CoarseFlow(plan, estimate), Recurrence(*arguments))
+
+    def after_restoration(self, estimate: Estimator | None) -> Iterator[Stage]:
+        """Yield the compact network's stages, then those of a model that adds detail. `--fuse` is the recurrence."""
+        # these import torch
+        from image_core.upscalers.after_restoration import AfterRestoration
+        from osediff_video.stages.detail import AddDetail, Guide
+
+        plan, overrides, size = self.plan, self.overrides, self.plan.upscaled_size
+        single = replace(plan, options=replace(plan.options, fuse=False))
+
+        def first_stage(frame: Frame) -> Settings:
+            scene = overrides.at(frame)
+            options = replace(scene.options, temporal="pixel")
+            return Settings(cast(AfterRestoration, scene.upscaler).first_stage, options)
+
+        def second_stage(scene: Settings) -> Settings:
+            return Settings(cast(AfterRestoration, scene.upscaler).model, scene.options)
+
+        first = replace(plan, options=replace(plan.options, temporal="off")) if plan.options.fuse is False else plan
+        compact = cast(AfterRestoration, self.upscaler).first_stage
+        yield from replace(self, plan=first).recurrent(compact, first_stage, size, dis_flow)
+        yield Guide(overrides, plan.source_format, size)
+        yield from replace(self, plan=single, overrides=overrides.mapped(second_stage)).framewise(estimate)
+        yield AddDetail(overrides)
 
     def framewise(self, estimate: Estimator | None) -> Iterator[Stage]:
         """Yield the stages of a model for single RGB images: what it is given, the model, and the temporal blend."""

@@ -169,9 +169,10 @@ class VideoOptions:
         label="Aspect ratio", metavar="auto|W:H", choices=("auto", "4:3", "16:9", "none"), convert=parse_aspect,
         group=READING,
     )
-    grain: float = option(
-        0.0, help="Fine luma grain to add last, as its deviation in 8-bit code values: about 1.5 hides waxy skin and "
-        "foliage. Black bars and flat graphics get none.", range=(0, 10), rare=True, per_scene=True,
+    grain: float | Literal["auto"] | None = option(
+        None, help="Fine luma grain to add last, as its deviation in 8-bit code values: about 1.5 hides waxy skin and "
+        "foliage. Black bars and flat graphics get none; auto adds it only where live action is smooth.",
+        unset="auto with best, else 0", range=(0, 10), rare=True, per_scene=True, before=0.0,
     )
     detection: int = option(
         2, help="Version of the rules by which deinterlace and crop \"auto\" decide. Unfinished work keeps its own.",
@@ -179,7 +180,7 @@ class VideoOptions:
     )
     guard: bool | None = option(
         None, help="Fidelity guard: put back what the model erased and noise cannot explain, such as rain and stars, "
-        "and remove ghosts of moving objects.", unset="with the lite models",
+        "and remove ghosts of moving objects.", unset="with the lite models, best and --prefilter lite-x2",
         label="Fidelity guard", group=RESTORATION, per_scene=True, before=False,
     )
     # fmt: on

@@ -71,14 +71,16 @@ def ignores_cuts(values: Values) -> bool:
 
 
 def skips_restoration(values: Values) -> bool:
-    """Return whether --strength 0 leaves nothing of the restoration; a cascade keeps that of its first stage."""
+    """Return whether --strength 0 leaves nothing of the restoration; that of a first stage stays."""
     if values.get("strength") != 0:
         return False
 
     from image_core.models.catalogue import find_model
+    from image_core.models.prefilters import find_prefilters
 
     try:
-        return not find_model(values["model"]).is_cascade
+        model = find_model(values["model"])
+        return not (model.is_cascade or find_prefilters(model, values.get("prefilter")).restorer)
     except OseDiffError:  # loading it reports that
         return False
 

@@ -34,6 +34,8 @@ RULES: Mapping[str, Rule] = {
     "controls": list_of(one_of(*CONTROLS), 0, len(CONTROLS)),
     "setting_of": one_of("lite-x2"),
     "defaults": table_of(one_of(*CONTROLS), number(0, 1), len(CONTROLS)),
+    "prefilter": one_of("lite-x2", "lite-x2-faithful", "lite-x2-fast"),
+    "grain": Rule("true or false", lambda value: isinstance(value, bool)),
     "precision": one_of("half", "fp32"),
     "partner": text(200),
     "fusion_head": one_of(*get_args(FusionHead)),
@@ -55,7 +57,7 @@ RULES: Mapping[str, Rule] = {
 }
 """What `bundle.json` may say."""
 
-OPTIONAL = ("scale", "tiny_decoder", "partner", "fusion_head", "hold", "setting_of", "defaults")
+OPTIONAL = ("scale", "tiny_decoder", "partner", "fusion_head", "hold", "setting_of", "defaults", "prefilter", "grain")
 """Keys that are left out at their defaults."""
 
 SINCE_0_5_0 = ("kind", "networks", "controls", "precision")
@@ -71,6 +73,7 @@ class BundleConfig:
     scale: the default factor. prompts: the texts whose embeddings are stored. card: summary and provenance.
     tiny_decoder: folder of the AutoencoderTiny that decodes, within the bundle or absolute; None is the VAE's own.
     setting_of: the bundled model whose restoration network it runs. defaults: numbers for controls that are at auto.
+    prefilter: the bundled model that restores the source first. grain: `--grain` is auto by default.
     """
 
     name: str
@@ -95,6 +98,8 @@ class BundleConfig:
     hold: Hold = "none"
     setting_of: str | None = None
     defaults: dict[str, float] | None = None
+    prefilter: str | None = None
+    grain: bool = False
 
     def __post_init__(self) -> None:
         object.__setattr__(self, "kind", self.kind or kind_of(self.autoencoder, self.files))

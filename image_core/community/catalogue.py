@@ -1,7 +1,7 @@
 """Read the catalogue of open models that can be downloaded by name. Standard library only."""
 
 import tomllib
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import cache
 from pathlib import Path
 from typing import Any
@@ -27,7 +27,10 @@ class RemoteFile:
 
 @dataclass(frozen=True)
 class Entry:
-    """Describe a model of the catalogue. licence: an SPDX identifier. sources: where each fact comes from."""
+    """Describe a model of the catalogue. licence: an SPDX identifier. sources: where each fact comes from.
+
+    weights: of a chain, the entry whose download it shares. prefilter, grain: as in `BundleConfig`.
+    """
 
     name: str
     title: str
@@ -39,6 +42,13 @@ class Entry:
     page: str
     sources: dict[str, str]
     files: dict[str, RemoteFile]
+    weights: str | None = None
+    prefilter: str | None = None
+    grain: bool = False
+
+    @property
+    def installed_as(self) -> str:
+        return self.weights or self.name
 
     @property
     def download_bytes(self) -> int:
@@ -57,10 +67,12 @@ def _content(file: Path) -> dict[str, Any]:
 
 def entries() -> dict[str, Entry]:
     """Return the models by name, in the order in which they are recommended."""
-    return {
+    models = {
         name: Entry(name, **values | {"files": {role: RemoteFile(**file) for role, file in values["files"].items()}})
         for name, values in _content(FILE)["models"].items()
     }
+    chains = _content(FILE).get("chains", {})
+    return {name: replace(models[values["weights"]], name=name, **values) for name, values in chains.items()} | models
 
 
 def relative_speed(name: str) -> float | None:

@@ -58,6 +58,8 @@ def write_bundle(entry: Entry, files: dict[str, Path], out: Path) -> Bundle:
         scale=float(network.scale),
         controls=("denoise",) if WEAK_DENOISE in files else (),
         precision="half" if network.supports_half else "fp32",
+        prefilter=entry.prefilter,
+        grain=entry.grain,
         **WITHOUT_DIFFUSION,
     )
     with new_bundle(out) as part:

@@ -3,12 +3,13 @@
 import secrets
 import shutil
 from collections.abc import Callable, Mapping
+from dataclasses import replace
 from pathlib import Path
 
 import platformdirs
 
 from image_core.bundle import EMBEDDED, Bundle, check_presence, read_bundle
-from image_core.community.catalogue import entries
+from image_core.community.catalogue import Entry, entries
 from image_core.device.choice import choose_device_name
 from image_core.device.installation import is_small, require_torch
 from image_core.errors import CheckpointError, ModelNotFoundError, OutputError
@@ -65,6 +66,8 @@ def find_model(name: str, report: Callable[[str], None] = lambda _: None, device
         report(f"note: {name} came with version 0.1.0 alone; its successor {SUCCESSORS[name]} runs")
         return find_model(SUCCESSORS[name], report, device)
     if entry := entries().get(name.lower()):
+        if entry.installed_as in known:
+            return as_chain(read_bundle(known[entry.installed_as]), entry)
         require_torch_for_model(name)
         raise ModelNotFoundError(
             f"{name}: is not on this machine; osediff-video models pull {entry.name} downloads it "
@@ -79,10 +82,23 @@ def find_model(name: str, report: Callable[[str], None] = lambda _: None, device
             f"({KNOWN[name.lower()].gigabytes[0]:g} GB)"
         )
     raise ModelNotFoundError(
-        f"there is no model {name!r} here: expected one of {', '.join(['auto', *known])}, the folder of a bundle, "
-        "or a file of weights (osediff-video models list shows what is here and what osediff-video models pull "
-        "can download)"
+        f"there is no model {name!r} here: expected one of {', '.join(['auto', *usable_names()])}, the folder of a "
+        "bundle, or a file of weights (osediff-video models list shows what is here and what osediff-video models "
+        "pull can download)"
     )
+
+
+def as_chain(weights: Bundle, entry: Entry) -> Bundle:
+    """Describe an installed model as the chain of the catalogue that uses it."""
+    card = weights.config.card | {"summary": entry.use}
+    config = replace(weights.config, name=entry.name, card=card, prefilter=entry.prefilter, grain=entry.grain)
+    return Bundle(weights.path, config)
+
+
+def usable_names() -> list[str]:
+    """Return the installed models, and the chains whose weights are among them."""
+    known = installed()
+    return [*known, *(name for name, entry in entries().items() if entry.weights in known and name not in known)]
 
 
 def require_torch_for_model(name: str) -> None:
@@ -132,6 +148,8 @@ def remove_model(name: str) -> Path:
     Raises ModelNotFoundError for any other name, OutputError for a folder that holds anything but a model.
     """
     folder = models_folder() / name
+    if name in usable_names() and name not in installed():
+        raise ModelNotFoundError(f"{name} has no files of its own; remove {entries()[name].weights}, which it runs")
     if name not in installed() or not (folder / "bundle.json").is_file() or folder.parent != models_folder():
         own = ", ".join(sorted(path.parent.name for path in models_folder().glob("[!.]*/bundle.json"))) or "none"
         raise ModelNotFoundError(f"there is no model {name!r} that could be removed: expected one of yours ({own})")

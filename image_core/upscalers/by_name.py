@@ -2,13 +2,16 @@
 
 from collections.abc import Callable
 from dataclasses import replace
+from functools import cache, partial
+from typing import cast
 
 from image_core.backends.kernel.choice import NO_KERNEL
+from image_core.compact.upscaler import CompactUpscaler
 from image_core.controls import is_automatic
 from image_core.device.choice import AUTOENCODER_NAMES, DTYPE_NAMES
-from image_core.errors import CheckpointError
 from image_core.models.choice import Choice, automatic_models, choose_model
-from image_core.options import Engine, Precision, UpscaleOptions, checked
+from image_core.models.prefilters import find_prefilters
+from image_core.options import Engine, Precision, UpscaleOptions, checked, refuse_missing_controls, with_defaults
 from image_core.upscalers.auto import AutoUpscaler, Candidates
 from image_core.upscalers.interface import Upscaler
 from image_core.upscalers.load import load_bundle
@@ -44,17 +47,24 @@ def load_upscaler(
     report = report or (lambda _: None)
     if given.compile and engine == "auto":
         engine = "torch"
-    prefilter = None if given.prefilter is None else load_prefilter(given, device, report)
+    load_before = cache(partial(load_prefilter, given, report))  # once for both models of an automatic name
 
     def load_named(name: str, settings: UpscaleOptions | None) -> tuple[Upscaler, str]:
         choice = choose_model(name, device, precision, report, engine, given.fast)
-        upscaler, announcement = load_choice(choice, settings or UpscaleOptions(choice.bundle.config.scale), report)
-        if prefilter is not None:
-            # no estimate of the damage: it is made on the source, and the prefilter has removed what it would find
-            if upscaler.estimator is not None and is_automatic(upscaler.options):
-                report("note: with --prefilter, --denoise and the other restoration controls are 0 unless you set them")
-            upscaler.prefilter, upscaler.estimator = prefilter, None
-            upscaler.identity += f" after{prefilter.identity.removeprefix(prefilter.name)}"
+        settings = settings or UpscaleOptions(choice.bundle.config.scale)
+        x1, restorer = find_prefilters(choice.bundle, given.prefilter, report)
+        if restorer is None:
+            upscaler, announcement = load_choice(choice, settings, report)
+        else:
+            from image_core.upscalers.after_restoration import AfterRestoration, model_options  # imports torch
+
+            refuse_missing_controls(settings, restorer.config.name, restorer.config.controls)
+            how = "fp32" if precision == "fp32" else "auto", "torch" if engine == "torch" else "auto"
+            compact = cast(CompactUpscaler, load_before(str(restorer.path), choice.device, *how))
+            second, announcement = load_choice(choice, model_options(settings), report)
+            upscaler = AfterRestoration(compact, second, with_defaults(settings, compact.defaults))
+        if x1 is not None:
+            put_before(upscaler, load_before(str(given.prefilter), device, "auto", "auto"))
         return upscaler, announcement
 
     if (pair := automatic_models(str(model), device)) is not None:
@@ -64,13 +74,23 @@ def load_upscaler(
     return upscaler
 
 
-def load_prefilter(options: UpscaleOptions, device: str, report: Callable[[str], None]) -> Upscaler:
-    """Load the x1 model that the options name. Raises as `load_upscaler`."""
-    choice = choose_model(str(options.prefilter), device, report=report)
+def put_before(upscaler: Upscaler, x1: Upscaler) -> None:
+    # the estimator and the guard look at the source, and would find there what the prefilter has removed
+    if upscaler.estimator is not None and is_automatic(upscaler.options):
+        upscaler.report(
+            "note: with --prefilter, --denoise and the other restoration controls are 0 unless you set them"
+        )
+    upscaler.prefilter, upscaler.estimator, upscaler.guarded = x1, None, False
+    upscaler.identity += f" after{x1.identity.removeprefix(x1.name)}"
+
+
+def load_prefilter(
+    options: UpscaleOptions, report: Callable[[str], None], name: str, device: str, precision: Precision, engine: Engine
+) -> Upscaler:
+    """Load a model that runs before another, with the tiles of the options. Raises as `load_upscaler`."""
+    choice = choose_model(name, device, precision, report, engine)
     config = choice.bundle.config
-    if config.scale != 1:
-        raise CheckpointError(f"--prefilter: {config.name} upscales {config.scale:g} times; expected an x1 model")
-    own = UpscaleOptions(1, tile_px=options.tile_px, tile_overlap_px=options.tile_overlap_px)
+    own = UpscaleOptions(config.scale, tile_px=options.tile_px, tile_overlap_px=options.tile_overlap_px)
     prefilter, announcement = load_choice(choice, own, report)
     report(f"prefilter: {announcement.removeprefix('model: ').removesuffix(f'. {config.description}')}")
     return prefilter

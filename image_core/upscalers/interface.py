@@ -157,6 +157,10 @@ class Upscaler:
     """How far the temporal blend may change its result, in 8-bit code values; None is any amount."""
     guarded = False
     """Whether the fidelity guard follows it by default."""
+    follows_restoration = False
+    """Whether it is an `AfterRestoration`."""
+    grain = False
+    """Whether `--grain` is auto by default."""
     shimmers = False
     """Whether still regions of its result change with motion nearby, so that the temporal blend must keep them."""
     controls: tuple[str, ...] = ()

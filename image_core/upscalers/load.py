@@ -59,5 +59,5 @@ def load_bundle(
             f"close other programs, or use {lighter}"
         )
     upscaler.name, upscaler.controls, upscaler.fusion = name, bundle.config.controls, bundle.config.fusion
-    upscaler.defaults, upscaler.guarded = bundle.config.defaults, kind.guarded
+    upscaler.defaults, upscaler.guarded, upscaler.grain = bundle.config.defaults, kind.guarded, bundle.config.grain
     return upscaler

@@ -4,6 +4,7 @@ import contextlib
 import os
 import signal
 import sys
+import tempfile
 import threading
 import time
 from collections import Counter
@@ -20,6 +21,7 @@ from ray.exceptions import RayActorError, RayError, RayTaskError
 from ray.util.scheduling_strategies import NodeAffinitySchedulingStrategy
 
 from image_core.backends.silence import silence
+from image_core.bundle.write import save_config
 from image_core.errors import OutputError
 from image_core.models.catalogue import EMBEDDED, find_model, pinned_name
 from image_core.storage.files import sha256
@@ -78,6 +80,7 @@ class WorkerPool:
         self.bundle: dict[str, Path] = {}
         self.model: str | None = None
         self.prefilter: dict[str, Path] = {}
+        self.scratch = contextlib.ExitStack()
         self.on_terminate: Any = None
 
     def __enter__(self) -> Self:
@@ -89,6 +92,10 @@ class WorkerPool:
         if self.settings.cluster is not None and EMBEDDED not in bundle.path.parents:
             self.bundle = {name: bundle.path / name for name in bundle.names}
             self.model = sha256(self.bundle[bundle.names[-1]])
+            if bundle.config.prefilter:  # a chain of the catalogue has no description on disk
+                folder = Path(self.scratch.enter_context(tempfile.TemporaryDirectory()))
+                save_config(folder, bundle.config)
+                self.bundle["bundle.json"] = folder / "bundle.json"
         if self.settings.cluster is not None and self.choice.options.prefilter is not None:
             prefilter = find_model(self.choice.options.prefilter)
             self.prefilter = {name: prefilter.path / name for name in prefilter.names}
@@ -129,6 +136,7 @@ class WorkerPool:
             with contextlib.suppress(RayError):
                 ray.kill(member.actor)
         ray.shutdown()
+        self.scratch.close()
         if self.on_terminate is not None:
             signal.signal(signal.SIGTERM, self.on_terminate)
 

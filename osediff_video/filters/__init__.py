@@ -24,17 +24,31 @@ FILTERS: dict[str, Callable[[VideoOptions], Stage]] = {
 
 def with_model_defaults(options: VideoOptions, upscaler: "Upscaler") -> VideoOptions:
     """Fill in the filters that the options leave to the model. Live video has no time for them."""
-    return replace(options, guard=upscaler.guarded and not options.realtime) if options.guard is None else options
+    if options.guard is None:
+        options = replace(options, guard=upscaler.guarded and not options.realtime)
+    return replace(options, grain="auto") if options.grain is None and upscaler.grain else options
 
 
-def filters_for(options: VideoOptions, scenes: Sequence[VideoOptions] = ()) -> Iterator[Stage]:
-    """Yield the stages that the options ask for. scenes: the options of each entry of `--shots`."""
+def image_filters(upscaler: "Upscaler") -> list[Stage]:
+    """Return the stages that follow a model in a single image."""
+    return list(filters_for(VideoOptions(guard=upscaler.follows_restoration and upscaler.guarded)))
+
+
+def filters_for(
+    options: VideoOptions, scenes: Sequence[VideoOptions] = (), own: Sequence[Stage] = ()
+) -> Iterator[Stage]:
+    """Yield the stages that the options ask for.
+
+    scenes: the options of each entry of `--shots`. own: the user's stages, which the guard must not undo.
+    """
     for name, build in FILTERS.items():
         stages = [build(one) if getattr(one, name) else None for one in (options, *scenes)]
         if scenes and any(stages):
             yield PerScene(stages[0], stages[1:])
         elif stages[0]:
             yield stages[0]
+        if build is Guard:
+            yield from own
 
 
 class PerScene(Stage):

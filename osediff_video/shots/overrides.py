@@ -1,5 +1,7 @@
 """Give each frame the model and the options of its scene, which a `--shots` file may override."""
 
+import copy
+from collections.abc import Callable
 from dataclasses import dataclass, replace
 
 from image_core.errors import MediaError
@@ -46,6 +48,12 @@ class SceneOverrides:
             table = f"number {shot.number}" if shot.number else f"start {float(shot.start_s or 0):g} s"
             raise MediaError(f"--shots, {table}: {error}") from error
         return Settings(model, video)
+
+    def mapped(self, change: Callable[[Settings], Settings]) -> "SceneOverrides":
+        """Return the same scenes, each with changed settings."""
+        other = copy.copy(self)
+        other.usual, other.own = change(self.usual), [change(scene) for scene in self.own]
+        return other
 
     @property
     def smooths_color_stats(self) -> bool:

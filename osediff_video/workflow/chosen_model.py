@@ -5,6 +5,7 @@ from dataclasses import dataclass
 from image_core.controls import USUAL_DENOISE, Controls
 from image_core.models.catalogue import find_model
 from image_core.models.choice import model_for_factor
+from image_core.models.prefilters import find_prefilters
 from image_core.options import UpscaleOptions
 from osediff_video.options import option_specs
 from osediff_video.plan import VideoPlan
@@ -41,10 +42,11 @@ def chosen_model(
     options, notes = options or UpscaleOptions(), list[str]()
     factor = options.scale if plan is None else factor_of(plan)
     bundle = find_model(model_for_factor(model, factor, options, report=notes.append))
-    config = bundle.config
+    controlled = find_prefilters(bundle, options.prefilter).restorer or bundle
+    config = controlled.config
     lacks = [name for name in Controls._fields if name not in config.controls]
     lacks += [spec.name for spec in option_specs() if spec.diffusion and not bundle.kind.is_diffusion]
     lacks += ["reuse"] * ("network" not in config.networks)  # only the x2 network keeps results
-    unestimated = 0.0 if bundle.restoration else USUAL_DENOISE
+    unestimated = 0.0 if controlled.restoration else USUAL_DENOISE
     controls = dict.fromkeys(config.controls, unestimated) | (config.defaults or {})
-    return ChosenModel(config.name, tuple(lacks), controls, tuple(note.removeprefix("note: ") for note in notes))
+    return ChosenModel(bundle.config.name, tuple(lacks), controls, tuple(note.removeprefix("note: ") for note in notes))

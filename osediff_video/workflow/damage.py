@@ -5,10 +5,10 @@ from dataclasses import dataclass
 from image_core.compact.estimator import image_damage
 from image_core.compact.weights import read_estimator
 from image_core.controls import Controls, chosen_controls, describe
-from image_core.device.installation import is_small
 from image_core.images import factor_between
 from image_core.models.catalogue import find_model
 from image_core.models.choice import model_for_factor, refuse_without_torch
+from image_core.models.prefilters import find_prefilters
 from image_core.options import Engine, Precision, UpscaleOptions, refuse_missing_controls, with_defaults
 from osediff_video.images.image_file import read_image
 from osediff_video.plan import VideoPlan, deciding_factor
@@ -62,17 +62,17 @@ def estimate_damage(
     plan: as `probe` returns it.
     options, model, device, precision, engine: as for `load_upscaler`; together they choose the model.
 
-    Returns None for a model without automatic controls, after a prefilter, and for a source that is too small or
+    Returns None for a model without automatic controls, after an x1 prefilter, and for a source that is too small or
     flat to tell.
     Raises an `OseDiffError` for an unreadable source, or for a control that the model lacks.
     """
     options = options or UpscaleOptions()
     bundle = find_model(model_for_factor(model, factor_of(plan), options, device, precision, engine), device=device)
     refuse_without_torch(bundle, precision, engine)
-    if options.prefilter is not None and is_small():
-        refuse_without_torch(find_model(str(options.prefilter)), "auto", "auto")
+    x1, restorer = find_prefilters(bundle, options.prefilter)
+    bundle = restorer or bundle
     refuse_missing_controls(options, bundle.config.name, bundle.config.controls)
-    if (base := bundle.restoration) is None or options.prefilter is not None:
+    if (base := bundle.restoration) is None or x1 is not None:
         return None
     estimator = read_estimator(base)
     if isinstance(plan, ImagePlan):

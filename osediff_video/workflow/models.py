@@ -4,7 +4,7 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from pathlib import Path
 
-from image_core.bundle import check_presence, read_bundle
+from image_core.bundle import check_presence
 from image_core.community.catalogue import entries, relative_speed
 from image_core.device.installation import is_small, require_torch
 from image_core.errors import CheckpointError, ModelNotFoundError
@@ -41,7 +41,7 @@ class ModelInfo:
 
 def list_models() -> list[ModelInfo]:
     """Return the installed models, then those of the catalogue that are not. Needs no network."""
-    here, unavailable = catalogue.installed(), NEEDS_TORCH if is_small() else None
+    here, unavailable = catalogue.usable_names(), NEEDS_TORCH if is_small() else None
     absent = [
         ModelInfo(
             name, one.use, one.terms, one.scale, one.download_bytes, relative_speed(name),
@@ -53,10 +53,10 @@ def list_models() -> list[ModelInfo]:
     return [*_described(here), *absent]
 
 
-def _described(folders: dict[str, Path]) -> Iterator[ModelInfo]:
-    for name, folder in folders.items():
+def _described(names: list[str]) -> Iterator[ModelInfo]:
+    for name in names:
         try:
-            bundle = read_bundle(folder)
+            bundle = catalogue.find_model(name)
             size, config = check_presence(bundle), bundle.config
         except CheckpointError as error:
             yield ModelInfo(name, damage=str(error))
@@ -80,4 +80,5 @@ def pull_model(name: str, progress: Callable[[int, int], None] = lambda *_: None
     require_torch(f"the model {name}")
     from image_core.community.install import install
 
-    return install(entries()[name], catalogue.models_folder() / name, progress=progress).path
+    entry = entries()[entries()[name].installed_as]
+    return install(entry, catalogue.models_folder() / entry.name, progress=progress).path

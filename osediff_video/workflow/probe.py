@@ -9,7 +9,7 @@ from pathlib import Path
 
 from image_core.errors import MediaError
 from image_core.images import ImageArray, resize_bicubic, to_eight_bit
-from image_core.models.catalogue import advised_scale, installed
+from image_core.models.catalogue import advised_scale, usable_names
 from image_core.options import UpscaleOptions
 from osediff_video.api import AnyPath, as_path
 from osediff_video.encoding import Encoding
@@ -156,4 +156,4 @@ def frames_from(path: Path, start_s: Fraction) -> Iterator[ImageArray]:
 
 def model_names() -> list[str]:
     """Return the names of the models on this machine."""
-    return list(installed())
+    return usable_names()

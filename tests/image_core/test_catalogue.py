@@ -70,6 +70,36 @@ def test_every_entry_is_complete():
     assert not entries().keys() & {path.name for path in EMBEDDED.iterdir()}
 
 
+@pytest.fixture
+def _chain(site):
+    with site.models.with_name("c.toml").open("a") as file:
+        file.write('\n[chains.both]\nuse = "Both."\nweights = "twin"\nprefilter = "lite-x2"\ngrain = true\n')
+
+
+@pytest.mark.usefixtures("_chain")
+def test_a_chain_shares_the_download_of_its_model(site, tmp_path):
+    with pytest.raises(ModelNotFoundError, match="models pull both"):
+        load_upscaler("both")
+    assert "A maker" in command("show", "both") and "--model both" in command("pull", "both")
+    assert list(site.models.iterdir()) == [pull_model("both")] == [site.models / "twin"]
+    assert "both" in model_names() and next(one for one in list_models() if one.name == "both").installed
+    assert all(word in command("show", "both") for word in ("A maker", "lite-x2", "deblur"))
+    command("pull", "both", "-o", tmp_path / "own")
+    by_name, by_folder = load_upscaler("both"), load_upscaler(str(tmp_path / "own"))
+    by_option = load_upscaler("twin", UpscaleOptions(prefilter="lite-x2"))
+    assert by_name.identity == by_folder.identity and by_name.grain and by_folder.grain and not by_option.grain
+    assert np.array_equal(by_name([IMAGE]), by_option([IMAGE]))
+    assert "twin" in command("remove", "both", "--yes", code=1)
+
+
+@pytest.mark.usefixtures("_chain")
+def test_in_a_chain_denoise_sets_the_restoration_alone():
+    pull_model("both")
+    chain = load_upscaler("both", UpscaleOptions(denoise=1))
+    assert chain.first_stage.options.denoise == 1
+    assert np.array_equal(chain.model([IMAGE]), load_upscaler("twin")([IMAGE]))
+
+
 def test_nothing_is_downloaded_unasked(site):
     with pytest.raises(ModelNotFoundError, match=r"models pull tiny.*non-commercial"):
         load_upscaler("tiny")

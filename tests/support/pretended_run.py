@@ -58,13 +58,19 @@ X2_WAYS = {
     "adjusted": ["--strength", "0.5"],
     "clean": ["--denoise", "0", "--deblock", "0"],
 }
-X4_WAYS = {"lite": IMAGE_WAYS["lite"], "tones": IMAGE_WAYS["lite tones"], "faithful": ["--model", "lite-faithful"]}
+X4_WAYS = {
+    "lite": IMAGE_WAYS["lite"],
+    "tones": IMAGE_WAYS["lite tones"],
+    "faithful": ["--model", "lite-faithful"],
+    "restored": ["--prefilter", "lite-x2"],
+}
 CHAINS = {
     "default": ["--model", "auto", "--scale", "4"], "x2": ["--model", "lite-x2", "--grain", "1"],
     "x2 raft": ["--model", "lite-x2", "--flow", "raft.safetensors"],
     "x2 prefilter": ["--model", "lite-x2", "--prefilter", "x1.safetensors"],
     "x4 latent": ["--model", "lite-faithful", "--temporal", "latent", "--keep-tones", "--prefilter", "x1.safetensors"],
     "community": ["--model", "x2.safetensors", "--prefilter", "x1.safetensors", "--grain", "1"],
+    "restored": ["--model", "x2.safetensors", "--prefilter", "lite-x2", "--grain", "auto"],
     "tags": ["--model", "tagging", "--uncertainty", "more maps", "--draws", "2"],
 }  # fmt: skip
 OUT_OF_MEMORY: dict[str, Callable[[], Exception]] = {

@@ -39,6 +39,7 @@ FIXED = {
     "no cuts for the blend": ["--model", "lite-x2", "--temporal", "off"],
     "statistics after a prefilter": ["--model", "x2.safetensors", "--color-fix", "adain", *OPTIONS[0]],
     "a scene's settings alone": ["--model", "lite-x2", "--temporal", "off", "--cuts", "off", *OPTIONS[2]],
+    "after the restoration": ["--model", "x2.safetensors", "--prefilter", "lite-x2", "--grain", "auto", *OPTIONS[2]],
     "cascade": ["--model", "lite"],
     "fusion before the recurrence": ["--model", "lite-faithful", *(f"--{name}=0" for name in CLEAN)],
 }
@@ -122,7 +123,7 @@ def test_a_split_job_gives_the_bits_of_a_whole_run(words, tmp_path):
 
 @pytest.mark.slow
 @pytest.mark.filterwarnings("ignore")
-@chains(range(5), ["no cuts for the blend"])
+@chains(range(5), ["no cuts for the blend", "after the restoration"])
 def test_every_kind_of_run_gives_the_same_bits(words, tmp_path):
     pytest.importorskip("ray", reason="needs ray: pip install '.[cluster]'")
     whole = in_one_run(tmp_path / "whole.mkv", words)

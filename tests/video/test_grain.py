@@ -1,5 +1,8 @@
 """`--grain`: its amount, where it goes, and that it changes nothing else."""
 
+from pathlib import Path
+
+import cv2
 import numpy as np
 import pytest
 
@@ -46,6 +49,22 @@ def test_it_differs_from_frame_to_frame_and_repeats_from_run_to_run():
     first, second = added([textured()] * 2, grain=2)
     assert abs(np.corrcoef(first.ravel(), second.ravel())[0, 1]) < 0.05
     assert np.array_equal(added([textured()], grain=2)[0], first)
+
+
+def test_auto_adds_it_to_a_face_but_not_to_its_bars():
+    face = cv2.resize(cv2.imread(str(Path(__file__).parents[1] / "guards" / "face.png")), (160, 160))
+    (grain,) = added([np.pad(face[..., ::-1], ((24, 24), (0, 0), (0, 0)))], grain="auto")
+    assert 0.7 < grain[48:-48].std() < 1.2 and not grain[:44].any()
+
+
+def test_auto_adds_none_to_a_noisy_drawing_or_to_strong_texture():
+    draw, drawing = np.random.default_rng(0), np.full((120, 160, 3), 150, np.uint8)
+    for x, y, *colour in draw.integers(30, 130, (6, 5)).tolist():
+        cv2.circle(drawing, (x, y), 25, [2 * value - 20 for value in colour], -1)
+        cv2.circle(drawing, (x, y), 25, (20, 20, 20), 1, cv2.LINE_AA)
+    drawing = (drawing + draw.normal(0, 2, (120, 160, 1))).astype(np.uint8)
+    assert added([drawing], grain=1).std() > 0.5 and not added([drawing], grain="auto").any()
+    assert not added([draw.integers(0, 256, (48, 64, 3), np.uint8)], grain="auto").any()
 
 
 def test_a_scene_may_have_its_own(tmp_path):

@@ -85,8 +85,8 @@ def test_a_worker_of_a_cluster_uses_the_prefilter_that_is_shipped_to_it(cleaner,
 
 
 def test_what_cannot_be_is_refused(cleaner, tmp_path):
-    with pytest.raises(CheckpointError, match=r"upscales 2 times.*x1 model"):
-        load_upscaler(options=UpscaleOptions(2, prefilter="lite-x2"))
+    with pytest.raises(CheckpointError, match=r"upscales 4 times.*x1 model"):
+        load_upscaler(options=UpscaleOptions(2, prefilter="lite"))
     upscaler = load_upscaler("lite-x2", UpscaleOptions(2, prefilter=cleaner))
     with pytest.raises(CheckpointError, match="load it again"):
         upscaler.with_options(UpscaleOptions(2))

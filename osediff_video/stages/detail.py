@@ -1,0 +1,75 @@
+"""Surround a model that follows the restoration: set the restored frame aside, and add the model's detail to it."""
+
+from collections.abc import Iterator
+from dataclasses import dataclass, replace
+from typing import cast
+
+import numpy as np
+
+from image_core.color import with_tones_of
+from image_core.images import with_depth
+from image_core.upscalers.after_restoration import AfterRestoration
+from image_core.upscalers.detail import Detail, guide
+from image_core.upscalers.interface import Size
+from osediff_video.shots.overrides import SceneOverrides
+from osediff_video.stage import Format, Stage
+from osediff_video.stages.doubled_planes import DoubledPicture, placed, planes_of
+from osediff_video.stages.resampling import layout, resampled
+from osediff_video.types import Frame, Planes
+from osediff_video.types.planes import TOP_LEFT
+
+BASE_BYTES = 6
+"""Of an output pixel, at most."""
+
+
+@dataclass(frozen=True)
+class Base:
+    """Hold the restored frame, at the output's size in 16 bits, and what it was restored from."""
+
+    planes: Planes
+    source: Planes
+    is_rgb: bool
+    detail: Detail
+
+
+class Guide(Stage):
+    """Keep the result of `Recurrence` as the frame's `Base`, and hand on the model's input at the source's size."""
+
+    restarts = False
+
+    def __init__(self, overrides: SceneOverrides, source: Format, size: Size) -> None:
+        self.overrides, self.size, self.frame_bytes = overrides, source.size, BASE_BYTES * size[0] * size[1]
+
+    def output(self, source: Format) -> Format:
+        return replace(source, height=self.size[0], width=self.size[1])
+
+    def run(self, frames: Iterator[Frame]) -> Iterator[Frame]:
+        for frame in frames:
+            planes, source = planes_of(frame), cast(DoubledPicture, frame.pixels).planes
+            y, u, v = (resampled(*placed(planes, index), layout(self.size, self.size), 1, 16) for index in range(3))
+            shown = guide(source.rgb, Planes(y, u, v, 16, planes.color, (1, 1), TOP_LEFT).rgb)
+            detail = cast(AfterRestoration, self.overrides.at(frame).upscaler).detail_for(source.rgb, frame.size)
+            yield replace(frame, pixels=shown, side={Base: Base(planes, source, frame.planes is None, detail)})
+
+
+class AddDetail(Stage):
+    """Add the detail of the model's result to the frame's `Base`, plane by plane."""
+
+    restarts = False
+
+    def __init__(self, overrides: SceneOverrides) -> None:
+        self.overrides = overrides
+
+    def run(self, frames: Iterator[Frame]) -> Iterator[Frame]:
+        for frame in frames:
+            base: Base = frame.side[Base]
+            own, source = base.planes, base.source
+            luma = source.converted(16, source.color, source.subsampling, source.siting).y
+            drawn = Planes.from_rgb(frame.image, 16, own.color, own.subsampling, own.siting)
+            made = replace(own, y=base.detail.added(own.y, drawn.y, luma))
+            if np.ptp(own.u) or np.ptp(own.v):  # black and white stays so
+                made = replace(made, u=base.detail.added(own.u, drawn.u), v=base.detail.added(own.v, drawn.v))
+            if self.overrides.at(frame).upscaler.options.keep_tones:
+                yield replace(frame, pixels=with_tones_of(with_depth(source.rgb, np.uint16), made.rgb), side={})
+            else:
+                yield replace(frame, pixels=made.rgb if base.is_rgb else made, side={})
