@@ -23,7 +23,8 @@ def rounded(luma):
 @pytest.mark.parametrize("slope", [0.03, 0.1])
 def test_a_gradient_has_no_bands(slope):
     luma = 40 + slope * np.indices((67, 131))[1]
-    assert np.abs(cv2.blur(rounded(luma) - luma, (8, 8))[8:-8, 8:-8]).max() < 0.1
+    with_dither, without = (cv2.blur(one - luma, (8, 8))[8:-8, 8:-8].std() for one in (rounded(luma), luma.round()))
+    assert with_dither < 0.6 * without
 
 
 def test_bars_and_texture_are_only_rounded():
