@@ -266,7 +266,7 @@ def upscale_frames(
     )
     plan = plan_pipe(source, order, height, width)
     upscaler = model_for(plan, upscaler)
-    pipeline = replace(pipeline_for(plan, upscaler), is_encoded=False)
+    pipeline = pipeline_for(plan, upscaler)
 
     def results() -> Iterator[ImageArray]:
         workers = upscaler.scheduler.running(height, width)

@@ -36,7 +36,6 @@ class Pipeline:
     """Decode a video, mark its scenes, and pass it through the stages.
 
     upscaler: the model, for its device and threads. pace: the deadlines of live video; None where frames can wait.
-    is_encoded: False where the caller takes the frames as arrays.
     """
 
     plan: VideoPlan
@@ -44,7 +43,6 @@ class Pipeline:
     stages: Sequence[Stage]
     upscaler: Upscaler
     pace: Pace | None = None
-    is_encoded: bool = True
 
     @property
     def context_frames(self) -> int:
@@ -57,11 +55,12 @@ class Pipeline:
         return self.context_frames + self.analysis.context_frames
 
     def frames(
-        self, start: int = 0, end: int | None = None, bookmarks: Bookmarks | None = None
+        self, start: int = 0, end: int | None = None, bookmarks: Bookmarks | None = None, for_encoder: bool = False
     ) -> Generator[Numbered, None, None]:
         """Yield the results of the source frames from number `start` to before `end`, which are segment boundaries.
 
         bookmarks: where decoding can begin for `start`; those of the following segments are added.
+        for_encoder: leaves the rounding to 8-bit YUV to the encoder, which dithers.
         """
         plan = self.plan
         spans = [Span(start, NEVER if end is None else end, plan.segment_frames)]
@@ -75,10 +74,12 @@ class Pipeline:
                 stack.enter_context(stage.running())
             stack.enter_context(closing(marked))
             needed = islice(marked, spans[0].end - first)
-            for frame in stack.enter_context(closing(self.connected(needed, spans[1:]))):
+            for frame in stack.enter_context(closing(self.connected(needed, spans[1:], for_encoder))):
                 yield frame.index // plan.segment_frames, frame
 
-    def connected(self, frames: Iterator[Frame], spans: Sequence[Span]) -> Generator[Frame, None, None]:
+    def connected(
+        self, frames: Iterator[Frame], spans: Sequence[Span], for_encoder: bool
+    ) -> Generator[Frame, None, None]:
         """Connect the stages, with a thread and a queue between two where the device and the frame's size allow."""
         source = current = self.plan.source_format
         on_device = False
@@ -92,8 +93,8 @@ class Pipeline:
             keeps_context = stage.context * before <= MOST_KEPT * after
             frames = Driver(Link(stage, span, current, is_retimed, keeps_context), frames).results()
         bit_depth = max(current.bit_depth, depth_of(self.plan.encoder.pix_fmt))
-        if self.is_encoded and self.pace is None and planar_format(self.plan.encoder.pix_fmt):
-            bit_depth = 16 if bit_depth == 8 else bit_depth  # the encoder rounds, with dither
+        if for_encoder and bit_depth == 8 and planar_format(self.plan.encoder.pix_fmt):
+            bit_depth = 16
         started = mapped(partial(fetching, bit_depth=bit_depth), frames)
         finished = mapped(lambda wait: wait(), self.queued(started, frame_bytes(self.stages, source)))
         result_bytes = picture_bytes(source, source.bit_depth) + picture_bytes(current, bit_depth)

@@ -227,7 +227,7 @@ def make_segments(plan: VideoPlan, upscaler: Upscaler, job: Job, report: Callabl
             else:
                 bookmark = first_pass.bookmarks[first]
             bookmarks = Bookmarks(length, pipeline.lead_frames, bookmark)
-            with closing(pipeline.frames(begin, end, bookmarks)) as results:
+            with closing(pipeline.frames(begin, end, bookmarks, for_encoder=True)) as results:
                 hints = could_use_hardware(plan, upscaler.device_type)
                 frames = with_encoder_hint(results, upscaler.report) if hints else results
                 write_segments(frames, job, plan, bookmarks, report)
@@ -251,7 +251,7 @@ def run_pipe(plan: VideoPlan, upscaler: Upscaler, progress: Callable[[Progress],
     with upscaler.scheduler.running(*plan.upscaled_size):
         pipeline = pipeline_for(plan, upscaler)
         pace, started = pipeline.pace, time.monotonic()
-        with closing(pipeline.frames()) as results:
+        with closing(pipeline.frames(for_encoder=True)) as results:
             waited = pace.clock.waited if pace else None
             frames = write_pipe(reported(results), plan.encoder, plan.options.pipe_format, waited)
     elapsed_s, in_time = time.monotonic() - started, pace.report() if pace else None

@@ -152,7 +152,7 @@ def test_frames_keep_place_and_time_and_are_made_as_is_said(way, source, tmp_pat
         expected = [cv2.resize(frame.image, (64, 48), interpolation=cv2.INTER_CUBIC) for frame in read(source)]
         assert all(np.abs(a.astype(int) - b).mean() < 1.5 for a, b in zip(images, expected, strict=True))
         return
-    plain = piped(source, *words, "--no-fuse", *(["--fast"] if slow else []))
+    plain = piped(source, *words, "--no-fuse", "--no-guard", *(["--fast"] if slow else []))
     expected, _ = images_of(plain, tmp_path / "plain.nut")
     assert all(np.array_equal(*pair) for pair in zip(images, expected, strict=True))
 

@@ -70,7 +70,7 @@ def test_a_segment_is_the_same_alone_as_in_the_whole(tmp_path, generator, tiny, 
 @pytest.mark.parametrize(("cut_s", "warmup"), [(7, WARMUP_FRAMES), (4, 0)])
 def test_a_segment_computes_its_frames_and_their_warmup_only(tmp_path, tiny, monkeypatch, cut_s, warmup):
     (cuts := tmp_path / "cuts.txt").write_text(str(cut_s))
-    made = pipeline(write_clip(tmp_path / "in.mkv", pan(51, 16, 24)), tiny, cuts=str(cuts))
+    made = pipeline(write_clip(tmp_path / "in.mkv", pan(51, 16, 24)), tiny, cuts=str(cuts), guard=False)
     stage = stage_of(made, Recurrence)
     step, positions = stage.step, []
     monkeypatch.setattr(stage, "step", lambda *given: positions.append(given[0].frame.index) or step(*given))
