@@ -36,32 +36,40 @@ STEP = 0.05
 LEAST_DENOISE = STEP
 """What auto chooses for a source without noise. 0 asks to keep grain, and so keeps some of a codec's noise too."""
 
+MILD = Controls(denoise=LEAST_DENOISE, deblur=0.1, dehalo=0, deblock=0.35)
+
 USUAL_DENOISE = 0.5
 """What auto is for a community model with this control: the default of realesr-general's authors."""
 
-VISIBLE = Controls(denoise=0.15, deblur=0.1, dehalo=0.1, deblock=0.1)
-"""Smaller estimates are within the estimator's error: alone, they do not make a source count as damaged."""
 
-ORDINARY_COMPRESSION = 0.45
-"""Up to this, and without other damage, a source counts as clean: the network for clean sources removes as much."""
+class Calibration(NamedTuple):
+    """Map the damage that was found to the controls that give the best result.
 
-LEFT_BY_CASCADE = Controls(denoise=0.05, dehalo=0.2, deblock=0.1)
-"""What auto removes less than it finds in a video at x4, where faces would look waxy and a faint halo is contrast."""
+    limits: each amount alone counts as clean up to its limit; several add up as a vector's components do.
+    gains, offsets: of each control, as a linear function of its amount.
+    """
 
-SD_PIXELS, TINY_PIXELS = 500_000, 15_000
-SLIGHT_IN_HD = Controls(denoise=0.2, deblur=0.4, dehalo=0.3, deblock=0.7)
-SLIGHT_IN_IMAGES = Controls(denoise=0.1, deblur=0.2, dehalo=0.4, deblock=0.55)
-"""Up to these, larger videos and images count as clean: most are a little soft, grainy or sharpened by nature.
+    limits: Controls
+    gains: Controls
+    offsets: Controls
 
-A tiny video is judged like an image, since its few patches tell as little.
-"""
+    def is_clean(self, found: Controls) -> bool:
+        return sum((amount / limit) ** 2 for amount, limit in zip(found, self.limits, strict=True)) <= 1
+
+    def controls(self, found: Controls) -> Controls:
+        lines = zip(found, self.gains, self.offsets, strict=True)
+        chosen = rounded(Controls(*(gain * amount + offset for amount, gain, offset in lines)))
+        return chosen._replace(denoise=max(chosen.denoise, LEAST_DENOISE))
 
 
-def beyond(found: Controls | None, slight: Controls) -> Controls | None:
-    """Return what was found, or only ordinary compression if no amount is more than slight."""
-    if found is None or any(amount > limit for amount, limit in zip(found, slight, strict=True)):
-        return found
-    return Controls(deblock=min(found.deblock, ORDINARY_COMPRESSION))
+CALIBRATIONS = {
+    "x2": Calibration(Controls(0.1, 0.28, 0.18, 0.52), Controls(1, 1.1, 1.1, 1), Controls(-0.05, 0, -0.05, -0.1)),
+    "x4": Calibration(Controls(0.1, 0.2, 0.2, 0.32), Controls(1, 1.3, 1, 1), Controls(-0.05, 0.05, -0.15, -0.1)),
+    "faithful": Calibration(
+        Controls(0.16, 0.3, 0.46, 0.62), Controls(1, 1.5, 1.1, 1), Controls(-0.05, -0.1, -0.05, -0.1)
+    ),
+}
+"""Fitted by `benchmarks.calibration`: those for video to PSNR and LPIPS, the faithful one to PSNR alone."""
 
 
 def degree(amount: float) -> str:
@@ -82,41 +90,24 @@ def is_automatic(options: Options) -> bool:
     return len(given_controls(options)) < len(Controls._fields)
 
 
+def is_mild(options: Options) -> bool:
+    """Return whether the numbers remove no more than ordinary compression, so that the source's text can be kept."""
+    return all(amount <= getattr(MILD, name) for name, amount in given_controls(options).items())
+
+
+def calibration_for(options: Options, is_image: bool, is_cascade: bool) -> Calibration:
+    """Return the faithful one for an image and where grain is kept: sharpening would amplify artifacts and grain."""
+    if is_image or given_controls(options).get("denoise") == 0:
+        return CALIBRATIONS["faithful"]
+    return CALIBRATIONS["x4" if is_cascade else "x2"]
+
+
 def chosen_controls(options: Options, found: Controls, is_image: bool = False, is_cascade: bool = False) -> Controls:
-    """Return the options' numbers, and for those at auto what was found; all 0 if nothing calls for restoration."""
-    given = given_controls(options)
-    if not any(given.values()) and is_clean(found._replace(**given)):
+    """Return the options' numbers, and calibrated values for those at auto; all 0 if nothing calls for restoration."""
+    given, calibration = given_controls(options), calibration_for(options, is_image, is_cascade)
+    if not any(given.values()) and calibration.is_clean(found._replace(**given)):
         return Controls()
-    # sharpening amplifies noise, halos and kept grain, and in a single image the artifacts of compression too
-    keeps_grain = given.get("denoise") == 0
-    is_delicate = is_image or keeps_grain or visible(found).keys() & {"noise", "halos"}
-    chosen = found if is_delicate or is_clean(found) else crisper(found)
-    if is_cascade and not is_image and not is_clean(found):
-        chosen = for_cascade(found, sharpens=not keeps_grain)
-    return chosen._replace(denoise=max(chosen.denoise, LEAST_DENOISE))._replace(**given)
-
-
-def crisper(found: Controls) -> Controls:
-    """Sharpen more and smooth less than the damage asks: without noise to amplify, that wins blind comparisons.
-
-    Up to a blur of 0.1 nothing is added, or a sharp source that is only compressed would end up worse than Lanczos.
-    """
-    deblur = max(found.deblur, min(2 * found.deblur - 0.1, 0.15 + 0.75 * found.deblur))
-    return rounded(Controls(found.denoise, deblur, 0, found.deblock - 0.1))
-
-
-def for_cascade(found: Controls, sharpens: bool) -> Controls:
-    """Smooth less than the damage asks, and sharpen a soft source more: the generator leaves soft edges soft."""
-    less = Controls(*(amount - left for amount, left in zip(found, LEFT_BY_CASCADE, strict=True)))
-    return rounded(less._replace(deblur=found.deblur + sharpens * min(found.deblur, 0.1)))
-
-
-def is_clean(amounts: Controls) -> bool:
-    return visible(amounts).keys() <= {"compression"} and amounts.deblock <= ORDINARY_COMPRESSION
-
-
-def visible(amounts: Controls) -> dict[str, float]:
-    return {kind: amount for kind, amount, least in zip(KINDS, amounts, VISIBLE, strict=True) if amount >= least}
+    return calibration.controls(found)._replace(**given)
 
 
 def describe(options: Options, found: Controls, is_image: bool = False, is_cascade: bool = False) -> str:
@@ -126,14 +117,14 @@ def describe(options: Options, found: Controls, is_image: bool = False, is_casca
     """
     amounts = zip(KINDS, found, strict=True)
     words = ", ".join(f"{kind} {amount:g} ({degree(amount)})" for kind, amount in amounts if amount)
-    if is_clean(found):
+    if calibration_for(options, is_image, is_cascade).is_clean(found):
         words = f"a clean source, with {words}" if words else "a clean source"
     chosen, given = chosen_controls(options, found, is_image, is_cascade), given_controls(options)
     reasons = [f"{', '.join(given)} {'is' if len(given) == 1 else 'are'} fixed"] if given else []
     # LEAST_DENOISE in place of 0 needs no excuse
     estimate = found._replace(denoise=max(found.denoise, LEAST_DENOISE))._replace(**given)
     if any(chosen) and chosen != estimate:
-        reasons.append(f"{'at x4' if is_cascade else 'without noise'}, auto smooths less and may sharpen more")
+        reasons.append("auto is calibrated for this model")
     elif not any(chosen) and any(found._replace(**given)):
         reasons.append("too little damage for the restoration network")
     return f"{words}{USING}{chosen.flags}" + (f" ({'; '.join(reasons)})" if reasons else "")

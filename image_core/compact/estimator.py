@@ -8,7 +8,7 @@ from numpy.lib.stride_tricks import sliding_window_view
 
 from image_core.compact.doubler import Floats
 from image_core.compact.shape import BLACK, TO_YUV
-from image_core.controls import SLIGHT_IN_IMAGES, Controls, beyond, rounded
+from image_core.controls import Controls, rounded
 from image_core.images import ImageArray
 
 PATCH_PX, SEARCH_PX = 48, 12
@@ -40,7 +40,9 @@ class DamageEstimator:
     def __init__(self, arrays: Mapping[str, Floats]) -> None:
         self.arrays = arrays
 
-    def __call__(self, luma: Floats, chroma: Floats, following: Floats | None = None) -> Controls | None:
+    def __call__(
+        self, luma: Floats, chroma: Floats, following: Floats | None = None, grid: tuple[int, int] = GRID
+    ) -> Controls | None:
         """Return the damage of a frame, or None if it is too small or too flat to tell.
 
         The planes are as the compact network reads them. following: the next frame's luma, to tell noise from texture.
@@ -51,7 +53,7 @@ class DamageEstimator:
         if min(luma[rows, columns].shape) >= PATCH_PX:  # a patch across a bar's edge would look noiseless and sharp
             luma, following = luma[rows, columns], None if following is None else following[rows, columns]
             chroma = chroma[:, rows.start // 2 : rows.stop // 2, columns.start // 2 : columns.stop // 2]
-        starts = [patch_starts(side, most) for side, most in zip(luma.shape, GRID, strict=True)]
+        starts = [patch_starts(side, most) for side, most in zip(luma.shape, grid, strict=True)]
         patches = [patch_features(luma, chroma, following, top, left) for top, left in product(*starts)]
         usable = [patch for patch in patches if patch is not None]
         return rounded(Controls(*self.amounts(np.stack(usable)).tolist())) if usable else None
@@ -105,7 +107,9 @@ def patch_features(luma: Floats, chroma: Floats, following: Floats | None, top: 
     cells = [
         plane.reshape(len(colour), 2, -1, 2).transpose(0, 2, 1, 3).reshape(*colour.shape[:2], 4) for plane in planes
     ]
-    has_change = np.full(colour.shape[:2], change.any(), np.float32)  # a repeated frame tells no more than none
+    # a repeated frame tells no more than none, but what scrolls unchanged is no noise
+    differs = following is not None and (following[top : top + PATCH_PX, left : left + PATCH_PX] != own).any()
+    has_change = np.full(colour.shape[:2], differs, np.float32)
     mean = mean[::2, ::2]
     coarse = mean - local_mean(mean)  # halos and blur show in the ratio of fine to coarse contrast
     chroma_contrast = squashed(colour - local_mean(colour))
@@ -135,9 +139,7 @@ def local_mean(plane: Floats) -> Floats:
 
 
 def image_damage(estimator: DamageEstimator, image: ImageArray) -> Controls | None:
-    """Return the damage of a single image. Slight blur does not count: removing it would sharpen JPEG artifacts."""
-    found = beyond(estimator(*image_planes(image)), SLIGHT_IN_IMAGES)
-    return found._replace(deblur=0.0) if found and found.deblur < SLIGHT_IN_IMAGES.deblur else found
+    return estimator(*image_planes(image))
 
 
 def image_planes(image: ImageArray) -> tuple[Floats, Floats]:

@@ -1,5 +1,6 @@
 """Load and run the compact networks of `lite-x2`. With the kernel they need no torch."""
 
+import copy
 from collections.abc import Sequence
 from functools import lru_cache, partial
 from itertools import groupby
@@ -47,6 +48,7 @@ class CompactUpscaler(Upscaler):
         # a frame whose half precision may overflow has to be checked, and computed again, before the next one
         self.stays_on_gpu = spec.device != "cpu" and (spec.dtype != "float16" or bundle.config.precision == "half")
         self.doubler = self.build(weights)
+        self.prepared: Doubler | None = None
         self.doubler_for = lru_cache(2)(self.build_for)  # the video's controls, and those of one scene
 
     def build(self, weights: CompactWeights) -> Doubler:
@@ -65,7 +67,17 @@ class CompactUpscaler(Upscaler):
 
     def build_for(self, controls: Controls) -> Doubler:
         assert self.restoration is not None
-        return self.build(self.restoration.folded(controls))
+        weights = self.restoration.folded(controls)
+        if not isinstance(self.prepared, KernelDoubler) or self.prepared.external:
+            self.prepared = doubler = self.build(weights)
+            return doubler
+        # controls change biases only, and preparing the weights takes the kernel as long as several frames
+        shifted = copy.copy(self.prepared)
+        shifted.layers = [
+            (kind, weight, weights.arrays[f"{name}.bias"] if name in weights.shape.shifted else bias)
+            for name, (kind, weight, bias) in zip(weights.shape.weights, shifted.layers, strict=True)
+        ]
+        return shifted
 
     @property
     def restores(self) -> bool:

@@ -23,7 +23,7 @@ class FirstPass:
     bookmarks: where the source is read from for each segment; None is its beginning.
     cuts: positions of the frames that begin a scene, before `--shots` adds its own.
     faults, jumps: of the source as a whole.
-    damage: for each segment, what the automatic controls found in the scene of its last frame; empty without them.
+    damage: for each segment, what the automatic controls found in its last frame; empty without them.
     """
 
     order: Order

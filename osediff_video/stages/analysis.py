@@ -31,7 +31,7 @@ class Analysis:
     @property
     def context_frames(self) -> int:
         """Return after how many frames the marks no longer depend on where decoding began."""
-        return self.scenes.context_frames
+        return self.scenes.context_frames + (self.plan.segment_frames if self.damage else 0)
 
     def frames(
         self,
@@ -53,8 +53,11 @@ class Analysis:
         decoded = bookmarks.frames(plan.source, begin, bookmark)
         decoded = clock.arriving(decoded, plan.info.time_base) if clock else decoded
         with closing(prefetched(prepared(decoded, begin), plan)) as frames:
-            marked = islice(scenes.marked(frames, plan.info, begin, on_cut), first - begin, None)
-            yield from self.damage.marked(marked, first, start) if self.damage else marked
+            marked = scenes.marked(frames, plan.info, begin, on_cut)
+            if self.damage:  # it is stored for segment boundaries only, and may change within the context
+                boundary = first - first % plan.segment_frames
+                marked, begin = self.damage.marked(islice(marked, boundary - begin, None), boundary), boundary
+            yield from islice(marked, first - begin, None)
 
 
 def prepared(frames: Generator[Frame, None, None], begin: int) -> Iterator[Frame]:

@@ -1,25 +1,17 @@
-"""Find the damage of a video for the automatic controls: once for all of it, and anew for scenes that are unlike it."""
+"""Find the damage of a video for the automatic controls: of all of it, of unlike scenes, and as its noise changes."""
 
 import copy
+from collections import deque
 from collections.abc import Callable, Iterator
 from contextlib import suppress
 from dataclasses import replace
 from fractions import Fraction
 from functools import cached_property
-from itertools import islice
+from itertools import islice, takewhile
+from statistics import median
 
-from image_core.compact.estimator import DamageEstimator, typical
-from image_core.controls import (
-    SD_PIXELS,
-    SLIGHT_IN_HD,
-    SLIGHT_IN_IMAGES,
-    TINY_PIXELS,
-    Controls,
-    beyond,
-    chosen_controls,
-    describe,
-    is_automatic,
-)
+from image_core.compact.estimator import GRID, DamageEstimator, typical
+from image_core.controls import Controls, chosen_controls, describe, is_automatic
 from image_core.device.processor import cores
 from image_core.errors import MediaError
 from image_core.options import UpscaleOptions
@@ -41,10 +33,38 @@ PLACES, SECONDS_PER_PLACE = (3, 9), 5
 DIFFERENCE = 0.3
 """A scene gets its own estimate if an amount is further than this from the video's: one frame is a weak witness."""
 
+CHECK_FRAMES, CHECK_GRID = 8, (2, 3)
+"""The noise is checked at this interval, on few patches."""
+
+NOISE_CHANGE, CONFIRMING = 0.15, (0, 3, 9)
+"""It is followed once it differs so much, in one direction, so many frames after a check: no flash or keyframe does."""
+
+
+class Lookahead:
+    """Iterate over frames, and decode later ones only when they are asked for."""
+
+    def __init__(self, frames: Iterator[Frame]) -> None:
+        self.frames, self.held = frames, deque[Frame]()
+
+    def __iter__(self) -> Iterator[Frame]:
+        while self.read(1):
+            yield self.held[0]
+            self.held.popleft()
+
+    def read(self, count: int) -> list[Frame]:
+        self.held.extend(islice(self.frames, max(0, count - len(self.held))))
+        return list(islice(self.held, count))
+
+    def pair(self, offset: int = 0) -> list[Frame]:
+        """Return two frames from so many after the present one; the last two, or the only one, if the scene ends."""
+        present, *later = self.read(offset + 2)
+        return [present, *takewhile(lambda frame: not frame.cut, later)][-2:]
+
 
 class DamageTracker:
-    """Mark frames with the damage of their scene, which is decided at its first frame and then holds.
+    """Mark frames with their damage. It is decided at a scene's first frame; after that only the noise changes.
 
+    A frame's damage depends on that of the frame before it and on later frames, so a job stores one for each segment.
     carried: returns the damage of the frame before a segment's first, by that frame's number, where it is stored.
     """
 
@@ -61,36 +81,46 @@ class DamageTracker:
         self.carried, self.report, self.reported = carried, report, list[Controls]()
 
     @cached_property
-    def surveyed(self) -> Controls | None:
-        return survey(self.source, self.estimator)
-
-    @cached_property
     def usual(self) -> Controls | None:
-        found = notable(self.surveyed, self.source)
+        found = find_damage(self.source, self.estimator)
         self.announce(found, "found")
         return found
 
-    def marked(self, frames: Iterator[Frame], first: int, start: int) -> Iterator[Frame]:
-        """Yield the frames from number `first` on. Those before number `start` are context."""
-        damage, held = self.carried(start) or self.usual, list[Frame]()
-        position = first
-        while frame := held.pop() if held else next(frames, None):
-            if position >= start and (frame.cut or damage is None):
-                held = list(islice(frames, 1))
-                damage = self.of_scene(frame, held[0] if held and not held[0].cut else None)
+    def marked(self, frames: Iterator[Frame], start: int) -> Iterator[Frame]:
+        """Yield the frames from number `start` on, which is a segment boundary."""
+        damage, ahead = self.carried(start) or self.usual, Lookahead(frames)
+        for frame in ahead:
+            if frame.cut or damage is None:
+                damage = self.of_scene(ahead.pair())
+            if damage and (frame.cut or frame.index % CHECK_FRAMES == 0):
+                damage = self.followed(damage, ahead)
             yield replace(frame, damage=damage)
-            position += 1
 
-    def of_scene(self, frame: Frame, following: Frame | None) -> Controls | None:
-        usual, own = self.surveyed, estimate(self.estimator, frame, following)
+    def of_scene(self, pair: list[Frame]) -> Controls | None:
+        usual, own = self.usual, estimate(self.estimator, pair)
         if own is None or (usual and max(abs(a - b) for a, b in zip(own, usual, strict=True)) <= DIFFERENCE + 1e-6):
-            return self.usual
-        own = notable(own, self.source)
-        self.announce(own, f"found in the scene at {float(self.source.info.since_start(frame.pts)):.1f} s")
+            return usual
+        self.announce(own, f"found in the scene at {self.time_of(pair[0])}")
         return own
 
+    def followed(self, damage: Controls, ahead: Lookahead) -> Controls:
+        """Return the damage with the present noise, if that has changed and stays so."""
+        changes = []
+        for offset, grid in ((0, CHECK_GRID), *((offset, GRID) for offset in CONFIRMING)):
+            pair = ahead.pair(offset)
+            found = estimate(self.estimator, pair, grid) if len(pair) == 2 else None
+            changes.append(round(found.denoise - damage.denoise, 2) if found else 0)
+            if min(changes) < NOISE_CHANGE and max(changes) > -NOISE_CHANGE:
+                return damage
+        damage = damage._replace(denoise=round(damage.denoise + median(changes[1:]), 2))
+        self.announce(damage, f"found from {self.time_of(ahead.pair()[0])} on")
+        return damage
+
+    def time_of(self, frame: Frame) -> str:
+        return f"{float(self.source.info.since_start(frame.pts)):.1f} s"
+
     def announce(self, found: Controls | None, what: str) -> None:
-        """Report the video's damage, and that of the first scene that is treated otherwise."""
+        """Report the video's damage, and that of the first part that is treated otherwise."""
         if found is None or len(self.reported) >= 2:
             return
         if (chosen := chosen_controls(self.options, found, is_cascade=self.is_cascade)) not in self.reported:
@@ -119,24 +149,13 @@ def tracker_for(plan: VideoPlan, upscaler: Upscaler, scenes: Scenes, job: Job | 
 
 def find_damage(source: Source, estimator: DamageEstimator) -> Controls | None:
     """Return the damage of the whole file, also if only a part is upscaled: a preview then shows the same."""
-    return notable(survey(source, estimator), source)
+    return typical([estimate(estimator, pair) for pair in sample_pairs(source)])
 
 
-def notable(found: Controls | None, source: Source) -> Controls | None:
-    pixels = source.info.height * source.info.width
-    if pixels < TINY_PIXELS:
-        return beyond(found, SLIGHT_IN_IMAGES)
-    return beyond(found, SLIGHT_IN_HD) if pixels > SD_PIXELS else found
-
-
-def survey(source: Source, estimator: DamageEstimator) -> Controls | None:
-    return typical([estimate(estimator, *pair) for pair in sample_pairs(source)])
-
-
-def estimate(estimator: DamageEstimator, frame: Frame, following: Frame | None = None) -> Controls | None:
-    is_comparable = following is not None and planes_of(following).y.shape == planes_of(frame).y.shape
-    ahead = network_input(planes_of(following))[0] if following and is_comparable else None
-    return estimator(*network_input(planes_of(frame)), ahead)
+def estimate(estimator: DamageEstimator, pair: list[Frame], grid: tuple[int, int] = GRID) -> Controls | None:
+    """Return the damage of the first of one or two consecutive frames."""
+    (luma, chroma), *later = (network_input(planes_of(frame)) for frame in pair)
+    return estimator(luma, chroma, next((ahead for ahead, _ in later if ahead.shape == luma.shape), None), grid)
 
 
 def sample_pairs(source: Source) -> Iterator[list[Frame]]:

@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 from PIL import Image
 
-from image_core.controls import Controls, chosen_controls, rounded
+from image_core.controls import CALIBRATIONS, Controls, chosen_controls, rounded
 from image_core.errors import CheckpointError, MediaError, PresetError
 from osediff_video import (
     Encoding,
@@ -26,6 +26,7 @@ from osediff_video.options import Order
 from osediff_video.parsing import parse_segments
 from osediff_video.plan import plan_video
 from osediff_video.run import pipeline_for, upscale_video
+from osediff_video.sources.bookmarks import Bookmarks
 from tests.commands.test_cli import run
 from tests.support.media_files import packets
 from tests.support.tiny_compact import pan, write_clip, write_model, write_restoration_model
@@ -77,7 +78,7 @@ def test_all_at_zero_is_the_network_for_clean_sources(model, clip, tmp_path):
 
 
 @pytest.mark.parametrize("video", [{}, {"fuse": False}], ids=str)
-def test_auto_holds_for_a_scene_and_changes_only_for_one_that_is_unlike_the_video(model, clip, video):
+def test_auto_holds_for_a_steady_scene_and_changes_only_for_one_that_is_unlike_the_video(model, clip, video):
     said = []
     found = [frame.damage.denoise for frame in frames_of(clip, by_brightness(model, said.append), **video)]
     bright, dark = ({x for n, x in enumerate(found) if (n in BRIGHT_FRAMES) == is_bright} for is_bright in (1, 0))
@@ -95,7 +96,43 @@ def test_the_reported_flags_repeat_the_result(model, clip):
     assert all(np.array_equal(a.image, b.image) for a, b in zip(automatic, repeated, strict=True))
 
 
-def test_a_resumed_job_and_workers_give_the_bits_of_one_run(model, clip, tmp_path):
+def with_levels(path, levels):
+    """Write one scene whose noise, to `by_brightness`, is about these levels."""
+    frames = zip(pan(len(levels), 48, 64), levels, strict=True)
+    return write_clip(path, [frame // 16 + np.uint8(200 * level) for frame, level in frames])
+
+
+@pytest.mark.parametrize(
+    ("levels", "changes"),
+    [
+        ([0.1] * 27 + [0.5] * 21, [32]),
+        ([0.5] * 27 + [0.1] * 21, [32]),
+        ([0.1] * 15 + [0.7] * 7 + [0.1] * 26, []),
+        ([0.3, 0.36, 0.3, 0.24, 0.3] * 10, []),
+        (([0.45] + [0.2] * 15) * 3, []),
+    ],
+    ids=["rises", "falls", "flash", "wavers", "keyframes"],
+)
+def test_auto_follows_only_a_lasting_change_of_noise(model, tmp_path, levels, changes):
+    frames = frames_of(with_levels(tmp_path / "in.mkv", levels), by_brightness(model), cuts="off")
+    assert (1 + np.flatnonzero(np.diff([frame.damage.denoise for frame in frames]))).tolist() == changes
+
+
+def test_the_context_of_a_segment_has_the_noise_of_a_whole_run(model, tmp_path):
+    clip = with_levels(tmp_path / "in.mkv", 0.5 - 0.4 * np.cos(np.arange(80) / 14))
+    plan = plan_video(Order(clip, tmp_path / "unused.mkv", 2, EXACT, VideoOptions(cuts="off")))
+    analysis = pipeline_for(plan, by_brightness(model)).analysis
+    whole = [frame.damage for frame in analysis.frames(0, 0, Bookmarks(24, 0))]
+    analysis.damage.carried = lambda start: {24: whole[23], 48: whole[47], 72: whole[71]}.get(start)
+    assert len(set(whole)) > 3
+    for first, start in ((9, 24), (15, 48), (48, 48), (55, 72)):
+        assert [frame.damage for frame in analysis.frames(first, start, Bookmarks(24, 0))] == whole[first:]
+
+
+@pytest.mark.parametrize("drifts", [False, True], ids=["scenes", "changing noise"])
+def test_a_resumed_job_and_workers_give_the_bits_of_one_run(model, clip, tmp_path, drifts):
+    clip = with_levels(tmp_path / "in.mkv", np.arange(56) / 56) if drifts else clip
+
     def stop_in_the_bright_scene(progress):
         if progress.kept == 24:
             raise KeyboardInterrupt
@@ -125,7 +162,7 @@ def test_a_shot_file_sets_controls_for_its_scene(model, clip, tmp_path):
 
 def test_a_preset_sets_controls(tmp_path):
     (file := tmp_path / "own.toml").write_text('[image]\ndenoise = 0\ndeblur = "auto"\ndehalo = 0.5\n')
-    assert chosen_controls(read_preset(file).image, Controls(1, 1, 1, 1)) == (0, 1, 0.5, 1)
+    assert chosen_controls(read_preset(file).image, Controls(1, 1, 1, 1))[:3] == (0, 1, 0.5)
     file.write_text('[image]\ndenoise = "strong"\n')
     with pytest.raises(PresetError, match="denoise"):
         read_preset(file)
@@ -178,18 +215,12 @@ def test_probe_reports_the_controls_that_the_job_takes(model, clip):
 def test_lite_has_its_own_automatic_values_and_its_flags_repeat_the_result(tmp_path):
     noise = np.random.default_rng(0).normal(60, 10, (3, 48, 64, 1))
     clip, said = write_clip(tmp_path / "in.mkv", list((np.array(pan(3, 48, 64)) // 2 + noise).astype(np.uint8))), []
-    found, own = (estimate_damage(probe(clip), model=name) for name in ("lite-x2", "lite"))
-    assert 0.05 < own.controls()["denoise"] < found.controls()["denoise"]
+    own = estimate_damage(probe(clip), model="lite")
+    assert own.controls() == CALIBRATIONS["x4"].controls(own.amounts)._asdict()
     automatic = frames_of(clip, load_upscaler("lite", report=said.append))
     repeated = frames_of(clip, load_upscaler("lite", UpscaleOptions(**own.controls())))
     assert f"found: {own.describe()}" in said
     assert all(np.array_equal(a.image, b.image) for a, b in zip(automatic, repeated, strict=True))
-
-
-@pytest.mark.parametrize(("blur", "denoise", "deblur"), [(0, "auto", 0), (0.3, "auto", 0.4), (0.3, 0, 0.3)])
-def test_at_x4_auto_adds_sharpness_only_to_a_soft_source_whose_grain_may_go(blur, denoise, deblur):
-    found = Controls(denoise=0.3, deblur=blur, deblock=0.6)
-    assert chosen_controls(UpscaleOptions(denoise=denoise), found, is_cascade=True).deblur == deblur
 
 
 def test_a_number_leaves_the_choice_of_the_model_to_the_factor():
@@ -205,8 +236,8 @@ def test_nothing_is_estimated_after_a_prefilter(model, clip):
 
 def test_auto_never_chooses_the_denoise_that_keeps_grain():
     soft = Controls(deblur=0.7)
-    assert chosen_controls(UpscaleOptions(), soft) == (0.05, 0.7, 0, 0)
-    assert chosen_controls(UpscaleOptions(denoise=0), soft) == soft
+    assert chosen_controls(UpscaleOptions(), soft).denoise == 0.05
+    assert chosen_controls(UpscaleOptions(denoise=0), soft).denoise == 0
     assert chosen_controls(UpscaleOptions(), Controls(deblock=0.3)) == Controls()
 
 
@@ -214,13 +245,14 @@ def test_damage_that_is_to_stay_does_not_call_for_restoration():
     assert chosen_controls(UpscaleOptions(denoise=0), Controls(denoise=0.5, deblock=0.3)) == Controls()
 
 
-def test_auto_is_crisper_than_the_estimate_only_for_damage_without_noise():
-    blocky, noisy, clean = Controls(0, 0.2, 0.05, 0.6), Controls(0.3, 0.2, 0.05, 0.6), Controls(0, 0.05, 0, 0.3)
-    assert chosen_controls(UpscaleOptions(), blocky) == (0.05, 0.3, 0, 0.5)
-    assert chosen_controls(UpscaleOptions(deblur=0.2), blocky).deblur == 0.2
-    assert chosen_controls(UpscaleOptions(), noisy) == noisy
-    assert chosen_controls(UpscaleOptions(), Controls(0, 0.2, 0.3, 0.6)) == (0.05, 0.2, 0.3, 0.6)
-    assert chosen_controls(UpscaleOptions(), Controls(deblock=0.6)).deblur == 0
-    assert chosen_controls(UpscaleOptions(), blocky, is_image=True) == blocky._replace(denoise=0.05)
-    assert chosen_controls(UpscaleOptions(denoise=0), blocky) == blocky
-    assert chosen_controls(UpscaleOptions(dehalo=0.5), clean) == (0.05, 0.05, 0.5, 0.3)
+@pytest.mark.parametrize("row", CALIBRATIONS)
+@pytest.mark.parametrize("name", Controls._fields)
+def test_a_control_rises_with_its_damage_without_a_jump(row, name):
+    chosen = [CALIBRATIONS[row].controls(Controls(**{name: step / 20})) for step in range(21)]
+    steps = np.diff(chosen, axis=0)
+    assert steps.min() >= 0 and steps.max() < 0.101 and getattr(chosen[-1], name) > 0.5
+
+
+def test_at_x4_ordinary_compression_is_restored():
+    """The network for clean sources leaves its edges soft, which shows at this factor."""
+    assert chosen_controls(UpscaleOptions(), Controls(deblock=0.4), is_cascade=True).deblock > 0

@@ -64,12 +64,18 @@ class EstimatorNetwork(nn.ModuleDict):
             nn.init.kaiming_normal_(layer.weight)
 
     def forward(self, patches: Tensor) -> Tensor:
+        return self.head(self.statistics(patches))
+
+    def statistics(self, patches: Tensor) -> Tensor:
         features, means = patches.flatten(0, 1).permute(0, 3, 1, 2), []
         with torch.autocast("cpu", torch.bfloat16, enabled=self.training and torch.cpu._is_avx512_bf16_supported()):
             for number in range(len(CONVOLUTIONS)):
                 features = self[f"conv{number}"](features).relu()
                 means.append(features.mean((2, 3)).float())
-        embeddings = self["patch"]((torch.cat(means, 1) + FLOOR).log() + 2).relu().unflatten(0, patches.shape[:2])
+        return ((torch.cat(means, 1) + FLOOR).log() + 2).unflatten(0, patches.shape[:2])
+
+    def head(self, statistics: Tensor) -> Tensor:
+        embeddings = self["patch"](statistics).relu()
         weights = self["attention"](embeddings).softmax(1)
         pooled = (embeddings.unflatten(2, (HEADS, -1)) * weights[..., None]).sum(1)
         return self["amounts"](self["hidden"](pooled.flatten(1)).relu())
