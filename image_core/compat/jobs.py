@@ -56,7 +56,8 @@ def predecessors(identity: str) -> set[str]:
 
 def replaces(identity: str, recorded: str) -> bool:
     """Return whether a model has replaced the bundled weights that a job recorded, in any precision."""
-    return not replaced_digests(identity).isdisjoint(recorded.split(" "))
+    now, before = (one.partition(" after ")[2].split(" ")[0] for one in (identity, recorded))  # a prefilter's digest
+    return now == before and not replaced_digests(identity).isdisjoint(recorded.split(" "))
 
 
 def without_openvino(identity: str) -> str:
