@@ -137,7 +137,9 @@ def test_transparency_is_kept(tmp_path, tiny):
 
 def test_strength_leads_from_lanczos_to_the_model(tmp_path):
     clip, model = write_clip(tmp_path / "in.mkv", pan(1, 32, 48)), write_model(tmp_path, std=0.08)
-    none, half, full = (restored(clip, model, options={"strength": s})[0].planes.y.astype(int) for s in (0, 0.5, 1))
+    none, half, full = (
+        restored(clip, model, options={"strength": s}, guard=False)[0].planes.y.astype(int) for s in (0, 0.5, 1)
+    )
     lanczos = resampled(read(clip)[0].planes.y, layout((32, 48), (32, 48)), layout((64, 96), (64, 96)))
     assert (
         np.abs(none - lanczos).max() < 0.51 and np.abs(half - (none + full) / 2).max() <= 1 < np.abs(full - none).mean()
@@ -154,7 +156,8 @@ def test_a_list_of_shots_sets_the_strength(tmp_path, tiny):
 @pytest.mark.parametrize("option", [{"keep_tones": True}, {"color_fix": "wavelet"}, {"color_fix": "adain"}], ids=str)
 def test_colour_fixes_undo_a_shift(tmp_path, option):
     clip, model = write_clip(tmp_path / "in.mkv", pan(1, 32, 48)), write_model(tmp_path, std=0.1)
-    source, plain, fixed = read(clip)[0], restored(clip, model)[0], restored(clip, model, options=option)[0]
+    source = read(clip)[0]
+    plain, fixed = (restored(clip, model, options=one, guard=False)[0] for one in ({}, option))  # a random network
     before, after = (
         max(abs(getattr(frame.planes, name).mean() - getattr(source.planes, name).mean()) for name in "yuv")
         for frame in (plain, fixed)
