@@ -61,9 +61,9 @@ class Planes:
     ) -> "Planes":
         """Convert RGB (H, W, 3), uint8 or uint16, to planes of this description."""
         matrix = color.coding(bit_depth) @ np.linalg.inv(FULL_RGB.coding(8 * image.itemsize))
-        if bit_depth == 8 and image.dtype == np.uint8:  # twice as fast, in fixed point
+        if bit_depth == 8 * image.itemsize:  # twice as fast
             y, u, v = cast(Sequence[Plane], cv2.split(cv2.transform(image, matrix[:3])))
-            return cls(y, u, v, 8, color, *FULL).converted(8, color, subsampling, siting)
+            return cls(y, u, v, bit_depth, color, *FULL).converted(bit_depth, color, subsampling, siting)
         y, u, v = transform(cv2.split(image), FULL, matrix, Grid(subsampling, siting), bit_depth)
         return cls(y, u, v, bit_depth, color, subsampling, siting)
 
@@ -160,6 +160,7 @@ def resampled(plane: NDArray[Any], grid: Grid, to: Grid, shape: tuple[int, ...])
         return plane
     result = np.empty((math.ceil(shape[0] / to.step[1]), math.ceil(shape[1] / to.step[0])), np.float32)
     (across, stride_x), (down, stride_y) = (kernels(grid, to, axis) for axis in (0, 1))
+    plane = plane.astype(np.float32, copy=False)  # OpenCV filters integers more slowly
     for row, vertical in enumerate(down):
         for column, horizontal in enumerate(across):
             filtered = cv2.sepFilter2D(plane, cv2.CV_32F, horizontal, vertical, borderType=cv2.BORDER_REPLICATE)
