@@ -3,7 +3,7 @@
 Each sheet shows one crop of one frame at 150 %, at x4 its middle at 100 %: Lanczos, then the methods as A, B, C
 shuffled anew for each clip. The order goes to KEY, which the reader must not see. Methods are named as in
 `benchmarks.restoration`. To save time only the crop is upscaled, with a margin, and with the controls that `auto`
-chooses for the whole clip.
+chooses for the whole clip. There is no grain unless a method ends in `+grain`.
 """
 
 import argparse
@@ -19,7 +19,7 @@ import numpy as np
 from PIL import Image, ImageDraw, ImageFont
 
 from benchmarks.encoded_clips import decoded, scaled
-from benchmarks.methods import PEER, peer
+from benchmarks.methods import PEER, peer, peers_installed
 from benchmarks.restoration import parse_method
 from osediff_video import Encoding, VideoOptions, load_upscaler, upscale
 from osediff_video.sources.open import open_source
@@ -62,19 +62,22 @@ def write_crop(clip: Path, path: Path, at_end: bool = False) -> None:
         container.mux(stream.encode(None))
 
 
-def upscaled(method: str, clip: Path, crop: Path, data: Path, scale: int) -> av.VideoFrame:
-    """Return the shown frame of a crop."""
+def upscaled(method: str, clip: Path, crop: Path, data: Path, scale: int, encoded: bool = False) -> av.VideoFrame:
+    """Return the shown frame of a crop. encoded: by the default encoder; the size of the file is printed."""
     source, size = decoded(crop)[-2], (scale * (WIDTH + 2 * MARGIN), scale * (HEIGHT + 2 * MARGIN))
     if method == PEER:
         source = av.VideoFrame.from_ndarray(np.array(peer(data)(rgb(source))), "rgb24")
     if method in (PEER, "Lanczos"):
         return scaled([source], *size, "lanczos")[0]
-    model = load_upscaler(*parse_method(method, scale))
+    model = load_upscaler(*parse_method(method.removesuffix("+grain"), scale))
     if model.estimator:
         model = model.for_damage(find_damage(open_source(clip, VideoOptions())[0], model.estimator))
         print(clip.name, method, *(getattr(model.options, name) for name in model.controls))
-    encoding, video = Encoding("ffv1", pix_fmt="yuv420p"), VideoOptions(deinterlace="off")
+    encoding = Encoding() if encoded else Encoding("ffv1", pix_fmt="yuv420p")
+    video = VideoOptions(deinterlace="off", grain="auto" if method.endswith("+grain") else 0)
     result = upscale(crop, crop.with_name("result.mkv"), model=model, video=video, encoding=encoding, overwrite=True)
+    if encoded:
+        print(clip.name, method, result.target.stat().st_size, "bytes")
     return decoded(result.target)[-2]
 
 
@@ -104,16 +107,17 @@ def main() -> None:
     parser.add_argument("--scale", type=int, choices=(2, 4), default=2)
     parser.add_argument("--clips", nargs="+", choices=CORNERS, default=list(CORNERS))
     parser.add_argument("--at-end", action="store_true", help="other crops: the middle of each clip's last frames")
+    parser.add_argument("--encoded", action="store_true", help="show our results after the default encode")
     arguments, key = parser.parse_args(), {}
     arguments.sheets.mkdir(parents=True, exist_ok=True)
     for name in arguments.clips:
         clip = arguments.data / "video" / "real" / name
         key[clip.stem] = dict(zip("ABCDE", random.sample(arguments.methods, len(arguments.methods)), strict=False))
-        with tempfile.TemporaryDirectory() as folder:
+        with tempfile.TemporaryDirectory() as folder, peers_installed(arguments.data):
             write_crop(clip, crop := Path(folder, "crop.mkv"), arguments.at_end)
             methods = {"source": "Lanczos", **key[clip.stem]}
             panels = {
-                label: upscaled(method, clip, crop, arguments.data, arguments.scale)
+                label: upscaled(method, clip, crop, arguments.data, arguments.scale, arguments.encoded)
                 for label, method in methods.items()
             }
         sheet(panels).save(arguments.sheets / f"{clip.stem}.png")

@@ -7,13 +7,14 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from itertools import pairwise
 from pathlib import Path
+from typing import Any
 from unittest.mock import patch
 
 import numpy as np
 import torch
 from safetensors.torch import save_file
 
-from benchmarks.stamp import Scope, stamp
+from benchmarks.stamp import KEY, Scope, digest, stamp
 from image_core.community.catalogue import MAIN, entries
 from image_core.community.install import write_bundle
 from image_core.images import ImageArray, resize_bicubic
@@ -40,7 +41,15 @@ def stamp_of(method: str, scope: Scope, **options: object) -> dict[str, object]:
         return stamp(method, "image" if method == PEER else None)
     name, _, flag = method.partition(" ")
     flags = {"--no-fuse": {"fuse": False}, "--fast": {"fast": True}}
-    return stamp(name, scope, scale=SCALE, **options, **flags.get(flag, {}))
+    return chain_stamp(name, scope, scale=SCALE, **options, **flags.get(flag, {}))
+
+
+def chain_stamp(model: str, scope: Scope = "video", **options: object) -> dict[str, Any]:
+    """Do as `stamp`; a chain of the catalogue also names our networks in it."""
+    row, entry = stamp(model, scope, **options), entries().get(model)
+    if entry and entry.prefilter:
+        row[KEY]["weights"] |= {name: digest(name) for name in (entry.prefilter, "small_faces", "small_print")}
+    return row
 
 
 def bicubic(low: ImageArray) -> ImageArray:

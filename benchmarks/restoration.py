@@ -2,7 +2,7 @@
 
 The damage is made by FFmpeg's filters, which training does not use. A method is a model, optionally with controls, as
 in `lite-x2,denoise=0.3`; `off` stands for all four at 0. The peer upscales two single frames by 4, followed by Lanczos,
-and is compared with Lanczos on the same two. Scores are those of `benchmarks.small_factors`.
+and is compared with Lanczos on the same two. Scores are those of `benchmarks.small_factors`. No grain is added.
 """
 
 import argparse
@@ -16,7 +16,7 @@ import av
 import numpy as np
 
 from benchmarks.encoded_clips import CLIPS, HEIGHT, WIDTH, decoded, ground_truth, scaled
-from benchmarks.methods import PEER
+from benchmarks.methods import PEER, chain_stamp, peers_installed
 from benchmarks.small_factors import PEER_FRAMES, Frames, mean_and_median, peer, perceptual_distance
 from benchmarks.stamp import stamp
 from image_core.controls import Controls, given_controls
@@ -31,6 +31,7 @@ SOURCES = {
         "chromashift=cbh=1:crh=1,unsharp=7:3:1.2,noise=alls=10:allf=t",
         20,
     ),
+    "clean": ("{reduce}", 23),
     "slight noise": ("{reduce},noise=alls=8:allf=t", 23),
     "strong noise": ("{reduce},noise=alls=20:allf=t", 20),
 }
@@ -64,13 +65,16 @@ def parse_method(method: str, scale: int = 2) -> tuple[str, UpscaleOptions]:
 
 def stamp_of(method: str, scale: int = 2) -> dict[str, object]:
     model, options = parse_method(method, scale)
-    return stamp(model, scale=scale, deinterlace="off", **given_controls(options))
+    return chain_stamp(model, scale=scale, deinterlace="off", **given_controls(options))
 
 
 def ours(method: str, found: list[str], scale: int = 2) -> Callable[[Path], Frames]:
     """Return what upscales a file as `upscale` does, losslessly. found: gets what the automatic controls report."""
     upscaler = load_upscaler(*parse_method(method, scale), report=found.append)
-    encoding, video = Encoding("x264", crf=0, preset="ultrafast", pix_fmt="yuv420p"), VideoOptions(deinterlace="off")
+    encoding, video = (
+        Encoding("x264", crf=0, preset="ultrafast", pix_fmt="yuv420p"),
+        VideoOptions(deinterlace="off", grain=0),
+    )
 
     def run(low: Path) -> Frames:
         found.clear()
@@ -82,7 +86,7 @@ def ours(method: str, found: list[str], scale: int = 2) -> Callable[[Path], Fram
 
 def scores(results: Frames, truth: Frames, scored_frame: int | None) -> dict[str, float]:
     errors = np.stack([a.to_ndarray().astype(np.float32) - b.to_ndarray() for a, b in zip(results, truth, strict=True)])
-    luma, chroma = errors[:, :HEIGHT], errors[:, HEIGHT:]
+    luma, chroma = np.split(errors, [truth[0].height], axis=1)
     found = {"luma": np.mean(luma**2), "chroma": np.mean(chroma**2), "flicker": np.abs(np.diff(luma, axis=0)).mean()}
     if scored_frame is not None:
         found["lpips"] = perceptual_distance(results[scored_frame], truth[scored_frame])
@@ -109,15 +113,17 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--data", type=Path, required=True, help="see benchmarks/README.md")
     parser.add_argument("--methods", nargs="+", default=["lite-x2", PEER])
-    parser.add_argument("--sources", nargs="+", choices=SOURCES, default=list(SOURCES))
+    parser.add_argument("--sources", nargs="+", choices=SOURCES, default=[one for one in SOURCES if one != "clean"])
     parser.add_argument("--clips", nargs="+", choices=CLIPS, default=list(CLIPS))
     parser.add_argument("--no-lpips", action="store_true", help="it takes most of the time")
     parser.add_argument("--found", action="store_true", help="add what the automatic controls chose")
     arguments, found = parser.parse_args(), list[str]()
     truths = {clip: ground_truth(arguments.data / CLIPS[clip]) for clip in arguments.clips}
-    methods = {
-        name: peer(PEER, arguments.data / "peers") if name == PEER else ours(name, found) for name in arguments.methods
-    }
+    with peers_installed(arguments.data):
+        methods = {
+            name: peer(PEER, arguments.data / "peers") if name == PEER else ours(name, found)
+            for name in arguments.methods
+        }
     for source in arguments.sources:
         ratios: dict[str, dict] = {name: {} for name in methods}
         chosen: dict[str, dict] = {name: {} for name in methods}

@@ -102,7 +102,7 @@ def lpips() -> torch.nn.Module:
 
 def perceptual_distance(result: av.VideoFrame, truth: av.VideoFrame) -> float:
     detail = cv2.blur(np.abs(cv2.Laplacian(planes(truth)[0], cv2.CV_32F)), (CROP_PX, CROP_PX), anchor=(0, 0))
-    top, left = np.unravel_index(detail[:-CROP_PX, :-CROP_PX].argmax(), (HEIGHT - CROP_PX, WIDTH - CROP_PX))
+    top, left = np.unravel_index(detail[:-CROP_PX, :-CROP_PX].argmax(), np.subtract(detail.shape, CROP_PX))
     crops = (frame.to_ndarray(format="rgb24")[top : top + CROP_PX, left : left + CROP_PX] for frame in (result, truth))
     with torch.no_grad():
         return float(lpips()(*(torch.tensor(crop).permute(2, 0, 1)[None] / 127.5 - 1 for crop in crops)))

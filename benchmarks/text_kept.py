@@ -24,7 +24,7 @@ from benchmarks import neighbours
 from benchmarks.bar_sets import SETS, Sample
 from benchmarks.bars import machine
 from benchmarks.drawn_pages import text_page
-from benchmarks.methods import PEER, bicubic, peer, stamp_of
+from benchmarks.methods import PEER, bicubic, peer, peers_installed, stamp_of
 from image_core.images import ImageArray
 from image_core.prompts.written import Line, Reader, load_reader
 from osediff_video.metrics.text import text_kept
@@ -57,7 +57,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--model", nargs="+", default=["lite", "lite-faithful"])
     parser.add_argument("--count", type=int, default=10)
-    parser.add_argument("--data", type=Path, help=f"see benchmarks/README.md; adds {PEER}")
+    parser.add_argument("--data", type=Path, help=f"see benchmarks/README.md; adds {PEER}, and allows best")
     parser.add_argument("--filmed", choices=["hand", "tripod"])
     arguments = parser.parse_args()
     samples, reader = list(SETS["text"](Path(), arguments.count)), load_reader()
@@ -67,7 +67,8 @@ def main() -> None:
     methods: dict[str, neighbours.Method | None] = {
         name: neighbours.one_by_one(method) for name, method in {"bicubic": bicubic, **peers}.items()
     }
-    methods |= {name: neighbours.whole(name, fuse=True) for name in arguments.model}
+    with peers_installed(arguments.data):
+        methods |= {name: neighbours.whole(name, fuse=True) for name in arguments.model}
     for name, method in (methods | {"truth": None}).items():
         found = {"filmed": arguments.filmed, **measure(method, samples, reader), **machine()}
         print(json.dumps({"method": name, "samples": len(samples), **found, **stamp_of(name, "video")}), flush=True)

@@ -12,12 +12,14 @@ import statistics
 import subprocess
 import sys
 import tempfile
+from collections.abc import Iterator
 from pathlib import Path
 
 import av
 
 from benchmarks.community_speed import LOOP, write_ncnn
 from benchmarks.encoded_clips import decoded, scaled
+from benchmarks.methods import chain_stamp, peers_installed
 from benchmarks.stamp import stamp
 from image_core.community.torch_network import TorchNetwork, read_state
 
@@ -48,6 +50,26 @@ def usage(command: list[str | Path]) -> tuple[float, float]:
     return cpu_s, peak_kib * 1024 / 1e9
 
 
+def timed(clip: Path, models: list[str], scale: float, frames: int, ncnn: Path | None, turns: int) -> Iterator[dict]:
+    """Yield a row for each model."""
+    os.sched_setaffinity(0, {min(os.sched_getaffinity(0))})
+    with tempfile.TemporaryDirectory() as folder:
+        source, target = Path(folder, "in.mkv"), Path(folder, "out.mp4")
+        facts = {"clip": clip.name, "size": write_start(clip, frames, source), "frames": frames}
+        ours = [sys.executable, "-m", "cli", "upscale", source, "-o", target, "--overwrite", f"--scale={scale}"]
+        commands = [[*ours, "--model", model] for model in models]
+        rows = [{"model": Path(model).stem, **chain_stamp(model, scale=scale)} for model in models]
+        if ncnn:
+            convs = TorchNetwork(read_state(ncnn), str(ncnn)).convs()
+            commands.append([sys.executable, "-c", LOOP, source, target, write_ncnn(convs, Path(folder, "peer"))])
+            rows.append({"model": f"{ncnn.stem} in ncnn", **stamp(ncnn, None)})
+        measured = [[usage(command) for command in commands] for _ in range(turns)]
+    for row, runs in zip(rows, zip(*measured, strict=True), strict=True):
+        cpu_s, peak_gb = (round(statistics.median(values), 2) for values in zip(*runs, strict=True))
+        figures = {"scale": scale, "turns": turns, "cpu_s": cpu_s, "peak_gb": peak_gb}
+        yield facts | figures | row
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("clip", type=Path)
@@ -56,23 +78,11 @@ def main() -> None:
     parser.add_argument("--frames", type=int, default=24)
     parser.add_argument("--ncnn", type=Path, help="such as realesr-general-x4v3.safetensors")
     parser.add_argument("--turns", type=int, default=1)
+    parser.add_argument("--data", type=Path, help="see benchmarks/README.md; allows best and realesr-general")
     given = parser.parse_args()
-    os.sched_setaffinity(0, {min(os.sched_getaffinity(0))})
-    with tempfile.TemporaryDirectory() as folder:
-        source, target = Path(folder, "in.mkv"), Path(folder, "out.mp4")
-        facts = {"clip": given.clip.name, "size": write_start(given.clip, given.frames, source), "frames": given.frames}
-        ours = [sys.executable, "-m", "cli", "upscale", source, "-o", target, "--overwrite", f"--scale={given.scale}"]
-        commands = [[*ours, "--model", model] for model in given.models]
-        rows = [{"model": Path(model).stem, **stamp(model, scale=given.scale)} for model in given.models]
-        if given.ncnn:
-            convs = TorchNetwork(read_state(given.ncnn), str(given.ncnn)).convs()
-            commands.append([sys.executable, "-c", LOOP, source, target, write_ncnn(convs, Path(folder, "peer"))])
-            rows.append({"model": f"{given.ncnn.stem} in ncnn", **stamp(given.ncnn, None)})
-        turns = [[usage(command) for command in commands] for _ in range(given.turns)]
-    for row, runs in zip(rows, zip(*turns, strict=True), strict=True):
-        cpu_s, peak_gb = (round(statistics.median(values), 2) for values in zip(*runs, strict=True))
-        figures = {"scale": given.scale, "turns": given.turns, "cpu_s": cpu_s, "peak_gb": peak_gb}
-        print(json.dumps(facts | figures | row))
+    with peers_installed(given.data):
+        for row in timed(given.clip, given.models, given.scale, given.frames, given.ncnn, given.turns):
+            print(json.dumps(row))
 
 
 if __name__ == "__main__":

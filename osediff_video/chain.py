@@ -96,7 +96,7 @@ class Chain:
         """Yield the compact network's stages, then those of a model that adds detail. `--fuse` is the recurrence."""
         # these import torch
         from image_core.upscalers.after_restoration import AfterRestoration
-        from osediff_video.stages.detail import AddDetail, Guide
+        from osediff_video.stages.detail import AddDetail, Guide, guide_flow
 
         plan, overrides, size = self.plan, self.overrides, self.plan.upscaled_size
         single = replace(plan, options=replace(plan.options, fuse=False))
@@ -113,7 +113,8 @@ class Chain:
         compact = cast(AfterRestoration, self.upscaler).first_stage
         yield from replace(self, plan=first).recurrent(compact, first_stage, size, dis_flow)
         yield Guide(overrides, plan.source_format, size)
-        yield from replace(self, plan=single, overrides=overrides.mapped(second_stage)).framewise(estimate)
+        second = replace(self, plan=single, overrides=overrides.mapped(second_stage))
+        yield from second.framewise(guide_flow if estimate is dis_flow else estimate)
         yield AddDetail(overrides)
 
     def framewise(self, estimate: Estimator | None) -> Iterator[Stage]:

@@ -13,7 +13,6 @@ from numpy.typing import NDArray
 from image_core.backends.kernel.resampling import Filter, filtered
 from image_core.controls import Controls
 from image_core.images import ImageArray, resize_bicubic, with_depth
-from image_core.plane_fixes import bilinear
 
 Floats = NDArray[np.float32]
 
@@ -51,12 +50,12 @@ class Detail:
         return cls(weight * np.float32(share), text * np.float32(1 if is_image else 1 - damage), sigma_px)
 
     def between(self, restored: NDArray[Any], drawn: NDArray[Any]) -> Floats:
-        """Return the weighted detail of one plane. Both are (H, W) of uint16; the result is in their code values."""
+        """Return the weighted detail of one plane. All three are (H, W) in 16-bit code values."""
         sides = zip(restored.shape, self.weight.shape, strict=True)
         down, across = (gaussian(own, self.sigma_px * own / source) for own, source in sides)
         detail = np.subtract(drawn, restored, dtype=np.float32)
         detail -= filtered(detail, down, across, 1, None)
-        detail *= bilinear(self.weight, *restored.shape) if np.ptp(self.weight) else self.weight[0, 0]
+        detail *= stretched(self.weight, restored.shape)
         return detail
 
     def added(self, restored: NDArray[Any], drawn: NDArray[Any], source: NDArray[Any] | None = None) -> NDArray[Any]:
@@ -64,7 +63,7 @@ class Detail:
         change = self.between(restored, drawn)
         if source is not None and self.plain.any():
             bicubic = resize_bicubic(source.astype(np.float32), *restored.shape)
-            change += bilinear(self.plain, *restored.shape) * (bicubic - restored)
+            change += stretched(self.plain, restored.shape) * (bicubic - restored)
         return rounded(np.add(change, restored, out=change))
 
 
@@ -81,6 +80,18 @@ def luma_of(image: NDArray[Any]) -> Floats:
 def rounded(values: NDArray[Any]) -> NDArray[np.uint16]:
     """Return floats in 16 bits; overwrites them."""
     return np.rint(values, out=values).clip(0, 65535, out=values).astype(np.uint16)
+
+
+def stretched(mask: Floats, shape: tuple[int, ...]) -> Floats:
+    """Resize a mask bilinearly, several times as fast as Pillow."""
+    down, across = map(linear, mask.shape, shape)
+    return filtered(mask, down, across, 1, None)
+
+
+def linear(old: int, new: int) -> Filter:
+    starts, shares = np.divmod((np.arange(new) + 0.5) * old / new - 0.5, 1)
+    weights = np.maximum(1 - np.abs(np.arange(4) - shares[:, None]), 0)
+    return Filter(starts.astype(np.int32), weights.astype(np.float32), is_shift=False)
 
 
 def gaussian(samples: int, sigma: float) -> Filter:

@@ -2,6 +2,7 @@
 
 from collections import deque
 from collections.abc import Iterator
+from statistics import NormalDist
 
 import cv2
 import numpy as np
@@ -19,6 +20,9 @@ FLAT, TEXTURED = 0.1, 0.4
 """The source's mean curvature, in 8-bit code values, at which the grain starts and from which it is complete."""
 
 WINDOW_PX = 7
+
+NORMAL = np.array([NormalDist().inv_cdf((byte + 0.5) / 256) for byte in range(256)], np.float32)
+"""Turns random bytes into Gaussian noise, faster than NumPy draws it."""
 
 AUTO_AMOUNTS, AUTO_FACTORS = (1.2, 1.6), (2, 4)
 
@@ -85,4 +89,5 @@ def pattern(draw: np.random.Generator, height: int, width: int, size_px: float) 
     """Return blurred noise with a deviation of 1."""
     taps = cv2.getGaussianKernel(7, size_px, cv2.CV_32F)
     taps /= np.linalg.norm(taps)
-    return np.asarray(cv2.sepFilter2D(draw.standard_normal((height, width), np.float32), -1, taps, taps), np.float32)
+    noise = cv2.LUT(np.frombuffer(draw.bytes(height * width), np.uint8).reshape(height, width), NORMAL)
+    return np.asarray(cv2.sepFilter2D(noise, -1, taps, taps), np.float32)

@@ -7,7 +7,7 @@ from typing import cast
 import numpy as np
 
 from image_core.color import with_tones_of
-from image_core.images import with_depth
+from image_core.images import ImageArray, with_depth
 from image_core.upscalers.after_restoration import AfterRestoration
 from image_core.upscalers.detail import Detail, guide
 from image_core.upscalers.interface import Size
@@ -15,11 +15,18 @@ from osediff_video.shots.overrides import SceneOverrides
 from osediff_video.stage import Format, Stage
 from osediff_video.stages.doubled_planes import DoubledPicture, placed, planes_of
 from osediff_video.stages.resampling import layout, resampled
+from osediff_video.temporal.coarse_flow import coarse_flow
+from osediff_video.temporal.flow import Flow, prepared
 from osediff_video.types import Frame, Planes
 from osediff_video.types.planes import TOP_LEFT
 
 BASE_BYTES = 6
 """Of an output pixel, at most."""
+
+
+def guide_flow(source: ImageArray, target: ImageArray) -> Flow:
+    """Do as `dis_flow` in the kernel, which is faster: the blend after the model moves only its detail."""
+    return np.dstack(list(coarse_flow(prepared(source), prepared(target))))
 
 
 @dataclass(frozen=True)
@@ -65,10 +72,11 @@ class AddDetail(Stage):
             base: Base = frame.side[Base]
             own, source = base.planes, base.source
             luma = source.converted(16, source.color, source.subsampling, source.siting).y
-            drawn = Planes.from_rgb(frame.image, 16, own.color, own.subsampling, own.siting)
+            drawn = Planes.from_rgb(frame.image, 16, own.color, (1, 1), TOP_LEFT)
             made = replace(own, y=base.detail.added(own.y, drawn.y, luma))
             if np.ptp(own.u) or np.ptp(own.v):  # black and white stays so
-                made = replace(made, u=base.detail.added(own.u, drawn.u), v=base.detail.added(own.v, drawn.v))
+                u, v = (resampled(*placed(drawn, index), placed(own, index)[1]) for index in (1, 2))
+                made = replace(made, u=base.detail.added(own.u, u), v=base.detail.added(own.v, v))
             if self.overrides.at(frame).upscaler.options.keep_tones:
                 yield replace(frame, pixels=with_tones_of(with_depth(source.rgb, np.uint16), made.rgb), side={})
             else:
