@@ -24,7 +24,8 @@ size_options = together([preset_option, flag("scale"), flag("size")])
 choice_options = together([
     option(
         MODEL, "--model", default="auto", show_default=True, metavar="NAME|FOLDER|FILE",
-        help="Model name (see `models list`), model folder, or file (.safetensors, .pth, .onnx).",
+        help="lite-x2-fast is fast, auto is standard; best and best-anime need `models pull` first. Or another name "
+        "(see `models list`), a folder, or a file (.safetensors, .pth, .onnx).",
     ),
     option(MODEL, "--device", default="auto", show_default=True, help="Hardware to run on: cpu, cuda, cuda:1 or mps."),
     option(

@@ -21,7 +21,7 @@ PEER = "realesr-general-x4v3"
 METHODS = {"bicubic": "bicubic", PEER: "realesr-general", "x4plus": "x4plus", "OSEDiff (published)": "OSEDiff"}
 GAINS = {"luma": "+.2f", "chroma": "+.2f", "lpips": "+.0f", "flicker": ".2f"}
 GAIN_TITLES = ["luma, dB", "chroma, dB", "LPIPS, %", "flicker"]
-CLEAN, X4, REAL = "x2 H.264 CRF 23", "x4 H.264 CRF 23", "real pairs"
+REAL = "real pairs"
 
 Row = dict[str, Any]
 
@@ -39,7 +39,11 @@ def table(head: list[str], body: list[list[str]], text_columns: int = 1) -> str:
 
 def title(method: str) -> str:
     """Return how the pages write a method: our own models as code."""
-    return f"`{method}`" if method.startswith("lite") else METHODS.get(method, method.replace(PEER, METHODS[PEER]))
+    return (
+        f"`{method}`"
+        if method.startswith(("lite", "best"))
+        else METHODS.get(method, method.replace(PEER, METHODS[PEER]))
+    )
 
 
 def grid(corner: str, cells: dict[tuple[str, str], str]) -> str:
@@ -58,22 +62,15 @@ def medians(row: Row) -> str:
     return f"{row['luma']['median']:+.1f} dB, {row['lpips']['median']:+.0f} %"
 
 
-def restoration_headline() -> str:
-    """The README's table at x2."""
-    found = [row for row in rows("restoration") if " noise" not in row["source"]]
-    found += [row | {"source": "clean"} for row in rows("small_factors") if row["case"] == CLEAN]
-    cells = {(title(row["method"]), row["source"]): medians(row) for row in found if row["method"] in ("lite-x2", PEER)}
-    return grid("x2: PSNR and LPIPS against Lanczos", cells)
-
-
-def headline() -> str:
-    """The README's table at x4."""
-    video = {row["method"]: medians(row) for row in rows("small_factors") if row["case"] == X4}
-    photos = {row["method"]: f"{row['psnr_y']:.1f} dB, {row['vgg']:.2f}" for row in rows("bars") if row["set"] == REAL}
-    times = {row["model"]: f"{row['cpu_s']:.0f} s" for row in rows("whole_run") if row["scale"] == 4}
-    times[PEER] += f" ({times[f'{PEER} in ncnn']} in ncnn)"
-    body = [[title(name), video[name], photos[name], times[name]] for name in ("lite", PEER)]
-    return table(["x4", "video: PSNR and LPIPS against Lanczos", "photographs: PSNR, LPIPS", "CPU time"], body)
+def choices() -> str:
+    """Quality and time of the three choices and the peer."""
+    names = {"lite-x2-fast": "fast", "lite-x2": "standard", "realesr-general": "realesr-general alone"}
+    cells = {}
+    for row in rows("choices"):
+        name, ncnn = names.get(row["model"], row["model"]), row.get("ncnn_cpu_s")
+        cells |= {(name, source): medians(scores) for source, scores in row["gains"].items()}
+        cells[name, "CPU time"] = f"{row['cpu_s']:.0f} s" + (f" ({ncnn:.0f} s in ncnn)" if ncnn else "")
+    return grid("x2", cells)
 
 
 def restoration() -> str:
@@ -220,11 +217,10 @@ TABLES = {
     "encoders": encoders,
     "small_factors": small_factors,
     "restoration": restoration,
-    "restoration_headline": restoration_headline,
     "controls": controls,
     "blind": blind,
     "neighbours": neighbours,
-    "headline": headline,
+    "choices": choices,
     "images": images,
     "speed": speed,
     "text": text,

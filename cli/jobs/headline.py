@@ -29,7 +29,12 @@ def preset_advice(summary: "Summary") -> list[str]:
     if summary.preset is None or ctx is None or ctx.default_map:
         return []
     size = "" if ctx.params.get("size") or ctx.params.get("scale") else " --size auto"  # names the output by its size
-    return [f"this looks like {summary.detected}; --preset-file {summary.preset}{size} has settings for it"]
+    advice = f"this looks like {summary.detected}; --preset-file {summary.preset}{size} has settings for it"
+    if summary.preset == "dvd":
+        advice += " (anime: --preset-file animation)"
+    if summary.preset in ("dvd", "vhs") and ctx.params.get("model") == "auto":
+        advice += "; for the best picture, add --model best (anime: best-anime)"
+    return [advice]
 
 
 def hints(summary: "Summary") -> list[str]:

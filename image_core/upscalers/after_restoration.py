@@ -10,7 +10,7 @@ import numpy as np
 from image_core.color import with_tones_of
 from image_core.compact.upscaler import CompactUpscaler
 from image_core.controls import Controls, given_controls
-from image_core.images import ImageArray, factor_between, resize_bicubic, to_eight_bit, with_depth
+from image_core.images import ImageArray, factor_between, resize_bicubic, white_of, with_depth
 from image_core.local_strength.spared import text_and_faces
 from image_core.options import UpscaleOptions
 from image_core.plane_fixes import degradation
@@ -57,11 +57,11 @@ class AfterRestoration(Upscaler):
     def detail_for(self, source: ImageArray, size: Size, is_image: bool = False) -> Detail:
         """Return how much of the model an image gets. Controls that are still at auto count as 0."""
         (text, faces), strength = text_and_faces(source), self.options.strength
-        weight = strength * (1 - np.maximum(text, faces))
+        luma, weight = luma_of(source) * (255 / white_of(source)), strength * (1 - np.maximum(text, faces))
         if self.options.adaptive:
-            weight *= degradation(luma_of(to_eight_bit(source)))
+            weight *= degradation(luma)
         controls = Controls(**given_controls(self.options))
-        return Detail.of(weight, strength * text, controls, factor_between(source.shape, size), is_image)
+        return Detail.of(luma, weight, strength * text, controls, factor_between(source.shape, size), is_image)
 
     def restored(self, image: ImageArray, size: Size) -> tuple[ImageArray, ImageArray, Detail]:
         """Return a single image restored at `size` in 16 bits, the model's input, and the share of the model."""

@@ -21,12 +21,21 @@ LUMA = np.array([0.299, 0.587, 0.114], np.float32)
 SOURCE_LUMA = 0.5
 """The source's share in the guide's luma. From a fully restored picture, models draw surfaces like plastic."""
 
-SIGMA_PX, NOISY_SIGMA_PX, DENOISE = 1.0, 0.55, (0.1, 0.4)
-"""The Gaussian of the high-pass, in source pixels. It narrows over this range of `denoise`: in noise, many frames
-tell more than the model can from one."""
+SHARES, SIGMAS_PX = (0.6, 1.0), (0.5, 1.0)
+"""The weight, and the Gaussian of the high-pass in source pixels, for a source that needs the model least and most."""
 
-CLEAN_SHARE, DAMAGED, FACTORS = 0.5, 0.6, (2, 3.5)
-"""A clean source gets this share of the detail. It rises to 1 at this sum of the controls, or over these factors."""
+DAMAGED = 0.6
+"""From this sum of the controls a source needs all of the model."""
+
+FACTORS, SHARP, SOFTER = (2, 4), (0.75, 0.95), 0.2
+"""Models overdo what is sharp already. At these factors a clean source needs least from this ratio of its two finest
+octaves on, and most if the ratio is so much lower."""
+
+DENOISE, NOISY_SIGMAS_PX = (0.1, 0.4), (1.0, 0.55)
+"""Over this range of `denoise` the Gaussian narrows: in noise, many frames tell more than the model can from one."""
+
+FLAT = 0.25, 0.5
+"""The source's local contrast, in 8-bit code values, over which detail fades in. Models draw grids on flat colour."""
 
 
 @dataclass(frozen=True)
@@ -41,13 +50,18 @@ class Detail:
     sigma_px: float
 
     @classmethod
-    def of(cls, weight: Floats, text: Floats, controls: Controls, factor: float, is_image: bool) -> "Detail":
-        """Lower a weight to what a source needs that is restored with these controls."""
-        damage = min(1, sum(controls) / DAMAGED)
-        share = np.interp(max(damage, float(np.interp(factor, FACTORS, (0, 1)))), (0, 1), (CLEAN_SHARE, 1))
-        sigma_px = float(np.interp(controls.denoise, DENOISE, (SIGMA_PX, NOISY_SIGMA_PX)))
+    def of(
+        cls, luma: Floats, weight: Floats, text: Floats, controls: Controls, factor: float, is_image: bool
+    ) -> "Detail":
+        """Lower a weight to what a source needs. luma: in 8-bit code values. controls: of its restoration."""
+        once = blurred(luma, 0.7)
+        fine, coarse = np.abs(luma - once), np.abs(once - blurred(once, 1.4))
+        sharpness, damage = (fine.mean() + 1e-3) / (coarse.mean() + 1e-3), min(1, sum(controls) / DAMAGED)
+        need = max(damage, ramp(np.interp(factor, FACTORS, SHARP) - sharpness, (0, SOFTER)))
+        weight = weight * ramp(blurred(fine + coarse, 1.4), FLAT) * np.float32(np.interp(need, (0, 1), SHARES))
+        sigma_px = min(np.interp(need, (0, 1), SIGMAS_PX), np.interp(controls.denoise, DENOISE, NOISY_SIGMAS_PX))
         # in a damaged video, bicubic would be a patch of moving noise
-        return cls(weight * np.float32(share), text * np.float32(1 if is_image else 1 - damage), sigma_px)
+        return cls(weight, text * np.float32(1 if is_image else 1 - damage), float(sigma_px))
 
     def between(self, restored: NDArray[Any], drawn: NDArray[Any]) -> Floats:
         """Return the weighted detail of one plane. All three are (H, W) in 16-bit code values."""
@@ -80,6 +94,14 @@ def luma_of(image: NDArray[Any]) -> Floats:
 def rounded(values: NDArray[Any]) -> NDArray[np.uint16]:
     """Return floats in 16 bits; overwrites them."""
     return np.rint(values, out=values).clip(0, 65535, out=values).astype(np.uint16)
+
+
+def ramp(value: Any, ends: tuple[float, float]) -> Any:
+    return np.clip((value - ends[0]) / (ends[1] - ends[0]), 0, 1)
+
+
+def blurred(plane: Floats, sigma: float) -> Floats:
+    return filtered(plane, gaussian(len(plane), sigma), gaussian(plane.shape[1], sigma), 1, None)
 
 
 def stretched(mask: Floats, shape: tuple[int, ...]) -> Floats:

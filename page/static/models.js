@@ -4,7 +4,8 @@ import * as settings from './settings.js';
 
 const MOST_COMPARED = 4, dialog = $('models'), rows = new Map();
 const AUTOMATIC = ['auto', 'auto-crisp', 'auto-faithful'];
-let models = [], files = [], downloads = {}, canCompare = false;
+const CHOICES = { 'lite-x2-fast': 'Fast', auto: 'Standard', best: 'Best', 'best-anime': 'Best for anime' };
+let models = [], files = [], downloads = {}, canCompare = false, chosen = 'auto';
 const pulling = new Set();  // asked for by this tab, and perhaps not yet in the server's status
 
 /** compare: called with the models that are ticked, each {value, label}. closed: called when the list closes. */
@@ -13,10 +14,29 @@ export async function start(setup, compare, closed) {
   files = setup.models.filter(([label, value]) => label !== value && !AUTOMATIC.includes(value))
     .map(([label, value]) => ({ name: value, label, description: 'Your own file', state: 'installed' }));
   render();
+  groupChoices();
   $('models-open').onclick = () => { dialog.showModal(); reload().catch((error) => say('models-error', error.message)); };
   dialog.onclose = closed;
   $('models-close').onclick = () => dialog.close();
   $('models-compare').onclick = () => { dialog.close(); compare(ticked()); };
+}
+
+/** Put the main choices first. One that is not installed leads to its Download button. */
+function groupChoices() {
+  const select = settings.controls.model.field, others = Object.assign(element('optgroup'), { label: 'Other models' });
+  chosen = select.value;
+  others.append(...select.options);
+  select.append(...Object.keys(CHOICES).flatMap((name) => others.querySelector(`[value="${name}"]`) ?? []), others);
+  select.querySelector('[value="auto"]').textContent = `${CHOICES.auto} (auto)`;
+  select.value = chosen;
+  select.addEventListener('change', (event) => {
+    const row = rows.get(select.value);
+    if (row?.dataset.state !== 'absent') return;
+    event.stopImmediatePropagation();
+    select.value = chosen;
+    dialog.showModal();
+    row.querySelector('button').focus();
+  });
 }
 
 export function use(name) {
@@ -25,10 +45,11 @@ export function use(name) {
 
 /** Describe the chosen model below its field. ready: a file is open that can be previewed. runs: what Auto takes for it. */
 export function showChosen(ready, runs) {
-  const chosen = settings.controls.model.read(), name = AUTOMATIC.includes(chosen) ? runs : chosen;
+  chosen = settings.controls.model.read();
+  const name = AUTOMATIC.includes(chosen) ? runs : chosen;
   const model = models.find((one) => one.name === name), terms = model?.licence?.includes('non-commercial') ? ` ${model.licence}.` : '';
   if (model) $('model-about').replaceChildren(element('strong', name), ` – ${model.description}${terms}`);
-  else $('model-about').textContent = name ? '' : 'Auto picks a model for the source and the resolution.';
+  else $('model-about').textContent = name ? '' : 'Standard picks a model for the source and the resolution.';
   canCompare = ready;
   showButtons();
 }
@@ -64,9 +85,11 @@ function render() {
     if (!rows.has(model.name)) rows.set(model.name, $('model-rows').appendChild($('model-row').content.firstElementChild.cloneNode(true)));
     fill(rows.get(model.name), model);
     for (const list of model.scale === '1x' ? [select, prefilter] : [select]) {
-      if (model.state !== 'installed' || model.label) continue;
-      const option = [...list.options].find((one) => one.value === model.name) ?? list.appendChild(new Option('', model.name));
-      const { use } = useOf(model), text = use ? `${use} (${model.name})` : model.name;
+      const choice = CHOICES[model.name], offered = choice && model.state === 'absent';
+      if ((model.state !== 'installed' && !offered) || model.label) continue;
+      const option = [...list.options].find((one) => one.value === model.name)
+        ?? (list.querySelector('optgroup') ?? list).appendChild(new Option('', model.name));
+      const use = choice ?? useOf(model).use, text = use ? `${use} (${offered ? `download ${model.size}` : model.name})` : model.name;
       if (option.textContent !== text) option.textContent = text;
     }
   }

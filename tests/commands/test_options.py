@@ -305,7 +305,7 @@ def test_every_option_of_image_reaches_the_library(monkeypatch):
 
         class Upscaler:
             identity, progress, generative, options = "lite 0123456789abcdef", None, False, UpscaleOptions()
-            prefilter = None
+            prefilter, follows_restoration = None, False
 
             def require_latent(self, user):
                 calls["require_latent"] = user

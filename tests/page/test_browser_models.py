@@ -22,11 +22,15 @@ def test_a_model_is_downloaded_compared_and_chosen(chromium, tmp_path, monkeypat
     with serving_files(tmp_path / "site") as files:
         address, weights = f"{files.address}/maker/models/resolve/main", write_model(site / "tiny.pth", compact())
         catalogue = write_catalogue(tmp_path / "catalogue.toml", address, tiny={"model": weights})
+        with catalogue.open("a") as file:
+            file.write('\n[chains.best]\nuse = "The chain."\nweights = "tiny"\nprefilter = "lite-x2"')
         for name, value in {"TEST_CATALOGUE": catalogue, "XDG_DATA_HOME": tmp_path, "HF_HUB_OFFLINE": 0}.items():
             monkeypatch.setenv(name, str(value))
         with serving(films, tmp_path) as (served, _), looking(chromium, served) as page:
             open_source(page, "clip.mp4")
-            button(page, "Browse").click()
+            page.locator("[name=model]").select_option("best")
+            assert page.evaluate("document.activeElement.ariaLabel") == "Download best"
+            assert page.locator("[name=model]").input_value() == "auto"
             shown_in(page.locator("#model-rows tr", has_text="What tiny is for"), "non-commercial")
             assert page.get_by_label("Compare tiny").is_disabled() and not files.seen
             files.busy["tiny.pth"], files.slow_s["tiny.pth"] = [404], 1
@@ -61,6 +65,8 @@ def test_a_model_is_downloaded_compared_and_chosen(chromium, tmp_path, monkeypat
             shown_in(page.locator("#model-about"), "What tiny is for.")
             assert page.locator("#stale").is_hidden()
             assert page.locator("[name=model] option:checked").inner_text() == "What tiny is for (tiny)"
+            page.locator("[name=model]").select_option(label="Best (best)")
+            shown_in(page.locator("#model-about"), "The chain.")
 
 
 def test_the_small_installation_previews_and_offers_nothing_that_needs_torch(chromium, films, tmp_path, monkeypatch):
@@ -72,7 +78,7 @@ def test_the_small_installation_previews_and_offers_nothing_that_needs_torch(chr
         shown_in(page.locator(".tag.right"), "lite-x2", LONG_MS)
         assert page.locator("[name=model] option[value=lite]").count() == 0
         button(page, "Browse").click()
-        shown_in(page.locator("#model-rows tr", has_text="realesr-general"), "Needs torch")
+        shown_in(page.locator("#model-rows tr", has_text="realesr-general").last, "Needs torch")
         assert page.get_by_label("Compare lite", exact=True).is_disabled()
         shown = [one.get_attribute("aria-label") for one in page.locator("#model-rows button:visible").all()]
         assert shown == ["Use lite-x2", "Use lite-x2-faithful", "Use lite-x2-fast"]

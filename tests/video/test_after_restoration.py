@@ -20,6 +20,7 @@ from osediff_video import (
     upscale_frames,
     upscale_image,
 )
+from tests.guards import material
 from tests.support.community_models import compact, write_model, write_onnx
 from tests.support.media_files import read
 from tests.support.tiny_compact import write_clip
@@ -67,9 +68,14 @@ def test_strength_goes_from_the_restoration_to_the_detail_without_the_tint(chain
 
 def test_a_clean_source_gets_less_at_a_small_factor(chain):
     def share(scale, **controls):
-        return changed(chain, **controls).detail_for(FRAMES[0], (32 * scale, 48 * scale)).weight.max()
+        return changed(chain, **controls).detail_for(face, (64 * scale, 64 * scale)).weight.max()
 
-    assert share(2) < share(3) < share(4) == share(2, denoise=0.7) == 1
+    face = resize_bicubic(material.face(), 64, 64)
+    assert share(2) < share(3) < share(4) <= share(2, denoise=0.7) == 1
+
+
+def test_flat_colour_gets_no_pattern(chain):
+    assert of_image(chain, np.full((24, 24, 3), (120, 40, 200), np.uint8)).std((0, 1)).max() < 0.5
 
 
 @pytest.mark.parametrize("made", [of_video, of_image])
