@@ -87,7 +87,7 @@ def peer(data: Path) -> Method:
 
 @contextmanager
 def peers_installed(data: Path | None) -> Iterator[None]:
-    """Let the names best, best-anime and those of their weights run the files in the benchmarks' data. Linux only."""
+    """Let the names best, realesr-general and realesr-animevideo run the benchmarks' files. Linux only."""
     if data is None:
         yield
         return

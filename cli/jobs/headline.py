@@ -30,10 +30,9 @@ def preset_advice(summary: "Summary") -> list[str]:
         return []
     size = "" if ctx.params.get("size") or ctx.params.get("scale") else " --size auto"  # names the output by its size
     advice = f"this looks like {summary.detected}; --preset-file {summary.preset}{size} has settings for it"
-    if summary.preset == "dvd":
-        advice += " (anime: --preset-file animation)"
     if summary.preset in ("dvd", "vhs") and ctx.params.get("model") == "auto":
-        advice += "; for the best picture, add --model best (anime: best-anime)"
+        advice += "; for the best picture, add --model best"
+        advice += " (anime: --preset-file animation --model realesr-animevideo)" * (summary.preset == "dvd")
     return [advice]
 
 

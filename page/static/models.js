@@ -4,7 +4,7 @@ import * as settings from './settings.js';
 
 const MOST_COMPARED = 4, dialog = $('models'), rows = new Map();
 const AUTOMATIC = ['auto', 'auto-crisp', 'auto-faithful'];
-const CHOICES = { 'lite-x2-fast': 'Fast', auto: 'Standard', best: 'Best', 'best-anime': 'Best for anime' };
+const CHOICES = { 'lite-x2-fast': 'Fast', auto: 'Standard', best: 'Best' };
 let models = [], files = [], downloads = {}, canCompare = false, chosen = 'auto';
 const pulling = new Set();  // asked for by this tab, and perhaps not yet in the server's status
 
