@@ -75,7 +75,7 @@ def quality(clips: dict[str, Path], sources: list[str], models: dict[str, Upscal
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--data", type=Path, required=True, help="see benchmarks/README.md")
-    parser.add_argument("--sources", nargs="+", choices=SOURCES, default=["noisy", "tape", "clean"])
+    parser.add_argument("--sources", nargs="+", choices=SOURCES, default=["noisy", "soft", "tape", "clean"])
     given = parser.parse_args()
     with peers_installed(given.data):
         models = {name: load_upscaler(name, UpscaleOptions(2)) for name in METHODS}

@@ -50,8 +50,8 @@ class AfterRestoration(Upscaler):
     def first_stage(self) -> CompactUpscaler:
         """Return the compact model with the options that concern it. Colours are its low frequencies."""
         model = copy.copy(self.compact)
-        controls: dict[str, Any] = given_controls(self.options)
-        model.options, model.estimator = replace(model.options, color_fix=self.color_fix, **controls), self.estimator
+        own: dict[str, Any] = {**given_controls(self.options), "color_fix": self.color_fix}
+        model.options, model.estimator = replace(model.options, **own), self.estimator
         return model
 
     def detail_for(self, source: ImageArray, size: Size, is_image: bool = False) -> Detail:

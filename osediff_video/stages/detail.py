@@ -13,7 +13,7 @@ from image_core.upscalers.detail import Detail, guide
 from image_core.upscalers.interface import Size
 from osediff_video.shots.overrides import SceneOverrides
 from osediff_video.stage import Format, Stage
-from osediff_video.stages.doubled_planes import DoubledPicture, placed, planes_of
+from osediff_video.stages.doubled_planes import DoubledPicture, placed
 from osediff_video.stages.resampling import layout, resampled
 from osediff_video.temporal.coarse_flow import coarse_flow
 from osediff_video.temporal.flow import Flow, prepared
@@ -52,11 +52,12 @@ class Guide(Stage):
 
     def run(self, frames: Iterator[Frame]) -> Iterator[Frame]:
         for frame in frames:
-            planes, source = planes_of(frame), cast(DoubledPicture, frame.pixels).planes
+            picture = cast(DoubledPicture, frame.pixels)
+            planes, source = cast(Planes, replace(picture, is_rgb=False).fetch(16)()), picture.planes  # RGB would clip
             y, u, v = (resampled(*placed(planes, index), layout(self.size, self.size), 1, 16) for index in range(3))
             shown = guide(source.rgb, Planes(y, u, v, 16, planes.color, (1, 1), TOP_LEFT).rgb)
             detail = cast(AfterRestoration, self.overrides.at(frame).upscaler).detail_for(source.rgb, frame.size)
-            yield replace(frame, pixels=shown, side={Base: Base(planes, source, frame.planes is None, detail)})
+            yield replace(frame, pixels=shown, side={Base: Base(planes, source, picture.is_rgb, detail)})
 
 
 class AddDetail(Stage):

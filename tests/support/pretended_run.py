@@ -58,12 +58,7 @@ X2_WAYS = {
     "adjusted": ["--strength", "0.5"],
     "clean": ["--denoise", "0", "--deblock", "0"],
 }
-X4_WAYS = {
-    "lite": IMAGE_WAYS["lite"],
-    "tones": IMAGE_WAYS["lite tones"],
-    "faithful": ["--model", "lite-faithful"],
-    "restored": ["--prefilter", "lite-x2"],
-}
+X4_WAYS = {"lite": IMAGE_WAYS["lite"], "tones": IMAGE_WAYS["lite tones"], "faithful": ["--model", "lite-faithful"]}
 CHAINS = {
     "default": ["--model", "auto", "--scale", "4"], "x2": ["--model", "lite-x2", "--grain", "1"],
     "x2 raft": ["--model", "lite-x2", "--flow", "raft.safetensors"],
@@ -211,6 +206,11 @@ def at_x4() -> dict[str, object]:
         words = [*way, "--scale", "4"]
         for make in (image, video):
             results[f"{make.__name__} {name}"] = differing(of_the_cpu(make, words), make(words, KIND))
+    write_model(Path("x2.safetensors"), compact(2))
+    words = ["--model", "x2.safetensors", "--prefilter", "lite-x2"]
+    # the guard's thresholds and the flow of a restored frame would amplify the last bit
+    for make, way in ((image, words), (video, [*words, "--no-guard", "--temporal", "off"])):
+        results[f"{make.__name__} restored"] = differing(of_the_cpu(make, way), make(way, KIND))
     return results
 
 
