@@ -46,7 +46,7 @@ class Use(NamedTuple):
     most: Sequence[float] = (1, 1, 1, 1)
 
 
-USES = {"x2": Use(2, 72, 0.02, 0.5), "x4": Use(4, 40, 0.12, 0, (1, 0.21, 0.21, 0.35)), "faithful": Use(2, 96, 0, 3)}
+USES = {"x2": Use(2, 72, 0.01, 0.5), "x4": Use(4, 40, 0.12, 0, (1, 0.21, 0.21, 0.35)), "faithful": Use(2, 96, 0, 3)}
 MOVE, RUN_FRAMES, BORDER_PX = 0.15, 5, 8
 LEAST = Controls(denoise=LEAST_DENOISE)
 ANY_LINE = list(product(np.arange(0.6, 1.85, 0.1), np.arange(-0.2, 0.06, STEP)))

@@ -63,7 +63,7 @@ class Calibration(NamedTuple):
 
 
 CALIBRATIONS = {
-    "x2": Calibration(Controls(0.1, 0.28, 0.18, 0.52), Controls(1, 1.1, 1.1, 1), Controls(-0.05, 0, -0.05, -0.1)),
+    "x2": Calibration(Controls(0.1, 0.3, 0.2, 0.47), Controls(1, 1.4, 1.1, 1), Controls(-0.05, -0.1, -0.05, -0.1)),
     "x4": Calibration(Controls(0.1, 0.2, 0.2, 0.32), Controls(1, 1.3, 1, 1), Controls(-0.05, 0.05, -0.15, -0.1)),
     "faithful": Calibration(
         Controls(0.16, 0.3, 0.46, 0.62), Controls(1, 1.5, 1.1, 1), Controls(-0.05, -0.1, -0.05, -0.1)
