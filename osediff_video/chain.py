@@ -5,6 +5,7 @@ from dataclasses import dataclass, replace
 from typing import cast
 
 from image_core.compact.upscaler import CompactUpscaler
+from image_core.controls import is_mild
 from image_core.device.installation import require_torch
 from image_core.errors import CheckpointError
 from image_core.images import LEAST_SCALE
@@ -145,8 +146,8 @@ class Chain:
         yield OpticalFlow(source, estimate, rough=fused, wanted=live.wants_flow if live else None)
         if upscaler.prompter is not None:
             yield Prompts(plan, upscaler, self.scenes, self.job)
-        if fused:  # not in a restored scene, where whatever is taken for text would stay a patch of noise
-            yield Fusion(upscaler, size, lambda frame: not (is_cascade and first_stage(frame).upscaler.restores))
+        if fused:  # not in a damaged scene, where whatever is taken for text would stay a patch of noise
+            yield Fusion(upscaler, size, lambda frame: not is_cascade or is_mild(first_stage(frame).upscaler.options))
         if is_cascade:
             compact = cast(RestoringCascade, upscaler).first_stage
             yield from self.recurrent(compact, first_stage, first_size(source.size, size), dis_flow)

@@ -26,7 +26,6 @@ KNOWN_FAILURES = {
     "test_degraded_frames_are_no_worse_than_bicubic[lite-x2-faithful-grain]": 0.024,
     "test_degraded_frames_are_no_worse_than_bicubic[lite-x2-fast-grain]": 0.022,
     "test_denoise_0_keeps_grain[0]": 0.4,
-    "test_fine_texture_is_not_noise[water]": 0.125,
     "test_black_bars_stay_black[lite-x2-fast]": 5.6,
     "test_a_still_shot_does_not_drift[lite-500]": 0.37,
 }
