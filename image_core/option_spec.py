@@ -114,7 +114,7 @@ class OptionSpec:
         if self.kind == "choice" and value not in (*self.choices, *self.former_choices):
             raise self._refusal(value)
         if self.kind == "number" and self.range and not (self.auto and value == "auto"):
-            if self.auto and (isinstance(value, bool) or not isinstance(value, Real)):
+            if self.auto and (isinstance(value, bool) or not isinstance(value, int if self.integer else Real)):
                 raise self._refusal(value)
             least, most = self.range
             if not (least < value < most if self.exclusive else least <= value <= most) or value == math.inf:

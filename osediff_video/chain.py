@@ -21,6 +21,7 @@ from osediff_video.stage import Stage
 from osediff_video.stages.analysis import Analysis
 from osediff_video.stages.damage import tracker_for
 from osediff_video.stages.flow import OpticalFlow, flow_estimator
+from osediff_video.stages.key_frames import KeyFrames
 from osediff_video.stages.live import LiveModel, LiveRecurrence
 from osediff_video.stages.model import Model, Prefilter
 from osediff_video.stages.recurrent import CoarseFlow, Recurrence, SettingsOf
@@ -70,6 +71,8 @@ class Chain:
         if upscaler.follows_restoration:
             yield from self.after_restoration(estimate if uses_flow or options.temporal != "off" else None)
         elif upscaler.is_recurrent and (options.fuse is not False or options.temporal == "off"):
+            if options.detail_every != 1:
+                upscaler.report(f"note: --detail-every has no effect with {upscaler.name}, which runs on every frame")
             if uses_flow:
                 yield OpticalFlow(plan.source_format, estimate)
             yield from self.recurrent(cast(CompactUpscaler, upscaler), self.overrides.at, plan.upscaled_size, estimate)
@@ -123,6 +126,7 @@ class Chain:
         # these import torch
         from image_core.upscalers.restoring_cascade import RestoringCascade, first_size
         from osediff_video.stages.blend import Hold, KeepTones, TemporalBlend
+        from osediff_video.stages.carry import CarryDetail
         from osediff_video.stages.inputs import ColorStatistics, Fusion, Prompts
         from osediff_video.stages.maps import UncertaintyMaps
 
@@ -151,7 +155,11 @@ class Chain:
         if is_cascade:
             compact = cast(RestoringCascade, upscaler).first_stage
             yield from self.recurrent(compact, first_stage, first_size(source.size, size), dis_flow)
+        if options.detail_every != 1:
+            yield KeyFrames(options, source)
         yield live or Model(overrides, source, size)
+        if options.detail_every != 1:
+            yield CarryDetail(options)
         if fused and upscaler.fusion.hold != "none":
             yield Hold()
         if temporal:

@@ -183,7 +183,17 @@ class VideoOptions:
         "and remove ghosts of moving objects.", unset="with the lite models, best and --prefilter lite-x2",
         label="Fidelity guard", group=RESTORATION, per_scene=True, before=False,
     )
+    detail_every: int | Literal["auto"] = option(
+        1, help="Run the model on every Nth frame only, and carry its detail to the others along the optical flow: "
+        "faster. auto takes every fourth, and more in fast motion. Not for the x2 models.",
+        range=(1, 8), group=TEMPORAL, rare=True,
+    )
     # fmt: on
+
+    @property
+    def detail_interval(self) -> int:
+        """Return the longest distance between two frames that the model runs on."""
+        return 4 if self.detail_every == "auto" else self.detail_every
 
     @property
     def detects_as_before(self) -> bool:
@@ -199,6 +209,8 @@ class VideoOptions:
         check_options(self)
         if self.fuse and (self.temporal == "off" or self.realtime):
             raise ValueError("fuse needs the optical flow of the temporal blend, and more time than realtime has")
+        if self.detail_every != 1 and (self.temporal != "pixel" or self.realtime or self.uncertainty):
+            raise ValueError("detail_every works only with temporal pixel, and without realtime and uncertainty")
         if not 0 < self.fps <= 1000:
             raise ValueError(f"fps must be above 0, up to 1000, got {float(self.fps):g}")
         Draws(self.draws, self.seed)

@@ -79,6 +79,6 @@ class AddDetail(Stage):
                 u, v = (resampled(*placed(drawn, index), placed(own, index)[1]) for index in (1, 2))
                 made = replace(made, u=base.detail.added(own.u, u), v=base.detail.added(own.v, v))
             if self.overrides.at(frame).upscaler.options.keep_tones:
-                yield replace(frame, pixels=with_tones_of(with_depth(source.rgb, np.uint16), made.rgb), side={})
+                yield replace(frame, pixels=with_tones_of(with_depth(source.rgb, np.uint16), made.rgb))
             else:
-                yield replace(frame, pixels=made.rgb if base.is_rgb else made, side={})
+                yield replace(frame, pixels=made.rgb if base.is_rgb else made)

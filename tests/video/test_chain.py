@@ -40,6 +40,8 @@ FIXED = {
     "statistics after a prefilter": ["--model", "x2.safetensors", "--color-fix", "adain", *OPTIONS[0]],
     "a scene's settings alone": ["--model", "lite-x2", "--temporal", "off", "--cuts", "off", *OPTIONS[2]],
     "after the restoration": ["--model", "x2.safetensors", "--prefilter", "lite-x2", "--grain", "auto", *OPTIONS[2]],
+    "key frames": ["--model", "lite", "--detail-every", "auto"],
+    "key frames across segments": ["--model", "x2.safetensors", "--prefilter", "lite-x2", "--detail-every", "5"],
     "cascade": ["--model", "lite"],
     "fusion before the recurrence": ["--model", "lite-faithful", *(f"--{name}=0" for name in CLEAN)],
 }
