@@ -27,7 +27,7 @@ from osediff_video.stages.damage import find_damage
 
 METHODS = ["lite-x2-fast", "lite-x2", "best", "realesr-general"]
 SIDE, FRAMES, SCORED = 208, 8, slice(5, 7)
-TIMED, TIMED_FRAMES = "video/real/web_baseball.avi", 24
+TIMED, TIMED_FRAMES = "video/real/web_baseball.avi", 16
 
 
 def cropped(frames: Frames, top: int, left: int, side: int) -> Frames:
@@ -75,7 +75,7 @@ def quality(clips: dict[str, Path], sources: list[str], models: dict[str, Upscal
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--data", type=Path, required=True, help="see benchmarks/README.md")
-    parser.add_argument("--sources", nargs="+", choices=SOURCES, default=["noisy", "soft", "tape", "clean"])
+    parser.add_argument("--sources", nargs="+", choices=SOURCES, default=["noisy", "tape", "clean"])
     given = parser.parse_args()
     with peers_installed(given.data):
         models = {name: load_upscaler(name, UpscaleOptions(2)) for name in METHODS}

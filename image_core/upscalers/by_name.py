@@ -53,6 +53,7 @@ def load_upscaler(
         choice = choose_model(name, device, precision, report, engine, given.fast)
         settings = settings or UpscaleOptions(choice.bundle.config.scale)
         x1, restorer = find_prefilters(choice.bundle, given.prefilter, report)
+        first = None if x1 is None else load_before(x1, device, "auto", "auto")
         if restorer is None:
             upscaler, announcement = load_choice(choice, settings, report)
         else:
@@ -63,8 +64,8 @@ def load_upscaler(
             compact = cast(CompactUpscaler, load_before(str(restorer.path), choice.device, *how))
             second, announcement = load_choice(choice, model_options(settings), report)
             upscaler = AfterRestoration(compact, second, with_defaults(settings, compact.defaults))
-        if x1 is not None:
-            put_before(upscaler, load_before(str(given.prefilter), device, "auto", "auto"))
+        if first is not None:
+            put_before(upscaler, first)
         return upscaler, announcement
 
     if (pair := automatic_models(str(model), device)) is not None:
