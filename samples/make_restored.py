@@ -16,7 +16,7 @@ from benchmarks.bar_sheets import labelled
 from benchmarks.encoded_clips import decoded, scaled
 from osediff_video import Encoding, VideoOptions, upscale
 
-SHOWN, CROP, END_S = 10, np.s_[60:520, 780:1200], Fraction(2, 5)
+SHOWN, CROP, END_S = 10, np.s_[60:500, 620:1020], Fraction(2, 5)
 
 
 def main(clip: Path) -> None:

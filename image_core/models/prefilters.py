@@ -14,7 +14,7 @@ from image_core.models.catalogue import find_model
 class Prefilters(NamedTuple):
     """Hold them in their order.
 
-    x1: a name; its result replaces the source. restorer: its result is the base of the model's, and it has the controls.
+    x1: a name; its result replaces the source. restorer: its result is the base of the model's, and has the controls.
     """
 
     x1: str | None
