@@ -1,6 +1,6 @@
 """Compare `--detail-every` with the model on every frame, in turns, on the middle of real clips: a JSON line a clip.
 
-speedup: of the job's CPU time, without start-up. pulse: the spread, in percent, of high-pass energy averaged by distance
+speedup: of the job's CPU time, without start-up. pulse: the spread in % of high-pass energy averaged by distance
 from the nearest key frame, relative to the same frames with the model on all. flicker: the mean change of luma along
 the optical flow, and sharpness: high-pass energy, both relative to the model on all frames.
 """

@@ -30,7 +30,9 @@ PACKAGES = r"(?:image_core|osediff_video|train|page|cli|tests|benchmarks|docs|sa
 CODE = ("image_core", "osediff_video", "train", "page", "cli")
 FOREIGN_OPTIONS = {
     "--peer",
+    "--cache",
     "--filmed",
+    "--report",
     "--index-url",
     "--torch-backend",
     "--config_file",

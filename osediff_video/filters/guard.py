@@ -17,7 +17,7 @@ from osediff_video.types.frame import Compare, Unrounded
 LEAST_NOISE, NOISE_OF_BLOCKS = 0.3, 0.8
 """In 8-bit code values after smoothing: rounding, and what the strongest compression adds, which no mean removes."""
 
-COARSER_CHROMA = 1.4
+COARSER_CHROMA = 1.7
 """Codecs make larger errors in chroma, which would come back as colour fringes."""
 
 USUAL_COMPRESSION = 0.3

@@ -13,17 +13,20 @@ from numpy.typing import NDArray
 
 from osediff_video.filters.yuv import Floats
 
-FOUND, FOUND_ALONE, FOLLOWED = 3.9, 5.6, 1.4
+FOUND, FOUND_ALONE, FOLLOWED = 3.3, 5.6, 1.1
 """In deviations of the noise: the least peak of content among much more of it, and alone; and where its slope ends."""
 
-RARE, FREQUENT = 0.002, 0.008
+RARE, FREQUENT = 0.005, 0.016
 """Shares of a frame above `FOUND`: what noise gives, and what rain or a starry sky does."""
 
-RINGING = 0.3
+RINGING = 0.25
 """The share of an edge's slope that a codec may get wrong beside it."""
 
 TILE_PX, MEAN_FRAMES, FIT_SAMPLES = 16, 8, 1500
 SEARCH_PX, TRACKED_POINTS = 5, 96
+
+RIDGE = 12
+"""Keeps the filter from fitting a faint picture: half-erased stars in an empty sky would pass for a blur."""
 
 REACH = 3
 TAPS = np.array(
@@ -142,7 +145,7 @@ def unexplained(source: Floats, result: Floats) -> Floats:
     errors = np.abs(samples - samples.mean())
     trusted = basis / (1 + np.square(errors / (4 * errors.mean() + 1))) ** 2  # or a ghost would pass for a blur
     # a ridge regression without BLAS, whose sums depend on its number of threads
-    gram = np.einsum("in,jn->ij", trusted, basis) + 0.5 * len(samples) * np.eye(len(basis))
+    gram = np.einsum("in,jn->ij", trusted, basis) + RIDGE * len(samples) * np.eye(len(basis))
     *weights, offset = np.linalg.solve(gram, np.einsum("in,n->i", trusted, samples))
     kernel = np.zeros((2 * REACH + 1,) * 2, np.float32)
     kernel[tuple(TAPS.T + REACH)], kernel[REACH, REACH] = weights, 1 - sum(weights)

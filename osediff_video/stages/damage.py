@@ -8,6 +8,7 @@ from dataclasses import replace
 from fractions import Fraction
 from functools import cached_property
 from itertools import islice, takewhile
+from operator import le
 from statistics import median
 
 from image_core.compact.estimator import GRID, DamageEstimator, typical
@@ -32,6 +33,9 @@ PLACES, SECONDS_PER_PLACE = (3, 9), 5
 
 DIFFERENCE = 0.3
 """A scene gets its own estimate if an amount is further than this from the video's: one frame is a weak witness."""
+
+TINY_PIXELS, ERROR_IF_TINY = 15_000, Controls(denoise=0.1, deblur=0.2, dehalo=0.4, deblock=0.55)
+"""On the few patches of a smaller frame, the picture itself can pass for so much damage."""
 
 CHECK_FRAMES, CHECK_GRID = 8, (2, 3)
 """The noise is checked at this interval, on few patches."""
@@ -155,7 +159,10 @@ def find_damage(source: Source, estimator: DamageEstimator) -> Controls | None:
 def estimate(estimator: DamageEstimator, pair: list[Frame], grid: tuple[int, int] = GRID) -> Controls | None:
     """Return the damage of the first of one or two consecutive frames."""
     (luma, chroma), *later = (network_input(planes_of(frame)) for frame in pair)
-    return estimator(luma, chroma, next((ahead for ahead, _ in later if ahead.shape == luma.shape), None), grid)
+    found = estimator(luma, chroma, next((ahead for ahead, _ in later if ahead.shape == luma.shape), None), grid)
+    if found and luma.size < TINY_PIXELS and all(map(le, found, ERROR_IF_TINY)):
+        return Controls()
+    return found
 
 
 def sample_pairs(source: Source) -> Iterator[list[Frame]]:
