@@ -24,7 +24,7 @@ size_options = together([preset_option, flag("scale"), flag("size")])
 choice_options = together([
     option(
         MODEL, "--model", default="auto", show_default=True, metavar="NAME|FOLDER|FILE",
-        help="lite-x2-fast is fast, auto is standard; best needs `models pull best` first. Or another name "
+        help="Fast is lite-x2-fast, standard is auto; best needs `models pull best` first. Or another name "
         "(see `models list`), a folder, or a file (.safetensors, .pth, .onnx).",
     ),
     option(MODEL, "--device", default="auto", show_default=True, help="Hardware to run on: cpu, cuda, cuda:1 or mps."),
