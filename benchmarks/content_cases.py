@@ -17,6 +17,8 @@ import av
 import cv2
 import numpy as np
 
+from benchmarks.stamp import stamp
+
 Scores = dict[str, float]
 WIDTH, SETTLED = 512, 8
 PROGRAM = sys.executable, "-m", "cli"
@@ -146,7 +148,8 @@ def main() -> None:
                     sys.exit(run.stderr)
                 scores = measure(Case(source, target, read(target), read(source)))
                 rounded = {key: round(float(value), 1) for key, value in scores.items()}
-                print(json.dumps({"case": name, "scale": int(scale), **rounded}), flush=True)
+                used = {} if flags or arguments.checkout else stamp("lite-x2" if int(scale) <= 3 else "lite")
+                print(json.dumps({"case": name, "scale": int(scale), **rounded, **used}), flush=True)
 
 
 if __name__ == "__main__":

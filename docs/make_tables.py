@@ -85,6 +85,17 @@ def small_factors() -> str:
     return table(["source", "method", *GAIN_TITLES, "VMAF", "worst clip, dB"], body, 2)
 
 
+def content() -> str:
+    """What stays of content that restoration tends to remove."""
+    forms = {
+        "red_ball": ("a red ball on grass: colour, ghost", "{colour:.0f} %, {ghost:.0f} %"),
+        "rain": ("rain: contrast, noise", "{contrast:.0f} %, {noise:.0f} %"),
+        "stars": ("faint stars: contrast, noise", "{contrast:.0f} %, {noise:.0f} %"),
+    }
+    cells = {(forms[r["case"]][0], f"x{r['scale']}"): forms[r["case"]][1].format(**r) for r in rows("content_cases")}
+    return grid("of what Lanczos shows", cells)
+
+
 def controls() -> str:
     """Each restoration control at three values."""
     form = "{luma_db:+.2f}, {detail:.2f}"
@@ -217,6 +228,7 @@ TABLES = {
     "encoders": encoders,
     "small_factors": small_factors,
     "restoration": restoration,
+    "content": content,
     "controls": controls,
     "blind": blind,
     "neighbours": neighbours,

@@ -108,7 +108,10 @@ def calibration_for(options: Options, is_image: bool, is_cascade: bool) -> Calib
 def chosen_controls(options: Options, found: Controls, is_image: bool = False, is_cascade: bool = False) -> Controls:
     """Return the options' numbers, and calibrated values for those at auto; all 0 if nothing calls for restoration."""
     given, calibration = given_controls(options), calibration_for(options, is_image, is_cascade)
-    if not any(given.values()) and calibration.is_clean(found._replace(**given)):
+    left = found._replace(**given)
+    if is_image:  # noise counts even if it is to stay: the network for clean sources would draw a grid into it
+        left = left._replace(denoise=found.denoise)
+    if not any(given.values()) and calibration.is_clean(left):
         return Controls()
     return calibration.controls(found)._replace(**given)
 

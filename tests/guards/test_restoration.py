@@ -118,11 +118,8 @@ def test_fine_texture_is_not_noise(tmp_path, kind, below):
     below(1 - result / lanczos, 0.05)
 
 
-STEEPER = pytest.mark.xfail(strict=True, reason="edges get 1.19 times as steep, and 1.17 with --deblur 0")
-
-
-@pytest.mark.parametrize("noise", [0, pytest.param(8, marks=STEEPER)])
-def test_a_blurred_background_stays_blurred(tmp_path, noise):
+@pytest.mark.parametrize("noise", [0, 8])
+def test_a_blurred_background_stays_blurred(tmp_path, noise, below):
     images = filmed(8, 3)
     for image in images:
         image[:, WIDTH // 3 :] = cv2.GaussianBlur(image, (0, 0), 3)[:, WIDTH // 3 :]
@@ -131,7 +128,7 @@ def test_a_blurred_background_stays_blurred(tmp_path, noise):
         np.abs(np.diff(frames[:, :HEIGHT, WIDTH // 2 :], axis=1)).max(1).mean()  # the steepest edge of each column
         for frames in (restored(clip, tmp_path)[0], truth)
     )
-    assert result < 1.15 * true
+    below(result / true, 1.15)
 
 
 def test_a_thin_line_stays_in_noise(tmp_path):
