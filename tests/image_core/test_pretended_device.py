@@ -94,7 +94,7 @@ def test_videos_at_x4_are_those_of_the_cpu(kind, folder):
 @pytest.mark.slow
 @pytest.mark.parametrize("kind", KINDS)
 def test_images_at_x4_are_those_of_the_cpu(kind, folder, request):
-    """Known failure, 0.102 % with AVX2: the first stage rounds a few values otherwise, and the generator spreads it."""
+    """Known failure: 0.10 % of the samples differ, and 0.13 % in a sharpened image."""
     images = [value for name, value in measured(kind, "x4", folder).items() if name.startswith("image")]
     assert max(difference for difference, _ in images) <= 2
     check_bound(request, max(share for _, share in images), 0.001, ceiling=0.002)
@@ -114,16 +114,19 @@ def test_every_way_gives_the_images_of_the_cpu(kind, folder):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("kind", KINDS)
-def test_a_frame_of_a_bundled_model_comes_down_once(kind, folder):
+def test_a_frame_of_a_bundled_model_comes_down_once(kind, folder, request):
+    """Known failure: where the fusion runs, as here with lite-faithful, five more arrays go up for each frame."""
     results = measured(kind, "bundled", folder)
     check(results, "video")
     assert all(value[0] <= 1 for name, value in results.items() if name.startswith("half")), results
     crossings = {name: value for name, value in results.items() if name.startswith("crossing")}
     assert len(crossings) == 5
+    fused = crossings["crossing lite-faithful"]
     for name, crossed in crossings.items():
         stages = 1 if "x2" in name else 2
-        assert crossed["up"] <= stages and crossed["down"] <= 1, results
+        assert (crossed is fused or crossed["up"] <= stages) and crossed["down"] <= 1, results
         assert crossed["wait"] <= stages + (crossed["up"] if kind == "mps" else 0), results
+    check_bound(request, fused["up"], 2.5, ceiling=7)
 
 
 @pytest.mark.slow

@@ -206,6 +206,9 @@ def at_x4() -> dict[str, object]:
         words = [*way, "--scale", "4"]
         for make in (image, video):
             results[f"{make.__name__} {name}"] = differing(of_the_cpu(make, words), make(words, KIND))
+    for model in ("lite", "lite-faithful"):
+        words = ["--model", model, "--scale", "4", "--denoise", "0", "--deblur", "0.4"]
+        results[f"image sharpened {model}"] = differing(of_the_cpu(image, words), image(words, KIND))
     write_model(Path("x2.safetensors"), compact(2))
     words = ["--model", "x2.safetensors", "--prefilter", "lite-x2"]
     # the guard's thresholds and the flow of a restored frame would amplify the last bit
