@@ -20,16 +20,19 @@ GAIN, MARGIN = 1.15, 0.5
 Bicubic has a gain of 0.5, and the network usually less than 1.
 """
 
+RIPPLE = 0.04
+"""The share of a straight edge's step by which the result may vary along it, or such edges would turn soft."""
+
 
 def without_patterns(source: FrameInput, doubled: Doubled, deblur: float) -> Doubled:
     """Fade a result to bicubic where it is too busy along its rows or its columns. Changes arrays in place."""
     luma, made = source.luma, doubled[0]
     tiles, gain = (len(luma) // TILE_PX, luma.shape[1] // TILE_PX), GAIN * (1 + 2 * deblur)
     # a checkerboard cancels in a pair of lines, and so justifies nothing
-    lines = (made[1::4], luma[::2] + luma[1::2], 1), (made[:, 1::4], luma[:, ::2] + luma[:, 1::2], 0)
-    across, down = (
-        mean_step(own, axis, tiles) / (gain / 2 * mean_step(pairs, axis, tiles) + MARGIN) for own, pairs, axis in lines
-    )
+    in_rows = mean_step(luma[::2] + luma[1::2], 1, tiles) / 2
+    in_columns = mean_step(luma[:, ::2] + luma[:, 1::2], 0, tiles) / 2
+    across = mean_step(made[1::4], 1, tiles) / (gain * in_rows + RIPPLE * in_columns + MARGIN)
+    down = mean_step(made[:, 1::4], 0, tiles) / (gain * in_columns + RIPPLE * in_rows + MARGIN)
     share = (across.clip(1, None) + down.clip(1, None) - 2).clip(0, 1)
     if not isinstance(share, np.ndarray):
         return faded_on_gpu(source, doubled, share)

@@ -86,7 +86,6 @@ SCENES = fade, flash, other_scene, overlay, shake, passing, before_a_grid, still
 WORSE_FOR_NEIGHBOURS = {
     ("lite", fade): 0.135,
     ("lite", before_a_grid): 0.115,
-    ("lite", zoom): 0.085,
 }
 """Ceilings of the worst frame's loss, in dB. docs/results.md lists them under Limits."""
 
