@@ -63,7 +63,7 @@ class Calibration(NamedTuple):
 
 
 CALIBRATIONS = {
-    "x2": Calibration(Controls(0.1, 0.3, 0.2, 0.47), Controls(0.9, 1.4, 1.1, 1), Controls(0, -0.1, -0.05, -0.1)),
+    "x2": Calibration(Controls(0.1, 0.3, 0.2, 0.47), Controls(0.9, 1.4, 1.1, 1), Controls(0, -0.1, -0.04, -0.1)),
     "x4": Calibration(Controls(0.1, 0.2, 0.2, 0.32), Controls(1, 1.5, 1, 1), Controls(-0.05, 0, -0.15, -0.1)),
     "faithful": Calibration(
         Controls(0.16, 0.3, 0.46, 0.62), Controls(1, 1.5, 1.1, 1), Controls(-0.05, -0.1, -0.05, -0.1)
@@ -72,6 +72,7 @@ CALIBRATIONS = {
 """Fitted by `benchmarks.calibration`: those for video to PSNR and LPIPS, the faithful one to PSNR alone.
 
 Two fitted offsets are replaced by gains: at x2 slight noise stayed, and at x4 a source without blur was sharpened.
+The offset of dehalo at x2 trades PSNR on tape against LPIPS.
 """
 
 
