@@ -41,7 +41,7 @@ SHOWN = {
     "x3 H.264 CRF 23": ["lite-x2", "lite"],
     "x4 H.264 CRF 23": ["lite-x2", "lite", "lite-faithful", PEER],
 }
-"""The methods of each case in the manual."""
+"""The default methods of each case."""
 
 
 def peer(name: str, folder: Path) -> Callable[[Path], Frames]:
@@ -145,7 +145,7 @@ def summary(pairs: dict[str, tuple[dict[str, float], dict[str, float]]]) -> dict
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--data", type=Path, required=True, help="see benchmarks/README.md")
-    parser.add_argument("--methods", nargs="+", help=f"models, or of {PEERS}; by default those of the manual")
+    parser.add_argument("--methods", nargs="+", help=f"models, or of {PEERS}")
     parser.add_argument("--cases", nargs="+", choices=CASES, default=list(SHOWN), metavar="CASE")
     arguments = parser.parse_args()
     truths = {clip: ground_truth(arguments.data / path) for clip, path in CLIPS.items()}

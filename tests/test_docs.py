@@ -31,6 +31,8 @@ CODE = ("image_core", "osediff_video", "train", "page", "cli")
 FOREIGN_OPTIONS = {
     "--peer",
     "--cache",
+    "--cases",
+    "--methods",
     "--filmed",
     "--report",
     "--index-url",
