@@ -25,7 +25,7 @@ choice_options = together([
     option(
         MODEL, "--model", default="auto", show_default=True, metavar="NAME|FOLDER|FILE",
         help="Fast is lite-x2-fast, standard is auto; best needs `models pull best` first. Or another name "
-        "(see `models list`), a folder, or a file (.safetensors, .pth, .onnx).",
+        "(see `models list`), a folder, or a file (.safetensors, .pth, .onnx). none only resizes.",
     ),
     option(MODEL, "--device", default="auto", show_default=True, help="Hardware to run on: cpu, cuda, cuda:1 or mps."),
     option(

@@ -215,11 +215,14 @@ def import_model(
 def mix(first: str, second: str, share: float, card: Path | None, output: Path) -> None:
     """Interpolate the weights of FIRST and SECOND, two models of one architecture, such as lite and lite-faithful."""
     from image_core.bundle import read_card
-    from image_core.models.catalogue import find_model
+    from image_core.models.catalogue import NO_MODEL, find_model
     from image_core.models.mixing import mix_models
 
+    models = find_model(first), find_model(second)
+    if NO_MODEL in models:
+        raise click.UsageError("none has no weights to mix; --strength weakens a model")
     try:
-        bundle = mix_models(find_model(first), find_model(second), share, output, read_card(card) if card else None)
+        bundle = mix_models(*models, share, output, read_card(card) if card else None)
     except ValueError as error:
         raise click.UsageError(str(error)) from error
     say(f"{bundle.path}: ready, use it with --model {bundle.path}")

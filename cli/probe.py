@@ -81,7 +81,7 @@ def probe(
         if is_single_image(source):
             image = plan_single_image(source, output, images.scale, options.size, overwrite=True)
             shown = replace(image, target=new_folder / image.target.name) if new_folder else image
-            facts = {"model": str(chosen_for(image))} | found_damage(image, images, **loading)
+            facts = {"model": described(chosen_for(image))} | found_damage(image, images, **loading)
             tell_image(shown, facts | measured(image.target), as_json)
             return
     target = video_target(source, output, options.size or f"x{images.scale:g}", False, options)
@@ -98,7 +98,7 @@ def probe(
     elif target.exists():
         plan = replace(plan, notes=(*plan.notes, f"{target} exists already: upscale replaces it with --overwrite only"))
     tiny = choice.bundle.chosen_tiny_decoder(images.tiny_decoder)
-    chosen = f"{choice} It decodes by the AutoencoderTiny in {tiny}." if tiny else str(choice)
+    chosen = f"{choice} It decodes by the AutoencoderTiny in {tiny}." if tiny else described(choice)
     damage = found_damage(plan, images, **loading)
     if as_json:
         click.echo(json.dumps(plan_facts(plan) | {"model": chosen} | damage | measured(target), indent=1))
@@ -166,12 +166,21 @@ def tell_image(plan: "ImagePlan", estimate: dict[str, Any], as_json: bool) -> No
     tell_estimate(estimate)
 
 
+def described(choice: "Choice") -> str:
+    """Say what runs, and where if it has weights."""
+    return str(choice) if choice.bundle.names else f"{choice.bundle.config.name}. {choice.bundle.config.description}"
+
+
 def rows(plan: "VideoPlan") -> dict[str, str]:
     """Return the facts of the plan in words."""
     info, color = plan.info, plan.info.color
     rate = f"{info.frame_rate} fps"
     if plan.source_frame_rate != info.frame_rate:
         rate = f"{plan.source_frame_rate} fps, {rate} after deinterlacing"
+    timing = " (nominal; timestamps are preserved)"
+    if plan.is_retimed:
+        frames = plan.output_frames(info.frame_count_estimate)
+        timing = f", interpolated to {plan.encoder.rate} fps" + f" (about {frames} frames)" * bool(frames)
     matrix = MATRICES.get(color.matrix, color.matrix)
     primaries, transfer = PRIMARIES.get(color.primaries, color.primaries), TRANSFERS.get(color.transfer, color.transfer)
     return {
@@ -180,7 +189,7 @@ def rows(plan: "VideoPlan") -> dict[str, str]:
         "frames": f"about {info.frame_count_estimate}" if info.frame_count_estimate else "unknown before decoding",
         "duration": f"{info.duration_s:.3f} s" if info.duration_s else "unknown",
         "begins": f"at {float(info.begins_s):.3f} s of the file's clock; --start and --end count from there",
-        "rate": f"{rate} (nominal; timestamps are preserved)",
+        "rate": rate + timing,
         "time base": f"{info.time_base} s",
         "samples": f"{info.codec} {info.pix_fmt}, {info.bit_depth} bit{', with transparency' if info.alpha else ''}",
         "colour": f"matrix {matrix}{' (guessed from the resolution)' if color.guessed else ''}, primaries "

@@ -10,6 +10,7 @@ from image_core.device.installation import require_torch
 from image_core.errors import CheckpointError
 from image_core.images import LEAST_SCALE
 from image_core.upscalers.interface import Size, Upscaler
+from image_core.upscalers.lanczos import Lanczos
 from osediff_video.filters import filters_for, with_model_defaults
 from osediff_video.job.folder import Job
 from osediff_video.options import VideoOptions
@@ -25,6 +26,7 @@ from osediff_video.stages.key_frames import KeyFrames
 from osediff_video.stages.live import LiveModel, LiveRecurrence
 from osediff_video.stages.model import Model, Prefilter
 from osediff_video.stages.recurrent import CoarseFlow, Recurrence, SettingsOf
+from osediff_video.stages.resize import Resize
 from osediff_video.temporal.flow import Estimator, dis_flow
 from osediff_video.types import Frame
 
@@ -32,9 +34,9 @@ from osediff_video.types import Frame
 def pipeline_for(plan: VideoPlan, upscaler: Upscaler, job: Job | None = None) -> Pipeline:
     """Read the files that the options name, and connect the stages. Raises MediaError or CheckpointError."""
     options, known = plan.options, job.first_pass.cuts if job and job.first_pass else None
-    needs_cuts = bool(plan.stages) or (upscaler.estimator is not None and not options.realtime)
+    needs_cuts = bool(plan.stages or options.interpolate) or (upscaler.estimator is not None and not options.realtime)
     scenes = Scenes(options, known, upscaler.report, needs_cuts)
-    if upscaler.uses_torch or upscaler.is_recurrent:
+    if upscaler.uses_torch or upscaler.is_recurrent or isinstance(upscaler, Lanczos):
         stages = list(Chain(plan, SceneOverrides(scenes.shots, options, upscaler), scenes, job).stages())
     else:  # a resize for viewing, whatever the settings
         plain = SceneOverrides((), VideoOptions(temporal="off"), upscaler)
@@ -59,7 +61,7 @@ class Chain:
     def stages(self) -> Iterator[Stage]:
         plan, options, upscaler = self.plan, self.plan.options, self.upscaler
         scenes = [with_model_defaults(scene.options, upscaler) for scene in self.overrides.own]
-        filters = list(filters_for(with_model_defaults(options, upscaler), scenes, plan.stages))
+        filters = list(filters_for(with_model_defaults(options, upscaler), scenes, plan.stages, plan.interpolation))
         uses_flow, estimate = any(stage.uses_flow for stage in filters), flow_estimator(options, upscaler)
         if options.uncertainty:
             upscaler.require_latent("--uncertainty")
@@ -68,7 +70,13 @@ class Chain:
             raise CheckpointError(f"--realtime cannot keep its deadlines with {cause}; leave one of them out")
         if upscaler.prefilter is not None:
             yield Prefilter(upscaler.prefilter, plan.source_format)
-        if upscaler.follows_restoration:
+        if isinstance(upscaler, Lanczos):
+            if options.detail_every != 1 or options.fuse or options.realtime or options.temporal == "latent":
+                upscaler.report("note: --detail-every, --fuse, --realtime and --temporal do nothing without a model")
+            if uses_flow:
+                yield OpticalFlow(plan.source_format, estimate)
+            yield Resize(plan.upscaled_size)
+        elif upscaler.follows_restoration:
             yield from self.after_restoration(estimate if uses_flow or options.temporal != "off" else None)
         elif upscaler.is_recurrent and (options.fuse is not False or options.temporal == "off"):
             if options.detail_every != 1:

@@ -27,7 +27,16 @@ from image_core.options import MAX_DRAWS, Draws, UpscaleOptions
 from osediff_video.compat.deinterlace import BY_FIELDMATCH, FORMER_AUTO
 from osediff_video.compat.names import accepts_positions_of_0_3_0
 from osediff_video.encoding import Encoding
-from osediff_video.parsing import AUTO_CROP, AUTO_SIZE, parse_aspect, parse_crop, parse_rate, parse_size, parse_time
+from osediff_video.parsing import (
+    AUTO_CROP,
+    AUTO_SIZE,
+    parse_aspect,
+    parse_crop,
+    parse_interpolation,
+    parse_rate,
+    parse_size,
+    parse_time,
+)
 
 if TYPE_CHECKING:
     from osediff_video.stage import Stage
@@ -188,6 +197,12 @@ class VideoOptions:
         "faster. auto takes every fourth, and more in fast motion. Not for the x2 models.",
         range=(1, 8), group=TEMPORAL, rare=True,
     )
+    interpolate: str | None = option(
+        None, help="Raise the frame rate by a factor or to a rate, up to 240 fps, with frames computed from the "
+        "motion. Duplicate frames are replaced too.", unset="off", label="Frame interpolation",
+        metavar="2x|RATE", choices=("2x", "3x", "4x", "50", "60", "none"), convert=parse_interpolation,
+        group=SIZE, rare=True,
+    )
     # fmt: on
 
     @property
@@ -218,6 +233,8 @@ class VideoOptions:
             raise ValueError("latency_s does nothing without realtime; add that, or leave it out")
         if self.realtime and (self.temporal == "latent" or self.uncertainty):
             raise ValueError("realtime has no time for temporal latent or uncertainty; leave it or them out")
+        if self.realtime and self.interpolate:
+            raise ValueError("realtime cannot wait for the later frames that interpolate needs; leave one of them out")
         if (self.start_s or 0) < 0:
             raise ValueError(f"start must not be negative, got {float(self.start_s or 0):g} s")
         if self.end_s is not None and self.end_s <= (self.start_s or 0):

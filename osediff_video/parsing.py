@@ -2,6 +2,7 @@
 
 import math
 import re
+from contextlib import suppress
 from fractions import Fraction
 
 SHORT_SIDE = {"hd": 720, "fullhd": 1080, "fhd": 1080, "qhd": 1440, "uhd": 2160, "4k": 2160, "8k": 4320}
@@ -25,6 +26,9 @@ HOURS = re.compile(
 
 NTSC_RATES, ROUNDED_RATE = (24, 30, 48, 60, 120), Fraction(1, 200)
 """Rates that have a slower sister, and by how much people round it: 23.98 is 23.976..."""
+
+MOST_RATE, MOST_FACTOR = 240, 16
+"""The limits of frame interpolation."""
 
 
 def parse_size(words: str, height: int, width: int, aspect: Fraction | int = 1) -> tuple[int, int]:
@@ -138,6 +142,21 @@ def parse_rate(words: str) -> Fraction:
     """Return the frames a second of "25 fps", "30000/1001", or "23.976", which means 24000/1001. Raises ValueError."""
     words = re.sub(r"\s*(fps|hz|p)$", "", words.strip().lower())
     return parse_number(words) if "/" in words else exact_rate(parse_number(words))
+
+
+def parse_interpolation(words: str) -> str:
+    """Return a factor or a frame rate in one spelling: x2 is "2x", 59.94fps is "60000/1001". Raises ValueError."""
+    plain = words.strip().lower().replace("×", "x")
+    number = plain[1:] if plain.startswith("x") else plain.removesuffix("x")
+    with suppress(ValueError):
+        if number == plain and 0 < (rate := parse_rate(plain).limit_denominator(100_000)) <= MOST_RATE:
+            return str(rate)
+        if number != plain and 1 <= (factor := parse_number(number)) <= MOST_FACTOR:
+            return f"{factor}x" if 1000 % factor.denominator else f"{float(factor):g}x"
+    raise ValueError(
+        f"interpolate must be a factor from 1x to {MOST_FACTOR}x, or a frame rate above 0 and up to {MOST_RATE} such "
+        f"as 60 or 60000/1001, got {words[:40]!r}"
+    )
 
 
 def exact_rate(rate: Fraction) -> Fraction:

@@ -12,9 +12,11 @@ from image_core.images import factor_between, scaled_size
 from image_core.options import MAX_SCALE, MIN_SCALE
 from osediff_video.encoding import Encoding
 from osediff_video.filters import filters_for
+from osediff_video.filters.interpolation import PAUSE_S, Interpolation
+from osediff_video.filters.retiming import retimed
 from osediff_video.media.image_subtitles import MOVERS
 from osediff_video.media.stream_plan import StreamPlan, plan_streams
-from osediff_video.media.writing.encoder import EncoderPlan
+from osediff_video.media.writing.encoder import MOST_GIF_RATE, EncoderPlan
 from osediff_video.media.writing.encoder_check import choose_encoder, try_encoder
 from osediff_video.media.writing.pixel_formats import is_subsampled
 from osediff_video.media.writing.rehearsal import rehearse
@@ -83,8 +85,13 @@ class VideoPlan:
 
     @property
     def is_retimed(self) -> bool:
-        """Return whether a stage raises the frame rate."""
-        return self.encoder.rate != self.info.frame_rate
+        """Return whether a stage changes the frames' times."""
+        return self.encoder.rate != self.info.frame_rate or bool(self.options.interpolate)
+
+    @property
+    def interpolation(self) -> Stage | None:
+        """Return the stage of `--interpolate`, if that is set."""
+        return Interpolation(self.options, self.source, self.segment_frames) if self.options.interpolate else None
 
     def output_frames(self, source_frames: int | None) -> int | None:
         """Return how many frames are made of a number of source frames; None for None."""
@@ -128,11 +135,27 @@ def after_stages(info: VideoInfo, order: Order, height: int, width: int) -> tupl
     """Return what the encoder is planned for, once the stages have followed the model. Raises StageError."""
     upscaled = replace(format_of(info), height=height, width=width)
     output = output_of((*order.stages, *filters_for(order.options)), upscaled)
+    if order.options.interpolate:
+        output = interpolated(info, order, output)
     if order.options.realtime and output.frame_rate != info.frame_rate:
         raise StageError("--realtime cannot keep its deadlines with a stage that raises the frame rate")
     rate, count = Fraction(output.frame_rate), info.frame_count_estimate
     changes = {"frame_rate": rate, "frame_count_estimate": count and round(count * rate / info.frame_rate)}
     return replace(info, bit_depth=output.bit_depth, time_base=output.time_base, **changes), *output.size  # type: ignore[arg-type]
+
+
+def interpolated(info: VideoInfo, order: Order, before: Format) -> Format:
+    """Return the format after `--interpolate`. Raises OutputError."""
+    asked = str(order.options.interpolate)
+    try:
+        if (before.frame_rate, before.time_base, before.is_retimed) != (info.frame_rate, info.time_base, False):
+            raise ValueError("one of your stages changes the timing too; leave one of them out")
+        output = retimed(before, asked)
+        if ending(order.target) == ".gif" and output.frame_rate > MOST_GIF_RATE:
+            raise ValueError(f"a GIF holds at most {MOST_GIF_RATE} fps, not {float(output.frame_rate):g}")
+    except ValueError as error:
+        raise OutputError(f"{info.path}: --interpolate {asked}: {error}") from error
+    return output
 
 
 def deciding_factor(plan: VideoPlan) -> float:
@@ -172,6 +195,8 @@ def plan_opened(
     info, notes = opened.info, list(notes)
     size = video_size(info, order)
     suffix = ending(target)
+    if options.interpolate and 1 / info.frame_rate > PAUSE_S[1]:
+        notes.append(f"--interpolate repeats a frame that lasts over {PAUSE_S[1]:g} s, as a slide or a pause")
     if target == PIPE:
         return plan_pipe(opened, order, *size, notes)
     if options.realtime:
@@ -187,10 +212,7 @@ def plan_opened(
         if source == PIPE:
             notes.append("only the video stream is read from a pipe; give the file itself to keep audio and subtitles")
         elif is_video(source, opened):
-            streams = [
-                cut_timecode(stream, options, output.frame_rate != info.frame_rate)
-                for stream in plan_streams(source, CONTAINERS[suffix])
-            ]
+            streams = [cut_timecode(stream, options) for stream in plan_streams(source, CONTAINERS[suffix])]
             streams = [with_window(stream, info) for stream in streams]
             streams = rehearse(source, streams, CONTAINERS[suffix], info)
             notes += [str(stream) for stream in streams if (stream.kind, stream.action) == ("video", "copy")]
@@ -220,11 +242,10 @@ def plan_opened(
     )
 
 
-def cut_timecode(stream: StreamPlan, options: VideoOptions, is_retimed: bool) -> StreamPlan:
-    if stream.kind != "timecode" or not (options.start_s or is_retimed):
+def cut_timecode(stream: StreamPlan, options: VideoOptions) -> StreamPlan:
+    if stream.kind != "timecode" or not options.start_s:
         return stream
-    reason = "the frame rate changes" if is_retimed else "the cut begins at another timecode than the video"
-    return replace(stream, action="drop", reason=reason)
+    return replace(stream, action="drop", reason="the cut begins at another timecode than the video")
 
 
 def with_window(stream: StreamPlan, info: VideoInfo) -> StreamPlan:

@@ -20,6 +20,7 @@ class Format:
     bit_depth: the bits per sample that the output file should hold. Frames have more precision between stages.
     frame_rate: frames per second; a stage may raise it.
     time_base: seconds per unit of `pts` and `duration`; a stage may divide it by a whole number.
+    is_retimed: a stage has put the frames on new times, so that a source frame may have several frames or none.
     """
 
     height: int
@@ -27,6 +28,7 @@ class Format:
     bit_depth: int
     frame_rate: Fraction
     time_base: Fraction
+    is_retimed: bool = False
 
     @property
     def size(self) -> tuple[int, int]:

@@ -84,23 +84,24 @@ class Run:
             raise self.link.error(f"yielded a {type(self.ahead).__name__}; expected a Frame")
         return self.ahead
 
-    def take(self) -> list[Frame]:
-        """Return the frames that the stage makes of the next source frame."""
-        link, index, found = self.link, self.next_index, list[Frame]()
-        while (link.is_retimed or not found) and (frame := self.peek()) and frame.index <= index:
+    def take(self) -> Iterator[Frame]:
+        """Yield the frames that the stage makes of the next source frame: thousands, over a gap in the timestamps."""
+        link, index, found = self.link, self.next_index, False
+        is_retimed = link.is_retimed or link.output.is_retimed
+        while (is_retimed or not found) and (frame := self.peek()) and frame.index <= index:
             if frame.index < index:
                 raise link.error(f"yielded frame {frame.index + 1} again; expected a changed copy of each, in order")
             if frame.size != link.output.size:
                 sizes = (f"{width} x {height}" for height, width in (frame.size, link.output.size))
                 raise link.error("yielded a frame of {}; expected {}, as its output() states".format(*sizes))
-            if link.is_retimed and self.pts is not None and frame.pts <= self.pts:
+            if is_retimed and self.pts is not None and frame.pts <= self.pts:
                 raise link.error(f"yielded pts {frame.pts} after {self.pts}; expected rising timestamps")
-            found.append(replace(frame, captions=b"") if found else frame)  # a copy would show them twice
             self.ahead, self.pts = None, frame.pts
-        if not found:
+            yield replace(frame, captions=b"") if found else frame  # a copy would show them twice
+            found = True
+        if not (found or link.output.is_retimed):
             raise link.error(f"yielded nothing for frame {index + 1}; expected a changed copy of each, in order")
         self.next_index += 1
-        return found
 
     def close(self) -> None:
         if isinstance(self.results, Generator):
@@ -149,18 +150,17 @@ class Driver:
                 return self.newest >= self.index
         return True
 
-    def step(self) -> list[Frame]:
-        """Take the runs past the present source frame, and return the results that count."""
-        index, kept = self.index, list[Frame]()
+    def step(self) -> Iterator[Frame]:
+        """Take the runs past the present source frame, and yield the results that count."""
+        index = self.index
         for run in tuple(self.runs):
             if max(index, run.start) >= run.stop:
                 run.close()
                 self.runs.remove(run)
             elif index >= run.start or not self.link.keeps_context:
                 while run.next_index <= index:
-                    results = run.take()
-                kept = results if index >= run.start else kept
-        return kept
+                    counts = run.start <= run.next_index == index
+                    yield from (frame for frame in run.take() if counts)
 
     def read(self) -> bool:
         """Hand the next input frame to every run; return whether there was one."""

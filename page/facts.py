@@ -24,6 +24,8 @@ from page.request import NO_PRESET, preset_values
 from page.units import clock, size_of
 from page.wording import reworded
 
+RESIZE_ONLY = ("Resize only (none)", "none")
+
 
 def setup_facts(folders: Folders, largest_upload: int) -> dict[str, Any]:
     """Return what the web UI offers when it loads."""
@@ -37,7 +39,7 @@ def setup_facts(folders: Folders, largest_upload: int) -> dict[str, Any]:
         "presets": [
             {"name": one.name, "label": one.summary.partition(":")[0], "settings": settings_of(one)} for one in presets
         ],
-        "models": [*AUTOMATIC.items(), *((model.name, model.name) for model in usable), *files],
+        "models": [*AUTOMATIC.items(), *((model.name, model.name) for model in usable), RESIZE_ONLY, *files],
         "prefilters": [*restorers, *((model.name, model.name) for model in usable if model.scale == 1), *files],
         "controls": [asdict(control) | {"help": reworded(control.help)} for control in form().values()],
         "folder": str(folders.roots[0]),
@@ -110,7 +112,7 @@ def video_facts(plan: VideoPlan, preset: str) -> dict[str, Any]:
     return {
         "is_image": False,
         "source_format": f"{summary.source}{whole}, {summary.source_codec}{length}",
-        "output_format": f"{summary.output}, {summary.codec}{container}, {float(info.frame_rate):.4g}\u00a0fps",
+        "output_format": f"{summary.output}, {summary.codec}{container}, {float(plan.encoder.rate):.4g}\u00a0fps",
         "streams": streams,
         "warnings": warnings + [str(stream) for stream in others if stream.lossy],
         "suggestion": {"preset": summary.preset, "text": f"Looks like {summary.detected}."} if suggests else None,

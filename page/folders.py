@@ -69,7 +69,7 @@ class Folders:
 
     def model(self, words: str) -> str:
         """Return the model that a user chose: a known name, or the path of a file. Raises MediaError."""
-        if words in (*AUTOMATIC.values(), *model_names()):
+        if words in (*AUTOMATIC.values(), "none", *model_names()):
             return words
         if Path(words).suffix.lower() not in MODEL_FILES:
             raise MediaError(

@@ -38,6 +38,7 @@ IMAGE_FORMATS = {"": "PNG", ".jpg": "JPEG", ".webp": "WebP", ".tif": "TIFF"}
 CHOICE_LABELS = {
     "deinterlace": {"fields": "Double rate (bob)", "on": "Single rate", "film": "Inverse telecine"},
     "aspect": {"auto": "4:3 if untagged SD"},
+    "interpolate": {"50": "50 fps", "60": "60 fps"},
     "color_fix": {"adain": "AdaIN"},
 }
 
@@ -88,6 +89,7 @@ def form() -> dict[str, Control]:
                 help="Auto makes 1080p of SD and 720p, and 4K of 1080p."),
         Control("model", "Model", UPSCALING),
         replace(made["prefilter"], kind="select", choices=(("", "None"),), placeholder="", rare=True),
+        replace(made["interpolate"], placeholder="such as 59.94 or 5x"),
         *(made[name] for name in RESTORATION_CONTROLS),
         replace(made["strength"], rare=True),
         Control("steadiness", "Flicker reduction", RESTORATION, "slider", flicker_help, range=(0, 0.95, 0.05),

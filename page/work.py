@@ -58,7 +58,7 @@ def carry_out(request: Request, progress: Callable[[Progress], None], model: str
     words = f"{summary.output}, {summary.codec}, {size_on_disk(result.target)}, took {clock(result.elapsed_s)}{damage}"
     rate = plans[0].info.frame_rate
     first = math.ceil((plans[0].options.start_s or 0) * rate)
-    return replace(outcome, summary=words, span_s=(float(first / rate), float(result.frames / rate)))
+    return replace(outcome, summary=words, span_s=(float(first / rate), float(result.frames / plans[0].encoder.rate)))
 
 
 def carry_out_image(

@@ -34,7 +34,7 @@ INTEGRATION = {
     "train": """cascade cascade_stage clips compact data kept_runs models recipe_fields released_recipes restoration
         runs shift_tolerant training""",
     "video": """after_restoration chain chain_jobs combinations default_jobs detail_every feature_blend fusion
-        job job_folder latent_blend lite_x2 metrics prefilter raft reuse stored_work workers workflow""",
+        interpolation job job_folder latent_blend lite_x2 metrics prefilter raft reuse stored_work workers workflow""",
 }
 """By folder, the files whose tests run whole jobs or trainings, and take over 0.15 s each on average."""
 

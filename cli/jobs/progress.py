@@ -243,7 +243,7 @@ def plan_facts(plan: "VideoPlan") -> dict[str, Any]:
         "output": {
             "width": plan.width,
             "height": plan.height,
-            "frame_rate": str(info.frame_rate),
+            "frame_rate": str(plan.encoder.rate),
             "codec": encoder.codec,
             "pix_fmt": encoder.pix_fmt,
             "options": dict(encoder.options),

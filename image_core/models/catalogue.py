@@ -8,11 +8,12 @@ from pathlib import Path
 
 import platformdirs
 
-from image_core.bundle import EMBEDDED, Bundle, check_presence, read_bundle
+from image_core.bundle import EMBEDDED, WITHOUT_DIFFUSION, Bundle, BundleConfig, check_presence, read_bundle
 from image_core.community.catalogue import Entry, entries
 from image_core.device.choice import choose_device_name
 from image_core.device.installation import is_small, require_torch
 from image_core.errors import CheckpointError, ModelNotFoundError, OutputError
+from image_core.kinds import Kind
 
 MODEL_FILES = (".safetensors", ".sft", ".pth", ".pt", ".ckpt", ".onnx")
 """How models of others are called, which are one file of weights."""
@@ -28,6 +29,23 @@ ALIASES = {"lite-cascade": "lite"}
 
 SUCCESSORS = {"lite-vivid": "lite"}
 """Models that are no longer shipped."""
+
+
+class NoModel(Bundle):
+    """Describe `--model none` to all that ask what a model can do. It has no files."""
+
+    @property
+    def kind(self) -> Kind:
+        return Kind("image_core.upscalers.lanczos", "none", (), has_backends=True, needs_torch=False, is_folder=False)
+
+
+NO_MODEL = NoModel(
+    EMBEDDED / "none",
+    BundleConfig(
+        "none", "none", color_fix="none", licence="Apache-2.0", scale=2, kind="resize", precision="fp32",
+        card={"summary": "Resizes with Lanczos and restores nothing."}, **WITHOUT_DIFFUSION,
+    ),
+)  # fmt: skip
 
 
 def models_folder() -> Path:
@@ -53,6 +71,8 @@ def find_model(name: str, report: Callable[[str], None] = lambda _: None, device
     for meant in (AUTOMATIC.get(name), name, ALIASES.get(name)):
         if meant in known:
             return read_bundle(known[meant])
+    if name.lower() == NO_MODEL.config.name and not (Path(name) / "bundle.json").is_file():
+        return NO_MODEL
     if Path(name).is_dir():
         return read_bundle(Path(name))
     if Path(name).is_file() or Path(name).suffix.lower() in MODEL_FILES:
@@ -82,8 +102,8 @@ def find_model(name: str, report: Callable[[str], None] = lambda _: None, device
             f"({KNOWN[name.lower()].gigabytes[0]:g} GB)"
         )
     raise ModelNotFoundError(
-        f"there is no model {name!r} here: expected one of {', '.join(['auto', *usable_names()])}, the folder of a "
-        "bundle, or a file of weights (osediff-video models list shows what is here and what osediff-video models "
+        f"there is no model {name!r} here: expected one of {', '.join(['auto', *usable_names()])}, none, the folder "
+        "of a bundle, or a file of weights (osediff-video models list shows what is here and what osediff-video models "
         "pull can download)"
     )
 

@@ -9,6 +9,8 @@ from image_core.backends.kernel.choice import NO_KERNEL
 from image_core.compact.upscaler import CompactUpscaler
 from image_core.controls import is_automatic
 from image_core.device.choice import AUTOENCODER_NAMES, DTYPE_NAMES
+from image_core.errors import CheckpointError
+from image_core.models.catalogue import NO_MODEL
 from image_core.models.choice import Choice, automatic_models, choose_model
 from image_core.models.prefilters import find_prefilters
 from image_core.options import Engine, Precision, UpscaleOptions, checked, refuse_missing_controls, with_defaults
@@ -52,6 +54,8 @@ def load_upscaler(
     def load_named(name: str, settings: UpscaleOptions | None) -> tuple[Upscaler, str]:
         choice = choose_model(name, device, precision, report, engine, given.fast)
         settings = settings or UpscaleOptions(choice.bundle.config.scale)
+        if choice.bundle is NO_MODEL:
+            return load_resize(settings, report)
         x1, restorer = find_prefilters(choice.bundle, given.prefilter, report)
         first = None if x1 is None else load_before(x1, device, "auto", "auto")
         if restorer is None:
@@ -73,6 +77,14 @@ def load_upscaler(
     upscaler, announcement = load_named(model, options)
     report(announcement)
     return upscaler
+
+
+def load_resize(options: UpscaleOptions, report: Callable[[str], None]) -> tuple[Upscaler, str]:
+    """Do as `load_choice` for `--model none`. Raises CheckpointError for options that need a model."""
+    if options.prefilter is not None:
+        raise CheckpointError(f"--model none restores nothing; in place of --prefilter use --model {options.prefilter}")
+    upscaler = load_bundle(NO_MODEL, options, device="cpu", dtype="float32", report=report)
+    return upscaler, f"model: none. {NO_MODEL.config.description}"
 
 
 def put_before(upscaler: Upscaler, x1: Upscaler) -> None:

@@ -58,7 +58,7 @@ class VideoJob:
     def total(self) -> int | None:
         """Return how many frames there will be, as far as is known."""
         first_pass = self.opened.first_pass if self.opened else None
-        return first_pass.frames if first_pass else self.plan.info.frame_count_estimate
+        return self.plan.output_frames(first_pass.frames if first_pass else self.plan.info.frame_count_estimate)
 
     @property
     def done(self) -> int:

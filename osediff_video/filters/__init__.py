@@ -35,11 +35,12 @@ def image_filters(upscaler: "Upscaler") -> list[Stage]:
 
 
 def filters_for(
-    options: VideoOptions, scenes: Sequence[VideoOptions] = (), own: Sequence[Stage] = ()
+    options: VideoOptions, scenes: Sequence[VideoOptions] = (), own: Sequence[Stage] = (), retiming: Stage | None = None
 ) -> Iterator[Stage]:
     """Yield the stages that the options ask for.
 
     scenes: the options of each entry of `--shots`. own: the user's stages, which the guard must not undo.
+    retiming: the interpolation. It follows those, and precedes the grain, so that each new frame gets its own.
     """
     for name, build in FILTERS.items():
         stages = [build(one) if getattr(one, name) else None for one in (options, *scenes)]
@@ -48,7 +49,7 @@ def filters_for(
         elif stages[0]:
             yield stages[0]
         if build is Guard:
-            yield from own
+            yield from (*own, retiming) if retiming else own
 
 
 class PerScene(Stage):

@@ -13,6 +13,7 @@ from osediff_video.job.identity import files_of
 from osediff_video.job.track import Track, video_track
 from osediff_video.media.appearance import level_differences, tag_differences, time_differences
 from osediff_video.media.cut import Cut
+from osediff_video.media.file_tags import timecode_at
 from osediff_video.media.gif_tags import gif_tags, with_record
 from osediff_video.media.payload import Payloads
 from osediff_video.media.probe import as_coded, probe
@@ -94,7 +95,7 @@ def assembly_of(plan: VideoPlan, track: Track, cut: Cut, jumps: tuple[Jump, ...]
         cut=cut,
         display_matrix=plan.info.display_matrix if plan.options.keep_rotation else None,
         jumps=jumps,
-        timecode=None if plan.is_retimed else plan.info.timecode,
+        timecode=plan.info.timecode and timecode_at(plan.info.timecode, plan.info.frame_rate, plan.encoder.rate),
         made=made,
         sample_aspect_ratio=plan.encoder.sample_aspect_ratio,
         view_aspect=plan.info.view_aspect,
@@ -121,16 +122,16 @@ def verify_result(
     result = as_coded(result) if plan.options.keep_rotation else result
     differences = [*tag_differences(plan.info, result), *decoding_differences(part, track.segments, track.folder)]
     finer = plan.info.time_base / plan.encoder.time_base
-    segments = (
+    coarse = (
         [replace(one, order=tuple(round(pts / finer) for pts in one.order)) for one in segments]
         if finer != 1
         else segments
     )
-    if plan.path != PIPE and isinstance(source, VideoSource) and not (faults.moved or plan.is_retimed):
-        differences += time_differences(source, segments, faults.is_complete and cut.end_s is None)
+    if plan.path != PIPE and isinstance(source, VideoSource) and not faults.moved:
+        differences += time_differences(source, coarse, faults.is_complete and cut.end_s is None, plan.is_retimed)
     if plan.path != PIPE and check.ok and not faults:  # a damaged source need not decode the same way twice
         moved_s = check.shift_s - shift * track.time_base - track.earlier_s
-        differences += level_differences(source, result, segments, plan.encoder, moved_s)
+        differences += level_differences(source, result, segments, plan.encoder, moved_s, plan.segment_frames)
     return replace(check, differences=tuple(differences))
 
 

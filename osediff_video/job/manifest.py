@@ -212,7 +212,8 @@ def manifest_of(plan: VideoPlan, upscaler: "Upscaler") -> Manifest:
     values["deinterlace"] = RECORDED.get(values["deinterlace"], values["deinterlace"])
     values["fuse"] = fuses(plan.options, upscaler)  # whatever another machine would choose
     values["from_preset"] = bundled_preset(plan.options.from_preset)
-    values |= {"stages": [stage_record(stage) for stage in plan.stages]} if plan.stages else {}
+    stages = list(filter(None, (*plan.stages, plan.interpolation)))
+    values |= {"stages": [stage_record(stage) for stage in stages]} if stages else {}
     decisive = {name: value for name, value in values.items() if name not in UNDECISIVE}
     settings = json.loads(json.dumps(decisive, default=str))
     computation = {

@@ -46,10 +46,12 @@ def tag_differences(source: VideoInfo, result: VideoInfo) -> Iterator[str]:
             yield f"colour {name} {now} instead of {was} (ITU-T H.273)"
 
 
-def time_differences(source: VideoSource, segments: Sequence[Segment], is_whole: bool) -> Iterator[str]:
+def time_differences(
+    source: VideoSource, segments: Sequence[Segment], is_whole: bool, is_retimed: bool = False
+) -> Iterator[str]:
     """Yield a phrase if frames are not shown at the source's times; nothing for a source without a continuous clock.
 
-    is_whole: the source was read to its end.
+    is_whole: the source was read to its end. is_retimed: frames have times of their own; only the end is compared.
     """
     stamps = stored_times(source.info)
     if not stamps:
@@ -58,8 +60,8 @@ def time_differences(source: VideoSource, segments: Sequence[Segment], is_whole:
     times = np.array(sorted(pts for segment in segments for pts in segment.order)) * float(source.info.time_base)
     after = np.searchsorted(known, times)
     distance = np.minimum(*(np.abs(known[np.clip(index, 0, len(known) - 1)] - times) for index in (after - 1, after)))
-    tolerance_s = reach_s(source) if source.deinterlace else TIME_TOLERANCE_S
-    if distance.max() > tolerance_s:
+    tolerance_s = reach_s(source) if source.deinterlace or is_retimed else TIME_TOLERANCE_S
+    if distance.max() > tolerance_s and not is_retimed:
         at_s = times[distance.argmax()] - float(source.info.begins_s)
         yield f"the frame at {at_s:.2f} s is {distance.max():.2f} s from any frame of the source"
     elif is_whole and known[-1] - times[-1] > tolerance_s:
@@ -95,18 +97,26 @@ def reach_s(source: VideoSource) -> Fraction:
 
 
 def level_differences(
-    source: Source, result: VideoInfo, segments: Sequence[Segment], encoder: EncoderPlan, moved_s: Fraction
+    source: Source,
+    result: VideoInfo,
+    segments: Sequence[Segment],
+    encoder: EncoderPlan,
+    moved_s: Fraction,
+    segment_frames: int,
 ) -> Iterator[str]:
-    """Yield a phrase for the first place whose frames differ in luma or chroma. moved_s: result's clock - source's."""
+    """Yield a phrase for the first place whose frames differ in luma or chroma.
+
+    segments: with the encoder's times. moved_s: result's clock - source's. segment_frames: of the source.
+    """
     if sampling_of(encoder.pix_fmt) is None:  # grey of a coloured source has no right luma in another matrix
         return
     count, base = len(segments), source.info.time_base
     for index in (0,) if count < MANY_SEGMENTS else (count // 4, count // 2, 3 * count // 4):
-        segment, position = segments[index], sum(len(earlier.order) for earlier in segments[:index])
+        segment, position = segments[index], index * segment_frames
         if segment.change is None:  # made by an earlier release
             continue
-        times = sorted(segment.order)[: SAMPLED[-1] + 1]
-        start_s = times[0] * base + moved_s - Fraction(1, 1000) if index else None
+        times = [round(pts * encoder.time_base / base) for pts in sorted(segment.order)[: SAMPLED[-1] + 1]]
+        start_s = min(segment.order) * encoder.time_base + moved_s - Fraction(1, 1000) if index else None
         shown = itertools.compress(
             zip(times, VideoSource(result, start_s=start_s).frames(), strict=False),
             (number in SAMPLED for number in range(len(times))),
@@ -129,7 +139,8 @@ def place_difference(
 ) -> str | None:
     """Return how most of the frames `after` leave the range of the source's frames and fields near their times."""
     info = source.info
-    cells, reach = cells_for(info.height, info.width), 0.0
+    cells = cells_for(info.height, info.width)
+    reach = 0.0 if encoder.rate == info.frame_rate else float(2 / (info.frame_rate * info.time_base))
     fields = [slice(None)]
     if isinstance(source, VideoSource):
         reach = float(reach_s(source) / info.time_base)

@@ -62,7 +62,7 @@ def timecode_at(timecode: str, before: Fraction, now: Fraction | None) -> str:
     match = re.fullmatch(r"(\d\d:\d\d:\d\d)([:;.])(\d\d)", timecode)
     if match is None or not now or abs(now / before - 1) < SAME_RATE:
         return timecode
-    mark = match[2] if now > before else ":"  # film drops no numbers
+    mark = match[2] if now.denominator > 1 and round(now) % 30 == 0 else ":"  # only multiples of 29.97 drop numbers
     return f"{match[1]}{mark}{int(int(match[3]) * now / before):02}"
 
 

@@ -103,10 +103,11 @@ class OtherStreams:
         """Give the upscaled stream the tags of the source's stream."""
         original = video_stream(self.container, Path())
         tags = carried_tags(original.metadata, self.output.format.name)
-        if self.cut.start_s is not None:
-            tags.pop("timecode", None)  # of another first frame
-        if "timecode" in tags:
-            tags["timecode"] = timecode_at(tags["timecode"], frame_rate(original), stream.codec_context.framerate)
+        for held in (tags, self.output.metadata):  # MXF and DV state it for the file; Matroska in capitals
+            for key in [key for key in held if key.lower() == "timecode"]:
+                timecode = held.pop(key)
+                if self.cut.start_s is None:  # else it is of another first frame
+                    held["timecode"] = timecode_at(timecode, frame_rate(original), stream.codec_context.framerate)
         stream.metadata.update(tags)
         stream.disposition = original.disposition
         self.filled.add(stream.index)

@@ -3,6 +3,8 @@
 import math
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
+from fractions import Fraction
+from itertools import islice
 from pathlib import Path
 from typing import cast
 
@@ -14,12 +16,12 @@ from image_core.images import to_eight_bit
 from osediff_video.compat.deinterlace import FORMER_AUTO
 from osediff_video.options import Layout, VideoOptions
 from osediff_video.sources.open import open_source
-from osediff_video.types import Bookmark, Faults, Frame, ImageArray, Jump, Source, VideoInfo
+from osediff_video.types import MILLISECOND, Bookmark, Faults, Frame, ImageArray, Jump, Source, VideoInfo
 
 WIDEST_PX = 3840
 WIPE_S = 4.0
 LINE_PX = 2
-OTHER_RATE = 0.1
+OTHER_RATE, HIGHER_RATE = 0.1, 1.03
 
 
 def common_size(first: tuple[int, int], second: tuple[int, int], layout: Layout) -> tuple[int, int]:
@@ -58,11 +60,16 @@ def fitted(image: ImageArray, height: int, width: int, deep: bool) -> ImageArray
 
 
 class Comparison:
-    """Read two sources as one, paired frame by frame, with the times of the second. Ends with the shorter one."""
+    """Read two sources as one, paired frame by frame, with the times of the second. Ends with the shorter one.
+
+    Where the second has more frames at a higher rate, each is paired with what the first shows at that time.
+    """
 
     def __init__(self, first: Source, second: Source, layout: Layout) -> None:
         self.first, self.second, self.layout = first, second, layout
         a, b = first.info, second.info
+        counts = a.frame_count_estimate or 0, b.frame_count_estimate or math.inf  # an image sequence has any rate
+        self.is_interpolated = b.frame_rate > HIGHER_RATE * a.frame_rate and counts[1] > HIGHER_RATE * counts[0]
         height, width = common_size((a.height, a.width), (b.height, b.width), layout)
         self.info: VideoInfo = replace(
             b,
@@ -88,9 +95,23 @@ class Comparison:
         return min(self.first.last_sign, self.second.last_sign)
 
     def frames(self, skip: int = 0, bookmark: Bookmark | None = None) -> Iterator[Frame]:  # noqa: ARG002 - no need here
-        for a, b in zip(self.first.frames(skip), self.second.frames(skip), strict=False):
+        if self.is_interpolated:
+            pairs: Iterator[tuple[Frame, Frame]] = islice(self.paired_by_time(), skip, None)
+        else:
+            pairs = zip(self.first.frames(skip), self.second.frames(skip), strict=False)
+        for a, b in pairs:
             image = compose(a.image, b.image, self.layout, float(b.pts * self.info.time_base))
             yield Frame(image, b.pts, b.duration)
+
+    def paired_by_time(self) -> Iterator[tuple[Frame, Frame]]:
+        firsts, shown, left_s = self.first.frames(), None, Fraction(0)
+        for frame in self.second.frames():
+            while shown is None or left_s <= MILLISECOND:
+                if (shown := next(firsts, None)) is None:
+                    return
+                left_s += shown.duration * self.first.info.time_base
+            yield shown, frame
+            left_s -= frame.duration * self.second.info.time_base
 
 
 def open_comparison(first: Path, second: Path, layout: Layout, first_part: VideoOptions | None = None) -> Comparison:
@@ -103,5 +124,7 @@ def open_comparison(first: Path, second: Path, layout: Layout, first_part: Video
     part, shown = first_part or VideoOptions(), open_source(second, VideoOptions())[0]
     source = open_source(first, part)[0]
     if part.deinterlace == "auto" and abs(source.info.frame_rate / shown.info.frame_rate - 1) > OTHER_RATE:
-        source = open_source(first, replace(part, deinterlace=FORMER_AUTO))[0]
+        former = open_source(first, replace(part, deinterlace=FORMER_AUTO))[0]
+        is_interpolated = part.interpolate or shown.info.frame_rate > HIGHER_RATE * former.info.frame_rate
+        source = source if is_interpolated else former
     return Comparison(source, shown, layout)

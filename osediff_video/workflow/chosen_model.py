@@ -3,7 +3,7 @@
 from dataclasses import dataclass
 
 from image_core.controls import USUAL_DENOISE, Controls
-from image_core.models.catalogue import find_model
+from image_core.models.catalogue import NO_MODEL, find_model
 from image_core.models.choice import model_for_factor
 from image_core.models.prefilters import find_prefilters
 from image_core.options import UpscaleOptions
@@ -47,6 +47,8 @@ def chosen_model(
     lacks = [name for name in Controls._fields if name not in config.controls]
     lacks += [spec.name for spec in option_specs() if spec.diffusion and not bundle.kind.is_diffusion]
     lacks += ["reuse"] * ("network" not in config.networks)  # only the x2 network keeps results
+    if bundle is NO_MODEL:
+        lacks += ["strength", "adaptive", "color_fix", "keep_tones", "prefilter", "temporal_strength", "detail_every"]
     unestimated = 0.0 if controlled.restoration else USUAL_DENOISE
     controls = dict.fromkeys(config.controls, unestimated) | (config.defaults or {})
     return ChosenModel(bundle.config.name, tuple(lacks), controls, tuple(note.removeprefix("note: ") for note in notes))

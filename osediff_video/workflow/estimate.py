@@ -22,14 +22,14 @@ MOST_TRIALS = 6
 def whole_bytes(plan: VideoPlan, sample: Result, whole: VideoOptions, frames: int) -> int:
     """Return the expected size of the whole output. Raises MediaError.
 
-    plan, sample: of the sample. whole: the options that select the whole; frames: its length.
+    plan, sample: of the sample. whole: the options that select the whole; frames: its length in source frames.
     """
-    target = sample.target
-    size = sum(file.stat().st_size for file in (target.iterdir() if target.is_dir() else [target])) / sample.frames
+    target, sampled = sample.target, max(1, round(sample.frames * plan.info.frame_rate / plan.encoder.rate))
+    size = sum(file.stat().st_size for file in (target.iterdir() if target.is_dir() else [target])) / sampled
     audio = min(size, audio_bytes_per_s(plan.path, plan.streams) / plan.info.frame_rate)
     if plan.encoder.bitrate:
         return round(frames * (plan.encoder.bitrate / 8 / plan.info.frame_rate + audio))
-    of_sample = trial(plan, plan.options.start_s or Fraction(0), sample.frames)
+    of_sample = trial(plan, plan.options.start_s or Fraction(0), sampled)
     trials = [trial(plan, start_s, min(frames, plan.segment_frames)) for start_s in starts(plan, whole, frames)]
     weight = fmean(filter(None, trials)) / of_sample if of_sample and any(trials) else 1.0
     return round(frames * ((size - audio) * weight + audio))

@@ -82,7 +82,9 @@ def make_sample(
     plans: list[VideoPlan] = []
     result = upscale_video(source, target, upscaler, encoding, part, progress=progress, planned=plans.append)
     frames = info.frame_count_estimate
-    return Sample(result, part, frames, whole_bytes(plans[0], result, options, frames) if frames and plans else None)
+    if not (frames and plans):
+        return Sample(result, part, frames)
+    return Sample(result, part, plans[0].output_frames(frames), whole_bytes(plans[0], result, options, frames))
 
 
 def holds_frame(source: Path, part: VideoOptions) -> bool:
@@ -198,6 +200,7 @@ def browser_clip(source: AnyPath, target: AnyPath, video: VideoOptions | None = 
     plain = replace(
         video or VideoOptions(), temporal="off", fuse=None, cuts="off", shots=None, uncertainty=None, strict=False
     )
+    plain = replace(plain, interpolate=None)
     return upscale_video(as_path(source, "source"), as_path(target, "target"), ViewResize(), VIEW, plain).target
 
 

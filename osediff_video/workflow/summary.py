@@ -36,6 +36,7 @@ class Summary:
     detected: what the source looks like, where a preset fits.
     has_bars: black bars were found, and no crop was asked for.
     likely_aspect: for an SD source without an aspect ratio tag, the `aspect` that it most likely needs, such as "4:3".
+    new_rate: the output's frames per second, where they are interpolated.
     """
 
     source: str
@@ -47,9 +48,11 @@ class Summary:
     detected: str = ""
     has_bars: bool = False
     likely_aspect: str | None = None
+    new_rate: Fraction | None = None
 
     def __str__(self) -> str:
-        return f"{self.source} -> {self.output}, {self.codec}"
+        rate = f" at {float(self.new_rate):.5g} fps" if self.new_rate else ""
+        return f"{self.source} -> {self.output}{rate}, {self.codec}"
 
 
 def summarize(plan: VideoPlan) -> Summary:
@@ -70,6 +73,7 @@ def summarize(plan: VideoPlan) -> Summary:
         *fitting_preset(plan),
         has_bars(plan),
         likely_aspect(plan),
+        encoder.rate if plan.is_retimed else None,
     )
 
 

@@ -11,7 +11,7 @@ const pulling = new Set();  // asked for by this tab, and perhaps not yet in the
 /** compare: called with the models that are ticked, each {value, label}. closed: called when the list closes. */
 export async function start(setup, compare, closed) {
   await reload();
-  files = setup.models.filter(([label, value]) => label !== value && !AUTOMATIC.includes(value))
+  files = setup.models.filter(([label, value]) => label !== value && ![...AUTOMATIC, 'none'].includes(value))
     .map(([label, value]) => ({ name: value, label, description: 'Your own file', state: 'installed' }));
   render();
   groupChoices();

@@ -1,0 +1,33 @@
+"""Resize with Lanczos and restore nothing: `--model none`. Needs no torch."""
+
+import numpy as np
+from PIL import Image
+
+from image_core.device.memory import Planner
+from image_core.images import ImageArray
+from image_core.upscalers.interface import Batch, LoadSpec, Prediction, Size, Upscaler
+
+
+class Lanczos(Upscaler):
+    """Resize RGB images. A video's planes go through a stage of their own, without a conversion."""
+
+    uses_torch = False
+
+    def forward(self, batch: Batch) -> list[Prediction]:
+        return [Prediction(lanczos(image, batch.size)) for image in batch.images]
+
+
+def lanczos(image: ImageArray, size: Size) -> ImageArray:
+    if image.shape[:2] == size:
+        return image
+    result = np.empty_like(image, shape=(*size, 3), order="C")
+    for channel in range(3):  # Pillow has RGB of 8 bits only
+        plane = Image.fromarray(image[..., channel].astype(np.float32)).resize(size[::-1], Image.Resampling.LANCZOS)
+        result[..., channel] = np.rint(plane).clip(0, np.iinfo(image.dtype).max)
+    return result
+
+
+def load(spec: LoadSpec) -> Upscaler:
+    planner = Planner("cpu", bytes_per_pixel=1)
+    planner.most_workers = 1
+    return Lanczos(spec.options, planner, spec.bundle.config.name, "Lanczos", spec.report)

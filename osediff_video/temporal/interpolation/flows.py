@@ -1,0 +1,151 @@
+"""Estimate the optical flow between two pictures in several ways, each of which fails in other places."""
+
+from typing import NamedTuple
+
+import cv2
+import numpy as np
+from numpy.lib.stride_tricks import sliding_window_view
+
+from osediff_video.temporal.coarse_flow import coarse_flow
+from osediff_video.temporal.interpolation.grids import CELL_PX, Array, displaced, halved, length, positions, sampled
+
+REACH_X, REACH_Y = 12, 8
+"""How many cells block matching searches around the camera's motion."""
+
+NEIGHBOURS = (3, 0), (0, 3), (-3, 0), (0, -3)
+"""Cells whose vectors a cell tries."""
+
+
+class Pyramid(NamedTuple):
+    """Hold a picture in 8 bits. luma: at the working size. half, cells: Y, U, V and `still_edges`, reduced."""
+
+    luma: Array
+    half: Array
+    cells: Array
+
+
+class Flows(NamedTuple):
+    """Hold where each cell of one picture is in the other, (h, w, 2).
+
+    fine, coarse: dense inverse search at full and half size. matched: with block matching, which finds small, fast
+    objects. background: the motion of the surroundings. evidence: (h, w, 4), `matched`, its cost and the background's.
+    """
+
+    fine: Array
+    coarse: Array
+    matched: Array
+    background: Array
+    evidence: Array
+
+
+class Pair(NamedTuple):
+    """Hold what all frames between two pictures share."""
+
+    first: Pyramid
+    second: Pyramid
+    forward: Flows
+    backward: Flows
+
+
+def analyse(first: list[Array], second: list[Array]) -> Pair:
+    """Estimate the flows between two pictures in 8-bit YUV 4:2:0, whose sides are multiples of 16."""
+    still = still_edges(first[0], second[0])
+    halves = [cv2.merge([halved(y), u, v, still]) for y, u, v in (first, second)]
+    cells = [halved(cv2.GaussianBlur(half, (3, 3), 0)) for half in halves]  # aliasing does not move with the scene
+    a, b = map(Pyramid, (first[0], second[0]), halves, cells)
+    return Pair(a, b, flows(a, b), flows(b, a))
+
+
+def still_edges(first: Array, second: Array) -> Array:
+    """Return the strength of the edges that both lumas have in the same place, as subtitles and logos do."""
+    square = np.ones((3, 3), np.uint8)
+    shared = cv2.subtract(cv2.dilate(cv2.min(first, second), square), cv2.erode(cv2.max(first, second), square))
+    return halved(cv2.addWeighted(shared, 1, cv2.absdiff(first, second), -6, 0))
+
+
+def flows(own: Pyramid, other: Pyramid) -> Flows:
+    lumas = [cv2.extractChannel(picture.half, 0) for picture in (own, other)]
+    fine = cv2.merge([halved(halved(part)) for part in coarse_flow(own.luma, other.luma)])
+    coarse = 2 * cv2.merge([halved(part) for part in coarse_flow(*lumas)])
+    background = surroundings(coarse)
+    matched = best_of(own, other, [coarse, fine, background, searched(own, other, background)])
+    refinement = cv2.VariationalRefinement.create()
+    refinement.setFixedPointIterations(2)
+    matched = CELL_PX * refinement.calc(halved(lumas[0]), halved(lumas[1]), matched / CELL_PX)
+    evidence = cv2.merge([matched, cost_of(own, other, matched), cost_of(own, other, background)])
+    return Flows(fine, coarse, matched, background, evidence)
+
+
+def median(flow: Array, side: int) -> Array:
+    return cv2.merge([cv2.medianBlur(part, side) for part in cv2.split(flow)])
+
+
+def surroundings(flow: Array) -> Array:
+    """Return a flow without the objects that are narrower than about 60 pixels."""
+    small = median(median(halved(median(halved(flow), 5)), 5), 5)
+    return cv2.resize(small, flow.shape[1::-1])
+
+
+def difference(first: Array, second: Array) -> Array:
+    """Return the matching cost of two pictures of a `Pyramid`, in 8 bits."""
+    y, u, v, _ = cv2.split(cv2.absdiff(first, second))
+    return cv2.addWeighted(y, 1, cv2.add(u, v), 1.5, 0)
+
+
+def cost_of(own: Pyramid, other: Pyramid, flow: Array) -> Array:
+    moved = sampled(other.cells, displaced(flow, 1 / CELL_PX))
+    return cv2.GaussianBlur(difference(own.cells, moved).astype(np.float32), (5, 5), 0)
+
+
+def best_of(own: Pyramid, other: Pyramid, fields: list[Array]) -> Array:
+    """Take for each cell the vector that matches best, of several flows and then of its neighbours."""
+    best, least = fields[0].copy(), cost_of(own, other, fields[0])
+
+    def attempt(flow: Array) -> None:
+        cost = cost_of(own, other, flow)
+        is_better = (1.15 * cost + 0.5 < least).view(np.uint8)  # a fence matches as well one bar further on
+        cv2.copyTo(flow, is_better, best)
+        cv2.copyTo(cost, is_better, least)
+
+    for flow in fields[1:]:
+        attempt(flow)
+    for step in NEIGHBOURS:
+        attempt(np.roll(best, step, (1, 0)))
+    return median(best, 5)
+
+
+def searched(own: Pyramid, other: Pyramid, background: Array) -> Array:
+    """Match blocks of 6 x 6 cells exhaustively. A search from coarse to fine loses what moves further than its size."""
+    (height, width), columns = own.cells.shape[:2], 2 * REACH_X + 1
+    corner = np.rint(np.median(background[::4, ::4], (0, 1)) / CELL_PX) - np.array([REACH_X, REACH_Y], np.float32)
+    area = sampled(other.cells, positions(height + 2 * REACH_Y, width + 2 * REACH_X) + corner)
+    # rows of the picture, then horizontal shifts: one call of OpenCV serves a whole row of vectors
+    shifted = [sliding_window_view(plane, width, 1).reshape(len(area), -1) for plane in luma_and_hue(area)]
+    repeated = [np.tile(plane, columns) for plane in luma_and_hue(own.cells)]
+    best = np.full((height // 2, columns * width // 2), 65535, np.uint16)
+    for row in range(2 * REACH_Y + 1):
+        luma, hue = (cv2.absdiff(a, b[row : row + height]) for a, b in zip(repeated, shifted, strict=True))
+        capped = cv2.threshold(halved(cv2.add(luma, hue, luma)), 48, 0, cv2.THRESH_TRUNC)[1]
+        keys = cv2.GaussianBlur(capped * 5, (3, 3), 1.2).astype(np.uint16)
+        keys *= 64  # the low bits carry the vector through the minimum
+        keys += 32 * abs(row - REACH_Y) + row
+        np.minimum(best, keys, out=best)
+    across = np.arange(columns, dtype=np.int32)[:, None]
+    found = ((best.reshape(len(best), columns, -1) + 32 * abs(across - REACH_X)) * 32 + across).min(1)
+    return (CELL_PX * (np.dstack([found & 31, found >> 5 & 31]).astype(np.float32) + corner)).repeat(2, 0).repeat(2, 1)
+
+
+def luma_and_hue(picture: Array) -> tuple[Array, Array]:
+    y, u, v, _ = cv2.split(picture)
+    return y, cv2.addWeighted(u, -1.5, v, 1.5, 128)
+
+
+def lost_share(pair: Pair) -> float:
+    """Return the share of the picture's edges that have no match which both directions agree on."""
+    shares = []
+    for picture, own, other in ((pair.first, pair.forward, pair.backward), (pair.second, pair.backward, pair.forward)):
+        edges = np.minimum(cv2.morphologyEx(picture.cells[..., 0], cv2.MORPH_GRADIENT, np.ones((3, 3))), 24)
+        x, y, *_ = cv2.split(sampled(other.evidence, displaced(own.matched, 1 / CELL_PX)))
+        is_lost = (length(own.matched + cv2.merge([x, y])) > 2 * CELL_PX) & (own.evidence[..., 2] > 4)
+        shares.append(edges[is_lost].sum() / (edges.sum() + 0.1 * edges.size))
+    return float(max(shares))

@@ -1,0 +1,46 @@
+"""Warp and mix two planes of any size by the network's layers. This alone runs at the output's size."""
+
+import ctypes
+import math
+from collections.abc import Sequence
+
+import cv2
+import numpy as np
+
+from image_core.backends.kernel.binding import pointer
+from image_core.backends.kernel.usable import shared_binding
+from osediff_video.temporal.interpolation.grids import CELL_PX, Array, displaced
+from osediff_video.temporal.interpolation.network import Layers
+
+
+def mixed(layers: Layers, firsts: Sequence[Array], seconds: Sequence[Array]) -> list[Array]:
+    """Return the mixture of each pair of planes. All are float32 of one shape, (H, W) or (H, W, 3)."""
+    (height, width), (offsets, weights) = firsts[0].shape[:2], layers
+    scales = width / (CELL_PX * offsets.shape[3]), height / (CELL_PX * offsets.shape[2])
+    motion = np.zeros((3, weights.shape[1], width), np.float32)
+    results, total = [plane.copy() for plane in seconds], weights[-1].copy()
+    for layer in reversed(range(len(weights) - 1)):  # the unmoved layers first
+        total += weights[layer]
+        cv2.resize(weights[layer] / total, motion.shape[:0:-1], motion[2])
+        for axis, scale in enumerate(scales if layer < len(offsets) else ()):
+            cv2.resize(offsets[layer, axis] * scale, motion.shape[:0:-1], motion[axis])
+        for plane, result in zip(seconds if layer % 2 else firsts, results, strict=True):
+            mix_into(result, plane, motion)
+    return results
+
+
+def mix_into(result: Array, plane: Array, motion: Array) -> None:
+    """Blend a plane, warped bicubically, into the result. motion: (3, any, W): right, down and the plane's share."""
+    (height, width), channels = plane.shape[:2], plane[0, 0].size
+    if (binding := shared_binding()) is None:
+        *offsets, share = (cv2.resize(part, (width, height)) for part in motion)
+        places = displaced(cv2.merge(offsets), 1)
+        moved = cv2.remap(plane, places, None, cv2.INTER_CUBIC, borderMode=cv2.BORDER_REPLICATE)
+        result += cv2.merge([share] * channels) * (moved - result)
+        return
+
+    def rows(_: int, first: int, last: int) -> None:
+        source = pointer(plane), height, width, channels, pointer(motion), motion.shape[1], ctypes.c_float(math.inf)
+        binding.functions.carry(*source, pointer(result[first:]), pointer(result[first:]), first, last)
+
+    binding.in_parts(rows, 1, height)

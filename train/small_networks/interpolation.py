@@ -1,0 +1,193 @@
+"""Train the networks of frame interpolation.
+
+python -m train.small_networks.interpolation CLIPS RUN [--samples 4000] [--steps 12000]
+
+Samples are made from the videos in the folder CLIPS and kept in the folder RUN, 1.1 MB each. The command resumes where
+it stopped, also with more samples or steps. RUN/network.safetensors is the result: it replaces the file of that name in
+osediff_video/temporal/interpolation. Prints a JSON line at each checkpoint.
+"""
+
+import argparse
+import json
+import sys
+from collections.abc import Sequence
+from pathlib import Path
+from time import process_time
+
+import cv2
+import numpy as np
+import torch
+from safetensors.numpy import load_file, save_file
+from torch import Tensor, nn
+from torch.nn import functional as F
+
+from image_core.errors import OseDiffError, RecipeError
+from image_core.storage.files import replacing
+from osediff_video.temporal.interpolation.candidates import (
+    BACKGROUND,
+    CANDIDATE_FEATURES,
+    CANDIDATES,
+    LAYER_FEATURES,
+    layer_features,
+)
+from osediff_video.temporal.interpolation.grids import CELL_PX, Array, positions
+from osediff_video.temporal.interpolation.network import COST_GAIN, LAYERS, MOTIONS, WEIGHTS
+from train.data.shots.footage import draw_weights
+from train.muon import Muon
+from train.networks.on_kernel import on_kernel
+from train.small_networks.triplets import HEIGHT, WIDTH, decoded, sample
+
+BATCH, CROP_CELLS, LEARNING_RATE, CHECKPOINT_STEPS = 12, 24, 2e-3, 200
+NARROW, WIDE = 32, 48
+SELECTION_WEIGHT, EDGE_WEIGHT = 0.1, 0.25
+
+Batch = dict[str, Tensor]
+
+
+class UNet(nn.ModuleList):
+    """Compute as `Network.unet`. Before training it puts out `biases`."""
+
+    def __init__(self, inputs: int, biases: Sequence[float]) -> None:
+        widths = [inputs, NARROW, *[WIDE] * 5, NARROW, NARROW, len(biases)]
+        layers = [nn.Conv2d(widths[i], widths[i + 1], 3, padding=1) for i in range(len(widths) - 1)]
+        nn.init.zeros_(layers[-1].weight)
+        layers[-1].bias = nn.Parameter(torch.tensor(biases))
+        super().__init__(layers)
+
+    def forward(self, features: Tensor, earlier: Tensor | float = 0.0) -> tuple[Tensor, Tensor]:
+        def block(number: int, image: Tensor) -> Tensor:
+            return image + F.silu(self[number](image))
+
+        top = self[0](features).relu() + earlier
+        middle = block(2, self[1](F.avg_pool2d(top, 2)))
+        middle = middle + F.interpolate(block(4, block(3, F.avg_pool2d(middle, 2))), scale_factor=2)
+        hidden = block(7, top + F.interpolate(self[6](block(5, middle)), scale_factor=2))
+        return hidden, self[8](hidden).contiguous()
+
+
+class Networks(nn.Module):
+    """Compute as `Network`. Before training this is a plain warp along the candidates that match best."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        preferences = [1.0, 0, 0, 1, 0, 0, -2, -3, *[0] * BACKGROUND, 2, -1]
+        self.selector = UNet(CANDIDATES * CANDIDATE_FEATURES, preferences)
+        self.refiner = UNet(4 * LAYER_FEATURES, [0.0] * (4 * MOTIONS + 8) + [-0.7] * 8 + [-4.0] * 8)
+
+    def forward(self, batch: Batch) -> tuple[Tensor, Tensor, Tensor]:
+        """Return the offsets and weights of `Layers`, and the candidates' shares in the first motion."""
+        time, (hidden, scores) = batch["time"], self.selector(batch["features"])
+        costs = batch["features"][:, None, ::CANDIDATE_FEATURES].contiguous()
+        shares = (scores.unflatten(1, (MOTIONS, -1)) - COST_GAIN * costs).softmax(2)
+        motions = (shares[:, :, :, None] * batch["motions"].contiguous().unflatten(1, (1, -1, 2))).sum(2)
+        fields = motions.detach().movedim(2, -1).contiguous().numpy()
+        halves, corners = batch["halves"].numpy().swapaxes(0, 1), (2 * batch["corner"]).tolist()
+        features = np.stack(list(map(layer_features, halves[0], halves[1], fields, time.tolist(), corners)))
+        outputs = self.refiner(torch.from_numpy(features).movedim(-1, 1), hidden)[1]
+        corrections, logits = outputs.split([4 * MOTIONS, 4 * LAYERS], 1)
+        corrected = motions.repeat_interleave(2, 1) + (corrections * batch["units"]).unflatten(1, (-1, 2))
+        reach = torch.stack([-time, 1 - time] * MOTIONS, 1)[..., None, None, None]
+        nearness = torch.stack([1 - time, time] * (LAYERS // 2), 1).log()[..., None, None]
+        return corrected * reach, (F.pixel_shuffle(logits, 2) + nearness).softmax(1), shares[:, 0]
+
+
+def errors_of(batch: Batch, offsets: Tensor, weights: Tensor, rng: np.random.Generator) -> Tensor:
+    """Return the error in luma of one pixel in four, in 8-bit code values: the bicubic warp is slow."""
+    side, lumas = 2 * CROP_CELLS, batch["lumas"]
+    corners = CELL_PX * batch["corner"] + torch.from_numpy(rng.integers(2, size=(len(lumas), 2)))
+    crops = [one[:, y::2, x::2][:, :side, :side] for one, (x, y) in zip(lumas, corners.tolist(), strict=True)]
+    still = torch.stack(crops).float()
+    places = (2 * torch.from_numpy(positions(side, side)) + corners[:, None, None]).movedim(-1, 1).contiguous()
+    offsets = F.interpolate(offsets.flatten(1, 2), scale_factor=2, mode="bilinear").unflatten(1, (-1, 2))
+    grids = (offsets + places[:, None] + 0.5) * torch.tensor([2 / WIDTH, 2 / HEIGHT])[:, None, None] - 1
+    by_picture = grids.unflatten(1, (MOTIONS, 2)).permute(0, 2, 1, 4, 5, 3).reshape(-1, MOTIONS * side, side, 2)
+    moved = F.grid_sample(lumas[:, :2].float().flatten(0, 1)[:, None], by_picture, "bicubic", "border", False)
+    moved = moved.view(-1, 2, MOTIONS, side, side).transpose(1, 2).flatten(1, 2)
+    return (torch.cat([moved, still[:, :2]], 1) * weights).sum(1) - still[:, 2]
+
+
+def loss_of(networks: Networks, batch: Batch, rng: np.random.Generator) -> Tensor:
+    offsets, weights, shares = networks(batch)
+    errors = errors_of(batch, offsets, weights, rng)
+    edges = sum(errors.diff(dim=axis).abs().mean((1, 2)) for axis in (1, 2))  # ghosts and tears are false edges
+    # a warp's gradient reaches a pixel or two; this term tells the selector of better candidates at any distance
+    selection = (shares * batch["errors"]).sum(1).mean((1, 2))
+    each = (errors.square() + 4).sqrt().mean((1, 2)) + EDGE_WEIGHT * edges + SELECTION_WEIGHT * selection
+    return each.sqrt().mean()  # hopeless samples must not prevail
+
+
+def batch_of(samples: Sequence[dict[str, Array]], rng: np.random.Generator) -> Batch:
+    """Crop random samples, more often where the candidates differ. The pictures stay whole, for the warp."""
+    crops, most = [], np.array([WIDTH, HEIGHT]) // CELL_PX - CROP_CELLS
+    for number in rng.integers(len(samples), size=BATCH):
+        one, corners = samples[number], rng.integers(-3, most + 4, (rng.integers(1, 5), 2)).clip(0, most)
+        parts = [np.s_[y : y + CROP_CELLS, x : x + CROP_CELLS] for x, y in corners]
+        best = int(np.argmax([one["units"][part][4:-4, 4:-4].sum() for part in parts]))
+        cells = {name: one[name][parts[best]] for name in ("features", "motions", "units", "errors")}
+        crops.append(one | cells | {"corner": corners[best]})
+    batch = {name: torch.from_numpy(np.stack([crop[name] for crop in crops])) for name in crops[0]}
+    return batch | {name: batch[name].float().movedim(-1, 1) for name in cells}
+
+
+def samples_of(folder: Path, run: Path, count: int) -> list[dict[str, Array]]:
+    """Read the samples, and make those that are missing. Raises RecipeError."""
+    videos = sorted(path for path in folder.glob("*") if path.suffix.lower() in (".mp4", ".mkv", ".mov", ".webm"))
+    if not videos:
+        raise RecipeError(f"{folder}: expected a folder with MP4, MKV, MOV or WebM videos")
+    run.mkdir(parents=True, exist_ok=True)
+    clips, chances = [decoded(video, run) for video in videos], draw_weights(videos)
+    paths = [run / f"sample-{number}.safetensors" for number in range(count)]
+    for number, path in enumerate(paths):
+        if not path.is_file():
+            rng = np.random.default_rng(number)
+            with replacing(path) as part:
+                save_file(sample(clips[rng.choice(len(clips), p=chances)], clips, rng), part)
+    return [load_file(path) for path in paths]
+
+
+def train(samples: Sequence[dict[str, Array]], run: Path, steps: int) -> None:
+    torch.manual_seed(0)
+    networks, done, losses = Networks(), 0, []
+    on_kernel(networks)
+    optimizer = Muon(networks.parameters(), LEARNING_RATE, 0.03)
+    if (checkpoint := run / "state.pt").is_file():
+        done, *states = torch.load(checkpoint, weights_only=True)
+        networks.load_state_dict(states[0])
+        optimizer.load_state_dict(states[1])
+    for step in range(done + 1, steps + 1):
+        for group in optimizer.param_groups:  # constant for the first half, so that a run can be extended
+            group["lr"] = LEARNING_RATE * min(step / 50, 1, 2 * (steps + 1 - step) / steps)
+        rng = np.random.default_rng([1, step])
+        optimizer.zero_grad()
+        (loss := loss_of(networks, batch_of(samples, rng), rng)).backward()
+        nn.utils.clip_grad_norm_(networks.parameters(), 1.0)
+        optimizer.step()
+        losses.append(loss.item())
+        if step % CHECKPOINT_STEPS == 0 or step == steps:
+            with replacing(run / WEIGHTS.name) as part:
+                save_file({name: one.half().contiguous().numpy() for name, one in networks.state_dict().items()}, part)
+            with replacing(checkpoint) as part:
+                torch.save([step, networks.state_dict(), optimizer.state_dict()], part)
+            line = {"step": step, "loss": round(np.mean(losses[-CHECKPOINT_STEPS:]), 4), "cpu_s": round(process_time())}
+            print(json.dumps(line), flush=True)  # noqa: T201
+
+
+def main(words: Sequence[str] | None = None) -> None:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    for name in ("clips", "run"):
+        parser.add_argument(name, type=Path)
+    parser.add_argument("--samples", type=int, default=4000)
+    parser.add_argument("--steps", type=int, default=12000)
+    arguments = parser.parse_args(words)
+    if min(arguments.samples, arguments.steps) < 1:
+        parser.error("--samples and --steps must be 1 or more")
+    try:
+        train(samples_of(arguments.clips, arguments.run, arguments.samples), arguments.run, arguments.steps)
+    except (OseDiffError, OSError) as error:
+        sys.exit(str(error))
+
+
+if __name__ == "__main__":
+    cv2.setNumThreads(1)  # the pictures are too small to share
+    torch.set_flush_denormal(True)
+    main()

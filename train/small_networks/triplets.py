@@ -1,0 +1,188 @@
+"""Make the samples for frame interpolation: three frames of a clip, with moving shapes and captions drawn over them.
+
+The training clips hold few people and little sport, so jointed shapes stand in for limbs and balls.
+"""
+
+from collections.abc import Sequence
+from itertools import islice
+from pathlib import Path
+
+import av
+import cv2
+import numpy as np
+from numpy.random import Generator
+
+from image_core.errors import RecipeError
+from image_core.storage.files import replacing
+from osediff_video.temporal.coarse_flow import coarse_flow
+from osediff_video.temporal.interpolation.candidates import candidate_features, candidates, disagreement, ends
+from osediff_video.temporal.interpolation.flows import analyse, difference, surroundings
+from osediff_video.temporal.interpolation.grids import Array, displaced, doubled, halved, length, sampled
+from train.data.shots.footage import UNSAFE_TAIL
+
+HEIGHT, WIDTH = 192, 320
+FRAMES, SHORT_SIDE, LONGEST_GAP = 48, 360, 6
+SPRITE_PX = 160
+
+
+def decoded(video: Path, cache: Path) -> Array:
+    """Return the first frames of a video, reduced, as YUV (T, H, W, 3). Raises RecipeError."""
+    path = cache / f"{video.stem}-{video.stat().st_size}.npy"
+    if not path.is_file():
+        try:
+            with av.open(str(video)) as container:
+                stream = container.streams.video[0]
+                stream.codec_context.thread_count, scale = 1, SHORT_SIDE / min(stream.width, stream.height)
+                width, height = round(stream.width * scale), round(stream.height * scale)
+                frames = [
+                    cv2.merge(list(frame.to_ndarray(width=width, height=height, format="yuv444p")))
+                    for frame in islice(container.decode(stream), FRAMES)
+                ][:-UNSAFE_TAIL]
+        except (av.FFmpegError, IndexError) as error:
+            raise RecipeError(f"{video}: cannot be decoded ({error})") from error
+        if len(frames) <= LONGEST_GAP:
+            raise RecipeError(f"{video}: expected more than {LONGEST_GAP + UNSAFE_TAIL} frames")
+        with replacing(path) as part:
+            np.save(part, np.stack(frames))
+    return np.load(path, mmap_mode="r")
+
+
+def sample(clip: Array, clips: Sequence[Array], rng: Generator) -> dict[str, Array]:
+    """Return the networks' inputs and the true picture. errors: of each candidate, in 8-bit code values."""
+    frames, time = triplet(clip, clips, rng)
+    first, truth, second = ([y, halved(u), halved(v)] for y, u, v in map(cv2.split, frames))
+    pair, errors = analyse(first, second), []
+    motions, wanted = candidates(pair, time), cv2.merge([halved(truth[0]), truth[1], truth[2], truth[2]])
+    for motion in motions:
+        moved = map(sampled, (pair.first.half, pair.second.half), ends(doubled(motion), time, 2))
+        a, b = (halved(difference(picture, wanted).astype(np.float32)) for picture in moved)
+        errors.append(0.15 * (a + b) + 0.7 * np.minimum(a, b))  # one side may be hidden
+    return {
+        "time": np.array(time, np.float32),
+        "lumas": np.stack([first[0], second[0], truth[0]]),
+        "halves": np.stack([pair.first.half, pair.second.half]),
+        "features": candidate_features(pair, motions, time).astype(np.float16),
+        "motions": np.dstack(list(motions)).astype(np.float16),
+        "units": disagreement(motions)[..., None].astype(np.float16),
+        "errors": np.dstack(errors).astype(np.float16),
+    }
+
+
+def triplet(clip: Array, clips: Sequence[Array], rng: Generator) -> tuple[list[Array], float]:
+    """Return three pictures, and the time of the middle one from 0 to 1."""
+    gap = int(rng.choice([2, 2, 2, 3, 4, 5, LONGEST_GAP]))
+    start, step = int(rng.integers(len(clip) - gap)), int(rng.integers(1, gap))
+    time = step / gap
+    real = steadied(filmed([clip[start + i] for i in (0, step, gap)], time, rng), time)
+    frames = real or filmed([clip[start]] * 3, time, rng)
+    for _ in range(rng.choice([0, 0, 1, 2, 3]) if real else rng.integers(2, 5)):
+        draw_figure(frames, time, clips, rng)
+    if rng.random() < 0.2:
+        draw_caption(frames, rng)
+    frames = degraded(frames, rng)
+    return (frames, time) if rng.random() < 0.5 else (frames[::-1], 1 - time)
+
+
+def filmed(frames: Sequence[Array], time: float, rng: Generator) -> list[Array]:
+    """Crop the frames with a camera that stands still, or pans, turns and zooms evenly."""
+    size, own = np.array(frames[0].shape[1::-1]), np.array([WIDTH, HEIGHT])
+    zoom = min(rng.uniform(0.8, 1.7), *(size / own))
+    centre = size / 2 + rng.uniform(-0.5, 0.5, 2) * (size - zoom * own)
+    linear = np.diag(zoom * rng.choice([-1, 1], 2))
+    speed = rng.choice([0, 0, 1, 4, 10, 20])
+    pan, bend, result = rng.normal(0, speed, 2) * (1, 0.5), rng.normal(0, speed / 1000, (2, 2)), []
+    for frame, offset in zip(frames, (-time, 0, 1 - time), strict=True):
+        matrix = linear + offset * bend
+        affine = np.column_stack([matrix, centre + offset * pan - matrix @ own / 2])
+        flags = cv2.INTER_CUBIC | cv2.WARP_INVERSE_MAP
+        result.append(cv2.warpAffine(frame, affine, (WIDTH, HEIGHT), flags=flags, borderMode=cv2.BORDER_REFLECT))
+    return result
+
+
+def steadied(frames: list[Array], time: float) -> list[Array] | None:
+    """Take the camera's shake out of the middle frame, which would teach blur. None where it is too strong."""
+    first, middle, second = (halved(cv2.extractChannel(frame, 0)) for frame in frames)
+    uneven = 2 * cv2.merge(list((1 - time) * coarse_flow(middle, first) + time * coarse_flow(middle, second)))
+    shake = cv2.blur(surroundings(halved(uneven)), (9, 9))
+    if length(shake).mean() > 5 or np.median(length(halved(uneven) - shake)) > 0.8:
+        return None
+    if length(shake).mean() > 0.15:
+        places = displaced(doubled(doubled(shake)), -1)
+        frames[1] = cv2.remap(frames[1], places, None, cv2.INTER_CUBIC, borderMode=cv2.BORDER_REPLICATE)
+    return frames
+
+
+def draw_figure(frames: list[Array], time: float, clips: Sequence[Array], rng: Generator) -> None:
+    """Draw a body with limbs that swing from it or from each other, and sometimes a ball."""
+    speed, size = rng.choice([3, 7, 12, 18]), rng.uniform(0.4, 1.2)
+    joints = [(rng.uniform((0, 0), (WIDTH, HEIGHT)), rng.normal(0, speed, 2) * (1, 0.6))]
+    shutter = rng.choice([0, 0.1, 0.25])
+    for part in range(rng.integers(1, 7)):
+        (place, velocity), angle = joints[rng.integers(len(joints))], rng.uniform(0, 2 * np.pi)
+        long, wide = size * rng.uniform(20, 55), size * (rng.uniform(3, 14) if part else rng.uniform(12, 45))
+        turn = rng.normal(0, speed / (40 if part else 150))
+        if part and rng.random() < 0.15:
+            long, velocity = wide, rng.normal(0, 1.6 * speed, 2)
+        axes = np.array([[np.cos(angle), -np.sin(angle)], [np.sin(angle), np.cos(angle)]])
+        change = np.array([[0, -turn], [turn, 0]]) + rng.normal(0, speed / 200, (2, 2))
+        reach, pivot = axes[:, 0] * 1.6 * long, np.array([SPRITE_PX / 2 - 0.8 * long, SPRITE_PX / 2])
+        joints.append((place + reach, velocity + change @ reach))
+        image = sprite(clips, long, wide, shutter * axes.T @ (velocity + change @ reach / 2), rng)
+        for frame, offset in zip(frames, (-time, 0, 1 - time), strict=True):
+            matrix = (np.eye(2) + offset * change) @ axes
+            affine = np.column_stack([matrix, place + offset * velocity - matrix @ pivot])
+            paste(frame, cv2.warpAffine(image, affine, (WIDTH, HEIGHT)))
+
+
+def sprite(clips: Sequence[Array], long: float, wide: float, blur: Array, rng: Generator) -> Array:
+    """Return an uneven ellipse with the texture of some clip and with motion blur, as YUV and alpha."""
+    picture = clips[rng.integers(len(clips))][0]
+    top, left = (rng.integers(side - SPRITE_PX) for side in picture.shape[:2])
+    texture, contrast = picture[top : top + SPRITE_PX, left : left + SPRITE_PX], rng.choice([0.15, 0.4, 1])
+    colour = np.array([rng.uniform(20, 230), *rng.normal(128, 12, 2)]) - contrast * np.array(cv2.mean(texture)[:3])
+    angles, alpha = np.linspace(0, 2 * np.pi, 16, endpoint=False), np.zeros(texture.shape[:2], np.uint8)
+    outline = np.column_stack([long * np.cos(angles), wide * np.sin(angles)]) * rng.uniform(0.88, 1.12, (16, 1))
+    cv2.fillPoly(alpha, [(outline + SPRITE_PX / 2).astype(np.int32)], (255,), cv2.LINE_AA)
+    image = cv2.merge([cv2.transform(texture, np.column_stack([contrast * np.eye(3), colour])), alpha])
+    return cv2.blur(image, [1 + int(abs(side)) for side in blur])
+
+
+def paste(frame: Array, layer: Array) -> None:
+    left, top, width, height = cv2.boundingRect(cv2.extractChannel(layer, 3))
+    if width:
+        part = np.s_[top : top + height, left : left + width]
+        alpha = layer[part][..., 3] / np.float32(255)
+        frame[part] = cv2.blendLinear(cv2.cvtColor(layer[part], cv2.COLOR_BGRA2BGR), frame[part], alpha, 1 - alpha)
+
+
+def draw_caption(frames: list[Array], rng: Generator) -> None:
+    """Draw letters that stand still, with or without an outline, and sometimes a black bar."""
+    letters = np.zeros((HEIGHT, WIDTH), np.uint8)
+    for _ in range(2):
+        words = "".join(rng.choice(list("  aeioutnrslhgkTAWM0127:"), rng.integers(3, 28)))
+        place = int(rng.integers(WIDTH // 2)), int(rng.integers(16, HEIGHT))
+        cv2.putText(letters, words, place, 0, rng.uniform(0.4, 1), (255,), int(rng.integers(1, 3)), cv2.LINE_AA)
+    outline, grey = int(rng.choice([1, 3, 3, 5])), np.full_like(letters, 128)
+    luma = cv2.convertScaleAbs(letters if outline > 1 else grey + 127, alpha=rng.uniform(0.7, 1))
+    layer = cv2.merge([luma, grey, grey, cv2.dilate(letters, np.ones((outline, outline)))])
+    if rng.random() < 0.3:
+        (layer if rng.random() < 0.5 else layer.swapaxes(0, 1))[: rng.integers(4, 40)] = 0, 128, 128, 255
+    for frame in frames:
+        paste(frame, layer)
+
+
+def degraded(frames: list[Array], rng: Generator) -> list[Array]:
+    """Vary contrast, saturation and sharpness; give the outer frames flicker, noise and compression."""
+    gain, saturation = rng.uniform(0.6, 1.2), rng.choice([0, 0.6, 1, 1, 1.4, -1])
+    blur, noise, flicker, quality = (rng.choice(x) for x in ([0, 0, 0.7], [0, 0, 1, 3], [0, 0, 0, 1], [0, 0, 60, 85]))
+    result = []
+    for side, frame in enumerate(frames, -1):
+        offsets = [side * flicker, 128 * (1 - saturation), 128 * (1 - saturation)]
+        frame = cv2.transform(frame, np.column_stack([np.diag([gain, saturation, saturation]), offsets]))
+        y, u, v = cv2.split(cv2.GaussianBlur(frame, (5, 5), blur) if blur else frame)
+        if side and noise:
+            y = cv2.addWeighted(y, 1, rng.standard_normal(y.shape, np.float32), noise, 0, dtype=cv2.CV_8U)
+        if side and quality:
+            y = np.asarray(cv2.imdecode(cv2.imencode(".jpg", y, [cv2.IMWRITE_JPEG_QUALITY, int(quality)])[1], 0))
+        result.append(cv2.merge([y, u, v]))
+    return result
