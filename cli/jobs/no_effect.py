@@ -103,7 +103,7 @@ RULES: tuple[Rule, ...] = (
     ("seed", lambda v: not (v.get("uncertainty", True) or v.get("as_published")), "it is for --uncertainty"),
     *(declared_rule(name, *pair) for name, spec in FLAGS.items() for pair in spec.ignored_if.items()),
     (" ".join(Controls._fields), skips_restoration, "--strength is 0"),
-    ("strength adaptive color_fix keep_tones temporal_strength reuse tile_px tile_overlap_px batch precision engine",
+    ("strength adaptive color_fix keep_tones temporal_strength reuse tile_px batch precision engine",
      lambda v: v.get("model") == "none", "--model none only resizes"),
     ("cuts", lambda v: not v.get("interpolate") and ignores_cuts(v), "--temporal is off"),
     ("kind", lambda v: v.get("as_published") and v["kind"] != "png", "--as-published writes PNG"),

@@ -149,7 +149,7 @@ def test_probe_takes_the_options_of_the_model(video):
     )
     assert vivid["model"].startswith("lite-faithful on cpu in float32")
     assert (vivid["output"]["width"], vivid["output"]["height"]) == (32, 48)
-    assert "there is no model 'none'" in run("probe", video, "--model", "none", code=1)
+    assert "there is no model 'absent'" in run("probe", video, "--model", "absent", code=1)
     assert "multiple of 8" in run("probe", video, "--tile", "129", code=2)
 
 
