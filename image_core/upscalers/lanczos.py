@@ -23,7 +23,7 @@ def lanczos(image: ImageArray, size: Size) -> ImageArray:
     result = np.empty_like(image, shape=(*size, 3), order="C")
     for channel in range(3):  # Pillow has RGB of 8 bits only
         plane = Image.fromarray(image[..., channel].astype(np.float32)).resize(size[::-1], Image.Resampling.LANCZOS)
-        result[..., channel] = np.rint(plane).clip(0, np.iinfo(image.dtype).max)
+        result[..., channel] = np.rint(np.asarray(plane)).clip(0, np.iinfo(image.dtype).max)
     return result
 
 

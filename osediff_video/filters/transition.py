@@ -7,7 +7,8 @@ import numpy as np
 from image_core.images import white_of, with_depth
 from osediff_video.filters.yuv import resized, units_of, yuv_of
 from osediff_video.temporal.interpolation.exposure import Exposure, exposure_between
-from osediff_video.temporal.interpolation.flows import analyse, lost_share
+from osediff_video.temporal.interpolation.fallback import lost_in, with_fallback
+from osediff_video.temporal.interpolation.flows import analyse
 from osediff_video.temporal.interpolation.grids import Array
 from osediff_video.temporal.interpolation.mixing import mixed
 from osediff_video.temporal.interpolation.network import Layers, bundled_network
@@ -19,7 +20,7 @@ MOST_PIXELS, LEAST_SIDE, MULTIPLE = 640 * 360, 48, 16
 """Of the working size. In a larger picture fast motion would be out of the search's reach."""
 
 MOST_GAIN, MOST_LOST = 2.0, 0.5
-"""A larger change of contrast is a flash; a larger `lost_share` is a missed cut, or motion that cannot be followed."""
+"""A larger change of contrast is a flash; a larger `Lost.share` is a missed cut, or motion that cannot be followed."""
 
 
 def working_picture(frame: Frame) -> list[Array]:
@@ -40,7 +41,8 @@ class Transition:
     def __init__(self, first: Frame, second: Frame, before: list[Array], after: list[Array]) -> None:
         self.first, self.second, self.exposure = first, second, exposure_between(before[0], after[0])
         self.pair = analyse(before, [rounded(self.exposure.inverse().applied(after[0]), 8), *after[1:]])
-        self.is_followed = 1 / MOST_GAIN < self.exposure.gain < MOST_GAIN and lost_share(self.pair) < MOST_LOST
+        self.lost = lost_in(self.pair)
+        self.is_followed = 1 / MOST_GAIN < self.exposure.gain < MOST_GAIN and self.lost.share < MOST_LOST
 
     def at(self, time: float) -> Frame:
         """Return the nearer frame, with the picture of a time between 0 and 1 if the motion can be followed."""
@@ -48,7 +50,7 @@ class Transition:
         nearer = first if time <= 0.5 else second
         if not self.is_followed:
             return nearer
-        layers = bundled_network()(self.pair, time)
+        layers = with_fallback(bundled_network()(self.pair, time), self.lost, time)
         # both get the brightness of this time, or what only one of them shows would stand out
         exposures = self.exposure.partly(time), self.exposure.inverse().partly(1 - time)
         result = replace(nearer, pixels=mixed_picture(layers, first, second, exposures))

@@ -1,6 +1,6 @@
 """Train the networks of frame interpolation.
 
-python -m train.small_networks.interpolation CLIPS RUN [--samples 4000] [--steps 12000]
+python -m train.small_networks.interpolation CLIPS RUN [--samples 3500] [--steps 11000]
 
 Samples are made from the videos in the folder CLIPS and kept in the folder RUN, 1.1 MB each. The command resumes where
 it stopped, also with more samples or steps. RUN/network.safetensors is the result: it replaces the file of that name in
@@ -112,7 +112,7 @@ def loss_of(networks: Networks, batch: Batch, rng: np.random.Generator) -> Tenso
     edges = sum(errors.diff(dim=axis).abs().mean((1, 2)) for axis in (1, 2))  # ghosts and tears are false edges
     # a warp's gradient reaches a pixel or two; this term tells the selector of better candidates at any distance
     selection = (shares * batch["errors"]).sum(1).mean((1, 2))
-    each = (errors.square() + 4).sqrt().mean((1, 2)) + EDGE_WEIGHT * edges + SELECTION_WEIGHT * selection
+    each = (errors.square() + 16).sqrt().mean((1, 2)) + EDGE_WEIGHT * edges + SELECTION_WEIGHT * selection
     return each.sqrt().mean()  # hopeless samples must not prevail
 
 
@@ -141,7 +141,7 @@ def samples_of(folder: Path, run: Path, count: int) -> list[dict[str, Array]]:
         if not path.is_file():
             rng = np.random.default_rng(number)
             with replacing(path) as part:
-                save_file(sample(clips[rng.choice(len(clips), p=chances)], clips, rng), part)
+                save_file(sample(clips[rng.choice(len(clips), p=chances)], clips, rng, number % 3 == 0), part)
     return [load_file(path) for path in paths]
 
 
@@ -176,8 +176,8 @@ def main(words: Sequence[str] | None = None) -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     for name in ("clips", "run"):
         parser.add_argument(name, type=Path)
-    parser.add_argument("--samples", type=int, default=4000)
-    parser.add_argument("--steps", type=int, default=12000)
+    parser.add_argument("--samples", type=int, default=3500)
+    parser.add_argument("--steps", type=int, default=11000)
     arguments = parser.parse_args(words)
     if min(arguments.samples, arguments.steps) < 1:
         parser.error("--samples and --steps must be 1 or more")

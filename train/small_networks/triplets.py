@@ -47,9 +47,9 @@ def decoded(video: Path, cache: Path) -> Array:
     return np.load(path, mmap_mode="r")
 
 
-def sample(clip: Array, clips: Sequence[Array], rng: Generator) -> dict[str, Array]:
+def sample(clip: Array, clips: Sequence[Array], rng: Generator, is_busy: bool) -> dict[str, Array]:
     """Return the networks' inputs and the true picture. errors: of each candidate, in 8-bit code values."""
-    frames, time = triplet(clip, clips, rng)
+    frames, time = triplet(clip, clips, rng, is_busy)
     first, truth, second = ([y, halved(u), halved(v)] for y, u, v in map(cv2.split, frames))
     pair, errors = analyse(first, second), []
     motions, wanted = candidates(pair, time), cv2.merge([halved(truth[0]), truth[1], truth[2], truth[2]])
@@ -68,15 +68,15 @@ def sample(clip: Array, clips: Sequence[Array], rng: Generator) -> dict[str, Arr
     }
 
 
-def triplet(clip: Array, clips: Sequence[Array], rng: Generator) -> tuple[list[Array], float]:
-    """Return three pictures, and the time of the middle one from 0 to 1."""
+def triplet(clip: Array, clips: Sequence[Array], rng: Generator, is_busy: bool) -> tuple[list[Array], float]:
+    """Return three pictures, and the time of the middle one from 0 to 1. is_busy: many small figures over a still."""
     gap = int(rng.choice([2, 2, 2, 3, 4, 5, LONGEST_GAP]))
     start, step = int(rng.integers(len(clip) - gap)), int(rng.integers(1, gap))
     time = step / gap
-    real = steadied(filmed([clip[start + i] for i in (0, step, gap)], time, rng), time)
+    real = None if is_busy else steadied(filmed([clip[start + i] for i in (0, step, gap)], time, rng), time)
     frames = real or filmed([clip[start]] * 3, time, rng)
-    for _ in range(rng.choice([0, 0, 1, 2, 3]) if real else rng.integers(2, 5)):
-        draw_figure(frames, time, clips, rng)
+    for _ in range(rng.choice([0, 0, 1, 2, 3]) if real else rng.integers(2, 5) + 3 * is_busy):
+        draw_figure(frames, time, clips, rng, (0.25, 0.7) if is_busy else (0.4, 1.2))
     if rng.random() < 0.2:
         draw_caption(frames, rng)
     frames = degraded(frames, rng)
@@ -112,9 +112,11 @@ def steadied(frames: list[Array], time: float) -> list[Array] | None:
     return frames
 
 
-def draw_figure(frames: list[Array], time: float, clips: Sequence[Array], rng: Generator) -> None:
+def draw_figure(
+    frames: list[Array], time: float, clips: Sequence[Array], rng: Generator, sizes: tuple[float, float]
+) -> None:
     """Draw a body with limbs that swing from it or from each other, and sometimes a ball."""
-    speed, size = rng.choice([3, 7, 12, 18]), rng.uniform(0.4, 1.2)
+    speed, size = rng.choice([3, 7, 12, 18]), rng.uniform(*sizes)
     joints = [(rng.uniform((0, 0), (WIDTH, HEIGHT)), rng.normal(0, speed, 2) * (1, 0.6))]
     shutter = rng.choice([0, 0.1, 0.25])
     for part in range(rng.integers(1, 7)):
@@ -122,7 +124,8 @@ def draw_figure(frames: list[Array], time: float, clips: Sequence[Array], rng: G
         long, wide = size * rng.uniform(20, 55), size * (rng.uniform(3, 14) if part else rng.uniform(12, 45))
         turn = rng.normal(0, speed / (40 if part else 150))
         if part and rng.random() < 0.15:
-            long, velocity = wide, rng.normal(0, 1.6 * speed, 2)
+            long = wide = rng.uniform(3, 14)
+            velocity = rng.normal(0, 1.6 * speed, 2)
         axes = np.array([[np.cos(angle), -np.sin(angle)], [np.sin(angle), np.cos(angle)]])
         change = np.array([[0, -turn], [turn, 0]]) + rng.normal(0, speed / 200, (2, 2))
         reach, pivot = axes[:, 0] * 1.6 * long, np.array([SPRITE_PX / 2 - 0.8 * long, SPRITE_PX / 2])
@@ -136,7 +139,7 @@ def draw_figure(frames: list[Array], time: float, clips: Sequence[Array], rng: G
 
 def sprite(clips: Sequence[Array], long: float, wide: float, blur: Array, rng: Generator) -> Array:
     """Return an uneven ellipse with the texture of some clip and with motion blur, as YUV and alpha."""
-    picture = clips[rng.integers(len(clips))][0]
+    picture = clips[int(rng.integers(len(clips)))][0]
     top, left = (rng.integers(side - SPRITE_PX) for side in picture.shape[:2])
     texture, contrast = picture[top : top + SPRITE_PX, left : left + SPRITE_PX], rng.choice([0.15, 0.4, 1])
     colour = np.array([rng.uniform(20, 230), *rng.normal(128, 12, 2)]) - contrast * np.array(cv2.mean(texture)[:3])

@@ -7,7 +7,7 @@ import numpy as np
 from numpy.lib.stride_tricks import sliding_window_view
 
 from osediff_video.temporal.coarse_flow import coarse_flow
-from osediff_video.temporal.interpolation.grids import CELL_PX, Array, displaced, halved, length, positions, sampled
+from osediff_video.temporal.interpolation.grids import CELL_PX, Array, displaced, halved, positions, sampled
 
 REACH_X, REACH_Y = 12, 8
 """How many cells block matching searches around the camera's motion."""
@@ -69,9 +69,6 @@ def flows(own: Pyramid, other: Pyramid) -> Flows:
     coarse = 2 * cv2.merge([halved(part) for part in coarse_flow(*lumas)])
     background = surroundings(coarse)
     matched = best_of(own, other, [coarse, fine, background, searched(own, other, background)])
-    refinement = cv2.VariationalRefinement.create()
-    refinement.setFixedPointIterations(2)
-    matched = CELL_PX * refinement.calc(halved(lumas[0]), halved(lumas[1]), matched / CELL_PX)
     evidence = cv2.merge([matched, cost_of(own, other, matched), cost_of(own, other, background)])
     return Flows(fine, coarse, matched, background, evidence)
 
@@ -111,7 +108,7 @@ def best_of(own: Pyramid, other: Pyramid, fields: list[Array]) -> Array:
         attempt(flow)
     for step in NEIGHBOURS:
         attempt(np.roll(best, step, (1, 0)))
-    return median(best, 5)
+    return median(best, 3)
 
 
 def searched(own: Pyramid, other: Pyramid, background: Array) -> Array:
@@ -138,14 +135,3 @@ def searched(own: Pyramid, other: Pyramid, background: Array) -> Array:
 def luma_and_hue(picture: Array) -> tuple[Array, Array]:
     y, u, v, _ = cv2.split(picture)
     return y, cv2.addWeighted(u, -1.5, v, 1.5, 128)
-
-
-def lost_share(pair: Pair) -> float:
-    """Return the share of the picture's edges that have no match which both directions agree on."""
-    shares = []
-    for picture, own, other in ((pair.first, pair.forward, pair.backward), (pair.second, pair.backward, pair.forward)):
-        edges = np.minimum(cv2.morphologyEx(picture.cells[..., 0], cv2.MORPH_GRADIENT, np.ones((3, 3))), 24)
-        x, y, *_ = cv2.split(sampled(other.evidence, displaced(own.matched, 1 / CELL_PX)))
-        is_lost = (length(own.matched + cv2.merge([x, y])) > 2 * CELL_PX) & (own.evidence[..., 2] > 4)
-        shares.append(edges[is_lost].sum() / (edges.sum() + 0.1 * edges.size))
-    return float(max(shares))

@@ -12,18 +12,24 @@ from image_core.backends.kernel.usable import shared_binding
 from osediff_video.temporal.interpolation.grids import CELL_PX, Array, displaced
 from osediff_video.temporal.interpolation.network import Layers
 
+LEAST_PX = 0.08
+"""Smaller offsets are noise. Without them a still background stays sharp, and the kernel warps it faster."""
+
 
 def mixed(layers: Layers, firsts: Sequence[Array], seconds: Sequence[Array]) -> list[Array]:
     """Return the mixture of each pair of planes. All are float32 of one shape, (H, W) or (H, W, 3)."""
     (height, width), (offsets, weights) = firsts[0].shape[:2], layers
     scales = width / (CELL_PX * offsets.shape[3]), height / (CELL_PX * offsets.shape[2])
-    motion = np.zeros((3, weights.shape[1], width), np.float32)
-    results, total = [plane.copy() for plane in seconds], weights[-1].copy()
-    for layer in reversed(range(len(weights) - 1)):  # the unmoved layers first
+    motion = np.empty((3, weights.shape[1], width), np.float32)
+    total = weights[-2] + weights[-1]  # of the unmoved layers
+    share = cv2.resize(weights[-1] / total, (width, height)).reshape(height, width, *[1] * (firsts[0].ndim - 2))
+    results = [(second - first) * share + first for first, second in zip(firsts, seconds, strict=True)]
+    for layer in range(len(offsets)):
         total += weights[layer]
         cv2.resize(weights[layer] / total, motion.shape[:0:-1], motion[2])
-        for axis, scale in enumerate(scales if layer < len(offsets) else ()):
-            cv2.resize(offsets[layer, axis] * scale, motion.shape[:0:-1], motion[axis])
+        for axis, scale in enumerate(scales):
+            moved = offsets[layer, axis] * scale
+            cv2.resize(moved * (abs(moved) > LEAST_PX), motion.shape[:0:-1], motion[axis])
         for plane, result in zip(seconds if layer % 2 else firsts, results, strict=True):
             mix_into(result, plane, motion)
     return results
