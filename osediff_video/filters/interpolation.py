@@ -26,6 +26,9 @@ BRIDGED_S, MOST_BRIDGED = 0.135, 6
 PAUSE_FRAMES, PAUSE_S = 2.5, (0.2, 0.55)
 """A frame that lasts longer than so many usual ones, within these limits, is a pause."""
 
+REFINED = Change(energy=0.02, peak=0.15)
+"""A codec goes on refining a picture in its duplicates, by up to these shares of the change that led to it."""
+
 CODEC_NOISE = 1
 START = Change(np.inf, 255)
 
@@ -145,7 +148,9 @@ def change_of(before: list[Array], after: list[Array]) -> Change:
 
 def is_duplicate(change: Change, motion: Change) -> bool:
     """Return whether a change is only noise beside that of a neighbour. Steady motion never is, however slow."""
-    return change.peak <= HELD_PEAK and change.energy < HELD_SHARE * motion.energy
+    if change.peak <= HELD_PEAK:
+        return change.energy < HELD_SHARE * motion.energy
+    return change.peak < REFINED.peak * motion.peak and change.energy < REFINED.energy * motion.energy
 
 
 def duplicates_around(window: Window, index: int, most: int) -> tuple[int, int]:

@@ -140,6 +140,17 @@ def test_compressed_duplicates_are_bridged(repeats, tmp_path):
     assert shifts == [2 * min(number, 4 * repeats) for number in range(5 * repeats)]
 
 
+def test_a_duplicate_that_the_codec_refines_is_bridged(tmp_path):
+    images = [np.full((48, 64, 3), 30, np.uint8) for _ in range(6)]
+    for number, image in enumerate(images):
+        image[16:32, 10 + number // 2 * 8 :][:, :20] = 220
+    images[3][:8, :8] += 20
+    frames = read(interpolated(clip(tmp_path / "in.mkv", images), "1x"))
+    assert [(frame.image[24, :, 1] > 125).argmax() for frame in frames] == pytest.approx(
+        [10, 14, 18, 22, 26, 26], abs=1
+    )
+
+
 def test_a_pause_and_a_slide_stay_still(tmp_path):
     source = clip(tmp_path / "in.mkv", [pan(shift) for shift in (0, 2, *[4] * 6, *[6] * 6, 8, 10)])
     before, after = lumas(source), lumas(interpolated(source, "2x", cuts="off"))
