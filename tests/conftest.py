@@ -10,6 +10,9 @@ from importlib.util import find_spec
 from pathlib import Path
 
 os.environ.setdefault("HF_HUB_OFFLINE", "1")
+# the test processes fill the cores already, and these libraries' threads spin while they wait for one
+os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")
+os.environ.setdefault("OPENCV_FOR_THREADS_NUM", "1")
 if os.environ.pop("PYTHONDONTWRITEBYTECODE", None):  # else each process compiles the package and the tests anew
     sys.dont_write_bytecode = False
 
