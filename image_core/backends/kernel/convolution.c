@@ -123,11 +123,12 @@ INLINE void finish_tile(const float *sums, int height, int width, int outputs, c
     int rows = height - at.top < RESULTS ? height - at.top : RESULTS;
     int columns = width - at.left < RESULTS ? width - at.left : RESULTS;
     ptrdiff_t place = (at.origin + (ptrdiff_t)at.top * width + at.left) * outputs, row = (ptrdiff_t)width * outputs;
-    int is_usual = rows == RESULTS && columns == RESULTS && (outputs == 48 || outputs == 64);
+    int is_usual = rows == RESULTS && columns == RESULTS && (outputs <= 32 || outputs == 48 || outputs == 64);
 #define WHOLE(activation, added) finish(sums, outputs, bias, activation, added, output + place, row, RESULTS, RESULTS)
     if (is_usual && activation == PRELU && !added) WHOLE(PRELU, 0);
     else if (is_usual && activation == SILU && !added) WHOLE(SILU, 0);
     else if (is_usual && activation == GATE && added) WHOLE(GATE, added + place);
+    else if (is_usual && activation == LINEAR && added) WHOLE(LINEAR, added + place);
     else finish(sums, outputs, bias, activation, added ? added + place : 0, output + place, row, rows, columns);
 }
 
@@ -181,6 +182,8 @@ void convolve(const float *image, int height, int width, int inputs, int outputs
     else if (inputs == 32 && outputs == 32) AS(32, 32);
     else if (inputs == 32 && outputs == 48) AS(32, 48);
     else if (inputs == 48 && outputs == 32) AS(48, 32);
+    else if (inputs == 16 && outputs == 32) AS(16, 32);
+    else if (inputs == 32 && outputs == 16) AS(32, 16);
     else AS(inputs, outputs);
 }
 
