@@ -82,7 +82,7 @@ def check_models() -> list[str]:
         except OseDiffError as error:
             problems.append(str(error))
     try:
-        large, small = (model_for_factor("auto", factor, UpscaleOptions(), report=say) for factor in (4, 2))
+        large, small = (model_for_factor("auto", factor, UpscaleOptions()) for factor in (4, 2))
         write(f"{'--model auto':24} {choose_model(large)}")
         if small != large:
             write(f"{'--model auto, up to x3':24} {choose_model(small)}")

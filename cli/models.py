@@ -67,7 +67,7 @@ def list_models() -> None:
 def show(name: str) -> None:
     """Show the model card of NAME: data, recipe, measurements, limits."""
     from image_core.community.catalogue import entries
-    from image_core.models.catalogue import find_model, usable_names
+    from image_core.models.catalogue import find_model, needs_torch, usable_names
 
     if name not in usable_names() and (entry := entries().get(name)):
         for line in _lines(
@@ -86,7 +86,7 @@ def show(name: str) -> None:
         facts["in place of auto"] = " ".join(f"--{name} {value:g}" for name, value in config.defaults.items())
     facts |= {
         "precision": config.precision,
-        "needs PyTorch": "yes" if bundle.kind.needs_torch else "not on a CPU",
+        "needs PyTorch": "yes" if needs_torch(bundle) else "not on a CPU",
     }
     if config.timestep:
         facts |= {"timestep": config.timestep}
@@ -134,7 +134,7 @@ def pull(name: str, tagger: bool, offline: bool, output: Path | None, merge: boo
     target = output or models_folder() / (entry.name if entry else name)
     if entry and (tagger or merge or prompts):
         raise click.UsageError(f"--tagger, --merge and --prompt are for sd21; leave them out for {name}")
-    if entry or name in KNOWN:
+    if (entry and entry.needs_torch) or name in KNOWN:
         require_torch(f"the model {name}")
     try:
         if entry:

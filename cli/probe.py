@@ -65,7 +65,7 @@ def probe(
         return measure(Order(source, target, images.scale, how, options), images, loading) if estimate else {}
 
     def chosen_for(plan: "VideoPlan | ImagePlan") -> "Choice":
-        name = model_for_factor(model, factor_of(plan), images, device, precision, engine, say)
+        name = model_for_factor(model, factor_of(plan), images, device, precision, engine)
         return choose_model(name, device, precision, engine=engine, fast=images.fast)
 
     # a model or device that cannot be used is reported before the source is read

@@ -14,9 +14,9 @@ from torch.nn import functional as F
 
 from image_core.backends.bicubic import upsample
 from image_core.device.transfer import upload
-from image_core.images import AnyImage, ImageArray, dequantize, quantize, to_images, to_tensor, white_of
+from image_core.images import ImageArray, dequantize, quantize, white_of
 from image_core.local_strength.degradation import smooth
-from image_core.plane_fixes import BISECTIONS, TONE_BLOCK_PX, WAVELET_LEVELS
+from image_core.plane_fixes import BISECTIONS, TONE_BLOCK_PX, WAVELET_LEVELS, ColorStats
 
 EPSILON = 4e-5
 """On variances: 1e-5 in the published code, which works on [0, 1]; twice the range is four times the variance."""
@@ -27,16 +27,6 @@ class Statistics(NamedTuple):
 
     mean: Tensor
     std: Tensor
-
-
-class ColorStats(NamedTuple):
-    """Hold how statistics change before an image is given them, by channel.
-
-    shift: in parts of white. gain: a factor.
-    """
-
-    shift: tuple[float, ...]
-    gain: tuple[float, ...]
 
 
 def fix_colors(
@@ -54,13 +44,10 @@ def fix_colors(
 
 
 @torch.inference_mode()
-def with_tones_of(source: ImageArray, result: AnyImage) -> AnyImage:
+def with_tones_of(source: ImageArray, result: Tensor) -> Tensor:
     """Return a result with the tones of the image it was made of, both in integer code values."""
-    size = result.shape[0], result.shape[1]
-    if isinstance(result, Tensor):
-        reference = upsample(upload([source], result.device), size)
-        return quantize(keep_tones(dequantize(result[None]), reference), white_of(result))[0]
-    return to_images(keep_tones(to_tensor([result]), upsample([source], size)), result.dtype)[0]
+    reference = upsample(upload([source], result.device), (result.shape[0], result.shape[1]))
+    return quantize(keep_tones(dequantize(result[None]), reference), white_of(result))[0]
 
 
 def channel_statistics(image: Tensor, epsilon: float = EPSILON) -> Statistics:

@@ -17,6 +17,11 @@ if TYPE_CHECKING:
 LATENT_PX = 8
 """Pixels along each side of one latent position."""
 
+MIN_IMAGE_PX = 64
+"""Less is padded: a network that halves its grid thrice needs 8 positions a side."""
+
+LUMA = np.array([0.299, 0.587, 0.114], np.float32)
+
 STRIP_PX = 1 << 16
 """Pixels of a large image that are worked on at once where steps follow each other: what lies between them stays in the
 CPU's cache, and no second image of float32 is needed."""
@@ -169,10 +174,14 @@ def crop(tensor: "Tensor", height: int, width: int) -> "Tensor":
     return tensor[..., :height, :width]
 
 
+def luma_of(image: NDArray[Any]) -> NDArray[np.float32]:
+    return LUMA[0] * image[..., 0] + LUMA[1] * image[..., 1] + LUMA[2] * image[..., 2]
+
+
 def grey_as(source: ImageArray, result: ImageArray) -> ImageArray:
     """Return the luma of an RGB result in all channels where the source is exactly grey, else the result."""
     if not (np.array_equal(source[..., 0], source[..., 1]) and np.array_equal(source[..., 1], source[..., 2])):
         return result
-    luma = np.rint(result @ np.array([0.299, 0.587, 0.114], np.float32)).astype(result.dtype)
+    luma = np.rint(result @ LUMA).astype(result.dtype)
     grey: ImageArray = np.repeat(luma[..., None], 3, 2)
     return grey

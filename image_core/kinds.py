@@ -30,7 +30,7 @@ class Kind:
     module: its `load(spec)` returns the `Upscaler`. autoencoder: the value of that key in `bundle.json`.
     networks: each is NAME.json and NAME.safetensors. frozen: those that training and mixing leave alone.
     is_diffusion: it has a latent and a prompt. is_large: it generates texture, and needs a GPU to be practical.
-    has_backends: the kernel and Vulkan run all of it. needs_torch: also where the kernel runs it.
+    has_backends: the kernel and Vulkan run all of it. needs_torch: some of its models do on a CPU too.
     precision: the default of its bundles. is_folder: False for a single file without a `bundle.json`.
     guarded: the fidelity guard is on by default.
     """
@@ -65,8 +65,8 @@ KINDS = {
     ),
     LITE: Kind(ONE_STEP, "lite", GENERATOR, is_diffusion=True, has_backends=True),
     CASCADE: Kind(
-        ONE_STEP, "lite", (*GENERATOR, "network"), ("network", "restoration"), is_diffusion=True, has_backends=True,
-        guarded=True,
+        "image_core.upscalers.kernel_cascade", "lite", (*GENERATOR, "network"), ("network", "restoration"),
+        is_diffusion=True, has_backends=True, guarded=True,
     ),
     STABLE_DIFFUSION: Kind(ONE_STEP, "kl", GENERATOR, is_diffusion=True, is_large=True),
     COMMUNITY: Kind("image_core.upscalers.community", "none", (), is_folder=False),

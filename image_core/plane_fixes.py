@@ -5,6 +5,7 @@ compute the same on tensors. No sum goes through BLAS, whose rounding depends on
 """
 
 from functools import lru_cache
+from typing import NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
@@ -22,6 +23,16 @@ WAVELET_LEVELS, WINDOW_PX = 5, 17
 BLURRED_BELOW, BLURRED_OCTAVES = -0.25, 1.25
 NOISY_ABOVE, NOISY_OCTAVES = 1.5, 1.0
 LEAST_VARIANCE = 1e-5 * 255**2
+
+
+class ColorStats(NamedTuple):
+    """Hold how statistics change before an image is given them, by channel.
+
+    shift: in parts of white. gain: a factor.
+    """
+
+    shift: tuple[float, ...]
+    gain: tuple[float, ...]
 
 
 def degradation(luma: Floats) -> Floats:

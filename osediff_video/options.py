@@ -192,10 +192,10 @@ class VideoOptions:
         "and remove ghosts of moving objects.", unset="with the lite models, best and --prefilter lite-x2",
         label="Fidelity guard", group=RESTORATION, per_scene=True, before=False,
     )
-    detail_every: int | Literal["auto"] = option(
-        1, help="Run the model on every Nth frame only, and carry its detail to the others along the optical flow: "
-        "faster. auto takes every fourth, and more in fast motion. Not for the x2 models.",
-        range=(1, 8), group=TEMPORAL, rare=True,
+    detail_every: int | Literal["auto"] | None = option(
+        None, help="Run the model on every Nth frame only, and carry its detail to the others along the optical flow: "
+        "faster. auto follows the motion. Not for the x2 models.", unset="auto with lite and best on a CPU, else 1",
+        range=(1, 8), group=TEMPORAL, rare=True, before=1,
     )
     interpolate: str | None = option(
         None, help="Raise the frame rate by a factor or to a rate, up to 240 fps, with frames computed from the "
@@ -206,9 +206,9 @@ class VideoOptions:
     # fmt: on
 
     @property
-    def detail_interval(self) -> int:
-        """Return the longest distance between two frames that the model runs on."""
-        return 4 if self.detail_every == "auto" else self.detail_every
+    def can_carry_detail(self) -> bool:
+        """Return whether no option needs the model on every frame, or the temporal blend."""
+        return self.temporal == "pixel" and self.flow == "dis" and not (self.realtime or self.uncertainty)
 
     @property
     def detects_as_before(self) -> bool:
@@ -217,15 +217,15 @@ class VideoOptions:
 
     @property
     def needs_torch(self) -> bool:
-        """Return whether these settings need PyTorch with any model: single frames, or optical flow by RAFT."""
-        return self.fuse is False or self.flow != "dis"
+        """Return whether these settings need PyTorch with any model."""
+        return bool(torch_settings(self))
 
     def __post_init__(self) -> None:
         check_options(self)
         if self.fuse and (self.temporal == "off" or self.realtime):
             raise ValueError("fuse needs the optical flow of the temporal blend, and more time than realtime has")
-        if self.detail_every != 1 and (self.temporal != "pixel" or self.realtime or self.uncertainty):
-            raise ValueError("detail_every works only with temporal pixel, and without realtime and uncertainty")
+        if self.detail_every not in (None, 1) and not self.can_carry_detail:
+            raise ValueError("detail_every needs temporal pixel and flow dis, without realtime and uncertainty")
         if not 0 < self.fps <= 1000:
             raise ValueError(f"fps must be above 0, up to 1000, got {float(self.fps):g}")
         Draws(self.draws, self.seed)
@@ -277,7 +277,6 @@ def torch_settings(options: VideoOptions) -> list[str]:
     given = {
         "--temporal latent": options.temporal == "latent",
         "--uncertainty": options.uncertainty,
-        "--no-fuse": options.fuse is False and options.temporal != "off",
         "--flow with RAFT": options.flow != "dis" and options.temporal != "off",
     }
     return [flag for flag, is_given in given.items() if is_given]

@@ -46,8 +46,8 @@ import json, sys
 import numpy
 from cli.main import cli
 from osediff_video import upscale_image
-assert upscale_image(numpy.zeros((24, 32, 3), numpy.uint8), model="lite").shape == (96, 128, 3)
-cli(["upscale", "-", "--scale", "2", "-o", "-"], standalone_mode=False)
+assert upscale_image(numpy.zeros((24, 32, 3), numpy.uint8), model="lite", device="cpu").shape == (96, 128, 3)
+cli(["upscale", "-", "--scale", "2", "-o", "-", "--model", "lite", "--device", "cpu"], standalone_mode=False)
 print(json.dumps(sorted(sys.modules)), file=sys.stderr)
 """
 
@@ -59,7 +59,7 @@ def test_the_embedded_model_runs_between_pipes_without_the_libraries_of_large_on
     with source.open("rb") as file:
         done = subprocess.run([sys.executable, "-c", EMBEDDED], stdin=file, capture_output=True, check=True)
     modules = set(json.loads(done.stderr.splitlines()[-1]))
-    assert "torch" in modules and not modules & UNUSED
+    assert not modules & (UNUSED | {"torch"})
     (tmp_path / "out.mkv").write_bytes(done.stdout)
     facts = probe(tmp_path / "out.mkv")
     assert (facts.width, facts.height) == (48, 32) and read_times(tmp_path / "out.mkv") == read_times(source)

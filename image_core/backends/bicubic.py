@@ -16,7 +16,7 @@ from torch import Tensor
 from torch.nn import functional as F
 
 from image_core.backends.kernel.conversion import to_tensor_with_kernel
-from image_core.backends.kernel.resampling import Filter, filtered
+from image_core.backends.kernel.resampling import bicubic, cubic
 from image_core.backends.kernel.usable import kernel
 from image_core.images import ImageArray, peak, resize_bicubic, white_of
 
@@ -37,21 +37,9 @@ def upsample(images: Sequence[ImageArray] | Tensor, size: tuple[int, int]) -> Te
 
 def stretched(images: Sequence[ImageArray], size: tuple[int, int]) -> Tensor:
     """Do as `upsample` with images of 16 bits that grow, by the kernel's filter, without rounding."""
-    rows, columns = images[0].shape[:2]
-    down, across = bicubic_filter(rows, size[0], 1), bicubic_filter(columns, size[1], 3)
-    results = [filtered(image.reshape(rows, -1), down, across, 2 / 65535, None) for image in images]
+    results = [bicubic(image, size, 2 / 65535) for image in images]
     values = torch.from_numpy(np.stack(results) if len(results) > 1 else results[0])
     return values.view(-1, *size, 3).sub_(1).clamp_(-1, 1).permute(0, 3, 1, 2)
-
-
-@functools.lru_cache(maxsize=8)
-def bicubic_filter(source: int, target: int, channels: int) -> Filter:
-    """Return the weights of `taps` for an axis along which the samples of so many channels alternate."""
-    indices, whole = taps(source, target)
-    weights = np.zeros((target, 4 * channels), np.float32)
-    np.add.at(weights, (np.arange(target)[:, None], channels * (indices - indices[:, :1])), whole / ONE)
-    starts = (channels * indices[:, :1] + np.arange(channels)).ravel()
-    return Filter(starts.astype(np.int32), weights.repeat(channels, 0), is_shift=False)
 
 
 def resize_with_kernel(image: ImageArray, height: int, width: int) -> ImageArray:
@@ -129,11 +117,3 @@ def weights(source: int, target: int, device: torch.device) -> tuple[Tensor, Ten
 def in_whole_numbers(weight: NDArray[np.float64]) -> NDArray[np.float64]:
     """Return weights, a column for each output pixel, as shares of `ONE`."""
     return np.trunc(np.copysign(0.5, weight) + weight / weight.sum(0) * ONE)
-
-
-def cubic(distance: NDArray[np.float64]) -> NDArray[np.float64]:
-    """Return Pillow's bicubic filter, with a = -0.5."""
-    x, a = np.abs(distance), -0.5
-    near = ((a + 2) * x - (a + 3)) * x * x + 1
-    far = (((x - 5) * x + 8) * x - 4) * a
-    return np.where(x < 1, near, np.where(x < 2, far, 0.0))

@@ -7,6 +7,9 @@ from pathlib import Path
 from typing import Any
 
 FILE = Path(__file__).with_name("catalogue.toml")
+COMPACT_ARCHITECTURE = "RealESRGAN Compact"
+"""As a model card names it."""
+
 MAIN, WEAK_DENOISE = "model", "weak-denoise"
 """The sets of weights that a model can have. `--denoise` interpolates from the second (0) to the first (1)."""
 
@@ -53,6 +56,10 @@ class Entry:
     @property
     def download_bytes(self) -> int:
         return sum(file.download_bytes for file in self.files.values())
+
+    @property
+    def needs_torch(self) -> bool:
+        return self.architecture != "Compact"
 
     @property
     def terms(self) -> str:

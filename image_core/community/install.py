@@ -7,14 +7,15 @@ from dataclasses import asdict
 from pathlib import Path
 
 from filelock import FileLock, Timeout
-from safetensors.torch import save_file
+from safetensors.numpy import save
 
 from image_core.bundle import WITHOUT_DIFFUSION, Bundle, BundleConfig, new_bundle, write_config
 from image_core.community.catalogue import MAIN, WEAK_DENOISE, Entry
+from image_core.community.compact_weights import read_compact
 from image_core.community.download import fetch_all
-from image_core.community.torch_network import TorchNetwork, read_state
 from image_core.errors import DownloadError
 from image_core.kinds import PULLED
+from image_core.models.community import read_network
 from image_core.models.downloads import downloads_folder, pulled_before
 
 
@@ -45,8 +46,7 @@ def install(
 
 def write_bundle(entry: Entry, files: dict[str, Path], out: Path) -> Bundle:
     """Store the weights as safetensors, so that no pickle is read again, each beside the record of its download."""
-    states = {role: read_state(path) for role, path in files.items()}
-    network = TorchNetwork(states[MAIN], str(files[MAIN]))
+    network = read_network(files[MAIN])
     about = {"title": entry.title, "author": entry.author, "page": entry.page, "architecture": network.architecture}
     config = BundleConfig(
         name=entry.name,
@@ -63,8 +63,18 @@ def write_bundle(entry: Entry, files: dict[str, Path], out: Path) -> Bundle:
         **WITHOUT_DIFFUSION,
     )
     with new_bundle(out) as part:
-        for role, state in states.items():
-            save_file({key: value.contiguous().clone() for key, value in state.items()}, part / f"{role}.safetensors")
+        for role, path in files.items():
+            (part / f"{role}.safetensors").write_bytes(as_safetensors(path))
             (part / f"{role}.json").write_text(json.dumps(asdict(entry.files[role]), indent=1), encoding="utf-8")
         config = write_config(part, config)
     return Bundle(out, config)
+
+
+def as_safetensors(path: Path) -> bytes:
+    if compact := read_compact(path):
+        return save(compact.arrays)
+    import safetensors.torch
+
+    from image_core.community.torch_network import read_state
+
+    return safetensors.torch.save({key: value.contiguous().clone() for key, value in read_state(path).items()})

@@ -11,7 +11,9 @@ from torch import Tensor, nn
 
 from image_core.architecture import first_line
 from image_core.backends.kernel.feedforward import Conv
+from image_core.community.catalogue import COMPACT_ARCHITECTURE
 from image_core.community.compact_network import compact_of
+from image_core.community.compact_weights import PROBE_PX
 from image_core.device.installation import import_complaint
 from image_core.errors import CheckpointError, ModelNotFoundError
 from image_core.storage.tensors import is_finite, is_safetensors, plain_tensors, read_safetensors, read_torch
@@ -22,8 +24,8 @@ BYTES_PER_PIXEL = {"convolutions": 850, "attention": 3000}
 X1_MEMORY = 4
 """An x1 network computes every layer at the size of its output."""
 
-PROBE_PX, TOLERANCE = 64, 1e-3
-"""The kernel takes over a network once it gives the same image of this size, to a quarter of an 8-bit code value."""
+TOLERANCE = 1e-3
+"""The kernel takes over a network once it gives the same test image, to a quarter of an 8-bit code value."""
 
 
 class TorchNetwork:
@@ -39,7 +41,7 @@ class TorchNetwork:
         self.module: nn.Module
         if compact := compact_of(state):
             self.descriptor = self.module = compact
-            self.scale, self.architecture, self.supports_half = compact.scale, "RealESRGAN Compact", True
+            self.scale, self.architecture, self.supports_half = compact.scale, COMPACT_ARCHITECTURE, True
         else:
             self.descriptor = found = recognised(state, where)
             self.module, self.scale = found.model, found.scale

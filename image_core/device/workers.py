@@ -111,6 +111,10 @@ class Workers:
                 pool.shutdown()
             THREADS.leave()
 
+    def threads_of_call(self) -> int:
+        """Return how many threads one call may use now."""
+        return self.threads if self.is_active else THREADS.cores()
+
     def set_threads(self) -> None:
         """Let the calling thread, which is none of the workers, compute as they do while they are active."""
         if self.is_active:

@@ -20,11 +20,10 @@ from torch import Tensor
 from torch.nn import functional as F
 
 from image_core.autoencoder import LATENT_PX
-from image_core.images import ImageArray, pad_to_multiple, to_tensor
+from image_core.images import MIN_IMAGE_PX, ImageArray, pad_to_multiple, to_tensor
 from image_core.options import UpscaleOptions
 from image_core.plane_fixes import BLURRED_BELOW, BLURRED_OCTAVES, NOISY_ABOVE, NOISY_OCTAVES, WINDOW_PX
 
-MIN_IMAGE_PX = 64  # less is padded: a network that halves its grid thrice needs 8 positions a side
 HALF_LEVEL = 0.5 * 2 / 255
 
 

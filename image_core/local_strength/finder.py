@@ -2,23 +2,14 @@
 
 import functools
 from pathlib import Path
-from typing import NamedTuple
 
 import torch
 from torch import Tensor, nn
 from torch.nn import functional as F
 
 from image_core.images import pad_to_multiple
+from image_core.local_strength.settings import CELL_PX, FAINT, WIDTH, Shape
 from image_core.storage.tensors import read_safetensors
-
-CELL_PX, WIDTH, FAINT = 4, 16, 0.03
-
-
-class Shape(NamedTuple):
-    """Hold how many planes a finder looks at, and how many cells far each of its later layers reaches."""
-
-    planes: int
-    reaches: tuple[int, ...]
 
 
 class Finder(nn.Module):

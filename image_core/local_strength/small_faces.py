@@ -3,19 +3,15 @@
 The network learns in train/small_networks/small_faces.py.
 """
 
-from pathlib import Path
-
 import torch
 from torch import Tensor
 from torch.nn import functional as F
 
 from image_core.local_strength.degradation import luma_of
-from image_core.local_strength.finder import Shape, finder
+from image_core.local_strength.finder import finder
+from image_core.local_strength.settings import FACES
 
-WEIGHTS, SHAPE = Path(__file__).with_suffix(".safetensors"), Shape(3, (1, 1, 1))
-
-DOUBTFUL, SURE = -1.0, 1.0
-"""The logarithm of the odds from which a face counts at all, and in full: far apart, or it would blink in a video."""
+WEIGHTS, SHAPE, DOUBTFUL, SURE = FACES
 
 
 def luma_and_tints(image: Tensor) -> Tensor:

@@ -4,17 +4,13 @@ What can be read there are grey levels, which a model sharpens into other letter
 finds them; it learns in train/small_networks/small_print.py.
 """
 
-from pathlib import Path
-
 from torch import Tensor
 
 from image_core.local_strength.degradation import luma_of
-from image_core.local_strength.finder import Shape, finder
+from image_core.local_strength.finder import finder
+from image_core.local_strength.settings import TEXT
 
-WEIGHTS, SHAPE = Path(__file__).with_suffix(".safetensors"), Shape(1, (1, 2, 1, 2))
-
-DOUBTFUL, SURE = 0.6, 0.9
-"""How likely print has to be to count at all, and in full."""
+WEIGHTS, SHAPE, DOUBTFUL, SURE = TEXT
 
 
 def small_print(image: Tensor) -> Tensor:

@@ -2,19 +2,14 @@
 
 from collections.abc import Sequence
 
-import numpy as np
 import torch
-from numpy.typing import NDArray
 from torch import Tensor
 from torch.nn import functional as F
 
 from image_core.images import LEAST_SCALE, ImageArray, dequantize, strips, to_tensor
-from image_core.local_strength.finder import CELL_PX
+from image_core.local_strength.settings import LEFT_ON_FACES, LEFT_ON_PRINT
 from image_core.local_strength.small_faces import small_faces
 from image_core.local_strength.small_print import small_print
-
-LEFT_ON_PRINT, LEFT_ON_FACES = 0.0, 0.25
-"""How much of the model's result remains there. On text, even a tenth costs legibility."""
 
 
 def left_of_model(images: Sequence[ImageArray] | Tensor, size: tuple[int, int]) -> Tensor | None:
@@ -29,14 +24,6 @@ def left_of_model(images: Sequence[ImageArray] | Tensor, size: tuple[int, int]) 
     if image.device.type == "cpu" and not found.any():
         return None
     return 1 - found
-
-
-@torch.inference_mode()
-def text_and_faces(image: ImageArray) -> NDArray[np.float32]:
-    """Return where an image has small text, and where small faces: (2, H, W) in [0, 1]."""
-    tensor = to_tensor([image])
-    found = torch.cat([small_print(tensor), small_faces(tensor)], 1)
-    return F.interpolate(found, scale_factor=CELL_PX, mode="bilinear")[0, :, : len(image), : image.shape[1]].numpy()
 
 
 def with_less_of_model(result: Tensor, plain: Tensor, left: Tensor) -> Tensor:

@@ -9,7 +9,7 @@ from pathlib import Path
 import platformdirs
 
 from image_core.bundle import EMBEDDED, WITHOUT_DIFFUSION, Bundle, BundleConfig, check_presence, read_bundle
-from image_core.community.catalogue import Entry, entries
+from image_core.community.catalogue import COMPACT_ARCHITECTURE, Entry, entries
 from image_core.device.choice import choose_device_name
 from image_core.device.installation import is_small, require_torch
 from image_core.errors import CheckpointError, ModelNotFoundError, OutputError
@@ -76,7 +76,6 @@ def find_model(name: str, report: Callable[[str], None] = lambda _: None, device
     if Path(name).is_dir():
         return read_bundle(Path(name))
     if Path(name).is_file() or Path(name).suffix.lower() in MODEL_FILES:
-        require_torch_for_model(name)
         from image_core.models.community import read_model_file
 
         return read_model_file(Path(name))
@@ -88,7 +87,8 @@ def find_model(name: str, report: Callable[[str], None] = lambda _: None, device
     if entry := entries().get(name.lower()):
         if entry.installed_as in known:
             return as_chain(read_bundle(known[entry.installed_as]), entry)
-        require_torch_for_model(name)
+        if entry.needs_torch:
+            require_torch_for_model(name)
         raise ModelNotFoundError(
             f"{name}: is not on this machine; osediff-video models pull {entry.name} downloads it "
             f"({entry.download_bytes / 1e6:.1f} MB, {entry.terms})"
@@ -126,9 +126,16 @@ def require_torch_for_model(name: str) -> None:
     require_torch(f"the model {name}", "leave it out, as the default model runs without torch")
 
 
+def needs_torch(bundle: Bundle) -> bool:
+    """Return whether a model needs torch on a CPU too."""
+    if bundle.is_cascade:
+        return bundle.restoration is None
+    return bundle.kind.needs_torch and bundle.config.card.get("architecture") != COMPACT_ARCHITECTURE
+
+
 def is_runnable(bundle: Bundle) -> bool:
     """Return whether this installation has the libraries that a model needs."""
-    return not (bundle.kind.needs_torch and is_small())
+    return not (needs_torch(bundle) and is_small())
 
 
 def pinned_name(bundle: Bundle) -> str:

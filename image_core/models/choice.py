@@ -9,10 +9,10 @@ from image_core.backends.vulkan.gpus import find_gpu
 from image_core.bundle import Bundle
 from image_core.community.providers import gpu_providers
 from image_core.device.choice import AUTOENCODER_NAMES, DTYPE_NAMES, choose_device_name, choose_precision
-from image_core.device.installation import is_small, pip_install, require_torch
+from image_core.device.installation import is_small, require_torch
 from image_core.errors import ModelNotFoundError
 from image_core.kinds import ONNX
-from image_core.models.catalogue import AUTOMATIC, find_model, installed, require_torch_for_model
+from image_core.models.catalogue import AUTOMATIC, find_model, installed, needs_torch, require_torch_for_model
 from image_core.options import Engine, Precision, UpscaleOptions, diffusion_settings
 
 MAX_COMPACT_FACTOR = 3.05
@@ -100,7 +100,7 @@ def choose_model(
 
 def refuse_without_torch(bundle: Bundle, precision: Precision, engine: Engine) -> None:
     """Raise ModelNotFoundError in the small installation for a model, precision or engine that it cannot run."""
-    if bundle.kind.needs_torch:
+    if needs_torch(bundle):
         require_torch_for_model(bundle.config.name)
     if precision in ("fp16", "bf16", "mixed"):
         require_torch(f"--precision {precision}", "leave it out")
@@ -148,7 +148,6 @@ def model_for_factor(
     device: str = "auto",
     precision: Precision = "auto",
     engine: Engine = "auto",
-    report: Callable[[str], None] = lambda _: None,
 ) -> str:
     """Return the model that runs for a name at an upscale factor; only an automatic name changes.
 
@@ -156,32 +155,16 @@ def model_for_factor(
     """
     if (pair := automatic_models(name, device)) is None:
         return name
-    return choose_between(name, pair[1], factor, options, precision, engine, report)
+    return choose_between(name, pair[1], factor, options, precision, engine)
 
 
 def choose_between(
-    one_step: str,
-    compact: str,
-    factor: float,
-    options: UpscaleOptions,
-    precision: Precision,
-    engine: Engine,
-    report: Callable[[str], None],
+    one_step: str, compact: str, factor: float, options: UpscaleOptions, precision: Precision, engine: Engine
 ) -> str:
-    """Return the better of two models that this installation can run.
-
-    report: told when the compact model stands in for the other. Raises ModelNotFoundError for options that need torch.
-    """
-    if not is_small():
-        return compact if compact_suits(factor, options, precision, engine) else one_step
-    for flag in diffusion_settings(options):
+    """Return the better of two models. Raises ModelNotFoundError for options that need torch where it is missing."""
+    for flag in set(diffusion_settings(options)) - {"--fast"}:
         require_torch(flag, "leave it out")
-    if factor > MAX_COMPACT_FACTOR:
-        report(
-            f"note: {compact} runs, because the sharper model for factors above 3 needs torch; to add it, run "
-            f"{pip_install('.')} in a copy of the repository"
-        )
-    return compact
+    return compact if compact_suits(factor, options, precision, engine) else one_step
 
 
 def is_partner(name: str) -> bool:

@@ -2,15 +2,18 @@
 
 import functools
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 from image_core.bundle import WITHOUT_DIFFUSION, Bundle, BundleConfig
-from image_core.community.onnx_graph import read_graph
-from image_core.community.onnx_network import OnnxNetwork
-from image_core.community.torch_network import TorchNetwork, read_state
+from image_core.community.compact_weights import CompactState, read_compact
+from image_core.device.installation import require_torch
 from image_core.errors import CheckpointError
 from image_core.kinds import COMMUNITY, ONNX
 from image_core.options import MAX_SCALE
 from image_core.storage.files import sha256
+
+if TYPE_CHECKING:
+    from image_core.community.torch_network import TorchNetwork
 
 
 def read_model_file(path: Path) -> Bundle:
@@ -26,10 +29,14 @@ def read_model_file(path: Path) -> Bundle:
 def _described(path: Path, _size: int, _modified: int) -> Bundle:
     """Describe a file once, however often its scale is asked for."""
     if path.suffix.lower() == ".onnx":
+        require_torch(f"the model {path}", "leave it out")
+        from image_core.community.onnx_graph import read_graph
+        from image_core.community.onnx_network import OnnxNetwork
+
         kind, architecture, half = ONNX, "ONNX", False
         scale = read_graph(path).scale or OnnxNetwork(path).scale
     else:
-        network = TorchNetwork(read_state(path), str(path))
+        network = read_network(path)
         kind, architecture, half, scale = COMMUNITY, network.architecture, network.supports_half, network.scale
     purpose = "restores without upscaling" if scale == 1 else f"upscales {scale} times"
     config = BundleConfig(
@@ -38,10 +45,20 @@ def _described(path: Path, _size: int, _modified: int) -> Bundle:
         autoencoder="none",
         color_fix="none",
         licence="not stated in the file; check its source",
-        card={"summary": f"{architecture}, {purpose}."},
+        card={"summary": f"{architecture}, {purpose}.", "architecture": architecture},
         files={path.name: sha256(path)},
         scale=float(min(scale, MAX_SCALE)),
         precision="half" if half else "fp32",
         **WITHOUT_DIFFUSION,
     )
     return Bundle(path.parent, config)
+
+
+def read_network(path: Path) -> "CompactState | TorchNetwork":
+    """Read a file of PyTorch weights for its architecture and scale. Raises as `read_model_file`."""
+    if compact := read_compact(path):
+        return compact
+    require_torch(f"{path} is damaged or not a Compact model; any other architecture", "leave it out")
+    from image_core.community.torch_network import TorchNetwork, read_state
+
+    return TorchNetwork(read_state(path), str(path))

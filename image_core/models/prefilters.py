@@ -26,6 +26,8 @@ def find_prefilters(model: Bundle, name: str | None, report: Callable[[str], Non
     x1 = restorer = None
     for asked in (str(one) for one in (model.config.prefilter, name) if one is not None):
         if asked in entries() and entries()[asked].scale == 1:  # a plan does not need its download
+            if entries()[asked].needs_torch:
+                require_torch(f"the model {asked}", "leave it out")
             x1 = asked
             continue
         config = (found := find_model(asked)).config
@@ -39,6 +41,4 @@ def find_prefilters(model: Bundle, name: str | None, report: Callable[[str], Non
             restorer = found
         else:
             report(f"note: --prefilter {config.name}: without effect, {model.config.name} includes the restoration")
-    if x1 or restorer:
-        require_torch("--prefilter", "leave it out")
     return Prefilters(x1, restorer)

@@ -7,14 +7,16 @@ from typing import Any
 
 import numpy as np
 
-from image_core.color import with_tones_of
+from image_core.backends.kernel.detectors import faces_in, text_in
+from image_core.backends.kernel.resampling import stretched
 from image_core.compact.upscaler import CompactUpscaler
 from image_core.controls import Controls, given_controls
-from image_core.images import ImageArray, factor_between, resize_bicubic, white_of, with_depth
-from image_core.local_strength.spared import text_and_faces
+from image_core.images import ImageArray, factor_between, luma_of, resize_bicubic, white_of, with_depth
+from image_core.local_strength.settings import CELL_PX
 from image_core.options import UpscaleOptions
 from image_core.plane_fixes import degradation
-from image_core.upscalers.detail import Detail, guide, luma_of
+from image_core.upscalers.arrays import with_tones_of
+from image_core.upscalers.detail import Detail, guide
 from image_core.upscalers.interface import Batch, Prediction, Request, Size, Upscaler
 
 
@@ -32,9 +34,18 @@ class AfterRestoration(Upscaler):
     def __init__(self, compact: CompactUpscaler, model: Upscaler, options: UpscaleOptions) -> None:
         identity = f"{model.identity} after{compact.identity.removeprefix(compact.name)}"
         super().__init__(options, model.planner, model.name, identity, model.report)
-        self.compact, self.model = compact, model
+        self.compact, self.model, self.uses_torch = compact, model, compact.uses_torch or model.uses_torch
         self.controls, self.defaults, self.estimator = compact.controls, compact.defaults, compact.estimator
-        for name in ("workers", "kernel", "provider", "has_latent", "generative", "prompter", "grain"):
+        for name in (
+            "workers",
+            "kernel",
+            "provider",
+            "has_latent",
+            "generative",
+            "prompter",
+            "grain",
+            "carries_detail",
+        ):
             setattr(self, name, getattr(model, name))
 
     def with_options(self, options: UpscaleOptions) -> Upscaler:
@@ -56,7 +67,9 @@ class AfterRestoration(Upscaler):
 
     def detail_for(self, source: ImageArray, size: Size, is_image: bool = False) -> Detail:
         """Return how much of the model an image gets. Controls that are still at auto count as 0."""
-        (text, faces), strength = text_and_faces(source), self.options.strength
+        (height, width), strength = source.shape[:2], self.options.strength
+        padded = height + -height % CELL_PX, width + -width % CELL_PX
+        text, faces = (stretched(find(source), padded)[:height, :width] for find in (text_in, faces_in))
         luma, weight = luma_of(source) * (255 / white_of(source)), strength * (1 - np.maximum(text, faces))
         if self.options.adaptive:
             weight *= degradation(luma)

@@ -21,17 +21,13 @@ class Candidates:
     load: Callable[[str, UpscaleOptions], tuple[Upscaler, str]]
     loaded: dict[str, Upscaler] = field(default_factory=dict)
     announcements: dict[str, str] = field(default_factory=dict)
-    reported: set[str] = field(default_factory=set)
 
     def choose(self, options: UpscaleOptions, factor: float, announce: bool) -> Upscaler:
-        notes: list[str] = []
-        name = choose_between(self.one_step, self.compact, factor, options, self.precision, self.engine, notes.append)
+        name = choose_between(self.one_step, self.compact, factor, options, self.precision, self.engine)
         if name not in self.loaded:
             self.loaded[name], self.announcements[name] = self.load(name, options)
-        for line in (*notes, self.announcements[name]):
-            if announce and line not in self.reported:
-                self.reported.add(line)
-                self.loaded[name].report(line)
+        if announce and name in self.announcements:
+            self.loaded[name].report(self.announcements.pop(name))
         return self.loaded[name].with_options(options)
 
 

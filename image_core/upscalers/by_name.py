@@ -14,6 +14,7 @@ from image_core.models.catalogue import NO_MODEL
 from image_core.models.choice import Choice, automatic_models, choose_model
 from image_core.models.prefilters import find_prefilters
 from image_core.options import Engine, Precision, UpscaleOptions, checked, refuse_missing_controls, with_defaults
+from image_core.upscalers.after_restoration import AfterRestoration, model_options
 from image_core.upscalers.auto import AutoUpscaler, Candidates
 from image_core.upscalers.interface import Upscaler
 from image_core.upscalers.load import load_bundle
@@ -61,8 +62,6 @@ def load_upscaler(
         if restorer is None:
             upscaler, announcement = load_choice(choice, settings, report)
         else:
-            from image_core.upscalers.after_restoration import AfterRestoration, model_options  # imports torch
-
             refuse_missing_controls(settings, restorer.config.name, restorer.config.controls)
             how = "fp32" if precision == "fp32" else "auto", "torch" if engine == "torch" else "auto"
             compact = cast(CompactUpscaler, load_before(str(restorer.path), choice.device, *how))

@@ -10,13 +10,11 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from image_core.backends.kernel.resampling import Filter, filtered
+from image_core.backends.kernel.resampling import Filter, filtered, stretched
 from image_core.controls import Controls
-from image_core.images import ImageArray, resize_bicubic, with_depth
+from image_core.images import ImageArray, luma_of, resize_bicubic, with_depth
 
 Floats = NDArray[np.float32]
-
-LUMA = np.array([0.299, 0.587, 0.114], np.float32)
 
 SOURCE_LUMA = 0.5
 """The source's share in the guide's luma. From a fully restored picture, models draw surfaces like plastic."""
@@ -87,10 +85,6 @@ def guide(source: ImageArray, restored: ImageArray) -> ImageArray:
     return rounded(restored + SOURCE_LUMA * luma_of(removed)[..., None])
 
 
-def luma_of(image: NDArray[Any]) -> Floats:
-    return LUMA[0] * image[..., 0] + LUMA[1] * image[..., 1] + LUMA[2] * image[..., 2]
-
-
 def rounded(values: NDArray[Any]) -> NDArray[np.uint16]:
     """Return floats in 16 bits; overwrites them."""
     return np.rint(values, out=values).clip(0, 65535, out=values).astype(np.uint16)
@@ -102,18 +96,6 @@ def ramp(value: Any, ends: tuple[float, float]) -> Any:
 
 def blurred(plane: Floats, sigma: float) -> Floats:
     return filtered(plane, gaussian(len(plane), sigma), gaussian(plane.shape[1], sigma), 1, None)
-
-
-def stretched(mask: Floats, shape: tuple[int, ...]) -> Floats:
-    """Resize a mask bilinearly, several times as fast as Pillow."""
-    down, across = map(linear, mask.shape, shape)
-    return filtered(mask, down, across, 1, None)
-
-
-def linear(old: int, new: int) -> Filter:
-    starts, shares = np.divmod((np.arange(new) + 0.5) * old / new - 0.5, 1)
-    weights = np.maximum(1 - np.abs(np.arange(4) - shares[:, None]), 0)
-    return Filter(starts.astype(np.int32), weights.astype(np.float32), is_shift=False)
 
 
 def gaussian(samples: int, sigma: float) -> Filter:

@@ -161,6 +161,8 @@ class Upscaler:
     """Whether it is an `AfterRestoration`."""
     grain = False
     """Whether `--grain` is auto by default."""
+    carries_detail = False
+    """Whether `--detail-every` is auto by default on a CPU."""
     shimmers = False
     """Whether still regions of its result change with motion nearby, so that the temporal blend must keep them."""
     controls: tuple[str, ...] = ()
@@ -294,6 +296,10 @@ class Upscaler:
 
     def for_factor(self, factor: float) -> "Upscaler":  # noqa: ARG002
         """Return the model for an upscale factor: this one, unless the choice is automatic."""
+        return self
+
+    def on_tensors(self) -> "Upscaler":
+        """Return the same model in the form that exposes its networks to torch."""
         return self
 
     def require_latent(self, feature: str) -> "Upscaler":

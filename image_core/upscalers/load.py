@@ -60,4 +60,6 @@ def load_bundle(
         )
     upscaler.name, upscaler.controls, upscaler.fusion = name, bundle.config.controls, bundle.config.fusion
     upscaler.defaults, upscaler.guarded, upscaler.grain = bundle.config.defaults, kind.guarded, bundle.config.grain
+    if bundle.config.prefilter:
+        upscaler.carries_detail = True
     return upscaler

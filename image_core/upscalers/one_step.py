@@ -17,6 +17,7 @@ from image_core.device.tiling import Inputs, run_tiled
 from image_core.generator import Generator
 from image_core.images import (
     LATENT_PX,
+    MIN_IMAGE_PX,
     AnyValues,
     ImageArray,
     crop,
@@ -27,7 +28,7 @@ from image_core.images import (
     values_to_tensor,
     white_of,
 )
-from image_core.local_strength.degradation import MIN_IMAGE_PX, strength_map
+from image_core.local_strength.degradation import strength_map
 from image_core.local_strength.spared import left_of_model, with_less_of_model
 from image_core.options import UpscaleOptions
 from image_core.prompts.embedding import Prompts
@@ -76,7 +77,7 @@ class OneStepUpscaler(Upscaler):
     @staticmethod
     def of(upscaler: Upscaler, feature: str) -> "OneStepUpscaler":
         """Return the one-step model that an upscaler stands for. Raises CheckpointError naming the feature."""
-        return cast(OneStepUpscaler, upscaler.require_latent(feature))
+        return cast(OneStepUpscaler, upscaler.require_latent(feature).on_tensors())
 
     def with_options(self, options: UpscaleOptions) -> "OneStepUpscaler":
         """Return the same model with other options; another prompt replaces the tagger. Raises CheckpointError."""

@@ -21,7 +21,7 @@ from osediff_video.job.encoder_pace import encoder_for_device
 from osediff_video.job.preset import bundled_preset
 from osediff_video.options import VideoOptions, option_specs
 from osediff_video.plan import VideoPlan
-from osediff_video.shots.overrides import fuses
+from osediff_video.shots.overrides import detail_every, fuses
 from osediff_video.stage import Stage
 
 if TYPE_CHECKING:
@@ -211,6 +211,7 @@ def manifest_of(plan: VideoPlan, upscaler: "Upscaler") -> Manifest:
                 raise OutputError(f"{values[name]}: cannot be read ({error})") from error
     values["deinterlace"] = RECORDED.get(values["deinterlace"], values["deinterlace"])
     values["fuse"] = fuses(plan.options, upscaler)  # whatever another machine would choose
+    values["detail_every"] = detail_every(plan.options, upscaler)
     values["from_preset"] = bundled_preset(plan.options.from_preset)
     stages = list(filter(None, (*plan.stages, plan.interpolation)))
     values |= {"stages": [stage_record(stage) for stage in stages]} if stages else {}
@@ -223,7 +224,7 @@ def manifest_of(plan: VideoPlan, upscaler: "Upscaler") -> Manifest:
         **later_features(upscaler),
     }
     usual = [name for name, value in settings.items() if name in DEFAULTS and value == DEFAULTS[name]]
-    usual += ["fuse"] if plan.options.fuse is None else []
+    usual += [name for name in ("fuse", "detail_every") if getattr(plan.options, name) is None]
     usual += unasked(plan.encoding, plan.encoder.options)
     # the source's own colour tags are no choice: read otherwise, they would change the colours in mid-video
     usual += [name for name in DERIVED if name != "color" or plan.encoder.color != plan.info.color]

@@ -3,6 +3,7 @@
 import copy
 from collections.abc import Callable
 from dataclasses import dataclass, replace
+from typing import Literal
 
 from image_core.errors import MediaError
 from image_core.upscalers.interface import Upscaler
@@ -19,6 +20,14 @@ def fuses(options: VideoOptions, upscaler: Upscaler) -> bool:
     if options.fuse is not None:
         return options.fuse
     return options.temporal != "off" and not options.realtime and (upscaler.can_skip_unet or upscaler.is_recurrent)
+
+
+def detail_every(options: VideoOptions, upscaler: Upscaler) -> int | Literal["auto"]:
+    """Return `--detail-every`. Its default is 1 on a GPU, and with an option that needs the model on every frame."""
+    if options.detail_every is not None:
+        return options.detail_every
+    suits = upscaler.carries_detail and upscaler.device_type == "cpu" and fuses(options, upscaler)
+    return "auto" if suits and options.can_carry_detail else 1
 
 
 @dataclass(frozen=True)

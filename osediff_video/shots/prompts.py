@@ -5,15 +5,18 @@ from collections.abc import Iterable, Iterator
 from dataclasses import asdict, dataclass, replace
 from functools import lru_cache
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 import cv2
 import numpy as np
 
 from image_core.images import resize_bicubic, to_tensor
-from image_core.prompts.prompter import Prompter
 from image_core.storage.sealed import read_sealed, write_sealed
 from osediff_video.temporal.model_input import ModelInput
 from osediff_video.types import Frame, ImageArray
+
+if TYPE_CHECKING:
+    from image_core.prompts.prompter import Prompter
 
 FILE = "prompts.json"
 
@@ -53,7 +56,7 @@ def sharpness(image: ImageArray) -> float:
     return float(cv2.Laplacian(green, cv2.CV_32F).var())
 
 
-def describe_shots(frames: Iterable[Frame], prompter: Prompter, height: int, width: int) -> list[ShotPrompt]:
+def describe_shots(frames: Iterable[Frame], prompter: "Prompter", height: int, width: int) -> list[ShotPrompt]:
     """Describe every shot by its sharpest frame, upsampled as the model will see it."""
     return [
         ShotPrompt(first, sharpest, prompt_for(image, prompter, height, width))
@@ -61,12 +64,12 @@ def describe_shots(frames: Iterable[Frame], prompter: Prompter, height: int, wid
     ]
 
 
-def prompt_for(image: ImageArray, prompter: Prompter, height: int, width: int) -> str:
+def prompt_for(image: ImageArray, prompter: "Prompter", height: int, width: int) -> str:
     return prompter.describe(to_tensor([resize_bicubic(image, height, width)]))[0]
 
 
 def with_embeddings(
-    inputs: Iterable[ModelInput], shots: list[ShotPrompt] | None, prompter: Prompter, height: int, width: int
+    inputs: Iterable[ModelInput], shots: list[ShotPrompt] | None, prompter: "Prompter", height: int, width: int
 ) -> Iterator[ModelInput]:
     """Give each frame the embedding of its scene's prompt.
 

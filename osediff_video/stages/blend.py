@@ -3,12 +3,11 @@
 from collections.abc import Iterator
 from dataclasses import replace
 
-from image_core.color import with_tones_of
+from image_core.upscalers.arrays import with_tones_of
 from osediff_video.shots.overrides import SceneOverrides
 from osediff_video.stage import Stage
 from osediff_video.temporal.blend import Blend, blend_frames, choose_blend
-from osediff_video.temporal.hold import held_to_known
-from osediff_video.temporal.model_input import as_frame, predicted
+from osediff_video.temporal.model_input import Predicted, as_frame, predicted
 from osediff_video.types import Frame
 
 
@@ -18,7 +17,13 @@ class Hold(Stage):
     own_thread = False
 
     def run(self, frames: Iterator[Frame]) -> Iterator[Frame]:
-        return (as_frame(held_to_known(predicted(frame))) for frame in frames)
+        for frame in frames:
+            if Predicted in frame.side and predicted(frame).known is not None:
+                from osediff_video.temporal.hold import held_to_known  # imports torch, as the fusion has
+
+                step = held_to_known(predicted(frame))
+                frame = replace(frame, pixels=step.prediction.image).with_side(step)
+            yield frame
 
 
 class TemporalBlend(Stage):

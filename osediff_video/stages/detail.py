@@ -6,17 +6,19 @@ from typing import cast
 
 import numpy as np
 
-from image_core.color import with_tones_of
 from image_core.images import ImageArray, with_depth
 from image_core.upscalers.after_restoration import AfterRestoration
+from image_core.upscalers.arrays import with_tones_of
 from image_core.upscalers.detail import Detail, guide
 from image_core.upscalers.interface import Size
 from osediff_video.shots.overrides import SceneOverrides
 from osediff_video.stage import Format, Stage
 from osediff_video.stages.doubled_planes import DoubledPicture, placed
+from osediff_video.stages.key_frames import Between, is_skipped, marks_of
 from osediff_video.stages.resampling import layout, resampled
 from osediff_video.temporal.coarse_flow import coarse_flow
 from osediff_video.temporal.flow import Flow, prepared
+from osediff_video.temporal.matching import Region, scaled_region
 from osediff_video.types import Frame, Planes
 from osediff_video.types.planes import TOP_LEFT
 
@@ -53,11 +55,15 @@ class Guide(Stage):
     def run(self, frames: Iterator[Frame]) -> Iterator[Frame]:
         for frame in frames:
             picture = cast(DoubledPicture, frame.pixels)
+            if is_skipped(frame):
+                yield replace(frame, pixels=picture.planes, side=marks_of(frame))
+                continue
             planes, source = cast(Planes, replace(picture, is_rgb=False).fetch(16)()), picture.planes  # RGB would clip
             y, u, v = (resampled(*placed(planes, index), layout(self.size, self.size), 1, 16) for index in range(3))
             shown = guide(source.rgb, Planes(y, u, v, 16, planes.color, (1, 1), TOP_LEFT).rgb)
             detail = cast(AfterRestoration, self.overrides.at(frame).upscaler).detail_for(source.rgb, frame.size)
-            yield replace(frame, pixels=shown, side={Base: Base(planes, source, picture.is_rgb, detail)})
+            base = Base(planes, source, picture.is_rgb, detail)
+            yield replace(frame, pixels=shown, side=marks_of(frame)).with_side(base)
 
 
 class AddDetail(Stage):
@@ -70,15 +76,33 @@ class AddDetail(Stage):
 
     def run(self, frames: Iterator[Frame]) -> Iterator[Frame]:
         for frame in frames:
+            if is_skipped(frame):
+                yield frame
+                continue
             base: Base = frame.side[Base]
             own, source = base.planes, base.source
-            luma = source.converted(16, source.color, source.subsampling, source.siting).y
-            drawn = Planes.from_rgb(frame.image, 16, own.color, (1, 1), TOP_LEFT)
-            made = replace(own, y=base.detail.added(own.y, drawn.y, luma))
-            if np.ptp(own.u) or np.ptp(own.v):  # black and white stays so
-                u, v = (resampled(*placed(drawn, index), placed(own, index)[1]) for index in (1, 2))
-                made = replace(made, u=base.detail.added(own.u, u), v=base.detail.added(own.v, v))
+            made = replace(own, y=own.y.copy(), u=own.u.copy(), v=own.v.copy())
+            whole = slice(0, len(source.y)), slice(0, source.y.shape[1])
+            for region in frame.side[Between].regions if Between in frame.side else (whole,):
+                add_detail(made, base, frame.image, region)
+            frame = replace(frame, side=marks_of(frame))
             if self.overrides.at(frame).upscaler.options.keep_tones:
                 yield replace(frame, pixels=with_tones_of(with_depth(source.rgb, np.uint16), made.rgb))
             else:
                 yield replace(frame, pixels=made.rgb if base.is_rgb else made)
+
+
+def add_detail(made: Planes, base: Base, image: ImageArray, region: Region) -> None:
+    """Change a region, given in source pixels, of a copy of the restored planes. image: the model's result."""
+    source, detail = (
+        base.source,
+        replace(base.detail, weight=base.detail.weight[region], plain=base.detail.plain[region]),
+    )
+    luma, chroma = (scaled_region(region, source.y.shape, plane.shape) for plane in (made.y, made.u))
+    drawn = Planes.from_rgb(image[luma], 16, made.color, (1, 1), TOP_LEFT)
+    plain = source.converted(16, source.color, source.subsampling, source.siting).y[region]
+    made.y[luma] = detail.added(made.y[luma], drawn.y, plain)
+    if np.ptp(source.u) or np.ptp(source.v):  # black and white stays so
+        for index, plane in ((1, made.u[chroma]), (2, made.v[chroma])):
+            place = layout(plane.shape, drawn.y.shape, made.subsampling, made.siting)
+            plane[...] = detail.added(plane, resampled(*placed(drawn, index), place))

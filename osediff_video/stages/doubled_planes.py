@@ -142,6 +142,15 @@ class DoubledPicture(Unrounded):
             restored += [(plane, layout(plane.shape, twice, (2, 2), CENTER)) for plane in doubled[1]]
         return restored
 
+    def layers(self) -> list[tuple[Floats, Layout]]:
+        """Return Y, U and V in 8-bit code values, without padding: the network's, or else the source's."""
+        layers = []
+        for plane, axes in self.restored():
+            rows, columns = (axis._replace(samples=round(1 / axis.pitch)) for axis in axes)
+            layers.append((np.ascontiguousarray(plane[: rows.samples, : columns.samples]), (rows, columns)))
+        rest, unit = [placed(self.planes, index) for index in range(len(layers), 3)], unit_of(self.planes)
+        return layers + [(np.divide(plane, unit, dtype=np.float32, order="C"), own) for plane, own in rest]
+
     def rounded(self, bit_depth: int) -> Samples:
         planes, restored, targets = self.planes, self.restored(), self.grid.layouts
         if self.is_adjusted:

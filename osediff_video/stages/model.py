@@ -12,7 +12,6 @@ from osediff_video.options import VideoOptions
 from osediff_video.prefetch import QUEUE_BYTES, buffered
 from osediff_video.shots.overrides import SceneOverrides
 from osediff_video.stage import Format, Stage
-from osediff_video.stages.key_frames import Between
 from osediff_video.stages.pace import Pace
 from osediff_video.temporal.model_input import ModelInput, Predicted, as_frame, model_input, with_optical_flow
 from osediff_video.types import Frame
@@ -50,17 +49,19 @@ class Model(Stage):
 
     def run(self, frames: Iterator[Frame]) -> Iterator[Frame]:
         between = max(TRIM_FRAMES, TRIM_PIXELS // (self.size[0] * self.size[1]))
-        for number, step in enumerate(self.predictions(map(started, frames)), 1):
+        for number, frame in enumerate(self.results(frames), 1):
             if number % between == 0:
                 trim_heap()
-            yield as_frame(step)
+            yield frame
+
+    def results(self, frames: Iterator[Frame]) -> Iterator[Frame]:
+        return map(as_frame, self.predictions(map(started, frames)))
 
     def predictions(self, inputs: Iterable[ModelInput]) -> Iterator[Predicted]:
         upscaler, pixels = self.upscaler, self.size[0] * self.size[1]
         workers, on_gpu = upscaler.workers.count, upscaler.device_type != "cpu"
         # a GPU, and every second worker, has one more batch to start with; more would only take memory
         in_flight = workers + min(workers // 2, QUEUE_BYTES // (6 * pixels)) if workers > 1 else int(on_gpu)
-        in_flight *= self.overrides.usual.options.detail_interval  # the frames between key frames keep no worker busy
         stays_on_gpu = on_gpu and upscaler.planner.has_beside(pixels * BLEND_BYTES)
         for batch, is_computed, wait in buffered(self.submitted(inputs), in_flight):
             try:
@@ -78,13 +79,8 @@ class Model(Stage):
         self, inputs: Iterable[ModelInput]
     ) -> Iterator[tuple[list[ModelInput], list[bool], Callable[[], list[Prediction]]]]:
         """Start each batch. Yields it, which of its frames the model computes, and a function that waits for those."""
-        has_previous = False  # whether the last result is the previous frame's
         for number, batch in enumerate(batches(inputs, self.overrides, self.size)):
-            upscaler, is_computed = self.overrides.at(batch[0].frame).upscaler, list[bool]()
-            for step in batch:
-                is_key = Between not in step.frame.side
-                is_computed.append(is_key and not (step.repeated and has_previous))
-                has_previous = is_key
+            upscaler, is_computed = self.overrides.at(batch[0].frame).upscaler, [not step.repeated for step in batch]
             is_computed[0] |= number == 0 or batch[0].frame.boundary
             requests = [request_of(step, upscaler, self.keeps_latent) for step in compress(batch, is_computed)]
             yield batch, is_computed, upscaler.submit_batch(requests, self.size)

@@ -1,21 +1,22 @@
 """Reduce flicker: choose the blend for a model, and apply it from frame to frame."""
 
 from collections.abc import Callable, Iterable, Iterator
-from typing import cast
+from typing import Protocol
 
 from image_core.images import AnyImage
-from image_core.upscalers.cascade import CascadeUpscaler
 from image_core.upscalers.interface import Upscaler
-from image_core.upscalers.one_step import OneStepUpscaler
-from image_core.upscalers.stable_diffusion import StableDiffusionUpscaler
 from osediff_video.options import VideoOptions
-from osediff_video.temporal.latent_blend import FeatureBlend, LatentBlend, LearntLatentBlend
 from osediff_video.temporal.model_input import Predicted
 from osediff_video.temporal.pixel_blend import LimitedBlend, PixelBlend, State, StillBlend, rounded
 from osediff_video.types import Frame
 
-Blend = PixelBlend | LimitedBlend | StillBlend | LatentBlend | LearntLatentBlend | FeatureBlend
-"""`begin` returns the state at the first frame of a scene, `carry` that after a frame with optical flow."""
+
+class Blend(Protocol):
+    def begin(self, step: Predicted) -> State:
+        """Return the state at the first frame of a scene."""
+
+    def carry(self, state: State, step: Predicted) -> State:
+        """Return the state after a frame with optical flow."""
 
 
 def choose_blend(options: VideoOptions, upscaler: Upscaler) -> Blend:
@@ -25,12 +26,9 @@ def choose_blend(options: VideoOptions, upscaler: Upscaler) -> Blend:
         if upscaler.shimmers:
             return StillBlend(options.temporal_strength)
         return pixel if upscaler.blend_limit is None else LimitedBlend(options.temporal_strength, upscaler.blend_limit)
-    model = OneStepUpscaler.of(upscaler, "--temporal latent")
-    if isinstance(model, StableDiffusionUpscaler):
-        return FeatureBlend(options.temporal_strength * 5 / 7, pixel, model)
-    if model.blends_latent:
-        return LearntLatentBlend(options.temporal_strength, cast(CascadeUpscaler, model))
-    return LatentBlend(pixel, model)
+    from osediff_video.temporal.latent_blend import latent_blend  # imports torch
+
+    return latent_blend(options.temporal_strength, pixel, upscaler)
 
 
 def blend_frames(

@@ -7,7 +7,7 @@ from dataclasses import replace
 import cv2
 import numpy as np
 
-from image_core.color import ColorStats
+from image_core.plane_fixes import ColorStats
 from osediff_video.temporal.model_input import ModelInput
 
 STATS_FRAMES = 8

@@ -85,13 +85,24 @@ class FeatureBlend:
         return replace(self.pixel.carry(state, with_values(step, values)), features=features)
 
 
+def latent_blend(
+    strength: float, pixel: PixelBlend, upscaler: Upscaler
+) -> LatentBlend | LearntLatentBlend | FeatureBlend:
+    model = OneStepUpscaler.of(upscaler, "--temporal latent")
+    if isinstance(model, StableDiffusionUpscaler):
+        return FeatureBlend(strength * 5 / 7, pixel, model)
+    if model.blends_latent:
+        return LearntLatentBlend(strength, cast(CascadeUpscaler, model))
+    return LatentBlend(pixel, model)
+
+
 def decoded(step: Predicted, upscaler: Upscaler, previous: Previous | None = None) -> Predicted:
     """Finish a prediction that was made without `decode`; any other is returned as it is. previous: of a cascade."""
     if step.prediction.is_decoded:
         return step
     if isinstance(upscaler, StableDiffusionUpscaler):
         return with_values(step, upscaler.decode_features(step.prediction, step.color_stats)[0])
-    cascade = cast(CascadeUpscaler, upscaler)
+    cascade = cast(CascadeUpscaler, upscaler.on_tensors())
     return with_values(step, cascade.decode_blended(step.prediction, step.color_stats, previous))
 
 

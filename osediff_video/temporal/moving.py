@@ -9,7 +9,7 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
-from image_core.backends.kernel.usable import kernel
+from image_core.backends.kernel.usable import shared_binding
 from osediff_video.temporal.flow import Motion, in_pixels, warp
 
 Fields = NDArray[np.float32]
@@ -24,7 +24,7 @@ class WarpMixer:
 
     def __init__(self, motion: Motion, height: int, width: int, most: float = 1, limit: float = math.inf) -> None:
         flow, share = in_pixels(motion.flow, height, width), motion.confidence * np.float32(most)
-        self.library, self.limit = kernel(), limit
+        self.library, self.limit = shared_binding(), limit
         if self.library is None:
             self.flow, self.share = (cv2.resize(field, (width, height)) for field in (flow, share))
         else:  # it makes the rows between these itself
@@ -48,5 +48,5 @@ class WarpMixer:
 
 def way() -> str:
     """Return what decides how a mixture rounds."""
-    library = kernel()
+    library = shared_binding()
     return "opencv" if library is None else library.version

@@ -2,21 +2,22 @@
 
 import math
 from dataclasses import dataclass, replace
-from typing import cast
+from typing import TYPE_CHECKING, cast
 
 import cv2
 import numpy as np
 from numpy.typing import NDArray
-from torch import Tensor
 
 from image_core.device.recycling import recycled
 from image_core.images import AnyImage, AnyValues, strips, white_of
 from osediff_video.options import VideoOptions
-from osediff_video.temporal import on_device
 from osediff_video.temporal.flow import Motion, largest, resize_motion, warp
 from osediff_video.temporal.model_input import Predicted
 from osediff_video.temporal.moving import WarpMixer
 from osediff_video.types import ImageArray
+
+if TYPE_CHECKING:
+    from torch import Tensor
 
 BANDS_SIGMA_PX = 1.5
 STEADY_LIGHT = 0.5
@@ -40,7 +41,7 @@ class State:
     image: AnyValues
     guide: AnyValues | None = None
     source: AnyValues | None = None
-    features: Tensor | None = None
+    features: "Tensor | None" = None
 
 
 @dataclass(frozen=True)
@@ -72,16 +73,18 @@ class PixelBlend:
 
     def carry(self, state: State, step: Predicted) -> State:
         image = step.prediction.image
-        current = values_of(step) if isinstance(image, Tensor) else image
+        current = image if isinstance(image, np.ndarray) else values_of(step)
         return State(self.mixed(current, state.image, motion_at(step), white_of(image)))
 
     def mixed(
-        self, current: AnyImage | AnyValues, previous: AnyValues, motion: Motion | Tensor, white: int = 255
+        self, current: AnyImage | AnyValues, previous: AnyValues, motion: "Motion | Tensor", white: int = 255
     ) -> AnyValues:
         """Warp `previous` and mix it into `current`. motion: from current to previous, see `motion_at`."""
         limit = self.limit * white / 255
-        if isinstance(motion, Tensor):
-            assert isinstance(current, Tensor) and isinstance(previous, Tensor)
+        if not isinstance(motion, Motion):
+            from osediff_video.temporal import on_device
+
+            assert not isinstance(current, np.ndarray) and not isinstance(previous, np.ndarray)
             mixture = on_device.mixed(current, previous, motion, self.low, self.high, BANDS_SIGMA_PX)
             return mixture if limit == math.inf else mixture.clamp(current - limit, current + limit)
         assert isinstance(current, np.ndarray) and isinstance(previous, np.ndarray)
@@ -133,20 +136,24 @@ class StillBlend:
 
     def carry(self, state: State, step: Predicted) -> State:
         assert step.motion is not None and isinstance(state.source, np.ndarray)
-        flow, current = step.motion.flow, source_values(step)
-        change = cv2.GaussianBlur(largest(current - state.source), (0, 0), STILL_SIGMA_PX)
-        still = np.exp(-np.square(change / STILL_CHANGE) - np.square(cv2.magnitude(*cv2.split(flow)) / STILL_FLOW_PX))
-        kept = min(1, self.strength / VideoOptions.temporal_strength)
-        weight = still * kept + (1 - still) * self.strength * step.motion.confidence
-        motion = Motion(flow * (1 - still[..., None]), weight)
+        current = source_values(step)
+        motion = holding_still(step.motion, largest(current - state.source), self.strength)
         whole = PixelBlend(1, 1)
         image = whole.carry(state, replace(step, motion=motion)).image
         return State(image, source=whole.mixed(current, state.source, motion))
 
 
+def holding_still(motion: Motion, difference: NDArray[np.float32], strength: float) -> Motion:
+    """Return the flow with the weight of the previous result. difference: of the source from its own blend."""
+    flow, change = motion.flow, cv2.GaussianBlur(difference, (0, 0), STILL_SIGMA_PX)
+    still = np.exp(-np.square(change / STILL_CHANGE) - np.square(cv2.magnitude(*cv2.split(flow)) / STILL_FLOW_PX))
+    kept = min(1, strength / VideoOptions.temporal_strength)
+    return Motion(flow * (1 - still[..., None]), still * kept + (1 - still) * strength * motion.confidence)
+
+
 def values_of(step: Predicted) -> AnyValues:
     image = step.prediction.image
-    return image.float() if isinstance(image, Tensor) else image.astype(np.float32)
+    return image.astype(np.float32) if isinstance(image, np.ndarray) else image.float()
 
 
 def source_values(step: Predicted) -> NDArray[np.float32]:
@@ -154,19 +161,23 @@ def source_values(step: Predicted) -> NDArray[np.float32]:
     return step.frame.image * np.float32(255 / white_of(step.frame.image))
 
 
-def motion_at(step: Predicted) -> Motion | Tensor:
+def motion_at(step: Predicted) -> "Motion | Tensor":
     """Return the optical flow; for an output on a GPU, uploaded and at the output's size."""
     assert step.motion is not None
     image = step.prediction.image
-    if isinstance(image, Tensor):
+    if not isinstance(image, np.ndarray):
+        from osediff_video.temporal import on_device
+
         return on_device.upload_motion(step.motion, image)
     return step.motion
 
 
 def rounded(values: AnyValues, like: AnyImage) -> AnyImage:
     """Round to the nearest code value of `like`, clamped."""
-    if isinstance(values, Tensor):
-        assert isinstance(like, Tensor)
+    if not isinstance(values, np.ndarray):
+        from osediff_video.temporal import on_device
+
+        assert not isinstance(like, np.ndarray)
         return on_device.rounded(values, like)
     depth = cv2.CV_8U if like.dtype == np.uint8 else cv2.CV_16U
     return cast(ImageArray, cv2.addWeighted(values, 1, values, 0, 0, dtype=depth))

@@ -14,7 +14,6 @@ from numpy.typing import NDArray
 from torch import Tensor
 from torch.nn import functional as F
 
-from image_core.backends.kernel import lite
 from image_core.backends.kernel.layers import pixel_by_pixel
 from image_core.backends.kernel.library import new_image
 from image_core.backends.kernel.usable import kernel
@@ -109,7 +108,9 @@ def to_blocks(parts: Sequence[Tensor], rows: int, columns: int) -> Tensor:
 def from_blocks(blocks: Tensor, side: int) -> Tensor:
     """Undo `to_blocks` of a single plane."""
     if is_array(blocks) and (library := kernel()):
-        return lite.from_blocks(pixel_by_pixel(blocks), side, library)
+        batch, channels, rows, columns = blocks.shape
+        result = new_image(batch, channels // side**2, rows * side, columns * side)
+        return library.regroup(pixel_by_pixel(blocks), result, side, into_blocks=False)
     return F.pixel_shuffle(blocks, side)
 
 

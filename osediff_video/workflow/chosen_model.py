@@ -3,6 +3,7 @@
 from dataclasses import dataclass
 
 from image_core.controls import USUAL_DENOISE, Controls
+from image_core.kinds import COMPACT
 from image_core.models.catalogue import NO_MODEL, find_model
 from image_core.models.choice import model_for_factor
 from image_core.models.prefilters import find_prefilters
@@ -41,7 +42,7 @@ def chosen_model(
     """
     options, notes = options or UpscaleOptions(), list[str]()
     factor = options.scale if plan is None else factor_of(plan)
-    bundle = find_model(model_for_factor(model, factor, options, report=notes.append))
+    bundle = find_model(model_for_factor(model, factor, options), notes.append)
     controlled = find_prefilters(bundle, options.prefilter).restorer or bundle
     config = controlled.config
     lacks = [name for name in Controls._fields if name not in config.controls]
@@ -49,6 +50,7 @@ def chosen_model(
     lacks += ["reuse"] * ("network" not in config.networks)  # only the x2 network keeps results
     if bundle is NO_MODEL:
         lacks += ["strength", "adaptive", "color_fix", "keep_tones", "prefilter", "temporal_strength", "detail_every"]
+    lacks += ["detail_every"] * (bundle.config.kind == COMPACT)
     unestimated = 0.0 if controlled.restoration else USUAL_DENOISE
     controls = dict.fromkeys(config.controls, unestimated) | (config.defaults or {})
     return ChosenModel(bundle.config.name, tuple(lacks), controls, tuple(note.removeprefix("note: ") for note in notes))

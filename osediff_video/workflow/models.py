@@ -45,7 +45,7 @@ def list_models() -> list[ModelInfo]:
     absent = [
         ModelInfo(
             name, one.use, one.terms, one.scale, one.download_bytes, relative_speed(name),
-            installed=False, unavailable=unavailable,
+            installed=False, unavailable=unavailable if one.needs_torch else None,
         )
         for name, one in entries().items()
         if name not in here
@@ -77,7 +77,8 @@ def pull_model(name: str, progress: Callable[[int, int], None] = lambda *_: None
     """
     if name not in entries():
         raise ModelNotFoundError(f"no model {name!r} is in the catalogue: expected one of {', '.join(entries())}")
-    require_torch(f"the model {name}")
+    if entries()[name].needs_torch:
+        require_torch(f"the model {name}")
     from image_core.community.install import install
 
     entry = entries()[entries()[name].installed_as]

@@ -197,10 +197,8 @@ def browser_clip(source: AnyPath, target: AnyPath, video: VideoOptions | None = 
 
     Raises an `OseDiffError` for everything that `upscale` refuses.
     """
-    plain = replace(
-        video or VideoOptions(), temporal="off", fuse=None, cuts="off", shots=None, uncertainty=None, strict=False
-    )
-    plain = replace(plain, interpolate=None)
+    plain = replace(video or VideoOptions(), interpolate=None, detail_every=None)
+    plain = replace(plain, temporal="off", fuse=None, cuts="off", shots=None, uncertainty=None, strict=False)
     return upscale_video(as_path(source, "source"), as_path(target, "target"), ViewResize(), VIEW, plain).target
 
 

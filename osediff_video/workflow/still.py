@@ -9,10 +9,8 @@ from typing import cast
 
 import numpy as np
 
-from image_core.device.installation import is_small
 from image_core.errors import MediaError
 from image_core.images import ImageArray
-from image_core.models.choice import automatic_models
 from image_core.options import MAX_SCALE, UpscaleOptions, check_range
 from image_core.upscalers.interface import Request, Upscaler
 from osediff_video.api import AnyPath, as_path, load_upscaler
@@ -97,9 +95,6 @@ def still(
             f"{size[1]}x{size[0]} is more than {MOST_PX // 10**6} megapixels: choose a part by --crop, or a lower scale"
         )
     report(f"the moment at {time_s:.3f} s, and {len(frames) - 1} frames around it")
-    if isinstance(model, str) and is_small() and automatic_models(model):
-        report("note: no model sharpens the still, because those that can need torch")
-        model = None
     upscaler = load_upscaler(model, UpscaleOptions(scale), report=report) if isinstance(model, str) else model
     if upscaler is not None:
         upscaler = upscaler.require_latent("--model for a still")

@@ -27,7 +27,6 @@ KNOWN_FAILURES = {
     "test_denoise_0_keeps_grain[0]": 0.4,
     "test_a_blurred_background_stays_blurred[8]": 1.22,
     "test_black_bars_stay_black[lite-x2-fast]": 5.6,
-    "test_a_still_shot_does_not_drift[lite-500]": 0.37,
 }
 """Where today's weights miss a bound: the ceiling of the value, about a tenth above it. `pytest -rx` prints both.
 

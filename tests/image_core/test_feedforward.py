@@ -6,8 +6,7 @@ import torch
 
 from image_core.backends.kernel.binding import Binding
 from image_core.backends.kernel.choice import BUILT, NEEDED, Kernel, find_kernel
-from image_core.backends.kernel.feedforward import candidates
-from image_core.community.on_kernel import KernelNetwork
+from image_core.backends.kernel.feedforward import Feedforward, candidates
 from image_core.community.torch_network import TorchNetwork
 from image_core.device.processor import processor_features
 from osediff_video import load_upscaler
@@ -50,7 +49,7 @@ def test_every_library_size_and_thread_count_gives_the_image_of_torch(name):
 @pytest.mark.parametrize("name", NETWORKS)
 def test_they_run_wholly_on_the_kernel_unasked(name, tmp_path):
     upscaler = load_upscaler(str(write_model(tmp_path / "model.pth", NETWORKS[name]())), device="cpu")
-    assert isinstance(upscaler.loaded.network, KernelNetwork)
+    assert isinstance(upscaler.loaded.network, Feedforward)
 
 
 def test_an_overflow_is_not_clamped_away():

@@ -199,7 +199,7 @@ def test_bytes_and_values_are_converted_to_the_bits_of_torch(library, size, monk
 
 def test_infinity_is_not_clamped_to_white(library):
     values = torch.tensor([-7, -1, 0.3, 1.01, torch.inf, -torch.inf, torch.nan]).repeat(1, 3, 1, 9)
-    torch.testing.assert_close(library.clamp(values.clone()), clamped(values), rtol=0, atol=0, equal_nan=True)
+    assert np.array_equal(library.clamp(values.numpy().copy()), clamped(values).numpy(), equal_nan=True)
 
 
 def test_an_image_is_brightened_by_whole_levels(library):

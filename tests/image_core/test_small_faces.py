@@ -5,7 +5,6 @@ import numpy as np
 import pytest
 
 from image_core.images import resize_bicubic, to_tensor
-from image_core.local_strength import spared
 from image_core.local_strength.small_faces import small_faces
 from osediff_video import load_upscaler
 from osediff_video.images.image_file import read_image
@@ -21,7 +20,7 @@ def test_lite_leaves_a_small_face_nearly_as_it_came_and_sharpens_the_rest(shared
     image, model = kodak(shared, 18, scale), load_upscaler("lite")
     x, y = (round(4 * scale * place) for place in (268, 195))
     face, (result,) = np.s_[y - 12 : y + 12, x - 12 : x + 12], model([image])
-    monkeypatch.setattr(spared, "LEFT_ON_FACES", 1)
+    monkeypatch.setattr(model, "protects_detail", False)
     plain, (whole,) = resize_bicubic(image, *result.shape[:2]).astype(int), model([image])
     assert np.abs(result - plain)[face].mean() < 0.5 * np.abs(whole - plain)[face].mean()
     assert (result == whole).mean() > 0.9

@@ -42,7 +42,7 @@ def test_a_model_is_downloaded_compared_and_chosen(chromium, tmp_path, monkeypat
 
             for name in ("tiny", "mine.pth", "lite-x2", "lite-x2-fast"):
                 page.get_by_label(f"Compare {name}", exact=True).check()
-            assert page.get_by_label("Compare lite", exact=True).is_disabled()
+            assert page.get_by_label("Compare lite", exact=True).is_enabled()
             button(page, "Compare models").click()
             shown_in(page.locator("#view .caption"), "mine.pth", LONG_MS)
             until(page, "[...document.querySelectorAll('#view video')].every((video) => video.currentTime > 0)")
@@ -73,12 +73,11 @@ def test_the_small_installation_previews_and_offers_nothing_that_needs_torch(chr
     monkeypatch.setenv("TEST_WITHOUT_TORCH", "1")
     with serving(films, tmp_path) as (served, _), looking(chromium, served) as page:
         open_source(page, "clip.mp4", "x4")
-        shown_in(page.locator("#notes"), "lite-x2 runs")
         button(page, "Preview").click()
-        shown_in(page.locator(".tag.right"), "lite-x2", LONG_MS)
-        assert page.locator("[name=model] option[value=lite]").count() == 0
+        shown_in(page.locator(".tag.right"), "lite", LONG_MS)
+        assert page.locator("[name=model] option[value=lite]").count() == 1
         button(page, "Browse").click()
-        shown_in(page.locator("#model-rows tr", has_text="realesr-general").last, "Needs torch")
+        shown_in(page.locator("#model-rows tr", has_text="deh264").last, "Needs torch")
         assert page.get_by_label("Compare lite", exact=True).is_disabled()
         shown = [one.get_attribute("aria-label") for one in page.locator("#model-rows button:visible").all()]
-        assert shown == ["Use lite-x2", "Use lite-x2-faithful", "Use lite-x2-fast"]
+        assert {"Use lite", "Download best"} <= set(shown) and "Download deh264" not in shown

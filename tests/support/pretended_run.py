@@ -111,6 +111,7 @@ def image(words: list[str], device: str, said: list[str] | None = None) -> np.nd
 
 def video(words: list[str], device: str) -> np.ndarray:
     model = [] if "--model" in words else ["--model", "tiny"]
+    model += [] if "--detail-every" in words else ["--detail-every", "1"]  # a GPU's default, on the CPU too
     call("upscale", "in.mkv", "-o", "out.mkv", "--codec", "ffv1", "--scale", "2", *FP32, *model, *words,
          "--device", device)  # fmt: skip
     with av.open("out.mkv") as container:  # as stored: in RGB, one code value of luma and of chroma add up to 3
@@ -209,6 +210,9 @@ def at_x4() -> dict[str, object]:
     for model in ("lite", "lite-faithful"):
         words = ["--model", model, "--scale", "4", "--denoise", "0", "--deblur", "0.4"]
         results[f"image sharpened {model}"] = differing(of_the_cpu(image, words), image(words, KIND))
+    for model in ("lite", "tiny"):
+        words = ["--model", model, "--detail-every", "3", "--no-guard"]
+        results[f"video key frames {model}"] = differing(of_the_cpu(video, words), video(words, KIND))
     write_model(Path("x2.safetensors"), compact(2))
     words = ["--model", "x2.safetensors", "--prefilter", "lite-x2"]
     # the guard's thresholds and the flow of a restored frame would amplify the last bit

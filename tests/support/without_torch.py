@@ -9,9 +9,12 @@ import shlex
 import sys
 from itertools import product
 from pathlib import Path
+from unittest.mock import patch
 
+import numpy as np
 from click.testing import CliRunner
 from PIL import Image
+from safetensors.numpy import save_file
 
 import page.routes  # noqa: F401
 from cli.main import cli
@@ -39,6 +42,7 @@ def commands():
     run(f"upscale clip.mp4 {CROP} --end 0.2 --scale 3 --denoise 0.3 --color-fix adain -o x3.mp4")
     run(f"upscale clip.mp4 {CROP} --end 0.2 --scale 1 -o frames/")
     run(f"upscale clip.mp4 {CROP} --end 0.2 --scale 1 -o x1.mp4")
+    run(f"upscale clip.mp4 {CROP} --end 0.2 --scale 2 --no-fuse -o single.mp4")
     run(f"preview clip.mp4 {CROP} --seconds 0.2 --scale 2 -o preview.mp4")
     run(f"still clip.mp4 {CROP} --at 0.5 -o still.png")
     for name in preset_names():
@@ -47,44 +51,56 @@ def commands():
 
 
 def automatic_choice():
-    """Above x3, `auto` takes the compact model with one note, and every command names the same model."""
+    """Above x3, `auto` takes lite, as in the full installation."""
     for words, model in (
-        (f"upscale clip.mp4 {CROP} --end 0.2", "lite-x2"),
-        (f"upscale clip.mp4 {CROP} --end 0.2 --size auto", "lite-x2"),
-        (f"upscale clip.mp4 {CROP} --end 0.2 --preset-file archive --scale 4 -o faithful.mp4", "lite-x2-faithful"),
-        (f"preview clip.mp4 {CROP} --seconds 0.2 -o preview_x4.mp4", "lite-x2"),
-        ("image frame.png", "lite-x2"),
-        ("probe clip.mp4", "lite-x2"),
-        ("probe frame.png", "lite-x2"),
-        ("doctor", "lite-x2"),
+        (f"upscale clip.mp4 {CROP} --end 0.2", "lite"),
+        (f"upscale clip.mp4 {CROP} --end 0.2 --size auto", "lite"),
+        (f"upscale clip.mp4 {CROP} --end 0.2 --detail-every 1 --fast --keep-tones -o every.mp4", "lite"),
+        (f"upscale clip.mp4 {CROP} --end 0.2 --preset-file archive --scale 4 -o faithful.mp4", "lite-faithful"),
+        (f"preview clip.mp4 {CROP} --seconds 0.2 -o preview_x4.mp4", "lite"),
+        (f"still clip.mp4 {CROP} --at 0.5 --model auto -o auto.png", "lite"),
+        ("image frame.png", "lite"),
+        ("probe clip.mp4", "lite"),
     ):
-        assert run(words).count(f"note: {model} runs") == 1, words
+        assert f"{model} on cpu" in run(words), words
     assert read_frame("clip_x4.mp4").shape == (192, 256, 3)
     assert upscale_image(read_frame("clip.mp4")[:24, :32]).shape == (96, 128, 3)
-    assert "note:" not in run("probe frame.png --scale 3")
-    assert re.search(r"model lite +needs torch", run("doctor"))
-    assert "torch" in run(f"still clip.mp4 {CROP} --at 0.5 --model auto -o auto.png")
+    assert re.search(r"model lite +OK", run("doctor"))
+
+
+def compact_models():
+    """A Compact runs as a file, and as `best` once it is installed."""
+    assert "models pull best" in run("upscale x1.mp4 --model best", code=1)
+    shapes = {"0.weight": (16, 3, 3, 3), "0.bias": 16, "1.weight": 16, "2.weight": (48, 16, 3, 3), "2.bias": 48}
+    draw, file = np.random.default_rng(0), Path("compact.safetensors")
+    save_file({f"body.{key}": np.float32(draw.normal(0, 0.02, shape)) for key, shape in shapes.items()}, file)
+    with patch("image_core.community.install.fetch_all", lambda files, *_: dict.fromkeys(files, file)):
+        run("models pull best")
+    for number, model in enumerate(("best", "realesr-general --denoise 0.2", f"{file} --detail-every auto")):
+        run(f"upscale x1.mp4 --model {model} -o compact{number}.mp4")
+        assert read_frame(f"compact{number}.mp4").shape == (192, 256, 3)
+    run("image frame.png --model best -o best.png")
 
 
 def refusals():
     """What needs torch is refused alike by `probe`, with the remedies that work here."""
-    of_all = "--model lite", "--model realesr-general", "--model sd21", "--prefilter deh264", "--fast", "--engine torch"
-    of_videos = *of_all, "--precision fp16", "--temporal latent", "--no-fuse", "--flow frame.png"
+    of_all = "--model deh264", "--model sd21", "--prefilter deh264", "--prompt cat", "--engine torch"
+    of_videos = *of_all, "--precision fp16", "--temporal latent", "--flow frame.png"
     cases = *product(["upscale x3.mp4", "probe x3.mp4"], of_videos), *product(["image frame.png"], of_all)
     for command, option in cases:
         message = run(f"{command} {option} -o refused/", code=1)
         assert all(words in message for words in ("needs torch", "pip install", "leave it out")), message
         assert "models pull" not in message, message
-    for words in ("train lite-x2 -o run", "models pull realesr-general", "models pull sd21"):
+    for words in ("train lite-x2 -o run", "models pull deh264", "models pull sd21"):
         assert "needs torch" in run(words, code=1)
 
 
 def web_ui():
     folders, controls = make_folders((Path.cwd(),), None, Path.cwd() / "uploads"), Controls(end=0.2)
     states = {model["name"]: model["state"] for model in Models().listed()["models"]}
-    assert [states[name] for name in ("lite-x2", "lite", "realesr-general")] == ["installed", *["unavailable"] * 2]
+    assert [states[name] for name in ("lite-x2", "lite", "deh264")] == ["installed", "installed", "unavailable"]
     try:
-        Models().pull("realesr-general")
+        Models().pull("deh264")
     except OseDiffError as error:  # which the server answers as a message
         assert "needs torch" in str(error)
     else:
@@ -103,5 +119,6 @@ if __name__ == "__main__":
     Path("clip.mp4").write_bytes(Path(sys.argv[1]).read_bytes())
     commands()
     automatic_choice()
+    compact_models()
     refusals()
     web_ui()

@@ -168,7 +168,7 @@ def test_small_text_is_taken_from_the_fusion_and_not_from_the_first_stage(model)
 
 
 def test_restored_scenes_are_not_fused(page, monkeypatch):
-    monkeypatch.setattr("osediff_video.stages.inputs.with_neighbours", None)
+    monkeypatch.setattr("osediff_video.temporal.neighbours.with_neighbours", None)
     lows = [small(truth) for truth in hand_held(page, 2)]
     assert len(list(upscale_frames(lows, model=load_upscaler("lite", UpscaleOptions(4, denoise=0.3))))) == 2
     with pytest.raises(StageError, match=r"Fusion.*not callable"):
@@ -200,7 +200,8 @@ def test_bands_of_a_large_frame_leave_no_seam(page, monkeypatch):
 
 
 def without_kernel(monkeypatch):
-    for module in (fusion_network, moving, planes):
+    monkeypatch.setattr(moving, "shared_binding", lambda: None)
+    for module in (fusion_network, planes):
         monkeypatch.setattr(module, "kernel", lambda: None)
     monkeypatch.setattr("osediff_video.temporal.neighbours.load_network", fusion_network.load_network.__wrapped__)
 
@@ -217,7 +218,7 @@ def test_a_segment_depends_on_its_lead_alone(page):
     lows[30] = lows[29]  # an equal frame, where the estimate of the next segment begins
     frames = [Frame(low, number) for number, low in enumerate(lows)]
     frames = through(OpticalFlow(format_of(frames[0]), dis_flow), frames)
-    stage = inputs.Fusion(PlainResize(), (HEIGHT, WIDTH), lambda _: True)
+    stage = inputs.Fusion(PlainResize(), (HEIGHT, WIDTH))
     segment = 30 + stage.context
     whole, late = ([model_input(one).start for one in through(stage, frames, segment, start)] for start in (0, segment))
     assert all(np.array_equal(a, b) for a, b in zip(whole[segment:], late, strict=True))

@@ -11,7 +11,7 @@ from click.testing import CliRunner
 
 from cli.main import cli
 from image_core.images import to_eight_bit
-from image_core.upscalers.one_step import OneStepUpscaler
+from image_core.upscalers.kernel_cascade import KernelCascade
 from osediff_video import OutputError, VideoOptions, upscale, upscale_frames
 from osediff_video.shots.overrides import SceneOverrides
 from osediff_video.stages.live import LiveModel
@@ -159,14 +159,14 @@ def test_frames_keep_place_and_time_and_are_made_as_is_said(way, source, tmp_pat
 
 def test_a_frame_that_is_not_ready_when_it_must_be_is_resized(source, tmp_path, monkeypatch):
     """The model turns out to be slow: nobody waits for it."""
-    slow = OneStepUpscaler.forward
+    slow = KernelCascade.forward
 
     def forward(*given):
         time.sleep(1.5)
         return slow(*given)
 
     monkeypatch.setattr("osediff_video.stages.live.cost_of", lambda *_: 0.0)
-    monkeypatch.setattr(OneStepUpscaler, "forward", forward)
+    monkeypatch.setattr(KernelCascade, "forward", forward)
     outcome = piped(source, "--model", "lite", "--scale", "2", "--realtime", "--latency", "0.1")
     images, times = images_of(outcome, tmp_path / "out.mkv")
     assert times == read_times(source)

@@ -13,9 +13,10 @@ from image_core.upscalers.load import load_bundle
 from osediff_video.encoding import Encoding
 from osediff_video.options import VideoOptions
 from osediff_video.run import upscale_video
-from osediff_video.temporal.blend import LatentBlend, PixelBlend, blend_frames
+from osediff_video.temporal.blend import PixelBlend, blend_frames
 from osediff_video.temporal.color_stats import STATS_FRAMES, STATS_SPAN, smooth_color_stats
 from osediff_video.temporal.flow import dis_flow
+from osediff_video.temporal.latent_blend import LatentBlend
 from osediff_video.temporal.model_input import with_optical_flow
 from osediff_video.types import Frame
 from tests.support.media_files import read

@@ -19,8 +19,8 @@ HALF = PixelBlend.of(0.7, generative=False)
 def test_an_image_is_moved_and_mixed_as_a_whole_would_be(monkeypatch, with_kernel, channels):
     """Over the edges, from a coarse motion, in strips that nobody sees, and without a second image in memory."""
     if not with_kernel:
-        monkeypatch.setattr(moving, "kernel", lambda: None)
-    elif moving.kernel() is None:
+        monkeypatch.setattr(moving, "shared_binding", lambda: None)
+    elif moving.shared_binding() is None:
         pytest.skip("no library was built for this processor")
     draw, size, coarse = np.random.default_rng(3), (751, 1333), (188, 333)
     noise = (draw.uniform(0, 255, (*size, *channels)).astype(np.float32) for _ in range(2))
@@ -42,7 +42,7 @@ def test_an_image_is_moved_and_mixed_as_a_whole_would_be(monkeypatch, with_kerne
 @pytest.mark.parametrize("with_kernel", [True, False])
 def test_a_mixture_stays_within_its_limit(monkeypatch, with_kernel):
     if not with_kernel:
-        monkeypatch.setattr(moving, "kernel", lambda: None)
+        monkeypatch.setattr(moving, "shared_binding", lambda: None)
     other, image = np.random.default_rng(3).uniform(0, 255, (2, 24, 70, 3)).astype(np.float32)
     motion = Motion(np.full((24, 70, 2), 0.3, np.float32), np.ones((24, 70), np.float32))
     free, limited = np.empty((2, *image.shape), np.float32)

@@ -24,9 +24,10 @@ from osediff_video.shots.prompts import ShotPrompt, with_embeddings
 from osediff_video.shots.scenes import Scenes
 from osediff_video.shots.shot_list import ShotSettings
 from osediff_video.stages.blend import TemporalBlend
-from osediff_video.temporal.blend import LatentBlend, PixelBlend, State, choose_blend
+from osediff_video.temporal.blend import PixelBlend, State, choose_blend
 from osediff_video.temporal.color_stats import smooth_color_stats
 from osediff_video.temporal.flow import Motion, motion
+from osediff_video.temporal.latent_blend import LatentBlend
 from osediff_video.temporal.model_input import ModelInput, Predicted, with_optical_flow
 from osediff_video.temporal.raft import UPDATES, Raft
 from osediff_video.types import Frame

@@ -2,6 +2,7 @@
 
 import copy
 import ctypes
+import math
 import os
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor, wait
@@ -72,6 +73,11 @@ class Binding:
         other.int16 = True
         return other
 
+    def with_threads(self, threads: Callable[[], int]) -> Self:
+        other = copy.copy(self)
+        other.threads = threads
+        return other
+
     @property
     def convolution(self) -> str:
         """Return the name of the function for the 3x3 weights from `prepared`."""
@@ -131,6 +137,30 @@ class Binding:
         (height, width, inputs), outputs = image.shape, len(bias)
         arguments = image, height, width, inputs, outputs, weights, bias, residual, image if residual else None, output
         self.by_rows(self.convolution, -(-height // RESULTS), self.scratch(inputs, outputs), *arguments)
+
+    def clamp(self, values: Floats) -> Floats:
+        """Clamp to [-1, 1] in place; infinity becomes NaN."""
+        self.functions.clamp(pointer(values), ctypes.c_ssize_t(values.size))
+        return values
+
+    def carry(
+        self,
+        image: Floats,
+        motion: Floats,
+        other: Floats,
+        first: int,
+        result: Floats,
+        limit: float = math.inf,
+    ) -> None:
+        """Write rows of the mixture of `image`, moved, and `other`, which holds these alone, from number `first` on.
+
+        image: (H, W) or (H, W, 3). motion, (3, rows, W), and limit: see moving.c.
+        """
+        height, width = image.shape[:2]
+        self.functions.carry(
+            pointer(image), height, width, image[0, 0].size, pointer(motion), motion.shape[1], ctypes.c_float(limit),
+            pointer(other), pointer(result), first, first + len(other),
+        )  # fmt: skip
 
     def check(self) -> None:
         """Compute one layer and compare it with NumPy's. Raises ArithmeticError for a library that computes wrong."""

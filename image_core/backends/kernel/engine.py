@@ -1,17 +1,20 @@
 """Let a model compute on a CPU with the kernel, wherever it has what a layer needs."""
 
 from collections.abc import Callable
+from typing import Any
 
 from torch import nn
 
 from image_core.autoencoder import LiteAutoencoder, ResidualBlock
+from image_core.backends.kernel.binding import CHANNELS
 from image_core.backends.kernel.choice import NO_KERNEL
 from image_core.backends.kernel.layers import Convolution, LeanConvolution, Projection, fits
 from image_core.backends.kernel.library import Library
-from image_core.backends.kernel.lite import KernelAutoencoder, KernelBlock, KernelLayer, is_covered
+from image_core.backends.kernel.lite import KernelBlock, KernelLayer, is_covered, kernel_autoencoder, kernel_unet
 from image_core.backends.kernel.usable import usable_library
 from image_core.device.free_memory import free_ram
 from image_core.generator import Generator, KLAutoencoder
+from image_core.unets.conv import ConvUNet
 from image_core.unets.small import ResidualLayer
 
 GROWTH = 64 / 9
@@ -32,16 +35,19 @@ def with_kernel(generator: Generator, report: Callable[[str], None]) -> tuple[Ge
     if library is None:
         return generator, NO_KERNEL
     autoencoder = generator.autoencoder
-    if not isinstance(autoencoder, KLAutoencoder):
-        replace_layers(generator.unet, library)
+    unet: Any = generator.unet
+    if isinstance(unet, ConvUNet) and not any(n % CHANNELS for n in (unet.config.in_channels, *unet.config.widths)):
+        unet = kernel_unet(unet, library, generator.timestep)
+    elif not isinstance(autoencoder, KLAutoencoder):
+        replace_layers(unet, library)
     elif (needed := bytes_for(autoencoder)) > free_ram() / 3:
         report(f"the kernel needs {needed / 1e9:.1f} GB, more than a third of the free memory, so torch is used")
         return generator, NO_KERNEL
     if isinstance(autoencoder, LiteAutoencoder) and is_covered(autoencoder):
-        autoencoder = KernelAutoencoder(autoencoder, library)
+        autoencoder = kernel_autoencoder(autoencoder, library)
     elif isinstance(autoencoder, nn.Module):
         replace_layers(autoencoder, library)
-    made = Generator(autoencoder, generator.unet, generator.alpha_bar, generator.timestep)
+    made = Generator(autoencoder, unet, generator.alpha_bar, generator.timestep)
     return made, library.version
 
 

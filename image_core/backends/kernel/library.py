@@ -4,7 +4,6 @@ An image is (B, C, H, W) in float32 and channels last, its channels a multiple o
 """
 
 import ctypes
-import math
 from collections import deque
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -153,11 +152,6 @@ class Library(Binding):
         self.functions.weigh(address(image), address(cells), rows, columns, channels)
         return image
 
-    def clamp(self, image: Tensor) -> Tensor:
-        """Do as `clamped`."""
-        self.functions.clamp(address(image), ctypes.c_ssize_t(image.numel()))
-        return image
-
     def from_bytes(self, levels: NDArray[Any], values: NDArray[np.float32]) -> None:
         """Write 8-bit code values to as many values from -1 to 1."""
         assert levels.shape == values.shape
@@ -175,25 +169,6 @@ class Library(Binding):
         result, pixels = np.empty(image.shape, np.uint8), ctypes.c_ssize_t(change.size)
         self.functions.brighten(pointer(image, np.uint8), pointer(change), pointer(result, np.uint8), pixels)
         return result
-
-    def carry(
-        self,
-        image: NDArray[np.float32],
-        motion: NDArray[np.float32],
-        other: NDArray[np.float32],
-        first: int,
-        result: NDArray[np.float32],
-        limit: float = math.inf,
-    ) -> None:
-        """Write rows of the mixture of `image`, moved, and `other`, which holds these alone, from number `first` on.
-
-        image: (H, W) or (H, W, 3). motion, (3, rows, W), and limit: see moving.c.
-        """
-        height, width = image.shape[:2]
-        self.functions.carry(
-            pointer(image), height, width, image[0, 0].size, pointer(motion), motion.shape[1], ctypes.c_float(limit),
-            pointer(other), pointer(result), first, first + len(other),
-        )  # fmt: skip
 
     def stretch(self, image: NDArray[Any], sources: NDArray[np.int32], weights: NDArray[np.int32]) -> NDArray[np.uint8]:
         """Return an image of bytes with as many rows as there are `sources` and `weights`; see resizing.c."""

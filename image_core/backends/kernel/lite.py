@@ -5,14 +5,16 @@ from functools import partial
 
 import numpy as np
 import torch
-from numpy.typing import NDArray
 from torch import Tensor, nn
 from torch.nn import functional as F
 
-from image_core.autoencoder import LATENT_PX, LiteAutoencoder, ResidualBlock
-from image_core.backends.kernel.binding import CHANNELS
+from image_core.autoencoder import LiteAutoencoder, ResidualBlock
+from image_core.backends.external import ExternalAutoencoder, ExternalUNet
+from image_core.backends.kernel.binding import CHANNELS, Floats
+from image_core.backends.kernel.generator import ArrayAutoencoder, ArrayUNet
 from image_core.backends.kernel.layers import Convolution, Normalization, fits, pixel_by_pixel
-from image_core.backends.kernel.library import Library, new_image
+from image_core.backends.kernel.library import Library
+from image_core.unets.conv import ConvUNet
 from image_core.unets.small import ResidualLayer
 
 
@@ -23,39 +25,28 @@ def is_covered(autoencoder: LiteAutoencoder) -> bool:
     return all(map(fits, layers)) and autoencoder.config.decoder_width % CHANNELS == 0
 
 
-class KernelAutoencoder(nn.Module):
-    """Encode and decode as the `LiteAutoencoder` that it is made of."""
+def kernel_autoencoder(like: LiteAutoencoder, library: Library) -> ExternalAutoencoder:
+    network = ArrayAutoencoder(arrays_of(like), library)
+    return ExternalAutoencoder(on_batches(network.encode), on_batches(network.decode))
 
-    decoder_sees_image = encodes_noisy = True
 
-    def __init__(self, like: LiteAutoencoder, library: Library) -> None:
-        super().__init__()
-        self.library, self.skip_px, self.growth = library, like.config.skip_px, like.growth
-        first, *blocks, last = like.encoder
+def kernel_unet(like: ConvUNet, library: Library, timestep: int) -> ExternalUNet:
+    denoise = on_batches(ArrayUNet(arrays_of(like), library))
+    return ExternalUNet(lambda latent, _: denoise(latent), like.config, timestep)
 
-        def convolution(layer: nn.Module, blocks_in: int = 1, blocks_out: int = 1, factor: float = 1) -> Convolution:
-            assert isinstance(layer, nn.Conv2d)
-            return Convolution(by_pixel(layer, blocks_in, blocks_out, factor), library)
 
-        self.projection, self.first = convolution(like.projection, LATENT_PX), convolution(first, LATENT_PX)
-        self.encoder = KernelSequence(blocks, library)
-        self.last = convolution(last)
-        self.from_latent = convolution(like.from_latent, blocks_out=self.growth)
-        self.from_image = convolution(like.from_image, self.skip_px)
-        self.decoder = KernelSequence(like.decoder, library)
-        self.to_patch = convolution(like.to_patch, blocks_out=self.skip_px, factor=0.1)
+def arrays_of(module: nn.Module) -> dict[str, Floats]:
+    return {key: tensor.numpy() for key, tensor in module.state_dict().items()}
 
-    def encode(self, image: Tensor) -> Tensor:
-        """Encode an image as `LiteAutoencoder.encode` does."""
-        blocks = to_blocks(image, LATENT_PX, self.library)
-        return self.last(self.encoder(self.first(blocks)), into=self.projection(blocks))
 
-    def decode(self, latent: Tensor, image: Tensor) -> Tensor:
-        """Decode a latent as `LiteAutoencoder.decode` does."""
-        features = from_blocks(self.from_latent(latent), self.growth, self.library)
-        blocks = to_blocks(image, self.skip_px, self.library)
-        features = self.decoder(self.from_image(blocks, into=features))
-        return self.library.clamp(from_blocks(self.to_patch(features, into=blocks), self.skip_px, self.library, 3))
+def on_batches(function: Callable[..., Floats]) -> Callable[..., Tensor]:
+    """Return a function of arrays, (H, W, C), as one of tensors, (B, C, H, W)."""
+
+    def call(*batches: Tensor) -> Tensor:
+        results = list(map(function, *(batch.detach().permute(0, 2, 3, 1).contiguous().numpy() for batch in batches)))
+        return torch.from_numpy(np.stack(results) if len(results) > 1 else results[0][None]).permute(0, 3, 1, 2)
+
+    return call
 
 
 class KernelSequence(nn.Module):
@@ -107,54 +98,3 @@ class KernelLayer(nn.Module):
         # a copy where nothing is computed: the way up needs the input again
         beside = pixel_by_pixel(x).clone() if self.conv_shortcut is None else self.conv_shortcut(x)
         return self.conv2(self.norm2(features), into=beside)
-
-
-def by_pixel(layer: nn.Conv2d, blocks_in: int, blocks_out: int, factor: float) -> nn.Conv2d:
-    """Return a convolution whose channels stand as in `to_blocks`, not as torch's `pixel_unshuffle` has them.
-
-    blocks_in, blocks_out: the side of a block that its inputs or outputs hold. factor: of its results.
-    """
-    weights, bias = layer.weight.detach() * factor, layer.bias.detach() * factor  # type: ignore[union-attr]
-    order_in, order_out = (
-        torch.arange(channels).view(-1, side**2).T.flatten()
-        for channels, side in ((layer.in_channels, blocks_in), (layer.out_channels, blocks_out))
-    )
-    more_in, more_out = -layer.in_channels % CHANNELS, -layer.out_channels % CHANNELS
-    weights = F.pad(weights[order_out][:, order_in], (0, 0, 0, 0, 0, more_in, 0, more_out))
-    result = nn.Conv2d(weights.shape[1], len(weights), layer.kernel_size, padding=layer.padding)  # type: ignore[arg-type]
-    result.weight.data, result.bias.data = weights, F.pad(bias[order_out], (0, more_out))  # type: ignore[union-attr]
-    return result
-
-
-def to_blocks(image: Tensor, side: int, library: Library) -> Tensor:
-    """Turn blocks of side x side pixels into one pixel each, which has the channels of one after another.
-
-    Channels of zeros follow, up to a number that the kernel takes.
-    """
-    batch, channels, height, width = image.shape
-    used = channels * side**2
-    result = new_image(batch, used + -used % CHANNELS, height // side, width // side)
-    if result.shape[1] == used:
-        return library.regroup(pixel_by_pixel(image), result, side, into_blocks=True)
-    pixels, blocks = rows_of_blocks(pixel_by_pixel(image), result.zero_(), side)
-    blocks[...] = pixels
-    return result
-
-
-def from_blocks(image: Tensor, side: int, library: Library, channels: int | None = None) -> Tensor:
-    """Undo `to_blocks`. channels: of the result, where `image` may be padded."""
-    batch, stored, height, width = image.shape
-    result = new_image(batch, channels or stored // side**2, height * side, width * side)
-    if result.numel() == image.numel():
-        return library.regroup(image, result, side, into_blocks=False)
-    pixels, blocks = rows_of_blocks(result, image, side)
-    pixels[...] = blocks
-    return result
-
-
-def rows_of_blocks(image: Tensor, blocks: Tensor, side: int) -> tuple[NDArray[np.void], NDArray[np.void]]:
-    """Return views of both, (B, h, w, side), whose items are whole rows of a block: those copy fastest."""
-    (batch, _, rows, _), run = blocks.shape, side * image.shape[1]
-    pixels, cells = (one.permute(0, 2, 3, 1).numpy() for one in (image, blocks[:, : side * run]))
-    row = np.dtype((np.void, run * pixels.itemsize))
-    return pixels.reshape(batch, rows, side, -1).view(row).swapaxes(2, 3), cells.view(row)

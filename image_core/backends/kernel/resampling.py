@@ -1,6 +1,8 @@
 """Resample a plane onto another grid, with the kernel or, with the same weights, with NumPy."""
 
+import math
 from ctypes import Structure, byref, c_float, c_int, c_void_p
+from functools import lru_cache
 from typing import Any, NamedTuple
 
 import numpy as np
@@ -57,3 +59,50 @@ def along_rows(plane: NDArray[Any], axis: Filter) -> Floats:
     for tap, weights in enumerate(axis.weights.T):
         result += weights[:, None] * plane.take(axis.starts + tap, axis=0, mode="clip")
     return result
+
+
+def stretched(mask: Floats, shape: tuple[int, ...]) -> Floats:
+    """Resize a mask bilinearly, several times as fast as Pillow."""
+    down, across = map(linear, mask.shape, shape)
+    return filtered(mask, down, across, 1, None)
+
+
+def linear(old: int, new: int) -> Filter:
+    starts, shares = np.divmod((np.arange(new) + 0.5) * old / new - 0.5, 1)
+    weights = np.maximum(1 - np.abs(np.arange(4) - shares[:, None]), 0)
+    return Filter(starts.astype(np.int32), weights.astype(np.float32), is_shift=False)
+
+
+def bicubic(image: NDArray[Any], size: tuple[int, int], gain: float = 1) -> Floats:
+    """Resize (H, W, 3) with Pillow's bicubic filter, without rounding or clipping."""
+    if image.shape[:2] == size:
+        return np.multiply(image, gain, dtype=np.float32)
+    down, across = bicubic_filter(len(image), size[0], 1), bicubic_filter(image.shape[1], size[1], 3)
+    rows = image.reshape(len(image), -1)
+    if len(image) < size[0]:  # filtering across is the slower pass, so it gets the fewer rows
+        rows, across = filtered(rows, unchanged(len(image)), across, 1, None), unchanged(3 * size[1])
+    return filtered(rows, down, across, gain, None).reshape(*size, 3)
+
+
+def unchanged(samples: int) -> Filter:
+    return Filter(np.arange(samples, dtype=np.int32), np.ones((samples, 1), np.float32), is_shift=True)
+
+
+@lru_cache(8)
+def bicubic_filter(old: int, new: int, channels: int) -> Filter:
+    """Return the weights for an axis along which the samples of so many channels alternate."""
+    width, centres = max(1, old / new), (np.arange(new)[:, None] + 0.5) * old / new - 0.5
+    places = np.floor(centres - 2 * width) + 1 + np.arange(4 * math.ceil(width))
+    taps = cubic((places - centres) / width) * (places >= 0) * (places < old)
+    weights = np.zeros((new, channels * taps.shape[1]), np.float32)
+    weights[:, ::channels] = taps / taps.sum(1, keepdims=True)
+    starts = (channels * places[:, :1] + np.arange(channels)).ravel()
+    return Filter(starts.astype(np.int32), weights.repeat(channels, 0), is_shift=False)
+
+
+def cubic(distance: NDArray[np.float64]) -> NDArray[np.float64]:
+    """Return Pillow's bicubic filter, with a = -0.5."""
+    x, a = np.abs(distance), -0.5
+    near = ((a + 2) * x - (a + 3)) * x * x + 1
+    far = (((x - 5) * x + 8) * x - 4) * a
+    return np.where(x < 1, near, np.where(x < 2, far, 0.0))

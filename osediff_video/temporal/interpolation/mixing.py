@@ -1,13 +1,10 @@
 """Warp and mix two planes of any size by the network's layers. This alone runs at the output's size."""
 
-import ctypes
-import math
 from collections.abc import Sequence
 
 import cv2
 import numpy as np
 
-from image_core.backends.kernel.binding import pointer
 from image_core.backends.kernel.usable import shared_binding
 from osediff_video.temporal.interpolation.grids import CELL_PX, Array, displaced
 from osediff_video.temporal.interpolation.network import Layers
@@ -46,7 +43,6 @@ def mix_into(result: Array, plane: Array, motion: Array) -> None:
         return
 
     def rows(_: int, first: int, last: int) -> None:
-        source = pointer(plane), height, width, channels, pointer(motion), motion.shape[1], ctypes.c_float(math.inf)
-        binding.functions.carry(*source, pointer(result[first:]), pointer(result[first:]), first, last)
+        binding.carry(plane, motion, result[first:last], first, result[first:last])
 
     binding.in_parts(rows, 1, height)

@@ -1,0 +1,73 @@
+"""Recognise the weights of a Compact (Real-ESRGAN's SRVGGNet), and put them on the kernel. Needs no torch."""
+
+import math
+from dataclasses import dataclass
+from pathlib import Path
+
+import numpy as np
+
+from image_core.backends.kernel.binding import Binding, Floats
+from image_core.backends.kernel.feedforward import Compact, Conv, Feedforward
+from image_core.community.catalogue import COMPACT_ARCHITECTURE
+from image_core.storage.arrays import read_float_arrays
+
+PROBE_PX, INT16_ERROR = 64, 0.5 / 255
+"""The side of the test image, and the largest RMS error that 16-bit integers may cause on it: 0.05 dB at 35 dB."""
+
+
+@dataclass(frozen=True)
+class CompactState:
+    """Hold the state dictionary of a Compact for RGB."""
+
+    arrays: dict[str, Floats]
+    scale: int
+    architecture = COMPACT_ARCHITECTURE
+    supports_half = True
+
+    def mixed(self, other: "CompactState", share: float) -> "CompactState | None":
+        """Interpolate from another network, at 0, to this one; None if their shapes differ."""
+        if shapes_of(other.arrays) != shapes_of(self.arrays):
+            return None
+        mixed = {key: weak + np.float32(share) * (self.arrays[key] - weak) for key, weak in other.arrays.items()}
+        return CompactState(mixed, self.scale)
+
+    def on_kernel(self, binding: Binding, int16: bool) -> Feedforward:
+        arrays = self.arrays
+        convs = [
+            Conv(arrays[f"body.{n}.weight"], arrays[f"body.{n}.bias"], arrays.get(f"body.{n + 1}.weight"))
+            for n in range(0, 2 * (len(arrays) // 3) + 1, 2)
+        ]
+        exact = Compact(binding, convs)
+        return faster_of(exact, Compact(binding.with_int16(), convs)) if int16 else exact
+
+
+def read_compact(path: Path) -> CompactState | None:
+    """Read a file that holds exactly the weights of a Compact; None for any other."""
+    arrays = read_float_arrays(path) or {}
+    depth = len(arrays) // 3
+    first, last = arrays.get("body.0.bias"), arrays.get(f"body.{2 * depth}.bias")
+    if not depth or first is None or last is None or not first.size or last.size < 3:
+        return None
+    scale = math.isqrt(last.size // 3)
+    widths = [3, *[first.size] * depth, 3 * scale**2]
+    expected: dict[str, tuple[int, ...]] = {f"body.{2 * n + 1}.weight": (first.size,) for n in range(depth)}
+    for n, outputs in enumerate(widths[1:]):
+        expected |= {f"body.{2 * n}.weight": (outputs, widths[n], 3, 3), f"body.{2 * n}.bias": (outputs,)}
+    return CompactState(arrays, scale) if shapes_of(arrays) == expected else None
+
+
+def shapes_of(arrays: dict[str, Floats]) -> dict[str, tuple[int, ...]]:
+    return {key: array.shape for key, array in arrays.items()}
+
+
+def faster_of(exact: Feedforward, rounded: Feedforward) -> Feedforward:
+    """Return the network in 16-bit integers, unless it is too sensitive to their rounding."""
+    image = probe_image(PROBE_PX, PROBE_PX) * 2 - 1
+    return rounded if np.sqrt(np.square(rounded(image) - exact(image)).mean()) / 2 < INT16_ERROR else exact
+
+
+def probe_image(height: int, width: int) -> Floats:
+    """Return waves of all brightnesses and colours, (H, W, 3) in [0, 1]."""
+    rows, columns, channels = np.ogrid[:height, :width, :3]
+    coarse, fine = np.sin(0.21 * rows + 0.13 * columns + 0.6 * channels), np.sin(0.9 * columns) * np.cos(0.7 * rows)
+    return (0.5 + 0.35 * coarse + 0.1 * fine).astype(np.float32)
