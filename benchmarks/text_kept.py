@@ -59,6 +59,7 @@ def main() -> None:
     parser.add_argument("--count", type=int, default=10)
     parser.add_argument("--data", type=Path, help=f"see benchmarks/README.md; adds {PEER}, and allows best")
     parser.add_argument("--filmed", choices=["hand", "tripod"])
+    parser.add_argument("--only-models", action="store_true", help="leave out bicubic, the peer and the truth")
     arguments = parser.parse_args()
     samples, reader = list(SETS["text"](Path(), arguments.count)), load_reader()
     if arguments.filmed:
@@ -70,6 +71,8 @@ def main() -> None:
     with peers_installed(arguments.data):
         methods |= {name: neighbours.whole(name, fuse=True) for name in arguments.model}
     for name, method in (methods | {"truth": None}).items():
+        if arguments.only_models and name not in arguments.model:
+            continue
         found = {"filmed": arguments.filmed, **measure(method, samples, reader), **machine()}
         print(json.dumps({"method": name, "samples": len(samples), **found, **stamp_of(name, "video")}), flush=True)
 
