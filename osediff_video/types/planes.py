@@ -3,6 +3,7 @@
 import math
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
+from functools import lru_cache
 from typing import Any, NamedTuple, cast
 
 import cv2
@@ -169,6 +170,7 @@ def resampled(plane: NDArray[Any], grid: Grid, to: Grid, shape: tuple[int, ...])
     return result
 
 
+@lru_cache(64)
 def kernels(grid: Grid, to: Grid, axis: int) -> tuple[list[NDArray[np.float32]], int]:
     """Return a centred filter for each phase of the new samples along an axis, and the stride over the old ones."""
     step, new_step = grid.step[axis], to.step[axis]

@@ -72,7 +72,7 @@ def test_a_killed_worker_and_a_killed_node(nodes, video, whole, tmp_path):
 
 
 def test_a_node_that_joins_late_takes_part_and_another_processor_does_not(nodes, video, tmp_path):
-    with_torch = ["--model", "lite"]
+    with_torch = ["--engine", "torch"]
     nodes.join("a")
     target = tmp_path / "a.mkv"
     driver = upscale(video, target, *with_torch, *on_cluster(nodes, "--ship-input"))

@@ -128,7 +128,7 @@ def test_a_segment_on_a_node_that_hangs_is_made_by_another(nodes, video, whole, 
 
 def test_nodes_with_other_versions_are_named_and_left_out(nodes, video, tmp_path):
     """Another torch, another state of this program, none of it at all; another number of threads is no difference."""
-    with_torch = "--model", "lite"
+    with_torch = "--engine", "torch"
     end(upscale(video, tmp_path / "whole.mkv", *with_torch))
     whole = everything(tmp_path / "whole.mkv")
     for package in ("image_core", "osediff_video"):

@@ -89,6 +89,9 @@ class Binding:
         A thread takes the next part when it is free: cores differ in speed, and the encoder takes some of them.
         """
         threads = max(1, min(self.threads(), count))
+        if threads == 1 and images == 1:
+            work(0, 0, count)
+            return
         ends = part_ends(count, threads)
         parts = iter([(number, *part) for number in range(images) for part in pairwise(ends)])
 
