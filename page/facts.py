@@ -32,15 +32,18 @@ def setup_facts(folders: Folders, largest_upload: int) -> dict[str, Any]:
     presets = [Preset(NO_PRESET, "None"), *map(read_preset, preset_names())]
     models = list_models()
     usable = [model for model in models if model.installed and not (model.damage or model.unavailable)]
-    files = [] if any(model.unavailable for model in models) else folders.model_files()  # they need torch too
-    restorers = [] if any(model.unavailable for model in models) else [("lite-x2", "lite-x2")]
+    files = folders.model_files()
     limit = size_of(largest_upload)
     return {
         "presets": [
             {"name": one.name, "label": one.summary.partition(":")[0], "settings": settings_of(one)} for one in presets
         ],
         "models": [*AUTOMATIC.items(), *((model.name, model.name) for model in usable), RESIZE_ONLY, *files],
-        "prefilters": [*restorers, *((model.name, model.name) for model in usable if model.scale == 1), *files],
+        "prefilters": [
+            ("lite-x2", "lite-x2"),
+            *((model.name, model.name) for model in usable if model.scale == 1),
+            *files,
+        ],
         "controls": [asdict(control) | {"help": reworded(control.help)} for control in form().values()],
         "folder": str(folders.roots[0]),
         "files": folders.names(),

@@ -72,7 +72,6 @@ function write(values) {
 /** plan: what the server says of the current file and settings, {is_image, restoration, disabled, refused}, or null. */
 export function show(plan) {
   const reasons = { ...!plan?.refused && plan?.disabled };  // after a refusal, any control may be the one to correct
-  if (controls.prefilter.field.length < 2) reasons.prefilter = 'Needs torch, which the small installation lacks.';
   for (const control of Object.values(controls)) {
     control.row.hidden = control.media === (plan?.is_image ? 'video' : 'image');
     control.showAutomatic?.(plan?.restoration?.[control.name]);

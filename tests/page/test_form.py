@@ -97,20 +97,21 @@ def test_no_message_of_the_library_keeps_the_flag_of_a_control():
 
 def test_what_the_codec_or_the_source_lacks_is_disabled_and_left_out(actions):
     facts = actions.inspect("in.mp4", controls_from({"codec": "ffv1", "container": ".mkv", "crf": "20", "size": "x2"}))
-    assert facts["disabled"].keys() == {"crf", "options.bitrate", "options.preset", "options.keep_rotation"}
+    options = "bitrate", "preset", "keep_rotation", "detail_every"
+    assert facts["disabled"].keys() == {"crf", *(f"options.{name}" for name in options)}
     assert "--crf" not in facts["command"] and not facts["warnings"] and facts["model"] == "lite-x2"
     assert actions.check(controls_from({"model": "lite", "strength": 0}))["disabled"].keys() == {"options.adaptive"}
     Image.new("RGB", (24, 16)).save(actions.folders.output / "in.gif", append_images=[Image.new("RGB", (24, 16), 99)])
     assert actions.inspect("in.gif", controls_from({}))["disabled"].keys() >= {"deinterlace", "codec", "crf"}
 
 
-def test_the_small_installation_offers_only_what_it_runs(actions, monkeypatch):
+def test_the_small_installation_offers_lite_and_model_files(actions, monkeypatch):
     (actions.folders.output / "mine.pth").touch()
     monkeypatch.setitem(sys.modules, "torch", None)
     offered = {value for _, value in setup_facts(actions.folders, 1)["models"]}
-    assert "lite-x2" in offered and not any(name == "lite" or name.endswith(".pth") for name in offered)
+    assert {"lite", "lite-x2"} <= offered and any(name.endswith(".pth") for name in offered)
     facts = actions.inspect("in.mp4", controls_from({"size": "x4"}))
-    assert facts["model"] == "lite-x2" and facts["notes"][0].startswith("lite-x2 runs")
+    assert facts["model"] == "lite"
 
 
 def test_a_stored_job_keeps_its_options_and_names_those_of_another_version(tmp_path):
