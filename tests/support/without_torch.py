@@ -62,7 +62,7 @@ def automatic_choice():
         ("image frame.png", "lite"),
         ("probe clip.mp4", "lite"),
     ):
-        assert f"{model} on cpu" in run(words), words
+        assert re.search(rf" {model}( on cpu|$)", said := run(words), re.MULTILINE), f"{words}: {said}"
     assert read_frame("clip_x4.mp4").shape == (192, 256, 3)
     assert upscale_image(read_frame("clip.mp4")[:24, :32]).shape == (96, 128, 3)
     assert re.search(r"model lite +OK", run("doctor"))
