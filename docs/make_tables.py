@@ -138,12 +138,17 @@ def text() -> str:
 
 
 def speed() -> str:
-    """Time and memory of whole runs."""
-    body = [
-        [f"{row['size']}, x{row['scale']:g}", title(row["model"]), f"{row['cpu_s']:.0f}", f"{row['peak_gb']:.1f}"]
-        for row in rows("whole_run")
-    ]
-    return table(["source", "model", "CPU time, s", "memory, GB"], body, 2)
+    """Time of whole runs, against release 0.5.0 and against a loop in ncnn."""
+    figures = {
+        row["clip"]: [row["lite_s"], row["before_s"] / row["lite_s"], row["lite_computed"], row["lite_mb"] / 1e3,
+                      row["best_s"], row["ncnn_s"] / row["best_s"], row["best_computed"]]
+        for row in rows("detail_speed")
+    }  # fmt: skip
+    columns = list(zip(*figures.values(), strict=True))
+    figures |= {summary.__name__: list(map(summary, columns)) for summary in (statistics.median, statistics.mean)}
+    forms = ".0f", ".2f", ".0%", ".1f", ".0f", ".2f", ".0%"
+    head = ["clip", "`lite`, s", "speedup", "computed", "GB", "`best`, s", "speedup", "computed"]
+    return table(head, [[clip, *map(format, values, forms)] for clip, values in figures.items()])
 
 
 def models() -> str:

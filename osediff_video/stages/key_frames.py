@@ -90,8 +90,7 @@ class KeyFrames(Stage):
     def __init__(self, plan: VideoPlan, upscaler: Upscaler, every: int | None) -> None:
         self.plan, self.upscaler, self.adapts, self.interval = plan, upscaler, every is None, every or LONGEST_INTERVAL
         # a latent and a colour fix depend on the whole frame, and TensorRT builds an engine for every size
-        needs_frames = upscaler.has_latent or upscaler.adjusts_output or upscaler.provider
-        self.has_regions = not needs_frames and min(np.divide(plan.upscaled_size, plan.source_format.size)) >= 0.5
+        self.has_regions = not (upscaler.has_latent or upscaler.adjusts_output or upscaler.provider)
         self.frame_bytes = MATCH_BYTES * plan.info.height * plan.info.width
 
     def run(self, frames: Iterator[Frame]) -> Iterator[Frame]:

@@ -42,7 +42,7 @@ def test_a_model_is_downloaded_compared_and_chosen(chromium, tmp_path, monkeypat
 
             for name in ("tiny", "mine.pth", "lite-x2", "lite-x2-fast"):
                 page.get_by_label(f"Compare {name}", exact=True).check()
-            assert page.get_by_label("Compare lite", exact=True).is_enabled()
+            assert page.get_by_label("Compare lite", exact=True).is_disabled()
             button(page, "Compare models").click()
             shown_in(page.locator("#view .caption"), "mine.pth", LONG_MS)
             until(page, "[...document.querySelectorAll('#view video')].every((video) => video.currentTime > 0)")
@@ -78,6 +78,6 @@ def test_the_small_installation_previews_and_offers_nothing_that_needs_torch(chr
         assert page.locator("[name=model] option[value=lite]").count() == 1
         button(page, "Browse").click()
         shown_in(page.locator("#model-rows tr", has_text="deh264").last, "Needs torch")
-        assert page.get_by_label("Compare lite", exact=True).is_disabled()
+        assert page.get_by_label("Compare lite", exact=True).is_enabled()
         shown = [one.get_attribute("aria-label") for one in page.locator("#model-rows button:visible").all()]
         assert {"Use lite", "Download best"} <= set(shown) and "Download deh264" not in shown

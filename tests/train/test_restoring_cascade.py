@@ -67,7 +67,7 @@ def frames_of(clip, model, scale, span=(), controls=STRONG, **video):
     upscaler = load_upscaler(model, UpscaleOptions(scale, **controls), device="cpu")
     plan = plan_video(order)
     with upscaler.scheduler.running(plan.height, plan.width):
-        return np.array([frame.values * 255 for _, frame in pipeline_for(plan, upscaler).frames(*span)])
+        return np.array([np.rint(frame.values * 255) for _, frame in pipeline_for(plan, upscaler).frames(*span)])
 
 
 @pytest.mark.parametrize("controls", [{}, STRONG], ids=["auto", "given"])
