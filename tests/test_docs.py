@@ -32,6 +32,7 @@ FOREIGN_OPTIONS = {
     "--peer",
     "--cache",
     "--cases",
+    "--places",
     "--methods",
     "--filmed",
     "--report",
