@@ -29,9 +29,9 @@ def write_source(path: Path, frames: int) -> None:
             planes[:SIDE] = 235 if number == frames - 10 else picture
             container.mux(video.encode(av.VideoFrame.from_ndarray(planes, "yuv420p")))
             if number % 24 == 0:
-                sound = av.AudioFrame.from_ndarray(np.zeros((1, int(24 * AUDIO_RATE / RATE)), np.int16), "s16p", "mono")
-                sound.sample_rate, sound.pts = AUDIO_RATE, int(number * AUDIO_RATE / RATE)
-                container.mux(audio.encode(sound))
+                block = av.AudioFrame.from_ndarray(np.zeros((1, int(24 * AUDIO_RATE / RATE)), np.int16), "s16p", "mono")
+                block.sample_rate, block.pts = AUDIO_RATE, int(number * AUDIO_RATE / RATE)
+                container.mux(audio.encode(block))
         container.mux([*video.encode(), *audio.encode()])
 
 

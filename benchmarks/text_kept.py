@@ -59,7 +59,7 @@ def main() -> None:
     parser.add_argument("--count", type=int, default=10)
     parser.add_argument("--data", type=Path, help=f"see benchmarks/README.md; adds {PEER}, and allows best")
     parser.add_argument("--filmed", choices=["hand", "tripod"])
-    parser.add_argument("--only-models", action="store_true", help="leave out bicubic, the peer and the truth")
+    parser.add_argument("--only-models", action="store_true", help="skip bicubic, the peer and the ground truth")
     arguments = parser.parse_args()
     samples, reader = list(SETS["text"](Path(), arguments.count)), load_reader()
     if arguments.filmed:
