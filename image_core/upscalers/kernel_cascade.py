@@ -95,7 +95,7 @@ class KernelCascade(TwoStages):
         return latent / np.float32(alpha_bar**0.5)
 
     def protected(self, image: ImageArray, size: Size) -> Floats:
-        """Return how much of the result gives way on small text and small faces."""
+        """Return the weight of the reference on small text and small faces."""
         if not self.protects_detail or min(size[0] / len(image), size[1] / image.shape[1]) < LEAST_SCALE:
             return np.zeros((1, 1), np.float32)
         return np.maximum((1 - LEFT_ON_PRINT) * text_in(image), (1 - LEFT_ON_FACES) * faces_in(image))
@@ -114,7 +114,8 @@ def network_like_lite(bundle: Bundle, name: str) -> dict[str, Floats] | None:
     """Read a network if it has the architecture of the bundled one."""
     own, known = (read_float_arrays(folder / f"{name}.safetensors") for folder in (bundle.path, EMBEDDED / "lite"))
     shapes = [{key: array.shape for key, array in (state or {}).items()} for state in (own, known)]
-    return own if shapes[0] == shapes[1] and not bundle.holds(f"lora.{name}.safetensors") else None
+    has_adapters = any(file.startswith("lora.") for file in bundle.config.files)
+    return own if shapes[0] == shapes[1] and not has_adapters else None
 
 
 def load_on_tensors(spec: LoadSpec) -> Upscaler:
