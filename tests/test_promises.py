@@ -21,8 +21,8 @@ from train.config import DataConfig, Recipe
 from train.recipe import build
 
 ROOT = Path(__file__).parents[1]
-RELEASES = ("0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0")
-"""0.3.0 is commit 0fdfca2, which reports itself as 0.2.0; 0.4.0 is commit 447d705, and 0.5.0 is 978b048."""
+RELEASES = ("0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0")
+"""0.3.0 is commit 0fdfca2, which reports itself as 0.2.0; 0.4.0 is 447d705, 0.5.0 978b048, and 0.6.0 3338da1."""
 
 WITH_QUEUE = RELEASES[3:]
 

@@ -176,14 +176,16 @@ class Job:
         """Refuse to go on with what would make other frames, or from another source. Raises OutputError."""
         # segments that several processes make at once are to be the same whoever makes them; after an upgrade of this
         # program they cannot be
-        is_upgraded = record.program != version("osediff-video")
+        is_upgraded = record.program != version("osediff-video") or record.manifest.has_older_kernel(wanted)
         changes = record.manifest.changes(wanted, self.mixed, upgraded=self.indices is None or is_upgraded)
         if not is_unchanged(self.sources, record.source):
             changes.insert(0, "the input file changed")
         if not changes:
             self.notes = [] if self.mixed else record.manifest.upgrades(wanted)
-            if is_upgraded and self.indices is not None:
-                self.notes.append(f"osediff-video {record.program} planned this job: new segments may differ slightly")
+            if is_upgraded:
+                self.notes.append(
+                    f"osediff-video {record.program} began this job: its frames are kept, and the rest may look different"
+                )
             return
         remedy = "Run the first command again to finish it"
         if record.manifest.is_of_another_release(wanted):

@@ -132,6 +132,11 @@ class Manifest:
         old, new = (str(manifest.settings.get("model")) for manifest in (self, now))
         return replaces(new, old) and replaces(now.former_model or new, old)
 
+    def has_older_kernel(self, now: "Manifest") -> bool:
+        """Return whether the kernel was upgraded since. In an updated checkout the package's version may not show it."""
+        old, new = (str(manifest.computation.get("kernel")).partition(" ")[0] for manifest in (self, now))
+        return old.isdecimal() and new.isdecimal() and int(old) < int(new)
+
     def is_of_another_release(self, now: "Manifest") -> bool:
         """Return whether all that differs was not for the user to say: facts of the source, or a model's weights."""
         changed = self.changed_settings(now)

@@ -3,7 +3,7 @@
     git worktree add --detach OLD v0.5.0 && cd OLD && python HERE/write_chain_jobs.py HERE/0.5.0
 
 All read noisy.mkv: 30 frames with a scene change shortly before the second segment, so that the warm-up crosses it.
-Each job leaves NAME.mp4.osediff with its first 24 frames, and NAME_whole.mp4, the result of an uninterrupted run.
+Each job leaves NAME.mp4.osediff with its first 24 frames.
 """
 
 import contextlib
@@ -30,7 +30,7 @@ JOBS = {
     "prefiltered_cascade": ["--scale", "4", "--prefilter", PREFILTER, "--denoise", "0.6"],
 }
 SPLIT_JOBS = {"split": "restored", "split_cascade": "cascade"}
-"""Planned, with the first segment made by `--segments`; each has the options and the result of one of `JOBS`."""
+"""Planned, with the first segment made by `--segments`; each has the options of one of `JOBS`."""
 
 
 def write_source(path: Path) -> None:
@@ -74,7 +74,6 @@ def write_jobs() -> None:
         return Progress(frames, *more)
 
     for name, options in JOBS.items():
-        assert run("upscale", f"{name}_whole", *options).exit_code == 0
         with patch("osediff_video.run.Progress", interrupting):
             assert run("upscale", name, *options).exit_code != 0
     for name, job in SPLIT_JOBS.items():
