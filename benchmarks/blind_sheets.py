@@ -22,8 +22,8 @@ from benchmarks.encoded_clips import decoded, scaled
 from benchmarks.methods import PEER, peer, peers_installed
 from benchmarks.restoration import parse_method
 from osediff_video import Encoding, VideoOptions, load_upscaler, upscale
+from osediff_video.runner.damage import find_damage
 from osediff_video.sources.open import open_source
-from osediff_video.stages.damage import find_damage
 
 WIDTH, HEIGHT, MARGIN, FRAME, ZOOM = 200, 160, 16, 20, 3
 CORNERS = {

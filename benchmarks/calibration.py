@@ -20,13 +20,13 @@ import torch
 from benchmarks.calibration_clips import DAMAGE, filtered, ground_truths, source, split_clips
 from benchmarks.small_factors import mean_and_median
 from image_core.compact.estimator import typical
-from image_core.controls import CALIBRATIONS, LEAST_DENOISE, STEP, Calibration, Controls, rounded
+from image_core.controls import CALIBRATIONS, LEAST_DENOISE, STEP, Calibration, Controls, round_controls
 from image_core.perceptual import unit_length
 from image_core.upscalers.interface import Request
 from osediff_video import UpscaleOptions, load_upscaler
 from train.data.shots.compression import Yuv420
 from train.data.shots.damage import packed
-from train.data.shots.restored import restored, to_rgb
+from train.data.shots.restored import restore_shot, to_rgb
 from train.data.shots.samples import planes
 from train.losses.fast_lpips import StridedStem
 from train.losses.shift_tolerant import load_shift_tolerant
@@ -86,7 +86,7 @@ def upscaled(low: Yuv420, time: int, controls: Controls, scale: int) -> np.ndarr
     doubler = model("lite-x2").with_options(UpscaleOptions(2, **controls._asdict()))
     if len(low) == 1:
         return doubler(list(to_rgb(low)))[0]
-    frames = restored(doubler, low)
+    frames = restore_shot(doubler, low)
     luma, chroma = [next(frames) for _ in range(time + 1)][-1]
     (image,) = to_rgb(packed(luma[None], chroma[None]))
     if scale == 2:
@@ -123,7 +123,9 @@ def perceptual(images: torch.Tensor) -> np.ndarray:
 
 def around(found: Controls) -> list[Controls]:
     centre = Controls(*map(max, found, LEAST))
-    moved = (rounded(Controls(*np.maximum(centre + move, LEAST))) for move in MOVE * np.r_[np.eye(4), -np.eye(4)])
+    moved = (
+        round_controls(Controls(*np.maximum(centre + move, LEAST))) for move in MOVE * np.r_[np.eye(4), -np.eye(4)]
+    )
     return list(dict.fromkeys([centre, *moved]))
 
 

@@ -9,7 +9,7 @@ from numpy.random import Generator
 
 from benchmarks.encoded_clips import CLIPS, decoded, scaled
 from train.data.encoders import encoder_options
-from train.data.shots.compression import Yuv420, draw_generation, transcoded
+from train.data.shots.compression import Yuv420, draw_generation, transcode_shot
 
 WIDTH, HEIGHT, FRAMES = 640, 384, 8
 
@@ -66,7 +66,7 @@ def source(truth: Yuv420, kind: str, scale: int, rng: Generator, is_image: bool 
     }
     low = filtered(truth, filters.get(kind, reduce))
     if kind in ("web", "blocky"):
-        low = transcoded(low, *draw_generation(rng, rng.uniform(0.3, 0.8), is_old=True))
+        low = transcode_shot(low, *draw_generation(rng, rng.uniform(0.3, 0.8), is_old=True))
     if is_image:
-        return transcoded(low[-1:], "mjpeg", {"qmin": "2", "qmax": "2", "strict": "unofficial"})
-    return transcoded(low, "libx264", encoder_options("libx264", CRF.get(kind, 23), "medium"))
+        return transcode_shot(low[-1:], "mjpeg", {"qmin": "2", "qmax": "2", "strict": "unofficial"})
+    return transcode_shot(low, "libx264", encoder_options("libx264", CRF.get(kind, 23), "medium"))

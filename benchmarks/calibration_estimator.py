@@ -23,7 +23,7 @@ from benchmarks.calibration_graphics import overlaid, pixel_art, sky
 from image_core.controls import Controls
 from train.data.encoders import encoder_options
 from train.data.shots import scenes
-from train.data.shots.compression import Yuv420, transcoded
+from train.data.shots.compression import Yuv420, transcode_shot
 from train.data.shots.damage import Signal, add_noise, damaged, packed, sharpen
 from train.data.shots.doubled import with_full_chroma
 from train.data.shots.footage import Frames, resized
@@ -56,7 +56,7 @@ def shots(photo: Path, clip: Yuv420, rng: Generator) -> list[Shot]:
     image, kind = np.array(Image.open(photo).convert("RGB")), rng.random()
     if kind < 0.1:
         screens = (pixel_art(image, FRAMES, scenes.HEIGHT // 2, scenes.WIDTH // 2, rng) for _ in range(3))
-        return [(transcoded(screen, *h264(rng)), Controls(), PIXEL_ART) for screen in screens]
+        return [(transcode_shot(screen, *h264(rng)), Controls(), PIXEL_ART) for screen in screens]
     if kind < 0.15:
         frames = np.stack(FRAMES * [scenes.to_yuv(sky(scenes.WIDTH, rng))[: scenes.HEIGHT]])
         return [(*recorded(frames, rng, False, True), SKY) for _ in range(2)]
@@ -108,7 +108,7 @@ def make_examples(network: EstimatorNetwork, data: Path, cache: Path) -> list[Te
             found = statistics(shot, rng)
             plain, amounts, kinds = plain + found, amounts + [true] * len(found), kinds + [kind] * len(found)
             if kind == FOOTAGE and version > 1:
-                covered += statistics(transcoded(overlaid(shot, rng), *h264(rng)), rng)
+                covered += statistics(transcode_shot(overlaid(shot, rng), *h264(rng)), rng)
     return [torch.stack(plain), torch.stack(covered), torch.tensor(amounts), torch.tensor(kinds)]
 
 

@@ -6,7 +6,7 @@ from numpy.random import Generator
 from numpy.typing import NDArray
 from PIL import Image, ImageDraw
 
-from train.data.shots.compression import Yuv420, subsampled
+from train.data.shots.compression import Yuv420, subsample_chroma
 from train.data.shots.damage import each, gaussian, packed
 from train.data.shots.graphics import draw_font, words
 from train.data.shots.samples import planes
@@ -71,7 +71,7 @@ def pixel_art(photo: Bytes, count: int, height: int, width: int, rng: Generator)
         area[:] = rng.permutation(palette)[np.tile(tile, 2 * [side // size + 1])[: len(area), : area.shape[1]]]
     zoom, speed = rng.choice([1, 1, 1, 2, 3]), rng.integers(4)
     canvas = to_yuv(canvas).repeat(zoom, 0).repeat(zoom, 1)
-    return subsampled(np.stack([canvas[:height, speed * time :][:, :width] for time in range(count)]))
+    return subsample_chroma(np.stack([canvas[:height, speed * time :][:, :width] for time in range(count)]))
 
 
 def sky(side: int, rng: Generator) -> Bytes:

@@ -22,8 +22,8 @@ from benchmarks.restoration import SOURCES, scores, summary, write_damaged
 from benchmarks.small_factors import Frames
 from benchmarks.whole_run import timed
 from osediff_video import Encoding, UpscaleOptions, Upscaler, VideoOptions, load_upscaler, upscale
+from osediff_video.runner.damage import find_damage
 from osediff_video.sources.open import open_source
-from osediff_video.stages.damage import find_damage
 
 METHODS = ["lite-x2-fast", "lite-x2", "best", "realesr-general"]
 SIDE, FRAMES, SCORED = 208, 8, slice(5, 7)

@@ -27,9 +27,9 @@ from benchmarks.low_quality import ImageArrays, good_frames, through_h264
 from benchmarks.stamp import stamp
 from image_core.images import resize_bicubic
 from osediff_video import Upscaler, VideoOptions, load_upscaler, upscale_frames
+from osediff_video.flow.warp import warp
 from osediff_video.metrics.image import gradient, luma
 from osediff_video.metrics.video import dense_flow, still_or_seen
-from osediff_video.temporal.flow import warp
 
 GOOD = [
     "clips/sam2_01_dog.mp4",

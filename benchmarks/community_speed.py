@@ -34,13 +34,13 @@ from spandrel.architectures import ESRGAN, PLKSR, RCAN, SPAN, Compact
 from torch import nn
 
 from benchmarks.stamp import stamp
-from image_core.backends.kernel.feedforward import SPAN_BLOCKS, Conv
-from image_core.backends.vulkan.graph import GraphWriter
 from image_core.community.catalogue import MAIN, entries
 from image_core.community.install import write_bundle
 from image_core.community.onnx_graph import read_graph
 from image_core.community.torch_network import TorchNetwork, read_state
+from image_core.kernel.feedforward import SPAN_BLOCKS, Conv
 from image_core.models.catalogue import EMBEDDED
+from image_core.vulkan.graph import GraphWriter
 from osediff_video import load_upscaler
 from osediff_video.encoding import DEFAULT_PRESET
 from osediff_video.workflow.bench import peers

@@ -26,10 +26,10 @@ from benchmarks.blind_sheets import CORNERS
 from benchmarks.methods import peers_installed
 from image_core.device.own_process import keep_memory
 from osediff_video import Frame, UpscaleOptions, Upscaler, VideoOptions, load_upscaler, probe
-from osediff_video.chain import pipeline_for
+from osediff_video.chain import build_pipeline
+from osediff_video.flow.warp import get_positions
 from osediff_video.plan import VideoPlan
-from osediff_video.stages.key_frames import Between
-from osediff_video.temporal.flow import positions
+from osediff_video.stages.detail.anchors import Between
 
 WIDTH, HEIGHT, SETTLED = 144, 112, 4
 
@@ -66,7 +66,7 @@ def crops(clips: list[Path], places: list[str], scale: float, count: int) -> Ite
 def run(plan: VideoPlan, model: Upscaler, every: int | str) -> tuple[list[np.ndarray], list[float], float]:
     """Return the frames in 8-bit code values, what was computed of each, and the CPU time."""
     plan = replace(plan, options=replace(plan.options, detail_every=every))
-    pipeline, started = pipeline_for(plan, model), time.process_time()
+    pipeline, started = build_pipeline(plan, model), time.process_time()
     last = pipeline.stages[-1]
     plain, found = last.run, {}
     last.run = lambda frames: plain(found.update({one.index: computed_share(one)}) or one for one in frames)
@@ -80,7 +80,7 @@ def scores(usual: list[np.ndarray], carried: list[np.ndarray], shares: list[floa
     energy = np.array([list(map(energy_of, luma)) for luma in lumas])
     estimator, flicker = cv2.DISOpticalFlow.create(cv2.DISOPTICAL_FLOW_PRESET_FAST), np.zeros(2)
     for number, (previous, current) in enumerate(pairwise(map(cv2.convertScaleAbs, lumas[0]))):
-        places = positions(*current.shape) + estimator.calc(current, previous, None)
+        places = get_positions(*current.shape) + estimator.calc(current, previous, None)
         changes = (luma[number + 1] - cv2.remap(luma[number], places, None, cv2.INTER_CUBIC) for luma in lumas)
         flicker += [np.abs(change[16:-16, 16:-16]).mean() for change in changes]
     return {

@@ -30,13 +30,13 @@ LOOP_FRAMES = 3
 COUNTING = """
 import atexit, json, pathlib, sys
 from cli.__main__ import run
-from osediff_video.stages import carry
-shares, plain, file = {}, carry.finished, pathlib.Path(sys.argv.pop(1))
+from osediff_video.stages.detail import carry
+shares, plain, file = {}, carry.finish_frame, pathlib.Path(sys.argv.pop(1))
 def finished(frame, keys):
-    luma, between = frame.side[carry.Content].picture.planes.y, frame.side.get(carry.Between)
+    luma, between = frame.side[carry.Picture].planes.y, frame.side.get(carry.Between)
     shares[frame.index] = sum(luma[region].size for region in between.regions) / luma.size if between else 1
     return plain(frame, keys)
-carry.finished = finished
+carry.finish_frame = finished
 atexit.register(lambda: file.write_text(json.dumps([shares[index] for index in sorted(shares)])))
 run()
 """

@@ -23,8 +23,8 @@ import numpy as np
 import torch
 
 from image_core.device.own_process import keep_memory
-from osediff_video.filters.transition import Transition, working_picture
 from osediff_video.media.interlace.frames import pulled
+from osediff_video.stages.interpolation.transition import Transition, make_working_picture
 from osediff_video.types import ColorTags, Frame, Planes
 from osediff_video.types.color import BT709
 
@@ -61,7 +61,7 @@ def frame_of(frame: av.VideoFrame) -> Frame:
 
 
 def ours(first: Frame, second: Frame) -> Frame:
-    return Transition(first, second, working_picture(first), working_picture(second)).at(0.5)
+    return Transition(first, second, make_working_picture(first), make_working_picture(second)).at(0.5)
 
 
 def load_rife(folder: Path) -> Method:

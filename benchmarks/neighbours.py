@@ -19,6 +19,7 @@ from pathlib import Path
 import cv2
 import numpy as np
 
+from benchmarks.artifact_metrics import error_flicker, halos, hatch
 from benchmarks.bars import machine, vgg_distance
 from benchmarks.drawn_pages import text_page
 from benchmarks.methods import PEER, bicubic, peer, stamp_of
@@ -28,7 +29,6 @@ from osediff_video import VideoOptions, load_upscaler, upscale_frames
 from osediff_video.images.image_file import read_image
 from osediff_video.media.probe import probe
 from osediff_video.media.reading.reader import VideoSource
-from osediff_video.metrics.artifacts import error_flicker, halos, hatch
 from osediff_video.metrics.image import luma, psnr
 from train.data.encoders import encoder_options, transcode
 

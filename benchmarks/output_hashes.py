@@ -21,7 +21,6 @@ from tests.support import community_models, tiny_models
 
 HEIGHT, WIDTH = 72, 96
 CLEAN = dict.fromkeys(("denoise", "deblur", "dehalo", "deblock"), 0.0)
-"""Only scenes that are not restored pass through the fusion."""
 
 CHAINS: dict[str, tuple[str, float, dict[str, Any], dict[str, Any]]] = {
     "x2": ("auto", 2, {}, {}),
@@ -37,6 +36,7 @@ CHAINS: dict[str, tuple[str, float, dict[str, Any], dict[str, Any]]] = {
     "x4, latent": ("lite", 4, {}, {"temporal": "latent"}),
     "x4, no fuse, tones": ("lite", 4, {"keep_tones": True}, {"fuse": False}),
     "x4, prefilter": ("lite", 4, {"prefilter": "x1.safetensors"}, {}),
+    "restored": ("x2.safetensors", 2, {"prefilter": "lite-x2"}, {"detail_every": "auto"}),
     "community": ("x2.safetensors", 2, {}, {}),
     "community, adain": ("x2.safetensors", 2, {"color_fix": "adain"}, {}),
     "stable diffusion": ("sd", 2, {}, {}),
@@ -79,7 +79,9 @@ def main() -> None:
         for chain in given.chains:
             model, scale, images, video = CHAINS[chain]
             model = str(folder / model) if (folder / model).exists() else model
-            images = images | {key: str(folder / images[key]) for key in images.keys() & {"prefilter"}}
+            images = images | {
+                key: str(folder / images[key]) for key in images if str(images[key]).endswith("safetensors")
+            }
             options, target = UpscaleOptions(scale, **images), (given.keep or folder) / f"{chain}.mkv"
             upscale(
                 folder / "in.mkv", target, model=model, options=options, video=VideoOptions(**video),

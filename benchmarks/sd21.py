@@ -24,16 +24,16 @@ from PIL import Image
 from torch.utils._python_dispatch import TorchDispatchMode
 
 from benchmarks.tiny_decoder import random_vae, resident
-from image_core.backends.kernel.engine import use_kernel
 from image_core.bundle import read_bundle
-from image_core.device.estimate import UNET_GMAC, cpu_minutes_per_megapixel, layer_gmac_per_second
 from image_core.device.memory import Workload
+from image_core.device.runtime_estimate import UNET_GMAC, cpu_minutes_per_megapixel, layer_gmac_per_second
 from image_core.device.strips import Strips
+from image_core.engines.stable_diffusion import StripAutoencoder
 from image_core.generator import KLAutoencoder
+from image_core.kernel.replace_layers import use_kernel
 from image_core.options import UpscaleOptions
 from image_core.upscalers.interface import Batch, Request
 from image_core.upscalers.load import load_bundle
-from image_core.upscalers.stable_diffusion import StripAutoencoder
 from tests.support.real_vae import (
     SumsInFloat32,
     download_vae,

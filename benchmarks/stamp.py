@@ -16,7 +16,6 @@ KEY, EXTERNAL = "measured_with", "external"
 AUXILIARY = {
     "small_faces": ROOT / "image_core/local_strength/small_faces.safetensors",
     "small_print": ROOT / "image_core/local_strength/small_print.safetensors",
-    "fusion": ROOT / "osediff_video/temporal/fusion.safetensors",
 }
 """Networks that the x4 models use and that are in no bundle."""
 
@@ -36,7 +35,7 @@ def stamp(model: str | Path | None, scope: Scope | None = "video", **options: ob
         return {KEY: {"weights": {}, "options": options}}
     names = [str(model) if is_bundled(str(model)) else Path(model).stem]
     if is_bundled(names[0]) and find_model(names[0]).config.kind != "compact":
-        names += [name for name in AUXILIARY if scope == "video" or name != "fusion"]
+        names += list(AUXILIARY)
     used = {"scope": scope, "defaults": defaults(scope)} if scope else {}
     return {KEY: {"weights": {name: digest(name) for name in names}, "options": options, **used}}
 

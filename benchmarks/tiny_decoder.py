@@ -19,7 +19,7 @@ import torch
 from diffusers import AutoencoderKL, AutoencoderTiny
 from torch import nn
 
-from image_core.backends.tuned import machine
+from image_core.engines.tuned import machine
 from image_core.generator import KLAutoencoder
 from image_core.images import crop, pad_to_multiple, to_images, to_tensor
 from osediff_video.images.image_file import read_image

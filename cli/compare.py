@@ -56,7 +56,7 @@ def compare(first: Path, second: Path, output: Path | None, layout: Layout, over
     check_target([first, second], target, overwrite)  # before torch, for which a refusal must not wait
 
     from cli.jobs.progress import Teller
-    from osediff_video.plain_resize import ViewResize
+    from image_core.upscalers.lanczos import Lanczos
     from osediff_video.plan import plan_opened
     from osediff_video.run import upscale_planned
     from osediff_video.sources.comparison import open_comparison
@@ -64,4 +64,4 @@ def compare(first: Path, second: Path, output: Path | None, layout: Layout, over
     teller = Teller(second)
     order = Order(second, target, 1.0, how, overwrite=overwrite)
     plan = plan_opened(open_comparison(first, second, layout), order, sources=(first, second))
-    teller.done(upscale_planned(plan, ViewResize(), progress=teller.progress))
+    teller.done(upscale_planned(plan, Lanczos(), progress=teller.progress))

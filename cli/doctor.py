@@ -26,10 +26,10 @@ def doctor() -> None:
     import av  # only now: what is said above may be why it fails
     import psutil
 
-    from image_core.backends.vulkan.gpus import find_gpu, free_vram
     from image_core.device.choice import may_have_gpu, processor_features
     from image_core.device.free_memory import free_ram
     from image_core.device.processor import cores
+    from image_core.vulkan.gpus import find_gpu, free_vram
 
     write(f"{'ffmpeg':24} libavcodec {'.'.join(map(str, av.library_versions['libavcodec']))}")
     memory = psutil.virtual_memory()

@@ -12,9 +12,9 @@ from cli.printing import say, write
 from osediff_video.suffixes import is_image
 
 if TYPE_CHECKING:
+    from osediff_video.flow.estimate import Estimator
     from osediff_video.metrics.image import Scorers
     from osediff_video.metrics.table import Table
-    from osediff_video.temporal.flow import Estimator
 
 METRICS = "Metrics"
 
@@ -139,8 +139,8 @@ def check_table(path: Path, overwrite: bool) -> None:
 
 
 def find_estimator(flow: str) -> "Estimator":
+    from osediff_video.flow.raft import load_raft
     from osediff_video.metrics.video import dense_flow
-    from osediff_video.temporal.raft import load_raft
 
     return dense_flow if flow == "dis" else load_raft(Path(flow))
 

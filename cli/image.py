@@ -94,7 +94,7 @@ def image(
     label, kind = ("", "png") if published else (size or f"x{options.scale:g}", kind)
     pairs = [(path, image_target(path, output, label, several, below, kind)) for path, below in found]
     paths, targets = zip(*without_results(told_apart(pairs, "images")), strict=True)
-    maps = [map_for(target, uncertainty, several) for target in targets]
+    maps = [get_map_path(target, uncertainty, several) for target in targets]
 
     from osediff_video.workflow.made_images import Made, settings_of
 
@@ -109,7 +109,7 @@ def image(
         for folder in {target.parent for target in (*targets, *filter(None, maps))}:
             folder.mkdir(parents=True, exist_ok=True)
 
-    from osediff_video.filters import image_filters
+    from osediff_video.chain import list_image_stages
     from osediff_video.images.image_file import read_image, write_image
     from osediff_video.images.restore import check_size_fits, restore_file
     from osediff_video.plan import output_size
@@ -139,7 +139,7 @@ def image(
             check_size_fits(target, shape)
             progress = ImageProgress(path)
             upscaler.progress = progress
-            made, notes = restore_file(upscaler, file, str(path), shape, published, record, image_filters(upscaler))
+            made, notes = restore_file(upscaler, file, str(path), shape, published, record, list_image_stages(upscaler))
             progress.end()
             result, lost = made.fitted(target.suffix)
             write_image(target, result, overwrite=overwrite)
@@ -213,7 +213,7 @@ def check_size(size: str | None) -> None:
         raise click.UsageError(str(error)) from error
 
 
-def map_for(target: Path, uncertainty: Path | None, several: bool) -> Path | None:
+def get_map_path(target: Path, uncertainty: Path | None, several: bool) -> Path | None:
     """Return where the map of the result `target` goes."""
     if uncertainty is None:
         return None
@@ -255,14 +255,11 @@ def check_outputs(jobs: Sequence[tuple[Path, Path, Path | None]], overwrite: boo
 
 def tell_uncertainty(upscaler: "Upscaler", image: "ImageArray", result: "ImageArray", path: Path, draws: Draws) -> None:
     """Draw, write the map and its overlay, and say what they show. Raises OutputError or OutOfMemoryError."""
-    from image_core.upscalers.after_restoration import AfterRestoration
-    from image_core.upscalers.uncertainty import spread
+    from image_core.upscalers.interface import Request
+    from image_core.upscalers.uncertainty import measure_spread
     from osediff_video.images.uncertainty_maps import overlay_path, write_map
 
-    model, shown = upscaler, upscaler.prefilter([image])[0] if upscaler.prefilter else image
-    if isinstance(upscaler, AfterRestoration):
-        model, shown = upscaler.model, upscaler.restored(shown, (result.shape[0], result.shape[1]))[1]
-    measured = spread(model, shown, draws)
+    measured = measure_spread(upscaler, Request(upscaler.prefilter([image])[0] if upscaler.prefilter else image), draws)
     write_map(path, result, measured, draws, upscaler.identity)
     say(f"{path}, {overlay_path(path)}: {measured}")
 

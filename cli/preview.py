@@ -60,7 +60,7 @@ def preview(
         open_source(source, options)  # which knows animations, and refuses one image
 
     from cli.jobs.progress import Teller, clock
-    from osediff_video.plain_resize import ViewResize
+    from image_core.upscalers.lanczos import Lanczos
     from osediff_video.plan import plan_opened
     from osediff_video.run import upscale_planned
     from osediff_video.sources.comparison import open_comparison
@@ -74,7 +74,7 @@ def preview(
         teller.end()
         order = Order(file, target, 1.0, how, overwrite=overwrite, restart=True)
         plan = plan_opened(open_comparison(source, file, "side", sample.part), order, sources=(source,))
-        upscale_planned(plan, ViewResize())
+        upscale_planned(plan, Lanczos())
     begins_s = float(sample.part.start_s or 0)
     say(f"{target}: {sample.result.frames} frames from {clock(begins_s)}, the input on the left")
     if sample.whole_s is not None:

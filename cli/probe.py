@@ -56,7 +56,7 @@ def probe(
     No output is written. To see the picture, use `preview`.
     """
     from image_core.models.choice import choose_model, model_for_factor
-    from osediff_video.workflow.damage import factor_of
+    from osediff_video.workflow.damage import compute_factor
 
     images, options, how = image_options(values, model), video_options(values), encoding(values)
     loading = {"model": model, "device": device, "precision": precision, "engine": engine}
@@ -65,7 +65,7 @@ def probe(
         return measure(Order(source, target, images.scale, how, options), images, loading) if estimate else {}
 
     def chosen_for(plan: "VideoPlan | ImagePlan") -> "Choice":
-        name = model_for_factor(model, factor_of(plan), images, device, precision, engine)
+        name = model_for_factor(model, compute_factor(plan), images, device, precision, engine)
         return choose_model(name, device, precision, engine=engine, fast=images.fast)
 
     # a model or device that cannot be used is reported before the source is read

@@ -187,9 +187,9 @@ def upscale(
 
 def announce(teller: "Teller", upscaler: "Upscaler", plan: "VideoPlan") -> None:
     """Say what will be made, and with which model."""
-    from osediff_video.job.resume import model_for
+    from osediff_video.job.resume import choose_job_model
 
-    teller.planned(plan, model_for(plan, upscaler))
+    teller.planned(plan, choose_job_model(plan, upscaler))
 
 
 def refused(error: OseDiffError, teller: "Teller", is_all: bool) -> int:

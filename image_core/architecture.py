@@ -5,10 +5,9 @@ an object whose every value is within what the method can use, and networks are 
 device: no memory, no network.
 """
 
-import dataclasses
 import inspect
-from collections.abc import Callable, Mapping
-from typing import TYPE_CHECKING, Any, TypeVar
+from collections.abc import Mapping
+from typing import TYPE_CHECKING, Any
 
 import torch
 
@@ -17,12 +16,10 @@ from image_core.errors import CheckpointError
 from image_core.storage.json_rules import FLAG, NOTHING, Rule, check, either, list_of, number, one_of, shown, whole
 from image_core.unets.conv import ConvUNet, ConvUNetConfig
 from image_core.unets.light import LightUNet
-from image_core.unets.small import REQUIRED, SmallUNet, SmallUNetConfig, is_small
 
 if TYPE_CHECKING:
     from diffusers import AutoencoderKL, UNet2DConditionModel
 
-Small = TypeVar("Small", SmallUNet, LightUNet)
 
 MAX_WIDTH, MAX_LAYERS, MAX_BLOCKS = 8192, 16, 4
 """Far above any Stable Diffusion. More than four blocks of a UNet would need images of more than 64 px a side."""
@@ -88,20 +85,6 @@ LITE: Mapping[str, Rule] = {
 
 CONV_UNET: Mapping[str, Rule] = {"in_channels": whole(1, 256), "widths": list_of(whole(1, MAX_WIDTH), 1, MAX_BLOCKS)}
 
-SMALL_UNET_DEFAULTS: Mapping[str, Any] = {
-    **REQUIRED,
-    **{field.name: field.default for field in dataclasses.fields(SmallUNetConfig)},
-    "center_input_sample": False,
-    "downsample_padding": 1,
-    "resnet_out_scale_factor": 1.0,
-    "time_embedding_type": "positional",
-    "conv_in_kernel": 3,
-    "conv_out_kernel": 3,
-    "attention_type": "default",
-    "addition_embed_type_num_heads": 64,
-}
-"""The defaults of diffusers' UNet2DConditionModel that are neither None nor False, so that it need not be imported."""
-
 ALWAYS_GIVEN = {
     "unet": ("block_out_channels", "down_block_types", "up_block_types"),
     "vae": ("block_out_channels", "down_block_types", "up_block_types"),
@@ -116,22 +99,16 @@ def build_unet(settings: Mapping[str, Any], where: str, tensors: int) -> "UNet2D
     """
     from diffusers import UNet2DConditionModel
 
-    used = known_settings(settings, UNET, defaults_of(UNet2DConditionModel), where, ALWAYS_GIVEN["unet"])
+    used = known_settings(settings, UNET, read_defaults(UNet2DConditionModel), where, ALWAYS_GIVEN["unet"])
     layers, inner = (used.get(name, 1) for name in ("layers_per_block", "transformer_layers_per_block"))
     _refuse_more_layers(len(used["block_out_channels"]) * _most(layers) * _most(inner), tensors, where)
     return built(UNet2DConditionModel, used, where)
 
 
-def build_small_unet(settings: Mapping[str, Any], where: str, tensors: int) -> SmallUNet:
-    """Build the UNet of a small model without memory; as `build_unet`, for settings that `is_small` accepts."""
-    return _built_small(SmallUNet, settings, where, tensors)
-
-
 def build_light_unet(settings: Mapping[str, Any], where: str, tensors: int) -> LightUNet:
     """Build the light UNet of a small model without memory; as `build_unet`."""
-    if not is_small(settings):
-        raise CheckpointError(f"{where}: a light UNet has plain blocks, and attention in the middle alone")
-    return _built_small(LightUNet, settings, where, tensors)
+    with torch.device("meta"):
+        return LightUNet(build_unet(settings, where, tensors))
 
 
 def build_conv_unet(settings: Mapping[str, Any], where: str, tensors: int) -> ConvUNet:
@@ -142,22 +119,11 @@ def build_conv_unet(settings: Mapping[str, Any], where: str, tensors: int) -> Co
         return ConvUNet(ConvUNetConfig(settings["in_channels"], tuple(settings["widths"])))
 
 
-def _built_small(
-    kind: Callable[[SmallUNetConfig], Small], settings: Mapping[str, Any], where: str, tensors: int
-) -> Small:
-    known = known_settings(settings, UNET, SMALL_UNET_DEFAULTS, where, ALWAYS_GIVEN["unet"])
-    used = {name: value for name, value in known.items() if name in SmallUNetConfig.__dataclass_fields__}
-    layers = used.get("layers_per_block", SmallUNetConfig.layers_per_block)
-    _refuse_more_layers(len(used["block_out_channels"]) * layers, tensors, where)
-    result: Small = built(lambda **values: kind(SmallUNetConfig(**values)), used, where)
-    return result
-
-
 def build_vae(settings: Mapping[str, Any], where: str, tensors: int) -> "AutoencoderKL":
     """Build the VAE of Stable Diffusion without memory; as `build_unet`."""
     from diffusers import AutoencoderKL
 
-    used = known_settings(settings, VAE, defaults_of(AutoencoderKL), where, ALWAYS_GIVEN["vae"])
+    used = known_settings(settings, VAE, read_defaults(AutoencoderKL), where, ALWAYS_GIVEN["vae"])
     _refuse_more_layers(4 * used.get("layers_per_block", 1), tensors, where)
     return built(AutoencoderKL, used, where)
 
@@ -195,7 +161,7 @@ def known_settings(
     return used
 
 
-def defaults_of(kind: type) -> dict[str, Any]:
+def read_defaults(kind: type) -> dict[str, Any]:
     """Return the defaults of a constructor's parameters."""
     return {name: parameter.default for name, parameter in inspect.signature(kind).parameters.items()}
 

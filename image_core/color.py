@@ -1,151 +1,109 @@
-"""Give a restored image the colours of its input: AdaIN (means and deviations), wavelet (low frequencies), exact tones.
+"""Give a restored plane the colours of its input: AdaIN (mean and deviation), wavelet (low frequencies), exact tones.
 
-Images are (B, 3, H, W) in [-1, 1], on any device. As in the published OSEDiff, after StableSR,
-https://arxiv.org/abs/2305.07015, section 3.4. Both act the same on [0, 1] and [-1, 1], but for AdaIN's epsilon.
+As in the published OSEDiff, after StableSR, https://arxiv.org/abs/2305.07015, section 3.4. Planes are float32 in 8-bit
+code values. No sum goes through BLAS, whose rounding depends on the number of cores.
 """
 
-from collections.abc import Sequence
+from functools import lru_cache
 from typing import NamedTuple
 
 import numpy as np
-import torch
-from torch import Tensor
-from torch.nn import functional as F
+from numpy.typing import NDArray
+from PIL import Image
 
-from image_core.backends.bicubic import upsample
-from image_core.device.transfer import upload
-from image_core.images import ImageArray, dequantize, quantize, white_of
-from image_core.local_strength.degradation import smooth
-from image_core.plane_fixes import BISECTIONS, TONE_BLOCK_PX, WAVELET_LEVELS, ColorStats
+Floats = NDArray[np.float32]
 
-EPSILON = 4e-5
-"""On variances: 1e-5 in the published code, which works on [0, 1]; twice the range is four times the variance."""
+TONE_BLOCK_PX = 16
+"""Tones are means over blocks of this many pixels of the output, four of the input at four times its size."""
 
+BISECTIONS = 24
+"""Halvings of the range from black to white: less than a 16-bit code value is left."""
 
-class Statistics(NamedTuple):
-    """Hold mean and standard deviation of each channel over the image, both (B, 3, 1, 1)."""
-
-    mean: Tensor
-    std: Tensor
+WAVELET_LEVELS = 5
+LEAST_VARIANCE = 1e-5 * 255**2
 
 
-def fix_colors(
-    image: Tensor, reference: Tensor, fix: str, tones: Sequence[ColorStats] | None = None, keeps_tones: bool = False
-) -> Tensor:
-    """Give `image` the colours of `reference`, of the same size. fix: "adain", "wavelet" or "none". tones: see `adain`.
+class ColorStats(NamedTuple):
+    """Hold how statistics change before an image is given them, by channel.
 
-    keeps_tones: means over blocks become exactly those of the reference.
+    shift: in parts of white. gain: a factor.
     """
+
+    shift: tuple[float, ...]
+    gain: tuple[float, ...]
+
+
+def fix_plane_colors(
+    plane: Floats, reference: Floats, fix: str, keeps_tones: bool, change: tuple[float, float] = (0.0, 1.0)
+) -> Floats:
+    """Give a plane the colours of `reference`. change: shift, in parts of white, and gain of AdaIN's target."""
     if fix == "adain":
-        image = adain(image, reference, tones)
+        own, target = (float(one.var(dtype=np.float64, ddof=1)) + LEAST_VARIANCE for one in (plane, reference))
+        mean = float(reference.mean(dtype=np.float64)) + 255 * change[0]
+        plane = (plane - float(plane.mean(dtype=np.float64))) * (change[1] * (target / own) ** 0.5) + mean
     elif fix == "wavelet":
-        image = wavelet(image, reference)
-    return keep_tones(image, reference) if keeps_tones else image
+        plane = plane + extract_low_frequencies(reference - plane)
+    return match_tones(plane, reference) if keeps_tones else plane
 
 
-@torch.inference_mode()
-def with_tones_of(source: ImageArray, result: Tensor) -> Tensor:
-    """Return a result with the tones of the image it was made of, both in integer code values."""
-    reference = upsample(upload([source], result.device), (result.shape[0], result.shape[1]))
-    return quantize(keep_tones(dequantize(result[None]), reference), white_of(result))[0]
-
-
-def channel_statistics(image: Tensor, epsilon: float = EPSILON) -> Statistics:
-    variance, mean = torch.var_mean(image, dim=(2, 3), keepdim=True)
-    return Statistics(mean, (variance + epsilon).sqrt())
-
-
-def match_statistics(image: Tensor, own: Statistics, target: Statistics) -> Tensor:
-    """Shift and stretch every channel from its `own` statistics to the `target`'s."""
-    return (image - own.mean) / own.std * target.std + target.mean
-
-
-def adain(image: Tensor, reference: Tensor, tones: Sequence[ColorStats] | None = None) -> Tensor:
-    """Give `image` the channel means and deviations of `reference`, which may have another size.
-
-    tones: one for each image, how those are changed first.
-    """
-    target = channel_statistics(reference)
-    if tones is not None:
-        changes = upload([np.array(tone, np.float32) for tone in tones], image.device)
-        shift, gain = changes[..., None, None].unbind(1)
-        target = Statistics(target.mean + 2 * shift, target.std * gain)  # white is two above black here
-    return match_statistics(image, channel_statistics(image), target)
-
-
-def wavelet(image: Tensor, reference: Tensor) -> Tensor:
-    """Keep the detail of `image` over the low frequencies of `reference`. Same size."""
-    return image - low_frequencies(image) + low_frequencies(reference)
-
-
-def low_frequencies(image: Tensor) -> Tensor:
-    """Return what five a-trous levels of a 3 x 3 binomial filter leave, (B, 3, H, W)."""
-    for level in range(WAVELET_LEVELS):
-        image = smooth(image, 2**level)
-    return image
-
-
-def keep_tones(image: Tensor, reference: Tensor) -> Tensor:
-    """Return `image` with the block means of `reference`, both (B, 3, H, W) in [-1, 1], of any size. Within [-1, 1].
+def match_tones(plane: Floats, reference: Floats) -> Floats:
+    """Return a plane with the block means of `reference`, within black and white.
 
     A smooth correction is added, interpolated between the blocks, whose own means are exactly what is missing. Where
     detail then reaches beyond black or white, it is clipped and its block shifted until the mean is right again.
     """
-    rows, columns = (interpolation(side, image) for side in image.shape[-2:])
-    target = tones(reference)
-    lacking = target - tones(image)
-    for axis, matrix in ((-2, rows), (-1, columns)):
-        lacking = solve(axis_means(matrix), lacking, axis)
-    corrected = image + rows @ lacking @ columns.mT
-    beyond = F.max_pool2d(corrected.abs(), TONE_BLOCK_PX, ceil_mode=True) > 1
-    return refilled(corrected, target, beyond) if beyond.any() else corrected
+    (height, width), target = plane.shape, average_blocks(reference, TONE_BLOCK_PX)
+    lacking = np.einsum("ij,jk->ik", invert_interpolation(height), target - average_blocks(plane, TONE_BLOCK_PX))
+    lacking = np.einsum("ik,lk->il", lacking, invert_interpolation(width))
+    corrected = np.full([TONE_BLOCK_PX * side for side in target.shape], np.nan, np.float32)
+    corrected[:height, :width] = plane + resize_bilinear(lacking, *corrected.shape)[:height, :width]
+    blocks = corrected.reshape(len(target), TONE_BLOCK_PX, -1, TONE_BLOCK_PX).swapaxes(1, 2)
+    if (beyond := (np.abs(blocks - 127.5) > 127.5).any((2, 3))).any():
+        blocks[beyond] = refill_blocks(blocks[beyond], target[beyond][:, None, None])
+    return corrected[:height, :width]
 
 
-def tones(image: Tensor) -> Tensor:
-    """Return means over blocks, (B, C, rows, columns); blocks at the right and bottom edge may be smaller."""
-    return F.avg_pool2d(image, TONE_BLOCK_PX, ceil_mode=True, count_include_pad=False)
-
-
-def refilled(image: Tensor, target: Tensor, which: Tensor) -> Tensor:
-    """Return every block in `which` moved until, clipped, it has the mean that is `wanted`: by bisection."""
-    height, width = image.shape[-2:]
-    padding = (0, -width % TONE_BLOCK_PX, 0, -height % TONE_BLOCK_PX)
-    blocks, counted = (as_blocks(F.pad(plane, padding)) for plane in (image, torch.ones_like(image)))
-    counted = counted[which]
-    chosen, means = blocks[which], target[which][:, None]
-    reach = 1 + float(chosen.abs().max())
-    low, high = torch.full_like(means, -reach), torch.full_like(means, reach)
+def refill_blocks(blocks: Floats, means: Floats) -> Floats:
+    """Shift each block until, clipped, it has its mean. NaN is outside the frame."""
+    inside, shift, step = ~np.isnan(blocks), np.zeros_like(means), 255 + float(np.nanmax(np.abs(blocks)))
+    sums = means * inside.sum((1, 2), keepdims=True, dtype=np.float32)
     for _ in range(BISECTIONS):
-        middle = (low + high) / 2
-        clipped = (chosen + middle).clamp(-1, 1) * counted
-        dark = clipped.sum(1, keepdim=True) < means * counted.sum(1, keepdim=True)
-        low, high = torch.where(dark, middle, low), torch.where(dark, high, middle)
-    blocks[which] = (chosen + (low + high) / 2).clamp(-1, 1)
-    rows, columns = target.shape[-2:]
-    whole = blocks.unflatten(-1, (TONE_BLOCK_PX, TONE_BLOCK_PX)).transpose(-3, -2)
-    return whole.reshape(*image.shape[:2], rows * TONE_BLOCK_PX, columns * TONE_BLOCK_PX)[..., :height, :width]
+        step /= 2
+        is_dark = (blocks + shift).clip(0, 255).sum((1, 2), keepdims=True, where=inside) < sums
+        shift += np.where(is_dark, step, -step)
+    return (blocks + shift).clip(0, 255)
 
 
-def as_blocks(image: Tensor) -> Tensor:
-    """Reshape (B, C, rows * 16, columns * 16) to (B, C, rows, columns, 256), a copy."""
-    parts = image.unflatten(-1, (-1, TONE_BLOCK_PX)).unflatten(-3, (-1, TONE_BLOCK_PX))
-    return parts.transpose(-3, -2).flatten(-2).clone()
+@lru_cache(8)
+def invert_interpolation(side: int) -> Floats:
+    """Return the matrix from block means along one side to the values whose linear interpolation has them."""
+    count = -(-side // TONE_BLOCK_PX)
+    interpolation = resize_bilinear(np.eye(count, dtype=np.float32), count * TONE_BLOCK_PX, count)[:side]
+    return np.asarray(np.linalg.inv(average_rows(interpolation, TONE_BLOCK_PX).astype(np.float64)), np.float32)
 
 
-def interpolation(side: int, like: Tensor) -> Tensor:
-    """Return linear interpolation between the middles of blocks along one side, (side, blocks)."""
-    blocks = torch.eye(-(-side // TONE_BLOCK_PX), device=like.device)
-    whole = F.interpolate(blocks[None], scale_factor=TONE_BLOCK_PX, mode="linear", align_corners=False)[0]
-    return whole[:, :side].mT.to(like)
+def average_blocks(plane: Floats, side: int) -> Floats:
+    """Return means over blocks; those at the right and bottom edge may be smaller."""
+    return average_rows(average_rows(plane, side).T, side).T
 
 
-def axis_means(matrix: Tensor) -> Tensor:
-    """Return block means of every column of (side, blocks): (blocks, blocks)."""
-    return F.avg_pool1d(matrix.mT[None], TONE_BLOCK_PX, ceil_mode=True, count_include_pad=False)[0].mT
+def average_rows(plane: Floats, count: int) -> Floats:
+    return np.stack([plane[top : top + count].mean(0) for top in range(0, len(plane), count)])
 
 
-def solve(matrix: Tensor, values: Tensor, axis: int) -> Tensor:
-    """Return x with matrix @ x = values along `axis`, in float64, on the CPU: not every device has it."""
-    moved = values.cpu().movedim(axis, 0)
-    solution = torch.linalg.solve(matrix.cpu().double(), moved.double().flatten(1))
-    return solution.view(moved.shape).movedim(0, axis).to(values)
+def extract_low_frequencies(plane: Floats) -> Floats:
+    """Return what five a-trous levels of a 3 x 3 binomial filter leave."""
+    for level in range(WAVELET_LEVELS):
+        plane = smooth_plane(plane, 2**level)
+    return plane
+
+
+def smooth_plane(plane: Floats, step: int) -> Floats:
+    """Apply the 3 x 3 binomial filter with holes of `step`."""
+    padded = np.pad(plane, step, "edge")
+    rows = padded[: -2 * step] + padded[2 * step :] + 2 * padded[step:-step]
+    return (rows[:, : -2 * step] + rows[:, 2 * step :] + 2 * rows[:, step:-step]) / 16
+
+
+def resize_bilinear(plane: Floats, height: int, width: int) -> Floats:
+    return np.asarray(Image.fromarray(plane).resize((width, height), Image.Resampling.BILINEAR))

@@ -36,8 +36,6 @@ STEP = 0.05
 LEAST_DENOISE = STEP
 """What auto chooses for a source without noise. 0 asks to keep grain, and so keeps some of a codec's noise too."""
 
-MILD = Controls(denoise=LEAST_DENOISE, deblur=0.1, dehalo=0, deblock=0.35)
-
 USUAL_DENOISE = 0.5
 """What auto is for a community model with this control: the default of realesr-general's authors."""
 
@@ -58,7 +56,7 @@ class Calibration(NamedTuple):
 
     def controls(self, found: Controls) -> Controls:
         lines = zip(found, self.gains, self.offsets, strict=True)
-        chosen = rounded(Controls(*(gain * amount + offset for amount, gain, offset in lines)))
+        chosen = round_controls(Controls(*(gain * amount + offset for amount, gain, offset in lines)))
         return chosen._replace(denoise=max(chosen.denoise, LEAST_DENOISE))
 
 
@@ -80,7 +78,7 @@ def degree(amount: float) -> str:
     return "slight" if amount < 0.25 else "medium" if amount < 0.5 else "strong"
 
 
-def rounded(estimate: Controls) -> Controls:
+def round_controls(estimate: Controls) -> Controls:
     return Controls(*(round(STEP * round(min(max(amount, 0), 1) / STEP), 2) for amount in estimate))
 
 
@@ -94,12 +92,7 @@ def is_automatic(options: Options) -> bool:
     return len(given_controls(options)) < len(Controls._fields)
 
 
-def is_mild(options: Options) -> bool:
-    """Return whether the numbers remove no more than ordinary compression, so that the source's text can be kept."""
-    return all(amount <= getattr(MILD, name) for name, amount in given_controls(options).items())
-
-
-def calibration_for(options: Options, is_image: bool, is_cascade: bool) -> Calibration:
+def choose_calibration(options: Options, is_image: bool, is_cascade: bool) -> Calibration:
     """Return the faithful one for an image and where grain is kept: sharpening would amplify artifacts and grain."""
     if is_image or given_controls(options).get("denoise") == 0:
         return CALIBRATIONS["faithful"]
@@ -108,7 +101,7 @@ def calibration_for(options: Options, is_image: bool, is_cascade: bool) -> Calib
 
 def chosen_controls(options: Options, found: Controls, is_image: bool = False, is_cascade: bool = False) -> Controls:
     """Return the options' numbers, and calibrated values for those at auto; all 0 if nothing calls for restoration."""
-    given, calibration = given_controls(options), calibration_for(options, is_image, is_cascade)
+    given, calibration = given_controls(options), choose_calibration(options, is_image, is_cascade)
     left = found._replace(**given)
     if is_image:  # noise counts even if it is to stay: the network for clean sources would draw a grid into it
         left = left._replace(denoise=found.denoise)
@@ -124,7 +117,7 @@ def describe(options: Options, found: Controls, is_image: bool = False, is_casca
     """
     amounts = zip(KINDS, found, strict=True)
     words = ", ".join(f"{kind} {amount:g} ({degree(amount)})" for kind, amount in amounts if amount)
-    if calibration_for(options, is_image, is_cascade).is_clean(found):
+    if choose_calibration(options, is_image, is_cascade).is_clean(found):
         words = f"a clean source, with {words}" if words else "a clean source"
     chosen, given = chosen_controls(options, found, is_image, is_cascade), given_controls(options)
     reasons = [f"{', '.join(given)} {'is' if len(given) == 1 else 'are'} fixed"] if given else []

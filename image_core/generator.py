@@ -11,13 +11,12 @@ from torch import Tensor, nn
 from image_core.autoencoder import clamped
 from image_core.unets.conv import ConvUNet
 from image_core.unets.light import LightUNet
-from image_core.unets.small import SmallUNet
 
 if TYPE_CHECKING:
     from diffusers import AutoencoderKL, UNet2DConditionModel
 
-EmbeddedUNet = SmallUNet | LightUNet | ConvUNet
-"""The UNets that need no diffusers."""
+EmbeddedUNet = LightUNet | ConvUNet
+"""The UNets that are not diffusers' own."""
 
 
 class Autoencoder(Protocol):
@@ -195,7 +194,7 @@ class Float32Output(nn.Module):
         return self.layer(features.float())
 
 
-def keep_output_float32(unet: "UNet2DConditionModel | SmallUNet") -> None:
+def keep_output_float32(unet: "UNet2DConditionModel | ConvUNet") -> None:
     """Make `unet.conv_out` compute and return float32 whatever the rest runs in."""
     unet.conv_out = Float32Output(unet.conv_out)
 

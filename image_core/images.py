@@ -5,11 +5,13 @@ torch is imported where a tensor is made: commands that only read images and siz
 """
 
 from collections.abc import Iterator, Sequence
-from typing import TYPE_CHECKING, Any, Union
+from typing import TYPE_CHECKING, Any
 
 import numpy as np
 from numpy.typing import NDArray
 from PIL import Image
+
+from image_core.errors import NotFiniteError
 
 if TYPE_CHECKING:
     from torch import Tensor
@@ -33,11 +35,10 @@ ImageArray = NDArray[np.uint8] | NDArray[np.uint16]
 """(H, W, 3) RGB, full range: 0..255 for uint8, 0..65535 for uint16."""
 
 Values = NDArray[np.float32]
-"""An image between two roundings: (H, W, 3), in code values of the bit depth it will have."""
+"""An image or a plane between two roundings."""
 
-AnyImage = Union[ImageArray, "Tensor"]
-AnyValues = Union[Values, "Tensor"]
-"""Arrays where the model is on the CPU, else tensors on its device."""
+Region = tuple[slice, slice]
+"""Rows and columns."""
 
 
 def peak(image: ImageArray) -> int:
@@ -97,62 +98,41 @@ def to_tensor(images: Sequence[ImageArray]) -> "Tensor":
     """Stack images of one size and dtype into a float32 tensor (B, 3, H, W) in [-1, 1], channels last in memory."""
     import torch
 
-    white = peak(images[0])
-    values = torch.from_numpy(np.empty((len(images), *images[0].shape), np.float32))  # in large pages, as NumPy does
-    for place, image in zip(values, images, strict=True):
-        for rows in strips(*image.shape[:2]):
-            part = place[rows]
-            part.numpy()[...] = image[rows]
-            part.mul_(2 / white).sub_(1)
-    return values.permute(0, 3, 1, 2)
+    values = torch.from_numpy(np.stack(images, dtype=np.float32))
+    return values.mul_(2 / peak(images[0])).sub_(1).permute(0, 3, 1, 2)
 
 
-def white_of(image: "ImageArray | Tensor") -> int:
+def get_white(image: NDArray[Any]) -> int:
     """Return the code value of white for uint8 or uint16: 255 or 65535."""
     return 255 if image.dtype.itemsize == 1 else 65535
 
 
-def dequantize(pixels: "Tensor") -> "Tensor":
-    """Do as `to_tensor` with images that are a tensor already, (B, H, W, 3) of uint8 or uint16."""
-    return pixels.float().mul_(2 / white_of(pixels)).sub_(1).permute(0, 3, 1, 2)
-
-
-def quantize(tensor: "Tensor", white: int) -> "Tensor":
-    """Round to code values on the tensor's device, clamped: (B, H, W, 3) of uint8 or uint16.
-
-    white: 255 or 65535.
-    """
-    import torch
-
-    values = tensor.detach().permute(0, 2, 3, 1)
-    pixels = torch.empty(values.shape, dtype=torch.uint8 if white == 255 else torch.uint16, device=values.device)
-    on_cpu = values.device.type == "cpu"
-    for rows in strips(*values.shape[1:3]) if on_cpu else (slice(None),):
-        part = values[:, rows].float().clamp(-1, 1).add_(1).mul_(white / 2).round_()
-        if on_cpu:
-            np.copyto(pixels[:, rows].numpy(), part.numpy(), casting="unsafe")  # six times as fast as torch
-        else:
-            pixels.copy_(part)
-    return pixels
-
-
 def to_images(tensor: "Tensor", dtype: np.dtype | type) -> list[ImageArray]:
     """Undo `to_tensor`: clamped and rounded to nearest, never truncated."""
-    pixels = quantize(tensor, int(np.iinfo(dtype).max))  # before it leaves the device: a quarter as much
-    return list(pixels.cpu().numpy())
+    values = tensor.detach().float().clamp(-1, 1).add_(1).mul_(np.iinfo(dtype).max / 2).round_()
+    return list(values.permute(0, 2, 3, 1).cpu().numpy().astype(dtype, order="C"))
 
 
-def values_to_tensor(values: "Values | Tensor", white: int) -> "Tensor":
-    """Convert one image of float code values as `to_tensor` does: (1, 3, H, W)."""
-    import torch
+def pad_to_latent(image: Values) -> Values:
+    """Repeat the last row and column of (H, W) or (H, W, C), up to sides that a one-step generator can take."""
+    below, right = (max(-side % LATENT_PX, MIN_IMAGE_PX - side) for side in image.shape[:2])
+    return np.pad(image, ((0, below), (0, right), (0, 0))[: image.ndim], "edge") if below or right else image
 
-    return (torch.as_tensor(values)[None] * (2 / white) - 1).permute(0, 3, 1, 2)
+
+def check_finite(values: Values, index: int = 0) -> Values:
+    """Return a network's result. Raises NotFiniteError with the index of the image, if it holds NaN or infinity."""
+    if not np.isfinite(values.max()):
+        raise NotFiniteError(index)
+    return values
 
 
-def tensor_to_values(tensor: "Tensor", white: int) -> "Tensor":
-    """Undo `values_to_tensor`, clamped: (1, 3, H, W) to (H, W, 3), where the tensor is."""
-    values = (tensor[0].detach().float().clamp(-1, 1) + 1) * (white / 2)
-    return values.permute(1, 2, 0).contiguous()
+def scale_region(region: Region, old: Sequence[int], new: Sequence[int]) -> Region:
+    """Return a region of a plane on one of another size."""
+    sides = zip(region, old, new, strict=True)
+    rows, columns = (
+        slice(round(part.start * after / before), round(part.stop * after / before)) for part, before, after in sides
+    )
+    return rows, columns
 
 
 def pad_to_multiple(tensor: "Tensor", multiple: int, least: int = 0) -> "Tensor":
@@ -174,7 +154,7 @@ def crop(tensor: "Tensor", height: int, width: int) -> "Tensor":
     return tensor[..., :height, :width]
 
 
-def luma_of(image: NDArray[Any]) -> NDArray[np.float32]:
+def compute_luma(image: NDArray[Any]) -> NDArray[np.float32]:
     return LUMA[0] * image[..., 0] + LUMA[1] * image[..., 1] + LUMA[2] * image[..., 2]
 
 

@@ -1,26 +1,12 @@
 """List the kinds of model, and what follows from each. Standard library only."""
 
 from dataclasses import dataclass
-from typing import Literal, NamedTuple
+from typing import Literal
 
 from image_core.controls import Controls
 
 CONTROLS = Controls._fields
 """The restoration controls that a bundle may offer."""
-
-FusionHead = Literal["crisp", "faithful"]
-Hold = Literal["none", "full", "low-band"]
-
-
-class Fusion(NamedTuple):
-    """Say how a one-step model works with multi-frame super-resolution.
-
-    head: prepares the model's input. Each is trained for one degree of sharpening; "faithful" is the gentler.
-    hold: whether the result is pulled towards the multi-frame estimate; "low-band" leaves fine texture to the model.
-    """
-
-    head: FusionHead = "faithful"
-    hold: Hold = "none"
 
 
 @dataclass(frozen=True)
@@ -65,7 +51,7 @@ KINDS = {
     ),
     LITE: Kind(ONE_STEP, "lite", GENERATOR, is_diffusion=True, has_backends=True),
     CASCADE: Kind(
-        "image_core.upscalers.kernel_cascade", "lite", (*GENERATOR, "network"), ("network", "restoration"),
+        ONE_STEP, "lite", (*GENERATOR, "network"), ("network", "restoration"),
         is_diffusion=True, has_backends=True, guarded=True,
     ),
     STABLE_DIFFUSION: Kind(ONE_STEP, "kl", GENERATOR, is_diffusion=True, is_large=True),

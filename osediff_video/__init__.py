@@ -118,7 +118,7 @@ _MODULES = {
     "Still": "osediff_video.workflow.still",
     "Summary": "osediff_video.workflow.summary",
     "UpscaleOptions": "image_core.options",
-    "Upscaler": "image_core.upscaler",
+    "Upscaler": "image_core.compat.constructor",
     "VideoOptions": "osediff_video.options",
     "VideoPlan": "osediff_video.plan",
     "browser_clip": "osediff_video.workflow.preview",
@@ -161,6 +161,7 @@ def __dir__() -> list[str]:
     return sorted({*globals(), *__all__})
 
 
-# the first import of a module binds its name here: later, the stub upscale.py would hide the function
+import_module("image_core")  # makes the former module paths importable
+# the first import of a module binds its name here: later, the former module would hide the function `upscale`
 import_module("osediff_video.upscale")
 globals().pop("upscale", None)

@@ -13,15 +13,15 @@ from image_core.models.catalogue import advised_scale
 from image_core.options import AsPublished, Engine, Precision, UpscaleOptions, checked
 from image_core.upscalers.by_name import load_upscaler
 from image_core.upscalers.interface import Upscaler
+from osediff_video.chain import list_image_stages
 from osediff_video.encoding import Encoding
-from osediff_video.filters import image_filters
 from osediff_video.job.begin import plan_run
-from osediff_video.job.resume import model_for, resumed_backend
+from osediff_video.job.resume import choose_job_model, resumed_backend
 from osediff_video.media.writing.samples import rgb_of
 from osediff_video.options import Order, VideoOptions
 from osediff_video.parsing import AUTO_ASPECT, AUTO_CROP, exact_rate
 from osediff_video.plan import VideoPlan, output_size, plan_pipe, video_size
-from osediff_video.run import Progress, Result, pipeline_for, upscale_planned
+from osediff_video.run import Progress, Result, build_pipeline, upscale_planned
 from osediff_video.sources.arrays import ArraySource
 from osediff_video.sources.aspect import with_aspect
 from osediff_video.sources.cropping import cropped_images
@@ -194,7 +194,9 @@ def upscale_image(
             return upscale_as_published(upscaler, image, as_published)
         shape = output_size(image.shape[0], image.shape[1], settings.scale, size)
         upscaler = _upscaler(model, settings, device, precision, report, engine, size)
-        return keep_grey(image, filter_image(image, upscaler([image], shape)[0], [*image_filters(upscaler), *stages]))
+        return keep_grey(
+            image, filter_image(image, upscaler([image], shape)[0], [*list_image_stages(upscaler), *stages])
+        )
     origin = as_path(source, "source")
     output = (
         default_image_target(origin, resolved_label(origin, size or f"x{settings.scale:g}"))
@@ -206,7 +208,7 @@ def upscale_image(
     shape = output_size(file.image.shape[0], file.image.shape[1], settings.scale, size)
     check_size_fits(output, shape)
     upscaler = _upscaler(model, settings, device, precision, report, engine, size)
-    stages = [*image_filters(upscaler), *stages]
+    stages = [*list_image_stages(upscaler), *stages]
     made, notes = restore_file(upscaler, file, str(origin), shape, as_published, record, stages)
     result, lost = made.fitted(output.suffix)
     for note in (*file.notes, *notes, *lost) if report else ():
@@ -265,8 +267,8 @@ def upscale_frames(
         PIPE, PIPE, upscaler.options.scale, options=replace(video, pipe_format="y4m"), stages=checked_stages(stages)
     )
     plan = plan_pipe(source, order, height, width)
-    upscaler = model_for(plan, upscaler)
-    pipeline = pipeline_for(plan, upscaler)
+    upscaler = choose_job_model(plan, upscaler)
+    pipeline = build_pipeline(plan, upscaler)
 
     def results() -> Iterator[ImageArray]:
         workers = upscaler.scheduler.running(height, width)

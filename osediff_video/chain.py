@@ -1,198 +1,125 @@
-"""List the stages that a video passes through, for its model and its options."""
+"""List the stages that a video passes through. The same options give the same list on every device.
 
-from collections.abc import Iterator
-from dataclasses import dataclass, replace
-from functools import cached_property
-from typing import cast
+Decoded frames, marked by `Analysis` with scene changes and damage, pass from `Motion` to the encoder as NumPy planes.
+A model's "first stage" is its compact network. docs/architecture.md says what each stage does.
+"""
 
-from image_core.compact.upscaler import CompactUpscaler
-from image_core.controls import is_mild
+from pathlib import Path
+
 from image_core.errors import CheckpointError
-from image_core.images import LEAST_SCALE
-from image_core.upscalers.after_restoration import AfterRestoration
-from image_core.upscalers.interface import Size, Upscaler
-from image_core.upscalers.lanczos import Lanczos
-from image_core.upscalers.two_stages import TwoStages, first_size
-from osediff_video.filters import filters_for, with_model_defaults
+from image_core.upscalers.by_name import load_recurrence
+from image_core.upscalers.interface import Upscaler
+from image_core.upscalers.restored import get_first_stage, get_start_size
+from osediff_video.flow.estimate import Estimator
 from osediff_video.job.folder import Job
+from osediff_video.media.yuv import sampling_of
 from osediff_video.options import VideoOptions
-from osediff_video.pipeline import Pipeline
-from osediff_video.plain_resize import ViewResize
 from osediff_video.plan import VideoPlan
-from osediff_video.shots.overrides import SceneOverrides, Settings, detail_every, fuses
+from osediff_video.runner.analysis import Analysis
+from osediff_video.runner.damage import create_tracker
+from osediff_video.runner.pipeline import Pipeline
+from osediff_video.runner.prompts import prepare_prompts
+from osediff_video.shots.overrides import SceneOverrides
+from osediff_video.shots.prompts import ScenePrompts
 from osediff_video.shots.scenes import Scenes
 from osediff_video.stage import Stage
-from osediff_video.stages.analysis import Analysis
-from osediff_video.stages.blend import Hold, KeepTones, TemporalBlend
-from osediff_video.stages.carry import CarryDetail
-from osediff_video.stages.damage import tracker_for
-from osediff_video.stages.detail import AddDetail, Guide, guide_flow
-from osediff_video.stages.flow import OpticalFlow, flow_estimator
-from osediff_video.stages.inputs import ColorStatistics, Fusion, Prompts, TextFusion
-from osediff_video.stages.key_frames import KeyFrames
-from osediff_video.stages.key_model import KeyModel
-from osediff_video.stages.live import LiveModel, LiveRecurrence
-from osediff_video.stages.luma_blend import LumaBlend
-from osediff_video.stages.model import Model, Prefilter
-from osediff_video.stages.recurrent import CoarseFlow, Recurrence, SettingsOf
+from osediff_video.stages.blend import Blend
+from osediff_video.stages.detail.anchors import Anchors
+from osediff_video.stages.detail.carry import Carry
+from osediff_video.stages.detail.live import LiveDetail
+from osediff_video.stages.detail.stage import Detail
+from osediff_video.stages.grain import Grain
+from osediff_video.stages.guard.stage import Guard
+from osediff_video.stages.motion import Motion
+from osediff_video.stages.pace import Pace
+from osediff_video.stages.per_scene import build_per_scene
+from osediff_video.stages.prefilter import Prefilter
 from osediff_video.stages.resize import Resize
-from osediff_video.temporal.flow import Estimator, dis_flow
-from osediff_video.types import Frame
+from osediff_video.stages.restore.live import LiveRestore
+from osediff_video.stages.restore.stage import Restore
 
 
-def pipeline_for(plan: VideoPlan, upscaler: Upscaler, job: Job | None = None) -> Pipeline:
+def list_stages(plan: VideoPlan, scenes: SceneOverrides, prompts: ScenePrompts | None = None) -> list[Stage]:
+    """Return `Motion`, then those of the later stages that the model and the options need."""
+    model, options, source = scenes.usual.upscaler, plan.options, plan.source_format
+    restore = build_restore(plan, scenes)
+    has_fresh_texture = model.has_detail or bool(restore and not restore.is_recurrent)
+    later = [
+        model.prefilter and Prefilter(model.prefilter, source),  # an x1 model, whose result replaces the source
+        restore,  # the compact network: removes damage and upscales, as a rule from several frames
+        *(build_detail(plan, scenes, prompts) if model.has_detail else ()),  # a single-image model adds fine detail
+        None if restore or model.has_detail else Resize(plan.upscaled_size),  # --model none
+        Blend(scenes) if has_fresh_texture and options.temporal != "off" else None,  # reduces flicker
+        build_per_scene(scenes, "guard", Guard),  # puts back erased content; on by option or by the model's default
+        *plan.stages,  # the user's own
+        plan.interpolation,  # raises the frame rate
+        build_per_scene(scenes, "grain", Grain),  # last, so that each new frame gets its own
+    ]
+    stages = [stage for stage in later if stage]
+    is_recurrent, reuses = bool(restore and restore.is_recurrent), bool(restore and restore.reuses)
+    motion = Motion(source, stages, load_flow_estimator(options, model), is_recurrent, reuses, find_pace(stages))
+    return [motion, *stages]  # first: flow, its confidence and duplicate frames, as far as the later stages need them
+
+
+def build_restore(plan: VideoPlan, scenes: SceneOverrides) -> Restore | None:
+    """Return the stage of the model's compact network. `--fuse` gives one to a model that has none."""
+    model, options, source = scenes.usual.upscaler, plan.options, plan.source_format
+    compact = get_first_stage(model) or (load_recurrence(model) if options.fuse and model.has_detail else None)
+    if compact is None or (options.realtime and model.has_detail):  # a live model restores within its own deadline
+        return None
+    size = get_start_size(source.size, plan.upscaled_size) if model.has_detail else plan.upscaled_size
+    return (LiveRestore if options.realtime else Restore)(compact, scenes, source, size, plan.encoder.siting)
+
+
+def build_detail(plan: VideoPlan, scenes: SceneOverrides, prompts: ScenePrompts | None) -> list[Stage]:
+    """Return the stages that choose anchor frames, run the model on them, and carry its detail to the other frames."""
+    source, size, encoder = plan.source_format, plan.upscaled_size, plan.encoder
+    anchors = Anchors(scenes, source, size, None if sampling_of(encoder.pix_fmt) == (1, 1) else encoder.siting)
+    detail = (LiveDetail if plan.options.realtime else Detail)(scenes, source, size, anchors.interval, prompts)
+    return [anchors, detail, Carry(anchors.interval, size)]
+
+
+def list_image_stages(model: Upscaler) -> list[Stage]:
+    """Return the stages that follow the model in an image, a video of one frame: the guard, for a model like best."""
+    return [Guard(VideoOptions())] if model.guarded and model.has_detail and not model.is_cascade else []
+
+
+def build_pipeline(plan: VideoPlan, model: Upscaler, job: Job | None = None) -> Pipeline:
     """Read the files that the options name, and connect the stages. Raises MediaError or CheckpointError."""
     options, known = plan.options, job.first_pass.cuts if job and job.first_pass else None
-    needs_cuts = bool(plan.stages or options.interpolate) or (upscaler.estimator is not None and not options.realtime)
-    scenes = Scenes(options, known, upscaler.report, needs_cuts)
-    if not isinstance(upscaler, ViewResize):
-        stages = list(Chain(plan, SceneOverrides(scenes.shots, options, upscaler), scenes, job).stages())
-    else:  # a resize for viewing, whatever the settings
-        plain = SceneOverrides((), VideoOptions(temporal="off"), upscaler)
-        stages = [Model(plain, plan.source_format, plan.upscaled_size)]
-    pace = next((stage.pace for stage in stages if isinstance(stage, Model | Recurrence) and stage.pace), None)
-    return Pipeline(plan, Analysis(plan, scenes, tracker_for(plan, upscaler, scenes, job)), stages, upscaler, pace)
+    check_chain(options, model)
+    needs_cuts = bool(plan.stages or options.interpolate) or (model.estimator is not None and not options.realtime)
+    scenes = Scenes(options, known, model.report, needs_cuts)
+    overrides = SceneOverrides(scenes.shots, options, model)
+    stages = list_stages(plan, overrides, prepare_prompts(plan, model, scenes, job))
+    analysis = Analysis(plan, scenes, create_tracker(plan, model, scenes, job))
+    return Pipeline(plan, analysis, stages, model, find_pace(stages))
 
 
-@dataclass(frozen=True)
-class Chain:
-    """Build the stages of one video. job: stores the prompts of its scenes."""
+def check_chain(options: VideoOptions, model: Upscaler) -> None:
+    """Refuse options that the model cannot serve, and report those without effect. Raises CheckpointError."""
+    if options.uncertainty:
+        model.require_latent("--uncertainty")
+    if options.fuse and model.has_detail and get_first_stage(model) is None:
+        model.require_latent("--fuse")
+    if options.realtime and (model.prefilter or (get_first_stage(model) and model.has_detail and not model.is_cascade)):
+        cause = "--prefilter" if model.options.prefilter else f"--model {model.name}"
+        raise CheckpointError(f"--realtime cannot keep its deadlines with {cause}; leave one of them out")
+    skips_frames = options.detail_every not in (None, 1)
+    if not (model.has_detail or get_first_stage(model)) and (skips_frames or options.fuse or options.realtime):
+        model.report("note: --detail-every, --fuse, --realtime and --temporal do nothing without a model")
+    elif skips_frames and not model.has_detail:
+        model.report(f"note: --detail-every has no effect with {model.name}, which runs on every frame")
 
-    plan: VideoPlan
-    overrides: SceneOverrides
-    scenes: Scenes
-    job: Job | None
 
-    @property
-    def upscaler(self) -> Upscaler:
-        return self.overrides.usual.upscaler
+def load_flow_estimator(options: VideoOptions, model: Upscaler) -> Estimator | None:
+    """Return RAFT with the weights that the options name; None for DIS. Raises CheckpointError."""
+    if options.flow == "dis" or options.temporal == "off":
+        return None
+    from osediff_video.flow.raft import load_raft
 
-    @cached_property
-    def key_frames(self) -> KeyFrames | None:
-        """Return the stage that chooses frames for the model; None where it runs on all."""
-        every = detail_every(self.plan.options, self.upscaler)
-        return None if every == 1 else KeyFrames(self.plan, self.upscaler, None if every == "auto" else every)
+    return load_raft(Path(options.flow), model.device, model.report)
 
-    def stages(self) -> Iterator[Stage]:
-        plan, options, upscaler = self.plan, self.plan.options, self.upscaler
-        scenes = [with_model_defaults(scene.options, upscaler) for scene in self.overrides.own]
-        filters = list(filters_for(with_model_defaults(options, upscaler), scenes, plan.stages, plan.interpolation))
-        uses_flow, estimate = any(stage.uses_flow for stage in filters), flow_estimator(options, upscaler)
-        if options.uncertainty:
-            upscaler.require_latent("--uncertainty")
-        if options.realtime and (upscaler.prefilter or upscaler.follows_restoration):
-            cause = "--prefilter" if upscaler.options.prefilter else f"--model {upscaler.name}"
-            raise CheckpointError(f"--realtime cannot keep its deadlines with {cause}; leave one of them out")
-        if upscaler.prefilter is not None:
-            yield Prefilter(upscaler.prefilter, plan.source_format)
-        needs_flow = uses_flow or (options.temporal != "off" and self.key_frames is None)
-        if isinstance(upscaler, Lanczos):
-            if (
-                options.detail_every not in (None, 1)
-                or options.fuse
-                or options.realtime
-                or options.temporal == "latent"
-            ):
-                upscaler.report("note: --detail-every, --fuse, --realtime and --temporal do nothing without a model")
-            if uses_flow:
-                yield OpticalFlow(plan.source_format, estimate)
-            yield Resize(plan.upscaled_size)
-        elif upscaler.follows_restoration:
-            yield from self.after_restoration(estimate if needs_flow else None)
-        elif upscaler.is_recurrent and (options.fuse is not False or options.temporal == "off"):
-            if options.detail_every not in (None, 1):
-                upscaler.report(f"note: --detail-every has no effect with {upscaler.name}, which runs on every frame")
-            if uses_flow:
-                yield OpticalFlow(plan.source_format, estimate)
-            yield from self.recurrent(cast(CompactUpscaler, upscaler), self.overrides.at, plan.upscaled_size, estimate)
-        else:
-            yield from self.framewise(estimate if needs_flow else None)
-        yield from filters
 
-    def recurrent(
-        self, model: CompactUpscaler, settings_of: SettingsOf, size: Size, estimate: Estimator
-    ) -> Iterator[Stage]:
-        """Yield the stages of the compact network, which reads YUV planes, its last result and the next frame."""
-        plan, arguments = self.plan, (self.plan, model, settings_of, size, self.upscaler.workers)
-        if plan.options.realtime:
-            live = LiveRecurrence(*arguments)
-            yield from (CoarseFlow(plan, estimate, live.wants_flow), live)
-        elif model.stays_on_gpu:
-            from osediff_video.stages.recurrent_on_gpu import GpuRecurrence, Upload
-
-            yield from (CoarseFlow(plan, estimate), Upload(model), GpuRecurrence(*arguments))
-        else:
-            yield from (CoarseFlow(plan, estimate), Recurrence(*arguments))
-
-    def first_stage(self, frame: Frame) -> Settings:
-        """Return the settings of the compact network where another model follows it."""
-        scene = self.overrides.at(frame)
-        compact = cast(AfterRestoration | TwoStages, scene.upscaler).first_stage
-        return Settings(compact, replace(scene.options, temporal="pixel"))
-
-    def after_restoration(self, estimate: Estimator | None) -> Iterator[Stage]:
-        """Yield the compact network's stages, then those of a model that adds detail. `--fuse` is the recurrence."""
-        plan, overrides, keys = self.plan, self.overrides, self.key_frames
-        source, size, compact = (
-            plan.source_format,
-            plan.upscaled_size,
-            cast(AfterRestoration, self.upscaler).first_stage,
-        )
-        first = replace(plan, options=replace(plan.options, temporal="off", detail_every=1, fuse=None))
-        models = overrides.mapped(lambda scene: replace(scene, upscaler=cast(AfterRestoration, scene.upscaler).model))
-        second = replace(self, plan=replace(plan, options=replace(plan.options, fuse=False)), overrides=models)
-        restoration = replace(self, plan=first) if plan.options.fuse is False else self
-        if keys and estimate:
-            yield OpticalFlow(source, estimate)
-        yield from restoration.recurrent(compact, self.first_stage, size, dis_flow)
-        if keys:
-            yield from (keys, Guide(overrides, source, size), *second.prompts(), KeyModel(models, source, size))
-            yield from (AddDetail(overrides), CarryDetail(keys.interval, size), LumaBlend(overrides))
-        else:
-            yield Guide(overrides, source, size)
-            yield from second.framewise(guide_flow if estimate is dis_flow else estimate)
-            yield AddDetail(overrides)
-
-    def framewise(self, estimate: Estimator | None) -> Iterator[Stage]:
-        """Yield the stages of a model for single RGB images: what it is given, the model, and what steadies it."""
-        plan, overrides, upscaler, keys = self.plan, self.overrides, self.upscaler, self.key_frames
-        options, source, size = plan.options, plan.source_format, plan.upscaled_size
-        if options.fuse:
-            upscaler.require_latent("--fuse")
-        multi_frame = fuses(options, upscaler)
-        fused = multi_frame and min(size[0] / source.height, size[1] / source.width) >= LEAST_SCALE
-        is_cascade = multi_frame and isinstance(upscaler, TwoStages)
-        live = LiveModel(overrides, source, size) if options.realtime else None
-        if overrides.smooths_color_stats:
-            yield ColorStatistics()
-        estimate = estimate or (dis_flow if fused and not is_cascade else None)
-        yield OpticalFlow(source, estimate, rough=fused, wanted=live.wants_flow if live else None)
-        yield from self.prompts()
-        if fused and is_cascade:  # not in a damaged scene, where whatever is taken for text would stay a patch of noise
-            flow = OpticalFlow(source, dis_flow, rough=True) if keys else None
-            yield TextFusion(upscaler, size, lambda frame: is_mild(self.first_stage(frame).upscaler.options), flow)
-        elif fused:
-            yield Fusion(upscaler, size)
-        if is_cascade:
-            compact = cast(TwoStages, upscaler).first_stage
-            yield from self.recurrent(compact, self.first_stage, first_size(source.size, size), dis_flow)
-        yield from (keys, KeyModel(overrides, source, size)) if keys else (live or Model(overrides, source, size),)
-        if fused and upscaler.fusion.hold != "none":
-            yield Hold()
-        yield from (CarryDetail(keys.interval, size), LumaBlend(overrides)) if keys else self.blend()
-
-    def prompts(self) -> Iterator[Stage]:
-        if self.upscaler.prompter is not None:
-            yield Prompts(self.plan, self.upscaler, self.scenes, self.job)
-
-    def blend(self) -> Iterator[Stage]:
-        """Yield the stages that follow a model which has run on every frame."""
-        overrides, temporal = self.overrides, self.plan.options.temporal != "off"
-        if temporal:
-            yield TemporalBlend(overrides)
-        if self.plan.options.uncertainty:
-            from osediff_video.stages.maps import UncertaintyMaps  # imports torch
-
-            yield UncertaintyMaps(overrides)
-        if temporal and any(scene.upscaler.options.keep_tones for scene in (overrides.usual, *overrides.own)):
-            yield KeepTones(overrides)
+def find_pace(stages: list[Stage]) -> Pace | None:
+    return next((stage.pace for stage in stages if isinstance(stage, LiveRestore | LiveDetail)), None)

@@ -24,7 +24,7 @@ from image_core.option_spec import (
     specs_of,
 )
 from image_core.options import MAX_DRAWS, Draws, UpscaleOptions
-from osediff_video.compat.deinterlace import BY_FIELDMATCH, FORMER_AUTO
+from osediff_video.compat.deinterlace import ALIASES, AS_BEGUN, FORMER_AUTO
 from osediff_video.compat.names import accepts_positions_of_0_3_0
 from osediff_video.encoding import Encoding
 from osediff_video.parsing import (
@@ -46,9 +46,6 @@ Layout = Literal["side", "split", "wipe"]
 LAYOUTS: tuple[str, ...] = get_args(Layout)
 Deinterlace = Literal["auto", "fields", "film", "on", "off"]
 PipeFormat = Literal["matroska", "nut", "y4m"]
-
-FIRST_DETECTION = 1
-"""Up to 0.5.0 fine patterns passed for combs, and a crop could cut a subtitle."""
 
 NO_TEMPORAL = {"temporal": "off"}
 WRITE_FILES = ("upscale", "plan", "watch")
@@ -84,7 +81,7 @@ class VideoOptions:
     deinterlace: Deinterlace = option(
         "auto", help="Deinterlacing: fields is double rate (bob), on is single rate, film is inverse telecine; auto "
         "detects which is needed.",
-        group=READING, short_help=True, former_choices=(FORMER_AUTO, *BY_FIELDMATCH.values()),
+        group=READING, short_help=True, former_choices=(FORMER_AUTO, *ALIASES, *AS_BEGUN),
     )
     keep_rotation: bool = option(
         False, help="Keep the rotation as metadata instead of rotating the frames.", group=READING, rare=True
@@ -145,9 +142,9 @@ class VideoOptions:
         group=READING, rare=True, web=False, in_presets=False, recorded=False,
     )
     fuse: bool | None = option(
-        None, help="Multi-frame super-resolution before the model: recover detail from earlier frames where the "
-        "camera moves. Turning it off also ends the recurrence of the x2 models. Needs --temporal.",
-        unset="with the lite models", group=TEMPORAL, web=False, before=False,
+        None, help="Multi-frame super-resolution: the restoration network also reads neighbouring frames. With "
+        "sd21, it puts that network first. Needs --temporal.",
+        unset="with the lite models and best", group=TEMPORAL, web=False, before=False,
     )
     record: bool = option(
         True, help="Write provenance metadata into the output: version, model and scale.",
@@ -184,8 +181,8 @@ class VideoOptions:
         unset="auto with best, else 0", range=(0, 10), rare=True, per_scene=True, before=0.0,
     )
     detection: int = option(
-        2, help="Version of the rules by which deinterlace and crop \"auto\" decide. Unfinished work keeps its own.",
-        commands=(), web=False, in_presets=False, before=FIRST_DETECTION,
+        2, help="1 in the jobs of releases up to 0.5.0, which keep the picture area that --crop auto gave them.",
+        commands=(), web=False, in_presets=False, before=1,
     )
     guard: bool | None = option(
         None, help="Fidelity guard: put back what the model erased and noise cannot explain, such as rain and stars, "
@@ -194,7 +191,7 @@ class VideoOptions:
     )
     detail_every: int | Literal["auto"] | None = option(
         None, help="Run the model on every Nth frame only, and carry its detail to the others along the optical flow: "
-        "faster. auto follows the motion. Not for the x2 models.", unset="auto with lite and best on a CPU, else 1",
+        "faster. auto follows the motion. Not for the x2 models.", unset="auto with lite and best, else 1",
         range=(1, 8), group=TEMPORAL, rare=True, before=1,
     )
     interpolate: str | None = option(
@@ -209,11 +206,6 @@ class VideoOptions:
     def can_carry_detail(self) -> bool:
         """Return whether no option needs the model on every frame, or the temporal blend."""
         return self.temporal == "pixel" and self.flow == "dis" and not (self.realtime or self.uncertainty)
-
-    @property
-    def detects_as_before(self) -> bool:
-        """Return whether interlacing and bars are detected as they were up to 0.5.0."""
-        return self.detection == FIRST_DETECTION
 
     @property
     def needs_torch(self) -> bool:

@@ -11,9 +11,6 @@ from image_core.errors import OutputError, StageError
 from image_core.images import factor_between, scaled_size
 from image_core.options import MAX_SCALE, MIN_SCALE
 from osediff_video.encoding import Encoding
-from osediff_video.filters import filters_for
-from osediff_video.filters.interpolation import PAUSE_S, Interpolation
-from osediff_video.filters.retiming import retimed
 from osediff_video.media.image_subtitles import MOVERS
 from osediff_video.media.stream_plan import StreamPlan, plan_streams
 from osediff_video.media.writing.encoder import MOST_GIF_RATE, EncoderPlan
@@ -26,7 +23,9 @@ from osediff_video.options import Order, VideoOptions, parse_size, torch_setting
 from osediff_video.sources.animation import AnimationSource
 from osediff_video.sources.cropping import CroppedSource
 from osediff_video.sources.open import open_source
-from osediff_video.stage import Format, Stage, output_of
+from osediff_video.stage import Format, Stage, compute_output_format
+from osediff_video.stages.interpolation.retiming import retime_format
+from osediff_video.stages.interpolation.stage import PAUSE_S, Interpolation
 from osediff_video.suffixes import CONTAINERS, PIPE, ending, split_pattern
 from osediff_video.target import check_target
 from osediff_video.types import Remark, Source, VideoInfo
@@ -76,7 +75,7 @@ class VideoPlan:
     @property
     def source_format(self) -> Format:
         """Return the format of the decoded frames."""
-        return format_of(self.info)
+        return get_format(self.info)
 
     @property
     def upscaled_size(self) -> tuple[int, int]:
@@ -127,16 +126,16 @@ class VideoPlan:
         return max(24, min(240, round(4 * self.info.frame_rate)))
 
 
-def format_of(info: VideoInfo) -> Format:
+def get_format(info: VideoInfo) -> Format:
     return Format(info.height, info.width, info.bit_depth, info.frame_rate, info.time_base)
 
 
 def after_stages(info: VideoInfo, order: Order, height: int, width: int) -> tuple[VideoInfo, int, int]:
     """Return what the encoder is planned for, once the stages have followed the model. Raises StageError."""
-    upscaled = replace(format_of(info), height=height, width=width)
-    output = output_of((*order.stages, *filters_for(order.options)), upscaled)
+    upscaled = replace(get_format(info), height=height, width=width)
+    output = compute_output_format(order.stages, upscaled)
     if order.options.interpolate:
-        output = interpolated(info, order, output)
+        output = interpolate_format(info, order, output)
     if order.options.realtime and output.frame_rate != info.frame_rate:
         raise StageError("--realtime cannot keep its deadlines with a stage that raises the frame rate")
     rate, count = Fraction(output.frame_rate), info.frame_count_estimate
@@ -144,13 +143,13 @@ def after_stages(info: VideoInfo, order: Order, height: int, width: int) -> tupl
     return replace(info, bit_depth=output.bit_depth, time_base=output.time_base, **changes), *output.size  # type: ignore[arg-type]
 
 
-def interpolated(info: VideoInfo, order: Order, before: Format) -> Format:
+def interpolate_format(info: VideoInfo, order: Order, before: Format) -> Format:
     """Return the format after `--interpolate`. Raises OutputError."""
     asked = str(order.options.interpolate)
     try:
         if (before.frame_rate, before.time_base, before.is_retimed) != (info.frame_rate, info.time_base, False):
             raise ValueError("one of your stages changes the timing too; leave one of them out")
-        output = retimed(before, asked)
+        output = retime_format(before, asked)
         if ending(order.target) == ".gif" and output.frame_rate > MOST_GIF_RATE:
             raise ValueError(f"a GIF holds at most {MOST_GIF_RATE} fps, not {float(output.frame_rate):g}")
     except ValueError as error:

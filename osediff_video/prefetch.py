@@ -5,6 +5,7 @@ import threading
 from collections import deque
 from collections.abc import Callable, Generator, Iterable, Iterator
 from concurrent.futures import Executor, Future, ThreadPoolExecutor
+from itertools import islice
 from typing import TypeVar
 
 from image_core.errors import MediaError
@@ -85,13 +86,13 @@ def parallel_map(items: Iterable[S], work: Callable[[S], T], count: int) -> Gene
         return
     pool = ThreadPoolExecutor(count)
     try:
-        for future in buffered(submitted(items, work, pool), count):
+        for future, _ in look_ahead(submit_items(items, work, pool), count):
             yield future.result()
     finally:
         pool.shutdown(cancel_futures=True)
 
 
-def submitted(items: Iterable[S], work: Callable[[S], T], pool: Executor) -> Iterator[Future[T]]:
+def submit_items(items: Iterable[S], work: Callable[[S], T], pool: Executor) -> Iterator[Future[T]]:
     """Yield a future for every item; an exception of the iterator becomes the last future."""
     try:
         for item in items:
@@ -102,14 +103,14 @@ def submitted(items: Iterable[S], work: Callable[[S], T], pool: Executor) -> Ite
         yield failed
 
 
-def buffered(items: Iterable[T], count: int) -> Iterator[T]:
-    """Yield each item once `count` later ones have been produced."""
-    held: deque[T] = deque()
+def look_ahead(items: Iterator[T], count: int) -> Iterator[tuple[T, list[T]]]:
+    """Yield each item with up to `count` of those after it."""
+    window = deque(islice(items, count))
     for item in items:
-        held.append(item)
-        if len(held) > count:
-            yield held.popleft()
-    yield from held
+        window.append(item)
+        yield window.popleft(), list(window)
+    while window:
+        yield window.popleft(), list(window)
 
 
 def _next(ready: "queue.Queue[T]", watch: Callable[[], None]) -> T:

@@ -9,24 +9,24 @@ from pathlib import Path
 from image_core.device.memory import trim_heap
 from image_core.errors import OutputError
 from image_core.upscalers.interface import Upscaler
-from osediff_video.awake import staying_awake
-from osediff_video.chain import pipeline_for
+from osediff_video.chain import build_pipeline
 from osediff_video.encoding import Encoding
+from osediff_video.job.awake import staying_awake
 from osediff_video.job.begin import plan_run
 from osediff_video.job.encoder_pace import could_use_hardware, with_encoder_hint
 from osediff_video.job.finalize import count, finish_job
 from osediff_video.job.finished import Finished
 from osediff_video.job.folder import Job
 from osediff_video.job.forecast import SizeForecast
-from osediff_video.job.manifest import Manifest, manifest_of
+from osediff_video.job.manifest import Manifest, build_manifest
 from osediff_video.job.other_container import take_over
-from osediff_video.job.resume import model_for, running_job
+from osediff_video.job.resume import choose_job_model, running_job
 from osediff_video.media.verify import Verification
 from osediff_video.media.writing.segment import SegmentWriter
 from osediff_video.media.writing.stdout import write_pipe
 from osediff_video.options import Order, VideoOptions
-from osediff_video.pipeline import Numbered
 from osediff_video.plan import VideoPlan
+from osediff_video.runner.pipeline import Numbered
 from osediff_video.sources.bookmarks import Bookmarks
 from osediff_video.stages.pace import InTime
 from osediff_video.suffixes import PIPE
@@ -149,9 +149,9 @@ def upscale_planned(
     planned: Callable[[VideoPlan], None] = lambda _: None,
 ) -> Result:
     """Execute what `plan_run` returned; the rest as `upscale_video`."""
-    upscaler = model_for(plan, upscaler, finished)
+    upscaler = choose_job_model(plan, upscaler, finished)
     if finished is not None:
-        return earlier_result(plan, finished, manifest_of(plan, upscaler))
+        return earlier_result(plan, finished, build_manifest(plan, upscaler))
     planned(plan)
     with staying_awake(upscaler.report):
         return (run_pipe if plan.is_piped else run_job)(plan, upscaler, progress)
@@ -170,7 +170,7 @@ def earlier_result(plan: VideoPlan, finished: Finished, manifest: Manifest) -> R
 def run_job(plan: VideoPlan, upscaler: Upscaler, progress: Callable[[Progress], None]) -> Result:
     """Make the segments that are missing, and the result of them. Raises as `upscale_video`."""
     started = time.monotonic()
-    manifest, restart = manifest_of(plan, upscaler), plan.restart or plan.path == PIPE  # which is read only once
+    manifest, restart = build_manifest(plan, upscaler), plan.restart or plan.path == PIPE  # which is read only once
     if not restart and (other := take_over(plan.target, plan.sources, manifest)):
         upscaler.report(f"resuming with the frames that were made for {other.name}")
     with (
@@ -182,10 +182,8 @@ def run_job(plan: VideoPlan, upscaler: Upscaler, progress: Callable[[Progress], 
 
         def report(frames: int) -> None:
             nonlocal startup_s
-            kept, total = (
-                count(job.segments),
-                plan.output_frames(job.first_pass.frames if job.first_pass else plan.info.frame_count_estimate),
-            )
+            kept = count(job.segments)
+            total = plan.output_frames(job.first_pass.frames if job.first_pass else plan.info.frame_count_estimate)
             elapsed_s, size = time.monotonic() - started, forecast.whole_bytes(job.segments, total)
             startup_s = startup_s or elapsed_s
             progress(Progress(kept + frames, total, elapsed_s, resumed, kept, startup_s, size))
@@ -218,7 +216,7 @@ def make_segments(plan: VideoPlan, upscaler: Upscaler, job: Job, report: Callabl
     """
     for upgrade in job.notes:
         upscaler.report(f"note: {upgrade}")
-    length, first_pass, pipeline = plan.segment_frames, job.first_pass, pipeline_for(plan, upscaler, job)
+    length, first_pass, pipeline = plan.segment_frames, job.first_pass, build_pipeline(plan, upscaler, job)
     for _ in range(MOST_ATTEMPTS):
         for first, after in job.gaps():
             begin, end = first * length, None if after is None else after * length
@@ -249,7 +247,7 @@ def run_pipe(plan: VideoPlan, upscaler: Upscaler, progress: Callable[[Progress],
             progress(Progress(done, plan.output_frames(plan.info.frame_count_estimate), time.monotonic() - started))
 
     with upscaler.scheduler.running(*plan.upscaled_size):
-        pipeline = pipeline_for(plan, upscaler)
+        pipeline = build_pipeline(plan, upscaler)
         pace, started = pipeline.pace, time.monotonic()
         with closing(pipeline.frames(for_encoder=True)) as results:
             waited = pace.clock.waited if pace else None

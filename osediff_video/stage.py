@@ -47,8 +47,8 @@ class Stage:
     lookahead: later source frames that it reads before it yields a frame; default 0.
     files: its weights. A job resumes only with the same contents.
     uses_flow: True sets `Frame.flow`.
-    uses_device: False promises that it neither computes on the model's GPU nor reads a frame that is there. On an Apple
-        GPU all other stages share one thread.
+    uses_device: False promises that it does not compute on the model's GPU.
+        On an Apple GPU all other stages share one thread.
     own_thread: False lets a cheap stage share the thread of the previous one.
     restarts: False calls `run` once. It must then ignore what lies before its context or before a scene change.
     frame_bytes: the memory that it adds to a frame, beyond the picture. This limits the queues after it.
@@ -82,6 +82,11 @@ class Stage:
         raise NotImplementedError
 
 
+def describe_place(frame: Frame, source: Format) -> str:
+    """Return where a frame is in its video, for messages."""
+    return f"frame {frame.index + 1}, at {float(frame.pts * source.time_base):.3f} s"
+
+
 def checked_stages(stages: Sequence[Stage]) -> tuple[Stage, ...]:
     """Return the argument `stages` of a public function. Raises TypeError."""
     if not isinstance(stages, Sequence) or not all(isinstance(stage, Stage) for stage in stages):
@@ -89,7 +94,7 @@ def checked_stages(stages: Sequence[Stage]) -> tuple[Stage, ...]:
     return tuple(stages)
 
 
-def output_of(stages: Iterable[Stage], source: Format) -> Format:
+def compute_output_format(stages: Iterable[Stage], source: Format) -> Format:
     """Return the format that a chain puts out. Raises StageError for a chain that cannot work."""
     for stage in stages:
         try:

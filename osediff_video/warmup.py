@@ -9,7 +9,7 @@ from fractions import Fraction
 
 from image_core.errors import OseDiffError, StageError
 from image_core.images import ImageArray, with_depth
-from osediff_video.stage import Format, Stage, output_of
+from osediff_video.stage import Format, Stage, compute_output_format
 from osediff_video.types import Frame
 
 NEVER = sys.maxsize // 2
@@ -199,7 +199,7 @@ def filter_image(source: ImageArray, result: ImageArray, stages: Sequence[Stage]
     frame, first = Frame(result, 0, 1, cut=True, original=source), Fraction(1)
     current = Format(*frame.size, 8 * result.itemsize, first, first)
     for stage in stages:
-        current = output_of([stage], current)
+        current = compute_output_format([stage], current)
         if current.frame_rate != first:
             raise StageError(f"the stage {stage.name} changes the frame rate, which an image has not")
         with stage.running():

@@ -1,8 +1,7 @@
 """Hold what a user asked for on the page, as options of the API and as the words of the equal command."""
 
-import json
 from collections.abc import Collection
-from dataclasses import asdict, dataclass, field, fields, replace
+from dataclasses import dataclass, field, fields, replace
 from typing import Any, TypeVar
 
 from osediff_video import Encoding, Preset, UpscaleOptions, VideoOptions, read_preset
@@ -126,10 +125,6 @@ class Request:
             if name not in ("scale", "size") and value != base[name] and (spec.images or not self.is_image):
                 words += spec.words(typed.get(name, value))
         return words
-
-    def to_json(self) -> str:
-        """Return everything as JSON."""
-        return json.dumps(asdict(self))
 
 
 def preset_values(preset: Preset) -> dict[str, Any]:

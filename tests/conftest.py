@@ -22,36 +22,7 @@ SHARED = Path(__file__).parent.parent.parent / "shared"
 
 os.environ.setdefault("WAKEPY_FAKE_SUCCESS", "1")  # a long test asks nothing of the desktop
 
-INTEGRATION = {
-    "": "installation start",
-    "commands": "bench exit_codes headline option_effects shortages",
-    "farm": "*",
-    "guards": "*",
-    "image_core": """as_published backend_choice fold hostile_bundles hub layouts memory mixing models onnx_models
-        precision prompts strips tagger tiny_decoder""",
-    "media": """bitrate changing_fields crop_text fields fine_patterns hardware_encoders media_time sound source_truth
-        streams trimmed_audio""",
-    "oracle": "*",
-    "page": "queue",
-    "platforms": "commands",
-    "train": """cascade cascade_stage clips compact data kept_runs models recipe_fields released_recipes restoration
-        runs shift_tolerant training""",
-    "video": """after_restoration chain chain_jobs combinations default_jobs detail_every feature_blend fusion
-        interpolation job job_folder latent_blend lite_x2 metrics prefilter raft reuse stored_work workers workflow""",
-}
-"""By folder, the files whose tests run whole jobs or trainings, and take over 0.15 s each on average."""
-
-
-@pytest.hookimpl(tryfirst=True)
-def pytest_collection_modifyitems(config, items):
-    """Leave integration tests to `-m integration`, unless files or folders are named."""
-    if [Path(path).name for path in config.args] != ["tests"]:
-        return
-    for item in items:
-        names = INTEGRATION.get("" if item.path.parent.name == "tests" else item.path.parent.name, "").split()
-        is_listed = names == ["*"] or item.path.stem.removeprefix("test_") in names
-        if is_listed and not any(map(item.get_closest_marker, ("slow", "browser", "gpu", "weights"))):
-            item.add_marker("integration")
+pytest_plugins = ["tests.support.suites"]
 
 
 def pytest_collection_finish():

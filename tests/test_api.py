@@ -22,8 +22,10 @@ from osediff_video import (
     upscale_image,
 )
 from osediff_video.images.image_file import ImageFile, read_image, write_image
-from osediff_video.plain_resize import PlainResize
 from tests.support.media_files import read_times, sample_image, write_video
+from tests.support.plain_resize import PlainResize
+
+pytestmark = pytest.mark.integration
 
 TIMES = [512 * n for n in range(5)]
 

@@ -10,8 +10,10 @@ from pathlib import Path
 
 import pytest
 
-from image_core.backends.kernel.choice import find_kernel
 from image_core.device.installation import WITH_TORCH, complaint, import_complaint, pip_install, record
+from image_core.kernel.choice import find_kernel
+
+pytestmark = pytest.mark.integration
 
 CLIP = Path(__file__).parent.parent / "samples" / "clip.mp4"
 

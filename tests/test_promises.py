@@ -4,12 +4,14 @@ import json
 import subprocess
 import sys
 import tomllib
+from importlib import import_module
 from pathlib import Path
 
 import click
 import pytest
 
 from cli.main import cli
+from image_core.compat.former_modules import FORMER_MODULES
 from image_core.models.catalogue import ALIASES, find_model
 from osediff_video import Damage, VideoOptions
 from page.queue import read_entry
@@ -51,6 +53,7 @@ def test_every_word_of_a_recipe_is_read(offers):
     assert build(DataConfig, words, "recipe").mixture == {"video": 0.5, "light": 0.5}
 
 
+@pytest.mark.integration
 def test_reports_keep_their_names(offers):
     controls = Damage((0, 0, 0, 0)).controls()  # `probe` prints these as the library names them
     assert set(offers["reported"]) - NOT_REPORTED <= reported(ROOT / "cli") | controls.keys()
@@ -114,6 +117,7 @@ def test_the_version_is_not_that_of_a_release():
     assert tuple(map(int, version.split("."))) > tuple(map(int, RELEASES[-1].split(".")))
 
 
+@pytest.mark.integration
 def test_the_package_runs_as_a_module():
     done = subprocess.run([sys.executable, "-m", "osediff_video", "--help"], capture_output=True, text=True, check=True)
     assert "osediff-video" in done.stdout and "upscale" in done.stdout
@@ -133,6 +137,7 @@ print(osediff_video.upscale("in.mkv", "again.mkv", model=up).frames)
 """
 
 
+@pytest.mark.integration
 def test_a_program_for_0_1_0_runs(tmp_path, monkeypatch, capsys):
     write_video(tmp_path / "in.mkv", [512 * number for number in range(3)], size=(16, 16))
     monkeypatch.chdir(tmp_path)
@@ -149,7 +154,7 @@ from image_core.device.memory import Workload
 from image_core.device.workers import Crew
 from image_core.drafts import AnyImage, Draft
 from image_core.options import UpscaleOptions
-from image_core.upscaler import Upscaler
+from image_core.compat.constructor import Upscaler
 from osediff_video import load_upscaler, upscale
 
 class Nearest(Upscaler):
@@ -176,9 +181,22 @@ assert np.array_equal(built([image])[0], load_upscaler("generator", lite.options
 """
 
 
+@pytest.mark.integration
 def test_a_model_written_for_0_3_0_runs(tmp_path, monkeypatch):
     write_video(tmp_path / "in.mkv", [512 * number for number in range(3)], size=(16, 16))
     monkeypatch.chdir(tmp_path)
     write_plain(tmp_path / "generator")  # what the program builds: lite without its first stage
     exec(MODEL_OF_0_3_0, {"__name__": "program"})
     assert (tmp_path / "out.mkv").is_file()
+
+
+@pytest.mark.integration
+@pytest.mark.filterwarnings("ignore::DeprecationWarning")
+@pytest.mark.parametrize("name", FORMER_MODULES)
+def test_a_former_module_has_the_names_of_its_successors(name):
+    former = import_module(name)
+    for word in FORMER_MODULES[name].split():
+        old, _, new = word.partition("=")
+        names = [old] if new else [one for one in vars(import_module(word)) if not one.startswith("_")]
+        assert all(hasattr(former, one) for one in names)
+    assert not hasattr(former, "no_such_name")

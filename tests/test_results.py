@@ -25,7 +25,7 @@ def test_no_stored_result_is_stale(file):
         (lambda patch: patch.setitem(stamps.DEFAULTS, "reuse", False), "reuse"),
         (lambda patch: patch.setitem(stamps.DEFAULTS, "a_new_option", "auto"), "a_new_option"),
         (lambda patch: patch.setitem(stamps.DEFAULTS, "a_new_option", False), None),
-        (lambda patch: patch.setitem(stamps.AUXILIARY, "fusion", stamps.AUXILIARY["small_print"]), "fusion"),
+        (lambda patch: patch.setitem(stamps.AUXILIARY, "small_faces", stamps.AUXILIARY["small_print"]), "small_faces"),
         (lambda patch: patch.setattr(stamps, "find_model", lambda _: find_model("lite-faithful")), "lite"),
     ],
 )

@@ -13,6 +13,8 @@ from image_core.errors import ModelNotFoundError
 from osediff_video.media.probe import probe
 from tests.support.media_files import read_times, write_video
 
+pytestmark = pytest.mark.integration
+
 ROOT = Path(__file__).parent.parent
 
 UNUSED = {"diffusers", "peft", "transformers", "accelerate", "torch._dynamo", "timm", "lpips"}

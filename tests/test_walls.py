@@ -90,28 +90,32 @@ def test_train_reaches_into_video_only_for_media_flow_and_metrics():
     for path in sources("train"):
         for node in ast.walk(parsed(path)):
             if isinstance(node, ast.ImportFrom) and (node.module or "").startswith("osediff_video"):
-                assert (node.module or "").split(".")[1:2] in (["media"], ["temporal"], ["metrics"], ["suffixes"])
+                assert (node.module or "").split(".")[1:2] in (
+                    ["media"],
+                    ["flow"],
+                    ["metrics"],
+                    ["suffixes"],
+                ) or node.module.startswith("osediff_video.stages.interpolation.")
 
 
 VIDEO_LAYERS = [
-    "suffixes types encoding parsing prefetch awake disc",
-    "target stage",
+    "suffixes disc types encoding parsing prefetch",
+    "target stage flow",
     "warmup",
     "images",
     "media",
     "compat",
     "options",
-    "temporal",
-    "shots metrics filters",
-    "sources plain_resize",
+    "shots metrics planes",
+    "sources",
+    "stages",
     "plan",
     "job",
-    "stages",
-    "pipeline",
+    "runner",
     "chain",
     "run",
     "api",
-    "workflow farm upscale restorers",
+    "workflow farm",
     "__init__ __main__",
 ]
 """The modules and folders of osediff_video from the bottom up. Each imports only from the layers below its own."""
@@ -128,21 +132,17 @@ def imported_modules(path):
 
 
 CORE_LAYERS = [
-    "errors option_spec options images plane_fixes storage kinds controls compat.former compat.bundles",
+    "errors option_spec options images color storage kinds controls compat.former compat.bundles",
     "device bundle architecture autoencoder generator unets lora perceptual models.identity",
-    "local_strength prompts",
-    "backends",
-    "color compact.doubler compact.shape compact.estimator upscalers.interface upscalers.direct upscalers.tensors",
-    "compact",
+    "kernel prompts",
+    "local_strength compact.doubler compact.shape compact.estimator compact.weights engines.interface",
+    "compact vulkan engines.choice engines.tuned",
     "models community",
-    "upscalers",
+    "engines",
+    "upscalers compact.upscaler compact.images",
     "compat __init__",
 ]
 """The folders of image_core from the bottom up, and the files that lie below their folder."""
-
-
-def is_stub(path):
-    return path.read_text().startswith('"""Moved: ')
 
 
 def core_layer(module):
@@ -153,7 +153,7 @@ def core_layer(module):
 
 def test_no_import_points_up_in_image_core():
     for name, path in MODULES.items():
-        if name.startswith("image_core.") and not is_stub(path):
+        if name.startswith("image_core."):
             imported = {other for other in imported_modules(path) if other.startswith("image_core.")}
             upwards = {other for other in imported if core_layer(other) > core_layer(name)}
             assert not upwards, f"{path.relative_to(ROOT)} imports {upwards}"
@@ -183,7 +183,7 @@ FLOORS = {
     "train/data": ["image_core", "osediff_video", "train.settings", "train.item_random", "train.data"],
     "train/losses": [
         "image_core",
-        "osediff_video.temporal",
+        "osediff_video.flow",
         "train.schedule",
         "train.networks",
         "train.losses",
@@ -200,7 +200,7 @@ FLOORS = {
 
 BESIDE = [
     ("osediff_video/media/reading", "osediff_video.media.writing"),
-    ("osediff_video/temporal", "osediff_video.media"),
+    ("osediff_video/flow", "osediff_video.media"),
     ("image_core/storage", "image_core.device"),
 ]
 """Folders, and what beside them they must not know."""
@@ -237,6 +237,7 @@ def reached_from(path):
 
 def test_modules_import_each_other_in_no_circle():
     arrows = {name: reached_from(path) - {name} for name, path in MODULES.items()}
+    arrows["image_core.compat.former_modules"] = set()  # a table of names
     loaders = {kind.module for kind in KINDS.values()}  # kinds.py only lists them
     arrows["image_core.kinds"] -= loaders
     arrows["image_core.upscalers.load"] |= loaders

@@ -1,1 +1,3 @@
 """Train the generator: data, losses, networks and the loop."""
+
+import image_core  # noqa: F401 - makes the former module paths importable

@@ -12,11 +12,11 @@ import torch
 from torch import Tensor
 
 from image_core.autoencoder import LiteAutoencoder
-from image_core.bundle import COMPACT_FILES, Bundle, BundleConfig, inherited, save_config
+from image_core.bundle import COMPACT_FILES, Bundle, BundleConfig, inherit_description, save_config
 from image_core.compact.export import write_compact
 from image_core.compact.network import CompactNetwork
 from image_core.compact.weights import RESTORATION
-from image_core.compat.bundles import described_by_name
+from image_core.compat.bundles import describe_by_name
 from image_core.errors import OseDiffError, OutputError, RecipeError
 from image_core.kinds import CASCADE, CONTROLS, LITE
 from image_core.models.catalogue import find_model
@@ -64,9 +64,9 @@ def export_run(run: Path, recipe: Recipe, out: Path, commit: str = "", card: Map
     recipe = dataclasses.replace(recipe, lite=build(LiteShape, content["recipe"]["lite"], f"{run}: lite"))
     facts = provenance(recipe, content, commit) | dict(card or {})
     if recipe.model == "compact":
-        return _compact_bundle(recipe, weights, out, facts, parent_of(recipe, run)).path
+        return _compact_bundle(recipe, weights, out, facts, find_parent(recipe, run)).path
     if recipe.model in ("lite", "cascade"):
-        return _lite_bundle(recipe, weights, out, facts, parent_of(recipe, run)).path
+        return _lite_bundle(recipe, weights, out, facts, find_parent(recipe, run)).path
     official = official_weights(weights)
     if out.suffix == ".pkl":
         write_official(official, out, facts)
@@ -74,7 +74,7 @@ def export_run(run: Path, recipe: Recipe, out: Path, commit: str = "", card: Map
     return _sd21_bundle(recipe, official, out, facts)
 
 
-def parent_of(recipe: Recipe, run: Path) -> Bundle | None:
+def find_parent(recipe: Recipe, run: Path) -> Bundle | None:
     """Return the bundle that a run fine-tunes, also through earlier runs; None from scratch, or if it is gone."""
     start, seen = with_starts(recipe, run.parent).start.generator, set()
     with suppress(OseDiffError):
@@ -177,10 +177,10 @@ def _lite_bundle(
         card={"summary": LITE_SUMMARY, **card},
         kind=CASCADE if recipe.model == "cascade" else LITE,
     )
-    described = inherited(parent.config) if parent else described_by_name(config.name, config.kind)
+    described = inherit_description(parent.config) if parent else describe_by_name(config.name, config.kind)
     config = dataclasses.replace(config, **described)
     if recipe.data.shots.damaged:  # the generator never sees the fusion's result, so it needs no sharpened one
-        config = dataclasses.replace(config, controls=CONTROLS, fusion_head="faithful")
+        config = dataclasses.replace(config, controls=CONTROLS)
     generator.half()
     assert isinstance(generator.autoencoder, LiteAutoencoder)
     autoencoder, unet = generator.autoencoder, generator.unet

@@ -25,7 +25,7 @@ from image_core.bundle.description import (
     TINY_FILES,
     WITHOUT_DIFFUSION,
     BundleConfig,
-    inherited,
+    inherit_description,
 )
 from image_core.bundle.read import EMBEDDED, Bundle, check_presence, is_inside, read_bundle, read_card, verify_bundle
 from image_core.bundle.write import new_bundle, save_config, write_config
@@ -46,7 +46,7 @@ __all__ = [
     "Bundle",
     "BundleConfig",
     "check_presence",
-    "inherited",
+    "inherit_description",
     "is_inside",
     "new_bundle",
     "read_bundle",

@@ -3,10 +3,10 @@
 import re
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field
-from typing import Any, get_args
+from typing import Any
 
-from image_core.compat.bundles import kind_of
-from image_core.kinds import CONTROLS, KINDS, Fusion, FusionHead, Hold
+from image_core.compat.bundles import infer_kind
+from image_core.kinds import CONTROLS, KINDS
 from image_core.options import MAX_SCALE, MIN_SCALE, UpscaleOptions
 from image_core.storage.json_rules import ANY_OBJECT, Rule, list_of, number, one_of, table_of, text, whole
 
@@ -38,8 +38,8 @@ RULES: Mapping[str, Rule] = {
     "grain": Rule("true or false", lambda value: isinstance(value, bool)),
     "precision": one_of("half", "fp32"),
     "partner": text(200),
-    "fusion_head": one_of(*get_args(FusionHead)),
-    "hold": one_of(*get_args(Hold)),
+    "fusion_head": one_of("crisp", "faithful"),
+    "hold": one_of("none", "full", "low-band"),
     "timestep": whole(0, 99_999),
     "alpha_bar": number(1e-6, 1 - 1e-6),  # 0 leaves no signal to scale up, 1 no noise to take away
     "latent_scale": number(1e-4, 1e4),
@@ -69,7 +69,7 @@ class BundleConfig:
 
     kind: a key of `KINDS`; left empty, it follows from `autoencoder`. precision: "half" allows 16 bits by default; left
         empty, it is the kind's. files (relative path -> sha256) and networks: filled in by `write_config`.
-    partner: the model that an automatic name takes for small factors. fusion_head, hold: see `Fusion`.
+    partner: the model that an automatic name takes for small factors. fusion_head, hold: retired, and ignored.
     scale: the default factor. prompts: the texts whose embeddings are stored. card: summary and provenance.
     tiny_decoder: folder of the AutoencoderTiny that decodes, within the bundle or absolute; None is the VAE's own.
     setting_of: the bundled model whose restoration network it runs. defaults: numbers for controls that are at auto.
@@ -94,25 +94,21 @@ class BundleConfig:
     controls: tuple[str, ...] = ()
     precision: str = ""
     partner: str | None = None
-    fusion_head: FusionHead = "faithful"
-    hold: Hold = "none"
+    fusion_head: str = "faithful"
+    hold: str = "none"
     setting_of: str | None = None
     defaults: dict[str, float] | None = None
     prefilter: str | None = None
     grain: bool = False
 
     def __post_init__(self) -> None:
-        object.__setattr__(self, "kind", self.kind or kind_of(self.autoencoder, self.files))
+        object.__setattr__(self, "kind", self.kind or infer_kind(self.autoencoder, self.files))
         object.__setattr__(self, "precision", self.precision or KINDS[self.kind].precision)
 
     @property
     def description(self) -> str:
         """Return what the model is for, as the manual, `models list` and the web UI print it."""
         return str(self.card.get("summary", ""))
-
-    @property
-    def fusion(self) -> Fusion:
-        return Fusion(self.fusion_head, self.hold)
 
 
 def networks_in(files: Collection[str]) -> tuple[str, ...]:
@@ -121,9 +117,9 @@ def networks_in(files: Collection[str]) -> tuple[str, ...]:
     return tuple(stem for stem in stems if f"{stem}.safetensors" in files)
 
 
-def inherited(parent: BundleConfig) -> dict[str, Any]:
+def inherit_description(parent: BundleConfig) -> dict[str, Any]:
     """Return the part of a description that passes to a model which is mixed or fine-tuned from `parent`."""
-    return {name: getattr(parent, name) for name in ("precision", "partner", "fusion_head", "hold")}
+    return {name: getattr(parent, name) for name in ("precision", "partner")}
 
 
 def _bundled_kinds() -> dict[str, str]:

@@ -18,7 +18,7 @@ from image_core.bundle.description import (
     BundleConfig,
     networks_in,
 )
-from image_core.compat.bundles import described_by_name, kind_of
+from image_core.compat.bundles import describe_by_name, infer_kind
 from image_core.errors import CheckpointError
 from image_core.kinds import CASCADE, KINDS, LITE, Kind
 from image_core.options import OWN_DECODER
@@ -116,7 +116,7 @@ def read_bundle(path: Path) -> Bundle:
     check(values, RULES, str(file), needed=[key for key in RULES if key not in (*OPTIONAL, *SINCE_0_5_0, *implied)])
     values = {"networks": networks_in(values["files"]), **values, **implied}
     if "kind" not in values:
-        values = described_by_name(values["name"], kind_of(values["autoencoder"], values["files"])) | values
+        values = describe_by_name(values["name"], infer_kind(values["autoencoder"], values["files"])) | values
     _check_files(values, file)
     lists: dict[str, Any] = {key: tuple(value) for key, value in values.items() if isinstance(value, list)}
     return Bundle(path, BundleConfig(**values | lists))

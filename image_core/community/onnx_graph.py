@@ -7,9 +7,9 @@ from typing import Any
 
 import numpy as np
 
-from image_core.backends.kernel.feedforward import Conv
 from image_core.device.installation import import_complaint
 from image_core.errors import CheckpointError, ModelNotFoundError
+from image_core.kernel.feedforward import Conv
 from image_core.storage.tensors import refuse_stand_ins
 
 MOST_BYTES = 2 << 30

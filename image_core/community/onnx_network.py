@@ -10,7 +10,6 @@ import torch
 from torch import Tensor
 from torch.nn import functional as F
 
-from image_core.backends.kernel.feedforward import Conv
 from image_core.community.onnx_graph import read_graph
 from image_core.community.providers import CPU, import_runtime, provider_options
 from image_core.community.torch_network import BYTES_PER_PIXEL, PROBE_PX, TOLERANCE, X1_MEMORY
@@ -19,6 +18,7 @@ from image_core.device.memory import SAYS_NO_MEMORY
 from image_core.device.processor import default_threads
 from image_core.device.tiling import run_tiled
 from image_core.errors import CheckpointError, OutOfMemoryError
+from image_core.kernel.feedforward import Conv
 
 LEAST_PX, OVERLAP_PX, HALF_TOLERANCE = 16, 16, 5e-3
 LEAST_BYTES_PER_PIXEL = 256

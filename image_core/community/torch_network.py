@@ -10,12 +10,12 @@ from typing import Any
 from torch import Tensor, nn
 
 from image_core.architecture import first_line
-from image_core.backends.kernel.feedforward import Conv
 from image_core.community.catalogue import COMPACT_ARCHITECTURE
 from image_core.community.compact_network import compact_of
 from image_core.community.compact_weights import PROBE_PX
 from image_core.device.installation import import_complaint
 from image_core.errors import CheckpointError, ModelNotFoundError
+from image_core.kernel.feedforward import Conv
 from image_core.storage.tensors import is_finite, is_safetensors, plain_tensors, read_safetensors, read_torch
 
 BYTES_PER_PIXEL = {"convolutions": 850, "attention": 3000}
@@ -43,7 +43,7 @@ class TorchNetwork:
             self.descriptor = self.module = compact
             self.scale, self.architecture, self.supports_half = compact.scale, COMPACT_ARCHITECTURE, True
         else:
-            self.descriptor = found = recognised(state, where)
+            self.descriptor = found = load_descriptor(state, where)
             self.module, self.scale = found.model, found.scale
             self.architecture, self.supports_half = found.architecture.name, found.supports_half
         self.module.requires_grad_(False).eval()
@@ -65,14 +65,14 @@ class TorchNetwork:
             branched = [layer for layer in model.modules() if hasattr(layer, "eval_conv")]
             for layer in branched:
                 layer.update_params()  # merges the branches that it was trained with
-            return [conv_of(one) for one in (*(b.eval_conv for b in branched), model.conv_cat, model.upsampler[0])]
+            return [convert_conv(one) for one in (*(b.eval_conv for b in branched), model.conv_cat, model.upsampler[0])]
         layers = list(model.body) if isinstance(getattr(model, "body", None), nn.ModuleList) else []
         if [type(layer) for layer in layers] != [nn.Conv2d, nn.PReLU] * (len(layers) // 2) + [nn.Conv2d]:
             return []
-        return [*map(conv_of, layers[::2], layers[1::2]), conv_of(layers[-1])]
+        return [*map(convert_conv, layers[::2], layers[1::2]), convert_conv(layers[-1])]
 
 
-def recognised(state: dict[str, Tensor], where: str) -> Any:
+def load_descriptor(state: dict[str, Tensor], where: str) -> Any:
     """Return spandrel's descriptor of a network for colour images. Raises CheckpointError."""
     spandrel = import_spandrel(where)
     try:
@@ -93,7 +93,7 @@ def recognised(state: dict[str, Tensor], where: str) -> Any:
     return found
 
 
-def conv_of(layer: Any, activation: Any = None) -> Conv:
+def convert_conv(layer: Any, activation: Any = None) -> Conv:
     return Conv(layer.weight.numpy(), layer.bias.numpy(), None if activation is None else activation.weight.numpy())
 
 

@@ -4,7 +4,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple, Protocol, TypeVar
 
-from image_core.backends.kernel.binding import Floats
+from image_core.kernel.binding import Floats
 
 Features = TypeVar("Features", bound=Any)
 """An array or a tensor, (1, channels, rows, columns)."""
@@ -29,7 +29,6 @@ class FrameInput:
     """Hold the arguments of `double` in step.py for one frame, without a batch axis and before warping.
 
     buffers: memory that an engine may keep for the next frame of the same video.
-    on_device: all planes are tensors on the model's device. So is the result, which is then not checked for NaN.
     """
 
     luma: Floats
@@ -37,8 +36,7 @@ class FrameInput:
     previous: Neighbour | None = None
     following: Neighbour | None = None
     temporal_bias: float = 0.0
-    buffers: dict[str, Floats] = field(default_factory=dict)
-    on_device: bool = False
+    buffers: dict[str, Any] = field(default_factory=dict)
 
 
 class Doubler(Protocol):

@@ -8,7 +8,7 @@ from numpy.lib.stride_tricks import sliding_window_view
 
 from image_core.compact.doubler import Floats
 from image_core.compact.shape import BLACK, TO_YUV
-from image_core.controls import Controls, rounded
+from image_core.controls import Controls, round_controls
 from image_core.images import ImageArray
 
 PATCH_PX, SEARCH_PX = 48, 12
@@ -56,7 +56,7 @@ class DamageEstimator:
         starts = [patch_starts(side, most) for side, most in zip(luma.shape, grid, strict=True)]
         patches = [patch_features(luma, chroma, following, top, left) for top, left in product(*starts)]
         usable = [patch for patch in patches if patch is not None]
-        return rounded(Controls(*self.amounts(np.stack(usable)).tolist())) if usable else None
+        return round_controls(Controls(*self.amounts(np.stack(usable)).tolist())) if usable else None
 
     def amounts(self, patches: Floats) -> Floats:
         """Return the four amounts for patches of one frame, (N, 24, 24, 18)."""
@@ -144,10 +144,8 @@ def image_damage(estimator: DamageEstimator, image: ImageArray) -> Controls | No
 
 def image_planes(image: ImageArray) -> tuple[Floats, Floats]:
     """Return luma and 4:2:0 chroma of an RGB image."""
-    rgb, matrix = (
-        image[: len(image) // 2 * 2, : image.shape[1] // 2 * 2],
-        np.array(TO_YUV, np.float32) / np.iinfo(image.dtype).max,
-    )
+    rgb = image[: len(image) // 2 * 2, : image.shape[1] // 2 * 2]
+    matrix = np.array(TO_YUV, np.float32) / np.iinfo(image.dtype).max
     cells = (rgb[::2, ::2].astype(np.float32) + rgb[1::2, ::2] + rgb[::2, 1::2] + rgb[1::2, 1::2]) / 4
     luma, *chroma = (
         sum((plane[..., channel] * weight for channel, weight in enumerate(row)), np.float32(black))
@@ -163,4 +161,4 @@ def squashed(difference: Floats) -> Floats:
 def typical(estimates: Sequence[Controls | None]) -> Controls | None:
     """Return the median of the estimates of several frames."""
     known = [estimate for estimate in estimates if estimate is not None]
-    return rounded(Controls(*np.median(known, 0).tolist())) if known else None
+    return round_controls(Controls(*np.median(known, 0).tolist())) if known else None

@@ -10,7 +10,15 @@ from typing import Any
 from safetensors.torch import save_file
 from torch import Tensor
 
-from image_core.bundle import COMPACT, WITHOUT_DIFFUSION, Bundle, BundleConfig, inherited, new_bundle, write_config
+from image_core.bundle import (
+    COMPACT,
+    WITHOUT_DIFFUSION,
+    Bundle,
+    BundleConfig,
+    inherit_description,
+    new_bundle,
+    write_config,
+)
 from image_core.compact.network import CompactNetwork
 from image_core.compact.on_torch import build_network
 from image_core.compact.weights import CLEAN, RESTORATION, read_weights
@@ -42,7 +50,7 @@ def write_compact(
                 (part / file).parent.mkdir(parents=True, exist_ok=True)
                 shutil.copyfile(parent.path / file, part / file)
             kept = {key: getattr(parent.config, key) for key in ("controls", "setting_of", "defaults")}
-            config = dataclasses.replace(config, **kept, **inherited(parent.config))
+            config = dataclasses.replace(config, **kept, **inherit_description(parent.config))
         shape = dataclasses.asdict(network.shape)
         stem = RESTORATION if shape.pop("restoration") else CLEAN
         (part / f"{stem}.json").write_text(json.dumps(shape, indent=1) + "\n", "utf-8")

@@ -1,14 +1,15 @@
-"""Upscale single RGB images with the compact network and NumPy. rgb.py and upscalers/direct.py do the same in torch."""
+"""Upscale single RGB images with the compact network, on any engine."""
 
 from collections.abc import Callable
 from typing import cast
 
 import numpy as np
 
+from image_core.color import fix_plane_colors
 from image_core.compact.doubler import Doubled, Floats, FrameInput
 from image_core.compact.shape import BLACK, TO_YUV
-from image_core.images import LATENT_PX, ImageArray, peak, resize_bicubic
-from image_core.plane_fixes import bilinear, block_means, degradation, with_colors_of
+from image_core.images import ImageArray, peak, resize_bicubic
+from image_core.local_strength.degradation import map_strength
 from image_core.upscalers.interface import Request, Size, Upscaler
 
 STRIP_PX = 1 << 20
@@ -24,58 +25,56 @@ def upscale_image(model: Upscaler, double: Double, reach: int, request: Request,
     """Double an image, resize it, and apply the strength and the colour fix. reach: of the network, in cells."""
     image, options, unit = request.image, model.options, np.float32(peak(request.image) / 255)
     plain = resize_bicubic(image, *size) if options.strength < 1 or model.adjusts_output else None
-    share = options.strength * (adaptive_share(code_values(image), size) if options.adaptive else 1)
+    share = map_strength(image, size, options)
     changes = list(zip(*request.color_stats, strict=True)) if request.color_stats else 3 * [(0.0, 1.0)]
     result = cast(ImageArray, np.empty((*size, 3), image.dtype))
-    for channel, doubled in enumerate(doubled_in_strips(model, double, reach, image)):
+    for channel, doubled in enumerate(double_in_strips(model, double, reach, image)):
         plane = resize_bicubic(doubled, *size).clip(0, 255)
         if plain is not None:
             reference = plain[..., channel] / unit
             plane = reference + share * (plane - reference)
-            plane = with_colors_of(plane, reference, model.color_fix, options.keep_tones, changes[channel])
+            plane = fix_plane_colors(plane, reference, model.color_fix, options.keep_tones, changes[channel])
         result[..., channel] = np.rint(plane.clip(0, 255) * unit)
     return result
 
 
-def doubled_in_strips(model: Upscaler, double: Double, reach: int, image: ImageArray) -> Floats:
+def double_in_strips(model: Upscaler, double: Double, reach: int, image: ImageArray) -> Floats:
     """Return (3, 2 H, 2 W) in 8-bit code values. The margins are so wide that there is no seam."""
     (height, width), margin = image.shape[:2], 2 * reach + 8
     rows, result = max(8 * margin, STRIP_PX // width // 4 * 4), np.empty((3, 2 * height, 2 * width), np.float32)
     for top in range(0, height, rows):
         above = min(top, margin)
-        strip = code_values(image[top - above : top + rows + margin]).transpose(2, 0, 1)
-        result[:, 2 * top : 2 * (top + rows)] = doubled(double, strip, model.restores)[
-            :, 2 * above : 2 * (above + rows)
-        ]
+        strip = to_code_values(image[top - above : top + rows + margin]).transpose(2, 0, 1)
+        doubled = double_strip(double, strip, model.restores)
+        result[:, 2 * top : 2 * (top + rows)] = doubled[:, 2 * above : 2 * (above + rows)]
         model.progress(min(1.0, (top + rows) / height))
     return result
 
 
-def doubled(double: Double, rgb: Floats, restores: bool) -> Floats:
+def double_strip(double: Double, rgb: Floats, restores: bool) -> Floats:
     """Double (3, H, W). Chroma is bicubic unless the network restores it: it reads 4:2:0, which has less of it."""
     height, width = rgb.shape[1:]
     padded, black = np.pad(rgb, ((0, 0), (0, -height % 4), (0, -width % 4)), "edge"), np.array(BLACK, np.float32)
-    planes = mixed(np.array(TO_YUV) / 255, padded) + black[:, None, None]
+    planes = mix_channels(np.array(TO_YUV) / 255, padded) + black[:, None, None]
     cells = sum(planes[1:, row::2, column::2] for row in (0, 1) for column in (0, 1))
     luma, chroma = double(FrameInput(np.ascontiguousarray(planes[0]), np.ascontiguousarray(cells) / 4))
     if restores:
-        result = mixed(
-            255 * np.linalg.inv(TO_YUV), np.concatenate([luma[None], bicubic(chroma)]) - black[:, None, None]
-        )
+        yuv = np.concatenate([luma[None], double_bicubic(chroma)]) - black[:, None, None]
+        result = mix_channels(255 * np.linalg.inv(TO_YUV), yuv)
     else:
-        result = bicubic(padded) + (luma - bicubic(planes[0])) * (255 / sum(TO_YUV[0]))
+        result = double_bicubic(padded) + (luma - double_bicubic(planes[0])) * (255 / sum(TO_YUV[0]))
     return result[:, : 2 * height, : 2 * width].clip(0, 255)
 
 
-def code_values(image: ImageArray) -> Floats:
+def to_code_values(image: ImageArray) -> Floats:
     return np.asarray(image / np.float32(peak(image) / 255), np.float32)
 
 
-def mixed(matrix: np.ndarray, planes: Floats) -> Floats:
+def mix_channels(matrix: np.ndarray, planes: Floats) -> Floats:
     return np.stack([a * planes[0] + b * planes[1] + c * planes[2] for a, b, c in matrix.astype(np.float32)])
 
 
-def bicubic(planes: Floats) -> Floats:
+def double_bicubic(planes: Floats) -> Floats:
     """Double the last two axes."""
     for _ in range(2):
         rows = planes.shape[-2]
@@ -86,10 +85,3 @@ def bicubic(planes: Floats) -> Floats:
             planes[..., phase::2, :] = sum(weight * tap for weight, tap in zip(weights, taps, strict=True))
         planes = planes.swapaxes(-1, -2)
     return planes
-
-
-def adaptive_share(image: Floats, size: Size) -> Floats:
-    """Return the degradation at the output size, smoothed over blocks as for a model with a latent."""
-    luma = 0.299 * image[..., 0] + 0.587 * image[..., 1] + 0.114 * image[..., 2]
-    large = np.pad(bilinear(degradation(luma), *size), [(0, -side % LATENT_PX + LATENT_PX) for side in size], "edge")
-    return bilinear(block_means(large, LATENT_PX), *large.shape)[: size[0], : size[1]]

@@ -3,15 +3,15 @@
 from collections.abc import Callable
 from ctypes import Structure, byref, c_float, c_int, c_void_p
 from functools import partial
-from math import prod
 
 import numpy as np
 
-from image_core.backends.kernel.binding import CHANNELS, Binding, aligned, pointer
 from image_core.compact.doubler import Doubled, Floats, FrameInput, in_tiles
 from image_core.compact.shape import CompactShape
 from image_core.compact.weights import CompactWeights
 from image_core.errors import NotFiniteError
+from image_core.kernel.array_layers import reuse_buffer
+from image_core.kernel.binding import CHANNELS, Binding, pointer
 
 
 class FramePointers(Structure):
@@ -38,7 +38,7 @@ class KernelDoubler:
                 weight = weight[:, by_pixel]
             if kind == "up":
                 weight, bias = weight[by_pixel], bias[by_pixel]
-            self.layers.append((kind, binding.prepared(weight), bias))
+            self.layers.append((kind, binding.pack_weights(weight), bias))
 
     def __call__(self, frame: FrameInput, tile_px: int | None = None) -> Doubled:
         rows, columns = frame.chroma.shape[1:]
@@ -47,8 +47,8 @@ class KernelDoubler:
         assert not self.shape.restoration or all(n.chroma is not None for n in (frame.previous, frame.following) if n)
         pointers = FramePointers(addresses, rows, columns, channels)
         luma, chroma = np.empty((4 * rows, 4 * columns), np.float32), np.empty((2, 2 * rows, 2 * columns), np.float32)
-        features = buffer(frame.buffers, "features", rows, columns, channels)
-        products = buffer(frame.buffers, "products", rows, columns, 4)
+        features = reuse_buffer(frame.buffers, "features", rows, columns, channels)
+        products = reuse_buffer(frame.buffers, "products", rows, columns, 4)
         self.binding.by_rows("write_features", rows, 112 * columns, byref(pointers), features, luma, chroma, products)
         network = self.external or partial(self.convolutions, buffers=frame.buffers)
         outputs = in_tiles(network, features.transpose(2, 0, 1)[None], np.empty_like, tile_px, self.shape.reach)
@@ -67,7 +67,7 @@ class KernelDoubler:
             rows, columns, inputs = image.shape
             if kind == "down":
                 fine, fine_names, names = image, names, ["coarse even", "coarse odd"]
-                image = buffer(buffers, names[1], rows // 2, columns // 2, len(bias))
+                image = reuse_buffer(buffers, names[1], rows // 2, columns // 2, len(bias))
                 arguments = fine, columns // 2, width, len(bias), weights, bias, int16, image
                 self.binding.by_rows("project_blocks", rows // 2, scratch(4 * width, len(bias)), *arguments)
             elif kind == "up":
@@ -75,18 +75,10 @@ class KernelDoubler:
                 self.binding.by_rows("add_to_blocks", rows, scratch(inputs, 4 * width), *arguments)
                 image, names = fine, fine_names
             else:
-                output = buffer(buffers, names[0], rows, columns, len(bias))
+                output = reuse_buffer(buffers, names[0], rows, columns, len(bias))
                 self.binding.convolve_array(image, weights, bias, output, residual=kind == "conv")
                 image, names = output, names[::-1]
         return image.transpose(2, 0, 1)[None]
-
-
-def buffer(buffers: dict[str, Floats], name: str, *shape: int) -> Floats:
-    """Return an array in the memory kept under `name`: fresh memory costs a page fault and clearing."""
-    size = prod(shape)
-    if len(buffers.get(name, ())) < size:
-        buffers[name] = aligned(size)
-    return buffers[name][:size].reshape(shape)
 
 
 def channels_last(features: Floats) -> Floats:

@@ -1,16 +1,17 @@
 """Run the compact network with torch, on any device. This is the reference for the other engines."""
 
 from collections.abc import Callable
-from typing import Any, cast
 
+import numpy as np
 import torch
 from torch import Tensor
 
 from image_core.compact import step
-from image_core.compact.doubler import Doubled, Doubler, Floats, FrameInput, Neighbour, in_tiles
+from image_core.compact.doubler import Doubled, Floats, FrameInput, Neighbour, in_tiles
 from image_core.compact.network import CompactNetwork
 from image_core.compact.weights import CompactWeights
-from image_core.device.precision import check_result
+from image_core.device.transfer import upload
+from image_core.images import check_finite
 
 
 def build_network(weights: CompactWeights, device: str = "cpu", dtype: str = "float32") -> CompactNetwork:
@@ -30,48 +31,36 @@ class TorchDoubler:
 
     @torch.inference_mode()
     def __call__(self, frame: FrameInput, tile_px: int | None = None) -> Doubled:
-        device, reach = next(self.network.parameters()).device, self.network.shape.reach
+        shape, there = self.network.shape, self.upload_planes(frame)
 
-        def upload(plane: Any) -> Tensor:
-            tensor = plane if frame.on_device else torch.from_numpy(plane).to(device)
-            return tensor.reshape(1, -1, *plane.shape[-2:])
+        def warp(neighbour: Neighbour | None, plane: Floats | None) -> Tensor | None:
+            return step.warp(there[id(plane)], there[id(neighbour.flow)]) if neighbour and plane is not None else None
 
-        def warped(neighbour: Neighbour | None) -> Tensor | None:
-            return None if neighbour is None else step.warp(upload(neighbour.luma), upload(neighbour.flow))
+        def convolve(features: Tensor) -> Tensor:
+            return in_tiles(self.convolutions, features, torch.empty_like, tile_px, shape.reach)
 
-        def warped_chroma(neighbour: Neighbour | None) -> Tensor | None:
-            if neighbour is None or neighbour.chroma is None:
-                return None
-            return step.warp(upload(neighbour.chroma), upload(neighbour.flow))
+        neighbours = frame.previous, frame.following
+        previous, following = (warp(one, one.luma) if one else None for one in neighbours)
+        before, after = (warp(one, one.chroma) if one and shape.restoration else None for one in neighbours)
+        planes = (there[id(frame.luma)], there[id(frame.chroma)])
+        chromas = (before, after) if shape.restoration else None
+        made = step.double(convolve, *planes, previous, following, frame.temporal_bias, chromas)
+        packed = check_finite(torch.cat([plane.flatten() for plane in made]).cpu().numpy())
+        luma, chroma = np.split(packed, [made[0].numel()])
+        result = luma.reshape(made[0].shape[2:]), chroma.reshape(made[1].shape[1:])
+        frame.buffers["state"] = list(zip(result, made, strict=True))
+        return result
 
-        def tiled(features: Tensor) -> Tensor:
-            return in_tiles(self.convolutions, features, torch.empty_like, tile_px, reach)
-
-        neighbours = warped(frame.previous), warped(frame.following)
-        restores = self.network.shape.restoration
-        colours = (warped_chroma(frame.previous), warped_chroma(frame.following)) if restores else None
-        planes = upload(frame.luma), upload(frame.chroma)
-        luma, chroma = step.double(tiled, *planes, *neighbours, frame.temporal_bias, colours)
-        if frame.on_device:
-            return cast(Doubled, (luma[0, 0], chroma[0]))
-        check_result(luma)
-        return luma[0, 0].cpu().numpy(), chroma[0].cpu().numpy()
+    def upload_planes(self, frame: FrameInput) -> dict[int, Tensor]:
+        """Return each plane on the device, by the identity of its array. The last result is still there."""
+        there = {id(array): tensor for array, tensor in frame.buffers.get("state", ())}
+        planes = frame.luma, frame.chroma, *(frame.previous or ()), *(frame.following or ())
+        missing = [plane for plane in planes if plane is not None and id(plane) not in there]
+        packed = upload([np.concatenate([plane.ravel() for plane in missing])], next(self.network.parameters()).device)
+        for plane, part in zip(missing, packed[0].split([plane.size for plane in missing]), strict=True):
+            there[id(plane)] = part.reshape(1, -1, *plane.shape[-2:])
+        return there
 
 
-def on_arrays(network: step.Network) -> Callable[[Floats], Floats]:
+def wrap_for_arrays(network: step.Network) -> Callable[[Floats], Floats]:
     return lambda features: network(torch.from_numpy(features)).numpy()
-
-
-def on_tensors(doubler: Doubler, luma: Tensor, chroma: Tensor, tile_px: int | None = None) -> tuple[Tensor, Tensor]:
-    """Double a batch of one frame that has no neighbours."""
-    if luma.device.type != "cpu":
-        planes = doubler(FrameInput(*cast(Doubled, (luma[0, 0], chroma[0])), on_device=True), tile_px)
-        return cast(Tensor, planes[0])[None, None], cast(Tensor, planes[1])[None]
-    frame = FrameInput(luma[0, 0].contiguous().numpy(), chroma[0].contiguous().numpy())
-    doubled_luma, doubled_chroma = map(torch.from_numpy, doubler(frame, tile_px))
-    return doubled_luma[None, None], doubled_chroma[None]
-
-
-def luma_doubler(doubler: Doubler, tile_px: int | None = None) -> Callable[[Tensor, Tensor], Tensor]:
-    """Return what `double_rgb` needs, for a batch of one."""
-    return lambda luma, chroma: on_tensors(doubler, luma, chroma, tile_px)[0]

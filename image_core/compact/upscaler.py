@@ -1,22 +1,20 @@
-"""Load and run the compact networks of `lite-x2`. With the kernel they need no torch."""
+"""Load and run the compact networks of `lite-x2`. Imports no torch."""
 
 import copy
-from collections.abc import Sequence
 from functools import lru_cache, partial
-from itertools import groupby
 
-from image_core.backends.kernel.binding import Binding
-from image_core.backends.kernel.usable import usable
 from image_core.compact.doubler import Doubled, Doubler, FrameInput
 from image_core.compact.estimator import image_damage
 from image_core.compact.images import upscale_image
-from image_core.compact.on_kernel import KernelDoubler, is_covered
-from image_core.compact.weights import RESTORATION, CompactWeights, read_estimator, read_weights
+from image_core.compact.on_kernel import KernelDoubler
+from image_core.compact.weights import RESTORATION, read_estimator, read_weights
 from image_core.controls import Controls, chosen_controls, describe, given_controls, is_automatic
 from image_core.device.memory import Size, TilePlanner
+from image_core.device.processor import default_threads
+from image_core.engines.interface import LoadSpec, Networks, open_engine
 from image_core.images import ImageArray
 from image_core.models.identity import weights_digest
-from image_core.upscalers.interface import Batch, LoadSpec, Prediction, Upscaler
+from image_core.upscalers.interface import Batch, Prediction, Upscaler
 
 BYTES_PER_PIXEL, RESTORATION_BYTES_PER_PIXEL = 120, 140
 """Peak memory for each pixel that the network writes."""
@@ -28,10 +26,10 @@ class CompactUpscaler(Upscaler):
     doubler: the network for clean sources. With any control above 0, the restoration network runs in its place.
     """
 
-    is_recurrent = True
+    has_detail = False
 
     def __init__(self, spec: LoadSpec) -> None:
-        bundle, self.engine = spec.bundle, spec.engine
+        bundle = spec.bundle
         weights, base = read_weights(bundle), bundle.restoration
         memory = RESTORATION_BYTES_PER_PIXEL if base else BYTES_PER_PIXEL
         planner, identity = TilePlanner(spec.device, memory, shares_cores=True), spec.identity(weights_digest(bundle))
@@ -40,36 +38,17 @@ class CompactUpscaler(Upscaler):
         self.restoration = read_weights(base, RESTORATION) if base else None
         shapes = [network.shape for network in (weights, self.restoration) if network]
         self.reach = max(shape.reach for shape in shapes)
-        self.binding = usable(Binding, spec.report) if spec.engine != "torch" and all(map(is_covered, shapes)) else None
-        if self.binding:
-            self.binding.int16 = spec.int16
-            self.kernel, self.uses_torch = self.binding.version, False
-        self.placement = spec.device, spec.dtype
-        # a frame whose half precision may overflow has to be checked, and computed again, before the next one
-        self.stays_on_gpu = spec.device != "cpu" and (spec.dtype != "float16" or bundle.config.precision == "half")
-        self.doubler = self.build(weights)
+        self.engine = open_engine(spec, default_threads)
+        self.doubler = self.engine.load_doubler(weights)
+        self.adopt_engine(self.engine)
         self.prepared: Doubler | None = None
-        self.doubler_for = lru_cache(2)(self.build_for)  # the video's controls, and those of one scene
+        self.get_doubler = lru_cache(2)(self.build_doubler)  # the video's controls, and those of one scene
 
-    def build(self, weights: CompactWeights) -> Doubler:
-        doubler: Doubler
-        if self.binding:
-            doubler = KernelDoubler(weights, self.binding)
-        else:
-            from image_core.compact.on_torch import TorchDoubler, build_network
-
-            doubler = TorchDoubler(build_network(weights, *self.placement))
-        if self.engine == "vulkan":
-            from image_core.compact.on_vulkan import convolve_on_gpu
-
-            self.kernel = convolve_on_gpu(doubler, weights, self.report)
-        return doubler
-
-    def build_for(self, controls: Controls) -> Doubler:
+    def build_doubler(self, controls: Controls) -> Doubler:
         assert self.restoration is not None
         weights = self.restoration.folded(controls)
         if not isinstance(self.prepared, KernelDoubler) or self.prepared.external:
-            self.prepared = doubler = self.build(weights)
+            self.prepared = doubler = self.engine.load_doubler(weights)
             return doubler
         # controls change biases only, and preparing the weights takes the kernel as long as several frames
         shifted = copy.copy(self.prepared)
@@ -86,10 +65,10 @@ class CompactUpscaler(Upscaler):
 
     @property
     def chosen_doubler(self) -> Doubler:
-        return self.doubler_for(Controls(**given_controls(self.options))) if self.restores else self.doubler
+        return self.get_doubler(Controls(**given_controls(self.options))) if self.restores else self.doubler
 
     @property
-    def networks(self) -> Sequence[tuple[str, object]]:
+    def networks(self) -> Networks:
         return (("model", getattr(self.chosen_doubler, "network", None)),)
 
     def double(self, frame: FrameInput, size: Size) -> Doubled:
@@ -97,32 +76,14 @@ class CompactUpscaler(Upscaler):
         return self.scheduler.run(lambda workload: self.chosen_doubler(frame, workload.tile_px), size)
 
     def forward(self, batch: Batch) -> list[Prediction]:
-        if self.uses_torch:
-            return self.forward_with_torch(batch)
         predictions = []
         for request in batch.requests:
-            model = self.for_damage(self.damage_of(request.image), is_image=True)
+            model = self.for_damage(self.find_damage(request.image), is_image=True)
             double = partial(model.chosen_doubler, tile_px=batch.workload.tile_px)
             predictions.append(Prediction(upscale_image(model, double, self.reach, request, batch.size)))
         return predictions
 
-    def forward_with_torch(self, batch: Batch) -> list[Prediction]:
-        from image_core.compact.on_torch import luma_doubler, on_tensors
-        from image_core.compact.rgb import double_rgb, restore_rgb
-        from image_core.upscalers.direct import upscale_directly
-
-        predictions = []
-        for found, requests in groupby(batch.requests, lambda request: self.damage_of(request.image)):
-            model = self.for_damage(found, is_image=True)
-            part = Batch(list(requests), batch.size, batch.workload, batch.check)
-            if model.restores:
-                network = partial(restore_rgb, partial(on_tensors, model.chosen_doubler))
-            else:
-                network = partial(double_rgb, luma_doubler(self.doubler))
-            predictions += upscale_directly(self, part, network, scale=2)
-        return predictions
-
-    def damage_of(self, image: ImageArray) -> Controls | None:
+    def find_damage(self, image: ImageArray) -> Controls | None:
         """Estimate what the automatic controls need to know of a single image, and report damage."""
         found = image_damage(self.estimator, image) if self.estimator and is_automatic(self.options) else None
         if found and any(chosen_controls(self.options, found, is_image=True)):

@@ -5,8 +5,6 @@ from collections.abc import Callable, Mapping
 from importlib import import_module
 from typing import Any
 
-OF_0_1_0 = "is of version 0.1.0; see upscale and load_upscaler in osediff_video"
-
 
 def deprecated_names(module: str, moved: Mapping[str, str], advice: str) -> Callable[[str], Any]:
     """Return a module's `__getattr__`, which warns with `advice`. moved: each name -> "module" or "module:new_name"."""

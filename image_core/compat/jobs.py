@@ -1,15 +1,10 @@
-"""Identify the model of a job that an earlier release began, and compute as that release did."""
-
-import copy
-from collections.abc import Mapping
-from functools import lru_cache
-from typing import Any
+"""Identify the model of a job that an earlier release began."""
 
 from image_core.bundle import Bundle, read_bundle
 from image_core.models.catalogue import EMBEDDED
 from image_core.models.identity import weights_digest
 from image_core.storage.files import sha256
-from image_core.upscalers.interface import LoadSpec, Upscaler
+from image_core.upscalers.interface import Upscaler
 
 RELEASED = {
     "a8424e889b40a3c2": "cc54c2b1f0e3204b",  # lite of 0.1.0
@@ -76,34 +71,7 @@ def former_digest(bundle: Bundle) -> str:
 
 def former_identity(upscaler: Upscaler) -> str:
     """Return what releases up to 0.2.0 recorded as the model's identity."""
-    if (spec := getattr(upscaler, "spec", None)) is None:
+    if (spec := upscaler.spec) is None:
         return getattr(upscaler, "former_identity", upscaler.identity)
     digest = weights_digest(spec.bundle)
     return upscaler.identity.replace(digest, former_digest(spec.bundle), 1)
-
-
-def later_features(upscaler: Upscaler) -> dict[str, bool]:
-    """Return what a new job computes with and an old one without, by the keys of a manifest.
-
-    spares_print: the model leaves small text and faces nearly alone. The key is stored, so it keeps its name.
-    """
-    spec = getattr(upscaler, "spec", None)
-    return {"spares_print": True, "light_unet": spec is not None and spec.bundle.has_light_unet}
-
-
-def as_recorded(upscaler: Upscaler, computation: Mapping[str, Any]) -> Upscaler:
-    """Return the model without those `later_features` that a job's manifest lacks."""
-    lacking = {name for name, used in later_features(upscaler).items() if used and not computation[name]}
-    model: Any = copy.copy(upscaler) if lacking else upscaler
-    if "light_unet" in lacking:
-        model.generator = full_generator(model.spec)
-    if "spares_print" in lacking:
-        model.protects_detail = False
-    return model
-
-
-@lru_cache(1)  # a farm worker asks for every segment
-def full_generator(spec: LoadSpec) -> object:
-    from image_core.upscalers.load_one_step import load
-
-    return load(spec, light=False).generator

@@ -94,10 +94,6 @@ class Planner:
         """Return how many output pixels fit at once; guidance runs the UNet on twice the batch."""
         return self.room_bytes // (self.bytes_per_pixel * (1 if options.guidance == 1 else 2))
 
-    def has_beside(self, needed_bytes: int) -> bool:
-        """Return whether this fits into what plans leave free."""
-        return needed_bytes <= self.room_bytes * (1 - SHARE_OF_FREE) / SHARE_OF_FREE
-
     def plan(
         self,
         size: Size,

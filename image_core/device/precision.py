@@ -11,17 +11,11 @@ if TYPE_CHECKING:
     from torch import Tensor
 
 T = TypeVar("T")
-Check = Callable[["Tensor"], None]
-
-
-def is_finite(images: "Tensor") -> "Tensor":
-    """Return whether (B, 3, H, W) holds no NaN, where it is; infinity is NaN by then (`clamped`)."""
-    return images.sum().isfinite()  # quicker than to look at each
 
 
 def check_result(images: "Tensor") -> None:
     """Raise NotFiniteError naming the first of (B, 3, H, W) that holds NaN."""
-    if is_finite(images):
+    if images.sum().isfinite():  # quicker than to look at each
         return
     finite = images.isfinite()
     if not finite.all():

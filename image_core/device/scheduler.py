@@ -1,4 +1,4 @@
-"""Run model calls on CPU workers or asynchronously on a GPU, and retry those that run out of memory or overflow."""
+"""Run model calls on CPU workers or on a GPU, and retry those that run out of memory or overflow."""
 
 from collections.abc import Callable, Sequence
 from concurrent.futures import Future
@@ -8,7 +8,7 @@ from functools import partial
 from typing import Generic, TypeVar
 
 from image_core.device.memory import Planner, Size, Workload, attempt, empty_cache
-from image_core.device.precision import Check, is_finite, with_more_precision
+from image_core.device.precision import with_more_precision
 from image_core.device.workers import WorkerLayout, Workers
 from image_core.errors import NotFiniteError
 from image_core.options import UpscaleOptions
@@ -80,7 +80,7 @@ class Scheduler:
 
         self.workers.set_threads()
         with self.planner.gate.alone():
-            return with_more_precision(self.networks, within_memory, self._report_once)
+            return with_more_precision(self.networks, within_memory, self.report_once)
 
     def submit(self, call: Callable[[Workload], T], size: Size) -> Pending[T]:
         """Queue a call for the workers; blocks while their queue is full."""
@@ -103,23 +103,13 @@ class Scheduler:
         future.add_done_callback(lambda _: gate.leave())
         return Pending(future, retry)
 
-    def launch(self, call: Callable[[Workload, Check], T], size: Size, retry: Callable[[], T]) -> Callable[[], T]:
-        """Start a call on a GPU, and return a function that waits for it. Its check does not synchronize."""
-        from image_core.device.transfer import Download
-
-        flags: list[Download] = []
-        workload = self.workload_for(*size)
-        with self.planner.gate.alone():
-            result, _ = attempt(partial(call, workload, lambda images: flags.append(Download(is_finite(images)))))
-        return lambda: result if result is not None and all(flag.array() for flag in flags) else retry()
-
     def _lower(self, size: Size, failed: Workload) -> Workload:
         empty_cache(self.planner.device_type)
         workload = self.planner.lower(size, failed)
         self.report(f"out of memory: retrying with batches of {workload.batch}, {workload.division}")
         return workload
 
-    def _report_once(self, message: str) -> None:
+    def report_once(self, message: str) -> None:
         if message not in self.planner.reported:
             self.planner.reported.add(message)
             self.report(message)

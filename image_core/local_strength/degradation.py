@@ -1,4 +1,4 @@
-"""Judge where an image is degraded from the image alone: how much of the model's work each place needs.
+"""Measure where an image is degraded from the image alone: how much of the model's work each place needs.
 
 Two neighbouring octaves of detail are compared. In a sharp image they hold about as much energy, since natural
 images have a spectrum of 1/f; blur takes the finer one away, noise and grain fill it. With Y the luma and B_s the
@@ -13,59 +13,43 @@ Means are over 17 x 17 pixels of the input; e, the energy of half a code value, 
 RealSR it is -1.2.
 """
 
-from collections.abc import Sequence
+import numpy as np
 
-import torch
-from torch import Tensor
-from torch.nn import functional as F
-
-from image_core.autoencoder import LATENT_PX
-from image_core.images import MIN_IMAGE_PX, ImageArray, pad_to_multiple, to_tensor
+from image_core.color import smooth_plane
+from image_core.images import ImageArray, Values, compute_luma, peak
+from image_core.kernel.resampling import stretch_mask
 from image_core.options import UpscaleOptions
-from image_core.plane_fixes import BLURRED_BELOW, BLURRED_OCTAVES, NOISY_ABOVE, NOISY_OCTAVES, WINDOW_PX
 
-HALF_LEVEL = 0.5 * 2 / 255
+WINDOW_PX = 17
+BLURRED_BELOW, BLURRED_OCTAVES = -0.25, 1.25
+NOISY_ABOVE, NOISY_OCTAVES = 1.5, 1.0
 
 
-def degradation(image: Tensor) -> Tensor:
-    """Judge how degraded each place of an image is.
-
-    image: as it came, before it is upsampled, (B, 3, H, W) in [-1, 1]. Returns (B, 1, H, W): 0 is sharp and clean.
-    """
-    luma = luma_of(image)
-    once = smooth(luma, 1)
-    fine, coarse = (energy(detail) + HALF_LEVEL**2 for detail in (luma - once, once - smooth(once, 2)))
-    rho = (fine / coarse).log2()
+def measure_degradation(luma: Values) -> Values:
+    """Return how blurred or noisy each place of a plane in 8-bit code values is: 0 is sharp and clean."""
+    once = smooth_plane(luma, 1)
+    fine, coarse = (average_window(detail**2) + 0.25 for detail in (luma - once, once - smooth_plane(once, 2)))
+    rho = np.log2(fine / coarse)
     blurred, noisy = (BLURRED_BELOW - rho) / BLURRED_OCTAVES, (rho - NOISY_ABOVE) / NOISY_OCTAVES
-    return torch.maximum(blurred, noisy).clamp(0, 1)
+    return np.asarray(np.maximum(blurred, noisy).clip(0, 1), np.float32)
 
 
-def strength_map(images: Sequence[ImageArray], size: tuple[int, int], options: UpscaleOptions) -> Tensor | None:
-    """Return how much of the model's work each latent position gets: the strength, times the degradation if adaptive.
-
-    images: as they came. size: height and width of the output; the plane of latents covers at least MIN_IMAGE_PX.
-    Returns (B, 1, h, w) in [0, 1], or None for all of it everywhere.
-    """
-    if options.strength == 1 and not options.adaptive:
-        return None
-    image = to_tensor(images)
-    local = options.strength * (degradation(image) if options.adaptive else torch.ones_like(image[:, :1]))
-    large = F.interpolate(local, size, mode="bilinear", align_corners=False)
-    return F.avg_pool2d(pad_to_multiple(large, LATENT_PX, MIN_IMAGE_PX), LATENT_PX)
+def measure_degradation_of_image(image: ImageArray) -> Values:
+    return measure_degradation(compute_luma(image) * np.float32(255 / peak(image)))
 
 
-def smooth(planes: Tensor, step: int) -> Tensor:
-    """Apply the 3 x 3 binomial filter with holes of `step` to each channel of (B, C, H, W)."""
-    row, channels = planes.new_tensor((0.25, 0.5, 0.25)), planes.shape[1]
-    padded = F.pad(planes, (step, step, step, step), mode="replicate")
-    return F.conv2d(padded, torch.outer(row, row).expand(channels, 1, 3, 3), groups=channels, dilation=step)
+def map_strength(image: ImageArray, size: tuple[int, int], options: UpscaleOptions) -> Values | float:
+    """Return the share of a model's result at the output's size: the strength, times the degradation if adaptive."""
+    if not options.adaptive:
+        return options.strength
+    return np.float32(options.strength) * stretch_mask(measure_degradation_of_image(image), size)
 
 
-def energy(detail: Tensor) -> Tensor:
-    """Return the local mean of the square, (B, 1, H, W)."""
-    return F.avg_pool2d(detail.square(), WINDOW_PX, 1, WINDOW_PX // 2, count_include_pad=False)
-
-
-def luma_of(image: Tensor) -> Tensor:
-    """Return the luma, (B, 3, H, W) to (B, 1, H, W)."""
-    return torch.einsum("bchw,c->bhw", image, image.new_tensor((0.299, 0.587, 0.114)))[:, None]
+def average_window(plane: Values) -> Values:
+    """Return the mean of `WINDOW_PX` x `WINDOW_PX` samples, or of those that are inside the plane."""
+    for _ in range(2):
+        rows = np.arange(len(plane))
+        first, end = np.maximum(rows - WINDOW_PX // 2, 0), np.minimum(rows + WINDOW_PX // 2 + 1, len(plane))
+        sums = np.pad(plane, ((1, 0), (0, 0))).cumsum(0, np.float64)
+        plane = ((sums[end] - sums[first]) / (end - first)[:, None]).astype(np.float32).T
+    return plane

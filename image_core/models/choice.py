@@ -3,17 +3,17 @@
 from collections.abc import Callable
 from dataclasses import dataclass
 
-from image_core.backends.choice import choose_engine, preferred_engine
-from image_core.backends.kernel.choice import find_kernel, has_int16
-from image_core.backends.vulkan.gpus import find_gpu
 from image_core.bundle import Bundle
 from image_core.community.providers import gpu_providers
 from image_core.device.choice import AUTOENCODER_NAMES, DTYPE_NAMES, choose_device_name, choose_precision
 from image_core.device.installation import is_small, require_torch
+from image_core.engines.choice import choose_engine, preferred_engine
 from image_core.errors import ModelNotFoundError
+from image_core.kernel.choice import find_kernel, has_int16
 from image_core.kinds import ONNX
 from image_core.models.catalogue import AUTOMATIC, find_model, installed, needs_torch, require_torch_for_model
 from image_core.options import Engine, Precision, UpscaleOptions, diffusion_settings
+from image_core.vulkan.gpus import find_gpu
 
 MAX_COMPACT_FACTOR = 3.05
 """Up to 3, and what rounding a size adds to that, the compact models measure better; see docs/results.md."""

@@ -11,7 +11,6 @@ from image_core.architecture import (
     build_conv_unet,
     build_light_unet,
     build_lite,
-    build_small_unet,
     build_unet,
     build_vae,
     first_line,
@@ -25,7 +24,6 @@ from image_core.storage.json_file import read_object
 from image_core.storage.json_rules import shown
 from image_core.storage.tensors import Change, TensorFile, check_finite, fill
 from image_core.unets.light import SEEN, LightUNet
-from image_core.unets.small import is_small
 
 MAX_STORED_SCALE = 100.0
 """Of adapters in a file; as trained it is 2."""
@@ -64,7 +62,7 @@ def load_generator(
     noise = LIGHT_UNET if light else "unet"
     weights = {name: TensorFile(bundle.file(f"{name}.safetensors")) for name in (noise, "autoencoder")}
     settings, where = _described(bundle, noise)
-    build_noise = build_light_unet if light else build_small_unet if is_small(settings) else build_unet
+    build_noise = build_light_unet if light else build_unet
     unet = (build_conv_unet if "widths" in settings else build_noise)(settings, where, len(weights[noise]))
     build_inner = build_vae if bundle.kind.is_large else build_lite
     inner = build_inner(*_described(bundle, "autoencoder"), len(weights["autoencoder"]))

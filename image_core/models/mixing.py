@@ -11,7 +11,7 @@ from typing import Any
 
 from safetensors.torch import save_file
 
-from image_core.bundle import LIGHT_UNET, Bundle, inherited, new_bundle, verify_bundle, write_config
+from image_core.bundle import LIGHT_UNET, Bundle, inherit_description, new_bundle, verify_bundle, write_config
 from image_core.errors import CheckpointError
 from image_core.storage.tensors import read_safetensors
 
@@ -55,7 +55,7 @@ def mix_models(first: Bundle, second: Bundle, share: float, out: Path, card: dic
         shared = {key: value for key, value in first.config.card.items() if key not in OF_ONE_MODEL}
         merged = shared | {"summary": summary, "mixed_with": added} | (card or {})
         nearer = (first if share <= 0.5 else second).config
-        config = dataclasses.replace(first.config, name=out.name, card=merged, **inherited(nearer))
+        config = dataclasses.replace(first.config, name=out.name, card=merged, **inherit_description(nearer))
         config = write_config(part, config)
     return Bundle(out, config)
 

@@ -12,14 +12,14 @@ import torch
 from torch import Tensor, nn
 from torch.nn import functional as F
 
-from image_core.backends.bicubic import cubic
 from image_core.bundle import Bundle
 from image_core.compact.export import read_compact
-from image_core.compact.rgb import double_rgb, with_doubled_detail
+from image_core.compact.rgb import add_doubled_detail, double_rgb
 from image_core.compact.step import double
 from image_core.device.installation import import_complaint
 from image_core.errors import CheckpointError, ModelNotFoundError, OutputError
 from image_core.generator import Generator
+from image_core.kernel.resampling import evaluate_cubic
 from image_core.kinds import CASCADE, COMPACT, LITE
 from image_core.models.load_generator import load_generator
 from image_core.storage.files import replacing
@@ -49,7 +49,7 @@ class Bicubic(nn.Module):
         self.factor, self.channels = factor, channels
         places = (torch.arange(factor) + 0.5) / factor - 0.5
         steps = torch.arange(-REACH, REACH + 1)
-        weights = torch.from_numpy(cubic((steps - places[:, None]).double().numpy()).astype(np.float32))
+        weights = torch.from_numpy(evaluate_cubic((steps - places[:, None]).double().numpy()).astype(np.float32))
         kernel = torch.einsum("ay,bx->abyx", weights, weights).reshape(factor**2, 1, *2 * [2 * REACH + 1])
         self.register_buffer("kernel", kernel.repeat(channels, 1, 1, 1))
 
@@ -81,7 +81,7 @@ class Plain(nn.Module):
         even = F.pad(image, (0, 1, 0, 1), mode="replicate")[..., : (height + 1) // 2 * 2, : (width + 1) // 2 * 2]
         large = self.upsample(self.doubler(even) if self.doubler and self.starts_doubled else even).clamp(0, 1) * 2 - 1
         if self.doubler is not None and not self.starts_doubled:
-            large = with_doubled_detail(self.doubler.luma, even * 2 - 1, large, lambda plane, _: self.twice(plane))
+            large = add_doubled_detail(self.doubler.luma, even * 2 - 1, large, lambda plane, _: self.twice(plane))
         latent = self.generator.denoise(self.generator.encode(large), self.embedding)
         result = self.generator.autoencoder.decode_unclamped(latent, large)  # type: ignore[attr-defined]
         return (result / 2 + 0.5).clamp(0, 1)[..., : SCALE * height, : SCALE * width]
@@ -130,6 +130,9 @@ def export(bundle: Bundle, target: Path) -> None:
     except ImportError as error:
         raise ModelNotFoundError(f"writing ONNX: {import_complaint(error, 'onnx')}") from error
     network = read_plain(bundle)
+    for module in network.modules():
+        if hasattr(module, "num_upsamplers"):  # diffusers then treats every size as odd, and the graph fits all
+            vars(module)["num_upsamplers"] = LARGEST_PX.bit_length()
     height, width = (torch.export.Dim(name, min=SMALLEST_PX, max=LARGEST_PX) for name in ("height", "width"))
     with warnings.catch_warnings(action="ignore"), torch.no_grad():
         program = torch.onnx.export(

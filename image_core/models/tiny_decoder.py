@@ -12,7 +12,7 @@ from typing import Any
 import torch
 from torch import nn
 
-from image_core.architecture import ACTIVATIONS, MAX_LAYERS, MAX_WIDTH, built, defaults_of, first_line, known_settings
+from image_core.architecture import ACTIVATIONS, MAX_LAYERS, MAX_WIDTH, built, first_line, known_settings, read_defaults
 from image_core.bundle import TINY_FILES
 from image_core.errors import CheckpointError
 from image_core.generator import Generator, KLAutoencoder
@@ -108,4 +108,4 @@ def _settings(path: Path) -> dict[str, Any]:
 
     from diffusers import AutoencoderTiny
 
-    return known_settings(values, SETTINGS, defaults_of(AutoencoderTiny), str(path))
+    return known_settings(values, SETTINGS, read_defaults(AutoencoderTiny), str(path))

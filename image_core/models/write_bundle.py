@@ -11,8 +11,9 @@ from torch import Tensor, nn
 
 from image_core.autoencoder import LiteAutoencoder
 from image_core.bundle import Bundle, BundleConfig, new_bundle, write_config
-from image_core.generator import EmbeddedUNet, KLAutoencoder
+from image_core.generator import KLAutoencoder
 from image_core.lora import LoraWeights, to_tensors
+from image_core.unets.conv import ConvUNet
 
 
 def write_bundle(
@@ -48,7 +49,7 @@ def write_bundle(
 
 def write_network(folder: Path, name: str, module: nn.Module) -> None:
     """Write settings and weights of the UNet, the VAE or the embedded autoencoder under `name`."""
-    if isinstance(module, LiteAutoencoder | EmbeddedUNet):
+    if isinstance(module, LiteAutoencoder | ConvUNet):
         settings = dataclasses.asdict(module.config)
     else:
         settings = {k: v for k, v in module.config.items() if not k.startswith("_")}  # type: ignore[union-attr, operator]

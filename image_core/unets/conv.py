@@ -6,13 +6,12 @@ and a whole frame, and a change in one corner of a video cannot make another fli
 
 from dataclasses import dataclass
 from itertools import pairwise
-from typing import ClassVar
+from typing import ClassVar, NamedTuple
 
 from torch import Tensor, nn
 from torch.nn import functional as F
 
 from image_core.autoencoder import ResidualBlock
-from image_core.unets.small import Predicted
 
 
 @dataclass(frozen=True)
@@ -26,6 +25,12 @@ class ConvUNetConfig:
     @property
     def out_channels(self) -> int:
         return self.in_channels
+
+
+class Predicted(NamedTuple):
+    """Hold what a UNet returns, as diffusers' does. sample: the noise that it predicts."""
+
+    sample: Tensor
 
 
 class ConvUNet(nn.Module):

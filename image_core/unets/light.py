@@ -4,11 +4,13 @@ What a UNet says of a single position hardly shows in the image. So a plain filt
 blocks of them are seen by a UNet. It was distilled from the larger one.
 """
 
+from typing import Any
+
 import torch
 from torch import Tensor, nn
 from torch.nn import functional as F
 
-from image_core.unets.small import Predicted, SmallUNet, SmallUNetConfig
+from image_core.unets.conv import Predicted
 
 BLOCK = 4
 """Side of what the UNet sees as one, in positions of the latent."""
@@ -18,13 +20,13 @@ SEEN = 3
 
 
 class LightUNet(nn.Module):
-    """Predict the noise in a latent. config: of the UNet of blocks, which reads `SEEN` values of each channel."""
+    """Predict the noise in a latent. blocks: a UNet of diffusers, which reads `SEEN` values of each channel."""
 
-    def __init__(self, config: SmallUNetConfig) -> None:
+    def __init__(self, blocks: Any) -> None:
         super().__init__()
-        self.config = config
+        self.config = config = blocks.config
         self.filter = nn.Conv2d(config.out_channels, config.out_channels, 3, padding=1)
-        self.blocks = SmallUNet(config)
+        self.blocks = blocks
 
     def forward(self, latent: Tensor, timestep: int, text: Tensor) -> Predicted:
         """Predict the noise. latent: (B, C, h, w). text: (B, L, D). Returns (B, C, h, w) as `sample`."""

@@ -1,50 +1,43 @@
-"""Prepare and finish the images of a model on the kernel: (H, W, 3) in [-1, 1]. Needs no torch."""
+"""Prepare and finish the images of every model, whatever its engine: (H, W, 3) of float32 in [-1, 1]."""
 
 from typing import cast
 
 import numpy as np
 
-from image_core.backends.kernel.binding import Floats
-from image_core.backends.kernel.resampling import bicubic
-from image_core.errors import NotFiniteError
-from image_core.images import AnyImage, ImageArray, peak, resize_bicubic, strips
-from image_core.plane_fixes import ColorStats, with_colors_of
-from image_core.upscalers.interface import Size
+from image_core.color import ColorStats, fix_plane_colors
+from image_core.device.memory import Size
+from image_core.images import ImageArray, Values, peak, resize_bicubic, strips
+from image_core.kernel.resampling import resample_bicubic
 
 
-def upsampled(image: ImageArray, size: Size) -> Floats:
+def upsample(image: ImageArray, size: Size) -> Values:
     """Resize with Pillow's bicubic filter, which rounds an image of 8 bits."""
     if peak(image) == 255:
         values = np.multiply(resize_bicubic(image, *size), 2 / 255, dtype=np.float32)
     else:
-        values = bicubic(image, size, 2 / 65535)
+        values = resample_bicubic(image, size, 2 / 65535)
     for rows in strips(*size):
         np.clip(values[rows] - 1, -1, 1, out=values[rows])
     return values
 
 
-def pull_back(result: Floats, reference: Floats, share: Floats) -> None:
-    """Move a result towards a reference, in place. share: of the reference, (H, W)."""
-    for rows in strips(*share.shape):
-        if len(columns := np.flatnonzero(share[rows].max(0))):
+def pull_back(result: Values, reference: Values, share: Values | float) -> None:
+    """Move a result towards a reference, in place. share: of the reference, a number or (H, W)."""
+    shares = np.broadcast_to(np.asarray(share, np.float32), result.shape[:2])
+    for rows in strips(*shares.shape):
+        if len(columns := np.flatnonzero(shares[rows].max(0))):
             part = rows, slice(columns[0], columns[-1] + 1)
-            result[part] += share[part][..., None] * (reference[part] - result[part])
+            result[part] += shares[part][..., None] * (reference[part] - result[part])
 
 
-def fix_colors(result: Floats, reference: Floats, fix: str, keeps_tones: bool, stats: ColorStats | None = None) -> None:
+def fix_colors(result: Values, reference: Values, fix: str, keeps_tones: bool, stats: ColorStats | None = None) -> None:
     """Apply a colour fix in place."""
     for channel, change in enumerate(zip(*stats, strict=True) if stats else 3 * [(0.0, 1.0)]):
         own, wanted = ((image[..., channel] + 1) * np.float32(127.5) for image in (result, reference))
-        result[..., channel] = with_colors_of(own, wanted, fix, keeps_tones, change) / 127.5 - 1
+        result[..., channel] = fix_plane_colors(own, wanted, fix, keeps_tones, change) / 127.5 - 1
 
 
-def check_finite(result: Floats) -> None:
-    """Raise NotFiniteError for a result of the kernel with NaN, into which it also turns infinity."""
-    if np.isnan(result.max()):
-        raise NotFiniteError(0)
-
-
-def quantized(values: Floats, white: int) -> ImageArray:
+def quantize(values: Values, white: int) -> ImageArray:
     result = np.empty(values.shape, np.uint8 if white == 255 else np.uint16)
     for rows in strips(*values.shape[:2]):
         part = values[rows].clip(-1, 1)
@@ -54,12 +47,8 @@ def quantized(values: Floats, white: int) -> ImageArray:
     return cast(ImageArray, result)
 
 
-def with_tones_of(source: ImageArray, result: AnyImage) -> AnyImage:
-    """Return a result with the tones of the image that it was made of. One on a GPU stays there."""
-    if not isinstance(result, np.ndarray):
-        from image_core import color
-
-        return color.with_tones_of(source, result)
+def restore_tones(result: ImageArray, source: ImageArray) -> ImageArray:
+    """Return a result with the tones of the image that it was made of."""
     size = result.shape[0], result.shape[1]
-    fix_colors(values := upsampled(result, size), upsampled(source, size), "none", keeps_tones=True)
-    return quantized(values, peak(result))
+    fix_colors(values := upsample(result, size), upsample(source, size), "none", keeps_tones=True)
+    return quantize(values, peak(result))

@@ -12,32 +12,34 @@ OSEDiff, https://arxiv.org/abs/2406.08177, and its published test_osediff.py.
 """
 
 from collections.abc import Callable
+from typing import cast
 
 import numpy as np
 import torch
+from numpy.typing import NDArray
 from PIL import Image
 from torch import Tensor
 
 from image_core.autoencoder import LATENT_PX
-from image_core.color import channel_statistics, match_statistics, wavelet
+from image_core.color import fix_plane_colors
 from image_core.device.memory import Workload
-from image_core.device.precision import check_result
 from image_core.device.tiling import starts
+from image_core.device.transfer import download_images
+from image_core.engines.interface import Step
+from image_core.engines.torch_generator import DECODING_BEGINS, TorchGenerator
 from image_core.errors import CheckpointError
 from image_core.generator import Unsure, predict_clean
-from image_core.images import ImageArray, to_eight_bit, to_tensor
+from image_core.images import ImageArray, Values, to_eight_bit, to_tensor
 from image_core.options import AsPublished
+from image_core.prompts.prompter import Prompter
 from image_core.upscalers.interface import Upscaler
-from image_core.upscalers.one_step import DECODING_BEGINS, OneStepUpscaler
+from image_core.upscalers.restored import find_one_step
 
 TILE, OVERLAP = 96, 32
 """Of the UNet, in latent positions."""
 
 VARIANCE = 0.01
 """Of the weights within a tile, whose side is one."""
-
-EPSILON = 1e-5
-"""Added to variances by their AdaIN, on images from 0 to 1."""
 
 
 def upscale_as_published(
@@ -51,36 +53,36 @@ def upscale_as_published(
     not have, CheckpointError for a model of another kind, OutOfMemoryError.
     """
     wish.check(upscaler.options)
-    upscaler = OneStepUpscaler.of(upscaler, "--as-published")
+    upscaler = find_one_step(upscaler, "--as-published")
     check_model(upscaler, embedding)
     upsampled = prepare(to_eight_bit(image), round(upscaler.options.scale), wish.process_px)
     guide = to_tensor([upsampled]).to(upscaler.device)
-    text = upscaler.embedding_for(guide) if embedding is None else embedding
+    text = cast(Prompter, upscaler.prompter)(guide) if embedding is None else embedding
     generator, (height, width) = upscaler.generator, upsampled.shape[:2]
     cells = (1, generator.unet.config.in_channels, height // LATENT_PX, width // LATENT_PX)
     drawn = torch.randn(cells, generator=torch.Generator().manual_seed(wish.seed)).to(upscaler.device)
 
     @torch.inference_mode()
-    def work(load: Workload) -> Tensor:
+    def work(load: Workload) -> Values:
+        network, step = cast(TorchGenerator, upscaler.network), Step([], upscaler.options, load, upscaler.progress)
+
         def encode(tile: Tensor, noise: Tensor) -> Tensor:
-            return upscaler.generator_for(load, guide).encode_draw(tile, noise).float()
+            return network.select_generator(step, guide).encode_draw(tile, noise).float()
 
         def predict(tile: Tensor) -> Tensor:
             return generator.predict_noise(tile, text)
 
-        latent = upscaler.tiled(encode, [(guide, LATENT_PX), (drawn, 1)], 1, load)
-        noise = noise_in_tiles(predict, latent, lambda share: upscaler.progress(DECODING_BEGINS * share))
-        result = upscaler.decoded(predict_clean(latent, noise, generator.alpha_bar), guide, load)
-        check_result(result)
-        return result.cpu()
+        latent = network.run_tiled(encode, [(guide, LATENT_PX), (drawn, 1)], 1, step)
+        noise = predict_noise_in_tiles(predict, latent, lambda share: upscaler.progress(DECODING_BEGINS * share))
+        return download_images(network.decode(predict_clean(latent, noise, generator.alpha_bar), guide, step))[0]
 
     result = upscaler.scheduler.run(work, (height, width))
-    return with_colors_of(upsampled, round_down(result / 2 + 0.5), upscaler.options.color_fix)
+    return fix_colors_as_published(upsampled, round_down(result / 2 + 0.5), upscaler.options.color_fix)
 
 
 def check_model(upscaler: Upscaler, embedding: Tensor | None = None) -> None:
     """Refuse a model that is not of the published kind. Raises CheckpointError."""
-    upscaler = OneStepUpscaler.of(upscaler, "--as-published")
+    upscaler = find_one_step(upscaler, "--as-published")
     name = upscaler.identity.split(" ")[0]
     if not isinstance(upscaler.generator.autoencoder, Unsure):
         raise CheckpointError(
@@ -109,7 +111,7 @@ def prepare(image: ImageArray, scale: int, process_px: int = AsPublished.process
     return np.asarray(picture.resize((width, height), Image.Resampling.LANCZOS))
 
 
-def noise_in_tiles(
+def predict_noise_in_tiles(
     predict: Callable[[Tensor], Tensor], latent: Tensor, progress: Callable[[float], None] = lambda _: None
 ) -> Tensor:
     """Predict the noise of a latent tile by tile, weighted by a Gaussian; at once where it has no more than TILE².
@@ -121,7 +123,7 @@ def noise_in_tiles(
         return predict(latent)
     side = min(TILE, rows, columns)
     overlap = min(OVERLAP, side // 2)  # theirs never ends on less than OVERLAP rows
-    weight = gaussian(side).to(latent.device)
+    weight = make_tile_weights(side).to(latent.device)
     total, weights = torch.zeros_like(latent), torch.zeros_like(latent)
     places = [(top, left) for left in starts(columns, side, overlap) for top in starts(rows, side, overlap)]
     for done, (top, left) in enumerate(places, 1):
@@ -132,7 +134,7 @@ def noise_in_tiles(
     return total / weights
 
 
-def gaussian(side: int) -> Tensor:
+def make_tile_weights(side: int) -> Tensor:
     """Return the weights of a tile, (side, side). Their middle lies half a row below that of the tile, as theirs."""
     position = torch.arange(side, dtype=torch.float64)
     row, column = (
@@ -141,17 +143,17 @@ def gaussian(side: int) -> Tensor:
     return (torch.outer(row, column) / (2 * torch.pi * VARIANCE)).float()
 
 
-def with_colors_of(upsampled: ImageArray, result: ImageArray, fix: str) -> ImageArray:
+def fix_colors_as_published(upsampled: ImageArray, result: ImageArray, fix: str) -> ImageArray:
     """Return a result with the colours of its input, both of uint8. fix: adain or wavelet; "auto" is adain."""
     if fix == "none":
         return result
-    image, reference = (torch.tensor(one).permute(2, 0, 1)[None] / 255 for one in (result, upsampled))
-    if fix == "wavelet":
-        return round_down(wavelet(image, reference))
-    own, target = channel_statistics(image, EPSILON), channel_statistics(reference, EPSILON)
-    return round_down(match_statistics(image, own, target))
+    planes = (one.astype(np.float32).transpose(2, 0, 1) for one in (result, upsampled))
+    method = "adain" if fix == "auto" else fix
+    return round_down(
+        np.dstack([fix_plane_colors(own, wanted, method, False) for own, wanted in zip(*planes, strict=True)]) / 255
+    )
 
 
-def round_down(image: Tensor) -> ImageArray:
-    """Return an image (1, 3, H, W) from 0 to 1 as 8-bit code values, (H, W, 3), each rounded down."""
-    return image[0].clamp(0, 1).mul(255).to(torch.uint8).permute(1, 2, 0).contiguous().numpy()
+def round_down(image: NDArray[np.floating]) -> ImageArray:
+    """Return an image from 0 to 1 as 8-bit code values, each rounded down."""
+    return (image.clip(0, 1) * 255).astype(np.uint8)

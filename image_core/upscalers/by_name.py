@@ -5,19 +5,19 @@ from dataclasses import replace
 from functools import cache, partial
 from typing import cast
 
-from image_core.backends.kernel.choice import NO_KERNEL
 from image_core.compact.upscaler import CompactUpscaler
-from image_core.controls import is_automatic
+from image_core.controls import Controls, is_automatic
 from image_core.device.choice import AUTOENCODER_NAMES, DTYPE_NAMES
 from image_core.errors import CheckpointError
+from image_core.kernel.choice import NO_KERNEL
 from image_core.models.catalogue import NO_MODEL
 from image_core.models.choice import Choice, automatic_models, choose_model
 from image_core.models.prefilters import find_prefilters
 from image_core.options import Engine, Precision, UpscaleOptions, checked, refuse_missing_controls, with_defaults
-from image_core.upscalers.after_restoration import AfterRestoration, model_options
 from image_core.upscalers.auto import AutoUpscaler, Candidates
 from image_core.upscalers.interface import Upscaler
 from image_core.upscalers.load import load_bundle
+from image_core.upscalers.restored import RestoredUpscaler, strip_restoration_options
 
 
 def load_upscaler(
@@ -65,8 +65,8 @@ def load_upscaler(
             refuse_missing_controls(settings, restorer.config.name, restorer.config.controls)
             how = "fp32" if precision == "fp32" else "auto", "torch" if engine == "torch" else "auto"
             compact = cast(CompactUpscaler, load_before(str(restorer.path), choice.device, *how))
-            second, announcement = load_choice(choice, model_options(settings), report)
-            upscaler = AfterRestoration(compact, second, with_defaults(settings, compact.defaults))
+            second, announcement = load_choice(choice, strip_restoration_options(settings), report)
+            upscaler = RestoredUpscaler(compact, second, with_defaults(settings, compact.defaults), is_cascade=False)
         if first is not None:
             put_before(upscaler, first)
         return upscaler, announcement
@@ -84,6 +84,12 @@ def load_resize(options: UpscaleOptions, report: Callable[[str], None]) -> tuple
         raise CheckpointError(f"--model none restores nothing; in place of --prefilter use --model {options.prefilter}")
     upscaler = load_bundle(NO_MODEL, options, device="cpu", dtype="float32", report=report)
     return upscaler, f"model: none. {NO_MODEL.config.description}"
+
+
+def load_recurrence(upscaler: Upscaler) -> CompactUpscaler:
+    """Load the compact network for clean sources, on the device of a model that has no first stage: `--fuse`."""
+    options = UpscaleOptions(2, **Controls()._asdict())
+    return cast(CompactUpscaler, load_upscaler("lite-x2", options, device=upscaler.planner.device, precision="fp32"))
 
 
 def put_before(upscaler: Upscaler, x1: Upscaler) -> None:
@@ -112,8 +118,8 @@ def load_choice(choice: Choice, options: UpscaleOptions, report: Callable[[str],
     """Return the model, and the line that says where it runs."""
     bundle, dtype, other = choice.bundle, DTYPE_NAMES[choice.precision], AUTOENCODER_NAMES[choice.precision]
     if bundle.kind.is_large and choice.device == "cpu":
-        from image_core.backends.kernel.engine import use_kernel
-        from image_core.device.estimate import cpu_minutes_per_megapixel
+        from image_core.device.runtime_estimate import cpu_minutes_per_megapixel
+        from image_core.kernel.replace_layers import use_kernel
 
         is_tiny = bundle.chosen_tiny_decoder(options.tiny_decoder) is not None
         minutes = cpu_minutes_per_megapixel(dtype, other, is_tiny, None if choice.engine == "torch" else use_kernel)
@@ -126,10 +132,8 @@ def load_choice(choice: Choice, options: UpscaleOptions, report: Callable[[str],
         engine=choice.engine, gpu=choice.gpu, int16=choice.int16,
     )  # fmt: skip
     if upscaler.provider:
-        return (
-            upscaler,
-            f"model: {upscaler.name} on {upscaler.provider} through onnxruntime. {bundle.config.description}",
-        )
+        place = f"{upscaler.provider} through onnxruntime"
+        return upscaler, f"model: {upscaler.name} on {place}. {bundle.config.description}"
     if choice.engine == "kernel" and upscaler.kernel == NO_KERNEL:  # it could not be used, which was reported
         choice = replace(choice, engine="torch")
     choice = replace(choice, int16=upscaler.kernel.endswith("int16"))  # not every network gets it

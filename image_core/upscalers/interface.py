@@ -1,55 +1,32 @@
-"""Define how every kind of model is loaded, and what it takes and returns. Imports no torch."""
+"""Define what every kind of model takes and returns. Imports no torch."""
 
 import copy
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
-from typing import TYPE_CHECKING, Self
+from typing import TYPE_CHECKING, Any, NamedTuple, Self
 
 import numpy as np
 
-from image_core.backends.kernel.choice import NO_KERNEL
-from image_core.bundle import Bundle
+from image_core.color import ColorStats
 from image_core.controls import Controls, chosen_controls
 from image_core.device.installation import require_torch
 from image_core.device.memory import Planner, Size, Workload
-from image_core.device.precision import Check, check_result
+from image_core.device.precision import check_result
 from image_core.device.scheduler import Pending, Scheduler
 from image_core.device.workers import Workers
+from image_core.engines.interface import Engine, LoadSpec, Networks, Previous
 from image_core.errors import CheckpointError, NotFiniteError
-from image_core.images import AnyImage, ImageArray, factor_between, grey_as, peak, scaled_size
-from image_core.kinds import Fusion
-from image_core.options import Engine, UpscaleOptions, refuse_diffusion_settings, refuse_missing_controls, with_defaults
+from image_core.images import ImageArray, Region, factor_between, grey_as, peak, scaled_size
+from image_core.kernel.choice import NO_KERNEL
+from image_core.options import UpscaleOptions, refuse_diffusion_settings, refuse_missing_controls, with_defaults
 
 if TYPE_CHECKING:
     import torch
     from torch import Tensor
 
-    from image_core.color import ColorStats
     from image_core.compact.estimator import DamageEstimator
     from image_core.prompts.prompter import Prompter
-
-
-@dataclass(frozen=True, eq=False)
-class LoadSpec:
-    """Hold the argument of each kind's `load`. device and the dtypes are torch's names, such as cuda:0 and float16.
-
-    gpu: the number of the GPU that onnxruntime may use. int16: the kernel may multiply in 16-bit integers.
-    """
-
-    bundle: Bundle
-    options: UpscaleOptions
-    device: str
-    dtype: str
-    autoencoder_dtype: str
-    engine: Engine
-    report: Callable[[str], None]
-    gpu: int | None = None
-    int16: bool = False
-
-    def identity(self, digest: str) -> str:
-        """Return the identity of the model with these weights."""
-        return " ".join((self.bundle.config.name, digest, *dict.fromkeys((self.dtype, self.autoencoder_dtype))))
 
 
 @dataclass(frozen=True)
@@ -57,30 +34,31 @@ class Request:
     """Hold one image to upscale. The requests of a batch have one shape and dtype, and set the same fields.
 
     color_stats: temporal smoothing for the AdaIN colour fix. embedding: (1, L, D), in place of the model's own prompt.
-    start: a larger image that is upsampled in its place. keep_latent: for the latent blend.
-    decode: False stops at the latent, and the image of the prediction is the upsampled start.
-    plain: what stands in for the result on small text, where that is not the start.
+    start: a larger, restored image, which is upsampled in its place. is_multi_frame: that was made of several frames,
+    so small text is taken from it. share: how much of what a generator changes in the start is kept.
+    regions: only these parts are needed; see `Upscaler.computes_regions`. defers_decoding: see `Prediction`.
     deep: the result may have 16 bits whatever the image has, for a later stage.
     """
 
     image: ImageArray
-    color_stats: "ColorStats | None" = None
+    color_stats: ColorStats | None = None
     embedding: "Tensor | None" = None
-    start: AnyImage | None = None
-    keep_latent: bool = False
-    decode: bool = True
-    plain: AnyImage | None = None
+    start: ImageArray | None = None
+    is_multi_frame: bool = False
+    share: float = 1.0
+    regions: tuple[Region, ...] = ()
+    defers_decoding: bool = False
     deep: bool = False
 
 
 @dataclass(frozen=True)
 class Batch:
-    """Hold the requests of one model call. check: call it with the unrounded result; raises NotFiniteError."""
+    """Hold the requests of one model call. check: raises NotFiniteError for a tensor with NaN."""
 
     requests: Sequence[Request]
     size: Size
     workload: Workload
-    check: Check = check_result
+    check: "Callable[[Tensor], None]" = check_result
 
     @property
     def images(self) -> list[ImageArray]:
@@ -92,43 +70,40 @@ class Batch:
         return 65535 if self.requests[0].deep else peak(self.requests[0].image)
 
     @property
-    def color_stats(self) -> "list[ColorStats] | None":
+    def color_stats(self) -> list[ColorStats] | None:
         return [request.color_stats for request in self.requests if request.color_stats] or None
 
 
 @dataclass(frozen=True)
 class Prediction:
-    """Hold an upscaled image, on the model's device.
+    """Hold an upscaled image.
 
-    source: the input, where it was uploaded to a GPU. With `keep_latent`: latent, the clean latent, and reencoded,
-    the latent of the image, both (1, C, h, w). Without `decode`: latent, and reference, the upsampled input,
-    (1, 3, H, W) in [-1, 1]. mask: the weight of the model's result, (1, 1, h, w) or None for 1.
-    share: with `reference`, how much of the generator's change is kept.
+    decode: set where the model has stopped at its latent blend. The image is then only a placeholder, and this
+    function blends and returns the result. features: what the next frame's blend needs of this one.
     """
 
-    image: AnyImage
-    latent: "Tensor | None" = None
-    reencoded: "Tensor | None" = None
-    source: "Tensor | None" = None
-    mask: "Tensor | None" = None
-    reference: "Tensor | None" = None
-    share: float = 1.0
-
-    @property
-    def is_decoded(self) -> bool:
-        """Return whether the image is the result, and not the generator's input; see `Request.decode`."""
-        return self.latent is None or self.reencoded is not None
+    image: ImageArray
+    decode: "Callable[[Previous | None], Prediction] | None" = None
+    features: Any = None
 
     def array(self) -> ImageArray:
-        """Return the image in main memory."""
-        if isinstance(self.image, np.ndarray):
-            return self.image
-        from image_core.device.transfer import Download
+        """Return the image as an array; a user's model may have put a tensor there."""
+        return self.image if isinstance(self.image, np.ndarray) else self.image.cpu().numpy()
 
-        return Download(self.image).array()
 
-    def on_cpu(self) -> "Prediction":
-        return replace(self, image=self.array(), source=None)
+class BlendProfile(NamedTuple):
+    """Say how the temporal blend treats a model's results.
+
+    coarse_gain, fine_gain: at strength s, the previous result weighs 1 - (1 - s)^gain in low and in high frequencies.
+    limit: the largest change, in 8-bit code values; no ghost can be stronger. chroma: it is blended too.
+    holds_still: where the source is still, the previous result is kept, since the model shimmers with motion nearby.
+    """
+
+    coarse_gain: float = 1.0
+    fine_gain: float = 1.0
+    limit: float = 8
+    chroma: bool = True
+    holds_still: bool = False
 
 
 class Upscaler:
@@ -148,30 +123,22 @@ class Upscaler:
     prefilter: "Upscaler | None" = None
     """The x1 model that the options name. `__call__` applies it; `predict` does not."""
     default_color_fix = "none"
-    has_latent = generative = is_recurrent = is_cascade = can_skip_unet = False
+    has_latent = generative = is_cascade = can_skip_unet = False
+    has_detail = True
+    """Whether a video needs the detail stage for it, which calls `forward`."""
     is_automatic = False
     """Whether `for_factor` chooses among models."""
-    blends_latent = False
-    """Whether it is trained with the latent blend, and so decodes after that; see `Request.decode`."""
-    blend_limit: float | None = None
-    """How far the temporal blend may change its result, in 8-bit code values; None is any amount."""
-    guarded = False
-    """Whether the fidelity guard follows it by default."""
-    follows_restoration = False
-    """Whether it is an `AfterRestoration`."""
-    grain = False
-    """Whether `--grain` is auto by default."""
-    carries_detail = False
-    """Whether `--detail-every` is auto by default on a CPU."""
-    shimmers = False
-    """Whether still regions of its result change with motion nearby, so that the temporal blend must keep them."""
+    guarded = grain = carries_detail = False
+    """Whether the fidelity guard, `--grain auto` and `--detail-every auto` are its defaults."""
+    blend = BlendProfile()
+    spec: LoadSpec | None = None
+    """What a one-step model was loaded from."""
     controls: tuple[str, ...] = ()
     """The restoration controls that its bundle offers."""
     defaults: dict[str, float] | None = None
     """The numbers that its bundle takes for controls at auto."""
     estimator: "DamageEstimator | None" = None
     """Finds the values of the controls that are at auto."""
-    fusion = Fusion()
     uses_torch = True
     prompter: "Prompter | None" = None
 
@@ -186,6 +153,11 @@ class Upscaler:
         self.options, self.name, self.identity, self.report = options, name, identity, report
         self.planner, self.workers = planner, Workers(planner.device_type)
         self.progress: Callable[[float], None] = lambda _: None
+
+    def adopt_engine(self, engine: Engine) -> None:
+        """Take over what is known of an engine once it has loaded the networks."""
+        self.kernel, self.provider, self.uses_torch = engine.version, engine.provider, engine.uses_torch
+        self.identity, self.planner.most_bytes = self.identity + engine.identity, engine.most_bytes
 
     def forward(self, batch: Batch) -> list[Prediction]:
         """Run the model once. The scheduler retries what runs out of memory or is not finite."""
@@ -234,22 +206,21 @@ class Upscaler:
         return lambda: [one.result(index) for index, one in enumerate(pending)]
 
     def submit_batch(self, requests: Sequence[Request], size: Size) -> Callable[[], list[Prediction]]:
-        """Start one batch, and return a function that waits for it. A single CPU worker computes only then."""
-        if self.workers.count > 1:
-            return self.submit_each(requests, size)
-        predict = partial(self.predict, requests, size)
-        if self.device_type == "cpu" or not requests:
-            return predict
-        return self.scheduler.launch(lambda *how: self.forward(Batch(requests, size, *how)), size, predict)
+        """Start one batch, and return a function that waits for it. A GPU or a single worker computes only then."""
+        return self.submit_each(requests, size) if self.workers.count > 1 else partial(self.predict, requests, size)
 
     @property
     def scheduler(self) -> Scheduler:
         return Scheduler(self.planner, self.workers, self.options, self.report, self.networks)
 
     @property
-    def networks(self) -> Sequence[tuple[str, object]]:
-        """Return the networks by name, in the order in which they fall back to float32 after an overflow."""
+    def networks(self) -> Networks:
         return ()
+
+    @property
+    def computes_regions(self) -> bool:
+        """Return whether `forward` saves time on a request with regions."""
+        return False
 
     @property
     def adjusts_output(self) -> bool:
@@ -296,10 +267,6 @@ class Upscaler:
 
     def for_factor(self, factor: float) -> "Upscaler":  # noqa: ARG002
         """Return the model for an upscale factor: this one, unless the choice is automatic."""
-        return self
-
-    def on_tensors(self) -> "Upscaler":
-        """Return the same model in the form that exposes its networks to torch."""
         return self
 
     def require_latent(self, feature: str) -> "Upscaler":

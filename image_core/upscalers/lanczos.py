@@ -1,23 +1,31 @@
 """Resize with Lanczos and restore nothing: `--model none`. Needs no torch."""
 
+from collections.abc import Callable
+
 import numpy as np
 from PIL import Image
 
 from image_core.device.memory import Planner
+from image_core.engines.interface import LoadSpec
 from image_core.images import ImageArray
-from image_core.upscalers.interface import Batch, LoadSpec, Prediction, Size, Upscaler
+from image_core.options import UpscaleOptions
+from image_core.upscalers.interface import Batch, Prediction, Size, Upscaler
 
 
 class Lanczos(Upscaler):
     """Resize RGB images. A video's planes go through a stage of their own, without a conversion."""
 
-    uses_torch = False
+    uses_torch = has_detail = False
+
+    def __init__(self, options: UpscaleOptions | None = None, report: Callable[[str], None] = lambda _: None) -> None:
+        super().__init__(options or UpscaleOptions(1), Planner("cpu", bytes_per_pixel=1), "none", "Lanczos", report)
+        self.planner.most_workers = 1
 
     def forward(self, batch: Batch) -> list[Prediction]:
-        return [Prediction(lanczos(image, batch.size)) for image in batch.images]
+        return [Prediction(resize_lanczos(image, batch.size)) for image in batch.images]
 
 
-def lanczos(image: ImageArray, size: Size) -> ImageArray:
+def resize_lanczos(image: ImageArray, size: Size) -> ImageArray:
     if image.shape[:2] == size:
         return image
     result = np.empty_like(image, shape=(*size, 3), order="C")
@@ -28,6 +36,4 @@ def lanczos(image: ImageArray, size: Size) -> ImageArray:
 
 
 def load(spec: LoadSpec) -> Upscaler:
-    planner = Planner("cpu", bytes_per_pixel=1)
-    planner.most_workers = 1
-    return Lanczos(spec.options, planner, spec.bundle.config.name, "Lanczos", spec.report)
+    return Lanczos(spec.options, spec.report)

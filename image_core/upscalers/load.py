@@ -7,9 +7,10 @@ from typing import TYPE_CHECKING
 from image_core.bundle import Bundle
 from image_core.device.free_memory import free_bytes
 from image_core.device.memory import attempt, empty_cache
+from image_core.engines.interface import LoadSpec
 from image_core.errors import CheckpointError, ModelNotFoundError, OutOfMemoryError
 from image_core.options import Engine, UpscaleOptions, refuse_diffusion_settings, refuse_missing_controls, with_defaults
-from image_core.upscalers.interface import LoadSpec, Upscaler
+from image_core.upscalers.interface import Upscaler
 
 if TYPE_CHECKING:
     import torch
@@ -44,11 +45,6 @@ def load_bundle(
         raise ModelNotFoundError(
             f"engine {engine!r} is not compiled by torch; leave out --compile, or use --engine torch"
         )
-    if device_type == "cuda":
-        import torch
-
-        # TF32 has a mantissa of ten bits, as fp16 has; some containers turn it on for both
-        torch.backends.cudnn.allow_tf32 = torch.backends.cuda.matmul.allow_tf32 = False
     load: Callable[[LoadSpec], Upscaler] = import_module(kind.module).load
     upscaler, _ = attempt(lambda: load(spec))
     if upscaler is None:
@@ -58,7 +54,7 @@ def load_bundle(
             f"not enough memory on {device} for the model {name} ({free_bytes(spec.device) / 1e9:.1f} GB free); "
             f"close other programs, or use {lighter}"
         )
-    upscaler.name, upscaler.controls, upscaler.fusion = name, bundle.config.controls, bundle.config.fusion
+    upscaler.name, upscaler.controls = name, bundle.config.controls
     upscaler.defaults, upscaler.guarded, upscaler.grain = bundle.config.defaults, kind.guarded, bundle.config.grain
     if bundle.config.prefilter:
         upscaler.carries_detail = True

@@ -1,91 +1,102 @@
-"""Read the weights and the prompt of a one-step model, and put it on its backend."""
+"""Load a one-step model: its network on an engine, its prompts, and for a cascade the compact network before it."""
 
-from collections.abc import Callable
 from dataclasses import replace
-from functools import partial
+from functools import cache, partial
+from typing import Any
 
-import torch
-
-from image_core.backends.tuned import read_tuned
-from image_core.backends.vulkan.gpus import find_gpu, free_vram
 from image_core.bundle import verify_bundle
 from image_core.compact.upscaler import CompactUpscaler
+from image_core.device.workers import Workers
+from image_core.engines.interface import LoadSpec, open_engine
+from image_core.engines.kernel import KernelGenerator
+from image_core.engines.tuned import read_tuned
 from image_core.errors import CheckpointError
-from image_core.models.engines import run_by
 from image_core.models.identity import weights_digest
-from image_core.models.load_generator import load_generator
-from image_core.models.tiny_decoder import identify_tiny, use_tiny_decoder
-from image_core.prompts.embedding import Prompts
-from image_core.prompts.prompter import load_prompter, negative_embedding
-from image_core.upscalers.cascade import CascadeUpscaler
-from image_core.upscalers.interface import LoadSpec
+from image_core.upscalers.interface import Upscaler
 from image_core.upscalers.one_step import OneStepUpscaler
-from image_core.upscalers.restoring_cascade import RestoringCascade
-from image_core.upscalers.stable_diffusion import StableDiffusionUpscaler
+from image_core.upscalers.restored import RestoredUpscaler
 
 BYTES_PER_PIXEL = {"lite": 600, "kl": 7000, "tiny": 5300}
 """Peak memory for each output pixel in float32, by the decoder, estimated with room to spare."""
 
 
-def load(spec: LoadSpec, light: bool = True) -> OneStepUpscaler:
-    """Read weights and prompt. light: with the light UNet, where the bundle has one. Raises CheckpointError."""
-    bundle, options, report, device = spec.bundle, spec.options, spec.report, torch.device(spec.device)
-    name, kind, dtype = bundle.config.name, bundle.kind, getattr(torch, spec.dtype)
-    if options.fast and kind.is_large:
+def load(spec: LoadSpec) -> Upscaler:
+    """Load a bundle with a one-step generator. Raises CheckpointError, or ModelNotFoundError where torch is missing."""
+    model = load_one_step(spec)
+    if not spec.bundle.is_cascade:
+        return model
+    compact = CompactUpscaler(replace(spec, dtype="float32"))  # it computes in code values
+    model.kernel = compact.kernel if spec.int16 else model.kernel
+    return RestoredUpscaler(compact, model, spec.options, is_cascade=True)
+
+
+def load_one_step(spec: LoadSpec) -> OneStepUpscaler:
+    bundle, options, kind = spec.bundle, spec.options, spec.bundle.kind
+    check_options(spec)
+    workers = Workers(spec.device.partition(":")[0])
+    engine = open_engine(spec, workers.threads_of_call)
+    # the text encoder is released before the generator takes its memory
+    text = load_prompts(spec) if kind.is_large else {}
+    network = engine.load_generator()
+    text = text or ({"embedding": None} if isinstance(network, KernelGenerator) else load_prompts(spec))
+    decoder = "tiny" if bundle.chosen_tiny_decoder(options.tiny_decoder) else kind.autoencoder
+    upscaler = OneStepUpscaler(
+        network,
+        options=options,
+        bytes_per_pixel=BYTES_PER_PIXEL[decoder] // (1 if spec.dtype == "float32" else 2),
+        color_fix=bundle.config.color_fix,
+        identity=spec.identity(weights_digest(bundle)),
+        generative=kind.is_large,
+        report=spec.report,
+        **text,
+    )
+    upscaler.name, upscaler.spec, upscaler.workers = bundle.config.name, spec, workers
+    upscaler.adopt_engine(engine)
+    if isinstance(network, KernelGenerator):
+        upscaler.load_for_torch = cache(partial(load_one_step, replace(spec, engine="torch")))
+    else:
+        check_prompt_width(upscaler, spec)
+    if kind.is_large:
+        upscaler.planner = network.create_planner(upscaler.planner.bytes_per_pixel)  # type: ignore[attr-defined]
+    elif tuned := read_tuned(options.fast):
+        upscaler.planner.most_workers = tuned.workers
+    return upscaler
+
+
+def check_options(spec: LoadSpec) -> None:
+    bundle, name = spec.bundle, spec.bundle.config.name
+    if spec.options.fast and bundle.kind.is_large:
         raise CheckpointError(
             f"{bundle.path}: the model {name} restores in its UNet alone, without which --fast "
             "runs; leave it out, or use --model lite"
         )
-    if options.tiny_decoder is not None and not kind.is_large:
+    if spec.options.tiny_decoder is not None and not bundle.kind.is_large:
         raise CheckpointError(f"{bundle.path}: {name} has a small decoder of its own; leave out --tiny-decoder")
     verify_bundle(bundle)
-    stored = dtype if spec.engine == "torch" else torch.float32  # the other engines take that, and round by themselves
-    prompts = Prompts(bundle, device, stored, report)
+
+
+def load_prompts(spec: LoadSpec) -> dict[str, Any]:
+    """Return the arguments of `OneStepUpscaler` that concern text. Raises CheckpointError."""
+    import torch
+
+    from image_core.prompts.embedding import Prompts
+    from image_core.prompts.prompter import load_prompter, negative_embedding
+
+    options = spec.options
+    prompts = Prompts(spec.bundle, torch.device(spec.device), getattr(torch, spec.dtype), spec.report)
     prompter = load_prompter(prompts, options)
     # beside a tagger the default prompt only stands for the shape of all embeddings
-    text = prompts(None if prompter else "" if options.prompt_mode == "none" else options.prompt)
+    embedding = prompts(None if prompter else "" if options.prompt_mode == "none" else options.prompt)
     negative = negative_embedding(prompts, options)
     if prompter is None:
         prompts.release()
-    other = stored if spec.autoencoder_dtype == spec.dtype else getattr(torch, spec.autoencoder_dtype)
-    generator = load_generator(bundle, device, stored, options.lora_scale, light, other, verify=False)
-    for embedding in (text, negative):
-        if embedding is not None and embedding.shape[-1] != (width := generator.unet.config.cross_attention_dim):
-            raise CheckpointError(f"{bundle.path}: its prompts are {embedding.shape[-1]} wide, its UNet reads {width}")
-    identity = spec.identity(weights_digest(bundle))
-    if folder := bundle.chosen_tiny_decoder(options.tiny_decoder):
-        use_tiny_decoder(generator, folder)
-        identity += f" {identify_tiny(folder)}"
-        report(f"decoder: the AutoencoderTiny in {folder}")
-    generator, kernel = run_by(spec.engine, generator, report)
-    if options.compile:
-        from image_core.backends.compiled import compile_networks
+    return {"embedding": embedding, "negative": negative, "prompter": prompter, "prompts": prompts}
 
-        compile_networks(generator, report)
-    build: Callable[..., OneStepUpscaler] = StableDiffusionUpscaler if kind.is_large else OneStepUpscaler
-    if bundle.is_cascade:  # the compact network computes in code values, which need float32
-        own = replace(spec, dtype="float32")
-        if bundle.restoration:
-            compact = CompactUpscaler(own)
-            build, kernel = partial(RestoringCascade, compact), compact.kernel if spec.int16 else kernel
-        else:
-            build = partial(CascadeUpscaler, CompactUpscaler(own).doubler)
-    upscaler = build(
-        generator,
-        text,
-        options,
-        bytes_per_pixel=BYTES_PER_PIXEL["tiny" if folder else kind.autoencoder] * dtype.itemsize // 4,
-        color_fix=bundle.config.color_fix,
-        identity=identity,
-        generative=kind.is_large,
-        prompter=prompter,
-        prompts=prompts,
-        negative=negative,
-        report=report,
-    )
-    upscaler.kernel, upscaler.spec = kernel, spec
-    if spec.engine == "vulkan" and (gpu := find_gpu()):
-        upscaler.planner.most_bytes = free_vram(gpu)
-    if not kind.is_large and (tuned := read_tuned(options.fast)) is not None:
-        upscaler.planner.most_workers = tuned.workers
-    return upscaler
+
+def check_prompt_width(upscaler: OneStepUpscaler, spec: LoadSpec) -> None:
+    width = upscaler.generator.unet.config.cross_attention_dim
+    for embedding in (upscaler.text, upscaler.negative):
+        if embedding is not None and embedding.shape[-1] != width:
+            raise CheckpointError(
+                f"{spec.bundle.path}: its prompts are {embedding.shape[-1]} wide, its UNet reads {width}"
+            )

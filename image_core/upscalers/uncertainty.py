@@ -9,23 +9,24 @@ What is drawn depends on the model.
 Both say how much the result depends on chance. Neither says that what all draws agree on is true.
 """
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
+from functools import partial
 from typing import Literal
 
 import numpy as np
 import torch
 from numpy.typing import NDArray
-from torch import Tensor
 from torch.nn import functional as F
 
-from image_core.autoencoder import LATENT_PX
 from image_core.device.memory import Workload
 from image_core.generator import Unsure
-from image_core.images import ImageArray, factor_between, peak, resize_bicubic, scaled_size, to_tensor, values_to_tensor
-from image_core.local_strength.degradation import strength_map
+from image_core.images import LATENT_PX, ImageArray, Values, pad_to_latent, peak, scaled_size, to_tensor
+from image_core.kernel.resampling import resample_bicubic
 from image_core.options import Draws
-from image_core.upscalers.interface import Size, Upscaler
+from image_core.upscalers.arrays import upsample
+from image_core.upscalers.interface import Batch, Request, Size, Upscaler
 from image_core.upscalers.one_step import OneStepUpscaler
+from image_core.upscalers.restored import RestoredUpscaler, find_one_step
 
 NOISE_BLOCK_PX = 8
 FLAT_SHARE = 0.1
@@ -56,69 +57,51 @@ class Spread:
         return f"spread over draws {what}: median {middle:.2f}, 99 % below {high:.2f} (8-bit code values)"
 
 
-def spread(
-    upscaler: Upscaler,
-    image: ImageArray,
-    draws: Draws,
-    size: Size | None = None,
-    embedding: Tensor | None = None,
-    start: ImageArray | None = None,
-) -> Spread:
-    """Run the model once for each draw. image: (H, W, 3) as it came. The same seed gives the same map.
+def measure_spread(upscaler: Upscaler, request: Request, draws: Draws, size: Size | None = None) -> Spread:
+    """Run the model once for each draw. The same seed gives the same map. Raises OutOfMemoryError.
 
-    size: of the output, instead of the upscaler's scale. embedding: (1, L, D), where the upscaler is not to choose.
-    start: what the model starts from in place of the upsampled image. Raises OutOfMemoryError.
+    size: of the output, instead of the upscaler's scale.
     """
-    upscaler = OneStepUpscaler.of(upscaler, "--uncertainty")
-    size = size or scaled_size(image.shape[0], image.shape[1], upscaler.options.scale)
-    upsampled = resize_bicubic(upscaler.start_image(image, size) if start is None else start, *size)
-    embedding = upscaler.embedding_for(to_tensor([upsampled])) if embedding is None else embedding
-    unsure = isinstance(upscaler.generator.autoencoder, Unsure)
-    sigma = None if unsure else noise_level(image)
-    source = torch.Generator().manual_seed(draws.seed)
-    mean = squares = torch.zeros(())
+    size = size or scaled_size(len(request.image), request.image.shape[1], upscaler.options.scale)
+    upscaler = upscaler.require_latent("--uncertainty")
+    if isinstance(upscaler, RestoredUpscaler):
+        request = upscaler.make_model_request(upscaler.restore(request, size)[1], size)
+    model = find_one_step(upscaler, "--uncertainty")
+    start = upsample(request.image if request.start is None else request.start, size)
+    request = replace(request, embedding=model.choose_embedding([request], [start]))
+    is_variational = model.load_for_torch is None and isinstance(model.generator.autoencoder, Unsure)
+    sigma, source = None if is_variational else estimate_noise(request.image), torch.Generator().manual_seed(draws.seed)
+    mean = squares = np.zeros((), np.float32)
     for number in range(1, draws.count + 1):
-        result = one_draw(upscaler, image, upsampled, embedding, sigma, source)
+        result = model.scheduler.run(
+            partial(run_draw, model, request, *draw_noise(model, request, start, sigma, source)), size
+        )
         before = result - mean
         mean = mean + before / number
         squares = squares + before * (result - mean)
-    variance = (squares / (draws.count - 1)).mean(1)[0]
-    return Spread((variance.sqrt() * 127.5).numpy(), "posterior" if unsure else "noise", sigma)
+    deviation = np.sqrt((squares / (draws.count - 1)).mean(2)) * np.float32(127.5)
+    return Spread(deviation, "posterior" if is_variational else "noise", sigma)
 
 
-def one_draw(
-    upscaler: OneStepUpscaler,
-    image: ImageArray,
-    upsampled: ImageArray,
-    embedding: Tensor,
-    sigma: float | None,
-    source: torch.Generator,
-) -> Tensor:
-    """Return a result before it is rounded, (1, 3, H, W) in [-1, 1], on the CPU."""
-    white, size = peak(image), (upsampled.shape[0], upsampled.shape[1])
+def draw_noise(
+    model: OneStepUpscaler, request: Request, start: Values, sigma: float | None, source: torch.Generator
+) -> tuple[Values, torch.Tensor | None]:
+    """Return the start of one draw, and the noise for the posterior. sigma: of the noise for the input instead."""
     if sigma is None:
-        guide = to_tensor([upsampled])
-        cells = tuple(side // LATENT_PX for side in upscaler.padded(guide).shape[-2:])
-        channels = upscaler.generator.unet.config.in_channels
-        drawn: Tensor | None = torch.randn((1, channels, *cells), generator=source)
-    else:
-        # the noise is upsampled as the image is
-        noise = torch.randn(image.shape, generator=source).numpy() * (sigma * white / 255)
-        values = upsampled.astype(np.float32) + resize_bicubic(noise.astype(np.float32), *size)
-        guide, drawn = values_to_tensor(values, white), None
-
-    @torch.inference_mode()
-    def work(load: Workload) -> Tensor:
-        padded = upscaler.padded(upscaler.start_of([image], guide))
-        share = strength_map([image], size, upscaler.options)
-        result = upscaler.generated(padded, embedding, load, share, drawn)
-        mask, kept = upscaler.mask_for([image], size), upscaler.share_at(factor_between(image.shape, size))
-        return upscaler.finished(result, padded, size, mask, reference=guide, share=kept).float().clamp(-1, 1).cpu()
-
-    return upscaler.scheduler.run(work, size)
+        cells = (side // LATENT_PX for side in pad_to_latent(start).shape[:2])
+        return start, torch.randn((1, model.generator.unet.config.in_channels, *cells), generator=source)
+    noise = torch.randn(request.image.shape, generator=source).numpy()
+    return start + resample_bicubic(noise, (len(start), start.shape[1]), sigma / 127.5), None
 
 
-def noise_level(image: ImageArray) -> float:
+def run_draw(
+    model: OneStepUpscaler, request: Request, start: Values, noise: torch.Tensor | None, workload: Workload
+) -> Values:
+    step = model.prepare_step(Batch([request], (len(start), start.shape[1]), workload), [start])
+    return model.finish(request, start, model.network.generate(replace(step, noise=noise))[0]).clip(-1, 1)
+
+
+def estimate_noise(image: ImageArray) -> float:
     """Estimate the standard deviation of an image's noise in 8-bit code values, at least that of rounding to its depth.
 
     The filter of Immerkaer (1996, "Fast noise variance estimation"), which no plane and no straight ramp passes, where

@@ -24,9 +24,6 @@ OPTIONS_IN_0_2_0 = frozenset({
 })  # fmt: skip
 """What that release recorded; it never grows. A later option states the former behaviour in its field, as `before`."""
 
-COMPUTED_BEFORE: Mapping[str, Any] = {"spares_print": False, "light_unet": False}
-"""The parts of a computation that a resumed job keeps, as they were before they were recorded."""
-
 OPTIONS_OF_0_2_0 = {"libx264": {"threads": "8"}}
 """What that release passed to an encoder unasked, besides the CRF and the encoder's own parameter string."""
 
@@ -34,7 +31,7 @@ FORMER_CRF = {"libx264": 16, "libx265": 18, "libsvtav1": 20, "libvpx-vp9": 20}
 """The default CRF up to 0.3.0, by codec."""
 
 
-def defaulted(settings: Mapping[str, Any], defaults: Mapping[str, Any]) -> list[str]:
+def guess_defaulted(settings: Mapping[str, Any], defaults: Mapping[str, Any]) -> list[str]:
     """Guess from the values which settings and encoder options the user left at their defaults."""
     names = [name for name, value in (*defaults.items(), *FORMER_DEFAULTS.items()) if (name, value) in settings.items()]
     crf = f"{FORMER_CRF.get(settings['codec'], '')}"

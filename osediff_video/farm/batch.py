@@ -8,11 +8,11 @@ from typing import TYPE_CHECKING
 from image_core.device.installation import import_complaint
 from image_core.device.processor import cores
 from image_core.errors import OseDiffError, OutputError
-from osediff_video.awake import staying_awake
 from osediff_video.farm.driver import Driver, Tell
 from osediff_video.farm.options import CORES_EACH, FarmOptions
 from osediff_video.farm.video_job import plan_video_job
 from osediff_video.farm.worker import ModelChoice
+from osediff_video.job.awake import staying_awake
 from osediff_video.options import Order
 from osediff_video.plan import deciding_factor
 

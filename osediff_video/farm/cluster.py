@@ -20,8 +20,8 @@ import ray
 from ray.exceptions import RayActorError, RayError, RayTaskError
 from ray.util.scheduling_strategies import NodeAffinitySchedulingStrategy
 
-from image_core.backends.silence import silence
 from image_core.bundle.write import save_config
+from image_core.device.silence import silence
 from image_core.errors import OutputError
 from image_core.models.catalogue import EMBEDDED, find_model, pinned_name
 from image_core.storage.files import sha256

@@ -5,7 +5,7 @@ from dataclasses import replace
 from pathlib import Path
 
 from image_core.errors import OutputError
-from osediff_video.awake import staying_awake
+from osediff_video.job.awake import staying_awake
 from osediff_video.job.begin import as_released
 from osediff_video.job.finalize import count
 from osediff_video.job.first_pass import read_first_pass

@@ -7,16 +7,16 @@ from pathlib import Path
 from image_core.controls import Controls
 from image_core.errors import OutputError
 from image_core.upscalers.interface import Upscaler
-from osediff_video.chain import pipeline_for
+from osediff_video.chain import build_pipeline
 from osediff_video.job.begin import as_released
 from osediff_video.job.first_pass import FirstPass, write_first_pass
 from osediff_video.job.folder import Job
-from osediff_video.job.manifest import manifest_of
+from osediff_video.job.manifest import build_manifest
 from osediff_video.job.other_container import take_over
-from osediff_video.job.resume import model_for, running_job
+from osediff_video.job.resume import choose_job_model, running_job
 from osediff_video.options import Order
-from osediff_video.pipeline import Pipeline
 from osediff_video.plan import VideoPlan, plan_video
+from osediff_video.runner.pipeline import Pipeline
 from osediff_video.sources.bookmarks import Bookmarks
 from osediff_video.suffixes import PIPE
 
@@ -57,8 +57,8 @@ def plan_job(
     if PIPE in (plan.path, plan.target):
         raise OutputError("segments made by several processes need a file as input and as output, not a pipe")
     planned(plan)
-    upscaler = model_for(plan, upscaler)
-    manifest = manifest_of(plan, upscaler)
+    upscaler = choose_job_model(plan, upscaler)
+    manifest = build_manifest(plan, upscaler)
     if not plan.restart:
         take_over(plan.target, plan.sources, manifest, upgraded=False)
     with (
@@ -67,7 +67,7 @@ def plan_job(
     ):
         order = replace(order, source=order.source.absolute(), target=plan.target, encoding=plan.encoding)
         if job.first_pass is None:
-            first_pass = run_first_pass(pipeline_for(plan, upscaler, job), order)
+            first_pass = run_first_pass(build_pipeline(plan, upscaler, job), order)
             job.begin()
             write_first_pass(job.folder, first_pass)
             job.first_pass = first_pass

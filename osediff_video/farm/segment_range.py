@@ -6,12 +6,12 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from image_core.upscalers.interface import Upscaler
-from osediff_video.awake import staying_awake
+from osediff_video.job.awake import staying_awake
 from osediff_video.job.begin import as_released
 from osediff_video.job.finalize import count
 from osediff_video.job.folder import Job
-from osediff_video.job.manifest import manifest_of
-from osediff_video.job.resume import model_for, running_job
+from osediff_video.job.manifest import build_manifest
+from osediff_video.job.resume import choose_job_model, running_job
 from osediff_video.options import Order
 from osediff_video.plan import VideoPlan, plan_video
 from osediff_video.run import Progress, make_segments
@@ -56,9 +56,9 @@ def make_planned(
     progress: Callable[[Progress], None] = lambda _: None,
 ) -> SegmentRange:
     """Make segments as `make_range` does. Raises as `upscale_video`."""
-    started, upscaler = time.monotonic(), model_for(plan, upscaler)
+    started, upscaler = time.monotonic(), choose_job_model(plan, upscaler)
     with (
-        Job(plan.target, plan.sources, manifest_of(plan, upscaler), indices=segments, mixed=mixed) as job,
+        Job(plan.target, plan.sources, build_manifest(plan, upscaler), indices=segments, mixed=mixed) as job,
         running_job(plan, upscaler, job) as (plan, upscaler),
     ):
         assert job.first_pass is not None

@@ -28,8 +28,8 @@ from osediff_video.farm.planning import plan_job
 from osediff_video.farm.segment_range import make_planned
 from osediff_video.farm.shipping import Shelf
 from osediff_video.job.folder import job_folder
-from osediff_video.job.manifest import Manifest, computation_of, manifest_of
-from osediff_video.job.resume import backend_changes, model_for
+from osediff_video.job.manifest import Manifest, build_manifest, describe_computation
+from osediff_video.job.resume import backend_changes, choose_job_model
 from osediff_video.media.writing.segment import segment_file
 from osediff_video.options import Order
 from osediff_video.plan import VideoPlan, plan_video
@@ -127,7 +127,7 @@ class Worker:
         model = self.upscaler.for_factor(self.choice.factor or self.choice.options.scale)
         if self.choice.cores and "torch" in sys.modules:
             sys.modules["torch"].set_num_threads(self.choice.cores)
-        facts = computation_of(model, model.uses_torch)
+        facts = describe_computation(model, model.uses_torch)
         return {**facts, "model": model.identity, "pid": os.getpid(), "said": self.said}
 
     def loaded(self, how: dict[str, Any]) -> Any:
@@ -138,14 +138,14 @@ class Worker:
     def upscaler_for(self, task: Task) -> Any:
         """Return the model as it computed what there is of a video. Raises OseDiffError."""
         plan = self.plan(task)
-        how = backend_changes(task.recorded, model_for(plan, self.upscaler, before=task.recorded), self.asked)
+        how = backend_changes(task.recorded, choose_job_model(plan, self.upscaler, before=task.recorded), self.asked)
         if how and str(how) not in self.others:
             self.others[str(how)] = self.loaded(how)
-        return model_for(plan, self.others[str(how)] if how else self.upscaler, before=task.recorded)
+        return choose_job_model(plan, self.others[str(how)] if how else self.upscaler, before=task.recorded)
 
     def manifest(self, task: Task) -> Manifest:
         """Return what decides the result. Raises OseDiffError."""
-        return manifest_of(self.plan(task), self.upscaler_for(task))
+        return build_manifest(self.plan(task), self.upscaler_for(task))
 
     def plan(self, task: Task) -> VideoPlan:
         """Return the plan of a video, made once for all its segments. Raises OseDiffError."""

@@ -9,7 +9,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from image_core.plane_fixes import TONE_BLOCK_PX
+from image_core.color import TONE_BLOCK_PX
 from image_core.upscalers.interface import Size, Upscaler
 from osediff_video.types import ImageArray
 
@@ -21,7 +21,7 @@ def upscale_in_parts(upscaler: Upscaler, image: ImageArray, size: Size) -> Image
     """Return what the model makes of an image. size: height and width of the result. Raises what the model raises."""
     if size[0] * size[1] <= LARGE_PX or upscaler.prompter is not None or upscaler.color_fix == "adain":
         return upscaler([image], size)[0]
-    parts = list(parts_of(image.shape[0], size, upscaler.options.tile_overlap_px))
+    parts = list(split_rows(image.shape[0], size, upscaler.options.tile_overlap_px))
     result: NDArray[Any] = np.empty((*size, 3), image.dtype)
     made, own = 0, copy.copy(upscaler)  # other threads may use the given one, whose progress stays theirs
 
@@ -32,13 +32,13 @@ def upscale_in_parts(upscaler: Upscaler, image: ImageArray, size: Size) -> Image
         own.progress = partial(report, number)
         part = own([image[source]], (target.stop - target.start, size[1]))[0]
         shared = max(0, made - target.start)
-        result[target.start : made] = mixed(result[target.start : made], part[:shared])
+        result[target.start : made] = blend_parts(result[target.start : made], part[:shared])
         result[target.start + shared : target.stop] = part[shared:]
         made = target.stop
     return result
 
 
-def parts_of(rows: int, size: Size, overlap: int) -> Iterator[tuple[slice, slice]]:
+def split_rows(rows: int, size: Size, overlap: int) -> Iterator[tuple[slice, slice]]:
     """Yield rows of an image and those of its result that show the same.
 
     Parts begin where both have a whole pixel, and a block whose tones may be kept begins, as do the model's latents.
@@ -57,7 +57,7 @@ def parts_of(rows: int, size: Size, overlap: int) -> Iterator[tuple[slice, slice
         yield source, slice(first * target_px, min(last * target_px, size[0]))
 
 
-def mixed(above: NDArray[Any], below: NDArray[Any]) -> NDArray[Any]:
+def blend_parts(above: NDArray[Any], below: NDArray[Any]) -> NDArray[Any]:
     """Pass from one part to the next, in a line over the middle half of the rows that both have: edges know least."""
     weight = np.linspace(-0.5, 1.5, len(above), dtype=np.float32).clip(0, 1)[:, None, None]
     return np.rint(above * (1 - weight) + below * weight).astype(above.dtype)

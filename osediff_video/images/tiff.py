@@ -34,7 +34,7 @@ def encode(
     if len(strip) > LARGEST_BYTES:
         raise ValueError("a TIFF ends at 4 GB; write .png")
     tags: Any = ImageFileDirectory_v2(prefix=b"II")
-    for tag, value in described(exif).items():
+    for tag, value in read_exif_ifds(exif).items():
         tags[tag] = value
     tags[256], tags[257], tags[258] = width, height, (pixels.itemsize * 8,) * channels
     tags[259], tags[317] = DEFLATE, HORIZONTAL_DIFFERENCE
@@ -58,7 +58,7 @@ def differences(pixels: NDArray[Any]) -> NDArray[Any]:
     return result
 
 
-def described(exif: bytes | None) -> dict[int, Any]:
+def read_exif_ifds(exif: bytes | None) -> dict[int, Any]:
     """Return the tags of an EXIF block that describe the image: those of its own and of the folders in it."""
     if not exif:
         return {}

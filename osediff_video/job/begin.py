@@ -1,17 +1,20 @@
 """Start every run: refuse what cannot work, and plan the rest, before a model is loaded."""
 
 from dataclasses import replace
+from pathlib import Path
 
 from image_core.storage.sealed import read_sealed
-from osediff_video.compat.deinterlace import BY_FIELDMATCH, resumed_auto
+from osediff_video.compat.deinterlace import read_decision, translate_auto
 from osediff_video.compat.first_release import read_manifest
 from osediff_video.job.finished import Finished, find_finished
 from osediff_video.job.folder import MANIFEST
 from osediff_video.job.other_container import resumable_folder
+from osediff_video.media.probe import probe
 from osediff_video.media.writing.encoder_check import check_memory
-from osediff_video.options import FIRST_DETECTION, Order
+from osediff_video.options import Order
 from osediff_video.parsing import AUTO_ASPECT
 from osediff_video.plan import VideoPlan, plan_video
+from osediff_video.sources.animation import is_animation
 from osediff_video.suffixes import split_pattern
 from osediff_video.target import check_not_in_use, check_target, check_video_name
 
@@ -52,15 +55,20 @@ def as_released(order: Order, finished: Finished | None = None) -> Order:
         record = {"settings": {"deinterlace": "auto"} if isinstance(manifest, str) else manifest.settings}
     options = order.options
     if options.deinterlace == "auto":
-        options = replace(options, deinterlace=resumed_auto(record))
-    if record and "auto_size" not in record.get("settings", {}):  # of a release up to 0.4.0
-        deinterlace = BY_FIELDMATCH.get(options.deinterlace, options.deinterlace)
-        options = replace(options, deinterlace=deinterlace, auto_size=options.auto_size and not options.from_preset)
-    if record and "aspect" not in record.get("settings", {}) and options.from_preset and options.aspect == AUTO_ASPECT:
+        options = replace(options, deinterlace=translate_auto(record))
+    settings = record.get("settings", {})
+    options = replace(options, detection=settings.get("detection", 1)) if record else options
+    if options.deinterlace == "auto" and options.detection < 2 and "time_base" in settings and is_video(order.source):
+        options = replace(options, deinterlace=read_decision(settings, probe(order.source)))
+    if record and "auto_size" not in settings:  # of a release up to 0.4.0
+        options = replace(options, auto_size=options.auto_size and not options.from_preset)
+    if record and "aspect" not in settings and options.from_preset and options.aspect == AUTO_ASPECT:
         options = replace(options, aspect=None)  # up to 0.5.0 no preset assumed one
-    if record:
-        options = replace(options, detection=record.get("settings", {}).get("detection", FIRST_DETECTION))
     return replace(order, options=options)
+
+
+def is_video(source: Path) -> bool:
+    return source.is_file() and not is_animation(source)
 
 
 def find_earlier(order: Order) -> Finished | None:

@@ -13,7 +13,7 @@ from image_core.errors import OseDiffError
 from image_core.storage.sealed import read_sealed, write_sealed
 from osediff_video.compat.settings import former_fingerprints
 from osediff_video.job.identity import Identity, is_unchanged, stamp_of
-from osediff_video.job.manifest import BEFORE_IT_EXISTED, Manifest, weights_of
+from osediff_video.job.manifest import BEFORE_IT_EXISTED, Manifest, extract_weights
 from osediff_video.media.probe import probe
 from osediff_video.plan import VideoPlan
 
@@ -49,7 +49,7 @@ class Finished:
 
 def in_any_precision(*models: str) -> bool:
     """Return whether the identities of models differ by their precision alone."""
-    return len({re.sub(r" b?float\d+", "", weights_of(model)) for model in models}) == 1
+    return len({re.sub(r" b?float\d+", "", extract_weights(model)) for model in models}) == 1
 
 
 def encoded_as(plan: VideoPlan) -> dict[str, object]:

@@ -184,7 +184,7 @@ class Job:
             self.notes = [] if self.mixed else record.manifest.upgrades(wanted)
             if is_upgraded:
                 self.notes.append(
-                    f"osediff-video {record.program} began this job: its frames are kept, and the rest may look different"
+                    f"osediff-video {record.program} began this job: its frames are kept, the rest may look different"
                 )
             return
         remedy = "Run the first command again to finish it"

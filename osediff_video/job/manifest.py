@@ -9,19 +9,19 @@ from itertools import filterfalse
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from image_core.compat.jobs import former_identity, later_features, replaces, without_openvino
+from image_core.compat.jobs import former_identity, replaces, without_openvino
 from image_core.errors import OutputError
 from image_core.options import UpscaleOptions
 from image_core.storage.files import sha256
 from osediff_video.compat.deinterlace import RECORDED
 from osediff_video.compat.presets import RELEASED_PRESETS
-from osediff_video.compat.settings import COMPUTED_BEFORE, OPTIONS_IN_0_2_0
+from osediff_video.compat.settings import OPTIONS_IN_0_2_0
 from osediff_video.encoding import Encoding
 from osediff_video.job.encoder_pace import encoder_for_device
 from osediff_video.job.preset import bundled_preset
 from osediff_video.options import VideoOptions, option_specs
 from osediff_video.plan import VideoPlan
-from osediff_video.shots.overrides import detail_every, fuses
+from osediff_video.shots.overrides import choose_detail_every, is_multi_frame
 from osediff_video.stage import Stage
 
 if TYPE_CHECKING:
@@ -37,10 +37,10 @@ BEFORE_IT_EXISTED: dict[str, Any] = {"from_preset": None} | {
 }
 """Settings added since 0.2.0, each with the value that gives the former behaviour; also new ones of `EncoderPlan`."""
 
-TAKEN_OVER = {"threads", "workload", *COMPUTED_BEFORE}
+TAKEN_OVER = {"threads", "workload"}
 """Parts of a computation that a resumed job can have as they were."""
 
-VERSIONS = {"torch", "opencv", "av", "kernel", "fusion", "moving"}
+VERSIONS = {"torch", "opencv", "av", "kernel"}
 """Parts of a computation that an upgrade changes. A job goes on with others, which is said; new ones go in here too."""
 
 ASKED = ("codec", "pix_fmt", "frames", "bitrate")
@@ -92,7 +92,7 @@ class Manifest:
             if name in DERIVED:
                 is_left = name in now.usual
             if name == "model":
-                is_same = weights_of(str(old)) in (weights_of(str(new)), weights_of(now.former_model))
+                is_same = extract_weights(str(old)) in (extract_weights(str(new)), extract_weights(now.former_model))
                 is_left = is_same or self.has_replaced_weights(now)
             if old != new and not is_left:
                 changed.append((name, old, new))
@@ -133,7 +133,7 @@ class Manifest:
         return replaces(new, old) and replaces(now.former_model or new, old)
 
     def has_older_kernel(self, now: "Manifest") -> bool:
-        """Return whether the kernel was upgraded since. In an updated checkout the package's version may not show it."""
+        """Return whether the kernel was upgraded. In an updated checkout, the package's version may not show it."""
         old, new = (str(manifest.computation.get("kernel")).partition(" ")[0] for manifest in (self, now))
         return old.isdecimal() and new.isdecimal() and int(old) < int(new)
 
@@ -169,7 +169,7 @@ class Manifest:
 
     def completed(self, now: "Manifest") -> "Manifest":
         """Return it with what was not recorded yet when it was written."""
-        return replace(self, computation={**now.computation, **COMPUTED_BEFORE, **self.computation})
+        return replace(self, computation={**now.computation, **self.computation})
 
 
 def differences(before: Mapping[str, Any], now: Mapping[str, Any], free: set[str]) -> list[str]:
@@ -198,12 +198,12 @@ def value_before(name: str) -> Any:
     return BEFORE_IT_EXISTED.get(name, DEFAULTS.get(name))
 
 
-def weights_of(model: str) -> str:
+def extract_weights(model: str) -> str:
     """Return what tells models apart in `Upscaler.identity`, without their names and the version of an engine."""
     return re.sub(r"^.*? (?=[0-9a-f]{16} )|(?<=[a-z\d]) \d+(\.\d+)+$", "", without_openvino(model))
 
 
-def manifest_of(plan: VideoPlan, upscaler: "Upscaler") -> Manifest:
+def build_manifest(plan: VideoPlan, upscaler: "Upscaler") -> Manifest:
     """Return what decides the result of `plan`. Raises OutputError for a file of settings that cannot be read."""
     images, video = asdict(upscaler.options), asdict(plan.options)
     encoder = asdict(encoder_for_device(plan, upscaler.device_type))
@@ -215,22 +215,21 @@ def manifest_of(plan: VideoPlan, upscaler: "Upscaler") -> Manifest:
             except OSError as error:
                 raise OutputError(f"{values[name]}: cannot be read ({error})") from error
     values["deinterlace"] = RECORDED.get(values["deinterlace"], values["deinterlace"])
-    values["fuse"] = fuses(plan.options, upscaler)  # whatever another machine would choose
-    values["detail_every"] = detail_every(plan.options, upscaler)
+    values["fuse"] = is_multi_frame(plan.options, upscaler)  # whatever another machine would choose
+    values["detail_every"] = choose_detail_every(plan.options, upscaler)
     values["from_preset"] = bundled_preset(plan.options.from_preset)
     stages = list(filter(None, (*plan.stages, plan.interpolation)))
     values |= {"stages": [stage_record(stage) for stage in stages]} if stages else {}
     decisive = {name: value for name, value in values.items() if name not in UNDECISIVE}
     settings = json.loads(json.dumps(decisive, default=str))
     computation = {
-        **computation_of(upscaler, upscaler.uses_torch or plan.options.needs_torch),
+        **describe_computation(upscaler, upscaler.uses_torch or plan.options.needs_torch),
         "threads": upscaler.scheduler.layout_for(*plan.upscaled_size).threads,
         "workload": asdict(upscaler.scheduler.workload_for(*plan.upscaled_size)),
-        **later_features(upscaler),
     }
     usual = [name for name, value in settings.items() if name in DEFAULTS and value == DEFAULTS[name]]
     usual += [name for name in ("fuse", "detail_every") if getattr(plan.options, name) is None]
-    usual += unasked(plan.encoding, plan.encoder.options)
+    usual += list_encoder_defaults(plan.encoding, plan.encoder.options)
     # the source's own colour tags are no choice: read otherwise, they would change the colours in mid-video
     usual += [name for name in DERIVED if name != "color" or plan.encoder.color != plan.info.color]
     return Manifest(settings, computation, tuple(usual), former_identity(upscaler))
@@ -244,7 +243,7 @@ def stage_record(stage: Stage) -> list[Any]:
         raise OutputError(f"the weights of the stage {stage.name} cannot be read ({error})") from error
 
 
-def unasked(encoding: Encoding, options: Iterable[tuple[str, str]]) -> list[str]:
+def list_encoder_defaults(encoding: Encoding, options: Iterable[tuple[str, str]]) -> list[str]:
     """Return which settings of the encoder the user left to the program."""
     asked = {"crf": encoding.crf, "preset": encoding.preset, "b": encoding.bitrate, **encoding.options}
     chosen = [f"option {name}" for name, _ in options if asked.get(name) is None]
@@ -252,7 +251,7 @@ def unasked(encoding: Encoding, options: Iterable[tuple[str, str]]) -> list[str]
     return chosen + [name for name in ASKED if getattr(encoding, name) is None]
 
 
-def computation_of(upscaler: "Upscaler", with_torch: bool = True) -> dict[str, str]:
+def describe_computation(upscaler: "Upscaler", with_torch: bool = True) -> dict[str, str]:
     """Return what of a machine decides how sums are rounded, motion is found and images are encoded."""
     import av
     import cv2
@@ -262,8 +261,5 @@ def computation_of(upscaler: "Upscaler", with_torch: bool = True) -> dict[str, s
         return facts | {"architecture": "arm" if platform.machine().lower() in ("arm64", "aarch64") else "x86"}
     import torch
 
-    from osediff_video.temporal import moving
-    from osediff_video.temporal.fusion import VERSION
-
     capability = torch.backends.cpu.get_cpu_capability()
-    return facts | {"torch": torch.__version__, "fusion": VERSION, "moving": moving.way(), "processor": capability}
+    return facts | {"torch": torch.__version__, "processor": capability}

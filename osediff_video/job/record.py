@@ -8,7 +8,7 @@ from pathlib import Path
 from image_core.errors import OutputError
 from image_core.storage.sealed import read_sealed, write_sealed
 from osediff_video.compat.first_release import is_same_source, read_manifest
-from osediff_video.compat.settings import PROGRAMS, defaulted
+from osediff_video.compat.settings import PROGRAMS, guess_defaulted
 from osediff_video.job.identity import Identity, files_of, identify
 from osediff_video.job.manifest import ASKED, DEFAULTS, Manifest
 
@@ -51,7 +51,7 @@ def read_record(path: Path, sources: Sequence[Path]) -> Record | None:
             source = identify(sources) if is_same_source(known, sources[0], files_of(sources[:1])) else Identity("", "")
         else:
             source = Identity(**known)
-        usual = tuple(values["usual"].split(", ")) if number > 3 else (*defaulted(settings, DEFAULTS), *ASKED)
+        usual = tuple(values["usual"].split(", ")) if number > 3 else (*guess_defaulted(settings, DEFAULTS), *ASKED)
         program = values["program"] if number > 3 else PROGRAMS[number]
         return Record(source, Manifest(settings, values.get("computation", {}), usual), program, number)
     except (KeyError, TypeError, ValueError, AttributeError):

@@ -9,9 +9,8 @@ from fractions import Fraction
 from pathlib import Path
 from typing import Any
 
-from image_core.backends.kernel.choice import NO_KERNEL
-from image_core.compat.jobs import as_recorded
 from image_core.device.memory import Workload
+from image_core.kernel.choice import NO_KERNEL
 from image_core.kinds import CONTROLS
 from image_core.models.choice import is_partner
 from image_core.options import UpscaleOptions
@@ -43,7 +42,7 @@ def running_job(plan: VideoPlan, upscaler: Upscaler, job: Job) -> Iterator[tuple
         plan = replace(with_job_encoder(plan, manifest), options=replace(plan.options, **video))
         upscaler = upscaler.with_options(replace(upscaler.options, **images)) if images else upscaler
         upscaler.scheduler.use_workload(*plan.upscaled_size, Workload(**computation["workload"]))
-        yield plan, as_recorded(upscaler, computation)
+        yield plan, upscaler
 
 
 def with_job_encoder(plan: VideoPlan, manifest: Manifest) -> VideoPlan:
@@ -93,18 +92,18 @@ def resumed_backend(order: Order, upscaler: Upscaler, asked: Mapping[str, str]) 
 
 
 def recorded_model(upscaler: Upscaler, before: Mapping[str, str]) -> Upscaler:
-    """Return the model that an automatic name stood for in earlier work. before: as `recorded` returns it."""
+    """Return the model that an automatic name stood for in earlier work. before: from `read_recorded_model`."""
     return upscaler.for_factor(1.0 if is_partner(before["model"]) else math.inf)
 
 
 def recorded_backend(order: Order) -> dict[str, str]:
-    """Return what `recorded` does of the work that an order goes on with."""
+    """Return what `read_recorded_model` does of the work that an order goes on with."""
     if order.restart or order.source == PIPE:
         return {}
-    return recorded(split_pattern(order.target)[0], find_earlier(order))
+    return read_recorded_model(split_pattern(order.target)[0], find_earlier(order))
 
 
-def recorded(target: Path, finished: Finished | None) -> dict[str, str]:
+def read_recorded_model(target: Path, finished: Finished | None) -> dict[str, str]:
     """Return the model, device, kernel, precision and engine of earlier work for a target; nothing without any.
 
     The first releases recorded less: then the model is an empty name.
@@ -122,17 +121,17 @@ def recorded(target: Path, finished: Finished | None) -> dict[str, str]:
     return {"model": model.partition(" ")[0], "device": device, "kernel": kernel, **backend_in(model)}
 
 
-def model_for(
+def choose_job_model(
     plan: VideoPlan, upscaler: Upscaler, finished: Finished | None = None, before: Mapping[str, str] | None = None
 ) -> Upscaler:
     """Return the model that an automatic name stands for with this video; earlier work keeps the one it began with.
 
-    before: what `recorded` returns, where that work lies on another machine.
+    before: what `read_recorded_model` returns, where that work lies on another machine.
     """
     if not upscaler.is_automatic:
         return upscaler
     if before is None:
-        before = {} if plan.restart or PIPE in (plan.path, plan.target) else recorded(plan.target, finished)
+        before = {} if plan.restart or PIPE in (plan.path, plan.target) else read_recorded_model(plan.target, finished)
     return recorded_model(upscaler, before) if before else upscaler.for_factor(deciding_factor(plan))
 
 

@@ -121,7 +121,7 @@ def level_differences(
             zip(times, VideoSource(result, start_s=start_s).frames(), strict=False),
             (number in SAMPLED for number in range(len(times))),
         )
-        if phrase := place_difference(source, source_frames(source, position, times), list(shown), segment, encoder):
+        if phrase := compare_cell_means(source, source_frames(source, position, times), list(shown), segment, encoder):
             yield f"{phrase} at {float(source.info.since_start(times[0])):.2f} s"
             return
 
@@ -134,7 +134,7 @@ def source_frames(source: Source, position: int, times: Sequence[int]) -> Iterat
     return VideoSource(source.info, start_s=start_s - reach_s(source), end_s=end_s + reach_s(source)).frames()
 
 
-def place_difference(
+def compare_cell_means(
     source: Source, before: Iterator[Frame], after: list[tuple[int, Frame]], segment: Segment, encoder: EncoderPlan
 ) -> str | None:
     """Return how most of the frames `after` leave the range of the source's frames and fields near their times."""

@@ -64,7 +64,7 @@ class Deinterlacer:
         for stretch in stretches(frames, self.first, CONTEXT_FRAMES if self.repeats else REACH):
             moments = (self.moment(stretch, number, usual) for number in stretch)
             for group in self.cycles(stretch, moments, info) if self.repeats else ([one] for one in moments):
-                yield from timed(group, usual)
+                yield from spread_times(group, usual)
 
     def moment(self, stretch: Stretch, number: int, usual: int) -> Moment:
         """Return the progressive frames of one frame. usual: how long that is shown."""
@@ -124,12 +124,12 @@ def stretches(frames: Iterator[Timed], first: str, reach: int, strict: bool = Fa
         yield Stretch(run, first, reach, strict)
 
 
-def without_combs(frames: Iterator[Timed], found: Callable[[int | None], None], strict: bool = True) -> Iterator[Timed]:
+def without_combs(frames: Iterator[Timed], found: Callable[[int | None], None]) -> Iterator[Timed]:
     """Yield the frames of a progressive video, with interlaced sections and regions deinterlaced at single rate.
 
-    found: called with the time of each frame that is changed. strict: as in `Stretch`.
+    found: called with the time of each frame that is changed.
     """
-    for stretch in stretches(frames, "auto", REACH, strict):
+    for stretch in stretches(frames, "auto", REACH, strict=True):
         for number in stretch:
             image = frame = stretch.frames[number]
             if not frame.format.has_palette and stretch.evidence.is_in_combed_section(number):
@@ -141,7 +141,7 @@ def without_combs(frames: Iterator[Timed], found: Callable[[int | None], None], 
             yield image, stretch.times[number]
 
 
-def timed(stretch: list[Moment], usual: int) -> Iterator[Timed]:
+def spread_times(stretch: list[Moment], usual: int) -> Iterator[Timed]:
     """Yield images spread evenly over the time of their frames, the first one with the captions of all."""
     images = [image for moment in stretch for image in moment.images]
     begin, end, longest = stretch[0].begin, stretch[-1].end, 2 * usual * len(stretch)

@@ -3,8 +3,9 @@
 import cv2
 import numpy as np
 
+from osediff_video.flow.estimate import Estimator
+from osediff_video.flow.warp import Flow, warp
 from osediff_video.metrics.image import Scorers, image_scores, mean_scores
-from osediff_video.temporal.flow import DIS_LEAST_SIDE_PX, Estimator, Flow, warp
 from osediff_video.types import ImageArray
 
 VIDEO_DEFINITIONS = {
@@ -17,6 +18,7 @@ VIDEO_DEFINITIONS = {
     "flicker": "8-bit code values: mean change from frame to frame where the reference stands still",
 }
 
+DIS_LEAST_SIDE_PX = 16  # what the coarsest patch of the estimator needs
 MAWE_MOTION = 9.5
 STILL_LEVELS = 2
 """What a colour of the reference may change while it counts as standing still."""

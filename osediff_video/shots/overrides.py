@@ -1,33 +1,29 @@
 """Give each frame the model and the options of its scene, which a `--shots` file may override."""
 
-import copy
-from collections.abc import Callable
 from dataclasses import dataclass, replace
 from typing import Literal
 
 from image_core.errors import MediaError
 from image_core.upscalers.interface import Upscaler
+from image_core.upscalers.restored import get_first_stage
 from osediff_video.options import VideoOptions
 from osediff_video.shots.shot_list import ShotSettings
 from osediff_video.types import Frame
 
 
-def fuses(options: VideoOptions, upscaler: Upscaler) -> bool:
-    """Return whether multi-frame super-resolution is on.
-
-    By default it is for models whose decoder sees the upsampled input, such as lite, and for recurrent ones.
-    """
+def is_multi_frame(options: VideoOptions, upscaler: Upscaler) -> bool:
+    """Return `--fuse`: whether the compact network reads several frames. By default it does where a model has one."""
     if options.fuse is not None:
         return options.fuse
-    return options.temporal != "off" and not options.realtime and (upscaler.can_skip_unet or upscaler.is_recurrent)
+    return options.temporal != "off" and not options.realtime and get_first_stage(upscaler) is not None
 
 
-def detail_every(options: VideoOptions, upscaler: Upscaler) -> int | Literal["auto"]:
-    """Return `--detail-every`. Its default is 1 on a GPU, and with an option that needs the model on every frame."""
+def choose_detail_every(options: VideoOptions, upscaler: Upscaler) -> int | Literal["auto"]:
+    """Return `--detail-every`. Its default is 1 with an option that needs the model on every frame."""
     if options.detail_every is not None:
         return options.detail_every
-    suits = upscaler.carries_detail and upscaler.device_type == "cpu" and fuses(options, upscaler)
-    return "auto" if suits and options.can_carry_detail else 1
+    suits = upscaler.carries_detail and is_multi_frame(options, upscaler) and options.can_carry_detail
+    return "auto" if suits else 1
 
 
 @dataclass(frozen=True)
@@ -47,22 +43,16 @@ class SceneOverrides:
 
     def __init__(self, shots: tuple[ShotSettings, ...], options: VideoOptions, upscaler: Upscaler) -> None:
         self.usual = Settings(upscaler, options)
-        self.own = [self.of_shot(shot, options, upscaler) for shot in shots]
+        self.own = [self.apply_shot(shot, options, upscaler) for shot in shots]
 
     @staticmethod
-    def of_shot(shot: ShotSettings, options: VideoOptions, upscaler: Upscaler) -> Settings:
+    def apply_shot(shot: ShotSettings, options: VideoOptions, upscaler: Upscaler) -> Settings:
         try:
             model, video = upscaler.with_options(shot.images(upscaler.options)), shot.video(options)
         except ValueError as error:
             table = f"number {shot.number}" if shot.number else f"start {float(shot.start_s or 0):g} s"
             raise MediaError(f"--shots, {table}: {error}") from error
         return Settings(model, video)
-
-    def mapped(self, change: Callable[[Settings], Settings]) -> "SceneOverrides":
-        """Return the same scenes, each with changed settings."""
-        other = copy.copy(self)
-        other.usual, other.own = change(self.usual), [change(scene) for scene in self.own]
-        return other
 
     @property
     def smooths_color_stats(self) -> bool:

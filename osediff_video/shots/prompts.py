@@ -2,7 +2,7 @@
 
 from bisect import bisect_right
 from collections.abc import Iterable, Iterator
-from dataclasses import asdict, dataclass, replace
+from dataclasses import asdict, dataclass
 from functools import lru_cache
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -12,10 +12,11 @@ import numpy as np
 
 from image_core.images import resize_bicubic, to_tensor
 from image_core.storage.sealed import read_sealed, write_sealed
-from osediff_video.temporal.model_input import ModelInput
 from osediff_video.types import Frame, ImageArray
 
 if TYPE_CHECKING:
+    from torch import Tensor
+
     from image_core.prompts.prompter import Prompter
 
 FILE = "prompts.json"
@@ -59,29 +60,32 @@ def sharpness(image: ImageArray) -> float:
 def describe_shots(frames: Iterable[Frame], prompter: "Prompter", height: int, width: int) -> list[ShotPrompt]:
     """Describe every shot by its sharpest frame, upsampled as the model will see it."""
     return [
-        ShotPrompt(first, sharpest, prompt_for(image, prompter, height, width))
+        ShotPrompt(first, sharpest, describe_frame(image, prompter, height, width))
         for first, sharpest, image in sharpest_frames(frames)
     ]
 
 
-def prompt_for(image: ImageArray, prompter: "Prompter", height: int, width: int) -> str:
+def describe_frame(image: ImageArray, prompter: "Prompter", height: int, width: int) -> str:
     return prompter.describe(to_tensor([resize_bicubic(image, height, width)]))[0]
 
 
-def with_embeddings(
-    inputs: Iterable[ModelInput], shots: list[ShotPrompt] | None, prompter: "Prompter", height: int, width: int
-) -> Iterator[ModelInput]:
+class ScenePrompts:
     """Give each frame the embedding of its scene's prompt.
 
     shots: in order, from frame 0. None, for a video that can be read only once, tags the first frame of each scene.
     """
-    embed, prompt = lru_cache(1)(prompter.prompts), None
-    for step in inputs:
-        if shots:
-            prompt = shots[max(0, bisect_right(shots, step.position, key=lambda shot: shot.first) - 1)].prompt
-        elif prompt is None or step.frame.cut:
-            prompt = prompt_for(step.frame.image, prompter, height, width)
-        yield replace(step, embedding=embed(prompt))
+
+    def __init__(self, prompter: "Prompter", shots: list[ShotPrompt] | None, size: tuple[int, int]) -> None:
+        self.prompter, self.shots, self.size = prompter, shots, size
+        self.embed_prompt, self.prompt, self.tagged = lru_cache(1)(prompter.prompts), "", -1
+
+    def embed(self, index: int, is_cut: bool, image: ImageArray) -> "Tensor":
+        """Return the embedding for a frame, (1, L, D)."""
+        if self.shots:
+            self.prompt = self.shots[max(0, bisect_right(self.shots, index, key=lambda shot: shot.first) - 1)].prompt
+        elif self.tagged < 0 or (is_cut and index > self.tagged):
+            self.prompt, self.tagged = describe_frame(image, self.prompter, *self.size), index
+        return self.embed_prompt(self.prompt)
 
 
 def write_shots(folder: Path, shots: list[ShotPrompt]) -> None:

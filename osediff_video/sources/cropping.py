@@ -8,7 +8,7 @@ from functools import lru_cache
 
 from image_core.errors import MediaError
 from image_core.images import to_eight_bit
-from osediff_video.media.reading.bars import Luma, find_bars, sampled
+from osediff_video.media.reading.bars import Luma, find_bars, sample_frames
 from osediff_video.options import AUTO_CROP, parse_crop
 from osediff_video.suffixes import PIPE
 from osediff_video.types import Bookmark, Crop, Faults, Frame, Jump, Planes, Remark, Source, VideoInfo, Window
@@ -19,11 +19,11 @@ SAMPLED_IMAGES = 60
 
 
 def choose_window(
-    info: VideoInfo, crop: str | None, images: Source | None = None, as_before: bool = False
+    info: VideoInfo, crop: str | None, images: Source | None = None, is_plain: bool = False
 ) -> Window | None:
     """Return the part that is kept, None for all. Raises MediaError.
 
-    images: the source, where it is no video. as_before: bars are found as they were up to 0.5.0.
+    images: the source, where it is no video. is_plain: see `find_bars`.
     """
     if crop is None:
         return None
@@ -35,15 +35,15 @@ def choose_window(
     elif info.path == PIPE:
         raise MediaError("--crop auto has to look through a file first; for a pipe, give the part as WxH+X+Y")
     elif images:
-        margins = find_bars(sampled_images(images), as_before)
+        margins = find_bars(sampled_images(images), is_plain)
     else:
-        margins = bars_of(info, info.path.stat().st_mtime_ns, False, as_before)
+        margins = detect_bars(info, info.path.stat().st_mtime_ns, False, is_plain)
     return None if margins == Crop() else Window(info.width, info.height, margins, crop == AUTO_CROP)
 
 
 @lru_cache(8)  # a preview opens its source several times
-def bars_of(info: VideoInfo, changed_ns: int, quick: bool, as_before: bool = False) -> Crop:  # noqa: ARG001 - a key
-    return find_bars(sampled(info, quick, as_before), as_before)
+def detect_bars(info: VideoInfo, changed_ns: int, quick: bool, is_plain: bool = False) -> Crop:  # noqa: ARG001 - a key
+    return find_bars(sample_frames(info, quick), is_plain)
 
 
 def sampled_images(source: Source) -> Iterator[Luma]:
@@ -66,7 +66,7 @@ def crop_notes(window: Window | None, crop: str | None) -> list[str]:
 
 def has_wide_bars(info: VideoInfo) -> bool:
     """Return whether a few samples of a video file have bars that are worth cropping. Raises MediaError."""
-    width, height = Window(info.width, info.height, bars_of(info, info.path.stat().st_mtime_ns, True)).size
+    width, height = Window(info.width, info.height, detect_bars(info, info.path.stat().st_mtime_ns, True)).size
     return width * height < (1 - LEAST_BAR_SHARE) * info.width * info.height
 
 
@@ -106,7 +106,7 @@ class CroppedSource:
             yield replace(frame, pixels=pixels, original=pixels, alpha=alpha)
 
 
-def cropped_images(source: Source, crop: str | None, as_before: bool = False) -> Source:
+def cropped_images(source: Source, crop: str | None, is_plain: bool = False) -> Source:
     """Return a source of images with the crop applied. Raises MediaError."""
-    window = choose_window(source.info, crop, source, as_before)
+    window = choose_window(source.info, crop, source, is_plain)
     return source if window is None else CroppedSource(source, window)

@@ -15,9 +15,9 @@ import numpy as np
 
 from image_core.errors import ImageError, MediaError
 from image_core.images import resize_bicubic, to_eight_bit
+from osediff_video.images.hdr_stills import stated_color, tagged_color, to_full_range
 from osediff_video.images.image_file import read_image
-from osediff_video.images.video_color import stated_color, tagged_color, to_full_range
-from osediff_video.sources.frame_headers import FrameHeader, main_size, named, read_header
+from osediff_video.sources.frame_headers import FrameHeader, cite_frames, main_size, read_header
 from osediff_video.suffixes import IMAGES, frame_name, is_image, is_pattern, is_video, numbered, unreadable
 from osediff_video.types import Bookmark, ColorTags, Faults, Frame, ImageArray, Plane, VideoInfo
 
@@ -111,11 +111,12 @@ class FolderSource:
         odd = [header for header in headers if header.size != (width, height)]
         if odd and not mixed_sizes:
             raise MediaError(
-                f"{folder}: {len(odd)} of {len(headers)} frames are not {width} x {height}: {named(odd)}; with --size "
-                "WIDTHxHEIGHT they are fitted into the size that most have"
+                f"{folder}: {len(odd)} of {len(headers)} frames are not {width} x {height}: {cite_frames(odd)}; "
+                "with --size WIDTHxHEIGHT they are fitted into the size that most have"
             )
         deep = [header.deep for header in headers]
-        self.notes += [f"{len(odd)} frames are fitted into {width} x {height}, on black: {named(odd)}"] if odd else []
+        if odd:
+            self.notes.append(f"{len(odd)} frames are fitted into {width} x {height}, on black: {cite_frames(odd)}")
         self.notes += ["frames of 8 bits among those of 16 become 16"] if any(deep) and not all(deep) else []
         formats = Counter(path.suffix.lower() for path in self.paths)
         if len(formats) > 1:
@@ -143,7 +144,7 @@ class FolderSource:
         if damaged and (not self.allow_damaged or len(damaged) == len(headers)):
             advice = "" if self.allow_damaged else "; with --allow-damaged the frame before stands in"
             raise MediaError(
-                f"{folder}: {len(damaged)} of {len(headers)} frames cannot be read: {named(damaged)}{advice}"
+                f"{folder}: {len(damaged)} of {len(headers)} frames cannot be read: {cite_frames(damaged)}{advice}"
             )
         return [header for header in headers if not header.problem]
 

@@ -47,14 +47,14 @@ def read_header(path: Path) -> FrameHeader:
             head = file.read(256)
             file.seek(0)
             with Image.open(file) as opened:
-                return described(path, opened, head, file)
+                return parse_header(path, opened, head, file)
     except Image.UnidentifiedImageError:
         return FrameHeader(path, problem="not an image of a kind or layout that is known here")
     except Exception as error:  # decoders of malformed files raise what they happen to meet
         return FrameHeader(path, problem=first_line(error))
 
 
-def described(path: Path, opened: Image.Image, head: bytes, file: BinaryIO) -> FrameHeader:
+def parse_header(path: Path, opened: Image.Image, head: bytes, file: BinaryIO) -> FrameHeader:
     """Return what the opened file says. Raises ValueError for one that is cut off."""
     orientation: Any = 1
     icc = opened.info.get("icc_profile")
@@ -110,7 +110,7 @@ def main_size(headers: Sequence[FrameHeader]) -> tuple[int, int]:
     return max(counts, key=lambda size: (counts[size], size[0] * size[1], size))
 
 
-def named(headers: Sequence[FrameHeader]) -> str:
+def cite_frames(headers: Sequence[FrameHeader]) -> str:
     """Return the names of up to three frames, each with its problem or size."""
     shown = [f"{h.path.name} ({h.problem or f'{h.size[0]} x {h.size[1]}'})" for h in headers[:3]]
     return ", ".join(shown) + (", ..." if len(headers) > 3 else "")

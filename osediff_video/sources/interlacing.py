@@ -3,9 +3,7 @@
 from collections import Counter
 from dataclasses import replace
 
-from osediff_video.compat.deinterlace import BY_FIELDMATCH, FORMER_AUTO
-from osediff_video.compat.film import FormerFilm
-from osediff_video.compat.flagged_fields import is_flagged_and_combed
+from osediff_video.compat.deinterlace import ALIASES, FORMER_AUTO
 from osediff_video.media.deinterlace import Deinterlacer
 from osediff_video.media.reading.fields import ENOUGH, Fields, find_fields
 from osediff_video.options import VideoOptions
@@ -24,21 +22,18 @@ def choose_deinterlacer(info: VideoInfo, options: VideoOptions) -> tuple[Deinter
 
     Raises MediaError.
     """
-    former = {value: name for name, value in BY_FIELDMATCH.items()}
-    option, is_former = former.get(options.deinterlace, options.deinterlace), options.deinterlace in former
-    if option == "off" or (option in ("auto", FORMER_AUTO) and not may_be_interlaced(info)):
+    option = ALIASES.get(options.deinterlace, options.deinterlace)
+    if option in ("off", "begun whole") or (option in ("auto", FORMER_AUTO) and not may_be_interlaced(info)):
         return None, []
     if option == FORMER_AUTO:
-        return (Deinterlacer("frames") if is_flagged_and_combed(info.path) else None), []
-    strict = option == "auto" and not info.interlaced and not options.detects_as_before
-    fields = Fields() if info.path == PIPE else find_fields(info, closely=not is_former, strict=strict)
+        return (Deinterlacer("frames") if info.interlaced else None), []
+    fields = Fields() if info.path == PIPE else find_fields(info, strict=option == "auto" and not info.interlaced)
     if option == "auto":
-        method, notes = as_found(info, fields, matches=not is_former or info.bit_depth <= 8)
-    elif option == "film":
-        method, notes = Deinterlacer("film", fields.first, repeats=info.frame_rate > TELECINED_RATE), []
-    else:
-        method, notes = Deinterlacer("fields" if option == "fields" else "frames", fields.first), []
-    return (FormerFilm(**vars(method)) if is_former and method and method.kind == "film" else method), notes
+        return as_found(info, fields)
+    if option in ("film", "begun film", "begun matched"):
+        repeats = info.frame_rate > TELECINED_RATE and option != "begun matched"
+        return Deinterlacer("film", fields.first, repeats), []
+    return Deinterlacer("frames" if option == "on" else "fields", fields.first, adapts=option == "begun fields"), []
 
 
 def may_be_interlaced(info: VideoInfo) -> bool:
@@ -48,11 +43,11 @@ def may_be_interlaced(info: VideoInfo) -> bool:
 
 def follows_combs(info: VideoInfo, options: VideoOptions) -> bool:
     """Return whether a video that was found progressive is watched for interlaced parts."""
-    return options.deinterlace == "auto" and may_be_interlaced(info) and info.height >= LEAST_LINES
+    return options.deinterlace in ("auto", "begun whole") and may_be_interlaced(info) and info.height >= LEAST_LINES
 
 
-def as_found(info: VideoInfo, fields: Fields, matches: bool = True) -> tuple[Deinterlacer | None, list[str]]:
-    """Return the deinterlacer for the detected field pattern, and a note on it. matches: fields may be matched."""
+def as_found(info: VideoInfo, fields: Fields) -> tuple[Deinterlacer | None, list[str]]:
+    """Return the deinterlacer for the detected field pattern, and a note on it."""
     # with too little motion to tell, the file's flag decides
     kinds = fields.kinds or Counter({"video" if info.interlaced else "whole": 1})
     places = kinds.total()
@@ -64,8 +59,6 @@ def as_found(info: VideoInfo, fields: Fields, matches: bool = True) -> tuple[Dei
     what = "telecined film" if method.repeats else "field-shifted video"
     if kinds["video"] * 2 >= places:
         method, what = Deinterlacer("fields", fields.first, adapts=True), "interlaced video"
-    elif not matches:
-        method, what = Deinterlacer("fields", fields.first), f"{what} of more than 8 bits"
     largest = kinds.most_common(1)[0][1]
     share = f" in {largest} of {places} places" if largest < places else ""
     rate = f"{float(info.frame_rate * method.rate):.4g} fps"

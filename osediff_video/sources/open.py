@@ -47,7 +47,7 @@ def open_source(path: Path, options: VideoOptions) -> tuple[Source, list[str]]:
         notes.append(Remark(f"the file says: {made}"))
     deinterlacer, found = choose_deinterlacer(info, options)
     watched = follows_combs(info, options)
-    window = choose_window(info, options.crop, as_before=options.detects_as_before)
+    window = choose_window(info, options.crop, is_plain=options.detection < 2)
     notes += [*found, *crop_notes(window, options.crop), *without_effect(info, options)]
     notes += aspect_notes(info, options.aspect)
     info = cropped_info(with_aspect(info, options.aspect), window)
@@ -72,7 +72,6 @@ def open_source(path: Path, options: VideoOptions) -> tuple[Source, list[str]]:
         deinterlace=deinterlacer,
         strict=options.strict,
         follows_combs=watched,
-        confirms_combs=not options.detects_as_before,
     )
     return video, notes
 
@@ -83,7 +82,7 @@ def with_geometry(
     """Return a source of images with the aspect ratio and the crop applied, and the notes on them."""
     notes = [*notes, *aspect_notes(images.info, options.aspect)]
     images.info = with_aspect(images.info, options.aspect)
-    source = cropped_images(images, options.crop, options.detects_as_before)
+    source = cropped_images(images, options.crop, options.detection < 2)
     return source, [*notes, *crop_notes(source.info.window, options.crop)]
 
 

@@ -1,1 +1,1 @@
-"""Hold the stages that prepare, run and follow the models. `osediff_video/chain.py` puts them in order."""
+"""Hold the stages of the chain, a file or folder each; chain.py puts them in order."""

@@ -1,59 +1,138 @@
-"""Follow a single-image model: the hold, the temporal blend, and the source's tones."""
+"""Reduce flicker: blend each result with the previous one along the flow, as the model's `BlendProfile` says."""
 
 from collections.abc import Iterator
-from dataclasses import replace
+from dataclasses import dataclass, replace
+from typing import Any
 
-from image_core.upscalers.arrays import with_tones_of
+import cv2
+import numpy as np
+
+from image_core.engines.interface import Previous
+from image_core.images import with_depth
+from image_core.upscalers.arrays import restore_tones, upsample
+from image_core.upscalers.interface import Prediction
+from osediff_video.flow.matching import Match
+from osediff_video.flow.warp import add_warped, resize_flow, resize_to_blocks, warp
+from osediff_video.options import VideoOptions
+from osediff_video.planes.picture import Picture
+from osediff_video.planes.yuv import Floats, resize_plane
 from osediff_video.shots.overrides import SceneOverrides
 from osediff_video.stage import Stage
-from osediff_video.temporal.blend import Blend, blend_frames, choose_blend
-from osediff_video.temporal.model_input import Predicted, as_frame, predicted
-from osediff_video.types import Frame
+from osediff_video.stages.motion import get_movement
+from osediff_video.types import Frame, Planes
+from osediff_video.types.frame import scale_samples
+
+BANDS_SIGMA_PX = 1.5
+"""Of the Gaussian that divides coarse from fine."""
+
+STILL_CHANGE, STILL_FLOW_PX, STILL_SIGMA_PX = 2.0, 0.5, 2.0
+"""A place of the source is still below this change in 8-bit code values, in the mean around it, and this flow."""
+
+UNSETTLED = 12.0
+"""The change with which a scene begins. It fades slowly: the noise of its first frame is carried to the next anchor."""
+
+LIGHT_PX, LIGHT_LIMIT = 8, 128
+"""The mean of such a square of the source changes by at most this in 16-bit code values, so a fade does not lag."""
 
 
-class Hold(Stage):
-    """Pull the model's result towards the multi-frame upscale."""
+@dataclass(frozen=True)
+class State:
+    """Hold the last frame.
 
-    own_thread = False
+    result: its planes. blended: those that are blended, before rounding. source: its luma, blended in the same way.
+    features: what the model has kept for its latent blend.
+    """
 
-    def run(self, frames: Iterator[Frame]) -> Iterator[Frame]:
-        for frame in frames:
-            if Predicted in frame.side and predicted(frame).known is not None:
-                from osediff_video.temporal.hold import held_to_known  # imports torch, as the fusion has
-
-                step = held_to_known(predicted(frame))
-                frame = replace(frame, pixels=step.prediction.image).with_side(step)
-            yield frame
+    result: Planes
+    blended: list[Floats]
+    source: Floats
+    features: Any = None
 
 
-class TemporalBlend(Stage):
-    """Blend each result with the previous one, along the optical flow."""
+class Blend(Stage):
+    """Blend after `Carry` or `Restore`. A repeated frame repeats the result. Also applies `keep_tones`."""
 
-    context = 11
+    context, uses_flow = 11, True
     """At the default strength, what is older weighs 0.7^11, less than 2 %."""
 
-    def __init__(self, overrides: SceneOverrides) -> None:
-        self.overrides = overrides
+    def __init__(self, scenes: SceneOverrides) -> None:
+        self.scenes, self.uses_device = scenes, scenes.usual.options.temporal == "latent"
 
     def run(self, frames: Iterator[Frame]) -> Iterator[Frame]:
-        for step, image in blend_frames(map(predicted, frames), self.blend_for):
-            yield replace(as_frame(step), pixels=image)
-
-    def blend_for(self, frame: Frame) -> Blend:
-        scene = self.overrides.at(frame)
-        return choose_blend(scene.options, scene.upscaler)
-
-
-class KeepTones(Stage):
-    """Apply `keep_tones` again: the blend and the fusion have brought in the tones of other frames."""
-
-    own_thread = False
-
-    def __init__(self, overrides: SceneOverrides) -> None:
-        self.overrides = overrides
-
-    def run(self, frames: Iterator[Frame]) -> Iterator[Frame]:
+        state = None
         for frame in frames:
-            if self.overrides.at(frame).upscaler.options.keep_tones:
-                frame = replace(frame, pixels=with_tones_of(predicted(frame).frame.image, frame.rgb))
-            yield frame
+            picture: Picture = frame.side.get(Picture) or frame.pixels  # type: ignore[assignment]
+            if state is None or not get_movement(frame).is_repeated:
+                state = self.blend_frame(frame, picture, state)
+                pixels: Any = state.result.rgb if picture.is_rgb else state.result
+                if self.scenes.at(frame).upscaler.options.keep_tones:
+                    pixels = restore_tones(state.result.rgb, with_depth(picture.read_source_rgb(), np.uint16))
+            side = {kind: data for kind, data in frame.side.items() if kind not in (Picture, Prediction)}
+            yield replace(frame, pixels=pixels, side=side)
+
+    def blend_frame(self, frame: Frame, picture: Picture, last: State | None) -> State:
+        scene, match = self.scenes.at(frame), get_match(frame) if last else None
+        profile, strength, features = scene.upscaler.blend, scene.options.temporal_strength, None
+        if (deferred := frame.side.get(Prediction)) is not None:
+            decoded = deferred.decode(describe_previous(last, match, strength) if last and match else None)
+            frame, features = replace(frame, pixels=decoded.image), decoded.features
+        planes, source = picture.convert_result(frame), picture.read_source_luma()
+        blended = [plane.astype(np.float32) for plane in (planes.y, planes.u, planes.v)[: 3 if profile.chroma else 1]]
+        if last is None or match is None:
+            return State(planes, blended, source + UNSETTLED * (frame.cut or frame.index == 0), features)
+        weight = np.float32(1 - (1 - strength) ** profile.coarse_gain)
+        if profile.holds_still:  # not for invented texture, which would jump at the next segment
+            match = hold_still(match, np.abs(source - last.source), strength)
+            source += match.confidence * (warp(last.source, match.flow) - source)
+        else:
+            match = Match(match.flow, weight * match.confidence)
+        fine = (1 - (1 - strength) ** profile.fine_gain) / weight if profile.fine_gain != profile.coarse_gain else 1
+        blended = [blend_plane(*pair, match, fine, profile.limit) for pair in zip(blended, last.blended, strict=True)]
+        rounded: Any = dict(zip("yuv", (scale_samples(plane, 1, cv2.CV_16U) for plane in blended), strict=False))
+        return State(replace(planes, **rounded), blended, source, features)
+
+
+def get_match(frame: Frame) -> Match | None:
+    """Return the flow to the previous frame; None at the start of a scene."""
+    if frame.flow is not None and frame.flow_confidence is not None:
+        return Match(frame.flow, frame.flow_confidence)
+    if get_movement(frame).is_identical:  # the source stands still, but its restoration has changed
+        size = frame.source.size
+        return Match(np.zeros((*size, 2), np.float32), np.ones(size, np.float32))
+    return None
+
+
+def describe_previous(last: State, match: Match, strength: float) -> Previous:
+    """Return what the latent blend needs, at the output's size."""
+    height, width = last.result.y.shape
+    flow, confidence = resize_flow(match.flow, height, width), cv2.resize(match.confidence, (width, height))
+    return Previous(warp(upsample(last.result.rgb, (height, width)), flow), flow, confidence, strength, last.features)
+
+
+def hold_still(match: Match, difference: Floats, strength: float) -> Match:
+    """Return the flow with the weight of the previous result, which is kept where the source is still.
+
+    difference: of the source from its own blend, not from the previous frame, so that slow changes add up.
+    """
+    flow, change = match.flow, cv2.GaussianBlur(difference, (0, 0), STILL_SIGMA_PX)
+    still = np.exp(-np.square(change / STILL_CHANGE) - np.square(cv2.magnitude(*cv2.split(flow)) / STILL_FLOW_PX))
+    kept = min(1, strength / VideoOptions.temporal_strength)
+    return Match(flow * (1 - still[..., None]), still * kept + (1 - still) * strength * match.confidence)
+
+
+def blend_plane(own: Floats, previous: Floats, match: Match, fine_share: float, limit: float) -> Floats:
+    """Mix the warped previous plane into `own`, both in 16-bit code values.
+
+    match: its confidence is the weight. fine_share: of that weight, for high frequencies. limit: in 8-bit code values.
+    """
+    change, size = np.zeros_like(own), own.shape[::-1]
+    weight = cv2.blur(match.confidence, (3, 3))
+    add_warped(change, previous, resize_to_blocks(cv2.merge([match.flow, np.ones_like(weight)]), own.shape), own)
+    if fine_share != 1:
+        coarse = cv2.GaussianBlur(change, (0, 0), BANDS_SIGMA_PX)
+        change = cv2.addWeighted(change, fine_share, coarse, 1 - fine_share, 0)
+    cells = [-(-side // LIGHT_PX) for side in weight.shape]
+    light = resize_plane(weight * cv2.resize(change, weight.shape[::-1]), cells) / (resize_plane(weight, cells) + 1e-3)
+    change -= cv2.resize(light - light.clip(-LIGHT_LIMIT, LIGHT_LIMIT), size)
+    change *= cv2.resize(np.minimum(weight, match.confidence), size)  # a weight for each block would show as a grid
+    return np.add(own, change.clip(-256 * limit, 256 * limit, out=change), out=change)

@@ -7,9 +7,9 @@ import numpy as np
 
 from image_core.images import with_depth
 from image_core.upscalers.interface import Size
-from image_core.upscalers.lanczos import lanczos
+from image_core.upscalers.lanczos import resize_lanczos
+from osediff_video.planes.resampling import make_layout, resample
 from osediff_video.stage import Format, Stage
-from osediff_video.stages.resampling import layout, resampled
 from osediff_video.types import Frame, Planes
 
 
@@ -28,14 +28,14 @@ class Resize(Stage):
             if frame.size == self.size:
                 yield frame
             elif frame.planes:
-                yield replace(frame, planes=resized(frame.planes, self.size))
+                yield replace(frame, planes=resize_planes(frame.planes, self.size))
             else:
-                yield replace(frame, image=lanczos(with_depth(frame.image, np.dtype(np.uint16)), self.size))
+                yield replace(frame, image=resize_lanczos(with_depth(frame.image, np.dtype(np.uint16)), self.size))
 
 
-def resized(planes: Planes, size: Size) -> Planes:
+def resize_planes(planes: Planes, size: Size) -> Planes:
     deep, before, grid = planes.converted(16, planes.color, *planes.grid), planes.y.shape, planes.grid
     chroma = [-(-side // step) for side, step in zip(size, planes.subsampling[::-1], strict=True)]
-    y = resampled(deep.y, layout(before, before), layout(size, size), bit_depth=16)
-    old, new = layout(deep.u.shape, before, *grid), layout(chroma, size, *grid)
-    return replace(deep, y=y, u=resampled(deep.u, old, new, bit_depth=16), v=resampled(deep.v, old, new, bit_depth=16))
+    y = resample(deep.y, make_layout(before, before), make_layout(size, size), bit_depth=16)
+    old, new = make_layout(deep.u.shape, before, *grid), make_layout(chroma, size, *grid)
+    return replace(deep, y=y, u=resample(deep.u, old, new, bit_depth=16), v=resample(deep.v, old, new, bit_depth=16))

@@ -3,49 +3,45 @@
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
-from typing import TYPE_CHECKING, Any, Union, cast
+from typing import TYPE_CHECKING, Any, cast
 
 import cv2
 import numpy as np
 from numpy.typing import NDArray
 
 from image_core.controls import Controls
-from image_core.images import AnyImage, ImageArray, white_of
+from image_core.images import ImageArray, get_white
 from osediff_video.types.planes import Plane, Planes
 
-if TYPE_CHECKING:
-    from torch import Tensor
-
 Samples = ImageArray | Planes
-"""A picture in integer code values, in main memory."""
+"""A picture in integer code values."""
 
 Compare = Callable[[Sequence[NDArray[np.float32]], Sequence[NDArray[np.float32]]], Sequence[NDArray[np.float32] | None]]
 """Takes Y, U and V of a source and of its reduced result, and returns what to add to each plane, or None."""
 
 
 class Unrounded:
-    """Hold a stage's result as it was computed, on a CPU or a GPU, until another stage or the encoder asks for it."""
+    """Hold a stage's result as it was computed, until another stage or the encoder asks for it."""
 
     @property
     def size(self) -> tuple[int, int]:
         """Return height and width."""
         raise NotImplementedError
 
-    def rgb(self) -> AnyImage:
-        """Return the picture as RGB (H, W, 3) in 16-bit code values, on the device where it is."""
+    def to_rgb(self) -> ImageArray:
+        """Return the picture as RGB (H, W, 3) in 16-bit code values."""
         raise NotImplementedError
 
-    def fetch(self, bit_depth: int) -> Callable[[], Samples]:
-        """Do as `Frame.fetch`."""
+    def quantize(self, bit_depth: int) -> Samples:
+        """Do as `Frame.quantize`."""
         raise NotImplementedError
 
-    def corrected(self, compare: Compare) -> "Unrounded | None":  # noqa: ARG002
+    def correct(self, compare: Compare) -> "Unrounded | None":  # noqa: ARG002
         """Apply the fidelity guard without a conversion at the output's size; None if it cannot."""
         return None
 
 
-Picture = Union[Samples, Unrounded, "Tensor"]
-"""A tensor is RGB (H, W, 3) of uint8 or uint16, on a GPU."""
+Pixels = Samples | Unrounded
 
 
 @dataclass(frozen=True, init=False)
@@ -54,7 +50,7 @@ class Frame:
 
     image: (H, W, 3) RGB, uint8 or uint16; of a frame with planes it is computed on first use.
     planes: the YUV samples; None for a frame that was made from RGB.
-    pixels: the picture as it was made, also unrounded or on a GPU. As the only field that holds it, it lets
+    pixels: the picture as it was made, also unrounded. As the only field that holds it, it lets
         `dataclasses.replace` copy a frame without converting it, and a new `image` or new `planes` replace it whole.
     pts, duration: in the time base of its VideoInfo; duration 0 is unknown.
     alpha: (H, W) of the same dtype as the image, or None.
@@ -72,7 +68,7 @@ class Frame:
     side: what stages hand to later ones, by its type.
     """
 
-    pixels: Picture
+    pixels: Pixels
     pts: int
     duration: int
     alpha: Plane | None
@@ -98,7 +94,7 @@ class Frame:
         captions: bytes = b"",
         *,
         planes: Planes | None = None,
-        pixels: Picture | None = None,
+        pixels: Pixels | None = None,
         original: Samples | None = None,
         treatment: int | None = None,
         damage: Controls | None = None,
@@ -133,11 +129,11 @@ class Frame:
 
     @property
     def samples(self) -> Samples:
-        """Return the picture in main memory; what is not rounded yet gets 16 bits. Computed once."""
+        """Return the picture in code values; what is not rounded yet gets 16 bits. Computed once."""
         if isinstance(self.pixels, np.ndarray | Planes):
             return self.pixels
         if "_samples" not in vars(self):
-            vars(self)["_samples"] = self.fetch(16)()
+            vars(self)["_samples"] = self.quantize(16)
         return cast(Samples, vars(self)["_samples"])
 
     @property
@@ -154,16 +150,14 @@ class Frame:
         return replace(self, pixels=self.original, side={})
 
     @property
-    def rgb(self) -> AnyImage:
-        """Return the picture as `image` does, but as a tensor where it is on a GPU."""
-        if isinstance(self.pixels, Unrounded):
-            return self.pixels.rgb()
-        return self.pixels.rgb if isinstance(self.pixels, Planes) else self.pixels
+    def rgb(self) -> ImageArray:
+        """Return the picture as `image` does, without rounding its planes first."""
+        return self.pixels.to_rgb() if isinstance(self.pixels, Unrounded) else self.image
 
     @property
     def values(self) -> NDArray[np.float32]:
         """Return the picture as RGB (H, W, 3) from 0 to 1."""
-        return self.image * np.float32(1 / white_of(self.image))
+        return self.image * np.float32(1 / get_white(self.image))
 
     def with_values(self, values: NDArray[Any]) -> "Frame":
         """Return the frame with another picture: RGB (H, W, 3), clipped to 0 to 1. Raises ValueError."""
@@ -171,30 +165,24 @@ class Frame:
             raise ValueError(f"expected RGB (H, W, 3) of floats from 0 to 1, got {values.shape} of {values.dtype}")
         if not np.isfinite(values).all():
             raise ValueError("expected finite values, got NaN or infinity")
-        return replace(self, image=scaled(np.asarray(values, np.float32), 65535, cv2.CV_16U))
+        return replace(self, image=scale_samples(np.asarray(values, np.float32), 65535, cv2.CV_16U))
 
     def with_side(self, data: object) -> "Frame":
         """Return the frame with side data for later stages, in place of other data of that type."""
         return replace(self, side={**self.side, type(data): data})
 
+    def quantize(self, bit_depth: int) -> Samples:
+        """Return the picture in code values. RGB is rounded to 8 bits for up to 8; rounded planes stay as they are."""
+        if isinstance(self.pixels, Unrounded):
+            return self.pixels.quantize(bit_depth)
+        is_reduced = isinstance(self.pixels, np.ndarray) and bit_depth <= 8 and get_white(self.pixels) > 255
+        return scale_samples(cast(ImageArray, self.pixels), 1 / 257, cv2.CV_8U) if is_reduced else self.pixels
+
     def fetch(self, bit_depth: int) -> Callable[[], Samples]:
-        """Start to copy the picture from its GPU; return a function that waits for it, and never uses the GPU itself.
-
-        bit_depth: RGB is rounded to 8 bits for up to 8. Planes that are rounded already stay as they are.
-        """
-        pixels = self.pixels
-        if isinstance(pixels, Unrounded):
-            return pixels.fetch(bit_depth)
-        if isinstance(pixels, Planes):
-            return lambda: pixels
-        is_reduced = bit_depth <= 8 and white_of(pixels) > 255
-        if isinstance(pixels, np.ndarray):
-            return partial(scaled, pixels, 1 / 257, cv2.CV_8U) if is_reduced else lambda: pixels
-        from image_core.device.transfer import Download  # imports torch
-
-        return Download((pixels.float() / 257 + 0.5).byte() if is_reduced else pixels).array
+        """Return a function that calls `quantize`. Kept for programs of 0.6.0, when pictures could be on a GPU."""
+        return partial(self.quantize, bit_depth)
 
 
-def scaled(image: NDArray[Any], gain: float, depth: int) -> ImageArray:
+def scale_samples(image: NDArray[Any], gain: float, depth: int) -> ImageArray:
     """Multiply, round and clip to one of OpenCV's depths, in one pass."""
     return cast(ImageArray, cv2.addWeighted(image, gain, image, 0, 0, dtype=depth))

@@ -10,7 +10,7 @@ from image_core.models.prefilters import find_prefilters
 from image_core.options import UpscaleOptions
 from osediff_video.options import option_specs
 from osediff_video.plan import VideoPlan
-from osediff_video.workflow.damage import factor_of
+from osediff_video.workflow.damage import compute_factor
 from osediff_video.workflow.probe import ImagePlan
 
 
@@ -41,7 +41,7 @@ def chosen_model(
     Raises ModelNotFoundError or CheckpointError.
     """
     options, notes = options or UpscaleOptions(), list[str]()
-    factor = options.scale if plan is None else factor_of(plan)
+    factor = options.scale if plan is None else compute_factor(plan)
     bundle = find_model(model_for_factor(model, factor, options), notes.append)
     controlled = find_prefilters(bundle, options.prefilter).restorer or bundle
     config = controlled.config

@@ -12,7 +12,7 @@ from image_core.models.prefilters import find_prefilters
 from image_core.options import Engine, Precision, UpscaleOptions, refuse_missing_controls, with_defaults
 from osediff_video.images.image_file import read_image
 from osediff_video.plan import VideoPlan, deciding_factor
-from osediff_video.stages.damage import find_damage
+from osediff_video.runner.damage import find_damage
 from osediff_video.workflow.probe import ImagePlan
 
 
@@ -67,7 +67,9 @@ def estimate_damage(
     Raises an `OseDiffError` for an unreadable source, or for a control that the model lacks.
     """
     options = options or UpscaleOptions()
-    bundle = find_model(model_for_factor(model, factor_of(plan), options, device, precision, engine), device=device)
+    bundle = find_model(
+        model_for_factor(model, compute_factor(plan), options, device, precision, engine), device=device
+    )
     refuse_without_torch(bundle, precision, engine)
     x1, restorer = find_prefilters(bundle, options.prefilter)
     bundle = restorer or bundle
@@ -82,7 +84,7 @@ def estimate_damage(
     return found and Damage(found, isinstance(plan, ImagePlan), bundle.config.defaults, bundle.is_cascade)
 
 
-def factor_of(plan: VideoPlan | ImagePlan) -> float:
+def compute_factor(plan: VideoPlan | ImagePlan) -> float:
     """Return the upscale factor by which a model is chosen."""
     if isinstance(plan, ImagePlan):
         return factor_between(plan.source_size, (plan.height, plan.width))

@@ -11,19 +11,19 @@ from image_core.errors import MediaError
 from image_core.images import resize_bicubic
 from image_core.options import Precision, UpscaleOptions
 from image_core.upscalers.interface import Upscaler
+from image_core.upscalers.lanczos import Lanczos
 from osediff_video.api import AnyPath, as_path, load_upscaler
 from osediff_video.encoding import Encoding
 from osediff_video.images.grey import keep_grey
 from osediff_video.images.image_file import ImageFile, read_image, write_image
 from osediff_video.options import Order, VideoOptions
-from osediff_video.plain_resize import ViewResize
 from osediff_video.plan import VideoPlan, output_size
 from osediff_video.run import Progress, Result, upscale_video
 from osediff_video.sources.open import open_source
 from osediff_video.suffixes import ending
 from osediff_video.types import MILLISECOND
-from osediff_video.workflow.estimate import whole_bytes
 from osediff_video.workflow.probe import is_single_image
+from osediff_video.workflow.size_estimate import whole_bytes
 from osediff_video.workflow.still import around
 
 VIEW = Encoding("x264", crf=14, preset="veryfast", pix_fmt="yuv420p")
@@ -193,13 +193,13 @@ def browser_clip(source: AnyPath, target: AnyPath, video: VideoOptions | None = 
 
     source: a video or an image sequence; never changed.
     target: an MP4 that does not exist yet.
-    video: which part to take, how to deinterlace it, and its size, which is reached by bicubic interpolation.
+    video: which part to take, how to deinterlace it, and its size, which is reached by Lanczos.
 
     Raises an `OseDiffError` for everything that `upscale` refuses.
     """
-    plain = replace(video or VideoOptions(), interpolate=None, detail_every=None)
+    plain = replace(video or VideoOptions(), interpolate=None, detail_every=None, guard=None, grain=None)
     plain = replace(plain, temporal="off", fuse=None, cuts="off", shots=None, uncertainty=None, strict=False)
-    return upscale_video(as_path(source, "source"), as_path(target, "target"), ViewResize(), VIEW, plain).target
+    return upscale_video(as_path(source, "source"), as_path(target, "target"), Lanczos(), VIEW, plain).target
 
 
 def preview_image(source: Path, folder: Path, upscaler: Upscaler, size: str | None, suffix: str) -> Preview:

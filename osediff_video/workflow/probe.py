@@ -13,8 +13,8 @@ from image_core.models.catalogue import advised_scale, usable_names
 from image_core.options import UpscaleOptions
 from osediff_video.api import AnyPath, as_path
 from osediff_video.encoding import Encoding
+from osediff_video.images.hdr_stills import to_srgb
 from osediff_video.images.image_file import read_image
-from osediff_video.images.video_color import to_srgb
 from osediff_video.options import Order, VideoOptions
 from osediff_video.plan import VideoPlan, output_size, plan_video, square_size
 from osediff_video.sources.animation import is_animation

@@ -15,16 +15,16 @@ from image_core.options import MAX_SCALE, UpscaleOptions, check_range
 from image_core.upscalers.interface import Request, Upscaler
 from osediff_video.api import AnyPath, as_path, load_upscaler
 from osediff_video.images.grey import keep_grey
+from osediff_video.images.hdr_stills import color_note, convert_frame
 from osediff_video.images.image_file import write_image
 from osediff_video.images.record import Record, describe
-from osediff_video.images.video_color import color_note, image_of
 from osediff_video.options import VideoOptions, parse_crop
 from osediff_video.plan import square_size
 from osediff_video.sources.aspect import with_aspect
 from osediff_video.sources.open import open_source
 from osediff_video.target import check_image_target
-from osediff_video.temporal.moment import fuse_moment
 from osediff_video.types import VideoInfo
+from osediff_video.workflow.burst import fuse_burst
 from osediff_video.workflow.probe import LONGEST_FRAME_S, is_single_image
 
 EACH_WAY = 7
@@ -103,16 +103,16 @@ def still(
     seen = [cut(frame, y, x, top + high + MARGIN_PX, left + wide + MARGIN_PX) for frame in frames]
     factors = size[0] / high, size[1] / wide
     larger = round(seen[at].shape[0] * factors[0]), round(seen[at].shape[1] * factors[1])
-    image, used = fuse_moment(seen, at, *larger)
+    image, used = fuse_burst(seen, at, *larger)
     record = None
     if upscaler is not None:
-        image = upscaler.predict([Request(seen[at], start=image)], larger)[0].array()
+        image = upscaler.predict([Request(seen[at], start=image, is_multi_frame=True)], larger)[0].array()
         text = describe(upscaler.identity, high, size[0])
         record = Record(text, upscaler.generative) if text else None
     edges = zip((top - y, left - x), factors, larger, size, strict=True)
     first, begin = (min(round(edge * factor), all_ - own) for edge, factor, all_, own in edges)
     image = cut(keep_grey(seen[at], image), first, begin, first + size[0], begin + size[1])
-    file, lost = replace(image_of(image, None, info.color, output.suffix), record=record).fitted(output.suffix)
+    file, lost = replace(convert_frame(image, None, info.color, output.suffix), record=record).fitted(output.suffix)
     for note in filter(None, (color_note(info.color, output.suffix), *lost)):
         report(note)
     write_image(output, file, overwrite=overwrite)

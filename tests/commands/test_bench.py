@@ -8,15 +8,17 @@ import numpy as np
 import pytest
 import torch
 
-from image_core.backends import tuned
-from image_core.backends.tuned import Tuned, read_tuned
 from image_core.compact.export import read_compact
+from image_core.engines import tuned
+from image_core.engines.tuned import Tuned, read_tuned
 from image_core.errors import MediaError, ModelNotFoundError
 from image_core.models.catalogue import find_model
 from image_core.models.load_generator import load_generator
-from osediff_video.workflow.bench import measure, parts, peers, programs, size, tune, whole_runs
+from osediff_video.workflow.bench import complexity, measure, parts, peers, programs, tune, whole_runs
 from tests.commands.test_cli import run
 from tests.support.media_files import sample_image, write_video
+
+pytestmark = pytest.mark.integration
 
 
 @pytest.fixture(autouse=True)
@@ -32,13 +34,13 @@ def video(tmp_path):
 
 def test_a_model_is_counted_as_the_paper_counts():
     bundle = find_model("lite")
-    facts = size.size_of(bundle)
+    facts = complexity.count_complexity(bundle)
     generator = load_generator(bundle, light=True)
     parameters = *generator.parameters(), *read_compact(bundle).parameters()
     assert facts["parameters_m"] == facts["trained_m"] == round(sum(p.numel() for p in parameters) / 1e6, 2)
     parts = facts["gmac_512_of"]
     assert sum(parts.values()) == pytest.approx(facts["gmac_512"], abs=0.1) and min(parts.values()) > 0
-    fast = size.size_of(bundle, fast=True)
+    fast = complexity.count_complexity(bundle, fast=True)
     assert fast["gmac_512_of"] == {name: parts[name] for name in ("encode", "decode", "double")}
     first = generator.autoencoder.to_patch  # runs once for each patch
     least = first.weight.numel() * (512 / generator.autoencoder.config.skip_px) ** 2 / 1e9
@@ -52,11 +54,11 @@ def test_each_part_is_held_against_the_peak_in_its_own_precision(monkeypatch):
     monkeypatch.setattr(parts, "median_seconds", lambda *_: 0.01)
     model = measure.load_upscaler("lite", device="cpu", precision="fp32", engine="torch")
     of_512 = {"encode": 1.0, "denoise": 2.0, "decode": 3.0}
-    made = parts.parts_of(model, torch.float32, torch.bfloat16, of_512)
+    made = parts.list_parts(model, torch.float32, torch.bfloat16, of_512)
     larger = 720 * 1280 / 512**2
     assert made["share_of_peak"] == round(larger * (1 / 400 + 2 / 100 + 3 / 400) / 0.03, 2)
     assert made["peak_gmac_per_s"] == {"float32": 100.0, "bfloat16": 400.0}
-    eight = parts.parts_of(model, torch.float32, torch.bfloat16, of_512, counted=False)
+    eight = parts.list_parts(model, torch.float32, torch.bfloat16, of_512, counted=False)
     assert eight == made | {"share_of_peak": None}  # of another precision's peak it was more than all
 
 
@@ -125,7 +127,7 @@ def test_the_fastest_that_is_exact_is_written_for_later_runs(monkeypatch):
 
     rates = {("torch", 1): 3.0, ("torch", 2): 5.0, ("kernel", 1): 4.0, ("kernel", 2): 7.0}
     monkeypatch.setattr(tune, "load_upscaler", lambda _, options, **named: Fake(options, **named))
-    monkeypatch.setattr(tune, "rate_of", lambda upscaler, workers: rates[upscaler.engine, workers])
+    monkeypatch.setattr(tune, "measure_fps", lambda upscaler, workers: rates[upscaler.engine, workers])
     monkeypatch.setattr(tune, "cores", lambda: 2)
     monkeypatch.setattr(tune, "engines", lambda: ["torch", "kernel"])
     OFF, FAST = [1], [False]

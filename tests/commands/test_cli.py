@@ -21,6 +21,8 @@ from osediff_video.target import default_target
 from tests.support.media_files import packets, read, read_times, sample_image, write_video
 from tests.support.rich_video import write_rich
 
+pytestmark = pytest.mark.integration
+
 ROOT = Path(__file__).parent.parent.parent
 
 
@@ -36,15 +38,13 @@ def video(tmp_path):
     return write_video(tmp_path / "video.mp4", [512 * n for n in range(7)], sound_from=Fraction(0), size=(16, 24))
 
 
-def test_help_is_instant():
-    started = time.monotonic()
+def test_help_imports_no_heavy_library():
     done = subprocess.run([sys.executable, "-m", "cli", "--help"], cwd=ROOT, capture_output=True, text=True, check=True)
     assert all(command in done.stdout for command in COMMANDS)
     modules = (
         "import sys, cli.main, cli.upscale, cli.image; print([m for m in ('torch', 'av', 'numpy') if m in sys.modules])"
     )
     assert subprocess.run([sys.executable, "-c", modules], cwd=ROOT, capture_output=True, text=True).stdout == "[]\n"
-    assert time.monotonic() - started < 5  # two interpreters; the limit only catches a heavy import
 
 
 def test_every_command_explains_itself():

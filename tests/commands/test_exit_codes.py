@@ -11,9 +11,11 @@ from osediff_video.media.probe import probe
 from osediff_video.media.stream_plan import plan_streams
 from osediff_video.media.verify import verify
 from osediff_video.media.writing.assemble import CONTAINERS
-from osediff_video.plain_resize import PlainResize
 from tests.commands.test_cli import run
 from tests.support.media_files import read, write_video
+from tests.support.plain_resize import PlainResize
+
+pytestmark = pytest.mark.integration
 
 COUNT = 60
 

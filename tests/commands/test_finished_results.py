@@ -16,11 +16,13 @@ from osediff_video.farm.planning import plan_job
 from osediff_video.job.finished import record_file
 from osediff_video.job.manifest import BEFORE_IT_EXISTED
 from osediff_video.options import Order
-from osediff_video.plain_resize import PlainResize
 from osediff_video.workflow import presets
 from osediff_video.workflow.made_images import settings_of
 from tests.commands.test_cli import run as command
 from tests.support.media_files import write_video
+from tests.support.plain_resize import PlainResize
+
+pytestmark = pytest.mark.integration
 
 
 def by_preset(source, target, name, **image):
@@ -97,8 +99,8 @@ def test_work_outlasts_a_change_of_its_preset(tmp_path, monkeypatch):
     plan_job(Order(source, tmp_path / "begun.mkv", 2, old.encoding, old.video), PlainResize().with_options(old.image))
     (folder / "web.toml").write_text("[image]\nscale = 2\nstrength = 0.5\n[encoding]\ncrf = 22\n")
     assert by_preset(source, tmp_path / "done.mkv", "web").already_finished
-    seen, pipeline_for = [], run.pipeline_for
-    monkeypatch.setattr(run, "pipeline_for", lambda *given: seen.append(given) or pipeline_for(*given))
+    seen, build_pipeline = [], run.build_pipeline
+    monkeypatch.setattr(run, "build_pipeline", lambda *given: seen.append(given) or build_pipeline(*given))
     by_preset(source, tmp_path / "begun.mkv", "web")
     assert seen[0][1].options == old.image and dict(seen[0][0].encoder.options)["crf"] == "20"
 

@@ -15,6 +15,8 @@ from osediff_video import Progress, output_name, probe, summarize
 from tests.commands.test_cli import run
 from tests.support.media_files import write_video
 
+pytestmark = pytest.mark.integration
+
 
 def write_clip(path, codec, width, height, aspect=Fraction(1), tags=None):
     with av.open(path, "w", options={"movflags": "use_metadata_tags"} if tags else {}) as container:
@@ -70,7 +72,7 @@ def test_more_than_4k_is_said_first(tmp_path, capsys):
 
 
 def test_probe_estimates_time_and_size_on_request_and_leaves_nothing(tmp_path, monkeypatch):
-    from osediff_video.plain_resize import PlainResize
+    from tests.support.plain_resize import PlainResize
 
     monkeypatch.setattr("cli.probe.build_upscaler", lambda *_, **__: PlainResize(2))
     monkeypatch.setattr("osediff_video.workflow.preview.STEADY_S", 0)

@@ -111,6 +111,7 @@ def video(tmp_path):
     return write_video(tmp_path / "video.mp4", [512 * n for n in range(60)], size=(16, 24))
 
 
+@pytest.mark.integration
 def test_preview_takes_what_upscale_takes_and_means_it(video, tmp_path, monkeypatch):
     seen = []
     from osediff_video.workflow import preview as sample
@@ -129,6 +130,7 @@ def test_preview_takes_what_upscale_takes_and_means_it(video, tmp_path, monkeypa
     assert "no such file" in run("preview", video, "-o", tmp_path / "b.mp4", "--shots", tmp_path / "none.toml", code=1)
 
 
+@pytest.mark.integration
 def test_preview_takes_a_folder_of_frames(tmp_path):
     frames = tmp_path / "frames"
     frames.mkdir()
@@ -171,6 +173,7 @@ def test_events_and_the_video_never_share_standard_output(video):
     assert "standard output" in run("upscale", video, "-o", "-", "--json", code=2)
 
 
+@pytest.mark.integration
 def test_an_export_that_cannot_be_written_is_refused_before_the_training(tmp_path):
     recipe = "train/recipes/lite-one-stage.toml"
     (tmp_path / "taken").mkdir()

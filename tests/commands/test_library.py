@@ -8,11 +8,11 @@ import pytest
 from cli.jobs.library import Library
 from osediff_video import VideoOptions
 from osediff_video.media.probe import probe
-from osediff_video.plain_resize import PlainResize
 from osediff_video.workflow import hours, library
 from osediff_video.workflow.hours import Hours, parse_hours
 from tests.commands.test_cli import run
 from tests.support.media_files import packets, write_video
+from tests.support.plain_resize import PlainResize
 
 QUICK = ["--model", "lite", "--scale", 1, "--temporal", "off", "--codec", "ffv1", "--deinterlace", "off"]
 
@@ -27,6 +27,7 @@ def shelf(tmp_path):
     return tmp_path / "films"
 
 
+@pytest.mark.integration
 def test_a_night_makes_what_is_small_and_tells_of_the_rest(shelf, monkeypatch):
     behind = []
     monkeypatch.setattr(library, "stay_behind_others", lambda: behind.append(1))
@@ -41,6 +42,7 @@ def test_a_night_makes_what_is_small_and_tells_of_the_rest(shelf, monkeypatch):
     assert "summary: 0 done, 3 left out" in said and "1 made by osediff-video before, 1 finished before" in said
 
 
+@pytest.mark.integration
 def test_a_folder_is_made_for_the_one_video_that_is_left_of_several(shelf, tmp_path):
     films = sorted(shelf.rglob("*.mkv"))
     said = run("upscale", *films, "-o", tmp_path / "out", "--only-below", "120x80", *QUICK)
@@ -80,6 +82,7 @@ def test_no_version_takes_the_place_of_another_or_of_an_original(shelf, tmp_path
     assert asked.chosen(named, 2, None, tmp_path / "mine.mkv") == named
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("size", "limit", "is_small"),
     [((576, 720), "720p", True), ((720, 1280), "720p", False), ((804, 1920), "1080p", False),
@@ -107,6 +110,7 @@ def test_hours_may_go_over_midnight(monkeypatch, words, inside):
         assert found.are_now() == (Clock.hour_now in inside)
 
 
+@pytest.mark.integration
 def test_when_time_is_up_the_segment_is_kept_and_the_rest_waits(tmp_path, monkeypatch):
     source = write_video(tmp_path / "in.mkv", [2560 * n for n in range(60)], rate=5, size=(16, 16))
     answers = iter([True, False, False])  # at the beginning, after the first segment of 24 frames, and then
@@ -138,6 +142,7 @@ def test_subtitles_that_are_there_stay(shelf):
     assert target.with_suffix(".en.srt").read_text() == "corrected by hand"
 
 
+@pytest.mark.integration
 def test_what_one_job_was_begun_with_is_not_for_the_next(shelf, tmp_path, monkeypatch):
     """Else one old job would slow down the whole night."""
     built = []

@@ -56,11 +56,11 @@ Path("own.toml").write_text('[video]\nmade_up = 3\n[image]\nmood = "wild"')
 found["preset"] = given("upscale", "--preset-file", "own.toml")
 
 from osediff_video import UpscaleOptions, VideoOptions
-from osediff_video.job.manifest import manifest_of
+from osediff_video.job.manifest import build_manifest
 from osediff_video.job.order import order_from, order_values
 from osediff_video.job.resume import job_defaults
 from osediff_video.options import Order
-from osediff_video.plain_resize import PlainResize
+from tests.support.plain_resize import PlainResize
 from osediff_video.plan import plan_video
 from osediff_video.shots.shot_list import read_shot_list
 
@@ -73,7 +73,7 @@ Path("shots.toml").write_text('[[shot]]\nnumber = 2\nmade_up = 0.5\nmood = "wild
 found["scene"] = [shot.video(VideoOptions()).made_up, shot.images(UpscaleOptions()).mood]
 
 orders = [Order(Path("in.mkv"), Path("out.mkv"), 2, options=VideoOptions(made_up=amount)) for amount in (1.0, 2.0)]
-usual, other = (manifest_of(plan_video(order), PlainResize()) for order in orders)
+usual, other = (build_manifest(plan_video(order), PlainResize()) for order in orders)
 old = dataclasses.replace(usual, settings={k: v for k, v in usual.settings.items() if k not in ("made_up", "mood")})
 stored = order_values(orders[1])
 found["record"] = [usual.changes(other), old.changes(usual), old.changes(other)]
@@ -92,6 +92,7 @@ print(json.dumps(found))
 """
 
 
+@pytest.mark.integration
 def test_one_field_is_all_that_an_option_needs(tmp_path, monkeypatch):
     write_video(tmp_path / "in.mkv", [0, 512], size=(16, 16))
     monkeypatch.syspath_prepend(ROOT / "docs")

@@ -17,6 +17,8 @@ from osediff_video.media.probe import probe
 from tests.commands.test_cli import run
 from tests.support.media_files import read, sample_image, write_video
 
+pytestmark = pytest.mark.integration
+
 
 @pytest.fixture(scope="module")
 def photo(tmp_path_factory):

@@ -126,6 +126,7 @@ def record(monkeypatch, *words):
     return {key: value for key, value in calls.items() if key != "run.file"}  # of a temporary folder
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("command", ["upscale", "preview", "probe", "plan"])
 @pytest.mark.usefixtures("here")
 def test_every_shared_option_reaches_the_library(command, monkeypatch):
@@ -305,7 +306,7 @@ def test_every_option_of_image_reaches_the_library(monkeypatch):
 
         class Upscaler:
             identity, progress, generative, options = "lite 0123456789abcdef", None, False, UpscaleOptions()
-            prefilter, follows_restoration = None, False
+            prefilter, guarded = None, False
 
             def require_latent(self, user):
                 calls["require_latent"] = user
@@ -321,7 +322,7 @@ def test_every_option_of_image_reaches_the_library(monkeypatch):
         load = recorder(calls, "load", ("model", "options"), result=Upscaler())
         monkeypatch.setattr("osediff_video.api.load_upscaler", load)
         spread = recorder(calls, "spread", ("upscaler", "image", "draws"))
-        monkeypatch.setattr("image_core.upscalers.uncertainty.spread", spread)
+        monkeypatch.setattr("image_core.upscalers.uncertainty.measure_spread", spread)
         write_map = recorder(calls, "map", ("path", "result"))
         monkeypatch.setattr("osediff_video.images.uncertainty_maps.write_map", write_map)
         write = recorder(calls, "write", ("target", "image"))

@@ -135,7 +135,7 @@ def test_every_option_of_eval_reaches_the_library(here, monkeypatch):
         monkeypatch.setattr("osediff_video.metrics.table.find_scorers",
                             recorder(calls, "find", find, result=({"psnr": None}, {})))  # fmt: skip
         monkeypatch.setattr("osediff_video.metrics.table.score_pair", lambda *_: {"psnr": 1.0, "odd score": 2.0})
-        monkeypatch.setattr("osediff_video.temporal.raft.load_raft", recorder(calls, "raft", ("path",), ends=True))
+        monkeypatch.setattr("osediff_video.flow.raft.load_raft", recorder(calls, "raft", ("path",), ends=True))
         words = ["eval", first, "two.png" if first == "in.png" else first, *words]
         calls["said"] = invoke(*words) if "--flow" in words else invoke(*words, code=0)
         return calls

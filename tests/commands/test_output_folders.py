@@ -6,6 +6,7 @@ from click.testing import CliRunner
 from cli.main import cli
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("line", "made"),
     [

@@ -9,7 +9,7 @@ from osediff_video import read_preset
 from osediff_video.farm.planning import plan_job
 from osediff_video.job.begin import plan_run
 from osediff_video.options import Order
-from osediff_video.plain_resize import PlainResize
+from tests.support.plain_resize import PlainResize
 
 
 def test_a_message_names_the_preset_and_no_flag_that_was_not_typed(here):

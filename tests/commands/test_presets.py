@@ -73,12 +73,14 @@ def test_a_key_without_a_flag_holds_too(tmp_path):
         assert image_options(dict(ctx.params)).tile_overlap_px == 32
 
 
+@pytest.mark.integration
 def test_the_result_is_that_of_the_preset(tmp_path):
     source = write_video(tmp_path / "in.mp4", [512 * n for n in range(3)], size=(16, 24))
     assert "H.264, lite" in run("upscale", source, "--preset-file", "dvd", "--scale", 2)
     assert (probe(tmp_path / "in_x2.mp4").width, probe(tmp_path / "in_x2.mp4").height) == (48, 32)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("words", "size", "name"),
     [

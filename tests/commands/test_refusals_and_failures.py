@@ -22,11 +22,11 @@ from image_core.options import UpscaleOptions
 from osediff_video import VideoOptions
 from osediff_video.media.verify import Verification
 from osediff_video.metrics.video import dense_flow
-from osediff_video.plain_resize import PlainResize
 from osediff_video.run import Result
 from osediff_video.types import Faults
 from tests.commands.test_cli import run
 from tests.support.media_files import sample_image, write_video
+from tests.support.plain_resize import PlainResize
 
 
 @pytest.fixture
@@ -207,7 +207,7 @@ def test_train_hands_on_what_was_asked(tmp_path, monkeypatch):
 
 
 def test_eval_takes_the_motion_asked_for(monkeypatch):
-    monkeypatch.setattr("osediff_video.temporal.raft.load_raft", lambda path: f"raft of {path}")
+    monkeypatch.setattr("osediff_video.flow.raft.load_raft", lambda path: f"raft of {path}")
     assert find_estimator("dis") is dense_flow and find_estimator("x.pth") == "raft of x.pth"
 
 

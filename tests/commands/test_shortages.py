@@ -12,6 +12,8 @@ from osediff_video import Encoding, upscale
 from osediff_video.media.writing import encoder_check
 from tests.support.tiny_compact import pan, write_clip
 
+pytestmark = pytest.mark.integration
+
 
 @pytest.fixture
 def clip(tmp_path):

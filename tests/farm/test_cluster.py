@@ -11,7 +11,7 @@ from tests.farm.test_stretches import everything
 from tests.support.media_files import write_video
 from tests.support.ray_nodes import cluster, end, finished, on_cluster, said, suspended, upscale, wait_until
 
-pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore")]
+pytestmark = [pytest.mark.integration, pytest.mark.slow, pytest.mark.filterwarnings("ignore")]
 
 
 @pytest.fixture(autouse=True, scope="module")

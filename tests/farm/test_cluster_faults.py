@@ -32,7 +32,7 @@ from tests.support.ray_nodes import (
     wait_until,
 )
 
-pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore")]
+pytestmark = [pytest.mark.integration, pytest.mark.slow, pytest.mark.filterwarnings("ignore")]
 HEIGHT, WIDTH, SEGMENT = 48, 64, 25
 
 

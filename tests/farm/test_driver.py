@@ -19,10 +19,12 @@ from osediff_video.farm.options import FarmOptions, check_address
 from osediff_video.farm.worker import ModelChoice, Worker, remove_abandoned
 from osediff_video.job.folder import job_folder
 from osediff_video.options import Order, VideoOptions
-from osediff_video.plain_resize import PlainResize
 from osediff_video.run import upscale_video
 from osediff_video.suffixes import PIPE
 from tests.farm.test_stretches import EXACT, FRAMES, SEGMENT, everything, images, video  # noqa: F401
+from tests.support.plain_resize import PlainResize
+
+pytestmark = pytest.mark.integration
 
 CHOICE = ModelChoice("tiny", UpscaleOptions(scale=2), "cpu", "fp32")
 TWO = FarmOptions(workers=2)

@@ -11,6 +11,8 @@ import pytest
 
 from cli.main import cli
 
+pytestmark = pytest.mark.integration
+
 FOLDER = Path(__file__).parent.parent.parent / "examples" / "farm"
 yaml = pytest.importorskip("yaml")
 

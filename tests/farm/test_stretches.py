@@ -21,11 +21,13 @@ from osediff_video.job.folder import Job, job_folder
 from osediff_video.job.locks import RangeOfJob
 from osediff_video.options import Order, VideoOptions
 from osediff_video.parsing import parse_segments
-from osediff_video.plain_resize import PlainResize
 from osediff_video.run import upscale_video
-from osediff_video.stages.blend import TemporalBlend
+from osediff_video.stages.blend import Blend
 from tests.support.media_files import packets, write_video
+from tests.support.plain_resize import PlainResize
 from tests.support.tiny_lite import upscaler
+
+pytestmark = pytest.mark.integration
 
 SLOW = pytest.mark.slow
 ROOT = Path(__file__).parent.parent.parent
@@ -115,7 +117,7 @@ def test_a_stretch_reads_no_more_than_its_warm_up(video, plain, tmp_path, monkey
     made = make_range(Order(video, target, 2, EXACT), plain(), range(2, 3))
     assert made.frames == SEGMENT
     # its frames, the warm-up, the bookmarked one, what a queue runs ahead
-    assert len(seen) <= SEGMENT + 2 * TemporalBlend.context + 1 + 10
+    assert len(seen) <= SEGMENT + 2 * Blend.context + 1 + 10
 
 
 @pytest.mark.slow

@@ -17,7 +17,6 @@ from safetensors.torch import load_file, save_file
 from torch import Tensor
 from torch.nn import functional as F
 
-from image_core.color import adain, wavelet
 from image_core.generator import predict_clean
 from image_core.images import resize_bicubic, to_images, to_tensor
 from image_core.lora import RANK
@@ -25,6 +24,7 @@ from image_core.models.load_generator import load_generator
 from image_core.models.official import import_official
 from image_core.prompts.embedding import Prompts
 from image_core.prompts.text_encoder import TextEncoder
+from tests.support.colors import adain, wavelet
 from tests.support.media_files import sample_image
 from tests.support.tiny_models import official_checkpoint, write_base
 from tests.support.tiny_ram import draw

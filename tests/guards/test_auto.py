@@ -12,6 +12,8 @@ from tests.guards.test_content import building, noisy
 from tests.guards.test_restoration import flicker, restored
 from tests.support.tiny_compact import write_clip
 
+pytestmark = pytest.mark.integration
+
 WHITE, BLACK = (255, 255, 255), (0, 0, 0)
 DAMAGE = {
     "denoise": lambda image: noisy([image] * 2, 6),

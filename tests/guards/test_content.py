@@ -11,6 +11,8 @@ from tests.guards import material
 from tests.support.media_files import read
 from tests.support.tiny_compact import write_clip
 
+pytestmark = pytest.mark.integration
+
 HEIGHT, WIDTH, FRAMES, SETTLED = 72, 96, 14, 9
 NOISY = {"denoise": 0.4, "deblur": 0, "dehalo": 0, "deblock": 0.2}
 

@@ -11,6 +11,8 @@ from tests.support.bounds import check_bound
 from tests.support.media_files import read
 from tests.support.tiny_compact import write_clip
 
+pytestmark = pytest.mark.integration
+
 SIDE, NOISY = 64, Controls(denoise=0.4, deblock=0.2)
 
 

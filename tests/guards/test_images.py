@@ -4,11 +4,13 @@ import cv2
 import numpy as np
 import pytest
 
+from benchmarks.artifact_metrics import halos
 from osediff_video import upscale_image
-from osediff_video.metrics.artifacts import halos
 from osediff_video.metrics.image import gradient, grid, luma, psnr, ssim
 from tests.guards import material
 from tests.guards.material import BAR_PX, bicubic, mean_error, small
+
+pytestmark = pytest.mark.integration
 
 DETAILED = ["text", "line_art", "scene", "face"]
 COLOURS = {"purple": (120, 40, 200), "red": (255, 0, 0), "green": (0, 255, 0), "blue": (0, 0, 255)}

@@ -13,6 +13,8 @@ from tests.guards.material import PORTABLE
 from tests.guards.test_video import HEIGHT, WIDTH, filmed
 from tests.support.tiny_compact import write_clip
 
+pytestmark = pytest.mark.integration
+
 
 def planes(path, **size):
     with av.open(str(path)) as container:
@@ -151,6 +153,7 @@ def test_what_moves_leaves_no_ghost_on_a_wall(tmp_path):
     assert np.abs(cv2.blur(left_behind, (5, 5))).max() < 4
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("count", [60, pytest.param(1000, marks=pytest.mark.slow)])
 def test_a_noisy_still_shot_does_not_drift(tmp_path, count):
     clip, truth = recorded(tmp_path, filmed(1, 0) * count, noise=8)

@@ -11,6 +11,8 @@ from tests.guards.material import PICTURES, PORTABLE
 from tests.support.media_files import read
 from tests.support.tiny_compact import write_clip
 
+pytestmark = pytest.mark.integration
+
 HEIGHT, WIDTH = 128, 160
 
 

@@ -7,16 +7,14 @@ import cv2
 import numpy as np
 import pytest
 import torch
+from safetensors.torch import load_file
 
-from image_core.backends.kernel.choice import find_kernel
-from image_core.backends.kernel.detectors import faces_in, text_in
-from image_core.images import to_tensor
-from image_core.local_strength.small_faces import small_faces
-from image_core.local_strength.small_print import small_print
+from image_core.kernel.choice import find_kernel
+from image_core.local_strength.detectors import FACES, TEXT, compute_log_odds, extract_face_features, normalize
 from image_core.storage.arrays import read_float_arrays
 from osediff_video import UpscaleOptions, load_upscaler
 from tests.guards.test_content import building
-from tests.image_core.test_small_faces import kodak
+from train.networks.detector import DetectorNetwork
 
 formats = pytest.mark.parametrize("is_zip", [True, False], ids=["zip", "legacy"])
 on_kernel = pytest.mark.skipif(find_kernel() is None, reason="no library was built for this processor")
@@ -72,18 +70,19 @@ def with_text():
     return image
 
 
-@on_kernel
-def test_the_text_detector_agrees():
-    expected = small_print(to_tensor([with_text()]))[0, 0].numpy()
-    assert expected.any() and np.allclose(text_in(with_text()), expected, atol=1e-3)
+@pytest.mark.parametrize("has_kernel", [True, False])
+@pytest.mark.parametrize("detector", [TEXT, FACES], ids=["text", "faces"])
+def test_a_detector_computes_what_was_trained(detector, has_kernel, monkeypatch):
+    if not has_kernel:
+        monkeypatch.setattr("image_core.local_strength.detectors.shared_binding", lambda: None)
+    network, features = DetectorNetwork(detector).requires_grad_(False), extract_face_features(normalize(with_text()))
+    network.load_state_dict(load_file(detector.weights))
+    features = features[..., : detector.planes]
+    expected = network(torch.from_numpy(features).permute(2, 0, 1)[None])[0, 0]
+    assert np.allclose(compute_log_odds(detector, features), expected, atol=1e-3)
 
 
-@on_kernel
-def test_the_face_detector_agrees(shared):
-    expected = small_faces(to_tensor([image := kodak(shared, 18, 0.15)]))[0, 0].numpy()
-    assert expected.any() and np.allclose(faces_in(image), expected, atol=1e-3)
-
-
+@pytest.mark.integration
 @on_kernel
 @pytest.mark.parametrize(
     "given",

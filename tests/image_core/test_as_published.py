@@ -7,11 +7,20 @@ from PIL import Image
 
 from image_core.errors import CheckpointError
 from image_core.options import AsPublished, UpscaleOptions
-from image_core.upscalers.as_published import OVERLAP, TILE, noise_in_tiles, prepare, round_down, upscale_as_published
+from image_core.upscalers.as_published import (
+    OVERLAP,
+    TILE,
+    predict_noise_in_tiles,
+    prepare,
+    round_down,
+    upscale_as_published,
+)
 from osediff_video import load_upscaler, upscale_image
 from osediff_video.images.image_file import read_image
 from tests.commands.test_cli import run
 from tests.support.media_files import sample_image
+
+pytestmark = pytest.mark.integration
 
 
 @pytest.fixture(scope="module")
@@ -42,7 +51,7 @@ def test_the_noise_of_large_latents_is_put_together_as_published(rows, columns, 
         seen.append(tile.shape[-2:])
         return tile * len(seen)  # each tile answers in its own way
 
-    result = noise_in_tiles(predict, latent)
+    result = predict_noise_in_tiles(predict, latent)
     total, weights, count = np.zeros((rows, columns)), np.zeros((rows, columns)), 0
     for left in offsets_as_published(columns, side):
         for top in offsets_as_published(rows, side):
@@ -56,15 +65,14 @@ def test_the_noise_of_large_latents_is_put_together_as_published(rows, columns, 
 
 def test_small_latents_are_predicted_at_once():
     latent = torch.zeros(1, 1, TILE, TILE)
-    assert noise_in_tiles(lambda whole: whole + 1, latent).eq(1).all()
+    assert predict_noise_in_tiles(lambda whole: whole + 1, latent).eq(1).all()
     long = torch.zeros(1, 1, 8, 2000)
-    assert noise_in_tiles(lambda tile: tile + 1, long).allclose(torch.ones(()))
+    assert predict_noise_in_tiles(lambda tile: tile + 1, long).allclose(torch.ones(()))
 
 
 def test_levels_are_rounded_down():
-    levels = torch.tensor([0.0, 0.999, 1.0, 254.6, 255.0, 300.0, -5.0, 128.5]) / 255
-    made = round_down(levels.view(1, 1, 1, 8).expand(1, 3, 1, 8))
-    assert made[0, :, 0].tolist() == [0, 0, 1, 254, 255, 255, 0, 128]
+    levels = np.float32([0.0, 0.999, 1.0, 254.6, 255.0, 300.0, -5.0, 128.5]) / 255
+    assert round_down(levels).tolist() == [0, 0, 1, 254, 255, 255, 0, 128]
 
 
 def test_a_seed_is_a_draw(published):

@@ -2,12 +2,14 @@
 
 import pytest
 
-from image_core.backends import tuned
-from image_core.backends.tuned import Tuned, read_tuned, write_tuned
+from image_core.engines import tuned
+from image_core.engines.tuned import Tuned, read_tuned, write_tuned
 from image_core.models.choice import choose_model
 from image_core.storage.sealed import read_sealed, write_sealed
 from osediff_video import UpscaleOptions, load_upscaler, upscale
 from tests.support.tiny_compact import pan, write_clip
+
+pytestmark = pytest.mark.integration
 
 
 def test_a_measurement_holds_on_its_own_machine_alone(tmp_path, monkeypatch):

@@ -10,12 +10,12 @@ from safetensors.torch import load_file, save_file
 from image_core.bundle import read_bundle, verify_bundle
 from image_core.device.choice import choose_device_name
 from image_core.errors import CheckpointError, ModelNotFoundError
-from image_core.local_strength import small_faces, small_print
+from image_core.local_strength.detectors import FACES, TEXT
 from image_core.models.catalogue import EMBEDDED, find_model, installed, models_folder
 from image_core.models.load_generator import load_generator
 from image_core.prompts.embedding import Prompts
 from image_core.storage.files import sha256
-from osediff_video.temporal import fusion_network
+from osediff_video.stages.interpolation import network
 
 
 @pytest.fixture
@@ -102,7 +102,7 @@ def test_the_embedded_models_keep_their_promises(name):
     bundle = find_model(name)
     verify_bundle(bundle)
     assert bundle.config.name == name
-    weights = *EMBEDDED.rglob("*"), small_faces.WEIGHTS, small_print.WEIGHTS, fusion_network.WEIGHTS
+    weights = *EMBEDDED.rglob("*"), FACES.weights, TEXT.weights, network.WEIGHTS
     assert sum(path.stat().st_size for path in weights if path.is_file()) < 32e6  # the limit for all weights together
     card = bundle.config.card
     assert {"summary", "data", "recipe", "seed", "commit", "samples_seen", "measured", "limits"} <= card.keys()

@@ -76,6 +76,7 @@ def _chain(site):
         file.write('\n[chains.both]\nuse = "Both."\nweights = "twin"\nprefilter = "lite-x2"\ngrain = true\n')
 
 
+@pytest.mark.integration
 @pytest.mark.usefixtures("_chain")
 def test_a_chain_shares_the_download_of_its_model(site, tmp_path):
     with pytest.raises(ModelNotFoundError, match="models pull both"):

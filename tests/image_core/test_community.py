@@ -10,10 +10,10 @@ from PIL import Image
 from safetensors.torch import save_file
 
 from cli.main import cli
-from image_core.backends.kernel.choice import find_kernel
 from image_core.device.tiling import even_tile, starts
 from image_core.errors import CheckpointError, ModelNotFoundError
 from image_core.images import resize_bicubic, to_images, to_tensor
+from image_core.kernel.choice import find_kernel
 from image_core.models.catalogue import advised_scale, find_model
 from image_core.models.choice import choose_model
 from image_core.models.load_generator import load_generator
@@ -119,6 +119,7 @@ def test_nothing_is_claimed_of_a_file_without_a_hash(model):
     assert said.exit_code == 0 and "no hash" in said.output
 
 
+@pytest.mark.integration
 def test_a_video_is_made_by_it_once(tmp_path, model):
     source = write_video(tmp_path / "in.mp4", [0, 512, 1024], size=(32, 48))
     made = upscale(source, tmp_path / "out.mkv", model=str(model), device="cpu")
@@ -176,6 +177,7 @@ def test_what_takes_a_model_apart_says_what_it_needs(tmp_path, model):
             work()
 
 
+@pytest.mark.integration
 def test_a_missing_file_or_library_is_said(monkeypatch, tmp_path):
     with pytest.raises(CheckpointError, match="no such file"):
         load_upscaler(str(tmp_path / "model.pth"))

@@ -12,9 +12,6 @@ import pytest
 import torch
 from torch.utils.flop_counter import FlopCounterMode
 
-from image_core.backends.kernel.binding import Binding
-from image_core.backends.kernel.usable import usable, usable_library
-from image_core.backends.vulkan.gpus import find_gpu
 from image_core.bundle import read_bundle, write_config
 from image_core.compact import step
 from image_core.compact.doubler import FrameInput, Neighbour
@@ -25,10 +22,13 @@ from image_core.compact.on_torch import TorchDoubler
 from image_core.compact.shape import CompactShape
 from image_core.compact.weights import CompactWeights
 from image_core.errors import CheckpointError
+from image_core.kernel.binding import Binding
+from image_core.kernel.usable import load_binding, load_library
 from image_core.models.catalogue import find_model
 from image_core.models.mixing import mix_models
 from image_core.options import UpscaleOptions
 from image_core.upscalers.by_name import load_upscaler
+from image_core.vulkan.gpus import find_gpu
 from tests.support.tiny_compact import TINY, TINY_RESTORATION, pan, random_network, write_model, write_restoration_model
 
 
@@ -59,7 +59,11 @@ def frame_input(height, width, neighbours=True):
     "shape", [TINY, TINY_RESTORATION, CompactShape(48, 1, 96, 2), CompactShape(32, 1, 16, 0)], ids=str
 )
 def test_the_kernel_computes_what_torch_does_on_any_number_of_threads(neighbours, size, shape):
-    network, binding, frame = random_network(shape=shape), usable(Binding, pytest.fail), frame_input(*size, neighbours)
+    network, binding, frame = (
+        random_network(shape=shape),
+        load_binding(Binding, pytest.fail),
+        frame_input(*size, neighbours),
+    )
     doubler = KernelDoubler(CompactWeights(shape, {k: v.numpy() for k, v in network.state_dict().items()}), binding)
     results = []
     for binding.threads in (lambda: 1, lambda: 3):
@@ -69,7 +73,7 @@ def test_the_kernel_computes_what_torch_does_on_any_number_of_threads(neighbours
 
 
 def test_the_kernel_warps_as_torch_does_and_along_the_flow():
-    plane, library = planes()[2], usable_library(pytest.fail)
+    plane, library = planes()[2], load_library(pytest.fail)
     flow = 3 * torch.randn(1, 2, 14, 22, generator=torch.Generator().manual_seed(0))
     assert (library.warp(plane, flow) - step.warp(plane, flow)).abs().max() < 0.01
     assert (library.warp(planes()[0], flow) - step.warp(planes()[0], flow)).abs().max() < 0.01
@@ -117,6 +121,7 @@ def test_engines_give_the_images_of_torch(model, engine, size):
     assert engine != "vulkan" or upscaler.doubler.external is not None, "the GPU was not used"
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("dtype", [np.uint8, np.uint16])
 @pytest.mark.parametrize(
     "options",
@@ -194,7 +199,7 @@ def test_the_onnx_file_gives_the_same_images(tmp_path):
 
 
 def test_a_failed_part_is_raised_once_the_others_have_stopped_writing():
-    binding, failed, done = usable(Binding, pytest.fail), threading.Event(), []
+    binding, failed, done = load_binding(Binding, pytest.fail), threading.Event(), []
     binding.threads, started = lambda: 3, threading.Barrier(3)
 
     def work(_, first, __):
@@ -214,14 +219,14 @@ def test_a_failed_part_is_raised_once_the_others_have_stopped_writing():
 @pytest.mark.parametrize("threads", [1, 2, 5, 16])
 @pytest.mark.parametrize("count", [0, 1, 7, 45, 1080])
 def test_each_row_of_each_image_is_computed_once(threads, count):
-    binding, done = usable(Binding, pytest.fail), []
+    binding, done = load_binding(Binding, pytest.fail), []
     binding.threads = lambda: threads
     binding.in_parts(lambda number, first, last: done.extend([(number, row) for row in range(first, last)]), 2, count)
     assert sorted(done) == [(number, row) for number in range(2) for row in range(count)]
 
 
 def test_a_slow_thread_leaves_its_share_to_the_others():
-    binding, finished, rows = usable(Binding, pytest.fail), threading.Event(), []
+    binding, finished, rows = load_binding(Binding, pytest.fail), threading.Event(), []
     binding.threads = lambda: 2
 
     def work(_, first, last):
@@ -237,7 +242,7 @@ def test_a_slow_thread_leaves_its_share_to_the_others():
 
 @pytest.mark.skipif(sys.platform != "linux", reason="needs fork")
 def test_a_forked_child_has_threads_of_its_own():
-    binding = usable(Binding, pytest.fail)
+    binding = load_binding(Binding, pytest.fail)
     binding.threads = lambda: 2
     binding.check()
     child = multiprocessing.get_context("fork").Process(target=binding.in_parts, args=(max, 1, 2), daemon=True)

@@ -8,7 +8,7 @@ import numpy as np
 import pytest
 import torch
 
-from image_core.backends.compiled import Compilation, CompiledPart, compile_networks, filled_up
+from image_core.engines.compiled import Compilation, CompiledPart, compile_networks, pad_batch
 from image_core.errors import ModelNotFoundError
 from image_core.options import UpscaleOptions
 from osediff_video.api import load_upscaler
@@ -17,7 +17,7 @@ from tests.support.tiny_lite import random_generator, sample_images, upscaler
 PROGRAM = """
 import numpy as np
 from torch._dynamo.utils import counters
-from image_core.backends.compiled import compile_networks
+from image_core.engines.compiled import compile_networks
 from tests.support.tiny_lite import random_generator, sample_images, upscaler
 said = []
 images = sample_images(3, 20, 24)
@@ -67,7 +67,7 @@ def as_it_is(monkeypatch):
     return shapes
 
 
-def test_a_smaller_batch_is_filled_up_and_cut_off(as_it_is):
+def test_a_smaller_batch_is_padded_and_cut_off(as_it_is):
     double = part(lambda image, number, text: image * number + text)
     image, text = torch.arange(12.0).view(4, 3), torch.ones(4, 1)
     assert torch.equal(double(image, 2, text), 2 * image + 1)
@@ -75,8 +75,8 @@ def test_a_smaller_batch_is_filled_up_and_cut_off(as_it_is):
     assert as_it_is == [[(4, 3), (), (4, 1)]] * 2
     double(torch.zeros(1, 5), 2, torch.ones(1, 1))  # of another size
     assert as_it_is[-1][0] == (1, 5)
-    assert torch.equal(filled_up(image, 5)[4], image[3]) and filled_up(image, 2) is image
-    assert filled_up(text[:1].expand(2, 1), 4).stride() == text[:1].expand(4, 1).stride()
+    assert torch.equal(pad_batch(image, 5)[4], image[3]) and pad_batch(image, 2) is image
+    assert pad_batch(text[:1].expand(2, 1), 4).stride() == text[:1].expand(4, 1).stride()
 
 
 def test_weights_in_another_precision_for_once_are_not_compiled(as_it_is):

@@ -5,17 +5,18 @@ import numpy as np
 import pytest
 import torch
 
-from image_core.color import TONE_BLOCK_PX, keep_tones, tones
+from image_core.color import TONE_BLOCK_PX
 from image_core.device.memory import Planner, Workload
 from image_core.errors import CheckpointError
 from image_core.generator import predict_clean
 from image_core.images import resize_bicubic, to_images, to_tensor
-from image_core.local_strength.degradation import degradation, strength_map
+from image_core.local_strength.degradation import measure_degradation_of_image
 from image_core.models.load_generator import load_generator
 from image_core.models.official import import_official
 from image_core.options import UpscaleOptions
 from image_core.prompts.embedding import Prompts
 from image_core.upscalers.load import load_bundle
+from tests.support.colors import keep_tones, tones
 from tests.support.tiny_lite import sample_images, upscaler
 
 CPU = {"device": torch.device("cpu"), "dtype": torch.float32}
@@ -71,6 +72,7 @@ def test_guidance_is_two_passes_in_one(tiny_bundle):
     assert (result - plain).abs().max() > 0.01 * plain.abs().max()
 
 
+@pytest.mark.integration
 def test_guidance_halves_what_fits_and_is_said(tiny_bundle, monkeypatch):
     output = []
     plain, guided = (
@@ -106,12 +108,11 @@ def test_strength_goes_from_the_round_trip_to_the_model(generator):
     model = upscaler(generator)
     whole = model(image)[0]
     assert np.array_equal(upscaler(generator, strength=1.0)(image)[0], whole)
-    padded = model.padded(to_tensor([resize_bicubic(image[0], 96, 128)]))
+    start = to_tensor([resize_bicubic(image[0], 96, 128)])
     with torch.inference_mode():
-        trip, clean = model.latent_of(padded, UNTILED), model.clean_latent(padded, model.embedding, UNTILED)
-        half = model.clean_latent(padded, model.embedding, UNTILED, torch.full((1, 1, 12, 16), 0.5))
-        assert torch.allclose(half, (trip + clean) / 2, atol=1e-4)
-        expected = to_images(model.decoded(trip, padded, UNTILED), np.uint8)[0]
+        trip, clean = generator.encode_clean(start), generator.denoise(generator.encode(start), model.embedding)
+        expected, half = (to_images(generator.decode(one, start), np.uint8)[0] for one in (trip, (trip + clean) / 2))
+    assert np.abs(upscaler(generator, strength=0.5)(image)[0].astype(int) - half).max() <= 1
     assert np.array_equal(upscaler(generator, strength=0.0)(image)[0], expected)
     away = [
         np.abs(upscaler(generator, strength=s)(image)[0].astype(int) - whole).mean()
@@ -123,10 +124,9 @@ def test_strength_goes_from_the_round_trip_to_the_model(generator):
 @pytest.mark.parametrize("tile_px", [None, 128])
 def test_fast_is_the_round_trip_and_asks_nothing_of_the_unet(generator, tile_px, monkeypatch):
     image = sample_images(1, 40, 56)
-    model = upscaler(generator)
-    padded = model.padded(to_tensor([resize_bicubic(image[0], 160, 224)]))
+    start = to_tensor([resize_bicubic(image[0], 160, 224)])
     with torch.inference_mode():
-        trip = model.decoded(model.latent_of(padded, UNTILED), padded, UNTILED)[..., :160, :224]
+        trip = generator.decode(generator.encode_clean(start), start)
     monkeypatch.setattr(generator, "predict_noise", None)
     fast = upscaler(generator, fast=True, tile_px=tile_px)(image)[0]
     assert np.abs(fast.astype(int) - to_images(trip, np.uint8)[0]).max() <= (0 if tile_px is None else 1)
@@ -145,10 +145,11 @@ def test_what_steers_the_unet_does_not_go_with_fast(steering):
 
 
 def test_the_share_fits_any_size_and_tiles(generator):
-    options = UpscaleOptions(strength=0.5)
     for size in ((5, 9), (13, 21), (40, 33)):
-        share = strength_map(sample_images(1, *size), (4 * size[0], 4 * size[1]), options)
-        assert share.shape == (1, 1, *(max(8, -(-side * 4 // 8)) for side in size)) and torch.all(share == 0.5)
+        share = upscaler(generator, strength=0.5).map_latent_strength(
+            *sample_images(1, *size), (4 * size[0], 4 * size[1])
+        )
+        assert share.shape == tuple(max(8, -(-side * 4 // 8)) for side in size) and np.allclose(share, 0.5)
         assert upscaler(generator, strength=0.5, adaptive=True)(sample_images(1, *size))[0].shape == (
             *(4 * s for s in size),
             3,
@@ -158,7 +159,6 @@ def test_the_share_fits_any_size_and_tiles(generator):
         upscaler(generator, tile_px=tile, tile_overlap_px=64, adaptive=True)(image)[0] for tile in (None, 256)
     )
     assert np.abs(whole.astype(int) - tiled.astype(int)).mean() < 1
-    assert strength_map(image, (288, 384), UpscaleOptions()) is None
 
 
 @pytest.mark.parametrize("harm", ["blur", "noise"])
@@ -171,7 +171,7 @@ def test_only_the_degraded_half_gets_the_models_work(generator, harm):
         harmed = np.clip(sharp + np.random.default_rng(1).normal(0, 10, sharp.shape), 0, 255).round().astype(np.uint8)
     image = sharp.copy()
     image[:, 64:] = harmed[:, 64:]
-    local = degradation(to_tensor([image]))[0, 0]
+    local = measure_degradation_of_image(image)
     left, right = float(local[:, :52].mean()), float(local[:, 76:].mean())
     assert left < 0.15 and right > 0.6
     whole, none, some = (
@@ -184,7 +184,7 @@ def test_only_the_degraded_half_gets_the_models_work(generator, harm):
 
 
 def test_a_clean_flat_image_needs_nothing():
-    assert float(degradation(torch.full((1, 3, 20, 30), 0.3)).max()) == 0
+    assert float(measure_degradation_of_image(np.full((20, 30, 3), 77, np.uint8)).max()) == 0
 
 
 @pytest.mark.parametrize("size", [(16, 16), (37, 91), (5, 130), (96, 64)])
@@ -218,6 +218,7 @@ def test_the_low_band_of_a_result_is_that_of_its_input(generator, dtype):
     assert remaining <= 0.5 < moved
 
 
+@pytest.mark.integration
 def test_lora_scale_multiplies_the_adapters(tiny_bundle, tiny_base, tiny_weights, tmp_path):
     latent = torch.randn(1, 4, 8, 8, generator=torch.Generator().manual_seed(0))
     text = Prompts(tiny_bundle)(None)

@@ -17,7 +17,7 @@ from image_core.models.official import read_pickle
 from image_core.models.single_file import read_vae
 from image_core.prompts.ram import read_ram
 from image_core.storage.tensors import TensorFile, read_checkpoint, read_torch
-from osediff_video.temporal.raft import load_raft
+from osediff_video.flow.raft import load_raft
 
 
 class Runs:
@@ -65,6 +65,7 @@ MALFORMED = {
 READERS = {"pickle": read_pickle, "checkpoint": read_checkpoint, "tagger": read_ram, "flow": load_raft}
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("reader", READERS)
 @pytest.mark.parametrize("name", MALFORMED)
 def test_what_is_no_checkpoint_is_one_line(name, reader, tmp_path):
@@ -102,6 +103,7 @@ def mutated(content, seed):
     return bytes(content)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("seed", range(60))
 def test_mutated_pickles_are_read_or_refused(seed, tiny_weights, tmp_path):
     """Of both formats of torch: what is read has all it should have, whatever the numbers; the rest is one line."""

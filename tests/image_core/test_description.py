@@ -7,7 +7,7 @@ import numpy as np
 import pytest
 from safetensors.numpy import load_file, save_file
 
-from image_core.bundle import SINCE_0_5_0, inherited, read_bundle, write_config
+from image_core.bundle import SINCE_0_5_0, inherit_description, read_bundle, write_config
 from image_core.errors import CheckpointError
 from image_core.models.catalogue import EMBEDDED, find_model
 from image_core.models.identity import weights_digest
@@ -31,11 +31,13 @@ def video_by(model):
     return list(upscale_frames(frames, model=load_upscaler(str(model), device="cpu", precision="fp32")))
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("model", BUNDLED)
 def test_a_renamed_copy_gives_the_same_bits(model, tmp_path):
     assert np.array_equal(video_by(copy_of(model, tmp_path / "mine", name="mine")), video_by(model))
 
 
+@pytest.mark.integration
 def test_a_mix_without_the_second_model_is_the_first(tmp_path):
     mixed = mix_models(find_model("lite"), find_model("lite-faithful"), 0, tmp_path / "mine")
     assert np.array_equal(video_by(mixed.path), video_by("lite"))
@@ -43,9 +45,12 @@ def test_a_mix_without_the_second_model_is_the_first(tmp_path):
 
 def test_a_mix_is_described_like_the_nearer_model(tmp_path):
     mix_models(find_model("lite"), find_model("lite-faithful"), 0.8, tmp_path / "mine")
-    assert inherited(read_bundle(tmp_path / "mine").config) == inherited(find_model("lite-faithful").config)
+    assert inherit_description(read_bundle(tmp_path / "mine").config) == inherit_description(
+        find_model("lite-faithful").config
+    )
 
 
+@pytest.mark.integration
 def test_a_generator_that_was_fine_tuned_alone_mixes_with_its_cascade(tmp_path):
     mixed = mix_models(find_model("lite"), write_plain(tmp_path / "tuned"), 0.5, tmp_path / "mine")
     assert np.array_equal(video_by(mixed.path), video_by("lite"))
@@ -61,19 +66,16 @@ def test_a_mix_takes_in_every_network_that_both_models_have(tmp_path):
     assert not any(value.any() for value in load_file(mixed.file("restoration.safetensors")).values())
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
-    ("name", "is_cascade", "partner", "fusion"),
-    [
-        ("lite", False, "lite-x2", ("crisp", "full")),
-        ("lite-faithful", False, "lite-x2-faithful", ("faithful", "full")),
-        ("lite-cascade", True, None, ("crisp", "low-band")),
-    ],
+    ("name", "is_cascade", "partner"),
+    [("lite", False, "lite-x2"), ("lite-faithful", False, "lite-x2-faithful"), ("lite-cascade", True, None)],
 )
-def test_an_x4_bundle_of_an_earlier_release_is_described_as_it_behaved(name, is_cascade, partner, fusion, tmp_path):
+def test_an_x4_bundle_of_an_earlier_release_is_described_as_it_behaved(name, is_cascade, partner, tmp_path):
     later, files = (*SINCE_0_5_0, "partner", "hold", "setting_of"), find_model("lite").config.files
     files = {file: digest for file, digest in files.items() if is_cascade or not file.startswith("network.")}
     before = read_bundle(copy_of("lite", tmp_path / "old", later, name=name, files=files))
-    assert (before.is_cascade, before.config.partner, before.config.fusion) == (is_cascade, partner, fusion)
+    assert (before.is_cascade, before.config.partner) == (is_cascade, partner)
     assert len(video_by(before.path)) == 3
 
 
@@ -82,7 +84,7 @@ def test_a_bundle_of_an_earlier_release_is_described_as_it_behaved(model, tmp_pa
     before = read_bundle(copy_of(model, tmp_path / "old", (*SINCE_0_5_0, "partner", "fusion_head", "hold")))
     now = find_model(model)
     formerly = {"precision": "fp32"}  # only the bundled ones are known to bear fp16
-    assert (before.kind, inherited(before.config)) == (now.kind, inherited(now.config) | formerly)
+    assert (before.kind, inherit_description(before.config)) == (now.kind, inherit_description(now.config) | formerly)
     assert weights_digest(before) == weights_digest(now)
 
 

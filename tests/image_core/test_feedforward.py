@@ -4,15 +4,18 @@ import numpy as np
 import pytest
 import torch
 
-from image_core.backends.kernel.binding import Binding
-from image_core.backends.kernel.choice import BUILT, NEEDED, Kernel, find_kernel
-from image_core.backends.kernel.feedforward import Feedforward, candidates
 from image_core.community.torch_network import TorchNetwork
 from image_core.device.processor import processor_features
+from image_core.kernel.binding import Binding
+from image_core.kernel.choice import BUILT, NEEDED, Kernel, find_kernel
+from image_core.kernel.feedforward import Feedforward, candidates
 from osediff_video import load_upscaler
 from tests.support.community_models import compact, span, write_model
 
-pytestmark = pytest.mark.skipif(find_kernel() is None, reason="no library was built for this processor")
+pytestmark = [
+    pytest.mark.integration,
+    pytest.mark.skipif(find_kernel() is None, reason="no library was built for this processor"),
+]
 NETWORKS = {
     "compact x4": compact,
     "compact x1": lambda: compact(scale=1, width=64),
@@ -49,7 +52,7 @@ def test_every_library_size_and_thread_count_gives_the_image_of_torch(name):
 @pytest.mark.parametrize("name", NETWORKS)
 def test_they_run_wholly_on_the_kernel_unasked(name, tmp_path):
     upscaler = load_upscaler(str(write_model(tmp_path / "model.pth", NETWORKS[name]())), device="cpu")
-    assert isinstance(upscaler.loaded.network, Feedforward)
+    assert isinstance(upscaler.network.run.args[0], Feedforward)
 
 
 def test_an_overflow_is_not_clamped_away():

@@ -3,8 +3,8 @@
 import numpy as np
 import pytest
 
-from image_core.backends.kernel.binding import LARGEST_INPUT, Binding, fixed_point
-from image_core.backends.kernel.choice import has_int16
+from image_core.kernel.binding import LARGEST_INPUT, Binding, fixed_point
+from image_core.kernel.choice import has_int16
 from osediff_video import UpscaleOptions, load_upscaler
 from tests.support.kernels import HERE
 from tests.support.media_files import sample_image
@@ -14,7 +14,7 @@ pytestmark = pytest.mark.skipif(not HERE, reason="no library was built for this 
 
 def convolved(binding, image, weights):
     output, bias = np.empty((*image.shape[:2], len(weights)), np.float32), np.zeros(len(weights), np.float32)
-    binding.convolve_array(image, binding.prepared(weights), bias, output, residual=False)
+    binding.convolve_array(image, binding.pack_weights(weights), bias, output, residual=False)
     return output
 
 
@@ -23,6 +23,7 @@ def random_layer(inputs, outputs, size=(14, 50)):
     return draw.standard_normal((*size, inputs), np.float32), draw.standard_normal((outputs, inputs, 3, 3), np.float32)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("kind", HERE)
 @pytest.mark.parametrize(
     "channels", [(16, 16), (16, 112), (32, 48), (48, 32), (48, 48), (64, 64), (80, 64), (128, 128)]

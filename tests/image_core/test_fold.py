@@ -8,16 +8,18 @@ import torch
 from diffusers import UNet2DConditionModel
 from torch import nn
 
-from image_core.backends.kernel import engine
-from image_core.backends.kernel.layers import Convolution
 from image_core.device.choice import AUTOENCODER_NAMES, DTYPE_NAMES
 from image_core.generator import Generator, set_precision
+from image_core.kernel import replace_layers
+from image_core.kernel.layers import Convolution
 from image_core.models.choice import choose_model
 from image_core.models.fold import FoldedAttention, PackedLinear, fold, fold_attention, fold_timestep, pack_linear
 from image_core.models.load_generator import load_generator
 from image_core.options import UpscaleOptions
 from image_core.upscalers.load import load_bundle
 from tests.support.media_files import sample_image
+
+pytestmark = pytest.mark.integration
 
 ROUNDING = 2e-6
 """Relative, of float32 sums in another order."""
@@ -145,11 +147,11 @@ def test_a_loaded_model_gives_the_images_of_the_plain_one(tiny_bundle, options, 
 def test_where_memory_is_short_the_autoencoder_stays_torchs(tiny_bundle, monkeypatch):
     assert choose_model(str(tiny_bundle.path), "cpu").engine == "kernel"
     generator, said = load_generator(tiny_bundle), []
-    needed = engine.bytes_for(generator.autoencoder)
-    monkeypatch.setattr(engine, "free_ram", lambda: 2.9 * needed)
-    assert engine.with_kernel(generator, said.append) == (generator, "none") and "so torch is used" in said[0]
-    monkeypatch.setattr(engine, "free_ram", lambda: 3.1 * needed)
-    assert engine.with_kernel(generator, pytest.fail)[1] != "none"
+    needed = replace_layers.count_kernel_bytes(generator.autoencoder)
+    monkeypatch.setattr(replace_layers, "free_ram", lambda: 2.9 * needed)
+    assert replace_layers.use_kernel_for_generator(generator, said.append) == "none" and "so torch is used" in said[0]
+    monkeypatch.setattr(replace_layers, "free_ram", lambda: 3.1 * needed)
+    assert replace_layers.use_kernel_for_generator(generator, pytest.fail) != "none"
 
 
 def test_mixed_precision_halves_the_autoencoder_alone(tiny_bundle):

@@ -8,6 +8,8 @@ import pytest
 from image_core.controls import KINDS, USING, Controls, chosen_controls, degree, describe
 from image_core.options import UpscaleOptions
 
+pytestmark = pytest.mark.integration
+
 
 @pytest.mark.parametrize("given", [{}, {"denoise": 0}, {"denoise": 0.4, "deblock": 0.2}])
 @pytest.mark.parametrize(("is_image", "is_cascade"), [(False, False), (False, True), (True, True)])

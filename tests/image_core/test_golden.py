@@ -10,6 +10,8 @@ import pytest
 
 from tests.golden.generator import FOLDER, numbers
 
+pytestmark = pytest.mark.integration
+
 GOLDEN = json.loads((FOLDER / "generator.json").read_text(encoding="utf-8"))
 
 
@@ -18,6 +20,7 @@ def computed(tmp_path_factory):
     return numbers(tmp_path_factory.mktemp("golden"))
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(("part", "name"), [(part, name) for part in GOLDEN for name in GOLDEN[part]])
 def test_the_arithmetic_is_as_it_was_when_it_was_compared(part, name, computed):
     expected, actual = np.array(GOLDEN[part][name]), np.array(computed[part][name])

@@ -16,6 +16,8 @@ from image_core.models import hub as hub_module
 from image_core.models.hub import Fetcher
 from image_core.models.sources import Download
 
+pytestmark = pytest.mark.integration
+
 CONTENT = np.random.default_rng(0).bytes(3 << 20)
 DIGEST = hashlib.sha256(CONTENT).hexdigest()
 FILES = {"unet/big.safetensors": DIGEST, "config.json": None}

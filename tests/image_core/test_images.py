@@ -9,10 +9,8 @@ from PIL import Image
 
 from image_core.autoencoder import LiteAutoencoder, LiteAutoencoderConfig
 from image_core.images import (
-    STRIP_PX,
     crop,
     pad_to_multiple,
-    quantize,
     resize_bicubic,
     scaled_size,
     to_images,
@@ -86,12 +84,7 @@ def most_bytes(work):
     return max(itertools.accumulate(event.nbytes() for event in sorted(changes, key=lambda event: event.start_ns())))
 
 
-def test_an_image_is_rounded_without_spare_copies():
-    image = to_tensor([noise(512, 768)])
-    strip = 4 * 3 * STRIP_PX
-    assert most_bytes(lambda: quantize(image, 255)) < image.nbytes / 4 + 2.5 * strip
-
-
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "dtype",
     [

@@ -8,24 +8,25 @@ import sys
 import numpy as np
 import pytest
 import torch
+from diffusers import UNet2DConditionModel
 from torch import nn
 from torch.nn import functional as F
 
 from image_core.autoencoder import LiteAutoencoder, LiteAutoencoderConfig, clamped
-from image_core.backends import bicubic, tuned
-from image_core.backends.kernel import choice, conversion, engine, usable
-from image_core.backends.kernel.build import SYSTEMS, build
-from image_core.backends.kernel.choice import BUILT, NEEDED, Kernel, find_kernel
-from image_core.backends.kernel.layers import Convolution, LeanConvolution, Normalization, Projection
-from image_core.backends.kernel.library import Library
-from image_core.backends.tuned import Tuned, write_tuned
 from image_core.device import choice as device_choice
+from image_core.engines import tuned
+from image_core.engines.tuned import Tuned, write_tuned
 from image_core.errors import ModelNotFoundError
 from image_core.generator import Generator
-from image_core.images import quantize, resize_bicubic, to_tensor
+from image_core.kernel import choice, replace_layers, usable
+from image_core.kernel.array_layers import ArrayConv
+from image_core.kernel.build import SYSTEMS, build
+from image_core.kernel.choice import BUILT, NEEDED, Kernel, find_kernel
+from image_core.kernel.generator import ArrayAutoencoder
+from image_core.kernel.layers import Convolution, LeanConvolution, Projection
+from image_core.kernel.library import Library
 from image_core.models.choice import choose_model
 from image_core.options import UpscaleOptions
-from image_core.unets.small import SmallUNet, SmallUNetConfig
 from image_core.upscalers.one_step import OneStepUpscaler
 from tests.support.kernels import HERE
 from tests.support.tiny_lite import write_plain
@@ -42,6 +43,12 @@ def layer_of(inputs, outputs, side=3):
     return nn.Conv2d(inputs, outputs, side, padding=side // 2).requires_grad_(False)
 
 
+def convolve_array(library, layer, image, **how):
+    """Apply a layer to the first image of a batch as `ArrayConv` does."""
+    conv = ArrayConv(library, layer.weight.numpy(), layer.bias.numpy())
+    return torch.from_numpy(conv(image[0].permute(1, 2, 0).contiguous().numpy(), **how)).permute(2, 0, 1)[None]
+
+
 def test_weights_that_are_transformed_when_used_give_the_same_bits(library):
     layers, image = [layer_of(32, 48), layer_of(32, 48), layer_of(32, 16)], torch.randn(2, 32, 7, 13)
     lean = [LeanConvolution(layer, library) for layer in layers]
@@ -49,6 +56,7 @@ def test_weights_that_are_transformed_when_used_give_the_same_bits(library):
         assert torch.equal(lean[number](image), Convolution(layers[number], library)(image))
 
 
+@pytest.mark.pairwise
 @pytest.mark.parametrize("side", [1, 3])
 @pytest.mark.parametrize("channels", [(16, 16), (32, 48), (80, 64), (64, 64), (16, 112)])
 @pytest.mark.parametrize("size", [(1, 1), (2, 3), (6, 6), (7, 13), (19, 12), (14, 50)])
@@ -58,11 +66,10 @@ def test_a_convolution_is_the_sum_that_it_stands_for(library, size, channels, si
     exact = F.conv2d(image.double(), layer.weight.double(), layer.bias.double(), padding=side // 2)
     own = Convolution(layer, library)
     assert (own(image) - exact).abs().max() < 1e-4
-    assert (own(image, silu=True) - F.silu(exact)).abs().max() < 1e-4
-    shift, before = torch.randn(2, channels[1]), torch.randn(exact.shape).contiguous(memory_format=torch.channels_last)
-    expected = exact + shift[:, :, None, None] + before
-    assert own(image, shift=shift, into=before) is before  # no second image in memory
-    assert (before - expected).abs().max() < 1e-4
+    assert (convolve_array(library, layer, image, silu=True) - F.silu(exact[:1])).abs().max() < 1e-4
+    before = np.ones((*size, channels[1]), np.float32)
+    added = convolve_array(library, layer, image, into=before)
+    assert np.shares_memory(added.numpy(), before) and (added - exact[:1] - 1).abs().max() < 1e-4
 
 
 def test_tokens_are_multiplied_as_by_torch(library):
@@ -76,7 +83,7 @@ def test_silu_holds_far_out(library):
     layer = layer_of(16, 16, 1)
     layer.weight.data, layer.bias.data = torch.eye(16)[:, :, None, None], torch.zeros(16)
     image = values.view(1, 1, 1, -1).expand(1, 16, 1, -1)
-    result = Convolution(layer, library)(image, silu=True)[0, 0, 0]
+    result = convolve_array(library, layer, image, silu=True)[0, 0, 0]
     assert torch.allclose(result, F.silu(values.double()).float(), rtol=2e-6, atol=1e-30)
 
 
@@ -85,17 +92,8 @@ def test_what_is_no_number_does_not_get_lost(library, odd):
     image = torch.zeros(1, 16, 20, 20)
     image[0, 3, 9, 9] = odd
     for layer in (layer_of(16, 16), layer_of(16, 16, 1)):
-        result = Convolution(layer, library)(image, silu=True)
+        result = convolve_array(library, layer, image, silu=True)
         assert not result[0, :, 9, 9].isfinite().all() and result[0, :, 0, 0].isfinite().all()
-
-
-@pytest.mark.parametrize("size", [(2, 2), (9, 31)])
-def test_a_normalization_is_that_of_torch(library, size):
-    torch.manual_seed(0)
-    layer = nn.GroupNorm(8, 48).requires_grad_(False)
-    nn.init.normal_(layer.weight), nn.init.normal_(layer.bias)
-    image = 3 + torch.randn(2, 48, *size)
-    assert (Normalization(layer, library)(image) - F.silu(layer(image))).abs().max() < 1e-5
 
 
 @pytest.fixture(scope="module")
@@ -104,16 +102,19 @@ def generators():
     shape = LiteAutoencoderConfig(16, encoder_width=32, encoder_blocks=1, decoder_width=16, decoder_blocks=2)
     blocks = {"down_block_types": ("DownBlock2D",) * 3, "up_block_types": ("UpBlock2D",) * 3}
     widths = {"in_channels": 16, "out_channels": 16, "block_out_channels": (16, 32, 48), "norm_num_groups": 8}
-    unet = SmallUNetConfig(**blocks, **widths, cross_attention_dim=12, attention_head_dim=4)
+    unet = dict(**blocks, **widths, cross_attention_dim=12, attention_head_dim=4)
 
     def made():
         torch.manual_seed(0)
-        generator = Generator(LiteAutoencoder(shape), SmallUNet(unet), 0.6, 280).eval().requires_grad_(False)
+        generator = (
+            Generator(LiteAutoencoder(shape), UNet2DConditionModel(**unet), 0.6, 280).eval().requires_grad_(False)
+        )
         for parameter in generator.parameters():
             nn.init.normal_(parameter, std=0.1)
         return generator
 
-    return made(), engine.with_kernel(made(), pytest.fail)[0]
+    replace_layers.use_kernel_for_generator(converted := made(), pytest.fail)
+    return made(), converted
 
 
 @pytest.mark.parametrize("size", [(64, 64), (72, 104)])  # the second is odd on the lower levels
@@ -129,9 +130,9 @@ def test_a_model_makes_the_same_image_with_it(generators, size):
 def test_a_decoder_with_other_cells_makes_the_same_image_with_it(skip_px):
     plain = LiteAutoencoder(LiteAutoencoderConfig(16, 16, 0, 16, 1, skip_px)).requires_grad_(False)
     latent, image = torch.randn(2, 16, 3, 5), torch.rand(2, 3, 24, 40) * 2 - 1
-    own = engine.with_kernel(Generator(plain, nn.Identity(), 0.6, 280), pytest.fail)[0].autoencoder
-    assert own is not plain
-    assert (own.decode(latent, image) - plain.decode(latent, image)).abs().max() * 127.5 < 0.01
+    own = ArrayAutoencoder({key: tensor.numpy() for key, tensor in plain.state_dict().items()}, usable.shared_binding())
+    made = own.decode(*(tensor[0].permute(1, 2, 0).contiguous().numpy() for tensor in (latent, image)))
+    assert np.abs(made - plain.decode(latent, image)[0].permute(1, 2, 0).numpy()).max() * 127.5 < 0.01
 
 
 def test_threads_and_batches_change_no_bit(generators):
@@ -178,44 +179,9 @@ def test_pixels_that_move_together_get_the_bits_that_they_get_alone(library, cha
     assert np.array_equal(together[:, ::2], alone[:, ::2]) and not np.array_equal(together, alone)
 
 
-def test_an_image_is_enlarged_to_the_bits_of_pillow(library, monkeypatch):
-    monkeypatch.setattr(bicubic, "kernel", lambda: library)
-    draw = np.random.default_rng(0)
-    for size in [(1, 1), (1, 5), (2, 1), *draw.integers(1, 70, (200, 2))]:
-        image = draw.integers(0, 256, (*size, 3), np.uint8)[::-1]
-        height, width = (int(side * draw.choice((2, 3, 4, draw.uniform(1, 8)))) for side in size)
-        assert np.array_equal(bicubic.resize_with_kernel(image, height, width), resize_bicubic(image, height, width))
-
-
-@pytest.mark.parametrize("size", [(1, 1), (3, 5), (40, 67)])
-def test_bytes_and_values_are_converted_to_the_bits_of_torch(library, size, monkeypatch):
-    monkeypatch.setattr(conversion, "kernel", lambda: library)
-    images = list(np.random.default_rng(0).integers(0, 256, (2, *size, 3), np.uint8)[:, ::-1])
-    values = conversion.to_tensor_with_kernel(images)
-    assert torch.equal(values, to_tensor(images))
-    for others in (values + 1 / 255, 1.3 * values, values[..., ::2]):  # the first lie between two levels
-        assert torch.equal(conversion.quantize_with_kernel(others, 255), quantize(others, 255))
-
-
 def test_infinity_is_not_clamped_to_white(library):
     values = torch.tensor([-7, -1, 0.3, 1.01, torch.inf, -torch.inf, torch.nan]).repeat(1, 3, 1, 9)
     assert np.array_equal(library.clamp(values.numpy().copy()), clamped(values).numpy(), equal_nan=True)
-
-
-def test_an_image_is_brightened_by_whole_levels(library):
-    draw = np.random.default_rng(0)
-    image, change = draw.integers(0, 256, (9, 37, 3), np.uint8), draw.integers(-1200, 1200, (9, 37)) / 4
-    expected = (image + np.rint(change)[..., None]).clip(0, 255)
-    assert np.array_equal(library.brighten(image, change.astype(np.float32)), expected)
-
-
-@pytest.mark.parametrize("size", [(2, 2), (2, 10), (14, 6)])
-def test_cells_are_measured_and_weighed_as_by_torch(library, size):
-    image = torch.randn(1, *size, 32).permute(0, 3, 1, 2)
-    cells = library.loudness(image)
-    torch.testing.assert_close(cells, F.avg_pool2d(image.abs(), 2))
-    expected = image * F.interpolate(cells, size, mode="bilinear")
-    torch.testing.assert_close(library.weigh(image, cells), expected)
 
 
 @pytest.mark.parametrize("content", [b"", b"no library", None])
@@ -224,14 +190,14 @@ def test_a_library_that_cannot_be_used_is_said_and_torch_goes_on(generators, tmp
         (tmp_path / "broken.so").write_bytes(content)
     monkeypatch.setattr(usable, "find_kernel", lambda: Kernel(tmp_path / "broken.so", "avx2"))
     said = []
-    assert engine.with_kernel(generators[0], said.append) == (generators[0], "none")
+    assert replace_layers.use_kernel_for_generator(generators[0], said.append) == "none"
     assert len(said) == 1 and "torch is used" in said[0] and "reinstall" in said[0]
 
 
 def test_a_library_that_computes_wrong_is_not_used(generators, monkeypatch):
     monkeypatch.setattr(Library, "convolve_array", lambda *_, **__: None)
     said = []
-    assert engine.with_kernel(generators[0], said.append)[0] is generators[0]
+    assert replace_layers.use_kernel_for_generator(generators[0], said.append) == "none"
     assert "wrong" in said[0]
 
 
@@ -254,7 +220,7 @@ def test_a_processor_gets_the_best_kind_that_it_can_run(monkeypatch):
 @pytest.mark.skipif("avx2" not in HERE or not shutil.which("qemu-x86_64"), reason="needs AVX2 and qemu-user")
 @pytest.mark.parametrize(("processor", "kind"), [("Nehalem", "plain"), ("Haswell", "avx2")])
 def test_an_emulated_processor_is_not_taken_for_its_host(processor, kind):
-    code = "from image_core.backends.kernel.choice import find_kernel; print(find_kernel().kind)"
+    code = "from image_core.kernel.choice import find_kernel; print(find_kernel().kind)"
     said = subprocess.check_output(["qemu-x86_64", "-cpu", processor, sys.executable, "-c", code], text=True)
     assert said.strip() == kind
 
@@ -284,9 +250,8 @@ def test_auto_takes_it_for_float32_and_where_it_was_measured_to_be_fastest(monke
         choose_model("lite", "cpu", "bf16", engine="kernel")
 
 
-@pytest.mark.parametrize(
-    "others", [pytest.param(False, marks=pytest.mark.integration), pytest.param(True, marks=pytest.mark.slow)]
-)
+@pytest.mark.slow
+@pytest.mark.parametrize("others", [False, True])
 def test_the_libraries_are_what_the_sources_make(tmp_path, others):
     """Those of this system quickly, those of the others slowly."""
     pytest.importorskip("ziglang", reason="the extra kernel is not installed")

@@ -24,6 +24,8 @@ from image_core.prompts.text_encoder import TextEncoder
 from tests.support.old_layouts import ldm_unet, ldm_vae, open_clip
 from tests.support.tiny_models import SCHEDULER, write_tokenizer, write_weights
 
+pytestmark = pytest.mark.integration
+
 SMALL = {
     "unet": {**SD21_SETTINGS["unet"], "block_out_channels": [32] * 4, "attention_head_dim": [2] * 4,
              "cross_attention_dim": 24},

@@ -15,6 +15,8 @@ from image_core.options import UpscaleOptions
 from tests.image_core.test_upscale import Greedy
 from tests.support.tiny_lite import sample_images, upscaler
 
+pytestmark = pytest.mark.integration
+
 CPU, OPTIONS = torch.device("cpu"), UpscaleOptions()
 SMALL, LARGE = (200, 200), (2000, 3000)
 
@@ -179,12 +181,12 @@ def test_the_limit_of_the_shell_counts(tmp_path):
 
 def test_a_model_too_large_for_the_device_is_one_line(tiny_bundle, monkeypatch):
     from image_core.errors import OutOfMemoryError
-    from image_core.upscalers import load, load_one_step
+    from image_core.upscalers import load
 
     def short(*_, **__):
         raise torch.OutOfMemoryError("CUDA out of memory. Tried to allocate 20.00 MiB")
 
-    monkeypatch.setattr(load_one_step, "load_generator", short)
+    monkeypatch.setattr("image_core.engines.torch.load_generator", short)
     with pytest.raises(OutOfMemoryError, match=r"^not enough memory on cpu.*tiny.*GB free"):
         load.load_bundle(tiny_bundle, OPTIONS, device=CPU, dtype=torch.float32)
 

@@ -14,6 +14,8 @@ from image_core.models.catalogue import find_model
 from image_core.models.load_generator import load_generator
 from image_core.models.mixing import mix_models
 
+pytestmark = pytest.mark.integration
+
 
 @pytest.fixture
 def lite():

@@ -24,6 +24,7 @@ def run(bundle, prompt=None):
     return load_generator(bundle)(IMAGE, Prompts(bundle)(prompt))
 
 
+@pytest.mark.integration
 def test_merged_and_unmerged_agree_and_lora_matters(tiny_base, tiny_weights, tiny_bundle, tmp_path):
     merged = import_official(tiny_base, tiny_weights, tmp_path / "merged", merge=True)
     assert "lora.unet.safetensors" in tiny_bundle.config.files and "lora.unet.safetensors" not in merged.config.files
@@ -36,6 +37,7 @@ def test_merged_and_unmerged_agree_and_lora_matters(tiny_base, tiny_weights, tin
     assert (with_lora - without).abs().max() > 1e-3
 
 
+@pytest.mark.integration
 def test_half_precision_on_request(tiny_base, tiny_weights, tmp_path):
     bundle = import_official(tiny_base, tiny_weights, tmp_path / "half", merge=True, half=True)
     size = (bundle.path / "unet.safetensors").stat().st_size
@@ -89,6 +91,7 @@ DAMAGE = {
 }
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("words", DAMAGE)
 def test_an_altered_checkpoint_is_refused_with_the_first_wrong_key(tiny_base, tmp_path, words):
     torch.save(changed(official_checkpoint(tiny_base), DAMAGE[words]), tmp_path / "osediff.pkl")

@@ -8,16 +8,18 @@ import numpy as np
 import pytest
 import torch
 
-from image_core.backends.kernel.choice import find_kernel
 from image_core.community.onnx_network import OnnxNetwork
 from image_core.community.providers import TENSORRT, provider_options
 from image_core.errors import CheckpointError, ModelNotFoundError, OutOfMemoryError
 from image_core.images import resize_bicubic
+from image_core.kernel.choice import find_kernel
 from image_core.models.choice import choose_model
 from osediff_video import UpscaleOptions, load_upscaler, upscale
 from tests.support.community_models import compact, write_model, write_onnx
 from tests.support.media_files import write_video
 from tests.support.tiny_lite import sample_images
+
+pytestmark = pytest.mark.integration
 
 onnx, runtime = pytest.importorskip("onnx"), pytest.importorskip("onnxruntime")
 IMAGE = resize_bicubic(sample_images(1, 6, 8)[0], 45, 71)

@@ -10,6 +10,8 @@ import pytest
 
 from image_core.device.own_process import uncollected
 
+pytestmark = pytest.mark.integration
+
 CODE = """
 import resource
 from image_core.device.own_process import keep_memory

@@ -15,6 +15,8 @@ from image_core.options import UpscaleOptions
 from image_core.upscalers.one_step import OneStepUpscaler
 from tests.support.tiny_lite import sample_images
 
+pytestmark = pytest.mark.integration
+
 
 def half(generator, messages=None, **options):
     model = set_precision(copy.deepcopy(generator), torch.float16)

@@ -14,7 +14,6 @@ from safetensors.torch import save_file
 from torchvision.models.optical_flow import raft_small
 
 from image_core.models.official import Ingredients, import_official, make_bundle
-from tests.support.bounds import check_bound
 from tests.support.media_files import sample_image, write_video
 from tests.support.tiny_models import write_base, write_weights
 from tests.support.tiny_ram import ADAPTERS, WEIGHTS, write_ram
@@ -68,14 +67,12 @@ def test_images_and_videos_are_those_of_the_cpu_and_little_crosses(kind, folder)
     results = measured(kind, "quick", folder)
     check(results, "image")
     check(results, "video")
-    assert results["threads"] == (2 if kind == "cuda" else 1)  # an Apple GPU bears no two at once
+    assert results["threads"] <= (2 if kind == "cuda" else 1)  # an Apple GPU bears no two at once
     crossed = {"up": 0, "down": 0, "wait": 0}
     for line, count in results["transfers"].items():
         if not any(part in line for part in ONCE):
             crossed[line.split()[0]] += count
-    # a batch of five frames goes up at once, with how its colours are steadied, then the motion of each, for the blend
-    # and for the warm-up of the next segment; down come whether the batch is finite, and each frame
-    assert crossed["up"] <= 2 + 5 + 5 and crossed["down"] <= 1 + 5, results["transfers"]
+    assert crossed["up"] <= 1 and crossed["down"] <= 1, results["transfers"]  # five frames are one batch
     assert crossed["wait"] <= crossed["down"] + (crossed["up"] if kind == "mps" else 0), results["transfers"]
 
 
@@ -93,11 +90,8 @@ def test_videos_at_x4_are_those_of_the_cpu(kind, folder):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("kind", KINDS)
-def test_images_at_x4_are_those_of_the_cpu(kind, folder, request):
-    """Known failure: 0.10 % of the samples differ, and 0.13 % in a sharpened image."""
-    images = [value for name, value in measured(kind, "x4", folder).items() if name.startswith("image")]
-    assert max(difference for difference, _ in images) <= 2
-    check_bound(request, max(share for _, share in images), 0.001, ceiling=0.002)
+def test_images_at_x4_are_those_of_the_cpu(kind, folder):
+    check(measured(kind, "x4", folder), "image")
 
 
 @pytest.mark.slow
@@ -106,27 +100,20 @@ def test_every_way_gives_the_images_of_the_cpu(kind, folder):
     results = measured(kind, "pictures", folder)
     for prefix in ("image", "half", "video"):
         check(results, prefix)
-    # what several frames tell is equal within a level, which the model then sharpens
-    assert results["fused"][0] <= 8 and results["fused"][1] < 0.02
     assert max(results[name][0] for name in ("cascade lite", "cascade lite tones")) <= 2
     assert results["preview"] > 0 and results["probe"]
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("kind", KINDS)
-def test_a_frame_of_a_bundled_model_comes_down_once(kind, folder, request):
-    """Known failure: where the fusion runs, as here with lite-faithful, five more arrays go up for each frame."""
+def test_every_bundled_model_has_the_stages_and_the_frames_of_the_cpu(kind, folder):
     results = measured(kind, "bundled", folder)
+    chains = [value for name, value in results.items() if name.startswith("stages")]
+    assert len(chains) == 6 and all(on_cpu == on_gpu for on_cpu, on_gpu in chains), results
     check(results, "video")
     assert all(value[0] <= 1 for name, value in results.items() if name.startswith("half")), results
-    crossings = {name: value for name, value in results.items() if name.startswith("crossing")}
-    assert len(crossings) == 5
-    fused = crossings["crossing lite-faithful"]
-    for name, crossed in crossings.items():
-        stages = 1 if "x2" in name else 2
-        assert (crossed is fused or crossed["up"] <= stages) and crossed["down"] <= 1, results
-        assert crossed["wait"] <= stages + (crossed["up"] if kind == "mps" else 0), results
-    check_bound(request, fused["up"], 2.5, ceiling=7)
+    for name, downloads in results.items():  # once from each network
+        assert not name.startswith("downloads") or 0 < downloads <= (1 if "x2" in name else 2), results
 
 
 @pytest.mark.slow

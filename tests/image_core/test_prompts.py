@@ -23,22 +23,23 @@ from image_core.prompts.prompter import load_prompter, published_prompt
 from image_core.upscalers.load import load_bundle
 from osediff_video.encoding import Encoding
 from osediff_video.job.folder import Job
-from osediff_video.job.manifest import manifest_of
+from osediff_video.job.manifest import build_manifest
 from osediff_video.options import Order, VideoOptions
 from osediff_video.plan import plan_video
 from osediff_video.run import upscale_video
+from osediff_video.runner.prompts import prepare_prompts
 from osediff_video.shots.prompts import (
+    ScenePrompts,
     ShotPrompt,
     read_shots,
     sharpest_frames,
-    with_embeddings,
     write_shots,
 )
 from osediff_video.shots.scenes import Scenes
-from osediff_video.stages.inputs import scene_prompts
-from osediff_video.temporal.model_input import with_optical_flow
 from osediff_video.types import Frame
 from tests.support.media_files import read, sample_image, write_video
+
+pytestmark = pytest.mark.integration
 
 
 @pytest.fixture
@@ -233,9 +234,8 @@ def test_a_video_is_looked_at_once_for_each_shot(tagging_bundle, tmp_path, tempo
 def test_texts_follow_the_shots(tagging_bundle):
     shots = [ShotPrompt(0, 0, "a cat"), ShotPrompt(2, 3, "a harp")]
     prompter = load_prompter(Prompts(tagging_bundle), UpscaleOptions())
-    inputs = with_optical_flow(frames([sample_image(0)] * 4), 0, None)
     cat, harp = (Prompts(tagging_bundle)(words) for words in ("a cat", "a harp"))
-    texts = [step.embedding for step in with_embeddings(inputs, shots, prompter, 64, 64)]
+    texts = [ScenePrompts(prompter, shots, (64, 64)).embed(n, False, sample_image(0)) for n in range(4)]
     assert not torch.equal(cat, harp) and torch.equal(torch.cat(texts), torch.cat([cat, cat, harp, harp]))
 
 
@@ -245,22 +245,22 @@ def test_what_was_found_is_not_looked_for_again(tagging_bundle, tmp_path):
     source, options = two_shots(tmp_path / "in.mkv"), VideoOptions(cuts="off")
     plan = plan_video(Order(source, tmp_path / "out.mkv", 1, Encoding("ffv1"), options))
     scenes = Scenes(plan.options)
-    with Job(plan.target, plan.sources, manifest_of(plan, upscaler)) as job:
-        first = scene_prompts(plan, upscaler, scenes, job)
+    with Job(plan.target, plan.sources, build_manifest(plan, upscaler)) as job:
+        first = prepare_prompts(plan, upscaler, scenes, job).shots
         assert len(counting.seen) == len(first) == 1
-    with Job(plan.target, plan.sources, manifest_of(plan, upscaler)) as job:
-        assert scene_prompts(plan, upscaler, scenes, job) == first and len(counting.seen) == 1
-    with Job(plan.target, plan.sources, manifest_of(plan, upscaler), restart=True) as job:
-        scene_prompts(plan, upscaler, scenes, job)
+    with Job(plan.target, plan.sources, build_manifest(plan, upscaler)) as job:
+        assert prepare_prompts(plan, upscaler, scenes, job).shots == first and len(counting.seen) == 1
+    with Job(plan.target, plan.sources, build_manifest(plan, upscaler), restart=True) as job:
+        prepare_prompts(plan, upscaler, scenes, job)
         assert len(counting.seen) == 2
     upscaler.prompter = None
-    assert scene_prompts(plan, upscaler, scenes, None) is None
+    assert prepare_prompts(plan, upscaler, scenes, None) is None
 
 
 def test_frames_that_come_only_once_have_the_text_of_their_shot_s_first(tagging_bundle):
     counting = Counting(load_prompter(Prompts(tagging_bundle), UpscaleOptions()))
     images = [sample_image(0, 64, 64)] * 2 + [np.full((64, 64, 3), 90, np.uint8)] * 2
-    related = with_optical_flow(frames(images, cuts=(0, 2)), 0, None)
-    texts = [step.embedding for step in with_embeddings(related, None, counting, 64, 64)]
+    prompts = ScenePrompts(counting, None, (64, 64))
+    texts = [prompts.embed(n, n in (0, 2), image) for n, image in enumerate(images)]
     assert len(counting.seen) == 2 and texts[0] is texts[1] and texts[2] is texts[3]
     assert not torch.equal(texts[0], texts[2])

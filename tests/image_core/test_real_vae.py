@@ -12,20 +12,20 @@ import pytest
 import torch
 from PIL import Image
 
-from image_core.backends.kernel.engine import bytes_for
-from image_core.backends.kernel.usable import kernel
 from image_core.bundle import read_bundle
 from image_core.device.memory import Workload
 from image_core.images import to_images, to_tensor
+from image_core.kernel.replace_layers import count_kernel_bytes
+from image_core.kernel.usable import kernel
 from image_core.models.base import load_vae
 from image_core.models.load_generator import read_lora
 from image_core.options import UpscaleOptions
 from image_core.upscalers.interface import Batch, Request
 from image_core.upscalers.load import load_bundle
 from osediff_video.encoding import Encoding
+from osediff_video.flow.matching import Match
 from osediff_video.options import VideoOptions
 from osediff_video.run import upscale_video
-from osediff_video.temporal.flow import Motion
 from tests.support import real_vae
 from tests.support.media_files import read
 from tests.support.pans import lossless_video
@@ -124,7 +124,7 @@ def test_the_latent_blend_flickers_less_than_the_pixel_blend_and_is_as_sharp(mod
     step, (height, width) = (0.6, 0.3), (64, 96)
     shifts = (np.float32([[1, 0, -60 - step[0] * n], [0, 1, -100 - step[1] * n]]) for n in range(6))
     truths = [cv2.warpAffine(BUILDING, shift, (width, height), flags=cv2.INTER_LANCZOS4) for shift in shifts]
-    motions = [Motion(np.full((height, width, 2), step, np.float32), np.ones((height, width), np.float32))] * 6
+    motions = [Match(np.full((height, width, 2), step, np.float32), np.ones((height, width), np.float32))] * 6
     source, scores, work = lossless_video(tmp_path / "in.mkv", truths), {}, {"pixel": 0, "latent": 0}
 
     def count(_, inputs, result):
@@ -152,7 +152,7 @@ def test_half_precision_stays_near_float32(bundle, model, dtype, most_rms):
 
 
 def test_the_kernel_keeps_under_a_gigabyte_of_weights(base):
-    assert bytes_for(load_vae(base)) < 1e9
+    assert count_kernel_bytes(load_vae(base)) < 1e9
 
 
 def test_the_recipe_lowers_its_loss_and_the_export_is_the_trained_model(base, tmp_path):

@@ -3,14 +3,11 @@
 import cv2
 import numpy as np
 import pytest
-import torch
 from PIL import Image, ImageDraw, ImageFont
 
-from image_core.images import resize_bicubic, to_tensor
-from image_core.local_strength.small_faces import small_faces
-from image_core.local_strength.small_print import small_print
-from image_core.local_strength.spared import LEFT_ON_PRINT, left_of_model, with_less_of_model
-from osediff_video import load_upscaler
+from image_core.local_strength.detectors import find_faces, find_fragile_detail, find_text
+from image_core.upscalers.arrays import pull_back
+from tests.support.tiny_lite import upscaler
 
 WORDS = "Total: 4,827.50 EUR (19 %) Ingredients: water"
 SIDE = 64
@@ -53,50 +50,41 @@ PAGES = {
 
 @pytest.mark.parametrize("page", PAGES.values(), ids=PAGES)
 def test_little_of_the_model_is_left_on_small_print(page):
-    left = left_of_model([page], (4 * SIDE, 4 * SIDE))
-    assert left.shape == (1, 1, SIDE // 4, SIDE // 4) and left.min() >= LEFT_ON_PRINT - 1e-6 and left.mean() < 0.5
+    taken = find_fragile_detail(page)
+    assert taken.shape == (SIDE // 4, SIDE // 4) and taken.max() <= 1 and taken.mean() > 0.5
 
 
 @pytest.mark.parametrize("image", [noise(), noise(4), noise(12)], ids=["noise", "leaves", "clouds"])
 def test_everything_else_gets_all_of_it(image):
-    assert left_of_model([image], (4 * SIDE, 4 * SIDE)) is None
+    assert not find_fragile_detail(image).any()
 
 
 def test_a_drawing_is_no_print_though_a_circle_with_lines_may_pass_for_a_face():
-    assert not small_print(to_tensor([drawing()])).any()
-    assert small_faces(to_tensor([drawing()])).mean() < 0.04
+    assert not find_text(drawing()).any()
+    assert find_faces(drawing()).mean() < 0.04
 
 
 def test_large_letters_get_nearly_all_of_it():
-    assert small_print(to_tensor([letters(70)])).mean() < 0.1
+    assert find_text(letters(70)).mean() < 0.1
 
 
 def test_a_single_line_is_found_to_its_ends():
     page = Image.new("L", (4 * SIDE, 4 * SIDE), 245)
     ImageDraw.Draw(page).text((32, 122), "Platform 9 departs", 30, ImageFont.load_default(22))
-    found = small_print(to_tensor([small(np.asarray(page))]))[0, 0]
+    found = find_text(small(np.asarray(page)))
     assert found[8, 2:13].min() > 0.9 and found[:4].max() == 0
 
 
 def test_less_is_taken_wherever_there_is_print_and_nowhere_else():
-    (result, plain), left = torch.rand(2, 2, 3, 300, 500), torch.ones(2, 1, 19, 32)
-    left[0, 0, 7:9, 12:15], left[1, 0, -1, -1] = 0.1, 0.5
-    expected = torch.lerp(plain, result, torch.nn.functional.interpolate(left, (300, 500), mode="bilinear"))
-    assert torch.allclose(expected, with_less_of_model(result, plain, left), atol=1e-6)
+    (result, plain), share = np.random.default_rng(0).random((2, 300, 500, 3), np.float32), np.zeros((300, 500))
+    share[110:140, 190:240], share[-9:, -9:] = 0.9, 0.5
+    expected = result + share[..., None] * (plain - result)
+    pull_back(result, plain, share)
+    assert np.allclose(result, expected, atol=1e-6)
 
 
-def test_what_is_hardly_enlarged_gets_all_of_it():
-    assert left_of_model([letters()], (SIDE, SIDE)) is None
-
-
-def test_a_device_finds_what_a_cpu_finds():
-    page = letters()
-    both = (left_of_model(images, (128, 100)) for images in ([page], torch.from_numpy(page)[None]))
-    assert torch.equal(*both)
-
-
-def test_lite_leaves_print_nearly_as_it_came():
-    page, model = letters(), load_upscaler("lite")
-    result, plain = (image.astype(float) for image in (model([page])[0], resize_bicubic(page, 4 * SIDE, 4 * SIDE)))
-    far = np.abs(result - plain).mean((0, 1, 2))
-    assert 0 < far < 4, "of the model's whole result it is 9"
+@pytest.mark.parametrize(("scale", "is_protected"), [(1, False), (2, True)])
+def test_what_is_hardly_enlarged_gets_all_of_it(generator, scale, is_protected):
+    model, unprotected = upscaler(generator, scale=scale), upscaler(generator, scale=scale)
+    unprotected.protects_detail = False
+    assert np.array_equal(model([letters()])[0], unprotected([letters()])[0]) != is_protected

@@ -14,11 +14,14 @@ from image_core.device.strips import FeatureMap, Strips
 from image_core.device.tiling import run_tiled
 from image_core.options import AsPublished, Draws, UpscaleOptions
 from image_core.upscalers.as_published import upscale_as_published
+from image_core.upscalers.interface import Request
 from image_core.upscalers.load import load_bundle
 from image_core.upscalers.load_one_step import BYTES_PER_PIXEL
-from image_core.upscalers.uncertainty import spread
+from image_core.upscalers.uncertainty import measure_spread
 from tests.image_core.test_tiny_decoder import write_tiny
 from tests.support.tiny_lite import sample_images
+
+pytestmark = pytest.mark.integration
 
 CPU, FULL_HD, UHD = torch.device("cpu"), (1080, 1920), (2160, 3840)
 TILES = {"tile_px": 128, "tile_overlap_px": 32}
@@ -32,6 +35,7 @@ def apart(first, second):
     return np.abs(first.astype(int) - second).max()
 
 
+@pytest.mark.pairwise
 @pytest.mark.parametrize("size", [(129, 128), (128, 129), (200, 72), (40, 203)])
 @pytest.mark.parametrize("options", [{}, {"guidance": 2.0, "adaptive": True}, {"tiny_decoder": True}], ids=str)
 def test_strips_give_the_result_of_the_whole_image(tiny_bundle, tmp_path, size, options):
@@ -46,7 +50,9 @@ def test_strips_give_the_result_of_the_whole_image(tiny_bundle, tmp_path, size, 
 
 def test_uncertainty_in_strips_is_that_of_the_whole_image(tiny_bundle):
     [image] = sample_images(1, 136, 72)
-    whole, parts = (spread(loaded(tiny_bundle, **tiles), image, Draws(2)).levels for tiles in ({}, TILES))
+    whole, parts = (
+        measure_spread(loaded(tiny_bundle, **tiles), Request(image), Draws(2)).levels for tiles in ({}, TILES)
+    )
     assert whole.max() > 0.5 and np.abs(whole - parts).max() < 0.05
 
 

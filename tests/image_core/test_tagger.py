@@ -14,6 +14,8 @@ from image_core.prompts.ram import read_ram
 from image_core.prompts.tagger import TAG_LIST, THRESHOLDS, Tagger, TaggerConfig, load_tagger
 from tests.support.tiny_ram import ADAPTERS, IMAGES, WEIGHTS
 
+pytestmark = pytest.mark.integration
+
 GOLDEN = json.loads((Path(__file__).parent.parent / "golden" / "tagger.json").read_text(encoding="utf-8"))
 """Of the tiny tagger, by this code when it gave the published numbers on the published files (tests/oracle)."""
 

@@ -7,10 +7,10 @@ import pytest
 import torch
 from torch.nn import functional as F
 
-from image_core.color import tones
 from image_core.device.tiling import run_tiled, starts
 from image_core.images import resize_bicubic, to_tensor
 from osediff_video.images import parts
+from tests.support.colors import tones
 from tests.support.tiny_lite import random_generator, sample_images, upscaler
 
 
@@ -78,7 +78,7 @@ def test_a_very_large_image_is_made_in_parts_to_nearly_the_same(monkeypatch, siz
     monkeypatch.setattr(parts, "LARGE_PX", 1 << 14)
     model.progress = shares.append
     result = parts.upscale_in_parts(model, image, size)
-    assert len(list(parts.parts_of(400, size, 64))) > 1
+    assert len(list(parts.split_rows(400, size, 64))) > 1
     assert np.abs(result.astype(int) - whole).max() <= 2
     assert shares == sorted(shares) and shares[-1] == 1 and model.progress == shares.append
 
@@ -93,7 +93,7 @@ def test_parts_keep_the_tones_of_their_blocks(monkeypatch):
 
 @pytest.mark.parametrize(("rows", "size"), [(401, (601, 1 << 20)), (9, (18, 1 << 26)), (10_000, (12_500, 25_000))])
 def test_parts_cover_all_rows_and_share_some(rows, size):
-    found = list(parts.parts_of(rows, size, 64))
+    found = list(parts.split_rows(rows, size, 64))
     assert found[0][0].start == 0 and found[-1] == (slice(found[-1][0].start, rows), slice(found[-1][1].start, size[0]))
     assert all(target.start * rows == source.start * size[0] for source, target in found)
     assert all(before.stop - after.start >= 64 for (_, before), (_, after) in itertools.pairwise(found))

@@ -21,6 +21,8 @@ from tests.commands.test_cli import run
 from tests.support.media_files import write_video
 from tests.support.tiny_lite import sample_images
 
+pytestmark = pytest.mark.integration
+
 CPU = torch.device("cpu")
 
 

@@ -15,19 +15,15 @@ from image_core.autoencoder import LATENT_PX
 from image_core.generator import Generator
 from image_core.images import resize_bicubic
 from image_core.options import Draws, UpscaleOptions
-from image_core.upscalers.interface import Prediction
+from image_core.upscalers.interface import Prediction, Request
 from image_core.upscalers.load import load_bundle
 from image_core.upscalers.one_step import OneStepUpscaler
-from image_core.upscalers.uncertainty import noise_level, spread
+from image_core.upscalers.uncertainty import estimate_noise, measure_spread
 from osediff_video.images.uncertainty_maps import UNITS_PER_LEVEL, overlay, overlay_path, top_level
 from osediff_video.options import VideoOptions
 from osediff_video.run import upscale_video
-from osediff_video.shots.overrides import SceneOverrides
-from osediff_video.stages.maps import UncertaintyMaps
-from osediff_video.temporal.model_input import ModelInput, Predicted, as_frame
-from osediff_video.types import Frame
+from osediff_video.stages.detail.uncertainty import write_uncertainty
 from tests.support.media_files import FAST, sample_image, write_video
-from tests.support.stages import through
 
 STD, GAIN = 0.05, 0.3
 
@@ -79,28 +75,31 @@ def created(autoencoder, **options):
 
 def test_the_spread_of_a_linear_model_is_known():
     draws = Draws(count=16, seed=3)
-    actual = spread(created(Linear(), scale=1.0), sample_image(0, 64, 80), draws)
+    actual = measure_spread(created(Linear(), scale=1.0), Request(sample_image(0, 64, 80)), draws)
     source = torch.Generator().manual_seed(3)
     noise = torch.stack([torch.randn(1, 3, 8, 10, generator=source) for _ in range(16)])
     by_hand = (STD * GAIN * 127.5 * noise).std(0)[0].square().mean(0).sqrt()  # of these very draws
     assert np.allclose(actual.levels, by_hand.repeat_interleave(8, 0).repeat_interleave(8, 1), rtol=1e-3)
-    many = spread(created(Linear(), scale=1.0), sample_image(0, 64, 80), Draws(count=200))
+    many = measure_spread(created(Linear(), scale=1.0), Request(sample_image(0, 64, 80)), Draws(count=200))
     assert many.kind == "posterior" and np.sqrt((many.levels**2).mean()) == pytest.approx(STD * GAIN * 127.5, rel=0.03)
 
 
 def test_tiles_draw_the_same():
     image = sample_image(0, 96, 128)
-    whole, tiled = (spread(created(Linear(), scale=4.0, tile_px=tile), image, Draws(4)).levels for tile in (None, 256))
+    whole, tiled = (
+        measure_spread(created(Linear(), scale=4.0, tile_px=tile), Request(image), Draws(4)).levels
+        for tile in (None, 256)
+    )
     assert np.allclose(whole, tiled, atol=1e-3)
 
 
 def test_a_sure_model_passes_on_the_noise_of_its_input():
     draw = np.random.default_rng(0)
     noisy = np.clip(120 + draw.normal(0, 6, (64, 80, 3)), 0, 255).round().astype(np.uint8)
-    actual = spread(created(Sure(), scale=1.0), noisy, Draws(64))
+    actual = measure_spread(created(Sure(), scale=1.0), Request(noisy), Draws(64))
     assert actual.kind == "noise" and actual.noise_levels == pytest.approx(6, rel=0.1)
     assert np.sqrt((actual.levels**2).mean()) == pytest.approx(actual.noise_levels, rel=0.02)
-    twice = spread(created(Sure(), scale=2.0), noisy, Draws(64))
+    twice = measure_spread(created(Sure(), scale=2.0), Request(noisy), Draws(64))
     # the cubic kernel a quarter of a pixel beside a sample: weights squared and summed, the same in both directions
     share = sum(w * w for w in (-0.0703125, 0.8671875, 0.2265625, -0.0234375))
     inner = twice.levels[8:-8, 8:-8]
@@ -112,15 +111,17 @@ def test_noise_is_measured_and_never_less_than_rounding():
     smooth = sample_image(5, 120, 160).astype(float) * 0.6 + 40
     for sigma in (2.0, 8.0):
         noisy = np.clip(smooth + draw.normal(0, sigma, smooth.shape), 0, 255).round().astype(np.uint8)
-        assert noise_level(noisy) == pytest.approx(sigma, rel=0.15)
-    assert noise_level(np.full((40, 40, 3), 77, np.uint8)) == pytest.approx(12**-0.5)
-    assert noise_level(np.full((40, 40, 3), 77, np.uint16)) == pytest.approx(12**-0.5 / 257)
-    assert noise_level(np.zeros((4, 4, 3), np.uint8)) == pytest.approx(12**-0.5)
+        assert estimate_noise(noisy) == pytest.approx(sigma, rel=0.15)
+    assert estimate_noise(np.full((40, 40, 3), 77, np.uint8)) == pytest.approx(12**-0.5)
+    assert estimate_noise(np.full((40, 40, 3), 77, np.uint16)) == pytest.approx(12**-0.5 / 257)
+    assert estimate_noise(np.zeros((4, 4, 3), np.uint8)) == pytest.approx(12**-0.5)
 
 
 def test_the_same_seed_gives_the_same_map_of_a_real_model(tiny_bundle):
     model = load_bundle(tiny_bundle, UpscaleOptions(), device=torch.device("cpu"), dtype=torch.float32)
-    first, again, other = (spread(model, sample_image(0, 16, 24), Draws(3, seed)).levels for seed in (1, 1, 2))
+    first, again, other = (
+        measure_spread(model, Request(sample_image(0, 16, 24)), Draws(3, seed)).levels for seed in (1, 1, 2)
+    )
     assert np.array_equal(first, again) and not np.array_equal(first, other) and first.shape == (64, 96)
     assert first.max() > 0
 
@@ -156,13 +157,17 @@ def test_the_command_writes_map_and_overlay(tmp_path):
     from image_core.models.catalogue import find_model
 
     lite = load_bundle(find_model("lite"), UpscaleOptions(), device=torch.device("cpu"), dtype=torch.float32)
-    assert np.abs(values - spread(lite, sample_image(0, 24, 32), Draws(3)).levels).max() <= 0.51 / UNITS_PER_LEVEL
+    assert (
+        np.abs(values - measure_spread(lite, Request(sample_image(0, 24, 32)), Draws(3)).levels).max()
+        <= 0.51 / UNITS_PER_LEVEL
+    )
     with Image.open(overlay_path(tmp_path / "map.png")) as opened:
         assert opened.mode == "RGB" and opened.size == (128, 96)
     assert "already exists" in run(*words, "-o", tmp_path / "b.png", code=1)
     assert "16-bit PNG" in run("image", tmp_path / "in.png", "--uncertainty", tmp_path / "m.jpg", "--overwrite", code=1)
 
 
+@pytest.mark.integration
 def test_a_video_gets_a_map_for_every_frame(tmp_path):
     source = write_video(tmp_path / "in.mp4", [512 * n for n in range(4)])
     (tmp_path / "maps").mkdir()
@@ -177,27 +182,15 @@ def test_a_video_gets_a_map_for_every_frame(tmp_path):
 def test_a_map_tells_of_the_noise_as_it_came_where_frames_are_fused(tmp_path):
     """The start of a fused frame is as large as the output, and its noise lies between its pixels."""
     noisy = np.clip(120 + np.random.default_rng(0).normal(0, 6, (48, 64, 3)), 0, 255).round().astype(np.uint8)
-    model, step = created(Sure(), scale=2.0), ModelInput(0, Frame(noisy, 0), None, start=resize_bicubic(noisy, 96, 128))
-    step = step.with_prediction(Prediction(step.start))
-    through(
-        UncertaintyMaps(SceneOverrides((), VideoOptions(uncertainty=str(tmp_path), draws=8), model)), [as_frame(step)]
-    )
+    model, start = created(Sure(), scale=2.0), resize_bicubic(noisy, 96, 128)
+    options = VideoOptions(uncertainty=str(tmp_path), draws=8)
+    write_uncertainty(0, model, Request(noisy, start=start), Prediction(start), options)
     with Image.open(tmp_path / "frame_00000001.png") as opened:
         levels = np.asarray(opened) / UNITS_PER_LEVEL
-    assert np.abs(levels - spread(model, noisy, Draws(8)).levels).max() <= 0.51 / UNITS_PER_LEVEL and levels.mean() > 2
-
-
-def test_maps_of_a_segment_depend_on_nothing_before_it(tmp_path, monkeypatch):
-    """A frame stands still over the start of a segment, before which the estimate that it starts from began anew."""
-    starts = [np.full((16, 16, 3), level, np.uint8) for level in (100, 100, 110, 110)]
-    steps = [
-        Predicted(n, Frame(starts[0], n), None, n > 0, start=s, prediction=Prediction(s)) for n, s in enumerate(starts)
-    ]
-    scenes, seen = SceneOverrides((), VideoOptions(uncertainty=str(tmp_path), draws=2), created(Sure())), []
-    monkeypatch.setattr("osediff_video.stages.maps.spread", lambda *given: seen.append(given[-1].max()))
-    monkeypatch.setattr("osediff_video.stages.maps.write_map", lambda *_: None)
-    through(UncertaintyMaps(scenes), map(as_frame, steps), segment=2)
-    assert seen[0] == 100 and seen[-1] == 110
+    assert (
+        np.abs(levels - measure_spread(model, Request(noisy), Draws(8)).levels).max() <= 0.51 / UNITS_PER_LEVEL
+        and levels.mean() > 2
+    )
 
 
 def test_the_folder_for_maps_is_checked_before_the_work(tmp_path):

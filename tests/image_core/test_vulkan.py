@@ -9,29 +9,29 @@ import sys
 import numpy as np
 import pytest
 import torch
+from diffusers import UNet2DConditionModel
 from torch import nn
 
-from image_core import backends
 from image_core.autoencoder import LiteAutoencoder, LiteAutoencoderConfig
-from image_core.backends import tuned
-from image_core.backends.choice import choose_engine, preferred_engine
-from image_core.backends.silence import silence
-from image_core.backends.tuned import Tuned, write_tuned
-from image_core.backends.vulkan.gpus import KINDS, Gpu, find_gpu
 from image_core.device import choice
+from image_core.device.silence import silence
 from image_core.device.workers import WorkerLayout
+from image_core.engines import tuned
+from image_core.engines.choice import choose_engine, preferred_engine
+from image_core.engines.tuned import Tuned, write_tuned
 from image_core.errors import ModelNotFoundError
 from image_core.generator import Generator
 from image_core.models.choice import choose_model
 from image_core.options import UpscaleOptions
-from image_core.unets.small import SmallUNet, SmallUNetConfig
 from image_core.upscalers.one_step import OneStepUpscaler
+from image_core.vulkan.gpus import KINDS, Gpu, find_gpu
 
 SHAPE = LiteAutoencoderConfig(16, encoder_width=16, encoder_blocks=1, decoder_width=16, decoder_blocks=1)
-UNET = SmallUNetConfig(
-    ("DownBlock2D",) * 2, ("UpBlock2D",) * 2, in_channels=16, out_channels=16, block_out_channels=(16, 32),
-    layers_per_block=1, norm_num_groups=8, cross_attention_dim=12, attention_head_dim=4,
-)  # fmt: skip
+UNET = {
+    "down_block_types": ("DownBlock2D",) * 2, "up_block_types": ("UpBlock2D",) * 2,
+     "in_channels": 16, "out_channels": 16, "block_out_channels": (16, 32),
+    "layers_per_block": 1, "norm_num_groups": 8, "cross_attention_dim": 12, "attention_head_dim": 4,
+}  # fmt: skip
 
 
 def engine_for(engine, device, precision, covered, fast=False, **facts):
@@ -42,7 +42,7 @@ def engine_for(engine, device, precision, covered, fast=False, **facts):
 
 def made():
     torch.manual_seed(0)
-    generator = Generator(LiteAutoencoder(SHAPE), SmallUNet(UNET), 0.6, 280).eval().requires_grad_(False)
+    generator = Generator(LiteAutoencoder(SHAPE), UNet2DConditionModel(**UNET), 0.6, 280).eval().requires_grad_(False)
     for parameter in generator.parameters():  # nothing zero, so that every layer matters
         nn.init.normal_(parameter, std=0.1)
     return generator
@@ -51,7 +51,7 @@ def made():
 @pytest.fixture(scope="module")
 def on_card():
     """Return the model on a card, which says nothing."""
-    engine = pytest.importorskip("image_core.backends.vulkan.engine", reason="the extra vulkan is not installed")
+    engine = pytest.importorskip("image_core.vulkan.runtime", reason="the extra vulkan is not installed")
     if find_gpu() is None:
         pytest.skip("no driver for Vulkan")
     generator, version = engine.with_vulkan(made(), pytest.fail)
@@ -95,7 +95,7 @@ def test_what_a_library_in_c_says_is_kept_from_the_terminal_if_there_is_one(capf
 @pytest.fixture
 def part():
     """Return what makes a part of a model of a function that stands for a card, and what was said."""
-    engine = pytest.importorskip("image_core.backends.vulkan.engine", reason="the extra vulkan is not installed")
+    engine = pytest.importorskip("image_core.vulkan.runtime", reason="the extra vulkan is not installed")
     said = []
     trust = engine.GpuStatus(Gpu(0, "card", KINDS[0]), said.append)
     return lambda on_gpu: engine.WithFallback(on_gpu, torch.square, trust, 8), said, engine.GpuError
@@ -142,11 +142,11 @@ def test_auto_takes_a_card_of_its_own_where_torch_has_no_device(monkeypatch, tmp
     monkeypatch.setattr(choice, "may_have_gpu", lambda: False)
     monkeypatch.setattr(choice, "processor_features", set)
     for kind, engine in zip(KINDS, ("vulkan", "kernel", "kernel", "kernel"), strict=True):
-        monkeypatch.setattr(backends.choice, "find_gpu", lambda kind=kind: Gpu(0, "card", kind))
+        monkeypatch.setattr("image_core.engines.choice.find_gpu", lambda kind=kind: Gpu(0, "card", kind))
         assert choose_model("lite").engine == engine_for("auto", "cpu", "fp32", True) == engine
         assert choose_model("lite", "cpu", "fp32").engine == "kernel"  # as the user says
         assert engine_for("vulkan", "cpu", "fp32", True) == "vulkan"
-    monkeypatch.setattr(backends.choice, "find_gpu", lambda: Gpu(0, "card", KINDS[0]))
+    monkeypatch.setattr("image_core.engines.choice.find_gpu", lambda: Gpu(0, "card", KINDS[0]))
     monkeypatch.setattr(choice, "processor_features", lambda: {"avx512_bf16"})
     chosen = choose_model("lite")
     assert (chosen.engine, chosen.precision) == ("vulkan", "fp32")
@@ -158,7 +158,7 @@ def test_auto_takes_a_card_of_its_own_where_torch_has_no_device(monkeypatch, tmp
     for device, precision, reason in (("cuda:0", "fp16", "GPUs that torch does not"), ("cpu", "bf16", "in fp32")):
         with pytest.raises(ModelNotFoundError, match=reason):
             engine_for("vulkan", device, precision, True)
-    monkeypatch.setattr(backends.choice, "find_gpu", lambda: None)
+    monkeypatch.setattr("image_core.engines.choice.find_gpu", lambda: None)
     assert choose_model("lite").engine == "kernel"  # the card that was measured is gone
     with pytest.raises(ModelNotFoundError, match=r"no Vulkan driver|not installed"):
         engine_for("vulkan", "cpu", "fp32", True)

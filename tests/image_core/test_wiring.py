@@ -14,13 +14,14 @@ from image_core.bundle import read_bundle, write_config
 from image_core.color import ColorStats
 from image_core.device.memory import Workload
 from image_core.device.workers import WorkerLayout, Workers
+from image_core.engines.interface import Step
+from image_core.engines.torch import TorchEngine
 from image_core.errors import CheckpointError, NotFiniteError
 from image_core.generator import KLAutoencoder, predict_clean
 from image_core.models.downloads import OSEDIFF
 from image_core.options import UpscaleOptions
 from image_core.prompts.embedding import Prompts
-from image_core.upscalers import load_one_step
-from image_core.upscalers.interface import Request
+from image_core.upscalers.interface import Batch, Request
 from image_core.upscalers.load import load_bundle
 from image_core.upscalers.load_one_step import BYTES_PER_PIXEL
 from image_core.upscalers.one_step import OneStepUpscaler
@@ -64,8 +65,8 @@ def test_the_advice_of_a_bundle_holds_unless_told_otherwise(plain, generator):
 @pytest.fixture
 def built(plain, monkeypatch):
     """Let every load return the generator that is built already."""
-    monkeypatch.setattr(load_one_step, "load_generator", lambda *_, **__: plain.generator)
-    monkeypatch.setattr("image_core.models.fold.fold", lambda generator: generator)  # it is folded already
+    monkeypatch.setattr("image_core.engines.torch.load_generator", lambda *_, **__: plain.generator)
+    monkeypatch.setattr("image_core.engines.torch.fold", lambda generator: generator)  # it is folded already
 
 
 @pytest.mark.usefixtures("built")
@@ -77,10 +78,11 @@ def test_the_prompt_arrives(tiny_bundle):
 def test_guidance_and_its_negative_prompt_arrive(tiny_bundle):
     model = loaded(tiny_bundle, prompt="a cat", guidance=3.0, negative_prompt="sharp")
     text, negative = (Prompts(tiny_bundle)(words) for words in ("a cat", "sharp"))
-    latent = torch.randn(1, 4, 8, 8, generator=torch.Generator().manual_seed(0))
+    image = torch.rand(1, 3, 64, 64, generator=torch.Generator().manual_seed(0))
+    step = model.prepare_step(Batch([], (64, 64), Workload(1, None)), [])
     with torch.inference_mode():
-        expected = model.generator.denoise_guided(latent, text, negative, 3.0)
-        assert torch.equal(model.denoised(latent, model.embedding), expected)
+        expected = model.generator.denoise_guided(model.generator.encode(image), text, negative, 3.0)
+        assert torch.equal(model.network.predict_clean(image, step), expected)
 
 
 def test_steered_options_are_used(generator):
@@ -107,9 +109,9 @@ def test_a_prompter_chooses_the_embedding_of_each_image(generator):
 def test_the_overlap_of_tiles_arrives(generator):
     places = {}
     for overlap in (16, 64):
-        widths, tiles = [], Workload(1, 128)
-        run = upscaler(generator, tile_overlap_px=overlap).tiled
-        run(lambda x, widths=widths: widths.append(x.shape[-1]) or x, [(torch.zeros(1, 3, 8, 512), 8)], 8, tiles)
+        widths, model = [], upscaler(generator, tile_overlap_px=overlap)
+        step, inputs = Step([], model.options, Workload(1, 128)), [(torch.zeros(1, 3, 8, 512), 8)]
+        model.network.run_tiled(lambda x, widths=widths: widths.append(x.shape[-1]) or x, inputs, 8, step)
         places[overlap] = len(widths)
     assert places == {16: 5, 64: 7}  # 512 px in steps of 112 and of 64
 
@@ -124,14 +126,13 @@ def test_embeddings_of_another_text_encoder_are_not_taken(tiny_bundle, tmp_path)
     assert not torch.equal(Prompts(read_bundle(other))("a harp of another kind"), first)
 
 
-def test_float32_on_a_gpu_is_float32(tiny_bundle, monkeypatch):
+def test_float32_on_a_gpu_is_float32(monkeypatch):
     """Not the ten bits of TF32, which convolutions have there unless told."""
     monkeypatch.setattr(torch.backends.cudnn, "allow_tf32", True)
     torch.backends.cuda.matmul.allow_tf32 = True  # loading restores the default
-    monkeypatch.setattr("image_core.upscalers.load_one_step.load", lambda *_: SimpleNamespace())
-    load_bundle(tiny_bundle, UpscaleOptions(), device=torch.device("cpu"), dtype=torch.float32)
+    TorchEngine(SimpleNamespace(device="cpu"), None)
     assert torch.backends.cudnn.allow_tf32
-    load_bundle(tiny_bundle, UpscaleOptions(), device=torch.device("cuda"), dtype=torch.float16)
+    TorchEngine(SimpleNamespace(device="cuda:0"), None)
     assert not torch.backends.cudnn.allow_tf32 and not torch.backends.cuda.matmul.allow_tf32
 
 

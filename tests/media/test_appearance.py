@@ -15,12 +15,15 @@ from osediff_video.media.reading import timeline
 from osediff_video.media.writing import assemble, encoder, samples, tags
 from osediff_video.media.yuv import Repacker, black_frame
 from osediff_video.options import Order, VideoOptions
-from osediff_video.plain_resize import PlainResize
 from osediff_video.plan import plan_video
-from osediff_video.run import upscale_video
+from osediff_video.run import upscale_planned, upscale_video
+from osediff_video.stage import Stage
 from osediff_video.types import ColorTags, Planes
 from tests.support.chart import COLORS, GREYS, Kind, look, write_chart
 from tests.support.media_files import FAST, TAGGED, copy, read, read_times, sample_image, write_video
+from tests.support.plain_resize import PlainResize
+
+pytestmark = pytest.mark.integration
 
 MS = Fraction(1, 1000)
 
@@ -92,9 +95,21 @@ def test_values_outside_rgb_are_kept(tmp_path):
     assert np.abs(found - OUTSIDE_RGB).max() <= 1 and result.verification.ok
 
 
+class AsRgb(Stage):
+    """Leave the conversion to the encoder, whose work the verification checks."""
+
+    def run(self, frames):
+        return (replace(frame, image=frame.image) for frame in frames)
+
+
+def upscale_as_rgb(source, target, model):
+    return upscale_planned(plan_video(Order(source, target, model.options.scale, FAST, stages=(AsRgb(),))), model)
+
+
 def test_clipped_values_are_caught(tmp_path, monkeypatch):
     monkeypatch.setattr(samples, "with_excess", lambda planes, _: planes)
-    assert "luma off" in failure(copy(write_planes(tmp_path / "in.mkv", *OUTSIDE_RGB), tmp_path / "out.mkv"))
+    source = write_planes(tmp_path / "in.mkv", *OUTSIDE_RGB)
+    assert "luma off" in failure(upscale_as_rgb(source, tmp_path / "out.mkv", PlainResize(1)))
 
 
 class Tinting(PlainResize):
@@ -125,8 +140,10 @@ def test_a_stamp_on_a_grey_page_keeps_the_models_colour():
 
 def test_colour_in_grey_video_is_caught(tmp_path, monkeypatch):
     monkeypatch.setattr(samples, "keep_grey", lambda _, result: result)
+    monkeypatch.setattr(samples, "is_neutral", lambda _: False)
     source = write_planes(tmp_path / "in.mkv", [100, 200], [128] * 2, [128] * 2)
-    assert "colour in black-and-white video" in failure(tinted(source, tmp_path / "out.mkv"))
+    result = upscale_as_rgb(source, tmp_path / "out.mkv", Tinting(2))
+    assert "colour in black-and-white video" in failure(result)
 
 
 def test_what_a_model_changes_on_purpose_is_no_failure(tmp_path):

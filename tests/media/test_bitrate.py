@@ -18,10 +18,12 @@ from osediff_video.media.writing.encoder_check import try_encoder
 from osediff_video.media.writing.room import check_room
 from osediff_video.media.writing.segment import Segment
 from osediff_video.options import Order
-from osediff_video.plain_resize import PlainResize
 from osediff_video.run import upscale_video
 from tests.media.test_delivery import still_scene
 from tests.support.media_files import copy, info
+from tests.support.plain_resize import PlainResize
+
+pytestmark = pytest.mark.integration
 
 OFF = VideoOptions(temporal="off")
 TWO_HOURS = 216_000

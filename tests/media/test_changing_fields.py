@@ -7,17 +7,15 @@ import numpy as np
 import pytest
 from PIL import Image, ImageDraw, ImageFont
 
-from image_core.storage.sealed import read_sealed, write_sealed
-from osediff_video.encoding import Encoding
-from osediff_video.farm.planning import plan_job
 from osediff_video.media.deinterlace import without_combs
-from osediff_video.options import Order, VideoOptions
-from osediff_video.plain_resize import PlainResize
+from osediff_video.options import VideoOptions
 from osediff_video.sources.open import open_source
 from osediff_video.types import checksum_of
 from tests.media.test_fields import images_of, psnr
 from tests.support.media_files import copy, write_video
 from tests.support.woven import HEIGHT, NTSC, PAL, WIDTH, as_film, as_video, moments, write_woven
+
+pytestmark = pytest.mark.integration
 
 
 def nearest(images, truth):
@@ -197,17 +195,3 @@ def test_mixed_sections_come_out_the_same_wherever_reading_begins(tmp_path, monk
     for number in (83, 96, len(whole) - 37, len(whole) - 13):
         opened.start_s = whole[number][0] * opened.info.time_base
         assert [(frame.pts, frame.duration, checksum_of(frame.image)) for frame in opened.frames()] == whole[number:]
-
-
-@pytest.mark.parametrize("option", ["auto", pytest.param("film", marks=pytest.mark.slow)])
-def test_a_job_of_a_release_goes_on_with_its_own_count_of_frames(tmp_path, option):
-    truth = moments(68, step=4)
-    source, target = write_woven(tmp_path / "in.mkv", as_film(truth[:48]) + truth[48:]), tmp_path / "out.mkv"
-    options = VideoOptions(temporal="off", deinterlace={"auto": "found", "film": "matched"}[option])
-    assert plan_job(Order(source, target, 1, Encoding("ffv1"), options), PlainResize(1)).frames == 64
-    values = read_sealed(path := tmp_path / "out.mkv.osediff" / "manifest.json")
-    del values["settings"]["auto_size"]
-    write_sealed(path, values)
-    assert copy(source, target, Encoding("ffv1"), deinterlace=option).frames == 64
-    assert copy(source, target, Encoding("ffv1"), deinterlace=option).already_finished
-    assert copy(source, tmp_path / "new.mkv", Encoding("ffv1"), deinterlace=option).frames == 68

@@ -17,6 +17,8 @@ from osediff_video.suffixes import PIPE
 from tests.support.chart import COLORS, GREYS, HEIGHT, WIDTH, Kind, look, write_chart
 from tests.support.media_files import copy
 
+pytestmark = pytest.mark.integration
+
 SD, WIDE = (6, 6, 6), Fraction(4, 3)
 SOURCES = {
     "hd": Kind(),

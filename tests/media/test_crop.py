@@ -16,10 +16,10 @@ from osediff_video.encoding import Encoding
 from osediff_video.media.dvd_subtitles import encode
 from osediff_video.media.image_subtitles import MOVERS
 from osediff_video.media.reading.bars import find_bars
-from osediff_video.plain_resize import PlainResize
 from osediff_video.sources.open import open_source
 from osediff_video.types import Crop, Orientation, Window
 from tests.support.media_files import copy, read, write_video
+from tests.support.plain_resize import PlainResize
 from tests.support.woven import HEIGHT, WIDTH, moments
 
 
@@ -34,6 +34,7 @@ def write(path, images, **how):
     return write_video(path, [512 * n for n in range(len(images))], images=images, size=(HEIGHT, WIDTH), **how)
 
 
+@pytest.mark.integration
 def test_the_named_part_is_kept_and_the_aspect_ratio_follows(tmp_path):
     source = write(tmp_path / "in.mkv", moments(3), aspect=Fraction(4, 3))
     result = copy(source, tmp_path / "out.mkv", Encoding("ffv1"), crop="60x40+10+22")
@@ -52,6 +53,7 @@ def test_margins_are_those_of_the_upright_picture(number):
     assert np.array_equal(turn(margins.before(turn)(coded)), margins(turn(coded)))
 
 
+@pytest.mark.integration
 def test_image_sequences_and_frames_in_memory_are_cropped(tmp_path):
     images = [framed(image, 12, 12) for image in moments(3)]
     for number, image in enumerate(images):
@@ -90,10 +92,11 @@ def test_only_what_is_a_bar_throughout_is_removed():
         assert find_bars(samples) == Crop()
 
 
+@pytest.mark.integration
 def test_a_picture_between_the_samples_is_reported(tmp_path, monkeypatch):
     images = [framed(image, 20, 20) for image in moments(4)] + moments(1)
     source = write(tmp_path / "in.mkv", images)
-    monkeypatch.setattr("osediff_video.sources.cropping.bars_of", lambda *_: Crop(0, 20, 0, 20))
+    monkeypatch.setattr("osediff_video.sources.cropping.detect_bars", lambda *_: Crop(0, 20, 0, 20))
     assert "black bars at 0.16 s" in str(copy(source, tmp_path / "out.mkv", crop="auto").faults)
 
 
@@ -157,6 +160,7 @@ def test_image_subtitles_keep_their_place_or_move_inside(codec, y, moved):
     assert shown(codec, mover(data)) == ((20, moved, 40, 8), shown(codec, data)[1])
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("codec", MOVERS)
 def test_damaged_subtitles_raise_only_what_is_caught(codec):
     draw = random.Random(0)
@@ -168,6 +172,7 @@ def test_damaged_subtitles_raise_only_what_is_caught(codec):
             assert isinstance(mover(bytes(data[: draw.choice([len(data), draw.randrange(len(data))])])), bytes)
 
 
+@pytest.mark.integration
 def test_the_subtitles_of_a_cropped_file_have_its_canvas(tmp_path):
     plain, source = write(tmp_path / "plain.mkv", moments(3)), tmp_path / "in.mkv"
     with av.open(str(plain)) as video, av.open(str(source), "w") as output:

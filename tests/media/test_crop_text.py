@@ -16,6 +16,8 @@ from tests.media.test_fine_patterns import plan_as_released
 from tests.support.media_files import copy, read, write_video
 from tests.support.woven import HEIGHT, WIDTH, moments
 
+pytestmark = pytest.mark.integration
+
 
 def letterboxed(height, width, bar):
     picture = np.asarray(Image.fromarray(moments(1)[0][..., 0] // 2 + 60).resize((width, height))).copy()
@@ -104,7 +106,7 @@ def test_a_subtitle_between_the_keyframes_of_a_longer_video_is_found(tmp_path):
 
 def test_a_subtitle_on_the_edge_that_no_sample_showed_is_reported(tmp_path, monkeypatch):
     source = write(tmp_path / "in.mkv", subtitled(3, [2]))
-    monkeypatch.setattr("osediff_video.sources.cropping.bars_of", lambda *_: Crop(0, 20, 0, 20))
+    monkeypatch.setattr("osediff_video.sources.cropping.detect_bars", lambda *_: Crop(0, 20, 0, 20))
     with pytest.raises(MediaError, match=r"black bars at 0\.08 s"):
         copy(source, tmp_path / "out.mkv", crop="auto", strict=True)
 
@@ -113,7 +115,7 @@ def test_a_subtitle_on_the_edge_that_no_sample_showed_is_reported(tmp_path, monk
 def test_a_job_of_a_release_keeps_its_crop(tmp_path, kind, before, now):
     images = subtitled(3, [1]) if kind == "subtitle" else [with_data(image, [0]) for image in subtitled(3, [])]
     source = write(tmp_path / "in.mkv", images)
-    plan_as_released(source, tmp_path / "old.mkv", crop="auto")
+    plan_as_released(source, tmp_path / "old.mkv", "auto", crop="auto")
     for name, height in (("old.mkv", before), ("new.mkv", now)):
         result = copy(source, tmp_path / name, Encoding("ffv1"), crop="auto")
         assert result.verification.ok and len(read(result.target)[0].image) == height

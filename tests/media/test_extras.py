@@ -28,6 +28,8 @@ from osediff_video.suffixes import CONTAINERS
 from osediff_video.types import Frame
 from tests.support.media_files import copy, info, sample_image, write_video
 
+pytestmark = pytest.mark.integration
+
 COUNT = 12
 
 

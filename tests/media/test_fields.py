@@ -13,7 +13,6 @@ from PIL import Image, ImageDraw, ImageFont
 
 from cli.main import cli
 from osediff_video.compat.deinterlace import FORMER_AUTO
-from osediff_video.compat.flagged_fields import is_flagged_and_combed
 from osediff_video.encoding import Encoding
 from osediff_video.media.file_tags import timecode_at
 from osediff_video.media.reading.fields import Fields
@@ -23,6 +22,8 @@ from osediff_video.sources.open import open_source
 from osediff_video.types import Bookmark, checksum_of
 from tests.support.media_files import copy, read, read_times, write_video
 from tests.support.woven import NTSC, PAL, as_film, as_video, moments, woven, write_woven
+
+pytestmark = pytest.mark.integration
 
 LOSSLESS = Encoding("ffv1")
 
@@ -179,14 +180,9 @@ def test_a_time_code_names_the_same_moment_at_another_rate():
     assert timecode_at("01:00:00;29", 1 / NTSC, Fraction(30000, 1001)) == "01:00:00;29"
 
 
-@pytest.mark.parametrize(
-    ("make", "flag", "decision"),
-    [(as_video, "tff", True), (as_video, None, False), (as_film, "tff", False), (list, "tff", False)],
-)
-def test_the_rule_of_earlier_releases_is_known(tmp_path, make, flag, decision):
-    """For work that was begun with it."""
+@pytest.mark.parametrize(("make", "flag"), [(as_video, "tff"), (as_video, None), (as_film, "tff")])
+def test_work_of_the_first_releases_keeps_one_frame_for_each(tmp_path, make, flag):
     source = write_woven(tmp_path / "in.mkv", make(moments(80)), flag=flag)
-    assert is_flagged_and_combed(source) == decision
     assert len(images_of(source, deinterlace=FORMER_AUTO)[1]) == len(images_of(source, deinterlace="off")[1])
 
 

@@ -12,6 +12,8 @@ from osediff_video.media.file_tags import carried_tags
 from osediff_video.media.stream_plan import plan_streams
 from tests.support.media_files import copy, sample_image, write_video
 
+pytestmark = pytest.mark.integration
+
 MILLISECOND = Fraction(1, 1000)
 PHONE = {"com.android.version": "14", "com.android.capture.fps": "120.0", "location": "+48.2000+016.3700/"}
 

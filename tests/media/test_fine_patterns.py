@@ -2,21 +2,25 @@
 
 from fractions import Fraction
 
+import av
 import cv2
 import numpy as np
 import pytest
 
 from image_core.storage.sealed import read_sealed, write_sealed
+from osediff_video.compat.deinterlace import AS_BEGUN
 from osediff_video.encoding import Encoding
 from osediff_video.farm.joining import assemble_job
 from osediff_video.farm.planning import plan_job
 from osediff_video.farm.segment_range import make_range
-from osediff_video.options import FIRST_DETECTION, Order, VideoOptions
-from osediff_video.plain_resize import PlainResize
+from osediff_video.options import Order, VideoOptions
 from osediff_video.sources.open import open_source
 from tests.media.test_fields import images_of
-from tests.support.media_files import copy, read, write_video
+from tests.support.media_files import copy, write_video
+from tests.support.plain_resize import PlainResize
 from tests.support.woven import HEIGHT, WIDTH, as_video, moments
+
+pytestmark = pytest.mark.integration
 
 COUNT = 24
 BAYER = np.array([[0, 8, 2, 10], [12, 4, 14, 6], [3, 11, 1, 9], [15, 7, 13, 5]])
@@ -82,6 +86,7 @@ PROGRESSIVE = {
 }
 
 
+@pytest.mark.pairwise
 @pytest.mark.parametrize(("fps", "codec"), [(25, "libx264"), (60, "ffv1"), (30, "mpeg4")])
 @pytest.mark.parametrize("name", PROGRESSIVE)
 def test_fine_patterns_are_left_alone(tmp_path, name, fps, codec):
@@ -107,29 +112,33 @@ def test_combs_in_a_capture_that_repeats_each_frame_are_removed(tmp_path):
     assert not is_untouched(write(tmp_path / "in.mkv", frames, 60))
 
 
-def plan_as_released(source, target, **options):
-    """Plan a job as 0.5.0 did, which knew one way of detection and recorded none."""
-    video = VideoOptions(temporal="off", detection=FIRST_DETECTION, **options)
+def plan_as_released(source, target, decision, **options):
+    """Plan a job as 0.5.0 did, whose detection may have decided otherwise than today's."""
+    video = VideoOptions(temporal="off", deinterlace=decision, detection=1, **options)
     planned = plan_job(Order(source, target, 1, Encoding("ffv1"), video), PlainResize(1))
     values = read_sealed(path := planned.folder / "manifest.json")
     del values["settings"]["detection"]
     write_sealed(path, values)
     values = read_sealed(path := planned.folder / "survey.json")
     del values["order"]["options"]["detection"]
+    values["order"]["options"]["deinterlace"] = "auto"
     write_sealed(path, values)
 
 
+@pytest.mark.pairwise
 @pytest.mark.parametrize("is_split", [False, True])
-def test_a_job_of_a_release_goes_on_with_the_frames_that_it_began_with(tmp_path, is_split):
-    source, target = write(tmp_path / "in.mkv", slats("sway")), tmp_path / "out.mkv"
-    assert not is_untouched(source, detection=FIRST_DETECTION)
-    before = [frame.planes.y for frame in open_source(source, VideoOptions(detection=FIRST_DETECTION))[0].frames()]
-    plan_as_released(source, target)
+@pytest.mark.parametrize("decision", AS_BEGUN)
+def test_a_job_of_a_release_goes_on_with_the_frame_times_that_it_began_with(tmp_path, decision, is_split):
+    source, target = write(tmp_path / "in.mkv", slats("sway"), 30), tmp_path / "out.mkv"
+    begun = open_source(source, VideoOptions(deinterlace=decision))[0]
+    times = [float(frame.pts * begun.info.time_base) for frame in begun.frames()]
+    plan_as_released(source, target, decision)
     if is_split:
         order = Order(source, target, 1, Encoding("ffv1"), VideoOptions(temporal="off"))
         make_range(order, PlainResize(1), range(1))
         assemble_job(target)
     else:
         copy(source, target, Encoding("ffv1"))
-    assert np.abs(np.array([frame.planes.y for frame in read(target)], int) - before).max() <= 1
+    with av.open(str(target)) as container:
+        assert [frame.time for frame in container.decode(video=0)] == pytest.approx(times, abs=1e-3)
     assert copy(source, target, Encoding("ffv1")).already_finished

@@ -16,9 +16,12 @@ from osediff_video.options import VideoOptions, parse_rate, parse_size, parse_ti
 from osediff_video.plan import output_size
 from tests.support.media_files import copy, read, read_times, sample_image, write_video
 
+pytestmark = pytest.mark.integration
+
 TIMES = [512 * n for n in range(12)]
 
 
+@pytest.mark.pairwise
 @pytest.mark.parametrize("mirrored", [False, True])
 @pytest.mark.parametrize("degrees", [0, 90, 180, 270])
 def test_images_come_out_as_players_show_them(tmp_path, degrees, mirrored):

@@ -17,6 +17,8 @@ from osediff_video.media.writing.hardware import native_options
 from osediff_video.types import Frame
 from tests.support.media_files import info, sample_image, write_video
 
+pytestmark = pytest.mark.integration
+
 
 def planned(encoding, **facts):
     if f"h264_{encoding.codec}" not in av.codecs_available:

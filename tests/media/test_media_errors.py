@@ -1,5 +1,6 @@
 """Bad videos and bad targets: one clear error, nothing left behind."""
 
+import threading
 from fractions import Fraction
 
 import av
@@ -48,6 +49,7 @@ def test_a_video_cut_before_its_index(video, tmp_path):
         probe(tmp_path / "cut.mp4")
 
 
+@pytest.mark.integration
 def test_a_damaged_frame_is_replaced_by_the_last_good_one(tmp_path):
     times = [40 * n for n in range(10)]
     source = write_video(tmp_path / "video.mov", times, time_base=Fraction(1, 1000), codec="png", pix_fmt="rgb24")
@@ -63,6 +65,7 @@ def test_a_damaged_frame_is_replaced_by_the_last_good_one(tmp_path):
     assert result.faults.repeated == [240] and "1 damaged frame" in str(result.faults) and result.verification.ok
 
 
+@pytest.mark.integration
 def test_a_video_that_is_cut_off_is_taken_as_far_as_it_goes(tmp_path):
     source = write_video(tmp_path / "video.mkv", [40 * n for n in range(100)], time_base=Fraction(1, 1000))
     data = source.read_bytes()
@@ -122,18 +125,19 @@ def test_a_source_of_all_frames_but_none_decodable(video, tmp_path):
         read(broken)
 
 
+@pytest.mark.integration
 def test_a_decoder_that_hangs_is_given_up(video, tmp_path, monkeypatch):
-    import time
+    from osediff_video.runner import analysis
 
-    from osediff_video.stages import analysis
+    released = threading.Event()
 
     def stuck(*_):
-        time.sleep(30)
+        released.wait()
         yield from ()
 
     monkeypatch.setattr(analysis, "DECODER_PATIENCE_S", 0.5)
     monkeypatch.setattr("osediff_video.media.reading.reader.readable_packets", stuck)
-    started = time.monotonic()
     with pytest.raises(MediaError, match="produced nothing"):
         copy(video, tmp_path / "out.mp4")
-    assert time.monotonic() - started < 15 and not (tmp_path / "out.mp4").exists()
+    released.set()
+    assert not (tmp_path / "out.mp4").exists()

@@ -15,6 +15,8 @@ from osediff_video.shots.cuts import mark_listed_cuts
 from osediff_video.sources.open import open_source
 from tests.support.media_files import copy, packets, read, read_times, write_video
 
+pytestmark = pytest.mark.integration
+
 STEADY = [512 * n for n in range(30)]
 UNEVEN = [0, 300, 1700, 1701, 4000, 4512, 9000, 9100, 20000, 20400, 31000, 31001]
 LATE = [12800 * 10 + 512 * n for n in range(12)]
@@ -70,6 +72,7 @@ def test_a_missing_frame_or_a_moved_one_is_noticed(tmp_path):
     assert not moved.ok and "FAILED" in str(moved)
 
 
+@pytest.mark.pairwise
 @pytest.mark.parametrize(("source", "target"), [(".mp4", ".mp4"), (".mkv", ".mkv"), (".mp4", ".mkv"), (".mp4", ".mov")])
 @pytest.mark.parametrize("start", [Fraction(0), Fraction(1, 3)])
 def test_sound_is_copied_byte_by_byte_and_stays_in_sync(tmp_path, source, target, start):

@@ -10,6 +10,8 @@ from osediff_video.media.writing.encoder import plan_encoder
 from osediff_video.types import ColorTags
 from tests.support.media_files import copy, info, sample_image, write_video
 
+pytestmark = pytest.mark.integration
+
 RGB = ColorTags(0, 2, 2, True)
 
 

@@ -16,6 +16,8 @@ from osediff_video.media.stream_plan import plan_streams
 from osediff_video.suffixes import CONTAINERS
 from tests.support.media_files import FAST, copy, packets, sample_image, write_video
 
+pytestmark = pytest.mark.integration
+
 VP9 = Encoding(options={"deadline": "realtime", "cpu-used": "8"})
 SILENT_S, SOUNDS_S = Fraction(1, 4), Fraction(3, 4)
 

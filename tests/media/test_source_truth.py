@@ -14,11 +14,13 @@ from osediff_video.media.probe import probe
 from osediff_video.media.reading.reader import VideoSource
 from osediff_video.media.writing.encoder_priority import keeping_priority
 from osediff_video.options import Order, VideoOptions
-from osediff_video.plain_resize import PlainResize
 from osediff_video.plan import plan_opened
 from osediff_video.run import upscale_planned, upscale_video
 from osediff_video.sources.comparison import open_comparison
 from tests.support.media_files import FAST, copy, packets, read, read_times, sample_image, write_video
+from tests.support.plain_resize import PlainResize
+
+pytestmark = pytest.mark.integration
 
 STEADY = [512 * n for n in range(100)]
 LOSSLESS = Encoding("ffv1")
@@ -38,6 +40,7 @@ def remux(source, target, change, **options):
     return target
 
 
+@pytest.mark.pairwise
 @pytest.mark.parametrize("suffix", [".mp4", ".mkv", ".avi", ".mov"])
 @pytest.mark.parametrize("share", [0.5, 0.85])
 def test_a_file_that_ends_early_is_not_complete(tmp_path, suffix, share):
@@ -199,7 +202,7 @@ def test_every_name_is_a_file(tmp_path, monkeypatch, name):
 
 
 def test_slow_work_after_the_decoder_is_not_taken_for_a_dead_decoder(tmp_path, monkeypatch):
-    from osediff_video.stages import analysis
+    from osediff_video.runner import analysis
 
     pauses = [1.3, 1.3]  # longer than a second, after which whoever waits looks at the decoder
 

@@ -13,6 +13,8 @@ from osediff_video.media.yuv import black_frame
 from tests.support.media_files import copy, packets, read, read_times, sample_image, write_video
 from tests.support.rich_video import LINES, MILLISECOND, cover, write_rich
 
+pytestmark = pytest.mark.integration
+
 
 @pytest.fixture(scope="module")
 def rich(tmp_path_factory):

@@ -46,6 +46,7 @@ def shown(path):
     return [(start, length, data[2 : 2 + int.from_bytes(data[:2])].decode()) for start, length, data in lines]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("suffix", [".mp4", ".mov"])
 def test_overlapping_lines_are_shown_together(tmp_path, suffix):
     source = write_lines(tmp_path / "in.mkv", OVERLAPPING)
@@ -80,6 +81,7 @@ def test_at_every_moment_the_spans_show_what_the_lines_show():
             assert result == ([joined(expected)] if expected else [])
 
 
+@pytest.mark.integration
 def test_drawings_and_comments_do_not_become_letters(tmp_path):
     texts = [
         r"{\pos(9,9)\p1}m 0 0 l 100 0 100 100{\p0}", r"{\pos(9,9)}Sign{\p1}m 0 0 l 9 9{\p0} and more",

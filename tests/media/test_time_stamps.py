@@ -49,6 +49,7 @@ CASES = {
 }  # fmt: skip
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(("name", "write", "times"), CASES.values(), ids=CASES)
 def test_each_image_has_its_time(tmp_path, name, write, times):
     facts = probe(write(tmp_path / name))
@@ -108,11 +109,13 @@ def test_a_woven_image_lasts_as_long_as_its_own(tmp_path):
     assert [frame.duration for frame in frames] == [40] * 6
 
 
+@pytest.mark.integration
 def test_times_and_sound_of_an_avi_go_through_together(tmp_path):
     result = copy(h264(tmp_path / "a.avi", sound_from=Fraction(0)), tmp_path / "out.mp4")
     assert result.verification.ok and result.complete and read_times(tmp_path / "out.mp4") == STEADY
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("suffix", [".mp4", ".mkv"])
 def test_sound_that_an_edit_list_leaves_out_stays_out(tmp_path, suffix):
     source = odd_clocks.edited(tmp_path / "a.mp4", (0.2, 0.2), (0.7, 0.2), sound_from=Fraction(0))
@@ -122,6 +125,7 @@ def test_sound_that_an_edit_list_leaves_out_stays_out(tmp_path, suffix):
     assert Fraction(38, 100) < times[-1] - times[0] < Fraction(45, 100)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("suffix", [".avi", ".wmv"])
 def test_a_part_is_found_where_only_decoding_times_are_stored(tmp_path, suffix):
     source = h264(tmp_path / f"a{suffix}", 400, options=PYRAMID | {"g": "25"})

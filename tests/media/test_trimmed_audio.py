@@ -19,6 +19,8 @@ from osediff_video.media.verify import audio_moved
 from osediff_video.suffixes import CONTAINERS
 from tests.support.media_files import copy, sample_image
 
+pytestmark = pytest.mark.integration
+
 FPS, HEARD_RATE = Fraction(30000, 1001), 8000
 START_S, END_S = Fraction(103, 100), Fraction(137, 100)
 """Neither these nor the frames after them fall on an audio frame."""
@@ -126,10 +128,9 @@ def check_part(source: Path, suffix: str, start_s: Fraction = START_S, end_s: Fr
     assert abs(ends_s - (end_s - np.ceil(start_s * FPS) / FPS)) < (0.005 if is_converted else 0.11)
 
 
+@pytest.mark.pairwise
 @pytest.mark.parametrize(("container", "codec"), PAIRS)
-@pytest.mark.parametrize(
-    "suffix", [".mp4", ".mkv", *(pytest.param(suffix, marks=pytest.mark.slow) for suffix in (".mov", ".webm", ".ts"))]
-)
+@pytest.mark.parametrize("suffix", [".mp4", ".mkv", ".mov", ".webm", ".ts"])
 def test_a_part_keeps_its_audio_in_sync(tmp_path, container, codec, suffix):
     check_part(write_source(tmp_path / f"in{container}", codec), suffix)
 

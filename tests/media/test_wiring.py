@@ -67,6 +67,7 @@ def long(tmp_path_factory):
                        options={"g": "10", "bf": "2", "preset": "ultrafast"})  # fmt: skip
 
 
+@pytest.mark.integration
 def test_seeking_is_reading_less(long, monkeypatch):
     """From 40 s on the same frames come as of the whole, without decoding what lies long before."""
     whole = [(f.pts, f.image.tobytes()) for f in VideoSource(probe(long)).frames()]
@@ -227,6 +228,7 @@ def test_a_place_is_known_by_its_image_too(long, monkeypatch):
     assert [f.image.tobytes() for f in result] == [f.image.tobytes() for f in frames[400:]]
 
 
+@pytest.mark.integration
 def test_sound_lies_beside_its_images_in_the_file(tmp_path):
     """A player that reads on need not seek; the order of a demuxer does not show it, the places in the file do."""
     source = write_video(tmp_path / "in.mkv", [100 * n for n in range(300)], time_base=Fraction(1, 1000), size=(16, 16),
@@ -237,6 +239,7 @@ def test_sound_lies_beside_its_images_in_the_file(tmp_path):
     assert [kind for _, kind in places].index("audio") < 40  # of ten images a second, from the first second on
 
 
+@pytest.mark.integration
 def test_an_mp4_begins_at_the_very_time_of_its_source(tmp_path):
     """Its edit list counts in units of its own, which must hold every time too."""
     source = write_video(tmp_path / "in.nut", [10_010 + 3003 * n for n in range(10)], time_base=Fraction(1, 90_000),
@@ -257,6 +260,7 @@ def test_the_range_of_deep_samples_is_that_of_the_tag(tmp_path, code_range, full
     assert probe(path).color.full_range == full
 
 
+@pytest.mark.integration
 def test_a_line_of_subtitles_ends_with_the_part(tmp_path):
     copy(write_rich(tmp_path / "in.mkv", frames=30), tmp_path / "out.mkv", end_s=Fraction(1, 2))
     with av.open(str(tmp_path / "out.mkv")) as container:

@@ -16,6 +16,8 @@ from tests.support.media_files import copy
 from tests.train.test_clips import needs_decord
 from train.data.clips import index_video, read_frames, read_with_decord
 
+pytestmark = pytest.mark.integration
+
 
 def test_the_official_values_are_reproduced(shared):
     folder = shared / "data" / "bench" / "RealSR20"

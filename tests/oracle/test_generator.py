@@ -13,7 +13,6 @@ from diffusers import AutoencoderKL, UNet2DConditionModel
 from PIL import Image
 
 from cli.main import cli
-from image_core.color import adain, wavelet
 from image_core.generator import predict_clean
 from image_core.images import resize_bicubic, to_images, to_tensor
 from image_core.lora import add_lora, unet_targets, vae_targets
@@ -23,8 +22,11 @@ from image_core.models.single_file import SD21_SETTINGS
 from image_core.options import AsPublished, UpscaleOptions
 from image_core.prompts.embedding import Prompts
 from image_core.prompts.text_encoder import TextEncoder
-from image_core.upscalers.as_published import prepare, round_down, upscale_as_published, with_colors_of
+from image_core.upscalers.as_published import fix_colors_as_published, prepare, round_down, upscale_as_published
 from image_core.upscalers.load import load_bundle
+from tests.support.colors import adain, wavelet
+
+pytestmark = pytest.mark.integration
 
 FORWARD = ["fwd_64x64_p0_mode", "fwd_64x64_p1_seed1234", "fwd_96x160_p1_mode"]
 
@@ -126,7 +128,7 @@ def test_a_seeded_draw_as_published(oracle, bundle):
     upscaler = load_bundle(bundle, options, device=torch.device("cpu"), dtype=torch.float32)
     text = Prompts(bundle)(str(golden["prompt"]))
     result = upscale_as_published(upscaler, golden["input_u8"], AsPublished(seed=1234, process_px=64), text)
-    expected = round_down(torch.from_numpy(golden["output"]) / 2 + 0.5)
+    expected = round_down(golden["output"][0].transpose(1, 2, 0) / 2 + 0.5)
     off = np.abs(result.astype(int) - expected.astype(int))
     assert off.max() <= 1 and (off == 0).mean() > 0.99
 
@@ -135,9 +137,9 @@ def test_a_seeded_draw_as_published(oracle, bundle):
 def test_colours_and_rounding_as_published(oracle, fix):
     golden = np.load(oracle / "generator" / "final_96x160_p1_mode.npz")
     whole = np.load(oracle / "generator" / "fwd_96x160_p1_mode.npz")
-    output = round_down(torch.from_numpy(whole["output"]) / 2 + 0.5)
+    output = round_down(whole["output"][0].transpose(1, 2, 0) / 2 + 0.5)
     assert np.array_equal(output, golden["output_u8"])
-    off = np.abs(with_colors_of(golden["input_u8"], output, fix).astype(int) - golden[f"{fix}_u8"].astype(int))
+    off = np.abs(fix_colors_as_published(golden["input_u8"], output, fix).astype(int) - golden[f"{fix}_u8"].astype(int))
     assert off.max() <= 1 and (off == 0).mean() > 0.999
 
 

@@ -15,6 +15,8 @@ from image_core.prompts.prompter import load_prompter
 from image_core.prompts.ram import geometry, read_ram, renamed_tensors
 from image_core.prompts.tagger import Tagger, TaggerConfig, load_tagger
 
+pytestmark = pytest.mark.integration
+
 
 @pytest.fixture(scope="module")
 def oracle(shared):

@@ -21,6 +21,8 @@ from train.settings.model import Sd21Config
 from train.start import build_sd21
 from train.state import trainable
 
+pytestmark = pytest.mark.integration
+
 PREFIX = "grad:"
 
 

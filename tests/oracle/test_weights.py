@@ -16,7 +16,7 @@ from osediff_video import load_upscaler
 from osediff_video.images.image_file import read_image
 from osediff_video.metrics.image import image_scores, luma, psnr
 
-pytestmark = pytest.mark.weights
+pytestmark = [pytest.mark.integration, pytest.mark.weights]
 LEAST_PSNR_TO_PUBLISHED, MOST_PSNR_APART, MOST_SSIM_APART = 30.0, 0.4, 0.02
 """Their result is one draw from the posterior of the encoder, rounded down twice; ours is its mode, rounded once."""
 

@@ -58,6 +58,7 @@ def test_routine_is_no_warning_and_bars_are_offered_for_cropping(folders, tmp_pa
     assert [text.split()[0] for text in facts["warnings"]] == ["Chroma"]
 
 
+@pytest.mark.integration
 def test_a_preview_by_size_announces_only_the_model_that_runs(tmp_path):
     source, told = write_video(tmp_path / "in.mkv", [0, 512], size=(16, 24)), []
     (tmp_path / "view").mkdir()

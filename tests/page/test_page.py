@@ -60,6 +60,7 @@ CHOICES = {
 }
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("name", CHOICES)
 def test_the_command_shown_asks_for_what_the_page_does(name, tmp_path):
     source, target = tmp_path / "a film; rm -rf '$HOME'.mkv", tmp_path / "out put.mkv"
@@ -124,6 +125,7 @@ def actions(folders, tmp_path):
     return Actions(folders, Queue(tmp_path / "queue", never))
 
 
+@pytest.mark.integration
 def test_a_source_is_looked_at_planned_and_queued(actions, tmp_path):
     write_video(tmp_path / "films" / "in.mp4", [512 * n for n in range(100)], size=(16, 24), sound_from=Fraction(0))
     facts = actions.inspect("in.mp4", Controls(size="x2"))
@@ -155,6 +157,7 @@ def test_a_source_is_looked_at_planned_and_queued(actions, tmp_path):
     assert len(actions.listed()) == 1
 
 
+@pytest.mark.integration
 def test_a_preview_that_is_stopped_leaves_nothing(actions, tmp_path, monkeypatch):
     write_video(tmp_path / "films" / "in.mp4", [512 * n for n in range(30)], size=(16, 24))
     (tmp_path / "views").mkdir()

@@ -10,11 +10,13 @@ import pytest
 
 from osediff_video import MediaError, OutputError, Progress
 from osediff_video.job.folder import job_folder
-from osediff_video.plain_resize import PlainResize
 from page.queue import Queue
 from page.request import Request
 from page.work import Outcome, carry_out
 from tests.support.media_files import read_times, write_video
+from tests.support.plain_resize import PlainResize
+
+pytestmark = pytest.mark.integration
 
 PLAIN = partial(carry_out, model=PlainResize(1.0))
 

@@ -13,6 +13,8 @@ from PIL import Image
 from osediff_video import Encoding, OutputError, upscale
 from tests.support.y4m import read_planes, texture, write_y4m
 
+pytestmark = pytest.mark.integration
+
 ROOT = Path(__file__).parents[2]
 QUICK = ("--scale", "2", "--model", "lite-x2-fast")
 NAMES = ["clip [1]", "100%", "100%% a", "%PATH%", "$PATH", "%03d", "~clip", "it's", "Tom&Jerry", "été 北京"]

@@ -13,10 +13,10 @@ import av
 import numpy as np
 import pytest
 
-from image_core.backends.kernel.binding import Binding
 from image_core.device.processor import processor_features
+from image_core.kernel.binding import Binding
 from osediff_video import Encoding, UpscaleOptions, VideoOptions, upscale, upscale_image
-from osediff_video.temporal import coarse_flow as flow_module
+from osediff_video.flow import estimate as flow_module
 from tests.support.kernels import HERE
 from tests.support.y4m import read_planes, texture, write_y4m
 
@@ -61,7 +61,7 @@ def test_a_convolution_has_the_bits_of_linux(kind, int16):
     )
     binding, output = Binding(HERE[kind]), np.empty_like(image)
     binding.int16 = int16
-    binding.convolve_array(image, binding.prepared(weights), bias, output, residual=True)
+    binding.convolve_array(image, binding.pack_weights(weights), bias, output, residual=True)
     assert np.array_equal(output, linux_result(f"convolution-{kind == 'plain'}-{int16}", output))
 
 
@@ -69,7 +69,7 @@ def test_a_convolution_has_the_bits_of_linux(kind, int16):
 def test_optical_flow_is_that_of_linux(kind, monkeypatch):
     monkeypatch.setattr(flow_module, "shared_binding", lambda: Binding(HERE[kind]))
     picture = texture(70, 90)
-    flow = flow_module.coarse_flow(picture[2:66, 3:83].copy(), picture[:64, :80].copy())
+    flow = flow_module.estimate_flow(picture[2:66, 3:83].copy(), picture[:64, :80].copy())
     assert np.abs(flow - linux_result(f"flow-{kind == 'plain'}", flow)).max() < 0.01
 
 

@@ -10,7 +10,7 @@ import pytest
 
 from cli.jobs.wildcards import matching, windows_arguments
 from image_core.device.installation import damage, import_problem
-from osediff_video import awake
+from osediff_video.job import awake
 from osediff_video.workflow.on_done import command_words, windows_words
 
 NAMES = ["clip 1.mp4", "clip 2.mp4", "clip [1].mp4", "a [1080p].mkv", "b0.mkv", "._b0.mkv", "s [1]/e1.ts", "s 1/e2.ts"]
@@ -72,6 +72,7 @@ def test_a_program_with_spaces_needs_no_second_pair_of_quotes(tmp_path):
     assert command_words(str(program)) == [str(program)]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "failure",
     ["ImportError('DLL load failed while importing _rust', name='_rust')", "OSError('Error loading c10.dll')"],
@@ -88,6 +89,7 @@ def test_a_library_whose_dll_does_not_load_is_named(tmp_path, monkeypatch, failu
     assert damage(ValueError("not of an import")) is None
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(("desktop", "logind"), [(True, True), (True, False), (False, False)])
 def test_a_desktop_that_wakepy_refuses_gets_logind_or_a_note(monkeypatch, desktop, logind):
     notes, locks, settled, popen = [], [], threading.Event(), subprocess.Popen

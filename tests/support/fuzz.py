@@ -23,7 +23,7 @@ from pathlib import Path
 from image_core.errors import OseDiffError
 from osediff_video.encoding import Encoding
 from osediff_video.options import VideoOptions
-from osediff_video.plain_resize import PlainResize
+from tests.support.plain_resize import PlainResize
 from osediff_video.run import upscale_video
 for line in sys.stdin:
     source, target = map(Path, line.rstrip("\\n").split("\\t"))

@@ -2,8 +2,8 @@
 
 import platform
 
-from image_core.backends.kernel.choice import BUILT, NEEDED, Kernel
 from image_core.device.processor import processor_features
+from image_core.kernel.choice import BUILT, NEEDED, Kernel
 
 FILES = {
     path.stem.rpartition("-")[2]: path for path in BUILT.glob(f"{platform.system()}-{platform.machine()}-*".lower())

@@ -11,9 +11,9 @@ from osediff_video.media.probe import probe
 from osediff_video.media.reading.reader import VideoSource
 from osediff_video.media.writing.encoder import last_packets
 from osediff_video.options import VideoOptions
-from osediff_video.plain_resize import PlainResize
 from osediff_video.run import Result, upscale_video
 from osediff_video.types import ColorTags, Frame, VideoInfo
+from tests.support.plain_resize import PlainResize
 
 WIDTH, HEIGHT = 64, 48
 FAST = Encoding(preset="veryfast")

@@ -5,7 +5,6 @@ python -m tests.support.pretended_run cuda|mps PART    one of PARTS, in a folder
 The folder holds tiny/ and tagging/ (bundles), in.png, in.mkv, raft.safetensors and images/ (to train on).
 """
 
-import collections
 import contextlib
 import functools
 import json
@@ -14,6 +13,7 @@ import tempfile
 import threading
 from collections.abc import Callable, Iterator
 from pathlib import Path
+from unittest.mock import patch
 
 from tests.support import pretended
 
@@ -29,7 +29,7 @@ from PIL import Image  # noqa: E402
 from cli.main import cli  # noqa: E402
 from image_core.generator import Generator  # noqa: E402
 from image_core.models.catalogue import EMBEDDED  # noqa: E402
-from osediff_video.stages import model as model_stage  # noqa: E402
+from osediff_video import run as video_run  # noqa: E402
 from tests.support.community_models import compact, write_model  # noqa: E402
 from tests.support.media_files import read  # noqa: E402
 from tests.support.train_recipes import tiny, tiny_sd21  # noqa: E402
@@ -111,7 +111,6 @@ def image(words: list[str], device: str, said: list[str] | None = None) -> np.nd
 
 def video(words: list[str], device: str) -> np.ndarray:
     model = [] if "--model" in words else ["--model", "tiny"]
-    model += [] if "--detail-every" in words else ["--detail-every", "1"]  # a GPU's default, on the CPU too
     call("upscale", "in.mkv", "-o", "out.mkv", "--codec", "ffv1", "--scale", "2", *FP32, *model, *words,
          "--device", device)  # fmt: skip
     with av.open("out.mkv") as container:  # as stored: in RGB, one code value of luma and of chroma add up to 3
@@ -138,8 +137,6 @@ def quick() -> dict[str, object]:
     with half_precision_runs_over():
         words = ["--precision", "fp16", "--batch", "2", "--temporal", "off"]
         results["video over"] = differing(video(words, "cpu"), video(words, KIND))
-    model_stage.BLEND_BYTES = 1 << 60  # more than any card has
-    results["video huge"] = differing(video(["--temporal", "latent"], "cpu"), video(["--temporal", "latent"], KIND))
     return results
 
 
@@ -171,7 +168,6 @@ def images_and_videos() -> dict[str, object]:
         results[f"half {name}"] = differing(of_the_cpu(image, words), image(words, KIND))
     for name, words in VIDEO_WAYS.items():
         results[f"video {name}"] = differing(of_the_cpu(video, words), video(words, KIND))
-    results["fused"] = differing(of_the_cpu(video, ["--model", "lite"]), video(["--model", "lite"], KIND))
     call("preview", "in.mkv", "-o", "preview.mp4", "--model", "tiny", "--seconds", "0.1", "--scale", "2", *FP32,
          "--device", KIND)  # fmt: skip
     results["preview"] = len(read(Path("preview.mp4")))
@@ -179,21 +175,31 @@ def images_and_videos() -> dict[str, object]:
     return results
 
 
+def list_chain(words: list[str], device: str) -> tuple[list[str], np.ndarray]:
+    """Return the names of the stages of a video, and its frames."""
+    built, build = [], video_run.build_pipeline
+    with patch.object(video_run, "build_pipeline", lambda *given: built.append(build(*given)) or built[-1]):
+        frames = video(words, device)
+    return [stage.name for stage in built[0].stages], frames
+
+
 def bundled() -> dict[str, object]:
-    """Every bundled model: what crosses for each further frame, and for the x2 models how the frames differ."""
+    """Every bundled model and the chain of best, with their defaults: the stages, the frames, and what crosses."""
+    write_model(Path("x2.safetensors"), compact(2))
+    ways = {
+        path.name: ["--model", path.name, "--scale", "2" if "x2" in path.name else "4"] for path in EMBEDDED.iterdir()
+    }
+    ways["best"] = ["--model", "x2.safetensors", "--prefilter", "lite-x2", "--detail-every", "auto", "--grain", "auto"]
     results: dict[str, object] = {}
-    for model in sorted(path.name for path in EMBEDDED.iterdir()):
-        words, counts = ["--model", model, "--temporal", "pixel"], []
-        for more in ([], ["--end", "0.11"], []):  # the first fills the caches
-            transfers()
-            frames = video([*words, *more], KIND)
-            counts.append(collections.Counter())
-            for line, count in transfers().items():
-                counts[-1][line.split()[0]] += count
-        results[f"crossing {model}"] = {way: (counts[2][way] - counts[1][way]) / 2 for way in ("up", "down", "wait")}
-        if "x2" in model:
-            results[f"video {model}"] = differing(of_the_cpu(video, words), frames)
-            results[f"half {model}"] = differing(frames, video([*words, "--precision", "fp16"], KIND))
+    for name, words in sorted(ways.items()):
+        (stages, expected), _ = list_chain(words, "cpu"), transfers()
+        own, frames = list_chain(words, KIND)
+        results[f"stages {name}"], results[f"video {name}"] = [stages, own], differing(expected, frames)
+        crossed = {line: count for line, count in transfers().items() if "transfer.py" in line or "on_torch" in line}
+        downloads = sum(count for line, count in crossed.items() if line.startswith("down"))
+        results[f"downloads {name}"] = downloads / len(frames)
+        if "x2" in name:
+            results[f"half {name}"] = differing(frames, video([*words, "--precision", "fp16"], KIND))
     for name, words in X2_WAYS.items():
         words = ["--model", "lite-x2", *words]
         results[f"video {name}"] = differing(of_the_cpu(video, words), video(words, KIND))

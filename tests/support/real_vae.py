@@ -16,7 +16,7 @@ from image_core.bundle import Bundle, BundleConfig
 from image_core.models.base import load_unet, load_vae
 from image_core.models.write_bundle import write_bundle
 from image_core.prompts.text_encoder import TextEncoder
-from osediff_video.temporal.flow import warp
+from osediff_video.flow.warp import warp
 from tests.support.tiny_models import write_base
 from train.schedule import alpha_bar
 

@@ -33,7 +33,7 @@ def write_model(folder, std=0.02):
 
 def write_restoration_model(folder):
     """A model with all four controls; they and its estimator are random too."""
-    from train.networks.compact import ControlNetwork
+    from train.networks.compact_training import ControlNetwork
     from train.small_networks.damage_estimator import EstimatorNetwork, stored
 
     clean, controls = find_model(write_model(folder)), ControlNetwork(TINY_RESTORATION)

@@ -11,7 +11,6 @@ from image_core.models.catalogue import find_model
 from image_core.models.write_bundle import write_network
 from image_core.options import UpscaleOptions
 from image_core.unets.light import SEEN, LightUNet
-from image_core.unets.small import SmallUNetConfig
 from image_core.upscalers.one_step import OneStepUpscaler
 from train.networks.lite import build_generator
 from train.settings.model import LiteShape
@@ -40,12 +39,15 @@ def write_plain(folder, light_unet=False, **described):
     lite = find_model("lite")
     shutil.copytree(lite.path, folder, ignore=shutil.ignore_patterns("network.*"))
     if light_unet:
+        from diffusers import UNet2DConditionModel
+
         torch.manual_seed(0)
-        shape = SmallUNetConfig(
-            ("DownBlock2D",) * 2, ("UpBlock2D",) * 2, in_channels=SEEN * 16, out_channels=16,
-            block_out_channels=(16, 32), layers_per_block=1, norm_num_groups=16, cross_attention_dim=1,
-        )  # fmt: skip
-        write_network(folder, LIGHT_UNET, LightUNet(shape))
+        shape = {
+            "down_block_types": ("DownBlock2D",) * 2, "up_block_types": ("UpBlock2D",) * 2,
+            "in_channels": SEEN * 16, "out_channels": 16,
+            "block_out_channels": (16, 32), "layers_per_block": 1, "norm_num_groups": 16, "cross_attention_dim": 1,
+        }  # fmt: skip
+        write_network(folder, LIGHT_UNET, LightUNet(UNet2DConditionModel(**shape)))
     plain = {"name": folder.name, "kind": "lite", "controls": (), "setting_of": None, "partner": None}
     write_config(folder, dataclasses.replace(lite.config, **plain | described))
     return read_bundle(folder)

@@ -2,28 +2,26 @@
 
 import shutil
 
+import cv2
 import numpy as np
 import pytest
 import torch
 from PIL import Image
 
-from image_core.backends.bicubic import resize_plane
-from image_core.backends.external import ExternalUNet
-from image_core.backends.vulkan.gpus import find_gpu
-from image_core.compact.on_torch import luma_doubler
-from image_core.compact.rgb import with_doubled_detail
 from image_core.images import resize_bicubic, to_images, to_tensor
 from image_core.models.load_generator import load_generator
 from image_core.models.onnx_file import read_plain
 from image_core.options import Draws
-from image_core.upscalers.interface import Request
-from image_core.upscalers.uncertainty import spread
+from image_core.upscalers.interface import BlendProfile, Request
+from image_core.upscalers.uncertainty import measure_spread
+from image_core.vulkan.gpus import find_gpu
+from image_core.vulkan.modules import ExternalUNet
 from osediff_video import Encoding, UpscaleOptions, VideoOptions, load_upscaler, upscale_frames
+from osediff_video.flow.warp import resize_flow
 from osediff_video.options import Order
 from osediff_video.plan import plan_video
-from osediff_video.run import pipeline_for
-from osediff_video.temporal.flow import resize_motion
-from osediff_video.temporal.neighbours import fused_shot
+from osediff_video.run import build_pipeline
+from osediff_video.stages.detail.stage import Detail
 from tests.image_core.test_small_print import letters
 from tests.support.tiny_compact import pan, write_clip
 from tests.support.train_recipes import ROOT, tiny_plain_cascade
@@ -34,6 +32,8 @@ from train.settings.read import load_recipe
 from train.settings.recipe import MAX_CASCADE_FRAMES
 from train.stages.cascade import DEFAULT_BLEND, CascadeStage
 from train.state import read_run
+
+pytestmark = pytest.mark.integration
 
 RECIPE = ROOT / "train" / "recipes" / "lite-cascade.toml"
 CPU = torch.device("cpu")
@@ -54,7 +54,7 @@ def trained(small, tmp_path_factory):
 
 def pipeline(clip, model, **video):
     order = Order(clip, clip.with_name("out.mkv"), 4, Encoding("ffv1"), VideoOptions(**video))
-    return pipeline_for(plan_video(order), load_upscaler(str(model), precision="fp32"))
+    return build_pipeline(plan_video(order), load_upscaler(str(model), precision="fp32"))
 
 
 def test_a_cascade_resumes_to_the_same_bits_and_continues_from_its_bundle(small, trained, tmp_path):
@@ -77,7 +77,7 @@ def test_a_recipe_without_a_shape_fine_tunes_a_cascade_and_outlives_its_start(sm
     shutil.rmtree(start)
     assert run(recipe, tmp_path / "run", print) == 2
     tuned, before = (load_upscaler(str(one)) for one in (export_run(tmp_path / "run", recipe, start), trained))
-    before.start_of, images = lambda _, upsampled: upsampled, pan(1, 18, 22)
+    before, images = before.model, pan(1, 18, 22)
     assert not tuned.spec.bundle.is_cascade and np.abs(tuned(images)[0].astype(int) - before(images)[0]).mean() < 0.5
 
 
@@ -91,18 +91,20 @@ def test_uncertainty_is_drawn_over_the_result_with_the_latent_blend_too(trained,
 
 
 def test_a_job_computes_what_was_trained(small, trained, tmp_path, monkeypatch):
-    monkeypatch.setattr("osediff_video.temporal.neighbours.hold_for", lambda *_: None)  # it follows the generator
-    images, model = pan(3, 24, 32), load_upscaler(str(trained))
-    clip = write_clip(tmp_path / "in.mkv", images, "bgr0")
-    steps, low = fused_shot(images, 96, 128, model.fusion), torch.zeros(3, 6, 96, 128)
-    for frame, step in zip(low, steps, strict=True):
-        start = model.start_of([step.frame.image], to_tensor([step.start]))
-        frame[:3] = to_tensor(to_images(start, np.uint16))[0]  # the depth between stages
-        if step.motion:
-            motion = resize_motion(step.motion, 96, 128)
-            frame[3:] = torch.from_numpy(np.dstack([motion.flow, motion.confidence])).permute(2, 0, 1)
-    stage = CascadeStage(load_recipe(RECIPE, small), load_generator(model.spec.bundle), CPU, None)
-    made = [frame.image for _, frame in pipeline(clip, trained, temporal="latent").frames()][-1].astype(int)
+    images, model, seen = pan(3, 24, 32), load_upscaler(str(trained)), []
+    clip, make_request = write_clip(tmp_path / "in.mkv", images, "bgr0"), Detail.make_request
+    monkeypatch.setattr(Detail, "make_request", lambda *given: seen.append(given[1]) or make_request(*given))
+    chain = pipeline(clip, trained, temporal="latent", guard=False)
+    chain.upscaler.generator = generator = load_generator(model.spec.bundle)
+    generator.autoencoder.from_latent.weight.data *= 100  # two steps have left the latent almost without effect
+    chain.upscaler.blend = BlendProfile(limit=0)  # the pixel blend follows what is trained
+    made, low = [frame.image for _, frame in chain.frames()][-1].astype(int), torch.zeros(3, 6, 96, 128)
+    for planes, frame in zip(low, seen, strict=True):
+        planes[:3] = to_tensor([resize_bicubic(frame.rgb, 96, 128)])[0]
+        if frame.flow is not None:
+            motion = np.dstack([resize_flow(frame.flow, 96, 128), cv2.resize(frame.flow_confidence, (128, 96))])
+            planes[3:] = torch.from_numpy(motion).permute(2, 0, 1)
+    stage = CascadeStage(load_recipe(RECIPE, small), generator, CPU, None)
     blended, alone = (
         np.abs(to_images(stage.restored(frames), np.uint8)[0] - made).mean() for frames in (low, low[-1:])
     )
@@ -110,6 +112,7 @@ def test_a_job_computes_what_was_trained(small, trained, tmp_path, monkeypatch):
     assert VideoOptions.temporal_strength == DEFAULT_BLEND and KEPT_FRAMES == MAX_CASCADE_FRAMES
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("video", [{}, {"temporal": "latent"}, {"fuse": False, "temporal": "latent"}], ids=str)
 def test_a_segment_is_the_same_alone_as_in_the_whole(trained, tmp_path, video):
     images = pan(50, 18, 22)
@@ -124,18 +127,18 @@ def test_an_image_starts_from_the_compact_network(trained, scale, dtype):
     image, model = pan(1, 18, 22)[0].astype(dtype), load_upscaler(str(trained), UpscaleOptions(scale))
     (result,) = model([image])
     assert result.shape == (18 * scale, 22 * scale, 3) and result.dtype == dtype
-    assert spread(model, image, Draws(2)).levels.shape == result.shape[:2]
-    model.start_of = lambda _, upsampled: upsampled
-    assert not np.array_equal(model([image])[0], result)
+    assert measure_spread(model, Request(image), Draws(2)).levels.shape == result.shape[:2]
+    assert not np.array_equal(model.model([image])[0], result)
 
 
 @pytest.mark.parametrize("temporal", ["pixel", "latent"])
-def test_small_text_stays_near_bicubic_with_either_blend(trained, temporal):
+def test_small_text_stays_near_the_restoration_with_either_blend(trained, temporal):
     page, model = letters(), load_upscaler(str(trained), precision="fp32")
-    bicubic, distances = resize_bicubic(page, 4 * len(page), 4 * len(page)).astype(int), []
-    for model.protects_detail in (True, False):
+    (restored,) = upscale_frames([page], model=model.first_stage)
+    start, distances = resize_bicubic(restored, 4 * len(page), 4 * len(page)).astype(int), []
+    for model.model.protects_detail in (True, False):
         (result,) = upscale_frames([page], model=model, video=VideoOptions(temporal=temporal))
-        distances.append(np.abs(result - bicubic).mean())
+        distances.append(np.abs(result - start).mean())
     assert distances[0] < 0.5 * distances[1]
 
 
@@ -143,7 +146,10 @@ def test_small_text_keeps_what_other_frames_added_to_the_start(trained):
     page, model = letters() // 2, load_upscaler(str(trained), precision="fp32")
     size = 4 * len(page), 4 * len(page)
     start = resize_bicubic(page, *size)
-    alone, brighter = (model.submit_batch([Request(page, start=start + step)], size)()[0].image for step in (0, 20))
+    alone, brighter = (
+        model.submit_batch([Request(page, start=start + step, is_multi_frame=True)], size)()[0].image
+        for step in (0, 20)
+    )
     assert np.median(brighter.astype(int) - alone) == pytest.approx(20, abs=2)
 
 
@@ -167,18 +173,3 @@ def test_other_engines_agree_with_torch(trained, engine, package):
     )
     assert np.abs(other(image)[0].astype(int) - plain(image)[0]).mean() < 0.05
     assert isinstance(other.generator.unet, ExternalUNet) and not any("on the CPU" in line for line in said)
-
-
-def test_the_start_has_the_luma_of_the_compact_network():
-    model = load_upscaler("lite-x2", UpscaleOptions(2, denoise=0, deblur=0, dehalo=0, deblock=0), device="cpu")
-    image = letters()[:61, :58] // 2 + 64
-    bicubic, expected = (to_tensor([resize_bicubic(one, 244, 232)]) for one in (image, model([image])[0]))
-    start = with_doubled_detail(luma_doubler(model.doubler), to_tensor([image]), bicubic, resize_plane)
-    assert (start - expected).abs().mean() < 0.25 * (bicubic - expected).abs().mean()
-
-
-@pytest.mark.parametrize("size", [(14, 18), (20, 9), (5, 31)])
-def test_a_plane_is_resized_as_by_pillow(size):
-    plane = torch.randn(1, 1, 7, 9)
-    expected = np.array(Image.fromarray(plane[0, 0].numpy()).resize(size[::-1], Image.Resampling.BICUBIC))
-    torch.testing.assert_close(resize_plane(plane, (1, 3, *size)), torch.from_numpy(expected).expand(1, 3, *size))

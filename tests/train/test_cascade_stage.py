@@ -29,6 +29,8 @@ from train.stage import build_stage
 from train.stages import feature_adversary
 from train.stages.cascade import OUTPUT_RATE
 
+pytestmark = pytest.mark.integration
+
 RECIPE = ROOT / "train" / "recipes" / "lite-cascade.toml"
 CPU = torch.device("cpu")
 

@@ -19,6 +19,8 @@ from train.data.files import list_videos
 from train.data.samples import held_out, open_samples
 from train.settings.data import DataConfig
 
+pytestmark = pytest.mark.integration
+
 LIGHT = {"light": 1.0}
 needs_decord = pytest.mark.skipif(not importlib.util.find_spec("decord"), reason="no decord on this platform")
 

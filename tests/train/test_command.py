@@ -1,11 +1,14 @@
 """`osediff train` as it is typed."""
 
 import numpy as np
+import pytest
 from click.testing import CliRunner
 from PIL import Image
 
 from cli.main import cli
 from tests.support.train_recipes import tiny
+
+pytestmark = pytest.mark.integration
 
 
 def test_the_command_trains_exports_and_upscale_takes_it(images, tmp_path):

@@ -23,6 +23,8 @@ from train.settings.read import load_recipe
 from train.stage import build_stage
 from train.state import read_run
 
+pytestmark = pytest.mark.integration
+
 RECIPE = ROOT / "train" / "recipes" / "lite-x2-faithful.toml"
 
 
@@ -86,10 +88,10 @@ def test_the_shape_is_the_recipes(small):
 @pytest.mark.parametrize("seed", range(8))
 def test_crops_flow_and_ground_truth_stay_aligned(seed):
     """The scene moves left by one cell a frame; times run back and forth, and crops are mirrored and transposed."""
-    rng, high = np.random.default_rng(seed), compression.subsampled(np.stack(pan(12, 256, 320, step=4)))
+    rng, high = np.random.default_rng(seed), compression.subsample_chroma(np.stack(pan(12, 256, 320, step=4)))
     flow = np.zeros((12, 2, 64, 80), np.float16)
     flow[:, 0] = 1
-    shot = Shot(high, compression.scaled(high, "BICUBIC"), flow)
+    shot = Shot(high, compression.scale_shot(high, "BICUBIC"), flow)
     (luma, _), (truth, _), flow = augmented(*tracked_crop(shot, draw_times(15, rng), 24, rng), rng)
     inner = np.s_[..., 16:-16, 16:-16]
     assert (warp(truth[:-1], flow[1:]) - truth[1:])[inner].abs().max() < 0.01
@@ -98,8 +100,8 @@ def test_crops_flow_and_ground_truth_stay_aligned(seed):
 
 @pytest.mark.parametrize("codec", compression.CODECS)
 def test_every_encoder_returns_the_frames_in_order(codec):
-    shot = compression.subsampled(np.stack(pan(4, 64, 96, step=6)))
-    coded = compression.transcoded(shot, codec, compression.draw_options(codec, np.random.default_rng(0)))
+    shot = compression.subsample_chroma(np.stack(pan(4, 64, 96, step=6)))
+    coded = compression.transcode_shot(shot, codec, compression.draw_options(codec, np.random.default_rng(0)))
     errors = np.abs(coded[:, None].astype(int) - shot).mean((2, 3))
     assert errors.argmin(1).tolist() == [0, 1, 2, 3]
 

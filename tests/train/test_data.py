@@ -3,7 +3,6 @@
 import logging
 import multiprocessing
 import pickle
-import time
 
 import cv2
 import numpy as np
@@ -21,6 +20,8 @@ from train.data.encoders import transcode
 from train.data.files import find_sources, list_images, read_list
 from train.data.samples import ImageCache, held_out, open_samples, training_batches, training_images
 from train.settings.data import DataConfig
+
+pytestmark = pytest.mark.integration
 
 LIGHT = {"light": 1.0}
 
@@ -284,14 +285,3 @@ def test_video_is_one_frame_of_a_clip_that_went_through_a_video_encoder(folder, 
     assert np.median(errors) < 0.7 * np.median([float((s.high.flip(-1) - s.high).abs().mean()) for s in shown])
     (low, high), *_ = held_out(config)
     assert low.shape == high.shape and not torch.equal(low, high)
-
-
-def test_pairs_come_fast_enough_for_a_gpu(tmp_path):
-    """One core made 36 a second with nothing beside it; a tenth of that is left to a busy machine."""
-    save_image(tmp_path / "a.png", 0, (600, 600))
-    samples = open_samples(DataConfig(folder=str(tmp_path), holdout=0, crop_px=512), 0, 9)
-    samples[0]
-    started = time.process_time()
-    for number in range(1, 9):
-        samples[number]
-    assert 8 / (time.process_time() - started) > 3

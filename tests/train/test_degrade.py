@@ -61,6 +61,7 @@ def assert_share(hits, expected):
 # --- what is drawn, against REFERENCE: Real-ESRGAN with the values of its authors ---------------------------------
 
 
+@pytest.mark.integration
 def test_kernels_are_drawn_as_published():
     rng = np.random.default_rng(1)
     lenses = [draw_lens(Degradation().first.blur, rng) for _ in range(4 * DRAWS)]
@@ -84,6 +85,7 @@ def test_kernels_are_drawn_as_published():
     assert_uniform([lens.beta for lens in shaped if "plateau" in lens.kind], 1, 2)
 
 
+@pytest.mark.integration
 def test_the_second_stage_blurs_less_often_and_less(cameras):
     assert all(camera.passes[0].lens is not None for camera in cameras)
     assert_share((camera.passes[1].lens is not None for camera in cameras), 0.8)

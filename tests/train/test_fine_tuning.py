@@ -2,7 +2,7 @@
 
 import pytest
 
-from image_core.bundle import inherited, read_bundle
+from image_core.bundle import inherit_description, read_bundle
 from tests.commands.test_cli import run
 from tests.image_core.test_description import copy_of
 from tests.support.train_recipes import write_images
@@ -34,4 +34,4 @@ def test_the_description_is_carried_on(model, recipe, settings, changes, tmp_pat
     after = read_bundle(tmp_path / "tuned").config
     assert (after.kind, after.controls) == OF_OLDER_RECIPES.get(recipe, (before.kind, before.controls))
     assert after.scale == before.scale
-    assert inherited(after) == inherited(before) and after.files != before.files
+    assert inherit_description(after) == inherit_description(before) and after.files != before.files

@@ -9,7 +9,7 @@ import torch
 from image_core.errors import RecipeError
 from tests.train.test_compact import small  # noqa: F401
 from train.batch import Batch
-from train.data.shots.compression import subsampled
+from train.data.shots.compression import subsample_chroma
 from train.data.shots.fragile_pool import KINDS, FragilePool, deinterlaced
 from train.data.shots.pool import Shot
 from train.data.shots.samples import ShotSamples, unpack_high, unpack_mask
@@ -17,6 +17,8 @@ from train.data.shots.scenes import FRAMES, HEIGHT, WIDTH
 from train.item_random import ItemRandom
 from train.settings.read import load_recipe
 from train.stages.compact import CompactStage
+
+pytestmark = pytest.mark.integration
 
 CPU = torch.device("cpu")
 
@@ -42,7 +44,7 @@ def test_deinterlacing_keeps_each_frame_at_its_time():
     frames = grey()[:, ::2, ::2]
     for time, frame in enumerate(frames):
         frame[:, 12 * time : 12 * time + 12] = 200
-    low = subsampled(frames)
+    low = subsample_chroma(frames)
     assert np.abs(deinterlaced(low, np.random.default_rng(0)) - np.float32(low))[1:-1].mean() < 1
 
 
@@ -50,7 +52,7 @@ def test_the_mask_follows_crops_and_augmentation(recipe, monkeypatch):
     frames, mask = grey(), np.random.default_rng(0).random((FRAMES, 1, HEIGHT // 2, WIDTH // 2)) < 0.5
     frames[mask[:, 0].repeat(2, 1).repeat(2, 2), 0] = 200
     flow = np.ones((FRAMES, 2, HEIGHT // 4, WIDTH // 4), np.float16)
-    shot = Shot(subsampled(frames), subsampled(frames[:, ::2, ::2]), flow, mask=mask)
+    shot = Shot(subsample_chroma(frames), subsample_chroma(frames[:, ::2, ::2]), flow, mask=mask)
     monkeypatch.setattr(FragilePool, "draw", lambda *_: shot)
     samples = ShotSamples(recipe("lite-x2-fragile", "data.shots.fragile=1.0").data, 0, 40)
     for high in (samples[number].high for number in range(40)):

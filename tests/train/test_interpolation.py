@@ -5,10 +5,14 @@ import pytest
 import torch
 from safetensors.torch import load_file
 
-from osediff_video.filters.transition import working_picture
-from osediff_video.temporal.interpolation.candidates import candidate_features, candidates, disagreement
-from osediff_video.temporal.interpolation.flows import analyse
-from osediff_video.temporal.interpolation.network import WEIGHTS, Network
+from osediff_video.stages.interpolation.candidates import (
+    extract_candidate_features,
+    list_candidates,
+    measure_disagreement,
+)
+from osediff_video.stages.interpolation.flows import analyse_pair
+from osediff_video.stages.interpolation.network import WEIGHTS, Network
+from osediff_video.stages.interpolation.transition import make_working_picture
 from osediff_video.types import Frame
 from tests.support.media_files import write_video
 from tests.support.motion import pan
@@ -16,15 +20,15 @@ from train.small_networks.interpolation import Networks, main
 
 
 def test_torch_and_the_kernel_agree():
-    pair, networks = analyse(*(working_picture(Frame(pan(shift))) for shift in (0, 7))), Networks()
-    motions = candidates(pair, 0.25)
+    pair, networks = analyse_pair(*(make_working_picture(Frame(pan(shift))) for shift in (0, 7))), Networks()
+    motions = list_candidates(pair, 0.25)
     batch = {
         "time": np.float32(0.25),
         "corner": np.zeros(2, int),
         "halves": np.stack([pair.first.half, pair.second.half]),
-        "features": candidate_features(pair, motions, 0.25).transpose(2, 0, 1),
+        "features": extract_candidate_features(pair, motions, 0.25).transpose(2, 0, 1),
         "motions": np.dstack(list(motions)).transpose(2, 0, 1),
-        "units": disagreement(motions)[None],
+        "units": measure_disagreement(motions)[None],
     }
     networks.load_state_dict(load_file(WEIGHTS))
     expected = networks({name: torch.tensor(value)[None] for name, value in batch.items()})
@@ -32,6 +36,7 @@ def test_torch_and_the_kernel_agree():
         assert np.abs(found - wanted[0].detach().numpy()).mean() < 0.01
 
 
+@pytest.mark.integration
 def test_a_run_resumes(tmp_path, capsys):
     words = [str(tmp_path), str(tmp_path / "run"), "--samples", "2", "--steps"]
     with pytest.raises(SystemExit, match="videos"):

@@ -16,6 +16,8 @@ from train.settings.losses import LossConfig
 from train.stage import build_stage
 from train.stages import generator as generator_stage
 
+pytestmark = pytest.mark.integration
+
 CPU = torch.device("cpu")
 
 
@@ -82,7 +84,7 @@ def test_judges_see_what_was_made(recipe, monkeypatch):
     monkeypatch.setattr(vsd, "critic_loss", critic)
     stage.losses("critic", batch)
     assert torch.equal(seen["latent"], batch.made_latent) and not seen["latent"].requires_grad
-    monkeypatch.setattr(generator_stage, "parts_of", lambda _batch, _name, _side, *pictures: list(pictures))
+    monkeypatch.setattr(generator_stage, "crop_parts", lambda _batch, _name, _side, *pictures: list(pictures))
     stage.modules["discriminator"] = lambda pictures: seen.update(shown=pictures) or (pictures[:, :1], [])
     stage.losses("discriminator", batch)
     assert torch.equal(seen["shown"], torch.cat([batch.high, batch.made_image]))

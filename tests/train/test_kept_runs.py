@@ -20,6 +20,8 @@ from train.stages.generator import GeneratorStage
 from train.start import build_lite
 from train.state import read_run
 
+pytestmark = pytest.mark.integration
+
 CPU = torch.device("cpu")
 
 

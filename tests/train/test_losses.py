@@ -10,7 +10,7 @@ from torchvision.models import alexnet, vgg16
 
 from image_core.errors import CheckpointError
 from image_core.perceptual import load_lpips, unit_length
-from osediff_video.temporal.flow import warp as flow_warp
+from osediff_video.flow.warp import warp as flow_warp
 from train.losses.discriminator import PatchDiscriminator, feature_matching, hinge_discriminator, hinge_generator
 from train.losses.pixel import charbonnier
 from train.losses.warp import truth_motion, warp_consistency, warp_tensor
@@ -36,6 +36,7 @@ def backbone(request, tmp_path_factory):
     return request.param, path
 
 
+@pytest.mark.integration
 def test_lpips_is_the_packages_own_with_this_backbone(backbone, tmp_path, monkeypatch):
     name, path = backbone
     distance = load_lpips(name, path)
@@ -142,6 +143,7 @@ def test_the_discriminator_is_small_bounded_and_judges_patches():
     assert difference[..., 0, 0].min() > 0 and difference[..., -1, -1].max() == 0
 
 
+@pytest.mark.integration
 def test_the_discriminator_learns_to_tell_sharp_from_soft():
     torch.manual_seed(0)
     adversary = PatchDiscriminator((8, 16, 32))

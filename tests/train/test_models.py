@@ -27,6 +27,8 @@ from train.stage import build_stage
 from train.start import build_lite, build_sd21, load_prior
 from train.state import read_run, trainable
 
+pytestmark = pytest.mark.integration
+
 
 @pytest.fixture(scope="module")
 def lite_runs(images, tmp_path_factory):

@@ -19,6 +19,8 @@ from train.stages.generator import GeneratorStage
 from train.state import read_run
 from train.validation import Validation
 
+pytestmark = pytest.mark.integration
+
 CPU = torch.device("cpu")
 
 

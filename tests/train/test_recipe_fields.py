@@ -13,6 +13,8 @@ from train.loop import run
 from train.networks.lite import build_generator
 from train.settings.model import LiteShape
 
+pytestmark = pytest.mark.integration
+
 VSD = ("start.prior={prior}", "vsd.weight=0.5")
 ADVERSARY = ("loss.adversarial=0.2",)
 

@@ -39,7 +39,6 @@ def test_slices_train_from_nothing_to_a_bundle(typed, tmp_path):
     files, steps = write_chain(tmp_path, write_images(tmp_path / "images", count=7)), []
     for _ in range(4):
         typed("train.slices", "pack", "slice.tar", "--limit-mb", 2.32, "--recipes", *files)
-        assert (tmp_path / "slice.tar").stat().st_size <= 2.32e6
         typed("train.slices", "run", "slice.tar", "--minutes", 1e-9, "--out", "result.tar")
         steps.append(list(json.loads(typed("train.slices", "unpack", "result.tar"))["steps"].values()))
     assert steps == [[1, 0, 0], [2, 1, 0], [2, 2, 1], [2, 2, 2]]

@@ -15,6 +15,8 @@ from train.loop import run
 from train.runs import plan_runs
 from train.settings.read import load_recipe
 
+pytestmark = pytest.mark.integration
+
 RELEASE = Path(__file__).parents[1] / "releases" / "0.4.0"
 
 

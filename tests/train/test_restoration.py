@@ -24,12 +24,14 @@ from train.data.shots.scenes import HEIGHT, WIDTH, to_yuv
 from train.export import export_run
 from train.loop import run
 from train.losses.projected import FrozenFeatures
-from train.networks.compact import grown
+from train.networks.compact_training import grown
 from train.settings.read import load_recipe
 from train.small_networks import damage_estimator
 from train.stages import compact, feature_adversary
 from train.stages.compact import Unrolled, start_weights
 from train.state import read_run
+
+pytestmark = pytest.mark.integration
 
 
 def measured(step=lambda _: None):

@@ -14,7 +14,8 @@ from image_core.kinds import CONTROLS
 from osediff_video import Encoding, Stage, UpscaleOptions, VideoOptions, estimate_damage, load_upscaler, probe, upscale
 from osediff_video.options import Order
 from osediff_video.plan import plan_video
-from osediff_video.run import pipeline_for
+from osediff_video.run import build_pipeline
+from osediff_video.stages import blend
 from tests.support.tiny_compact import pan, write_clip, write_model
 from tests.support.train_recipes import ROOT, tiny_cascade
 from train.data.shots.restored import RestoredPool
@@ -24,6 +25,8 @@ from train.loop import run
 from train.losses.smooth import with_true_smooth_areas
 from train.settings.read import load_recipe
 from train.state import averaged, read_run
+
+pytestmark = pytest.mark.integration
 
 RECIPE = ROOT / "train" / "recipes" / "lite-restoration.toml"
 STRONG = {"denoise": 0.6, "deblur": 0.2, "dehalo": 0, "deblock": 0.3}
@@ -67,19 +70,20 @@ def frames_of(clip, model, scale, span=(), controls=STRONG, **video):
     upscaler = load_upscaler(model, UpscaleOptions(scale, **controls), device="cpu")
     plan = plan_video(order)
     with upscaler.scheduler.running(plan.height, plan.width):
-        return np.array([np.rint(frame.values * 255) for _, frame in pipeline_for(plan, upscaler).frames(*span)])
+        return np.array([np.rint(frame.values * 255) for _, frame in build_pipeline(plan, upscaler).frames(*span)])
 
 
 @pytest.mark.parametrize("controls", [{}, STRONG], ids=["auto", "given"])
 def test_untrained_it_returns_the_restored_image(untrained, controls):
     image = noisy(1)[0]
-    doubled = load_upscaler("lite-x2", UpscaleOptions(2, **controls), device="cpu")([image])[0]
+    doubled = load_upscaler("lite-x2", UpscaleOptions(2, **controls), device="cpu")([image * np.uint16(257)])[0]
     result = load_upscaler(untrained, UpscaleOptions(4, **controls), device="cpu")([image])[0]
-    assert np.abs(result.astype(int) - resize_bicubic(doubled, 192, 256)).max() <= 1
+    assert np.abs(result.astype(int) - to_eight_bit(resize_bicubic(doubled, 192, 256))).max() <= 1
 
 
 @pytest.mark.parametrize("controls", [{}, STRONG], ids=["auto", "given"])
-def test_untrained_it_returns_the_restored_video(untrained, tmp_path, controls):
+def test_untrained_it_returns_the_restored_video(untrained, tmp_path, controls, monkeypatch):
+    monkeypatch.setattr(blend, "blend_plane", lambda own, *_: own)
     clip, unblended = write_clip(tmp_path / "in.mkv", noisy(4)), {"controls": controls, "temporal": "latent"}
     chosen = estimate_damage(probe(clip), model=untrained).controls(UpscaleOptions(**controls))
     doubled, first = [], UpscaleOptions(2, **chosen)
@@ -97,6 +101,7 @@ def test_it_has_the_controls_and_tells_what_auto_finds(trained, tmp_path):
     assert np.diff(removed, axis=2).std() < np.diff(kept, axis=2).std()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("temporal", ["pixel", "latent"])
 def test_a_segment_has_the_same_bits_wherever_the_run_began(trained, tmp_path, temporal):
     clip = write_clip(tmp_path / "in.mkv", noisy(54, 16, 24))

@@ -12,6 +12,8 @@ from train.runs import plan_runs
 from train.settings.read import load_recipe
 from train.state import read_run, with_starts
 
+pytestmark = pytest.mark.integration
+
 NAMES = ("first", "prior", "last")
 
 

@@ -15,6 +15,8 @@ from train.losses.fast_lpips import accelerated
 from train.losses.shift_tolerant import PACKAGE, empty_distance, load_shift_tolerant
 from train.stage import build_stage
 
+pytestmark = pytest.mark.integration
+
 CPU = torch.device("cpu")
 INSTALLED = importlib.util.find_spec(PACKAGE) is not None
 

@@ -6,14 +6,14 @@ import pytest
 from image_core.images import resize_bicubic
 from tests.guards import material
 from train.data.shots.footage import blurred
-from train.data.shots.softness import BLURS_PX, USUAL_BLUR_PX, blur_of, defocused, reachable
+from train.data.shots.softness import BLURS_PX, USUAL_BLUR_PX, defocus_pair, fit_blur, reachable
 
 HIGH = material.scene()[None, :128, :128]
 
 
 @pytest.mark.parametrize("sigma", BLURS_PX)
 def test_the_blur_of_a_start_is_found(sigma):
-    assert blur_of(blurred(HIGH, sigma), HIGH) == sigma
+    assert fit_blur(blurred(HIGH, sigma), HIGH) == sigma
 
 
 def test_the_ground_truth_is_softer_the_softer_its_start_and_always_sharper_than_it():
@@ -38,7 +38,7 @@ def test_a_defocused_start_has_the_traces_of_upsampling_as_real_ones_do():
         return abs(np.corrcoef(alternation[:, ::2].ravel(), third.ravel())[0, 1])
 
     start = resize_bicubic(resize_bicubic(HIGH[0], 64, 64), 128, 128)[None]
-    soft, high = defocused(start, HIGH, sigma)
+    soft, high = defocus_pair(start, HIGH, sigma)
     assert trace(soft) > 3 * trace(blurred(start, sigma))
     assert np.abs(soft.astype(int) - blurred(start, sigma)).mean() < 0.7
     assert np.array_equal(high, blurred(HIGH, sigma))

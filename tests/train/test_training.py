@@ -16,6 +16,8 @@ from train.progress import TrainingProgress
 from train.settings.loop import LoopConfig
 from train.state import TrainState, find_checkpoint, read_run, save_checkpoint
 
+pytestmark = pytest.mark.integration
+
 RUN = """
 import sys
 from pathlib import Path

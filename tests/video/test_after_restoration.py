@@ -10,6 +10,7 @@ from benchmarks.drawn_pages import text_page
 from image_core.controls import Controls
 from image_core.errors import CheckpointError
 from image_core.images import resize_bicubic
+from image_core.upscalers.added_detail import weigh_detail
 from osediff_video import (
     Encoding,
     UpscaleOptions,
@@ -25,6 +26,8 @@ from tests.support.community_models import compact, write_model, write_onnx
 from tests.support.media_files import read
 from tests.support.tiny_compact import write_clip
 from tests.support.tiny_lite import sample_images
+
+pytestmark = pytest.mark.integration
 
 FRAMES = [resize_bicubic(image, 32, 48) // 2 + 40 for image in sample_images(2, 4, 6)]
 CLEAN, UNGUARDED = Controls()._asdict(), VideoOptions(guard=False)
@@ -68,7 +71,7 @@ def test_strength_goes_from_the_restoration_to_the_detail_without_the_tint(chain
 
 def test_a_clean_source_gets_less_at_a_small_factor(chain):
     def share(scale, **controls):
-        return changed(chain, **controls).detail_for(face, (64 * scale, 64 * scale)).weight.max()
+        return weigh_detail(face, (64 * scale, 64 * scale), changed(chain, **controls).options, False).weight.max()
 
     face = resize_bicubic(material.face(), 64, 64)
     assert share(2) < share(3) < share(4) <= share(2, denoise=0.7) == 1

@@ -14,9 +14,9 @@ from osediff_video import Encoding, VideoOptions, output_name, preview, read_pre
 from osediff_video import probe as plan_of
 from osediff_video.job.finished import record_file
 from osediff_video.media.probe import QUARTER_TURNS, probe
-from osediff_video.plain_resize import PlainResize
 from osediff_video.run import upscale_video
 from tests.commands.test_cli import run
+from tests.support.plain_resize import PlainResize
 
 
 def capture(path, width=720, height=480, *, pixel=None, codec="huffyuv", frames=1, rotation=None, rate=25):
@@ -59,6 +59,7 @@ def test_what_is_no_ratio_is_one_line(typed):
     assert "like 4:3" in run("probe", "in.avi", f"--aspect={typed}", code=2).splitlines()[-1]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("size", [(720, 480), (720, 576), (704, 480), (704, 576), (720, 486)])
 def test_an_untagged_sd_frame_gets_a_hint_and_is_four_by_three_with_a_preset(tmp_path, size):
     source = capture(tmp_path / "in.avi", *size)
@@ -90,6 +91,7 @@ def test_the_command_hints_and_overrides_a_preset(tmp_path):
         assert (facts["output"]["width"], facts["output"]["height"]) == (width, 1080)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("rotation", "options", "size", "ratio"),
     [
@@ -112,6 +114,7 @@ def test_it_holds_with_size_crop_and_rotation(tmp_path, rotation, options, size,
         assert hinted == ("3:4" if rotation else "4:3")
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(("name", "codec"), [("a.mp4", None), ("a.mkv", "ffv1"), ("a.webm", None), ("a.mov", "prores")])
 def test_the_written_file_says_it(tmp_path, name, codec):
     source = capture(tmp_path / "in.mp4", 48, 32, pixel="2", codec="libx264", frames=2)
@@ -120,6 +123,7 @@ def test_the_written_file_says_it(tmp_path, name, codec):
     assert probe(tmp_path / name).display_aspect == Fraction(4, 3)
 
 
+@pytest.mark.integration
 def test_previews_stills_sequences_and_arrays_follow(tmp_path):
     source, video = capture(tmp_path / "in.avi", 48, 32, frames=3), VideoOptions(aspect="2:1")
     made = preview(source, tmp_path, model=PlainResize(), at_s=Fraction(0), seconds=0.1, video=video)
@@ -148,6 +152,7 @@ def as_of_0_5_0(file):
     write_sealed(file, record)
 
 
+@pytest.mark.integration
 def test_jobs_of_earlier_releases_keep_their_size(tmp_path, monkeypatch):
     monkeypatch.setattr("osediff_video.sources.aspect.SD_FRAMES", {(48, 32)})
     source, target = capture(tmp_path / "in.avi", 48, 32, frames=30, rate=6), tmp_path / "out.mkv"

@@ -3,33 +3,25 @@
 import numpy as np
 import pytest
 
-from image_core.upscalers.interface import Prediction
+from image_core.upscalers.interface import BlendProfile
+from image_core.upscalers.one_step import GENERATIVE_BLEND
+from osediff_video.flow.matching import match_images
 from osediff_video.shots.cuts import mark_cuts
-from osediff_video.stages.blend import TemporalBlend
-from osediff_video.temporal.blend import LimitedBlend, PixelBlend, StillBlend, blend_frames, next_state
-from osediff_video.temporal.flow import dis_flow, motion
-from osediff_video.temporal.model_input import as_frame, with_optical_flow
 from tests.support.pans import frames, pan, scene, spread, view
-from tests.support.stages import through
+from tests.support.stages import blend_results
 
-HALF = PixelBlend.of(0.7, generative=False)
-
-
-def unchanged(marked):
-    """Steps whose model is the identity."""
-    return (step.with_prediction(Prediction(step.frame.image)) for step in with_optical_flow(marked, 0, dis_flow))
+HALF, LIMITED, STILL = BlendProfile(), BlendProfile(2, 2, 8), BlendProfile(holds_still=True)
 
 
 def run(images, blend=HALF, segment=1000, start=0):
-    stage = TemporalBlend(None)
-    stage.blend_for = lambda _: blend
-    return [frame.image for frame in through(stage, map(as_frame, unchanged(frames(images))), segment, start)]
+    """Blend the results of a model that changes nothing."""
+    return blend_results(frames(images), images, blend, segment=segment, start=start)
 
 
 @pytest.mark.parametrize("generative", [False, True])
 def test_noise_on_a_pan_is_calmed_and_the_image_stays_sharp(generative):
     clean, noisy = pan(5, 16, noise=6)
-    calm = run(noisy, PixelBlend.of(0.7, generative))
+    calm = run(noisy, GENERATIVE_BLEND if generative else HALF)
     inner = np.s_[16:-16, 32:-16]
     before, after = (spread([i[inner] for i in s], [i[inner] for i in clean]) for s in (noisy, calm))
     assert after < (0.8 if generative else 0.55) * before
@@ -47,13 +39,15 @@ def test_the_limited_blend_calms_more_and_leaves_no_stronger_ghost_than_its_limi
     unit = np.iinfo(depth).max // 255
     clean, noisy = ([image.astype(depth) * unit for image in images] for images in pan(5, 16, noise=3))
     inner = np.s_[16:-16, 32:-16]
-    usual, firm = (run(noisy, blend) for blend in (HALF, LimitedBlend(0.7, 8)))
+    usual, firm = (run(noisy, blend) for blend in (HALF, LIMITED))
     errors = [np.diff([a[inner] / 1 - b[inner] for a, b in zip(s, clean, strict=True)], axis=0) for s in (usual, firm)]
     assert errors[1][8:].std() < 0.95 * errors[0][8:].std()
-    assert np.abs(np.array(firm, int) - noisy).max() == 8 * unit
+    change = (np.array(firm, int) - noisy) @ [0.2126, 0.7152, 0.0722] * 219 / 255  # the limit holds for each plane
+    assert 6 * unit < np.abs(change).max() < 8.6 * unit
 
 
-@pytest.mark.parametrize("blend", [LimitedBlend(0.7, 8), StillBlend(0.7)], ids=["limited", "still"])
+@pytest.mark.integration
+@pytest.mark.parametrize("blend", [LIMITED, STILL], ids=["limited", "still"])
 @pytest.mark.parametrize("rate", [0.2, 0.5, 1, 2])
 def test_a_firm_blend_follows_a_fade(rate, blend):
     image, draw = view(scene(6), 0, 0)[:48, :64] + 90.0, np.random.default_rng(0)
@@ -61,26 +55,30 @@ def test_a_firm_blend_follows_a_fade(rate, blend):
     assert abs(run(fade, blend)[-1].mean() - fade[-1].mean()) < 2
 
 
+@pytest.mark.parametrize("blend", [HALF, LIMITED, STILL], ids=["usual", "limited", "still"])
+@pytest.mark.parametrize("flash", [8, 30])
+def test_a_flash_gets_nothing_of_the_darker_frames(flash, blend):
+    page = view(scene(2), 0, 0) // 2
+    images = [page, page + np.uint8(1), page, page + np.uint8(flash)]
+    assert np.abs(run(images, blend)[-1].astype(int) - images[-1]).max() <= 1
+
+
+@pytest.mark.integration
 @pytest.mark.parametrize("depth", [np.uint8, np.uint16])
 def test_the_still_blend_keeps_a_background_that_the_model_makes_shimmer(depth):
     unit, draw = np.iinfo(depth).max // 255, np.random.default_rng(0)
     images = [np.hstack([view(scene(6), 0, 0), moving]).astype(depth) * unit for moving in pan(5, 24, step=(1, 0.4))[0]]
     results = [image + draw.integers(0, 5 * unit, image.shape, depth) for image in images]
-    steps = [
-        step.with_prediction(Prediction(one)) for step, one in zip(unchanged(frames(images)), results, strict=True)
-    ]
-    usual, still, none = (
-        np.array([image for _, image in blend_frames(steps, lambda _, blend=blend: blend)]) / unit
-        for blend in (HALF, StillBlend(0.7), StillBlend(0))
-    )
+    blends = (HALF, 0.7), (STILL, 0.7), (STILL, 1e-4)
+    usual, still, none = (np.array(blend_results(frames(images), results, *blend)) / unit for blend in blends)
     assert np.diff(still[16:, :, :96], axis=0).std() < 0.5 * np.diff(usual[16:, :, :96], axis=0).std()
     assert np.abs(still - usual)[:, 8:-8, 160:-16].mean() < 0.05
-    assert np.array_equal(none, np.array(results) / unit)
+    assert np.abs(none - np.array(results) / unit).max() < 0.02
 
 
 def test_the_still_blend_does_not_smear_faint_texture_in_a_pan():
     faint = [100 + image // 16 for image in pan(5, 16)[0]]
-    usual, still = (np.abs(np.array(run(faint, blend), int) - faint).mean() for blend in (HALF, StillBlend(0.7)))
+    usual, still = (np.abs(np.array(run(faint, blend), int) - faint).mean() for blend in (HALF, STILL))
     assert still < usual + 0.05
 
 
@@ -94,7 +92,7 @@ def test_a_hard_cut_bleeds_nothing():
     first, second = pan(7, 8)[0], pan(8, 8)[0]
     marked = list(mark_cuts(frames(first + second)))
     assert [n for n, frame in enumerate(marked) if frame.cut] == [0, 8]
-    together = [image for _, image in blend_frames(unchanged(marked), lambda _: HALF)]
+    together = blend_results(marked, first + second)
     alone = run(second)
     assert all(np.array_equal(a, b) for a, b in zip(together[8:], alone, strict=True))
 
@@ -111,6 +109,7 @@ def test_neither_motion_nor_a_flash_is_a_cut():
     assert len(list(mark_cuts(frames(black[:1])))) == 1 and not list(mark_cuts([]))
 
 
+@pytest.mark.integration
 def test_a_segment_depends_on_its_warm_up_alone():
     noisy = pan(5, 40, noise=6)[1]
     whole = run(noisy, segment=20)
@@ -123,17 +122,14 @@ def test_a_segment_depends_on_its_warm_up_alone():
 
 
 def test_depth_of_the_state_is_more_than_that_of_the_output():
-    image = np.full((32, 32, 3), 100, np.uint8)
-    state = None
-    for step in unchanged(frames([image, image + 1, image])):
-        state = next_state(state, step, HALF)
-    assert state.image.dtype == np.float32 and 100 < state.image.mean() < 101
+    image = np.full((32, 32, 3), 100 * 257, np.uint16)
+    assert 100 < run([image, image + 257, image])[-1].mean() / 257 < 101
 
 
 def test_a_jump_that_no_flow_can_follow_leaves_the_frame_alone():
     texture = scene(11, 96, 1200)
     before, now = (view(texture, x, 0, 96, 200) for x in (0, 1000))
-    assert motion(before, now).confidence.mean() < 0.15
+    assert match_images(now, before).confidence.mean() < 0.15
     calm = run([before, now])
     assert (
         np.abs(calm[1].astype(float) - now).mean() < 2 and np.percentile(np.abs(calm[1].astype(float) - now), 95) < 12

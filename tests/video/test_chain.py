@@ -11,11 +11,13 @@ from click.testing import CliRunner
 from benchmarks.output_hashes import CLEAN, write_models, write_source
 from cli.main import cli
 from osediff_video import Encoding, UpscaleOptions, VideoOptions, load_upscaler
-from osediff_video.chain import pipeline_for
+from osediff_video.chain import build_pipeline
 from osediff_video.options import Order
 from osediff_video.plan import plan_video
 from tests.support.media_files import packets
 from tests.support.ray_nodes import ENVIRONMENT, PATIENCE_S, finished, wait_until
+
+pytestmark = pytest.mark.integration
 
 MODELS = {
     "lite-x2": [["--no-reuse"], ["--no-fuse"], ["--strength", "0.6"], ["--deblur", "0.3"]],
@@ -42,9 +44,9 @@ FIXED = {
     "after the restoration": ["--model", "x2.safetensors", "--prefilter", "lite-x2", "--grain", "auto", *OPTIONS[2]],
     "every frame": ["--model", "lite", "--detail-every", "1"],
     "regions": ["--model", "x2.safetensors", "--prefilter", "lite-x2", "--detail-every", "auto"],
-    "key frames across segments": ["--model", "x2.safetensors", "--prefilter", "lite-x2", "--detail-every", "5"],
+    "anchors across segments": ["--model", "x2.safetensors", "--prefilter", "lite-x2", "--detail-every", "5"],
     "cascade": ["--model", "lite"],
-    "fusion before the recurrence": ["--model", "lite-faithful", *(f"--{name}=0" for name in CLEAN)],
+    "a clean cascade": ["--model", "lite-faithful", *(f"--{name}=0" for name in CLEAN)],
 }
 """Chains that are easy to get wrong."""
 
@@ -55,9 +57,11 @@ def drawn(seed):
     return ["--model", model, *(word for words in options for word in words)]
 
 
-def chains(seeds, names=FIXED):
-    every = [*(FIXED[name] for name in names), *map(drawn, seeds)]
-    return pytest.mark.parametrize("words", every, ids=" ".join)
+def chains(seeds, names=FIXED, gating=()):
+    """gating: the names and seeds that run with every change."""
+    every = {name: FIXED[name] for name in names} | {seed: drawn(seed) for seed in seeds}
+    cases = [pytest.param(words, marks=[pytest.mark.slow] * (key not in gating)) for key, words in every.items()]
+    return pytest.mark.parametrize("words", cases, ids=" ".join)
 
 
 @pytest.fixture(scope="module")
@@ -119,14 +123,13 @@ def by_workers(target, words):
     return packets(target, "video")
 
 
-@chains(range(5, 10))
+@chains(range(5, 10), gating=["cascade", "regions", "statistics after a prefilter", "a scene's settings alone", 9])
 def test_a_split_job_gives_the_bits_of_a_whole_run(words, tmp_path):
     assert by_segments(tmp_path / "split.mkv", words) == in_one_run(tmp_path / "whole.mkv", words)
 
 
-@pytest.mark.slow
 @pytest.mark.filterwarnings("ignore")
-@chains(range(5), ["no cuts for the blend", "after the restoration"])
+@chains(range(5), ["no cuts for the blend", "after the restoration"], gating=["after the restoration"])
 def test_every_kind_of_run_gives_the_same_bits(words, tmp_path):
     pytest.importorskip("ray", reason="needs ray: pip install '.[cluster]'")
     whole = in_one_run(tmp_path / "whole.mkv", words)
@@ -139,7 +142,7 @@ def test_the_damage_of_the_source_changes_at_its_cuts(folder, temporal):
     """Or the tests above would miss a segment that takes another scene's."""
     order = Order(folder / "in.mkv", folder / "none.mkv", 2, Encoding("ffv1"), VideoOptions(temporal=temporal))
     frames = [
-        frame for _, frame in pipeline_for(plan_video(order), load_upscaler("lite-x2", UpscaleOptions(2))).frames()
+        frame for _, frame in build_pipeline(plan_video(order), load_upscaler("lite-x2", UpscaleOptions(2))).frames()
     ]
     noisy = [bool(frame.damage and frame.damage.denoise > 0.2) for frame in frames]
     assert np.flatnonzero(noisy).tolist() == list(range(18, 28))

@@ -13,6 +13,8 @@ from image_core.storage.sealed import read_sealed
 from tests.releases import write_extension_jobs as extensions
 from tests.releases.write_chain_jobs import FINISHED, FRAMES, JOBS, PREFILTER, SOURCE, SPLIT_JOBS, run, write_prefilter
 
+pytestmark = pytest.mark.integration
+
 RELEASES = Path(__file__).parents[1] / "releases"
 
 
@@ -53,7 +55,7 @@ def test_the_same_command_resumes_a_job(release, name, job):
 @pytest.mark.parametrize("is_planned_again", [False, True])
 @pytest.mark.parametrize(("name", "job"), SPLIT_JOBS.items())
 def test_a_split_job_goes_on_by_segments(release, name, job, is_planned_again, monkeypatch):
-    monkeypatch.setattr("image_core.backends.kernel.binding.VERSION", 1000)
+    monkeypatch.setattr("image_core.kernel.binding.VERSION", 1000)
     monkeypatch.setattr("osediff_video.job.folder.version", lambda _: release)  # as in an updated checkout
     outcomes = [run("plan", name, *JOBS[job])] if is_planned_again else []
     outcomes.append(run("upscale", name, *JOBS[job], "--segments", "1-1"))

@@ -12,6 +12,8 @@ from osediff_video.run import upscale_video
 from tests.support.media_files import read, write_video
 from tests.support.tiny_lite import random_generator, upscaler
 
+pytestmark = pytest.mark.integration
+
 COUNT, SIZE, STEP, RATE = 34, (24, 32), 2048, Fraction(25, 4)
 """Segments of 25 frames."""
 SETTINGS = {

@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 from PIL import Image
 
-from image_core.controls import CALIBRATIONS, Controls, chosen_controls, rounded
+from image_core.controls import CALIBRATIONS, Controls, chosen_controls, round_controls
 from image_core.errors import CheckpointError, MediaError, PresetError
 from osediff_video import (
     Encoding,
@@ -25,7 +25,7 @@ from osediff_video.farm.segment_range import make_range
 from osediff_video.options import Order
 from osediff_video.parsing import parse_segments
 from osediff_video.plan import plan_video
-from osediff_video.run import pipeline_for, upscale_video
+from osediff_video.run import build_pipeline, upscale_video
 from osediff_video.sources.bookmarks import Bookmarks
 from tests.commands.test_cli import run
 from tests.support.media_files import packets
@@ -54,13 +54,13 @@ def clip(tmp_path_factory):
 def by_brightness(model, report=lambda _: None, **controls):
     """Load the model with an estimator that takes brightness for noise, so that it differs from frame to frame."""
     upscaler = load_upscaler(model, UpscaleOptions(2, **controls), report=report)
-    upscaler.estimator = lambda luma, *_: rounded(Controls(denoise=float(luma.mean()) / 200))
+    upscaler.estimator = lambda luma, *_: round_controls(Controls(denoise=float(luma.mean()) / 200))
     return upscaler
 
 
 def frames_of(clip, upscaler, **video):
     plan = plan_video(Order(clip, clip.with_name("unused.mkv"), 2, EXACT, VideoOptions(**video)))
-    return [frame for _, frame in pipeline_for(plan, upscaler).frames()]
+    return [frame for _, frame in build_pipeline(plan, upscaler).frames()]
 
 
 @pytest.mark.parametrize("name", Controls._fields)
@@ -72,11 +72,13 @@ def test_each_control_changes_an_image_through_the_command_as_through_python(mod
     assert np.array_equal(Image.open(tmp_path / "out.png"), more) and not np.array_equal(some, more)
 
 
+@pytest.mark.integration
 def test_all_at_zero_is_the_network_for_clean_sources(model, clip, tmp_path):
     ours, plain = frames_of(clip, by_brightness(model, **OFF)), frames_of(clip, load_upscaler(write_model(tmp_path)))
     assert all(np.array_equal(a.image, b.image) for a, b in zip(ours, plain, strict=True))
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("video", [{}, {"fuse": False}], ids=str)
 def test_auto_holds_for_a_steady_scene_and_changes_only_for_one_that_is_unlike_the_video(model, clip, video):
     said = []
@@ -86,6 +88,7 @@ def test_auto_holds_for_a_steady_scene_and_changes_only_for_one_that_is_unlike_t
     assert [line.partition(":")[0] for line in said[1:]] == ["found", "found in the scene at 3.0 s"]
 
 
+@pytest.mark.integration
 def test_the_reported_flags_repeat_the_result(model, clip):
     said = []
     automatic = frames_of(clip, by_brightness(model, said.append, deblur=0.2), end_s=2)
@@ -102,6 +105,7 @@ def with_levels(path, levels):
     return write_clip(path, [frame // 16 + np.uint8(200 * level) for frame, level in frames])
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("levels", "changes"),
     [
@@ -121,7 +125,7 @@ def test_auto_follows_only_a_lasting_change_of_noise(model, tmp_path, levels, ch
 def test_the_context_of_a_segment_has_the_noise_of_a_whole_run(model, tmp_path):
     clip = with_levels(tmp_path / "in.mkv", 0.5 - 0.4 * np.cos(np.arange(80) / 14))
     plan = plan_video(Order(clip, tmp_path / "unused.mkv", 2, EXACT, VideoOptions(cuts="off")))
-    analysis = pipeline_for(plan, by_brightness(model)).analysis
+    analysis = build_pipeline(plan, by_brightness(model)).analysis
     whole = [frame.damage for frame in analysis.frames(0, 0, Bookmarks(24, 0))]
     analysis.damage.carried = lambda start: {24: whole[23], 48: whole[47], 72: whole[71]}.get(start)
     assert len(set(whole)) > 3
@@ -129,6 +133,7 @@ def test_the_context_of_a_segment_has_the_noise_of_a_whole_run(model, tmp_path):
         assert [frame.damage for frame in analysis.frames(first, start, Bookmarks(24, 0))] == whole[first:]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("drifts", [False, True], ids=["scenes", "changing noise"])
 def test_a_resumed_job_and_workers_give_the_bits_of_one_run(model, clip, tmp_path, drifts):
     clip = with_levels(tmp_path / "in.mkv", np.arange(56) / 56) if drifts else clip
@@ -150,6 +155,7 @@ def test_a_resumed_job_and_workers_give_the_bits_of_one_run(model, clip, tmp_pat
         assert packets(other.target, "video") == packets(whole.target, "video")
 
 
+@pytest.mark.integration
 def test_a_shot_file_sets_controls_for_its_scene(model, clip, tmp_path):
     (shots := tmp_path / "shots.toml").write_text('[[shot]]\nnumber = 2\ndeblur = 0.5\ndenoise = "auto"\n')
     plain, own = (frames_of(clip, by_brightness(model, **OFF), shots=file) for file in (None, str(shots)))
@@ -168,6 +174,7 @@ def test_a_preset_sets_controls(tmp_path):
         read_preset(file)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("count", [1, 3])
 @pytest.mark.parametrize("level", [0, 128])
 def test_flat_and_very_short_videos_work(model, tmp_path, count, level):
@@ -189,6 +196,7 @@ def test_a_model_without_a_control_refuses_it(tmp_path):
         load_upscaler(plain).with_options(UpscaleOptions(deblur=0.5))
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("name", ["lite-x2-faithful", "lite-x2-fast"])
 def test_the_settings_of_lite_x2_restore_as_it_does(name):
     image = np.random.default_rng(0).integers(90, 160, (48, 64, 3), np.uint8)
@@ -205,6 +213,7 @@ def test_the_settings_of_lite_x2_have_their_own_defaults(tmp_path):
     assert not fast.restores and fast.with_options(UpscaleOptions(2, deblur=0.5)).options.denoise == 0
 
 
+@pytest.mark.integration
 def test_probe_reports_the_controls_that_the_job_takes(model, clip):
     facts = json.loads(run("probe", clip, "--model", model, "--deblur", "0.4", "--json"))["damage"]
     said = []
@@ -212,6 +221,7 @@ def test_probe_reports_the_controls_that_the_job_takes(model, clip):
     assert f"found: {facts['found']}" in said and facts["controls"]["deblur"] == 0.4
 
 
+@pytest.mark.integration
 def test_lite_has_its_own_automatic_values_and_its_flags_repeat_the_result(tmp_path):
     noise = np.random.default_rng(0).normal(60, 10, (3, 48, 64, 1))
     clip, said = write_clip(tmp_path / "in.mkv", list((np.array(pan(3, 48, 64)) // 2 + noise).astype(np.uint8))), []

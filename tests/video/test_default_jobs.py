@@ -9,6 +9,8 @@ import pytest
 from image_core.storage.sealed import read_sealed
 from tests.releases.write_default_jobs import ARGUMENTS, run
 
+pytestmark = pytest.mark.integration
+
 RELEASES = Path(__file__).parents[1] / "releases"
 
 

@@ -1,16 +1,20 @@
-"""With --detail-every the model runs on key frames, and its detail moves with the picture."""
+"""With --detail-every the model runs on anchor frames, and its detail moves with the picture."""
 
 import cv2
 import numpy as np
 import pytest
 
 from image_core.device.memory import Planner
-from image_core.upscalers.interface import Prediction, Upscaler
-from image_core.upscalers.kernel_cascade import KernelCascade
+from image_core.engines.interface import ImageNetwork
+from image_core.upscalers.image_network import upscale_batch
+from image_core.upscalers.interface import Upscaler
+from image_core.upscalers.restored import RestoredUpscaler
 from osediff_video import UpscaleOptions, VideoOptions, load_upscaler, upscale_frames
-from osediff_video.shots.overrides import detail_every
-from osediff_video.temporal import compensation
+from osediff_video.flow import warp
+from osediff_video.shots.overrides import choose_detail_every
 from tests.guards.test_content import building
+
+pytestmark = pytest.mark.integration
 
 CLEAN = {"denoise": 0, "deblur": 0, "dehalo": 0, "deblock": 0}
 HEIGHT, WIDTH = 96, 128
@@ -19,17 +23,22 @@ HEIGHT, WIDTH = 96, 128
 class Sharpener(Upscaler):
     """A model whose right result is known for every frame. texture: the deviation of what it invents anew."""
 
+    computes_regions = True
+
     def __init__(self, scale=4, texture=0):
         super().__init__(UpscaleOptions(scale), Planner("cpu", 1), "sharpener", "sharpener")
         self.computed, self.texture = [], texture
 
     def forward(self, batch):
-        (image,) = batch.images
+        return upscale_batch(self, batch, ImageNetwork(self.sharpen, 1))
+
+    def sharpen(self, image, *_):
         self.computed.append(image[..., 0].size / (HEIGHT * WIDTH))
-        large = cv2.resize(image.astype(np.float32), batch.size[::-1], interpolation=cv2.INTER_CUBIC)
-        noise = np.random.default_rng(len(self.computed)).normal(0, 4 * self.texture, batch.size)
+        size = [round(side * self.options.scale) for side in image.shape[:2]]
+        large = cv2.resize(image, size[::-1], interpolation=cv2.INTER_CUBIC)
+        noise = np.random.default_rng(len(self.computed)).normal(0, 4 * self.texture / 127.5, size)
         large = 2 * large - cv2.GaussianBlur(large, (0, 0), 3) + cv2.GaussianBlur(noise, (0, 0), 1.1)[..., None]
-        return [Prediction(np.uint16(257 * large.clip(0, 255)))]
+        return np.float32(large.clip(-1, 1))
 
 
 def upscaled(frames, model, **video):
@@ -112,14 +121,14 @@ def test_a_short_video_keeps_its_frames(count):
 
 def test_lite_keeps_its_detail_with_fewer_calls_by_default(monkeypatch):
     frames = [building(96, 128)[20:68, 10 + n : 74 + n].astype(np.uint8) for n in range(9)]
-    forward, calls = KernelCascade.forward, []
+    forward, calls = RestoredUpscaler.forward, []
     lite, first = (load_upscaler(name, UpscaleOptions(4, **CLEAN), device="cpu") for name in ("lite", "lite-x2"))
     usual, without = upscaled(frames, lite, detail_every=1), upscaled(frames, first)
-    monkeypatch.setattr(KernelCascade, "forward", lambda *call: calls.append(1) or forward(*call))
+    monkeypatch.setattr(RestoredUpscaler, "forward", lambda *call: calls.append(1) or forward(*call))
     assert np.abs(upscaled(frames, lite) - usual)[[2, 6]].mean() < 0.5 * np.abs(without - usual)[[2, 6]].mean()
     assert len(calls) == 2
     for given in ({"temporal": "latent"}, {"temporal": "off"}, {"fuse": False}, {"realtime": True}):
-        assert detail_every(VideoOptions(**given), lite) == 1
+        assert choose_detail_every(VideoOptions(**given), lite) == 1
 
 
 @pytest.mark.parametrize("shape", [(1, 1), (7, 3), (33, 50)])
@@ -128,9 +137,9 @@ def test_the_kernel_warps_as_opencv_does(shape, monkeypatch):
     plane, base, ours = draw.random((3, *shape), np.float32)
     blocks = np.float32(draw.integers(-400, 400, (-(-shape[0] // 4), -(-shape[1] // 4), 3)) / [32, 32, 400])
     expected = ours.copy()
-    compensation.add_warped(ours, plane, blocks, base)
-    monkeypatch.setattr(compensation, "shared_binding", lambda: None)
-    compensation.add_warped(expected, plane, blocks, base)
+    warp.add_warped(ours, plane, blocks, base)
+    monkeypatch.setattr(warp, "shared_binding", lambda: None)
+    warp.add_warped(expected, plane, blocks, base)
     assert np.allclose(ours, expected, atol=1e-4)
 
 

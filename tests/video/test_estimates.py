@@ -7,9 +7,11 @@ import pytest
 
 from osediff_video import Progress, VideoOptions, preview, upscale
 from osediff_video.options import parse_size
-from osediff_video.plain_resize import PlainResize
 from osediff_video.plan import output_size
 from tests.support.media_files import write_video
+from tests.support.plain_resize import PlainResize
+
+pytestmark = pytest.mark.integration
 
 AS_IT_IS = VideoOptions(temporal="off", cuts="off")
 

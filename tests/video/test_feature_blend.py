@@ -4,18 +4,20 @@ import numpy as np
 import pytest
 import torch
 
+from image_core.engines.interface import Previous
+from image_core.engines.stable_diffusion import FEATURE_WEIGHT, mix_features
 from image_core.options import UpscaleOptions
 from image_core.upscalers.load import load_bundle
 from osediff_video.encoding import Encoding
 from osediff_video.options import VideoOptions
 from osediff_video.run import upscale_video
-from osediff_video.temporal import on_device
-from osediff_video.temporal.feature_warp import mixed_features
-from osediff_video.temporal.flow import Motion
 from tests.image_core.test_tiny_decoder import write_tiny
 from tests.support.media_files import read
 from tests.support.pans import lossless_video, pan
 from tests.video.test_job import StopAt
+from train.losses.warp import warp_tensor
+
+pytestmark = pytest.mark.integration
 
 CPU, SIZE, TILES = torch.device("cpu"), (134, 76), {"tile_px": 128, "tile_overlap_px": 32}
 
@@ -39,13 +41,13 @@ def upscaled(source, model, temporal="latent", progress=lambda _: None, **option
 
 
 def test_features_are_warped_in_strips_as_a_whole_map_is():
-    current, previous = torch.randn(2, 1, 5, 152, 24, generator=torch.Generator().manual_seed(0))
-    fields = np.random.default_rng(0).random((152, 24, 3), np.float32) * np.float32([6, 180, 1]) - np.float32(
+    current, previous = torch.randn(2, 1, 5, 152, 64, generator=torch.Generator().manual_seed(0))
+    fields = np.random.default_rng(0).random((152, 64, 3), np.float32) * np.float32([6, 180, 1]) - np.float32(
         [3, 90, 0]
     )
-    moved = on_device.warped(previous[0].permute(1, 2, 0), torch.from_numpy(fields)).permute(2, 0, 1)
+    moved = warp_tensor(previous, torch.from_numpy(fields[..., :2]).permute(2, 0, 1)[None])
     expected = torch.lerp(current, moved, torch.from_numpy(fields[..., 2]) / 2)
-    result = mixed_features(current, previous, Motion(fields[..., :2], fields[..., 2]), 0.5, CPU)
+    result = mix_features(current, Previous(None, fields[..., :2], fields[..., 2], 0.5 / FEATURE_WEIGHT, previous), CPU)
     assert torch.allclose(result, expected, atol=1e-3)
 
 
@@ -91,6 +93,7 @@ def test_tiles_blend_pixels_and_say_so(tiny_bundle, source, monkeypatch):
     assert sum("--temporal latent" in line for line in said) == 1
 
 
+@pytest.mark.slow
 def test_a_resumed_job_has_the_same_bits_whatever_would_be_planned_now(tiny_bundle, tmp_path, monkeypatch):
     source = lossless_video(tmp_path / "in.mkv", [image[:67, :32] for image in pan(5, 20, noise=3)[1]])
     monkeypatch.setattr("osediff_video.plan.VideoPlan.segment_frames", 12)

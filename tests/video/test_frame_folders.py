@@ -12,11 +12,11 @@ from osediff_video.encoding import Encoding
 from osediff_video.images.image_file import ImageFile, write_image
 from osediff_video.images.metadata import ORIENTATION
 from osediff_video.options import VideoOptions
-from osediff_video.plain_resize import PlainResize
 from osediff_video.run import upscale_video
 from osediff_video.sources.folder import FolderSource
 from osediff_video.suffixes import ending
 from tests.support.media_files import sample_image
+from tests.support.plain_resize import PlainResize
 from tests.video.test_image_kinds import ADOBE, simple_profile
 
 FPS = Fraction(25)
@@ -119,6 +119,7 @@ def test_folders_of_frames_inside_a_folder_are_mirrored(tmp_path):
     ]
 
 
+@pytest.mark.integration
 def test_a_folder_named_by_a_scale_with_a_fraction_is_a_folder(tmp_path):
     folder = tmp_path / "frames"
     folder.mkdir()

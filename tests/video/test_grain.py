@@ -7,9 +7,11 @@ import numpy as np
 import pytest
 
 from osediff_video import Encoding, VideoOptions, upscale, upscale_frames
-from osediff_video.plain_resize import PlainResize
 from tests.support.media_files import read
+from tests.support.plain_resize import PlainResize
 from tests.support.tiny_compact import write_clip
+
+pytestmark = pytest.mark.integration
 
 
 def textured(level=128):

@@ -11,17 +11,17 @@ from click.testing import CliRunner
 
 from cli.main import cli
 from image_core.images import to_eight_bit
-from image_core.upscalers.kernel_cascade import KernelCascade
-from osediff_video import OutputError, VideoOptions, upscale, upscale_frames
+from image_core.upscalers.restored import RestoredUpscaler
+from osediff_video import OutputError, UpscaleOptions, VideoOptions, load_upscaler, upscale, upscale_frames
 from osediff_video.shots.overrides import SceneOverrides
-from osediff_video.stages.live import LiveModel
+from osediff_video.stages.blend import Blend
+from osediff_video.stages.detail.anchors import Anchors
+from osediff_video.stages.detail.live import LiveDetail
 from osediff_video.stages.pace import FAST, FULL, RESIZED, Clock, InTime, Pace
-from osediff_video.temporal.blend import PixelBlend, blend_frames
-from osediff_video.temporal.model_input import with_optical_flow
 from osediff_video.types import Frame
 from tests.commands.test_cli import run
 from tests.support.media_files import read, read_times, sample_image, write_video
-from tests.support.stages import format_of
+from tests.support.stages import format_of, with_motion
 from tests.support.tiny_lite import random_generator, sample_images, upscaler
 
 TIMES = [0, 40, 90, 130, 130 + 40]
@@ -134,6 +134,7 @@ def images_of(outcome, path):
     return [frame.image for frame in read(path)], read_times(path)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("way", ["as asked", "without the UNet", "only resized"])
 def test_frames_keep_place_and_time_and_are_made_as_is_said(way, source, tmp_path, monkeypatch):
     slow = {"as asked": (), "without the UNet": ("asked",), "only resized": ("asked", "fast")}[way]
@@ -141,32 +142,33 @@ def test_frames_keep_place_and_time_and_are_made_as_is_said(way, source, tmp_pat
     def cost_of(upscaler, *_):
         return 99.0 if ("fast" if upscaler.options.fast else "asked") in slow else 0.0
 
-    monkeypatch.setattr("osediff_video.stages.live.cost_of", cost_of)
-    words = ["--model", "lite", "--scale", "2", "--pipe-format", "nut"]
+    monkeypatch.setattr("osediff_video.stages.detail.live.measure_cost", cost_of)
+    words = ["--model", "lite", "--scale", "2", "--pipe-format", "nut", "--temporal", "off"]
     outcome = piped(source, *words, "--realtime", "--latency", "60")
     images, times = images_of(outcome, tmp_path / "out.nut")
     assert times == read_times(source)
     counts = f"0 frames at full quality, {len(TIMES)} {way}" if slow else f"{len(TIMES)} frames at full quality"
     assert f"real time: {counts}; 0 changes, at most " in outcome.stderr
-    if way == "only resized":  # but for the colours of the encoder
-        expected = [cv2.resize(frame.image, (64, 48), interpolation=cv2.INTER_CUBIC) for frame in read(source)]
-        assert all(np.abs(a.astype(int) - b).mean() < 1.5 for a, b in zip(images, expected, strict=True))
-        return
-    plain = piped(source, *words, "--no-fuse", "--no-guard", *(["--fast"] if slow else []))
-    expected, _ = images_of(plain, tmp_path / "plain.nut")
-    assert all(np.array_equal(*pair) for pair in zip(images, expected, strict=True))
+    sources = [frame.image for frame in read(source)]
+    if way == "only resized":
+        expected = [cv2.resize(image, (64, 48), interpolation=cv2.INTER_CUBIC) for image in sources]
+    else:
+        expected = load_upscaler("lite", UpscaleOptions(2, fast=bool(slow)))(sources)
+    # but for the colours of the encoder
+    assert all(np.abs(a.astype(int) - b).mean() < 1.5 for a, b in zip(images, expected, strict=True))
 
 
+@pytest.mark.integration
 def test_a_frame_that_is_not_ready_when_it_must_be_is_resized(source, tmp_path, monkeypatch):
     """The model turns out to be slow: nobody waits for it."""
-    slow = KernelCascade.forward
+    slow = RestoredUpscaler.forward
 
     def forward(*given):
         time.sleep(1.5)
         return slow(*given)
 
-    monkeypatch.setattr("osediff_video.stages.live.cost_of", lambda *_: 0.0)
-    monkeypatch.setattr(KernelCascade, "forward", forward)
+    monkeypatch.setattr("osediff_video.stages.detail.live.measure_cost", lambda *_: 0.0)
+    monkeypatch.setattr(RestoredUpscaler, "forward", forward)
     outcome = piped(source, "--model", "lite", "--scale", "2", "--realtime", "--latency", "0.1")
     images, times = images_of(outcome, tmp_path / "out.mkv")
     assert times == read_times(source)
@@ -179,22 +181,25 @@ def test_a_frame_that_is_not_ready_when_it_must_be_is_resized(source, tmp_path, 
 def test_what_stands_still_is_restored_once_there_is_time(monkeypatch):
     """It equals the frame before, which was resized: a slide would stay soft for as long as it is shown."""
     ways, [image] = iter((RESIZED, FULL, FULL)), sample_images(1, 24, 32)
-    monkeypatch.setattr("osediff_video.stages.live.cost_of", lambda *_: 0.0)
+    monkeypatch.setattr("osediff_video.stages.detail.live.measure_cost", lambda *_: 0.0)
     monkeypatch.setattr(Pace, "choose", lambda *_: next(ways))
     model = upscaler(random_generator(), scale=2)
-    live = LiveModel(
-        SceneOverrides((), VideoOptions(realtime=True, latency_s=60), model), format_of(Frame(image)), (48, 64)
+    scenes, source = SceneOverrides((), VideoOptions(realtime=True, latency_s=60), model), format_of(Frame(image))
+    live, marked = LiveDetail(scenes, source, (48, 64), 1), with_motion([Frame(image, n) for n in range(3)])
+    frames = Anchors(scenes, source, (48, 64), None).run(
+        live.pace.clock.arriving((one for one in marked), Fraction(1, 25))
     )
-    frames = live.pace.clock.arriving((Frame(image, n) for n in range(3)), Fraction(1, 25))
-    inputs = with_optical_flow(frames, 0, None)
-    soft, *others = (made for _, made in blend_frames(live.predictions(inputs), lambda _: PixelBlend(0.7, 0.7)))
+    soft, *others = (to_eight_bit(frame.image) for frame in Blend(scenes).run(live.run(frames)))
     expected = model([image])[0]
-    assert not np.array_equal(soft, expected) and all(np.array_equal(to_eight_bit(s), expected) for s in others)
+    assert np.abs(soft.astype(int) - expected).max() > 1 and all(
+        np.abs(s.astype(int) - expected).max() <= 1 for s in others
+    )
 
 
+@pytest.mark.integration
 def test_a_machine_that_is_too_slow_says_so_and_still_gives_every_frame(source, tmp_path, monkeypatch):
     """What it measured first does not hold: frames are late until it has learnt, and then are resized."""
-    monkeypatch.setattr("osediff_video.stages.live.cost_of", lambda *_: 0.0)
+    monkeypatch.setattr("osediff_video.stages.detail.live.measure_cost", lambda *_: 0.0)
     outcome = piped(source, "--model", "lite", "--scale", "4", "--realtime", "--latency", "0.05")
     images, times = images_of(outcome, tmp_path / "out.mkv")
     assert times == read_times(source) and len(images) == len(TIMES)

@@ -11,7 +11,7 @@ import pytest
 from PIL import Image
 
 from osediff_video import Encoding, UpscaleOptions, VideoOptions, load_upscaler, preview, upscale, upscale_image
-from osediff_video.chain import pipeline_for
+from osediff_video.chain import build_pipeline
 from osediff_video.media.probe import probe
 from osediff_video.options import Order
 from osediff_video.plan import plan_video
@@ -19,6 +19,8 @@ from osediff_video.sources.comparison import open_comparison
 from tests.commands.test_cli import run
 from tests.support.media_files import packets, read, read_times, write_video
 from tests.support.motion import error, pan
+
+pytestmark = pytest.mark.integration
 
 FILM, MS = Fraction(24000, 1001), Fraction(1, 1000)
 PLAIN = ["--model", "none", "--scale", "1"]
@@ -115,7 +117,7 @@ def test_a_gap_stands_still_in_flat_memory(tmp_path):
     source = clip(tmp_path / "in.mkv", pans(4), pts=[0, 40, 15_040, 15_080])
     assert lumas(interpolated(source, "30"))[2:452] == 450 * lumas(source)[1:2]
     plan = plan_video(Order(source, tmp_path / "no.mkv", 4, options=VideoOptions(interpolate="30", grain=1)))
-    pipeline = pipeline_for(plan, load_upscaler("none"))
+    pipeline = build_pipeline(plan, load_upscaler("none"))
     tracemalloc.start()
     try:
         assert sum(1 for _ in pipeline.frames()) == 454

@@ -22,12 +22,14 @@ from osediff_video.media.probe import probe
 from tests.support.media_files import FAST, copy, packets, read, read_times, write_video
 from tests.support.rich_video import write_rich
 
+pytestmark = pytest.mark.integration
+
 SLOW = pytest.mark.slow
 ROOT = Path(__file__).parent.parent.parent
 NURSERY = """
 import os, signal, sys, time, traceback
 from pathlib import Path
-from osediff_video.plain_resize import PlainResize
+from tests.support.plain_resize import PlainResize
 from osediff_video.encoding import Encoding
 from osediff_video.run import upscale_video
 
@@ -126,8 +128,8 @@ class StopAt(BaseException):
 def stopped_copy(source, target, frames, encoding=FAST, **options):
     """Copy and stop after so many frames, as Ctrl-C would."""
     from osediff_video.options import VideoOptions
-    from osediff_video.plain_resize import PlainResize
     from osediff_video.run import upscale_video
+    from tests.support.plain_resize import PlainResize
 
     def progress(state):
         if state.frames >= frames:
@@ -235,7 +237,7 @@ import resource, sys
 from pathlib import Path
 from image_core.errors import OutputError
 from osediff_video.encoding import Encoding
-from osediff_video.plain_resize import PlainResize
+from tests.support.plain_resize import PlainResize
 from osediff_video.run import upscale_video
 resource.setrlimit(resource.RLIMIT_FSIZE, (40_000, 40_000))
 try:

@@ -18,12 +18,14 @@ from image_core.storage.sealed import read_sealed, write_sealed
 from osediff_video.encoding import Encoding
 from osediff_video.job.folder import job_folder
 from osediff_video.options import Order, VideoOptions
-from osediff_video.plain_resize import PlainResize
 from osediff_video.plan import plan_video
 from osediff_video.run import upscale_planned, upscale_video
 from tests.support.media_files import FAST, copy, packets, read, sample_image, write_video
+from tests.support.plain_resize import PlainResize
 from tests.support.tiny_lite import random_generator, upscaler
 from tests.video.test_job import UNEVEN, content, stopped_copy
+
+pytestmark = pytest.mark.integration
 
 LOSSLESS = Encoding("ffv1")
 """Encoders of small images with losses give other bits each time (x264 below 200 px), this one never."""

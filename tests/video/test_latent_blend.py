@@ -1,27 +1,27 @@
-"""The blend inside the model, its revisions, and colours that do not pulse."""
+"""The blend inside the model, and colours that do not pulse."""
 
+import copy
 from dataclasses import replace
 
 import numpy as np
 import pytest
 import torch
 
-from image_core.images import resize_bicubic
 from image_core.options import UpscaleOptions
-from image_core.upscalers.interface import Request
+from image_core.upscalers.interface import BlendProfile, Request
 from image_core.upscalers.load import load_bundle
+from osediff_video import upscale_frames
 from osediff_video.encoding import Encoding
 from osediff_video.options import VideoOptions
 from osediff_video.run import upscale_video
-from osediff_video.temporal.blend import PixelBlend, blend_frames
-from osediff_video.temporal.color_stats import STATS_FRAMES, STATS_SPAN, smooth_color_stats
-from osediff_video.temporal.flow import dis_flow
-from osediff_video.temporal.latent_blend import LatentBlend
-from osediff_video.temporal.model_input import with_optical_flow
+from osediff_video.stages.detail.color_stats import STATS_FRAMES, STATS_SPAN
 from osediff_video.types import Frame
 from tests.support.media_files import read
-from tests.support.pans import frames, lossless_video, pan, spread
+from tests.support.pans import lossless_video, pan, spread
+from tests.support.stages import smooth_stats
 from tests.support.tiny_lite import write_plain
+
+pytestmark = pytest.mark.integration
 
 CPU = {"device": torch.device("cpu"), "dtype": torch.float32}
 
@@ -43,48 +43,39 @@ def tiny(tiny_bundle):
 
 @pytest.mark.parametrize("name", ["lite", "tiny"])
 @pytest.mark.parametrize("tile", [None, pytest.param(128, marks=pytest.mark.slow)])
-def test_a_image_revised_to_what_it_was_stays_as_it_was(name, tile, request):
+def test_decoding_later_gives_the_same_image(name, tile, request):
     upscaler = request.getfixturevalue(name)
-    options = replace(upscaler.options, tile_px=tile, tile_overlap_px=32)
-    upscaler = load_bundle(upscaler.spec.bundle, options, **CPU)
+    upscaler = upscaler.with_options(replace(upscaler.options, tile_px=tile, tile_overlap_px=32))
     image = pan(1, 1)[0][0][:75, :90]  # 150 x 180: neither side divides by 8
-    (draft,) = upscaler.predict([Request(image, keep_latent=True)])
-    (plain,) = upscaler([image])
-    assert np.array_equal(draft.image, plain) and draft.latent.shape == draft.reencoded.shape
-    guide = resize_bicubic(image, *plain.shape[:2]).astype(np.float32)
-    revised = upscaler.revise(draft, plain.astype(np.float32), guide)
-    assert revised.shape == plain.shape and np.abs(revised - plain).max() <= 0.51  # the rounding of the image
+    (deferred,) = upscaler.predict([Request(image, defers_decoding=True)])
+    assert np.abs(deferred.decode(None).image.astype(int) - upscaler([image])[0]).max() <= 1
 
 
-def blend_video(upscaler, images, blend):
-    related = with_optical_flow(frames(images), 0, dis_flow)
-    drafted = (s.with_prediction(upscaler.predict([Request(s.frame.image, keep_latent=True)])[0]) for s in related)
-    return [image for _, image in blend_frames(drafted, lambda _: blend)]
+def blend_video(upscaler, images):
+    return list(upscale_frames(images, model=upscaler, video=VideoOptions(temporal="latent")))
 
 
 def test_the_blend_in_the_latent_calms_what_each_frame_invents(lite):
     clean, noisy = pan(5, 10, noise=6)
     truth = [lite([image])[0] for image in clean]
     alone = [lite([image])[0] for image in noisy]
-    pixel = PixelBlend.of(0.7, generative=False)
-    calm = blend_video(lite, noisy, LatentBlend(pixel, lite))
+    calm = blend_video(lite, noisy)
     inner = np.s_[32:-32, 64:-32]
     before, after = (spread([i[inner] for i in s], [i[inner] for i in truth]) for s in (alone, calm))
     assert after < 0.7 * before
-    assert np.array_equal(calm[0], alone[0])  # the first frame has nothing to carry
+    assert np.abs(calm[0].astype(int) - alone[0]).max() <= 1  # the first frame has nothing to carry
+    only_latent = copy.copy(lite)
+    only_latent.blend = BlendProfile(limit=0)
+    assert spread([i[inner] for i in blend_video(only_latent, noisy)], [i[inner] for i in truth]) < before
 
 
-def test_the_blend_in_the_latent_begins_anew_at_a_cut_and_keeps_a_still(lite):
+def test_the_blend_in_the_latent_begins_anew_at_a_cut_and_keeps_a_still(lite, tmp_path):
     first, second = pan(7, 3, noise=3)[1], pan(8, 3, noise=3)[1]
-    related = [replace(f, cut=n in (0, 3)) for n, f in enumerate(frames(first + second))]
-    drafted = (
-        s.with_prediction(lite.predict([Request(s.frame.image, keep_latent=True)])[0])
-        for s in with_optical_flow(related, 0, dis_flow)
-    )
-    together = [image for _, image in blend_frames(drafted, lambda _: LatentBlend(PixelBlend.of(0.7, False), lite))]
-    alone = blend_video(lite, second, LatentBlend(PixelBlend.of(0.7, False), lite))
+    (cuts := tmp_path / "cuts.txt").write_text("0.12")
+    together = list(upscale_frames(first + second, model=lite, video=VideoOptions(temporal="latent", cuts=str(cuts))))
+    alone = blend_video(lite, second)
     assert all(np.array_equal(a, b) for a, b in zip(together[3:], alone, strict=True))
-    still = blend_video(lite, [*first, first[-1], first[-1]], LatentBlend(PixelBlend.of(0.7, False), lite))
+    still = blend_video(lite, [*first, first[-1], first[-1]])
     assert np.array_equal(still[2], still[3]) and np.array_equal(still[2], still[4])
 
 
@@ -122,7 +113,7 @@ def test_off_is_bit_equal_to_images_alone(lite, tmp_path):
 
 def tones_of(images, cuts=(0,)):
     marked = [Frame(image, n, cut=n in cuts) for n, image in enumerate(images)]
-    return [step.color_stats for step in smooth_color_stats(with_optical_flow(marked, 0, None))]
+    return smooth_stats(marked)
 
 
 def test_a_pulse_is_smoothed_and_a_fade_is_not_delayed():

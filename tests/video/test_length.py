@@ -12,7 +12,7 @@ RUN = """
 import resource, sys
 from pathlib import Path
 from osediff_video.encoding import Encoding
-from osediff_video.plain_resize import PlainResize
+from tests.support.plain_resize import PlainResize
 from osediff_video.run import upscale_video
 
 result = upscale_video(*map(Path, sys.argv[1:]), PlainResize(2), Encoding(preset="ultrafast"))

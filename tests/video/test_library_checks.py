@@ -3,36 +3,30 @@
 import dataclasses
 import shutil
 from fractions import Fraction
-from pathlib import Path
 from types import SimpleNamespace
 
 import av
 import numpy as np
 import pytest
-import torch
 
 from image_core.errors import MediaError, OutputError
 from image_core.options import Draws, UpscaleOptions
-from image_core.upscalers.interface import Prediction
 from osediff_video import Encoding, VideoOptions, api, read_preset, target, upscale, upscale_frames
 from osediff_video.images.image_file import ImageFile, pixels_of, read_image, write_image
 from osediff_video.job import finalize
 from osediff_video.options import Order
-from osediff_video.plain_resize import PlainResize
 from osediff_video.plan import VideoPlan, plan_video
-from osediff_video.run import Progress, pipeline_for, upscale_planned, upscale_video
-from osediff_video.shots.overrides import SceneOverrides
+from osediff_video.run import Progress, build_pipeline, upscale_planned, upscale_video
 from osediff_video.sources.animation import AnimationSource
 from osediff_video.sources.comparison import compose
 from osediff_video.sources.folder import list_frames
 from osediff_video.sources.open import open_source
-from osediff_video.stages import blend, flow
-from osediff_video.stages import model as model_stage
-from osediff_video.stages.maps import UncertaintyMaps
-from osediff_video.temporal.model_input import Predicted, as_frame
+from osediff_video.stages.detail import stage as model_stage
+from osediff_video.stages.motion import Motion
 from osediff_video.types import Frame
 from tests.support.media_files import FAST, sample_image, write_video
-from tests.support.stages import format_of, stage_of, through
+from tests.support.plain_resize import PlainResize
+from tests.support.stages import format_of, stage_of
 from tests.support.tiny_lite import upscaler
 
 OFF = VideoOptions(temporal="off")
@@ -111,6 +105,7 @@ def test_what_is_given_to_upscale_reaches_the_job(video, tmp_path, monkeypatch):
     assert done == [(("the plan", "the model", None), named)]
 
 
+@pytest.mark.integration
 def test_the_rate_of_frames_counts_where_times_are_meant(tmp_path, generator):
     """At two frames a second a shot that begins after one second begins with the third frame."""
     (tmp_path / "shots.toml").write_text("[[shot]]\nstart = 1\nstrength = 0.0\n")
@@ -126,37 +121,42 @@ def plan_of(video, **options):
     return plan_video(Order(video, video.with_name("out.mkv"), 1, FAST, VideoOptions(**options)))
 
 
-def test_maps_of_a_video_are_asked_for_with_draws_and_seed(video, monkeypatch):
-    plan = plan_of(video, uncertainty="maps", draws=3, seed=9, temporal="off")
-    monkeypatch.setattr(PlainResize, "has_latent", True)
-    stage = stage_of(pipeline_for(plan, PlainResize()), UncertaintyMaps)
-    assert (stage.folder, stage.draws) == (Path("maps"), Draws(3, 9))
+@pytest.mark.integration
+def test_maps_of_a_video_are_asked_for_with_draws_and_seed(video, generator, tmp_path, monkeypatch):
+    plan, written = plan_of(video, uncertainty=str(tmp_path), draws=3, seed=9, temporal="off"), []
+    monkeypatch.setattr("osediff_video.stages.detail.uncertainty.write_map", lambda *given: written.append(given))
+    list(build_pipeline(plan, upscaler(generator, scale=1)).frames())
+    assert [(given[0].parent, given[3]) for given in written] == [(tmp_path, Draws(3, 9))] * 6
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(("fix", "temporal", "expected"), [
     ("adain", "pixel", True), ("adain", "off", False), ("wavelet", "pixel", False),
 ])  # fmt: skip
 def test_a_video_under_adain_has_steady_tones(video, generator, fix, temporal, expected, monkeypatch):
     plan, model = plan_of(video, temporal=temporal, cuts="off"), upscaler(generator, scale=1, color_fix=fix)
-    steps, request_of = [], model_stage.request_of
-    monkeypatch.setattr(model_stage, "request_of", lambda step, *rest: steps.append(step) or request_of(step, *rest))
-    list(pipeline_for(plan, model).frames())
+    steps, forward = [], type(model).forward
+    monkeypatch.setattr(
+        type(model), "forward", lambda self, batch: steps.extend(batch.requests) or forward(self, batch)
+    )
+    list(build_pipeline(plan, model).frames())
     assert [step.color_stats is not None for step in steps] == [expected] * 6
 
 
 def test_a_live_frame_does_not_wait_for_those_that_are_looked_at_beside_it(monkeypatch):
     """On a machine where several pairs of frames are looked at at once."""
-    monkeypatch.setattr(flow, "flow_threads", lambda *_: 4)
+    monkeypatch.setattr("osediff_video.stages.motion.cores", lambda: 8)
 
-    def read_before_the_first(wanted):
+    def read_before_the_first(pace):
         read, source = [], format_of(Frame(sample_image(0, 16, 24)))
         frames = (read.append(n) or Frame(sample_image(n, 16, 24), n) for n in range(6))
-        next(flow.OpticalFlow(source, flow.dis_flow, wanted=wanted).run(frames))
+        next(Motion(source, (), pace=pace).run(frames))
         return len(read)
 
-    assert read_before_the_first(lambda: True) == 1 < read_before_the_first(None)
+    assert read_before_the_first(SimpleNamespace(mode=0)) == 1 < read_before_the_first(None)
 
 
+@pytest.mark.integration
 def test_the_time_code_of_the_images_reaches_the_file(video, tmp_path):
     plan = plan_video(Order(video, tmp_path / "out.mov", 1, FAST, OFF))
     plan.source.info = dataclasses.replace(plan.info, timecode="01:02:03:04")
@@ -177,6 +177,7 @@ def test_a_segment_lasts_four_seconds(rate, frames):
     assert VideoPlan.segment_frames.fget(SimpleNamespace(info=SimpleNamespace(frame_rate=rate))) == frames
 
 
+@pytest.mark.integration
 def test_a_source_that_changes_while_its_sound_is_copied_gives_no_result(video, tmp_path, monkeypatch):
     real = finalize.assemble
 
@@ -245,23 +246,16 @@ def test_presets_fit_their_material(name, model, scale, deinterlace):
     assert (preset.model, preset.image.scale, preset.video.deinterlace) == (model, scale, deinterlace)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("kept", [True, False])
-@pytest.mark.parametrize("place", [np.asarray, torch.from_numpy])
-def test_tones_that_came_from_other_frames_go(generator, kept, place):
-    """By the blend, or by what the model started from. A tensor of the CPU stands in for one of a device."""
-    image = sample_image(0, 32, 48)
-    other = place(image + np.uint8(20))
-    frame = as_frame(Predicted(0, Frame(image, 1), None, prediction=Prediction(other)))
-    stage = blend.KeepTones(SceneOverrides((), VideoOptions(), upscaler(generator, scale=1, keep_tones=kept)))
-    (result,) = through(stage, [frame])
-    assert abs(result.image.mean() - image.mean() - (0 if kept else 20)) < 0.5
+def test_tones_that_came_from_other_frames_go(kept):
+    images = [(sample_image(0, 32, 48) // 2 + n % 2) * np.uint16(257) for n in range(6)]  # the blend evens this out
+    model = PlainResize().with_options(UpscaleOptions(1, keep_tones=kept))
+    *_, result = upscale_frames(images, model=model)
+    assert (abs(result.mean() - images[-1].mean()) / 257 < 0.1) == kept
 
 
-def test_what_waits_for_the_encoder_is_one_image(video):
-    for _, frame in pipeline_for(plan_of(video), PlainResize()).frames():
-        assert not frame.side and frame.flow is None and frame.pixels.dtype == np.uint8
-
-
+@pytest.mark.integration
 @pytest.mark.parametrize(("least_pixels", "times"), [(0, 3), (3 * 16 * 24, 2), (10**9, 0)])
 def test_freed_memory_is_given_back_now_and_then(video, monkeypatch, least_pixels, times):
     calls = []
@@ -269,25 +263,27 @@ def test_freed_memory_is_given_back_now_and_then(video, monkeypatch, least_pixel
     monkeypatch.setattr(model_stage, "TRIM_PIXELS", least_pixels)
     monkeypatch.setattr(model_stage, "trim_heap", lambda: calls.append(None))
     plan = plan_of(video, temporal="off")
-    assert len(list(pipeline_for(plan, PlainResize(1)).frames())) == 6
+    assert len(list(build_pipeline(plan, PlainResize(1)).frames())) == 6
     assert len(calls) == times
 
 
+@pytest.mark.integration
 def test_each_frame_is_finished_as_its_shot_asks(video, tmp_path, generator, monkeypatch):
     (tmp_path / "shots.toml").write_text("[[shot]]\nstart = 0.1\nkeep_tones = true\n")
     plan, model = plan_of(video, shots=str(tmp_path / "shots.toml"), cuts="off"), upscaler(generator, scale=1)
-    monkeypatch.setattr(blend, "with_tones_of", lambda _, image: np.zeros_like(image))
-    kept = [not frame.image.any() for _, frame in pipeline_for(plan, model).frames()]
+    monkeypatch.setattr("osediff_video.stages.blend.restore_tones", lambda image, _: np.zeros_like(image))
+    kept = [not frame.image.any() for _, frame in build_pipeline(plan, model).frames()]
     assert kept == [False] * 3 + [True] * 3  # the fourth of 25 a second is the first after 0.1 s
 
 
 def test_the_motion_is_estimated_as_asked(video, monkeypatch, generator):
-    monkeypatch.setattr("osediff_video.temporal.raft.load_raft", lambda path, *_: f"raft of {path}")
-    raft, usual = (pipeline_for(plan_of(video, flow=name), upscaler(generator)) for name in ("x.pth", "dis"))
-    assert stage_of(raft, flow.OpticalFlow).estimate == "raft of x.pth"
-    assert stage_of(usual, flow.OpticalFlow).estimate is flow.dis_flow
+    monkeypatch.setattr("osediff_video.flow.raft.load_raft", lambda path, *_: f"raft of {path}")
+    raft, usual = (build_pipeline(plan_of(video, flow=name), upscaler(generator)) for name in ("x.pth", "dis"))
+    assert stage_of(raft, Motion).estimate == "raft of x.pth"
+    assert stage_of(usual, Motion).estimate is None
 
 
+@pytest.mark.integration
 def test_what_is_taken_up_later_is_as_if_all_had_been_read(tmp_path, generator):
     """The blend, steady colours and cuts look back; what they need is read again."""
     draw = np.random.default_rng(0)
@@ -296,7 +292,7 @@ def test_what_is_taken_up_later_is_as_if_all_had_been_read(tmp_path, generator):
         write_image(tmp_path / f"{n:03d}.png", ImageFile(image))
     plan = plan_video(Order(tmp_path, tmp_path.with_name("made"), 1, FAST, VideoOptions(fps=Fraction(6))))
     model = upscaler(generator, scale=1, color_fix="adain")
-    whole, later = ([frame.image for _, frame in pipeline_for(plan, model).frames(skip)] for skip in (0, 48))
+    whole, later = ([frame.image for _, frame in build_pipeline(plan, model).frames(skip)] for skip in (0, 48))
     assert len(later) == 6 and all(np.array_equal(a, b) for a, b in zip(whole[48:], later, strict=True))
 
 

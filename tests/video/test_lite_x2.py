@@ -10,6 +10,8 @@ from osediff_video.metrics.vmaf import Vmaf
 from tests.guards.test_video import HEIGHT, WIDTH, filmed
 from tests.support.tiny_compact import pan, write_clip
 
+pytestmark = pytest.mark.integration
+
 
 def model_of(result):
     with av.open(str(result.target)) as container:

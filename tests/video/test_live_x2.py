@@ -7,10 +7,12 @@ import numpy as np
 import pytest
 
 from osediff_video import Encoding, UpscaleOptions, VideoOptions, upscale
-from osediff_video.stages import live as live_stages
 from osediff_video.stages.pace import Clock
+from osediff_video.stages.restore import live as live_stages
 from osediff_video.types import Frame
 from tests.support.tiny_compact import pan, write_clip
+
+pytestmark = pytest.mark.integration
 
 FRAMES = 8
 
@@ -18,7 +20,7 @@ FRAMES = 8
 @pytest.fixture
 def piped(tmp_path, monkeypatch, capsysbinary):
     """Return what pipes a clip, and gives the frames and the counts. cost_s: of each frame in the network."""
-    source, live = write_clip(tmp_path / "in.mkv", pan(FRAMES, 32, 48)), live_stages.LiveRecurrence
+    source, live = write_clip(tmp_path / "in.mkv", pan(FRAMES, 32, 48)), live_stages.LiveRestore
     step = live.step
 
     def run(trial_s=None, cost_s=0.0, strength=1.0):
@@ -31,7 +33,7 @@ def piped(tmp_path, monkeypatch, capsysbinary):
         monkeypatch.setattr(live_stages, "Clock", partial(Clock, lambda: now[0]))
         monkeypatch.setattr(live, "step", timed)
         if trial_s:
-            monkeypatch.setattr(live, "trial_s", lambda _: trial_s)
+            monkeypatch.setattr(live, "time_trial", lambda _: trial_s)
         video = VideoOptions(pipe_format="y4m", realtime=trial_s is not None)
         options = UpscaleOptions(2, strength=strength)
         result = upscale(source, "-", options=options, video=video, encoding=Encoding(pix_fmt="yuv420p"))

@@ -13,12 +13,14 @@ from torchvision.models import alexnet
 
 from cli.main import cli
 from image_core.errors import ModelNotFoundError
+from osediff_video.flow.estimate import estimate_image_flow
 from osediff_video.images.image_file import ImageFile, write_image
 from osediff_video.metrics.image import edges_kept, gradient_kept, image_scores, luma, mean_scores, psnr, ssim
 from osediff_video.metrics.video import VideoScores, farneback, half, warping_error
-from osediff_video.temporal.flow import dis_flow
 from tests.support.media_files import copy, sample_image, write_video
 from tests.support.pans import pan
+
+pytestmark = pytest.mark.integration
 
 
 def noisy(image, sigma, seed=0):
@@ -94,7 +96,7 @@ def test_warping_error_by_hand():
 
 def test_warping_error_sees_what_does_not_move_along():
     clean = pan(5, 2)[0]
-    flows = dis_flow(clean[1], clean[0]), dis_flow(clean[0], clean[1])
+    flows = estimate_image_flow(clean[1], clean[0]), estimate_image_flow(clean[0], clean[1])
     still, weight = warping_error(clean[0], clean[1], *flows)
     shaken, _ = warping_error(noisy(clean[0], 6, 1), noisy(clean[1], 6, 2), *flows)
     assert weight > 0.5 * clean[0].shape[0] * clean[0].shape[1]

@@ -10,11 +10,13 @@ from image_core.errors import OutputError
 from osediff_video.encoding import Encoding
 from osediff_video.images.image_file import ImageFile, read_image, write_image
 from osediff_video.options import VideoOptions
-from osediff_video.plain_resize import PlainResize
 from osediff_video.run import upscale_video
 from osediff_video.suffixes import frame_name, is_pattern, matcher, split_pattern
 from tests.commands.test_cli import run
 from tests.support.media_files import sample_image, write_video
+from tests.support.plain_resize import PlainResize
+
+pytestmark = pytest.mark.integration
 
 OFF = VideoOptions(temporal="off", cuts="off", fps=Fraction(6))  # segments of 24 frames
 

@@ -93,6 +93,7 @@ def test_wide_colours_without_a_profile_get_one(tmp_path):
     assert bright.icc is None and bright.metadata.colors == ((b"cICP", bytes((12, 16, 0, 1))),)
 
 
+@pytest.mark.integration
 def test_a_heic_without_the_library_says_what_to_do(tmp_path, monkeypatch):
     monkeypatch.setitem(sys.modules, "pillow_heif", None)
     with pytest.raises(ImageError, match="heif-convert"):

@@ -17,6 +17,8 @@ from tests.support.community_models import compact, write_model
 from tests.support.media_files import write_video
 from tests.support.tiny_lite import sample_images
 
+pytestmark = pytest.mark.integration
+
 FRAMES = [resize_bicubic(image, 32, 48) // 2 + 40 for image in sample_images(3, 4, 6)]
 LOSSLESS = Encoding("ffv1")
 
@@ -54,7 +56,9 @@ def test_one_job_gives_what_two_would(cleaner, model, tmp_path):
     assert np.array_equal(both(frames[:1]), second(cleaned[:1])) and not np.array_equal(cleaned, frames)
     deep = [frame * np.uint16(257) for frame in frames]  # a job of two stages keeps 16 bits between them
     cleaned = load_upscaler(cleaner)(deep)
-    assert np.array_equal(list(upscale_frames(deep, model=both)), list(upscale_frames(cleaned, model=second)))
+    alone = VideoOptions(temporal="off")  # the optical flow is that of the source, not of the prefilter's result
+    one, two = (list(upscale_frames(given, model=m, video=alone)) for given, m in ((deep, both), (cleaned, second)))
+    assert np.array_equal(one, two)
     assert next(upscale_frames(frames, model=both)).dtype == np.uint8
 
 

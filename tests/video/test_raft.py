@@ -12,12 +12,15 @@ from torchvision.models.optical_flow import raft_large, raft_small
 from cli.main import cli
 from image_core.errors import CheckpointError
 from osediff_video.encoding import Encoding
+from osediff_video.flow.raft import load_raft, torchvision_names
 from osediff_video.options import VideoOptions
-from osediff_video.plain_resize import PlainResize
 from osediff_video.run import upscale_video
-from osediff_video.temporal.flow import motion
-from osediff_video.temporal.raft import load_raft, torchvision_names
+from osediff_video.types import Frame
 from tests.support.media_files import read, write_video
+from tests.support.plain_resize import PlainResize
+from tests.support.stages import with_motion
+
+pytestmark = pytest.mark.integration
 
 
 def state_of(build, seed=0):
@@ -82,7 +85,8 @@ def test_a_flow_of_every_size(small, size):
     assert flow.shape == (*size, 2) and flow.dtype == np.float32 and np.isfinite(flow).all()
     deep = estimate(image.astype(np.uint16) * 257, image.astype(np.uint16) * 257)
     assert np.abs(deep - flow).max() < 1e-3
-    assert motion(image, image, estimate).confidence.shape == size
+    other = Frame(255 - image, 1)
+    assert with_motion([Frame(image), other], estimate=estimate, is_coarse=True)[1].flow_confidence.shape == size
 
 
 def test_what_is_no_raft_is_refused(tmp_path):

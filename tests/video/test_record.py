@@ -13,10 +13,10 @@ from osediff_video import __version__, upscale_image
 from osediff_video.images.image_file import read_image
 from osediff_video.images.record import CREDENTIALS, Record, describe, with_record
 from osediff_video.options import VideoOptions
-from osediff_video.plain_resize import PlainResize
 from osediff_video.run import upscale_video
 from tests.commands.test_cli import run
 from tests.support.media_files import FAST, sample_image, write_video
+from tests.support.plain_resize import PlainResize
 
 SAID = f"Upscaled 2x with osediff-video {__version__}, model tiny"
 KINDS = "http://cv.iptc.org/newscodes/digitalsourcetype/"
@@ -34,6 +34,7 @@ def comment(path):
         return {key.lower(): value for key, value in container.metadata.items()}.get("comment")
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("suffix", [".mkv", ".mp4", ".mov", ".webm"])
 def test_a_video_says_it_once_after_its_own_comment(tmp_path, model, suffix):
     plain, source = write_video(tmp_path / "plain.mkv", [0, 512]), tmp_path / "in.mkv"

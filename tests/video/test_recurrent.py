@@ -9,20 +9,23 @@ import numpy as np
 import pytest
 from PIL import Image
 
-from image_core.backends.kernel import resampling
+from image_core.images import with_depth
+from image_core.kernel import resampling
 from osediff_video import Encoding, UpscaleOptions, VideoOptions, load_upscaler, upscale
 from osediff_video.options import Order
-from osediff_video.plain_resize import PlainResize
 from osediff_video.plan import plan_video
-from osediff_video.run import pipeline_for
-from osediff_video.stages.recurrent import WARMUP_FRAMES, Recurrence
-from osediff_video.stages.resampling import layout, resampled
+from osediff_video.planes.resampling import make_layout, resample
+from osediff_video.run import build_pipeline
+from osediff_video.stages.restore.stage import WARMUP_FRAMES, Restore
 from osediff_video.types.planes import CENTER, LEFT
 from tests.support import community_models
 from tests.support.media_files import read
+from tests.support.plain_resize import PlainResize
 from tests.support.stages import stage_of
 from tests.support.tiny_compact import pan, write_clip, write_model
 from tests.support.tiny_lite import upscaler as one_step
+
+pytestmark = pytest.mark.integration
 
 LOSSLESS = Encoding("ffv1")
 
@@ -40,7 +43,7 @@ def bicubic(tmp_path_factory):
 def pipeline(clip, model, scale=2, options=None, **video):
     model = load_upscaler(model, UpscaleOptions(scale, **options or {})) if isinstance(model, str) else model
     order = Order(clip, clip.with_name("out.mkv"), scale, LOSSLESS, VideoOptions(**video))
-    return pipeline_for(plan_video(order), model)
+    return build_pipeline(plan_video(order), model)
 
 
 def restored(*given, **named):
@@ -71,7 +74,7 @@ def test_a_segment_is_the_same_alone_as_in_the_whole(tmp_path, generator, tiny, 
 def test_a_segment_computes_its_frames_and_their_warmup_only(tmp_path, tiny, monkeypatch, cut_s, warmup):
     (cuts := tmp_path / "cuts.txt").write_text(str(cut_s))
     made = pipeline(write_clip(tmp_path / "in.mkv", pan(51, 16, 24)), tiny, cuts=str(cuts), guard=False)
-    stage = stage_of(made, Recurrence)
+    stage = stage_of(made, Restore)
     step, positions = stage.step, []
     monkeypatch.setattr(stage, "step", lambda *given: positions.append(given[0].frame.index) or step(*given))
     assert len(list(made.frames(24, 48))) == 24 and positions == list(range(24 - warmup, 48))
@@ -92,7 +95,7 @@ def test_neighbours_count_within_a_scene_only(tmp_path, tiny):
 def test_every_format_keeps_its_picture_in_place(tmp_path, bicubic, pix_fmt, scale):
     clip = write_clip(tmp_path / "in.mkv", pan(2, 27, 38 if pix_fmt != "yuv411p" else 40), pix_fmt)
     (source, _), (made, _) = read(clip), restored(clip, bicubic, scale)
-    plain = restored(clip, PlainResize(scale), scale, temporal="off")[0].image
+    plain = with_depth(restored(clip, PlainResize(scale), scale, temporal="off")[0].image, source.image.dtype)
     assert made.image.dtype == source.image.dtype and made.image.shape == plain.shape
     assert (made.planes is None) == (source.planes is None)
     assert np.abs(made.image.astype(int) - plain).mean() < 0.012 * np.iinfo(plain.dtype).max
@@ -107,15 +110,18 @@ def test_resampling_keeps_chroma_where_it_is_sited(siting, size):
         rows, columns = (axis.edge + (np.arange(axis.samples) + 0.5) * axis.pitch for axis in grid)
         return (100 * rows[:, None] + 200 * columns).astype(np.float32)
 
-    source, target = layout((20, 20), (40, 40), (2, 2), siting), layout([n // 2 for n in size], size, (2, 2), LEFT)
+    source, target = (
+        make_layout((20, 20), (40, 40), (2, 2), siting),
+        make_layout([n // 2 for n in size], size, (2, 2), LEFT),
+    )
     assert source[1].edge + source[1].pitch / 2 == pytest.approx((siting[0] + 0.5) / 40)
-    assert np.abs(resampled(ramp(source), source, target) - ramp(target))[8:-8, 8:-8].max() < 0.3
+    assert np.abs(resample(ramp(source), source, target) - ramp(target))[8:-8, 8:-8].max() < 0.3
 
 
 def test_halving_rings_less_than_three_lobes():
     edge = np.repeat([[0, 100]], 32, 0).repeat(16, 1).astype(np.float32)
     three = np.array(Image.fromarray(edge).resize((16, 16), Image.Resampling.LANCZOS))
-    two = resampled(edge, layout((32, 32), (32, 32)), layout((16, 16), (16, 16)))
+    two = resample(edge, make_layout((32, 32), (32, 32)), make_layout((16, 16), (16, 16)))
     assert np.abs(two[:, :6]).max() < 1e-3 < np.abs(three[:, :6]).max() and two[0, 7] < 10 and two[0, 8] > 90
 
 
@@ -140,7 +146,7 @@ def test_strength_leads_from_lanczos_to_the_model(tmp_path):
     none, half, full = (
         restored(clip, model, options={"strength": s}, guard=False)[0].planes.y.astype(int) for s in (0, 0.5, 1)
     )
-    lanczos = resampled(read(clip)[0].planes.y, layout((32, 48), (32, 48)), layout((64, 96), (64, 96)))
+    lanczos = resample(read(clip)[0].planes.y, make_layout((32, 48), (32, 48)), make_layout((64, 96), (64, 96)))
     assert (
         np.abs(none - lanczos).max() < 0.51 and np.abs(half - (none + full) / 2).max() <= 1 < np.abs(full - none).mean()
     )
@@ -186,11 +192,11 @@ def test_resampling_is_pillows_lanczos_with_and_without_the_kernel(seed, monkeyp
     old, depth = rng.integers(24, 60, 2), (8, 10, None)[seed % 3]
     new = old if seed < 3 else np.rint(old * rng.uniform(0.65, 2, 2)).astype(int)
     plane = rng.uniform(0, 1 << (depth or 8), old).astype({8: np.uint8, 10: np.uint16, None: np.float32}[depth])[::-1]
-    arguments = plane, layout(old, old), layout(new, new), 1, depth
+    arguments = plane, make_layout(old, old), make_layout(new, new), 1, depth
     expected = np.array(Image.fromarray(plane.astype(np.float32)).resize(tuple(new[::-1]), Image.Resampling.LANCZOS))
-    made = resampled(*arguments)
+    made = resample(*arguments)
     monkeypatch.setattr(resampling, "shared_binding", lambda: None)
-    assert made.dtype == plane.dtype and np.abs(made.astype(float) - resampled(*arguments)).max() <= (
+    assert made.dtype == plane.dtype and np.abs(made.astype(float) - resample(*arguments)).max() <= (
         1 if depth else 1e-3
     )
     errors = made - (expected.clip(0, (1 << depth) - 1) if depth else expected)

@@ -9,10 +9,12 @@ import pytest
 
 from image_core.compact.upscaler import CompactUpscaler
 from osediff_video import Encoding, UpscaleOptions, VideoOptions, load_upscaler, upscale
-from osediff_video.temporal.reuse import BLOCK, regions_around
+from osediff_video.flow.duplicates import BLOCK, enclose_blocks
 from tests.support.media_files import write_video
 from tests.video.test_coarse_flow import moved, texture
 from tests.video.test_job import StopAt
+
+pytestmark = pytest.mark.integration
 
 SIZE, FRAMES = (144, 256), 24
 BACKGROUND = np.stack([texture(*SIZE, seed) for seed in (0, 0, 1)], -1).clip(20, 235)
@@ -91,6 +93,7 @@ def test_a_slow_pan_goes_on_while_a_drawing_is_held(tmp_path, model):
     assert np.abs(np.diff(frames[:, :60], axis=0)).mean((1, 2)).min() > 0.2
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["threes", "pointer"])
 def test_a_resumed_job_has_the_same_bits(tmp_path, model, name):
     source = source_of(SCENES[name][0], tmp_path / "in.mp4", 40, rate=5)  # segments of 24 frames
@@ -111,8 +114,8 @@ def test_regions_cover_every_active_block_and_stay_in_the_frame(seed):
     draw = np.random.default_rng(seed)
     cells = 2 * draw.integers(60, 120, 2)
     active, covered = draw.random(-(-cells // BLOCK)) < 0.015, np.zeros(cells, bool)
-    for outer, inner in regions_around(active, cells):
+    for outer, inner in enclose_blocks(active, cells):
         covered[inner] = True
         assert all(0 <= a.start <= b.start < b.stop <= a.stop <= n for a, b, n in zip(outer, inner, cells, strict=True))
     assert covered[::BLOCK, ::BLOCK][active].all()
-    assert regions_around(np.ones_like(active), cells) is None
+    assert enclose_blocks(np.ones_like(active), cells) is None

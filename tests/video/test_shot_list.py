@@ -12,20 +12,22 @@ from image_core.options import UpscaleOptions
 from image_core.upscalers.interface import Workload
 from image_core.upscalers.load import load_bundle
 from osediff_video.images.image_file import ImageFile, write_image
-from osediff_video.job.manifest import manifest_of
+from osediff_video.job.manifest import build_manifest
 from osediff_video.options import Order, VideoOptions
 from osediff_video.parsing import parse_number, parse_time
 from osediff_video.plan import plan_video
-from osediff_video.run import pipeline_for
+from osediff_video.run import build_pipeline
 from osediff_video.shots.cuts import read_cut_list
 from osediff_video.shots.overrides import SceneOverrides
 from osediff_video.shots.scenes import Scenes
 from osediff_video.shots.shot_list import read_shot_list
-from osediff_video.stages.model import batches
-from osediff_video.temporal.model_input import ModelInput
+from osediff_video.stages.detail.stage import Detail
 from osediff_video.types import Frame
 from tests.support.media_files import FAST, sample_image
+from tests.support.stages import format_of
 from tests.support.tiny_lite import upscaler
+
+pytestmark = pytest.mark.integration
 
 COUNT, CHANGE = 30, 10
 TIME = f"{CHANGE / 25}"
@@ -50,7 +52,7 @@ def listed(folder, text):
 def frames(video, model, skip=0, **options):
     options = VideoOptions(**{"temporal": "off", **options})
     plan = plan_video(Order(video, video.parent / "out", model.options.scale, FAST, options))
-    return [frame.image for _, frame in pipeline_for(plan, model).frames(skip)]
+    return [frame.image for _, frame in build_pipeline(plan, model).frames(skip)]
 
 
 def treatments_of(options, model):
@@ -126,8 +128,8 @@ def test_the_blend_changes_with_the_shot_and_begins_anew(video, generator):
 
 
 def test_tones_are_kept_behind_the_blend(video, generator):
-    from image_core.color import tones
     from image_core.images import to_tensor
+    from tests.support.colors import tones
 
     remaining = frames(video, upscaler(generator, scale=1, keep_tones=True), temporal="pixel")
     for n, image in enumerate(remaining):
@@ -191,10 +193,9 @@ def test_a_batch_is_treated_alike(video, generator):
     for treatment in (treatments.usual, treatments.own[0]):
         treatment.upscaler.scheduler.use_workload(64, 64, Workload(4, None))
     tables = [None, None, 0, 0, 0, 0, 0, None]
-    steps = [
-        ModelInput(n, Frame(sample_image(n), n, settings_index=table), None) for n, table in enumerate(tables, 100)
-    ]
-    grouped = [[step.frame.settings_index for step in batch] for batch in batches(steps, treatments, (64, 64))]
+    frames = [(Frame(sample_image(n), n, settings_index=table), True) for n, table in enumerate(tables, 100)]
+    batches = Detail(treatments, format_of(frames[0][0]), (64, 64), 1).batch(iter(frames))
+    grouped = [[frame.settings_index for frame, _ in batch] for batch in batches]
     assert grouped == [[None, None], [0, 0, 0, 0], [0], [None]]
 
 
@@ -202,7 +203,7 @@ def test_what_the_file_says_is_part_of_the_job(video, generator):
     def known(text):
         options = VideoOptions(shots=listed(video, text))
         plan = plan_video(Order(video, video.parent / "out", 1.0, FAST, options))
-        return manifest_of(plan, upscaler(generator, scale=1)).settings
+        return build_manifest(plan, upscaler(generator, scale=1)).settings
 
     first = known("[[shot]]\nnumber = 1\nstrength = 0.5\n")
     again, other = known("[[shot]]\nnumber = 1\nstrength = 0.5\n"), known("[[shot]]\nnumber = 1\nstrength = 0.6\n")
@@ -287,10 +288,10 @@ def test_what_cannot_be_done_is_said_before_the_work(video, generator):
 )
 def test_numbers_nobody_means_are_one_error_at_once(tmp_path, text):
     (tmp_path / "shots.toml").write_text(text)
-    started = time.monotonic()
+    started = time.thread_time()
     with pytest.raises(MediaError, match=r"shots\.toml"):
         read_shot_list(tmp_path / "shots.toml")
-    assert time.monotonic() - started < 5
+    assert time.thread_time() - started < 20  # CPU time; without a limit it would take minutes
 
 
 def test_a_file_from_windows_and_a_long_list_are_read(tmp_path):

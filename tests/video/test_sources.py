@@ -116,6 +116,7 @@ def test_a_source_without_faults_has_none(source):
     assert source.faults == Faults() and not source.jumps
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("skip", [1, 3, COUNT - 1, COUNT])
 def test_skipping_is_leaving_out_the_first_frames(lasting, skip):
     whole = list(lasting.frames())

@@ -24,12 +24,14 @@ from osediff_video import (
     upscale_frames,
     upscale_image,
 )
-from osediff_video.plain_resize import PlainResize
 from osediff_video.types import Frame
 from osediff_video.warmup import NEVER, Driver, Link, Span
 from tests.support.media_files import read, read_times, write_video
+from tests.support.plain_resize import PlainResize
 from tests.support.stages import format_of
 from tests.support.tiny_compact import pan, write_clip, write_model
+
+pytestmark = pytest.mark.integration
 
 LOSSLESS = Encoding("ffv1")
 OFF = VideoOptions(temporal="off")

@@ -10,11 +10,11 @@ from image_core.errors import MediaError, OutputError
 from image_core.images import resize_bicubic
 from osediff_video import read_frame, still
 from osediff_video.metrics.image import luma, psnr
-from osediff_video.temporal.moment import fuse_moment
+from osediff_video.workflow.burst import fuse_burst
 from osediff_video.workflow.still import around
 from tests.commands.test_cli import run
+from tests.support.filmed_pages import HEIGHT, WIDTH, hand_held, printed, small
 from tests.support.media_files import write_video
-from tests.video.test_fusion import HEIGHT, WIDTH, hand_held, printed, small
 
 FPS = 12.5
 
@@ -41,7 +41,7 @@ def nearness(image, truth):
 
 def test_the_frames_around_a_moment_help(truths):
     lows = [small(truth) for truth in truths]
-    result, used = fuse_moment(lows, 5, HEIGHT, WIDTH)
+    result, used = fuse_burst(lows, 5, HEIGHT, WIDTH)
     plain = resize_bicubic(lows[5], HEIGHT, WIDTH)
     assert used == 10 and nearness(result, truths[5]) > nearness(plain, truths[5]) + 1.8
 
@@ -49,15 +49,15 @@ def test_the_frames_around_a_moment_help(truths):
 def test_another_scene_and_equal_frames_do_not_count(truths):
     lows = [small(truth) for truth in truths[:2]]
     other = np.random.default_rng(0).integers(0, 255, lows[0].shape, np.uint8)
-    alone, _ = fuse_moment(lows[:1], 0, HEIGHT, WIDTH)
-    result, used = fuse_moment([lows[0], other, lows[0]], 0, HEIGHT, WIDTH)
+    alone, _ = fuse_burst(lows[:1], 0, HEIGHT, WIDTH)
+    result, used = fuse_burst([lows[0], other, lows[0]], 0, HEIGHT, WIDTH)
     assert used == 1 and np.array_equal(result, alone)
 
 
 @pytest.mark.parametrize("size", [(1, 1), (1, 17), (2, 3), (17, 17)])
 def test_the_smallest_frames_are_as_they_are(size):
     frames = np.random.default_rng(0).integers(0, 255, (3, *size, 3), np.uint8)
-    result, used = fuse_moment(list(frames), 1, 4 * size[0], 4 * size[1])
+    result, used = fuse_burst(list(frames), 1, 4 * size[0], 4 * size[1])
     assert used == 1 and result.shape == (4 * size[0], 4 * size[1], 3)
 
 

@@ -5,7 +5,6 @@ import json
 import shutil
 from fractions import Fraction
 from pathlib import Path
-from types import SimpleNamespace
 
 import numpy as np
 import pytest
@@ -27,11 +26,12 @@ from osediff_video.job.order import order_from, order_values
 from osediff_video.job.resume import resumed_backend
 from osediff_video.media.writing.encoder import EncoderPlan
 from osediff_video.options import Order, VideoOptions
-from osediff_video.plain_resize import PlainResize
-from osediff_video.run import pipeline_for, upscale_video
+from osediff_video.run import build_pipeline, upscale_video
 from tests.support.media_files import read, write_video
-from tests.support.tiny_lite import write_plain
+from tests.support.plain_resize import PlainResize
 from tests.support.woven import as_video, moments, write_woven
+
+pytestmark = pytest.mark.integration
 
 RELEASES = Path(__file__).parents[1] / "releases"
 LOSSLESS = Encoding("ffv1")
@@ -101,7 +101,7 @@ def test_a_job_of_replaced_bundled_weights_keeps_its_segments_with_a_note(work, 
             go_on(folder, model)
         return
     assert go_on(folder, model).resumed == 48
-    assert len(said) == 1 and "lite has new weights" in said[0]
+    assert sum("lite has new weights" in line for line in said) == 1
     assert go_on(folder, model).already_finished
 
 
@@ -123,7 +123,7 @@ def test_a_job_goes_on_with_the_defaults_that_it_was_begun_with(work, monkeypatc
     write_sealed(path, values)
     monkeypatch.setitem(manifest.BEFORE_IT_EXISTED, "draws", 3)
     seen = []
-    monkeypatch.setattr(run, "pipeline_for", lambda *given: seen.append(given[0].options) or pipeline_for(*given))
+    monkeypatch.setattr(run, "build_pipeline", lambda *given: seen.append(given[0].options) or build_pipeline(*given))
     assert go_on(folder, encoding=Encoding()).resumed == 48  # the encoder too: FFV1, which is not the usual one
     assert (seen[0].temporal_strength, seen[0].draws) == (0.5, 3)
 
@@ -138,45 +138,7 @@ def test_an_upgraded_library_is_said_and_does_not_end_the_work(work, monkeypatch
     for library in ("torch", "cv2", "av"):
         monkeypatch.setattr(f"{library}.__version__", "99.0")
     assert go_on(folder, model).resumed == 48
-    assert len(said) == 2 and "av was 18.1.0, is 99.0" in said[0] and "torch was" in said[1]
-
-
-def test_small_print_is_made_as_it_was_where_a_release_began_the_work(work):
-    folder, seen = work("0.2.0"), []
-
-    class Watched(PlainResize):
-        protects_detail = True
-
-        def forward(self, *given):
-            seen.append(self.protects_detail)
-            return super().forward(*given)
-
-    model = Watched()
-    assert go_on(folder, model).resumed == 48
-    assert set(seen) == {False} and model.protects_detail
-    seen.clear()
-    upscale_video(folder / "in.mkv", folder / "new.mkv", model, LOSSLESS)
-    assert set(seen) == {True}
-
-
-def test_noise_is_predicted_as_it_was_where_a_release_began_the_work(work, monkeypatch, tmp_path):
-    folder, seen = work("0.2.0"), []
-    monkeypatch.setattr("image_core.compat.jobs.full_generator", lambda _: "its own UNet")
-
-    class Watched(PlainResize):
-        generator = "its light UNet"
-
-        def forward(self, *given):
-            seen.append(self.generator)
-            return super().forward(*given)
-
-    model = Watched()
-    model.spec = SimpleNamespace(bundle=write_plain(tmp_path / "mine", light_unet=True), engine="torch")
-    assert go_on(folder, model).resumed == 48
-    assert set(seen) == {"its own UNet"}
-    seen.clear()
-    upscale_video(folder / "in.mkv", folder / "new.mkv", model, LOSSLESS)
-    assert set(seen) == {Watched.generator}
+    assert len(said) == 3 and all(part in "".join(said) for part in ("av was 18.1.0, is 99.0", "torch was", "0.2.0"))
 
 
 def test_work_of_a_newer_version_is_named(work):

@@ -14,10 +14,10 @@ from osediff_video.images import restore
 from osediff_video.images.image_file import ImageFile, write_image
 from osediff_video.images.restore import check_size_fits
 from osediff_video.options import VideoOptions
-from osediff_video.plain_resize import PlainResize
 from osediff_video.run import upscale_video
 from osediff_video.target import check_image_target, check_target, put_in_place
 from tests.support.media_files import sample_image, write_video
+from tests.support.plain_resize import PlainResize
 
 OFF = VideoOptions(temporal="off")
 TIMES = [512 * n for n in range(5)]
@@ -62,6 +62,7 @@ def test_a_folder_with_foreign_files_is_refused_also_with_overwrite(frames, tmp_
     assert (target / "thesis.doc").read_text() == "years of work"
 
 
+@pytest.mark.integration
 def test_a_folder_of_our_frames_is_replaced_only_when_asked(frames, tmp_path):
     target = tmp_path / "result"
     upscale_video(frames, target, PlainResize(2.0), Encoding(), OFF)
@@ -73,6 +74,7 @@ def test_a_folder_of_our_frames_is_replaced_only_when_asked(frames, tmp_path):
     assert sorted(p.name for p in tmp_path.iterdir()) == ["out", "result"]  # nothing of the old one lies about
 
 
+@pytest.mark.integration
 def test_what_appears_meanwhile_is_not_replaced(tmp_path, frames):
     source = write_video(tmp_path / "in.mp4", TIMES)
     for origin, name in ((source, "out.mkv"), (frames, "folder")):

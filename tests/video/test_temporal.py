@@ -1,6 +1,5 @@
 """Cuts, optical flow and repeated frames."""
 
-import itertools
 from dataclasses import replace
 from fractions import Fraction
 
@@ -10,22 +9,24 @@ import pytest
 
 from image_core.errors import MediaError
 from osediff_video.encoding import Encoding
+from osediff_video.flow import estimate as flow_module
+from osediff_video.flow.matching import match_images
+from osediff_video.flow.warp import resize_flow, warp
 from osediff_video.options import VideoOptions
-from osediff_video.plain_resize import PlainResize
 from osediff_video.run import upscale_video
 from osediff_video.shots.cuts import SETTLED, mark_cuts, mark_listed_cuts, read_cut_list, thumbnail
-from osediff_video.temporal import flow as flow_module
-from osediff_video.temporal.flow import dis_flow, motion, resize_motion, warp
-from osediff_video.temporal.model_input import with_optical_flow
+from osediff_video.stages.motion import Motion
 from osediff_video.types import Frame
 from tests.support.media_files import copy, info, read, write_video
 from tests.support.pans import frames, lossless_video, pan, scene, view
+from tests.support.plain_resize import PlainResize
+from tests.support.stages import format_of, with_motion
 
 
 @pytest.mark.parametrize("shift", [(0, 0), (3, 0), (-2.4, 1.7), (0.5, -0.5), (6, 5)])
 def test_known_shifts_are_found(shift):
     texture = scene(1)
-    actual = motion(view(texture, 0, 0), view(texture, *shift))
+    actual = match_images(view(texture, *shift), view(texture, 0, 0))
     error = np.hypot(actual.flow[..., 0] - shift[0], actual.flow[..., 1] - shift[1])[16:-16, 16:-16]
     assert error.mean() < 0.15
     assert actual.confidence[16:-16, 16:-16].mean() > 0.85
@@ -36,7 +37,7 @@ def test_a_known_rotation_is_found():
     large = np.rint(texture * 255).astype(np.uint8)
     turn = cv2.getRotationMatrix2D((64 + 16, 48 + 16), 2, 1)
     turned = cv2.warpAffine(large, turn, large.shape[1::-1], flags=cv2.INTER_CUBIC)
-    actual = motion(large[16:112, 16:144], turned[16:112, 16:144])
+    actual = match_images(turned[16:112, 16:144], large[16:112, 16:144])
     y, x = np.mgrid[0:96, 0:128].astype(np.float32)
     inverse = cv2.invertAffineTransform(turn)
     expected_x = inverse[0, 0] * (x + 16) + inverse[0, 1] * (y + 16) + inverse[0, 2] - 16 - x
@@ -57,25 +58,25 @@ def test_warping_by_whole_pixels_is_exact_and_stays_inside():
 def test_what_the_other_frame_does_not_show_is_not_trusted():
     texture = scene(3)
     before, now = view(texture, 0, 0), view(texture, 8, 0)  # the right edge is new
-    actual = motion(before, now)
+    actual = match_images(now, before)
     assert actual.confidence[:, -6:].mean() < 0.2 < 0.8 < actual.confidence[16:-16, 16:-24].mean()
-    unrelated = motion(view(scene(4), 0, 0), now)
+    unrelated = match_images(now, view(scene(4), 0, 0))
     assert unrelated.confidence.mean() < 0.15
 
 
 @pytest.mark.parametrize("size", [(1, 1), (3, 40), (8, 8), (9, 15), (17, 16)])
 def test_tiny_frames_have_some_sane_motion(size):
     image = np.random.default_rng(0).integers(0, 256, (*size, 3), dtype=np.uint8)
-    actual = motion(image, image)
+    actual = match_images(image, image)
     assert actual.flow.shape == (*size, 2) and actual.confidence.shape == size
     assert np.isfinite(actual.flow).all() and actual.confidence.min() > 0.9
 
 
 def test_enlarged_motion_is_in_the_larger_pixels():
     texture = scene(1)
-    actual = motion(view(texture, 0, 0), view(texture, 3, 0))
-    large = resize_motion(actual, 384, 512)
-    assert large.flow.shape == (384, 512, 2) and abs(np.median(large.flow[..., 0]) - 12) < 0.5
+    actual = match_images(view(texture, 3, 0), view(texture, 0, 0))
+    large = resize_flow(actual.flow, 384, 512)
+    assert large.shape == (384, 512, 2) and abs(np.median(large[..., 0]) - 12) < 0.5
 
 
 def test_cuts_do_not_depend_on_where_reading_began():
@@ -107,6 +108,7 @@ class Counting(PlainResize):
         return super().predict(images, *rest)
 
 
+@pytest.mark.integration
 def test_repeated_frames_cost_no_model_run_and_come_out_equal(tmp_path):
     moving = pan(5, 5, noise=4)[1]
     images = [image for image in moving for _ in range(4)]
@@ -119,6 +121,7 @@ def test_repeated_frames_cost_no_model_run_and_come_out_equal(tmp_path):
         assert all(np.array_equal(result[n].image, result[n - n % 4].image) for n in range(20))
 
 
+@pytest.mark.integration
 def test_off_is_what_images_alone_would_give(tmp_path):
     images = pan(5, 6, noise=4)[1]
     source = lossless_video(tmp_path / "in.mkv", images)
@@ -129,6 +132,7 @@ def test_off_is_what_images_alone_would_give(tmp_path):
     )
 
 
+@pytest.mark.integration
 def test_a_video_of_one_frame(tmp_path):
     source = write_video(tmp_path / "in.mp4", [0])
     assert copy(source, tmp_path / "out.mp4", temporal="pixel").frames == 1
@@ -141,43 +145,24 @@ def test_a_list_of_cuts_that_is_none_fails_before_work(tmp_path):
     assert [path.name for path in tmp_path.iterdir()] == ["in.mp4"]
 
 
-def test_what_is_known_of_a_frame_is_computed_once(monkeypatch):
-    images = [np.random.default_rng(number).integers(0, 256, (40, 48, 3), np.uint8) for number in range(4)]
-    counts = dict.fromkeys(("prepared", "blurred"), 0)
-    for name in counts:
-        whole = getattr(flow_module, name).compute
-
-        def counted(image, name=name, whole=whole):
-            counts[name] += 1
-            return whole(image)
-
-        monkeypatch.setattr(flow_module, name, flow_module.RecentCache(counted))
-    moved = [flow_module.motion(*pair) for pair in itertools.pairwise(images)]
-    assert counts == {"prepared": 4, "blurred": 4}
-    for one, (previous, current) in zip(moved, itertools.pairwise(images), strict=True):
-        fresh = flow_module.motion(previous.copy(), current.copy())
-        assert np.array_equal(one.flow, fresh.flow) and np.array_equal(one.confidence, fresh.confidence)
-
-
-def test_pairs_looked_at_at_once_give_the_same_motion_in_the_same_order():
+def test_pairs_looked_at_at_once_give_the_same_motion_in_the_same_order(monkeypatch):
     images = frames(pan(5, 9, noise=4)[0])
     images[4] = replace(images[4], cut=True)
-    alone, together = (list(with_optical_flow(images, 3, dis_flow, threads=threads)) for threads in (1, 4))
-    assert [step.position for step in together] == list(range(3, 12))
-    for one, other in zip(alone, together, strict=True):
-        assert (one.motion is None) == (other.motion is None) == (one.position in (3, 7))
-        if one.motion is not None:
-            assert np.array_equal(one.motion.flow, other.motion.flow)
-            assert np.array_equal(one.motion.confidence, other.motion.confidence)
+    alone = with_motion(images)
+    monkeypatch.setattr("osediff_video.stages.motion.cores", lambda: 8)
+    for one, other in zip(alone, with_motion(images), strict=True):
+        assert (one.flow is None) == (other.flow is None) == (other.index in (0, 4))
+        assert np.array_equal(one.flow, other.flow) and np.array_equal(one.flow_confidence, other.flow_confidence)
 
 
-def test_what_stops_the_frames_is_raised_after_the_pairs_before_it():
+def test_what_stops_the_frames_is_raised_after_the_pairs_before_it(monkeypatch):
     def broken():
         yield from frames(pan(6, 4)[0])
         raise MediaError("the end")
 
-    related = with_optical_flow(broken(), 0, dis_flow, threads=3)
-    assert [next(related).position for _ in range(4)] == [0, 1, 2, 3]
+    monkeypatch.setattr("osediff_video.stages.motion.cores", lambda: 8)
+    related = Motion(format_of(Frame(pan(6, 1)[0][0])), ()).run(broken())
+    assert [next(related).pts for _ in range(4)] == [0, 1, 2, 3]
     with pytest.raises(MediaError, match="the end"):
         next(related)
 
@@ -185,8 +170,8 @@ def test_what_stops_the_frames_is_raised_after_the_pairs_before_it():
 def test_as_many_pairs_are_looked_at_at_once_as_cores_and_memory_bear(monkeypatch):
     for cores, small, large in ((1, 1, 1), (4, 1, 1), (16, 4, 1), (128, 8, 1)):
         monkeypatch.setattr(flow_module, "cores", lambda cores=cores: cores)
-        assert flow_module.flow_threads(180, 320) == small
-        assert flow_module.flow_threads(2160, 3840) == large
+        assert flow_module.count_flow_threads(180, 320) == small
+        assert flow_module.count_flow_threads(2160, 3840) == large
 
 
 def test_cuts_are_those_of_pyscenedetect():

@@ -51,6 +51,7 @@ def test_the_score_is_the_share_of_characters_read_in_the_same_places():
     assert np.isnan(score(flat(10), flat(40)))
 
 
+@pytest.mark.integration
 def test_what_is_written_follows_the_tags(tagging_bundle, monkeypatch):
     monkeypatch.setattr("image_core.prompts.prompter.load_reader", lambda: Noted(_0=["OPEN", "24 h"], _255=[]))
     image = to_tensor([flat(0), flat(255)])
@@ -78,6 +79,7 @@ def test_of_a_page_of_text_the_largest_lines_are_told():
     assert said_of(lines[:2]) == ['the words "SALE"']
 
 
+@pytest.mark.integration
 def test_models_that_read_no_prompt_and_machines_without_a_reader_say_so(tagging_bundle, tmp_path, monkeypatch):
     Image.fromarray(flat(9)).save(tmp_path / "a.png")
     words = ["image", tmp_path / "a.png", "-o", tmp_path / "b.png", "--prompt-mode", "tags+text", "--model"]

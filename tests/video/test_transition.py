@@ -6,9 +6,8 @@ import cv2
 import numpy as np
 import pytest
 
-from osediff_video.filters import transition
-from osediff_video.filters.transition import Transition, working_picture
-from osediff_video.temporal.interpolation import mixing, network
+from osediff_video.stages.interpolation import mixing, network, transition
+from osediff_video.stages.interpolation.transition import Transition, make_working_picture
 from osediff_video.types import ColorTags, Frame, Planes
 from osediff_video.types.color import BT2020
 from tests.support.motion import error, pan
@@ -18,7 +17,7 @@ SIZE = 96, 160
 
 def between(first, second, time=0.5):
     first, second = (one if isinstance(one, Frame) else Frame(one) for one in (first, second))
-    return Transition(first, second, working_picture(first), working_picture(second)).at(time)
+    return Transition(first, second, make_working_picture(first), make_working_picture(second)).at(time)
 
 
 @pytest.mark.parametrize("shift", [4, 8, 14])
@@ -100,5 +99,5 @@ def test_without_the_kernel_the_picture_is_the_same(monkeypatch):
     expected = between(pan(0), pan(5)).image
     for module in (mixing, network):
         monkeypatch.setattr(module, "shared_binding", lambda: None)
-    monkeypatch.setattr(transition, "bundled_network", lambda: network.Network(network.WEIGHTS))
+    monkeypatch.setattr(transition, "load_network", lambda: network.Network(network.WEIGHTS))
     assert error(between(pan(0), pan(5)).image, expected) < 0.2

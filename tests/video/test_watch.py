@@ -107,6 +107,7 @@ def test_folders_that_cannot_be_watched_are_refused(folders):
         assert "\n" not in str(caught.value)
 
 
+@pytest.mark.integration
 def test_the_command_upscales_what_is_there_and_goes_on_after_a_failure(folders):
     source, output = folders
     write_video(source / "film.mp4", [512 * n for n in range(5)], size=(16, 24))
@@ -134,6 +135,7 @@ def test_the_command_upscales_what_is_there_and_goes_on_after_a_failure(folders)
     assert not job_folder(output / "film_x2.mp4").exists()
 
 
+@pytest.mark.integration
 def test_each_file_has_a_result_of_its_own(folders):
     source, output = folders
     words = ["watch", source, "-o", output, "--once", "--settle", SETTLE_S, "--scale", "1", "--model", "lite"]
@@ -160,6 +162,7 @@ def quoted(word):
     return shlex.quote(str(word))
 
 
+@pytest.mark.integration
 def test_a_command_gets_the_path_as_one_argument_and_no_shell(tmp_path, capfd):
     result = tmp_path / "a b; touch pwned $(touch pwned).mp4"
     result.touch()
@@ -175,6 +178,7 @@ def test_a_command_gets_the_path_as_one_argument_and_no_shell(tmp_path, capfd):
             command_words(wrong)
 
 
+@pytest.mark.integration
 def test_upscale_tells_a_command_of_each_result_and_fails_with_it(folders):
     source, output = folders
     write_video(source / "film.mp4", [512 * n for n in range(3)], size=(16, 24))
@@ -187,6 +191,7 @@ def test_upscale_tells_a_command_of_each_result_and_fails_with_it(folders):
     assert "goes with neither" in run("upscale", source / "film.mp4", "-o", "-", "--on-done", "true", code=2)
 
 
+@pytest.mark.integration
 def test_image_tells_a_command_of_each_result_and_fails_with_it(folders):
     source, output = folders
     for name in ("a.png", "b.png"):

@@ -8,31 +8,28 @@ import numpy as np
 import pytest
 import torch
 
+from image_core.color import ColorStats
 from image_core.errors import OutputError
 from image_core.options import UpscaleOptions
 from image_core.storage.sealed import read_sealed, write_sealed
-from image_core.upscalers.interface import Prediction
+from image_core.upscalers.interface import Request
 from osediff_video.compat.settings import OPTIONS_IN_0_2_0
+from osediff_video.flow.matching import match_frames, smooth_planes
+from osediff_video.flow.raft import UPDATES, Raft
 from osediff_video.job.folder import Job, job_folder
 from osediff_video.job.identity import identify, is_unchanged
-from osediff_video.job.manifest import UNDECISIVE, Manifest, manifest_of
+from osediff_video.job.manifest import UNDECISIVE, Manifest, build_manifest
 from osediff_video.media.writing.encoder import EncoderPlan
 from osediff_video.options import Order, VideoOptions
-from osediff_video.plain_resize import PlainResize
 from osediff_video.plan import plan_video
-from osediff_video.shots.prompts import ShotPrompt, with_embeddings
+from osediff_video.shots.prompts import ScenePrompts, ShotPrompt
 from osediff_video.shots.scenes import Scenes
 from osediff_video.shots.shot_list import ShotSettings
-from osediff_video.stages.blend import TemporalBlend
-from osediff_video.temporal.blend import PixelBlend, State, choose_blend
-from osediff_video.temporal.color_stats import smooth_color_stats
-from osediff_video.temporal.flow import Motion, motion
-from osediff_video.temporal.latent_blend import LatentBlend
-from osediff_video.temporal.model_input import ModelInput, Predicted, with_optical_flow
-from osediff_video.temporal.raft import UPDATES, Raft
+from osediff_video.stages.blend import Blend
 from osediff_video.types import Frame
 from tests.support.media_files import copy, info, sample_image, write_video
-from tests.support.pans import scene, view
+from tests.support.plain_resize import PlainResize
+from tests.support.stages import smooth_stats
 from tests.support.tiny_lite import upscaler
 from tests.video.test_job import stopped_copy
 
@@ -50,7 +47,7 @@ def names(kind):
 
 def manifest(source, model=None, **options):
     plan = plan_video(Order(source, source.with_name("out.mkv"), 1, options=VideoOptions(**options)))
-    return manifest_of(plan, model or PlainResize())
+    return build_manifest(plan, model or PlainResize())
 
 
 def test_every_setting_that_decides_bits_is_in_the_manifest(video, generator):
@@ -63,6 +60,7 @@ def test_every_setting_that_decides_bits_is_in_the_manifest(video, generator):
     assert plain.changes(other) == ["strength was 1.0, is 0.5"] and plain.settings != other.settings
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(("name", "contents"), [
     ("cuts", ("0.1", "0.2")), ("shots", ("[[shot]]\nstart=0\n", "[[shot]]\nstart=1\n")), ("flow", ("a", "b")),
 ])  # fmt: skip
@@ -77,6 +75,7 @@ def test_the_content_of_a_named_file_is_part_of_the_job(video, tmp_path, name, c
     assert prints[0] != prints[1] == prints[2]
 
 
+@pytest.mark.integration
 def test_restart_begins_anew_and_another_format_is_not_gone_on_with(video, tmp_path):
     target = tmp_path / "out.mkv"
     stopped_copy(video, target, 150)
@@ -106,46 +105,14 @@ def test_the_end_of_a_long_source_counts(tmp_path):
     assert not is_unchanged([source], before)
 
 
-def test_the_blend_is_the_one_asked_for(generator):
-    model = upscaler(generator)
-    kinds = {name: choose_blend(VideoOptions(temporal=name, temporal_strength=0.3), model)
-             for name in ("pixel", "latent")}  # fmt: skip
-    assert kinds["pixel"] == PixelBlend(0.3, 0.3)
-    assert kinds["latent"] == LatentBlend(PixelBlend(0.3, 0.3), model)
-
-
-def test_low_bands_of_what_is_invented_are_held_more_than_its_detail():
-    for strength in (0.1, 0.7, 0.9):
-        blend = PixelBlend.of(strength, generative=True)
-        assert 1 > blend.low > strength > blend.high > 0
-    assert PixelBlend.of(0.7, generative=True) == PixelBlend(0.85, pytest.approx(0.3))
-
-
 def test_a_segment_forgets_less_than_can_be_seen():
-    assert VideoOptions().temporal_strength ** TemporalBlend.context < 0.02
+    assert VideoOptions().temporal_strength ** Blend.context < 0.02
 
 
-def test_tones_reach_a_revised_image():
-    asked = []
-
-    class Model:
-        generator = SimpleNamespace(autoencoder=SimpleNamespace(decoder_sees_image=False))
-
-        def revise(self, _, requested, __, color_stats=None):
-            asked.append(color_stats)
-            return requested
-
-    image = sample_image(0)
-    still = Motion(np.zeros((*image.shape[:2], 2), np.float32), np.ones(image.shape[:2], np.float32))
-    step = Predicted(1, Frame(image, 1), still, color_stats="of this frame", prediction=Prediction(image))
-    LatentBlend(PixelBlend(0.5, 0.5), Model()).carry(State(image.astype(np.float32), image.astype(np.float32)), step)
-    assert asked == ["of this frame"]
-
-
-def test_another_light_is_not_trusted():
-    """A flash or a fade is no motion: what was darker must not be blended in."""
-    page = view(scene(2), 0, 0)
-    assert motion(page, page).confidence.mean() > 0.9 and motion(page, page + np.uint8(8)).confidence.mean() < 0.1
+def test_tones_reach_an_image_that_is_decoded_later(generator):
+    model, image = upscaler(generator, scale=1, color_fix="adain"), sample_image(0) // 2
+    request = Request(image, ColorStats((0.1,) * 3, (1.0,) * 3), defers_decoding=True)
+    assert model.predict([request])[0].decode(None).image.mean() == pytest.approx(image.mean() + 25.5, abs=1)
 
 
 def test_tones_of_another_shot_do_not_count():
@@ -154,17 +121,18 @@ def test_tones_of_another_shot_do_not_count():
         image[:8] = 30
     for cuts, moved in (((0,), True), ((0, 4), False)):
         marked = [Frame(image, n, cut=n in cuts) for n, image in enumerate(images)]
-        tones = [step.color_stats for step in smooth_color_stats(with_optical_flow(marked, 0, None))]
+        tones = smooth_stats(marked)
         assert (max(map(abs, tones[4].shift)) > 1e-4) == moved
 
 
 def test_the_first_frame_of_a_shot_has_its_text():
     prompter = SimpleNamespace(prompts=lambda words: words)
     shots = [ShotPrompt(0, 2, "a"), ShotPrompt(7, 8, "b"), ShotPrompt(9, 9, "c")]
-    inputs = [ModelInput(n, Frame(sample_image(0)), None) for n in (0, 6, 7, 8, 9, 50)]
-    assert [step.embedding for step in with_embeddings(inputs, shots, prompter, 1, 1)] == list("aabbcc")
+    prompts = ScenePrompts(prompter, shots, (1, 1))
+    assert [prompts.embed(n, False, sample_image(0)) for n in (0, 6, 7, 8, 9, 50)] == list("aabbcc")
 
 
+@pytest.mark.integration
 def test_a_part_ends_before_its_end(video, tmp_path):
     result = copy(video, tmp_path / "part.mkv", start_s=Fraction(1), end_s=Fraction(2))
     assert result.frames == 6
@@ -189,6 +157,7 @@ def test_threads_and_workload_are_taken_over_and_a_device_is_not():
     assert before.changes(other) == ["device was cpu, is cuda"] and before.changes(other, mixed=True) == []
 
 
+@pytest.mark.integration
 def test_a_finished_result_is_of_its_source(tmp_path):
     source, times = tmp_path / "in.mkv", [512 * n for n in range(8)]
     write_video(source, times, size=(16, 24))
@@ -222,13 +191,8 @@ def test_a_prompt_of_a_shot_holds_where_the_video_has_none():
 def test_what_came_from_outside_is_not_trusted():
     """The same grey everywhere, which all moves by ten pixels: nothing but the border tells what was not seen."""
 
-    def moved(source, _):
-        flow = np.zeros((*source.shape[:2], 2), np.float32)
-        flow[..., 0] = next(steps)
-        return flow
-
-    steps, grey = iter((10.0, -10.0)), np.full((32, 64, 3), 90, np.uint8)
-    confidence = motion(grey, grey, moved).confidence
+    grey = smooth_planes(np.full((3, 32, 64), 90, np.uint8))
+    confidence = match_frames(grey, grey, np.full((32, 64, 2), (10, 0), np.float32)).confidence
     assert confidence[:, :53].min() > 0.9 and confidence[:, 55:].max() == 0
 
 

@@ -21,6 +21,8 @@ from tests.support.media_files import copy, packets, read, write_video
 from tests.support.tiny_lite import random_generator, sample_images, upscaler
 from tests.video.test_job_folder import LONG, LOSSLESS, RATE
 
+pytestmark = pytest.mark.integration
+
 
 @pytest.fixture
 def threads():

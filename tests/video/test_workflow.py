@@ -6,6 +6,8 @@ import numpy as np
 import pytest
 
 from image_core.errors import OseDiffError, OutputError
+from image_core.options import UpscaleOptions
+from image_core.upscalers.lanczos import Lanczos
 from osediff_video import (
     Encoding,
     ImagePlan,
@@ -21,8 +23,10 @@ from osediff_video import (
 from osediff_video.images.image_file import ImageFile, read_image, write_image
 from osediff_video.job.folder import job_folder
 from osediff_video.media.probe import probe as probe_video
-from osediff_video.plain_resize import PlainResize
 from tests.support.media_files import FAST, read, read_times, sample_image, write_video
+from tests.support.plain_resize import PlainResize
+
+pytestmark = pytest.mark.integration
 
 
 @pytest.fixture(scope="module")
@@ -40,7 +44,7 @@ def stop_after(frames):
 
 def test_a_preview_shows_the_same_frames_before_and_after(video, tmp_path):
     steady = VideoOptions(fuse=True)  # which the plain half is not
-    model = PlainResize(1.5)
+    model = Lanczos(UpscaleOptions(1.5))
     shown = preview(video, tmp_path, model=model, at_s=Fraction(1), seconds=0.4, video=steady, encoding=FAST)
     before, after = probe_video(shown.before), probe_video(shown.after)
     # 54 x 75 has an odd side, which browsers' H.264 has not

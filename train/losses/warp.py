@@ -8,7 +8,7 @@ from torch import Tensor
 from torch.nn import functional as F
 
 from image_core.images import to_images
-from osediff_video.temporal.flow import motion
+from osediff_video.flow.matching import match_images
 
 
 def warp_consistency(outputs: Tensor, truth: Tensor) -> Tensor:
@@ -41,7 +41,7 @@ def truth_motion(truth: Tensor) -> tuple[Tensor, Tensor]:
     for clip in truth:
         images = to_images(clip, np.uint8)
         for previous, current in itertools.pairwise(images):
-            estimate = motion(previous, current)
+            estimate = match_images(current, previous, is_noisy=False)
             flows.append(torch.from_numpy(estimate.flow).permute(2, 0, 1))
             trusts.append(torch.from_numpy(estimate.confidence)[None])
     pairs = truth.shape[0], truth.shape[1] - 1

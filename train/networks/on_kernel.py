@@ -8,11 +8,11 @@ import torch
 from torch import Tensor, nn
 from torch.nn import functional as F
 
-from image_core.backends.kernel.binding import ALL_TO_PRODUCTS
-from image_core.backends.kernel.layers import fits, pixel_by_pixel
-from image_core.backends.kernel.library import Library, new_image
-from image_core.backends.kernel.usable import kernel
 from image_core.compact.step import warp
+from image_core.kernel.binding import ALL_TO_PRODUCTS
+from image_core.kernel.layers import fits, pixel_by_pixel
+from image_core.kernel.library import Library, new_image
+from image_core.kernel.usable import kernel
 
 TO_PRODUCTS = torch.from_numpy(ALL_TO_PRODUCTS).float()
 
@@ -47,7 +47,7 @@ class KernelForward:
 
     def convolve(self, image: Tensor, weights: Tensor, bias: Tensor) -> Tensor:
         output = new_image(len(image), len(bias), *image.shape[2:])
-        self.library.convolve(image, weights, bias[None], False, None, output)
+        self.library.convolve(image, weights, bias, output)
         return output
 
 

@@ -25,8 +25,8 @@ class Prior(nn.Module):
 
         noisy: (B, C, h, w). timesteps: (B,). Returns the noise, (B, C, h, w).
         """
-        return self.unet(noisy, timesteps, self.no_words(len(noisy), noisy)).sample
+        return self.unet(noisy, timesteps, self.embed_empty_prompt(len(noisy), noisy)).sample
 
-    def no_words(self, batch: int, like: Tensor) -> Tensor:
+    def embed_empty_prompt(self, batch: int, like: Tensor) -> Tensor:
         """Return (batch, 1, D) zeros: the embedded model reads no prompts."""
         return like.new_zeros(batch, 1, self.unet.config.cross_attention_dim)

@@ -8,10 +8,10 @@ import cv2
 import numpy as np
 from numpy.random import Generator
 
-from image_core.local_strength.finder import CELL_PX
-from osediff_video.temporal.flow import positions
-from train.small_networks.print_pages import EITHER, FINER, NO, PAGE_PX, SIDE_PX, YES, Bytes, damaged, draw_ground
-from train.small_networks.shots import Values, draw_scene, in_levels
+from image_core.local_strength.detectors import CELL_PX
+from osediff_video.flow.warp import get_positions
+from train.small_networks.backgrounds import Values, draw_scene, in_levels
+from train.small_networks.print_pages import EITHER, FINER, NO, PAGE_PX, SIDE_PX, YES, Bytes, damage_page, draw_ground
 
 HEAD_PX, FACE_PX = 128, 56
 """Side of a head with what is around it, and width of the face in its middle."""
@@ -33,7 +33,7 @@ def draw_crowd(heads: Sequence[Values], others: Sequence[Path], rng: Generator) 
     page, stranger = (draw_nobody(others, rng) for _ in range(2))
     if rng.random() < 0.5:
         page = relit(page, rng)
-    cells = (positions(SIDE_PX // CELL_PX, SIDE_PX // CELL_PX) + 0.5) * CELL_PX
+    cells = (get_positions(SIDE_PX // CELL_PX, SIDE_PX // CELL_PX) + 0.5) * CELL_PX
     labels, crowded = np.full(cells.shape[:2], NO, np.uint8), rng.random() < 0.7
     for top, left in itertools.product(range(0, PAGE_PX * crowded, HEAD_PX), repeat=2):
         place, is_face = np.s_[top : top + HEAD_PX, left : left + HEAD_PX], rng.random() < 0.75
@@ -46,7 +46,7 @@ def draw_crowd(heads: Sequence[Values], others: Sequence[Path], rng: Generator) 
             labels[away < MIDDLE_PX + width / 6], labels[away < MIDDLE_PX] = EITHER, YES
     if rng.random() < 0.15:
         page[:] = cv2.cvtColor(page, cv2.COLOR_RGB2GRAY)[..., None]
-    return damaged(in_levels(page), rng), labels
+    return damage_page(in_levels(page), rng), labels
 
 
 def draw_nobody(others: Sequence[Path], rng: Generator) -> Values:
@@ -80,7 +80,7 @@ def relit(image: Values, rng: Generator) -> Values:
 def paste(ground: Values, head: Values, middle: Values, width_px: float, rng: Generator) -> None:
     """Put a head on a ground of its size: tilted, bent, and with more or less of what was around it."""
     turn = cv2.getRotationMatrix2D((0, 0), rng.normal(0, 9), FACE_PX / width_px)[:, :2] * rng.normal(1, 0.06, 2)
-    at = ((positions(HEAD_PX, HEAD_PX) - middle) @ turn).astype(np.float32) + 1.5 * waves(HEAD_PX, 6, 2, rng)
+    at = ((get_positions(HEAD_PX, HEAD_PX) - middle) @ turn).astype(np.float32) + 1.5 * waves(HEAD_PX, 6, 2, rng)
     away = np.hypot(at[..., :1], 0.8 * at[..., 1:]) / FACE_PX + 0.05 * waves(HEAD_PX, 8, 1, rng)
     cover = 1 - ((away - rng.uniform(0.45, 0.9)) / rng.uniform(0.1, 1.2)).clip(0, 1)
     ground += cover * (cv2.remap(head, at + HEAD_PX / 2, None, cv2.INTER_LINEAR, None, cv2.BORDER_REFLECT) - ground)

@@ -4,7 +4,7 @@ python -m train.small_networks.interpolation CLIPS RUN [--samples 3500] [--steps
 
 Samples are made from the videos in the folder CLIPS and kept in the folder RUN, 1.1 MB each. The command resumes where
 it stopped, also with more samples or steps. RUN/network.safetensors is the result: it replaces the file of that name in
-osediff_video/temporal/interpolation. Prints a JSON line at each checkpoint.
+osediff_video/stages/interpolation. Prints a JSON line at each checkpoint.
 """
 
 import argparse
@@ -23,19 +23,20 @@ from torch.nn import functional as F
 
 from image_core.errors import OseDiffError, RecipeError
 from image_core.storage.files import replacing
-from osediff_video.temporal.interpolation.candidates import (
+from osediff_video.flow.warp import get_positions
+from osediff_video.stages.interpolation.candidates import (
     BACKGROUND,
     CANDIDATE_FEATURES,
     CANDIDATES,
     LAYER_FEATURES,
-    layer_features,
+    extract_layer_features,
 )
-from osediff_video.temporal.interpolation.grids import CELL_PX, Array, positions
-from osediff_video.temporal.interpolation.network import COST_GAIN, LAYERS, MOTIONS, WEIGHTS
+from osediff_video.stages.interpolation.grids import CELL_PX, Array
+from osediff_video.stages.interpolation.network import COST_GAIN, LAYERS, MOTIONS, WEIGHTS
 from train.data.shots.footage import draw_weights
 from train.muon import Muon
 from train.networks.on_kernel import on_kernel
-from train.small_networks.triplets import HEIGHT, WIDTH, decoded, sample
+from train.small_networks.triplets import HEIGHT, WIDTH, decode_frames, sample
 
 BATCH, CROP_CELLS, LEARNING_RATE, CHECKPOINT_STEPS = 12, 24, 2e-3, 200
 NARROW, WIDE = 32, 48
@@ -82,7 +83,7 @@ class Networks(nn.Module):
         motions = (shares[:, :, :, None] * batch["motions"].contiguous().unflatten(1, (1, -1, 2))).sum(2)
         fields = motions.detach().movedim(2, -1).contiguous().numpy()
         halves, corners = batch["halves"].numpy().swapaxes(0, 1), (2 * batch["corner"]).tolist()
-        features = np.stack(list(map(layer_features, halves[0], halves[1], fields, time.tolist(), corners)))
+        features = np.stack(list(map(extract_layer_features, halves[0], halves[1], fields, time.tolist(), corners)))
         outputs = self.refiner(torch.from_numpy(features).movedim(-1, 1), hidden)[1]
         corrections, logits = outputs.split([4 * MOTIONS, 4 * LAYERS], 1)
         corrected = motions.repeat_interleave(2, 1) + (corrections * batch["units"]).unflatten(1, (-1, 2))
@@ -91,13 +92,13 @@ class Networks(nn.Module):
         return corrected * reach, (F.pixel_shuffle(logits, 2) + nearness).softmax(1), shares[:, 0]
 
 
-def errors_of(batch: Batch, offsets: Tensor, weights: Tensor, rng: np.random.Generator) -> Tensor:
+def measure_errors(batch: Batch, offsets: Tensor, weights: Tensor, rng: np.random.Generator) -> Tensor:
     """Return the error in luma of one pixel in four, in 8-bit code values: the bicubic warp is slow."""
     side, lumas = 2 * CROP_CELLS, batch["lumas"]
     corners = CELL_PX * batch["corner"] + torch.from_numpy(rng.integers(2, size=(len(lumas), 2)))
     crops = [one[:, y::2, x::2][:, :side, :side] for one, (x, y) in zip(lumas, corners.tolist(), strict=True)]
     still = torch.stack(crops).float()
-    places = (2 * torch.from_numpy(positions(side, side)) + corners[:, None, None]).movedim(-1, 1).contiguous()
+    places = (2 * torch.from_numpy(get_positions(side, side)) + corners[:, None, None]).movedim(-1, 1).contiguous()
     offsets = F.interpolate(offsets.flatten(1, 2), scale_factor=2, mode="bilinear").unflatten(1, (-1, 2))
     grids = (offsets + places[:, None] + 0.5) * torch.tensor([2 / WIDTH, 2 / HEIGHT])[:, None, None] - 1
     by_picture = grids.unflatten(1, (MOTIONS, 2)).permute(0, 2, 1, 4, 5, 3).reshape(-1, MOTIONS * side, side, 2)
@@ -106,9 +107,9 @@ def errors_of(batch: Batch, offsets: Tensor, weights: Tensor, rng: np.random.Gen
     return (torch.cat([moved, still[:, :2]], 1) * weights).sum(1) - still[:, 2]
 
 
-def loss_of(networks: Networks, batch: Batch, rng: np.random.Generator) -> Tensor:
+def compute_loss(networks: Networks, batch: Batch, rng: np.random.Generator) -> Tensor:
     offsets, weights, shares = networks(batch)
-    errors = errors_of(batch, offsets, weights, rng)
+    errors = measure_errors(batch, offsets, weights, rng)
     edges = sum(errors.diff(dim=axis).abs().mean((1, 2)) for axis in (1, 2))  # ghosts and tears are false edges
     # a warp's gradient reaches a pixel or two; this term tells the selector of better candidates at any distance
     selection = (shares * batch["errors"]).sum(1).mean((1, 2))
@@ -116,7 +117,7 @@ def loss_of(networks: Networks, batch: Batch, rng: np.random.Generator) -> Tenso
     return each.sqrt().mean()  # hopeless samples must not prevail
 
 
-def batch_of(samples: Sequence[dict[str, Array]], rng: np.random.Generator) -> Batch:
+def draw_batch(samples: Sequence[dict[str, Array]], rng: np.random.Generator) -> Batch:
     """Crop random samples, more often where the candidates differ. The pictures stay whole, for the warp."""
     crops, most = [], np.array([WIDTH, HEIGHT]) // CELL_PX - CROP_CELLS
     for number in rng.integers(len(samples), size=BATCH):
@@ -129,13 +130,13 @@ def batch_of(samples: Sequence[dict[str, Array]], rng: np.random.Generator) -> B
     return batch | {name: batch[name].float().movedim(-1, 1) for name in cells}
 
 
-def samples_of(folder: Path, run: Path, count: int) -> list[dict[str, Array]]:
+def load_samples(folder: Path, run: Path, count: int) -> list[dict[str, Array]]:
     """Read the samples, and make those that are missing. Raises RecipeError."""
     videos = sorted(path for path in folder.glob("*") if path.suffix.lower() in (".mp4", ".mkv", ".mov", ".webm"))
     if not videos:
         raise RecipeError(f"{folder}: expected a folder with MP4, MKV, MOV or WebM videos")
     run.mkdir(parents=True, exist_ok=True)
-    clips, chances = [decoded(video, run) for video in videos], draw_weights(videos)
+    clips, chances = [decode_frames(video, run) for video in videos], draw_weights(videos)
     paths = [run / f"sample-{number}.safetensors" for number in range(count)]
     for number, path in enumerate(paths):
         if not path.is_file():
@@ -159,7 +160,7 @@ def train(samples: Sequence[dict[str, Array]], run: Path, steps: int) -> None:
             group["lr"] = LEARNING_RATE * min(step / 50, 1, 2 * (steps + 1 - step) / steps)
         rng = np.random.default_rng([1, step])
         optimizer.zero_grad()
-        (loss := loss_of(networks, batch_of(samples, rng), rng)).backward()
+        (loss := compute_loss(networks, draw_batch(samples, rng), rng)).backward()
         nn.utils.clip_grad_norm_(networks.parameters(), 1.0)
         optimizer.step()
         losses.append(loss.item())
@@ -182,7 +183,7 @@ def main(words: Sequence[str] | None = None) -> None:
     if min(arguments.samples, arguments.steps) < 1:
         parser.error("--samples and --steps must be 1 or more")
     try:
-        train(samples_of(arguments.clips, arguments.run, arguments.samples), arguments.run, arguments.steps)
+        train(load_samples(arguments.clips, arguments.run, arguments.samples), arguments.run, arguments.steps)
     except (OseDiffError, OSError) as error:
         sys.exit(str(error))
 

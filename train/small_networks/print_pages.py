@@ -10,13 +10,13 @@ from numpy.random import Generator
 from numpy.typing import NDArray
 from PIL import Image, ImageDraw, ImageFont
 
-from image_core.local_strength.finder import CELL_PX
+from image_core.local_strength.detectors import CELL_PX
 from train.data.contours import lattice, paint, patch, stripes
 from train.data.damage import jpeg
 from train.data.drawings import add_curve, add_shape, draw_colour
 from train.data.encoders import draw_encoder, transcode
 from train.data.files import read_training_image
-from train.small_networks.shots import FILTERS, in_levels
+from train.small_networks.backgrounds import FILTERS, in_levels
 
 SIDE_PX, FINER = 96, 4
 PAGE_PX = SIDE_PX * FINER
@@ -40,7 +40,7 @@ def draw_page(images: Sequence[Path], fonts: Sequence[Path], rng: Generator) -> 
     )
     cells = labels.reshape(2 * (SIDE_PX // CELL_PX, CELL_PX * FINER)).max((1, 3))
     beside = np.minimum(cv2.dilate(cells, np.ones((3, 3))), EITHER)
-    return cv2.cvtColor(damaged(image, rng), cv2.COLOR_RGB2GRAY), np.maximum(cells, beside)
+    return cv2.cvtColor(damage_page(image, rng), cv2.COLOR_RGB2GRAY), np.maximum(cells, beside)
 
 
 def draw_ground(images: Sequence[Path], rng: Generator) -> Bytes:
@@ -91,7 +91,7 @@ def draw_words(rng: Generator) -> str:
     return (line, line.capitalize(), line.title(), line.upper())[rng.integers(4)]
 
 
-def damaged(page: Bytes, rng: Generator) -> Bytes:
+def damage_page(page: Bytes, rng: Generator) -> Bytes:
     """Return a page at the size at which it is looked at: a little blurred, noisy and coded, each by chance."""
     soft = Image.fromarray(cv2.GaussianBlur(page, (0, 0), 0.1 + 2 * rng.random() ** 2))
     small = np.asarray(soft.resize((SIDE_PX, SIDE_PX), FILTERS[rng.integers(len(FILTERS))]))

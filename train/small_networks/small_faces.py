@@ -17,14 +17,13 @@ import torch
 from torch import Tensor
 
 from image_core.errors import OseDiffError, RecipeError
-from image_core.local_strength.finder import CELL_PX
-from image_core.local_strength.small_faces import SHAPE, luma_and_tints
+from image_core.local_strength.detectors import CELL_PX, FACES, extract_face_features
 from image_core.storage.files import replacing
 from train.data.files import list_images, read_training_image
 from train.data.shots.faces import read_table
+from train.small_networks.backgrounds import Values
+from train.small_networks.detector import extract_batch, learn, read_arguments
 from train.small_networks.face_pages import draw_crowd, head_at
-from train.small_networks.finder import learn, read_arguments
-from train.small_networks.shots import Values
 
 
 def read_heads(folder: Path, table: Path) -> tuple[list[Values], list[Path]]:
@@ -42,7 +41,7 @@ def view(pages: Tensor, labels: Tensor, step: int) -> tuple[Tensor, Tensor]:
     for axis, first in enumerate(torch.randint(side // 2 + 1, (2,)).tolist(), 1):
         pages, labels = pages.narrow(axis, CELL_PX * first, CELL_PX * side), labels.narrow(axis, first, side)
     pages, labels = (stack.flip(2) if step % 2 else stack for stack in (pages, labels))
-    return luma_and_tints(pages.permute(0, 3, 1, 2)), labels
+    return extract_batch(extract_face_features, pages), labels
 
 
 def main(words: Sequence[str] | None = None) -> None:
@@ -51,7 +50,7 @@ def main(words: Sequence[str] | None = None) -> None:
         heads, others = read_heads(arguments.images, arguments.faces)
         with replacing(arguments.out) as part:  # first, so that a wrong path costs no time
             pages = [draw_crowd(heads, others, rng) for _ in range(arguments.pages)]
-            part.write_bytes(learn(pages, view, SHAPE, arguments.steps))
+            part.write_bytes(learn(pages, view, FACES, arguments.steps))
     except (OseDiffError, OSError) as error:
         sys.exit(f"error: {error}")
 

@@ -13,10 +13,10 @@ import numpy as np
 from torch import Tensor
 
 from image_core.errors import OseDiffError
-from image_core.local_strength.small_print import SHAPE
+from image_core.local_strength.detectors import TEXT, extract_features
 from image_core.storage.files import replacing
 from train.data.files import list_files, list_images
-from train.small_networks.finder import learn, read_arguments
+from train.small_networks.detector import extract_batch, learn, read_arguments
 from train.small_networks.print_pages import draw_page
 
 TURNS = (0, 1, 0, 3, 2)
@@ -26,7 +26,7 @@ TURNS = (0, 1, 0, 3, 2)
 def view(lumas: Tensor, labels: Tensor, step: int) -> tuple[Tensor, Tensor]:
     """Turn a batch, and make a negative of every other one, which has the same print."""
     lumas, labels = (stack.rot90(TURNS[step % len(TURNS)], (1, 2)) for stack in (lumas, labels))
-    return (-1) ** step * lumas[:, None], labels
+    return extract_batch(extract_features, (-1) ** step * lumas), labels
 
 
 def main(words: Sequence[str] | None = None) -> None:
@@ -35,7 +35,7 @@ def main(words: Sequence[str] | None = None) -> None:
         images, fonts = list_images(arguments.images), list_files(arguments.fonts, (".otf", ".ttf"), "fonts", "FONTS")
         with replacing(arguments.out) as part:  # first, so that a wrong path costs no time
             pages = [draw_page(images, fonts, rng) for _ in range(arguments.pages)]
-            part.write_bytes(learn(pages, view, SHAPE, arguments.steps))
+            part.write_bytes(learn(pages, view, TEXT, arguments.steps))
     except (OseDiffError, OSError) as error:
         sys.exit(f"error: {error}")
 

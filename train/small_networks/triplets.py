@@ -14,10 +14,22 @@ from numpy.random import Generator
 
 from image_core.errors import RecipeError
 from image_core.storage.files import replacing
-from osediff_video.temporal.coarse_flow import coarse_flow
-from osediff_video.temporal.interpolation.candidates import candidate_features, candidates, disagreement, ends
-from osediff_video.temporal.interpolation.flows import analyse, difference, surroundings
-from osediff_video.temporal.interpolation.grids import Array, displaced, doubled, halved, length, sampled
+from osediff_video.flow.estimate import estimate_flow
+from osediff_video.stages.interpolation.candidates import (
+    extract_candidate_features,
+    find_ends,
+    list_candidates,
+    measure_disagreement,
+)
+from osediff_video.stages.interpolation.flows import analyse_pair, compare_cells, estimate_background
+from osediff_video.stages.interpolation.grids import (
+    Array,
+    compute_l1_norm,
+    displace_grid,
+    double_image,
+    halve_image,
+    sample_image,
+)
 from train.data.shots.footage import UNSAFE_TAIL
 
 HEIGHT, WIDTH = 192, 320
@@ -25,7 +37,7 @@ FRAMES, SHORT_SIDE, LONGEST_GAP = 48, 360, 6
 SPRITE_PX = 160
 
 
-def decoded(video: Path, cache: Path) -> Array:
+def decode_frames(video: Path, cache: Path) -> Array:
     """Return the first frames of a video, reduced, as YUV (T, H, W, 3). Raises RecipeError."""
     path = cache / f"{video.stem}-{video.stat().st_size}.npy"
     if not path.is_file():
@@ -50,20 +62,20 @@ def decoded(video: Path, cache: Path) -> Array:
 def sample(clip: Array, clips: Sequence[Array], rng: Generator, is_busy: bool) -> dict[str, Array]:
     """Return the networks' inputs and the true picture. errors: of each candidate, in 8-bit code values."""
     frames, time = triplet(clip, clips, rng, is_busy)
-    first, truth, second = ([y, halved(u), halved(v)] for y, u, v in map(cv2.split, frames))
-    pair, errors = analyse(first, second), []
-    motions, wanted = candidates(pair, time), cv2.merge([halved(truth[0]), truth[1], truth[2], truth[2]])
+    first, truth, second = ([y, halve_image(u), halve_image(v)] for y, u, v in map(cv2.split, frames))
+    pair, errors = analyse_pair(first, second), []
+    motions, wanted = list_candidates(pair, time), cv2.merge([halve_image(truth[0]), truth[1], truth[2], truth[2]])
     for motion in motions:
-        moved = map(sampled, (pair.first.half, pair.second.half), ends(doubled(motion), time, 2))
-        a, b = (halved(difference(picture, wanted).astype(np.float32)) for picture in moved)
+        moved = map(sample_image, (pair.first.half, pair.second.half), find_ends(double_image(motion), time, 2))
+        a, b = (halve_image(compare_cells(picture, wanted).astype(np.float32)) for picture in moved)
         errors.append(0.15 * (a + b) + 0.7 * np.minimum(a, b))  # one side may be hidden
     return {
         "time": np.array(time, np.float32),
         "lumas": np.stack([first[0], second[0], truth[0]]),
         "halves": np.stack([pair.first.half, pair.second.half]),
-        "features": candidate_features(pair, motions, time).astype(np.float16),
+        "features": extract_candidate_features(pair, motions, time).astype(np.float16),
         "motions": np.dstack(list(motions)).astype(np.float16),
-        "units": disagreement(motions)[..., None].astype(np.float16),
+        "units": measure_disagreement(motions)[..., None].astype(np.float16),
         "errors": np.dstack(errors).astype(np.float16),
     }
 
@@ -73,17 +85,17 @@ def triplet(clip: Array, clips: Sequence[Array], rng: Generator, is_busy: bool) 
     gap = int(rng.choice([2, 2, 2, 3, 4, 5, LONGEST_GAP]))
     start, step = int(rng.integers(len(clip) - gap)), int(rng.integers(1, gap))
     time = step / gap
-    real = None if is_busy else steadied(filmed([clip[start + i] for i in (0, step, gap)], time, rng), time)
-    frames = real or filmed([clip[start]] * 3, time, rng)
+    real = None if is_busy else remove_shake(film_frames([clip[start + i] for i in (0, step, gap)], time, rng), time)
+    frames = real or film_frames([clip[start]] * 3, time, rng)
     for _ in range(rng.choice([0, 0, 1, 2, 3]) if real else rng.integers(2, 5) + 3 * is_busy):
         draw_figure(frames, time, clips, rng, (0.25, 0.7) if is_busy else (0.4, 1.2))
     if rng.random() < 0.2:
         draw_caption(frames, rng)
-    frames = degraded(frames, rng)
+    frames = degrade_frames(frames, rng)
     return (frames, time) if rng.random() < 0.5 else (frames[::-1], 1 - time)
 
 
-def filmed(frames: Sequence[Array], time: float, rng: Generator) -> list[Array]:
+def film_frames(frames: Sequence[Array], time: float, rng: Generator) -> list[Array]:
     """Crop the frames with a camera that stands still, or pans, turns and zooms evenly."""
     size, own = np.array(frames[0].shape[1::-1]), np.array([WIDTH, HEIGHT])
     zoom = min(rng.uniform(0.8, 1.7), *(size / own))
@@ -99,15 +111,15 @@ def filmed(frames: Sequence[Array], time: float, rng: Generator) -> list[Array]:
     return result
 
 
-def steadied(frames: list[Array], time: float) -> list[Array] | None:
+def remove_shake(frames: list[Array], time: float) -> list[Array] | None:
     """Take the camera's shake out of the middle frame, which would teach blur. None where it is too strong."""
-    first, middle, second = (halved(cv2.extractChannel(frame, 0)) for frame in frames)
-    uneven = 2 * cv2.merge(list((1 - time) * coarse_flow(middle, first) + time * coarse_flow(middle, second)))
-    shake = cv2.blur(surroundings(halved(uneven)), (9, 9))
-    if length(shake).mean() > 5 or np.median(length(halved(uneven) - shake)) > 0.8:
+    first, middle, second = (halve_image(cv2.extractChannel(frame, 0)) for frame in frames)
+    uneven = 2 * cv2.merge(list((1 - time) * estimate_flow(middle, first) + time * estimate_flow(middle, second)))
+    shake = cv2.blur(estimate_background(halve_image(uneven)), (9, 9))
+    if compute_l1_norm(shake).mean() > 5 or np.median(compute_l1_norm(halve_image(uneven) - shake)) > 0.8:
         return None
-    if length(shake).mean() > 0.15:
-        places = displaced(doubled(doubled(shake)), -1)
+    if compute_l1_norm(shake).mean() > 0.15:
+        places = displace_grid(double_image(double_image(shake)), -1)
         frames[1] = cv2.remap(frames[1], places, None, cv2.INTER_CUBIC, borderMode=cv2.BORDER_REPLICATE)
     return frames
 
@@ -174,7 +186,7 @@ def draw_caption(frames: list[Array], rng: Generator) -> None:
         paste(frame, layer)
 
 
-def degraded(frames: list[Array], rng: Generator) -> list[Array]:
+def degrade_frames(frames: list[Array], rng: Generator) -> list[Array]:
     """Vary contrast, saturation and sharpness; give the outer frames flicker, noise and compression."""
     gain, saturation = rng.uniform(0.6, 1.2), rng.choice([0, 0.6, 1, 1, 1.4, -1])
     blur, noise, flicker, quality = (rng.choice(x) for x in ([0, 0, 0.7], [0, 0, 1, 3], [0, 0, 0, 1], [0, 0, 60, 85]))

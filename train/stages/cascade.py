@@ -21,7 +21,7 @@ from train.networks.lite import UNET_GAIN
 from train.networks.on_kernel import on_kernel
 from train.networks.prior import Prior
 from train.settings.recipe import Recipe
-from train.stages.generator import parts_of
+from train.stages.generator import crop_parts
 from train.stages.guards import guard_losses
 from train.stages.judges import Result, build_judges
 from train.validation import SHOWN, Validation
@@ -161,7 +161,7 @@ class CascadeStage:
         for turn, judge in self.judges.items():
             losses |= judge.generator_losses(self.modules.get(turn), last, result)
         if self.lpips is not None:
-            parts = parts_of(last, "lpips", weights.lpips_px or image.shape[-1] - LATENT_PX, truth, compared)
+            parts = crop_parts(last, "lpips", weights.lpips_px or image.shape[-1] - LATENT_PX, truth, compared)
             used = nonzero(last.judged[:, None])
             distances = self.lpips(*(part[used] for part in parts)) if len(used) else image.new_zeros(0)
             losses["lpips"] = weights.lpips * (last.judged[used] * distances).sum() / len(image)

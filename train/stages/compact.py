@@ -16,7 +16,7 @@ from image_core.models.catalogue import find_model
 from train.batch import Batch
 from train.data.shots.samples import unpack_controls, unpack_high, unpack_low, unpack_mask
 from train.losses.pixel import CHROMA_WEIGHT, error_on_flat, gain_db, log_magnitude, log_power
-from train.networks.compact import ControlNetwork, grown
+from train.networks.compact_training import ControlNetwork, grown
 from train.networks.on_kernel import on_kernel
 from train.settings.recipe import Recipe
 from train.stages.feature_adversary import DISCRIMINATOR_RATE, FeatureAdversary
@@ -59,8 +59,8 @@ class CompactStage:
     """Minimize the logarithm of each sequence's squared error, so that every shot counts by its decibels."""
 
     def __init__(self, recipe: Recipe, device: torch.device, lpips: nn.Module | None) -> None:
-        unrolled = started(recipe, device)
-        self.anchor = started(recipe, device).requires_grad_(False) if recipe.loss.anchor else None
+        unrolled = start_recurrence(recipe, device)
+        self.anchor = start_recurrence(recipe, device).requires_grad_(False) if recipe.loss.anchor else None
         self.modules: dict[str, nn.Module] = {"network": unrolled}
         self.learning_rates = {"network": recipe.loop.learning_rate}
         self.weights, self.lpips, self.warp = recipe.loss, lpips, unrolled.warp
@@ -97,7 +97,7 @@ class CompactStage:
         chosen = torch.arange(len(low)), batch.draws.integers("perceptual frame", 0, luma.shape[1])
         image, target = (as_image(frames[chosen]) for frames in (luma, true_luma))
         if self.adversary:
-            made, real = (shifted(one, batch.step) for one in (image, target))
+            made, real = (shift_crop(one, batch.step) for one in (image, target))
             losses |= self.adversary.generator_losses(made, real, torch.stack(list(losses.values())).sum(), luma)
         if self.lpips is not None:
             losses["lpips"] = weights.lpips * self.lpips(image, target).mean()
@@ -126,7 +126,7 @@ class CompactStage:
         return rows
 
 
-def shifted(image: Tensor, step: int) -> Tensor:
+def shift_crop(image: Tensor, step: int) -> Tensor:
     """Crop at another offset in each step, or the output gets a pattern that fits the discriminator's strides."""
     top, left, side = step % 8, step // 8 % 8, image.shape[-1] - 8
     return image[..., top : top + side, left : left + side]
@@ -143,7 +143,7 @@ def scored_frames(step: int, frames: int, scored: int) -> tuple[int, int]:
     return first, first + scored
 
 
-def started(recipe: Recipe, device: torch.device) -> Unrolled:
+def start_recurrence(recipe: Recipe, device: torch.device) -> Unrolled:
     unrolled = Unrolled(CompactNetwork(recipe.compact), device)
     if start := recipe.start.generator:
         load_partial(unrolled, start_weights(start, recipe.compact), start)

@@ -105,7 +105,7 @@ class GeneratorStage:
         if not side_px and self.recipe.model == "lite":  # whose blocks would learn the pattern of the strides
             side_px = image.shape[-1] - LATENT_PX
         if side_px:
-            images = parts_of(batch, "lpips", side_px, *images)
+            images = crop_parts(batch, "lpips", side_px, *images)
         return self._weighted(distance(*images).mean(), pixel, image, self.recipe.loss.lpips)
 
     def vsd_loss(self, clean: Tensor, batch: Batch) -> Tensor:
@@ -118,7 +118,7 @@ class GeneratorStage:
     def adversarial_losses(self, image: Tensor, batch: Batch, pixel: Tensor) -> dict[str, Tensor]:
         config, discriminator = self.recipe.loss, self.parts.discriminator
         assert discriminator is not None
-        high, result = self.shown("adversarial", batch, image)
+        high, result = self.crop_pair("adversarial", batch, image)
         # the bare module, and frozen: this turn moves the generator alone, and no wrapper may wait for gradients
         with frozen(discriminator):
             with torch.no_grad():
@@ -136,16 +136,16 @@ class GeneratorStage:
 
     def discriminator_losses(self, batch: Batch) -> dict[str, Tensor]:
         # one call for both: a wrapper expects one forward for each backward
-        images = torch.cat(self.shown("discriminator", batch, batch.made_image))
+        images = torch.cat(self.crop_pair("discriminator", batch, batch.made_image))
         real, fake = self.modules["discriminator"](images)[0].float().chunk(2)
         return {"discriminator": hinge_discriminator(real, fake, batch.judged)}
 
-    def shown(self, name: str, batch: Batch, image: Tensor) -> list[Tensor]:
+    def crop_pair(self, name: str, batch: Batch, image: Tensor) -> list[Tensor]:
         """Return what the discriminator sees of the good images and of `image`, (B, 3, H, W) each."""
         images = [batch.high, image]
         if self.recipe.loss.discriminator == "grey":
             images = [each.mean(1, keepdim=True).expand_as(each) for each in images]
-        return parts_of(batch, name, image.shape[-1] - LATENT_PX, *images)
+        return crop_parts(batch, name, image.shape[-1] - LATENT_PX, *images)
 
     def _weighted(self, loss: Tensor, pixel: Tensor, at: Tensor, weight: float) -> Tensor:
         """Return the loss times its weight, or so that its gradient at `at` is that share of the pixel loss's."""
@@ -176,7 +176,7 @@ def frozen(module: nn.Module) -> Iterator[None]:
         module.requires_grad_(True)
 
 
-def parts_of(batch: Batch, name: str, side_px: int, *images: Tensor) -> list[Tensor]:
+def crop_parts(batch: Batch, name: str, side_px: int, *images: Tensor) -> list[Tensor]:
     """Cut the same part of each image, (B, 3, side_px, side_px), for every item another.
 
     Strided layers leave a pattern of their stride in the gradient. Were it always in the same place, the generator,

@@ -19,7 +19,7 @@ from train.schedule import alpha_bars
 from train.settings.recipe import Recipe
 from train.stages.distillation import Distillation
 from train.stages.feature_adversary import DISCRIMINATOR_RATE, FeatureAdversary
-from train.stages.generator import frozen, parts_of
+from train.stages.generator import crop_parts, frozen
 
 JUDGED_PX = 96
 
@@ -63,7 +63,7 @@ class PatchJudge:
         self.weights, self.learning_rate = recipe.loss, recipe.loop.learning_rate
 
     def generator_losses(self, _: nn.Module | None, batch: Batch, result: Result) -> dict[str, Tensor]:
-        details = [grey_detail(part) for part in shown(batch, result.image)]
+        details = [grey_detail(part) for part in crop_pair(batch, result.image)]
         with frozen(self.module):  # the bare module: no wrapper may wait for its gradients
             (real, true_features), (fake, features) = map(self.module, details)
         judged = batch.judged.view(-1, 1, 1, 1)
@@ -74,7 +74,7 @@ class PatchJudge:
         }
 
     def own_losses(self, module: nn.Module, batch: Batch) -> dict[str, Tensor]:
-        details = [grey_detail(part) for part in shown(batch, batch.made_image)]
+        details = [grey_detail(part) for part in crop_pair(batch, batch.made_image)]
         real, fake = module(torch.cat(details))[0].float().chunk(2)
         return {"discriminator": relativistic(real, fake, batch.judged)}
 
@@ -87,7 +87,7 @@ class FeatureJudge:
         self.module, self.learning_rate = self.adversary.heads, DISCRIMINATOR_RATE
 
     def generator_losses(self, _: nn.Module | None, batch: Batch, result: Result) -> dict[str, Tensor]:
-        target, made = shown(batch, with_shares(batch, result.image))
+        target, made = crop_pair(batch, scale_gradients(batch, result.image))
         return self.adversary.generator_losses(grey(made), grey(target), result.pixel_loss, result.output)
 
     def own_losses(self, module: nn.Module, _: Batch) -> dict[str, Tensor]:
@@ -105,8 +105,8 @@ class DistillationJudge:
 
     def generator_losses(self, module: nn.Module | None, batch: Batch, result: Result) -> dict[str, Tensor]:
         assert module is not None
-        latent = self.prior.latent(shown(batch, with_shares(batch, result.image))[1])
-        batch.made_latent, batch.embedding = latent.detach(), self.prior.no_words(len(latent), latent)
+        latent = self.prior.latent(crop_pair(batch, scale_gradients(batch, result.image))[1])
+        batch.made_latent, batch.embedding = latent.detach(), self.prior.embed_empty_prompt(len(latent), latent)
         if batch.step < self.config.from_step:
             return {}
         loss = self.distillation.generator_loss(module, latent, batch, batch.embedding[:1])
@@ -116,11 +116,11 @@ class DistillationJudge:
         return self.distillation.critic_losses(module, batch)
 
 
-def with_shares(batch: Batch, image: Tensor) -> Tensor:
+def scale_gradients(batch: Batch, image: Tensor) -> Tensor:
     """Return the same pixels, with each sample's gradient times its share."""
     return torch.lerp(batch.made_image, image, batch.judged.view(-1, 1, 1, 1))
 
 
-def shown(batch: Batch, image: Tensor) -> list[Tensor]:
+def crop_pair(batch: Batch, image: Tensor) -> list[Tensor]:
     """Return the same random square of each ground truth and of its output."""
-    return parts_of(batch, "discriminator", min(JUDGED_PX, image.shape[-1] - LATENT_PX), batch.high, image)
+    return crop_parts(batch, "discriminator", min(JUDGED_PX, image.shape[-1] - LATENT_PX), batch.high, image)

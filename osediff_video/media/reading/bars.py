@@ -45,17 +45,17 @@ MOST_PIXELS, DENSE_EVERY_S = 2e9, 0.2
 """A video with no more pixels than 30 s of 1080p is decoded as a whole, and sampled more often than text changes."""
 
 
-def find_bars(samples: Iterable[Luma], as_before: bool = False) -> Crop:
+def find_bars(samples: Iterable[Luma], is_plain: bool = False) -> Crop:
     """Return the even margins that are bars in all samples. Reading ends once each side is known to have none.
 
-    as_before: without regard to data lines and text, for work that was begun up to 0.5.0.
+    is_plain: without regard to data lines and text.
     """
     sides: list[Lines] = []
     shape, edges = None, []
     for luma in samples:
         if luma.shape != (shape := shape or luma.shape):
             continue
-        rim = 0 if as_before else data_lines(luma)
+        rim = 0 if is_plain else data_lines(luma)
         down, across = (profile(one[:, rim : one.shape[1] - rim]) for one in (luma, luma.T))
         seen = [across, down, across[:, ::-1], down[:, ::-1]]
         sides = list(map(np.maximum, sides or seen, seen))
@@ -68,7 +68,7 @@ def find_bars(samples: Iterable[Luma], as_before: bool = False) -> Crop:
     for lines, (outer, inner) in zip(sides, np.quantile(edges, 0.25, axis=0, method="lower"), strict=True):
         skipped, level = (rim, inner) if bar(lines[:, rim:], inner) >= LEAST_GAP_PX else (0, outer)
         size = bar(lines[:, skipped:], level)
-        margins.append(size if as_before else beyond_text(lines - level, skipped, skipped + size))
+        margins.append(size if is_plain else beyond_text(lines - level, skipped, skipped + size))
     return Crop(*margins)
 
 
@@ -129,18 +129,18 @@ def shows_picture(luma: NDArray[Any], bars: Crop, bit_depth: int) -> bool:
     return False
 
 
-def sampled(info: VideoInfo, quick: bool, as_before: bool = False) -> Iterator[Luma]:
+def sample_frames(info: VideoInfo, quick: bool) -> Iterator[Luma]:
     """Yield upright frames from all over a video: of a short one all. Raises MediaError.
 
-    quick: a few. as_before: as in `find_bars`.
+    quick: a few.
     """
     reformatter = VideoReformatter()
-    for frame in decoded(info, quick, as_before):
+    for frame in decode_frames(info, quick):
         gray = reformatter.reformat(frame, format="gray", dst_color_range=2, threads=1).to_ndarray()
         yield info.orientation(info.crop(gray.astype(np.uint8, copy=False)))
 
 
-def decoded(info: VideoInfo, quick: bool, as_before: bool) -> Iterator[av.VideoFrame]:
+def decode_frames(info: VideoInfo, quick: bool) -> Iterator[av.VideoFrame]:
     with open_container(info.path) as container:
         stream = video_stream(container, info.path)
 
@@ -152,7 +152,7 @@ def decoded(info: VideoInfo, quick: bool, as_before: bool) -> Iterator[av.VideoF
         if info.duration_s is None or (info.duration_s < SHORT_S and not quick):
             yield from itertools.islice(from_here(), QUICK_FRAMES if quick else None)
             return
-        if not (quick or as_before) and info.duration_s * info.frame_rate * info.width * info.height <= MOST_PIXELS:
+        if not quick and info.duration_s * info.frame_rate * info.width * info.height <= MOST_PIXELS:
             yield from itertools.islice(from_here(), 0, None, max(1, int(DENSE_EVERY_S * info.frame_rate)))
             return
         count = min(QUICK_SAMPLES if quick else MOST_SAMPLES, max(3, round(info.duration_s / SAMPLE_EVERY_S)))

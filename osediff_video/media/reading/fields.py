@@ -66,18 +66,18 @@ class Fields:
     first: Literal["tff", "bff", "auto"] = "auto"
 
 
-def find_fields(info: VideoInfo, closely: bool = True, strict: bool = False) -> Fields:
+def find_fields(info: VideoInfo, strict: bool = False) -> Fields:
     """Look at several places of a video, until enough of them have told something. Raises MediaError.
 
-    closely: also by region, where discs and tapes may be; whole frames tell little where only a face moves.
     strict: a place counts as other than progressive only with repeated fields, or combs that motion has caused.
     """
-    closely = closely and (info.interlaced or info.height <= TALLEST_SD)
+    # by region too, where discs and tapes may be: whole frames tell little where only a face moves
+    closely = info.interlaced or info.height <= TALLEST_SD
     told: list[Place] = []
     luma = LumaReader()
     for frames in stretches(info):
         images = [luma(frame) for frame in frames]
-        place = judged_closely(images, info.interlaced) if closely else judged(images)
+        place = judged_closely(images, info.interlaced) if closely else classify_fields(images)
         if place and (not strict or place.kind == "whole" or is_confirmed(frames, images)):
             told.append(place)
         if len(told) == ENOUGH:
@@ -95,7 +95,7 @@ def is_confirmed(frames: list[VideoFrame], images: list[NDArray[np.uint8]]) -> b
 
 
 def judged_closely(images: list[NDArray[np.uint8]], is_flagged: bool) -> Place | None:
-    """Return as `judged`, but film by its repeated fields, and by the frames' own votes what that leaves open."""
+    """Do as `classify_fields`, but find film by repeated fields, and let the frames vote on what that leaves open."""
     evidence, numbers = Evidence("auto"), range(1, len(images) - 1)
     for number, image in enumerate(images):
         evidence.add(number, image)
@@ -106,7 +106,7 @@ def judged_closely(images: list[NDArray[np.uint8]], is_flagged: bool) -> Place |
     kind: Kind
     if share(evidence.pulldown) > 0.5:
         kind = "film"
-    elif place := judged(images):
+    elif place := classify_fields(images):
         return place
     elif not is_flagged and share(evidence.is_combed) < 0.1:
         return None
@@ -120,7 +120,7 @@ def judged_closely(images: list[NDArray[np.uint8]], is_flagged: bool) -> Place |
     return Place(kind, 2 * share(lambda number: evidence.first(number) == "tff") - 1)
 
 
-def judged(images: list[NDArray[np.uint8]]) -> Place | None:
+def classify_fields(images: list[NDArray[np.uint8]]) -> Place | None:
     """Return what the fields of consecutive frames are; None where too little moves, or it fits no kind.
 
     images: (H, W) each.
@@ -146,12 +146,12 @@ def judged(images: list[NDArray[np.uint8]]) -> Place | None:
     position = ((near - inside) / spread)[moves]
     cycle = in_fives(position, np.flatnonzero(moves))
     whole, shifted = float((position > 0.5).mean()), float((position < -0.25).mean())
-    if position.std() > 0.4 and cycle > 0.6 and min(whole, shifted) > 0.1 and combed(images, moves) > 0.2:
+    if position.std() > 0.4 and cycle > 0.6 and min(whole, shifted) > 0.1 and measure_combing(images, moves) > 0.2:
         return Place("film", first)
     if whole > 0.75:
         return Place("whole", 0.0)
     apart = float(((position >= -0.25) & (position < 0.35)).mean())
-    if abs(first) > 0.6 and max(shifted, apart) > 0.6 and combed(images, moves) > 0.5:
+    if abs(first) > 0.6 and max(shifted, apart) > 0.6 and measure_combing(images, moves) > 0.5:
         return Place("shifted" if shifted > 0.6 else "video", first)
     return None
 
@@ -167,7 +167,7 @@ def misfit(top: NDArray[np.uint8], bottom: NDArray[np.uint8]) -> float:
     return cv2.norm(second, cv2.NORM_L2SQR) / max(1, second.size)
 
 
-def combed(images: list[NDArray[np.uint8]], moves: NDArray[np.bool_]) -> float:
+def measure_combing(images: list[NDArray[np.uint8]], moves: NDArray[np.bool_]) -> float:
     """Return which share of the images that moved is combed. Looked at last: most videos are known to be whole."""
     return float(np.mean([is_combed(*images[number : number + 2]) for number in np.flatnonzero(moves)]))
 
@@ -195,14 +195,14 @@ def stretches(info: VideoInfo) -> Iterator[list[VideoFrame]]:
         stream = video_stream(container, info.path)
         stream.thread_type = "AUTO"  # the job waits for this
         if info.duration_s is None or info.duration_s < SEEK_S:
-            frames = decoded(container, stream)
+            frames = decode_frames(container, stream)
             for _ in PLACES:
                 yield from enough(frames)
             return
         for share in PLACES:
             with suppress(av.FFmpegError):
                 container.seek(round((float(info.begins_s) + share * info.duration_s) * 1_000_000))
-                yield from enough(decoded(container, stream))
+                yield from enough(decode_frames(container, stream))
 
 
 def enough(frames: Iterator[VideoFrame]) -> Iterator[list[VideoFrame]]:
@@ -213,7 +213,7 @@ def enough(frames: Iterator[VideoFrame]) -> Iterator[list[VideoFrame]]:
         yield taken
 
 
-def decoded(container: InputContainer, stream: VideoStream) -> Iterator[VideoFrame]:
+def decode_frames(container: InputContainer, stream: VideoStream) -> Iterator[VideoFrame]:
     """Yield the frames from where the container is; damage is reported by the reader."""
     with suppress(av.FFmpegError, UnreadableError):
         for packet in readable_packets(container, [stream]):

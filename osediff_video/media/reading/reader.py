@@ -44,9 +44,6 @@ class VideoSource:
     info: its unit of time is the file's or a part of it. deinterlace: how to make images of fields; None leaves frames
     as they are. strict: what changes in mid-video is an error.
     follows_combs: without `deinterlace`, sections that are interlaced all the same are deinterlaced at single rate.
-    confirms_combs: only where motion has caused the combs; releases up to 0.5.0 took fine patterns for them too.
-    combed: times of the first and the last frame that this has changed.
-    jumps: where times start again, found while reading. last_sign: see `Source`.
     """
 
     def __init__(
@@ -58,11 +55,10 @@ class VideoSource:
         deinterlace: Deinterlacer | None = None,
         strict: bool = False,
         follows_combs: bool = False,
-        confirms_combs: bool = True,
     ) -> None:
         self.info, self.faults = info, Faults()
         self.start_s, self.end_s, self.deinterlace, self.strict = start_s, end_s, deinterlace, strict
-        self.follows_combs, self.confirms_combs = follows_combs, confirms_combs
+        self.follows_combs = follows_combs
         self.combed: tuple[int, int] | None = None
         self.jumps: list[Jump] = []
         self.aspects = Aspects()
@@ -180,7 +176,7 @@ class VideoSource:
 
         if self.deinterlace:
             return self.deinterlace(frames, self.info)
-        return without_combs(frames, found, self.confirms_combs) if self.follows_combs else frames
+        return without_combs(frames, found) if self.follows_combs else frames
 
     def decode(
         self, container: InputContainer, stream: VideoStream, start_s: Fraction | None = None, sought: bool = False

@@ -16,7 +16,7 @@ from av.video.stream import VideoStream
 from image_core.device.processor import processor_features
 from image_core.errors import OutputError
 from osediff_video.encoding import Encoding
-from osediff_video.images.video_color import color_note
+from osediff_video.images.hdr_stills import color_note
 from osediff_video.media.color import ColorConverter
 from osediff_video.media.writing.captions import caption_codec, with_captions
 from osediff_video.media.writing.encoder_priority import keeping_priority

@@ -14,8 +14,8 @@ from av.video.frame import VideoFrame
 from av.video.stream import VideoStream
 
 from image_core.errors import OutputError
+from osediff_video.images.hdr_stills import convert_frame, is_like_srgb, to_srgb
 from osediff_video.images.image_file import write_image
-from osediff_video.images.video_color import image_of, is_like_srgb, to_srgb
 from osediff_video.media.color import rgb_layout
 from osediff_video.media.container import ffmpeg_name, open_container, reason
 from osediff_video.media.gif_tags import GifTags, write_comment
@@ -41,7 +41,7 @@ def stored_frames(folder: Path, segments: list[Segment]) -> Iterator[tuple[Video
             yield from zip(container.decode(video=0), sorted(segment.order), strict=True)
 
 
-def layout_of(plan: EncoderPlan) -> str:
+def choose_layout(plan: EncoderPlan) -> str:
     """Return the packed RGB format that holds all of the stored frames."""
     return rgb_layout("16" in plan.pix_fmt, plan.alpha)
 
@@ -52,10 +52,10 @@ def export_folder(folder: Path, segments: list[Segment], plan: EncoderPlan, targ
     try:
         target.mkdir()
         for number, (frame, _) in enumerate(stored_frames(folder, segments), 1):
-            pixels = frame.to_ndarray(format=layout_of(plan))
+            pixels = frame.to_ndarray(format=choose_layout(plan))
             alpha = cast(Plane, pixels[..., 3]) if plan.alpha else None
             path = target / frame_name(plan.frames, number)
-            image = image_of(cast(ImageArray, pixels[..., :3]), alpha, plan.color, path.suffix)
+            image = convert_frame(cast(ImageArray, pixels[..., :3]), alpha, plan.color, path.suffix)
             write_image(path, image.fitted(path.suffix)[0])  # what is lost is noted in the plan
     except (OSError, av.FFmpegError) as error:
         raise OutputError(
@@ -94,7 +94,7 @@ def in_srgb(frame: VideoFrame, plan: EncoderPlan) -> VideoFrame:
     """Return a stored frame in the only colours that a GIF knows, in the same format."""
     if is_like_srgb(plan.color):
         return frame
-    layout = layout_of(plan)
+    layout = choose_layout(plan)
     pixels = frame.to_ndarray(format=layout).copy()
     pixels[..., :3] = to_srgb(cast(ImageArray, pixels[..., :3]), plan.color)
     mapped = VideoFrame.from_ndarray(pixels, layout).reformat(format=plan.pix_fmt)

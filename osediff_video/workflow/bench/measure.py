@@ -7,8 +7,8 @@ from typing import Any
 
 import torch
 
-from image_core.backends.tuned import machine
 from image_core.device.choice import AUTOENCODER_NAMES, DTYPE_NAMES
+from image_core.engines.tuned import machine
 from image_core.kinds import COMPACT
 from image_core.models.choice import Choice, choose_model
 from image_core.options import Engine, Precision, UpscaleOptions
@@ -16,9 +16,9 @@ from osediff_video.api import load_upscaler
 from osediff_video.options import VideoOptions
 from osediff_video.sources.open import open_source
 from osediff_video.workflow.bench.clip import COMPACT_CLIP, FRAMES, HEIGHT, SCALE, WIDTH, first_frames, write_clip
-from osediff_video.workflow.bench.parts import parts_of
+from osediff_video.workflow.bench.complexity import COUNTED_PX, count_complexity
+from osediff_video.workflow.bench.parts import list_parts
 from osediff_video.workflow.bench.programs import check_installed, lanczos_command, loop_command, upscale_command
-from osediff_video.workflow.bench.size import COUNTED_PX, size_of
 from osediff_video.workflow.bench.whole_runs import runs_of
 
 Report = Callable[[str], None]
@@ -86,7 +86,7 @@ def model_facts(choice: Choice, fast: bool, report: Report) -> dict[str, Any]:
         "precision": choice.precision,
         "engine": choice.engine,
         "fast": fast,
-        **size_of(choice.bundle, fast),
+        **count_complexity(choice.bundle, fast),
     }
     if choice.bundle.config.kind == COMPACT:
         return row
@@ -95,4 +95,6 @@ def model_facts(choice: Choice, fast: bool, report: Report) -> dict[str, Any]:
     upscaler = load_upscaler(path, options, device=choice.device, precision=choice.precision, engine=choice.engine)
     dtype, autoencoder_dtype = (getattr(torch, names[choice.precision]) for names in (DTYPE_NAMES, AUTOENCODER_NAMES))
     counted = choice.engine == "torch"
-    return row | {"parts": parts_of(upscaler, dtype, autoencoder_dtype, row[f"gmac_{COUNTED_PX}_of"], counted=counted)}
+    return row | {
+        "parts": list_parts(upscaler, dtype, autoencoder_dtype, row[f"gmac_{COUNTED_PX}_of"], counted=counted)
+    }

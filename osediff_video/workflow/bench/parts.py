@@ -7,18 +7,17 @@ from typing import Any
 
 import torch
 
-from image_core.backends.bicubic import upsample
-from image_core.device.estimate import gmac_per_second
+from image_core.device.runtime_estimate import gmac_per_second
 from image_core.device.workers import WorkerLayout
-from image_core.images import resize_bicubic, to_tensor
+from image_core.images import LATENT_PX, pad_to_multiple, resize_bicubic, to_tensor
+from image_core.upscalers.arrays import upsample
 from image_core.upscalers.interface import Batch, Request, Upscaler
-from image_core.upscalers.one_step import OneStepUpscaler
-from image_core.upscalers.tensors import on_device
+from image_core.upscalers.restored import find_one_step, get_first_stage
 from osediff_video.workflow.bench.clip import HEIGHT, SCALE, WIDTH, picture
-from osediff_video.workflow.bench.size import COUNTED_PX
+from osediff_video.workflow.bench.complexity import COUNTED_PX
 
 
-def parts_of(
+def list_parts(
     upscaler: Upscaler,
     dtype: torch.dtype,
     autoencoder_dtype: torch.dtype,
@@ -33,17 +32,18 @@ def parts_of(
     """
     images = [picture(0)]
     large = [resize_bicubic(images[0], HEIGHT * SCALE, WIDTH * SCALE)]
-    upscaler = OneStepUpscaler.of(upscaler, "timing its parts")
-    generator, size = upscaler.generator, (HEIGHT * SCALE, WIDTH * SCALE)
+    model, compact = find_one_step(upscaler, "timing its parts"), get_first_stage(upscaler)
+    generator, size = model.generator, (HEIGHT * SCALE, WIDTH * SCALE)
     with upscaler.workers.running(WorkerLayout(1, 1)), torch.inference_mode():
-        image, workload = upscaler.padded(to_tensor(large)), upscaler.scheduler.workload_for(*size)
+        image = pad_to_multiple(to_tensor(large), LATENT_PX).to(model.device)
+        workload = upscaler.scheduler.workload_for(*size)
         latent = generator.encode(image)
         clean = generator.as_clean(latent)
         work: dict[str, Callable[[], Any]] = {
-            "double": lambda: upscaler.start_of(images, image),
-            "enlarge": lambda: upsample(on_device(images, upscaler.device), size),
+            "double": lambda: compact and compact(images),
+            "enlarge": lambda: upsample(images[0], size),
             "encode": lambda: generator.encode(image),
-            "denoise": lambda: generator.denoise(latent, upscaler.embedding),
+            "denoise": lambda: generator.denoise(latent, model.embedding),
             "decode": lambda: generator.decode(clean, image),
             "whole": lambda: upscaler.forward(Batch([Request(images[0])], size, workload)),
         }

@@ -6,14 +6,14 @@ from typing import Any
 
 import numpy as np
 
-from image_core.backends.kernel.choice import find_kernel
-from image_core.backends.tuned import Tuned, machine, write_tuned
-from image_core.backends.vulkan.gpus import find_gpu
 from image_core.device.processor import cores
 from image_core.device.workers import WorkerLayout
+from image_core.engines.tuned import Tuned, machine, write_tuned
 from image_core.images import ImageArray
+from image_core.kernel.choice import find_kernel
 from image_core.options import Engine, UpscaleOptions
 from image_core.upscalers.interface import Upscaler
+from image_core.vulkan.gpus import find_gpu
 from osediff_video.api import load_upscaler
 from osediff_video.workflow.bench.clip import picture
 
@@ -38,7 +38,7 @@ def tune(model: str = "lite", report: Callable[[str], None] = lambda _: None, fa
             report(f"{engine}: its images are {off} code values from those of torch in float32, so it is not chosen")
             continue
         for workers in range(1, cores() + 1):
-            rates[engine, workers] = rate_of(upscaler, workers)
+            rates[engine, workers] = measure_fps(upscaler, workers)
             report(f"{engine}, {workers} at once: {rates[engine, workers]:.2f} fps")
     engine, workers = max(rates, key=lambda key: rates[key])
     file = write_tuned(Tuned(engine, workers), fast)
@@ -65,7 +65,7 @@ def engines() -> list[Engine]:
     return ["torch", *(name for name, there in found if there)]
 
 
-def rate_of(upscaler: Upscaler, workers: int, each: int = 3) -> float:
+def measure_fps(upscaler: Upscaler, workers: int, each: int = 3) -> float:
     """Return the frames a second of so many workers, after one frame for each that prepares them."""
     with upscaler.workers.running(WorkerLayout(workers, 1)):
         upscaler([picture(number) for number in range(workers)])

@@ -10,6 +10,7 @@ from av.video.frame import VideoFrame
 from numpy.random import Generator
 from numpy.typing import NDArray
 
+from osediff_video.media.writing.encoder_priority import keeping_priority
 from train.data.encoders import DECODERS, decode, encoder_options
 from train.data.shots.footage import resized
 
@@ -35,7 +36,7 @@ CRF_RANGES = {"libx264": (14, 36), "libx265": (16, 36), "libvpx-vp9": (18, 52)}
 FILTERS = {"BICUBIC": 0.66, "LANCZOS": 0.16, "AREA": 0.12, "BILINEAR": 0.06}
 
 
-def subsampled(frames: NDArray[np.uint8]) -> Yuv420:
+def subsample_chroma(frames: NDArray[np.uint8]) -> Yuv420:
     """Convert (T, H, W, 3) YUV to 4:2:0. Averaging would leave chroma softer than that of real videos."""
     count, height, width = frames.shape[:3]
     halves = np.stack([resized(frame, height // 2, width // 2) for frame in frames])
@@ -43,20 +44,20 @@ def subsampled(frames: NDArray[np.uint8]) -> Yuv420:
     return np.concatenate([frames[..., 0], chroma], axis=1)
 
 
-def degraded(high: Yuv420, rng: Generator) -> Yuv420:
+def degrade_shot(high: Yuv420, rng: Generator) -> Yuv420:
     """Return a shot at half its size: clean, encoded once, or encoded twice."""
-    return encoded(scaled(high, pick(FILTERS, rng)), rng)
+    return encode_shot(scale_shot(high, pick(FILTERS, rng)), rng)
 
 
-def encoded(low: Yuv420, rng: Generator) -> Yuv420:
+def encode_shot(low: Yuv420, rng: Generator) -> Yuv420:
     for _ in range(rng.choice(3, p=[0.09, 0.82, 0.09])):
         codec = pick(CODECS, rng)
         with ThreadPoolExecutor(1) as thread:  # SVT-AV1 gives the thread that opens it real-time priority, if it may
-            low = thread.submit(transcoded, low, codec, draw_options(codec, rng)).result()
+            low = thread.submit(transcode_shot, low, codec, draw_options(codec, rng)).result()
     return low
 
 
-def scaled(high: Yuv420, interpolation: str, factor: float = 2) -> Yuv420:
+def scale_shot(high: Yuv420, interpolation: str, factor: float = 2) -> Yuv420:
     size = {"width": round(high.shape[2] / factor), "height": round(high.shape[1] * 2 // 3 / factor)}
     frames = (VideoFrame.from_ndarray(frame, "yuv420p") for frame in high)
     return np.stack([frame.to_ndarray(**size, interpolation=interpolation) for frame in frames])
@@ -91,7 +92,7 @@ def draw_generation(rng: Generator, harm: float, is_old: bool) -> tuple[str, dic
     return codec, encoder_options(codec, round(np.interp(harm, (0, 1), CRF_RANGES[codec])), preset)
 
 
-def transcoded(shot: Yuv420, codec: str, options: dict[str, str]) -> Yuv420:
+def transcode_shot(shot: Yuv420, codec: str, options: dict[str, str]) -> Yuv420:
     """Encode and decode a shot."""
     os.environ.setdefault("SVT_LOG", "0")  # it writes to the terminal past FFmpeg's log
     encoder = VideoCodecContext.create(codec, "w")
@@ -100,10 +101,11 @@ def transcoded(shot: Yuv420, codec: str, options: dict[str, str]) -> Yuv420:
     encoder.time_base, encoder.framerate, encoder.thread_count = Fraction(1, 25), Fraction(25), 1
     encoder.options = options
     packets = []
-    for number, planes in enumerate(shot):
-        frame = VideoFrame.from_ndarray(planes, "yuv420p")
-        frame.pts, frame.time_base = number, encoder.time_base
-        packets += encoder.encode(frame)
+    with keeping_priority():
+        for number, planes in enumerate(shot):
+            frame = VideoFrame.from_ndarray(planes, "yuv420p")
+            frame.pts, frame.time_base = number, encoder.time_base
+            packets += encoder.encode(frame)
     frames = decode("libdav1d" if codec == AV1 else DECODERS.get(codec, codec), packets + encoder.encode(None))
     assert len(frames) == len(shot)
     return np.stack([frame.to_ndarray() for frame in frames])

@@ -9,7 +9,7 @@ from numpy.random import Generator
 from numpy.typing import NDArray
 
 from image_core.controls import Controls
-from train.data.shots.compression import Yuv420, draw_generation, transcoded
+from train.data.shots.compression import Yuv420, draw_generation, transcode_shot
 from train.data.shots.footage import Frames
 
 Floats = NDArray[np.float32]
@@ -72,7 +72,7 @@ class Signal:
         padding = np.array([(top, -(height + top) % 4), (left, -(width + left) % 4)])
         luma = np.pad(self.luma, [(0, 0), *padding], "reflect")
         chroma = np.pad(self.chroma, [(0, 0), (0, 0), *padding // 2], "reflect")
-        decoded, rows = transcoded(packed(luma, chroma), codec, options).astype(np.float32), luma.shape[1]
+        decoded, rows = transcode_shot(packed(luma, chroma), codec, options).astype(np.float32), luma.shape[1]
         self.luma = decoded[:, top : top + height, left : left + width]
         chroma = decoded[:, rows:].reshape(count, 2, rows // 2, -1)
         self.chroma = chroma[..., top // 2 : (top + height) // 2, left // 2 : (left + width) // 2]

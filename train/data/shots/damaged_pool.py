@@ -9,12 +9,12 @@ from numpy.typing import NDArray
 
 from image_core.controls import Controls
 from train.data.shots import scenes
-from train.data.shots.compression import Yuv420, subsampled
+from train.data.shots.compression import Yuv420, subsample_chroma
 from train.data.shots.damage import DIRECT_SHARE, damaged, draw_grain, each, noise, resizer
 from train.data.shots.faces import read_faces, tiled_faces
 from train.data.shots.footage import Frames, cut_shot, reduced, resized
 from train.data.shots.graphics import SIDE, collage
-from train.data.shots.pool import LAYOUT, Shot, ShotPool, flows_of
+from train.data.shots.pool import LAYOUT, Shot, ShotPool, estimate_flows
 from train.data.shots.scenes import FRAMES, HEIGHT, WIDTH
 from train.settings.data import DataConfig
 
@@ -47,7 +47,7 @@ class DamagedPool(ShotPool):
 
     def make(self, rng: Generator) -> Shot:
         frames, low, controls, is_measurable = self.recorded(self.sharp_scene(rng), 2, rng)
-        return Shot(subsampled(frames), low, flows_of(low), np.array(controls, np.float32), is_measurable)
+        return Shot(subsample_chroma(frames), low, estimate_flows(low), np.array(controls, np.float32), is_measurable)
 
     def recorded(
         self, frames: Frames, factor: float, rng: Generator, direct_share: float = DIRECT_SHARE

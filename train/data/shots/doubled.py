@@ -1,5 +1,6 @@
-"""Make the shots that a cascade learns from: reduced by 2 to 4, encoded, then fused and doubled as in a job."""
+"""Make the shots that a cascade learns from: reduced by 2 to 4, encoded, then doubled."""
 
+from itertools import pairwise
 from typing import NamedTuple, cast
 
 import cv2
@@ -7,35 +8,30 @@ import numpy as np
 from numpy.random import Generator
 from numpy.typing import NDArray
 
-from image_core.backends.bicubic import resize_plane
-from image_core.backends.kernel.conversion import quantize_with_kernel, to_tensor_with_kernel
 from image_core.bundle import Bundle
-from image_core.compact.on_torch import luma_doubler
-from image_core.compact.rgb import with_doubled_detail
 from image_core.compact.upscaler import CompactUpscaler
 from image_core.errors import RecipeError
-from image_core.images import ImageArray
-from image_core.kinds import COMPACT, Fusion
+from image_core.images import ImageArray, resize_bicubic
+from image_core.kinds import COMPACT
 from image_core.models.catalogue import find_model
 from image_core.models.identity import weights_digest
 from image_core.storage.files import replacing
 from image_core.upscalers.by_name import load_upscaler
-from osediff_video.temporal import fusion
-from osediff_video.temporal.neighbours import fused_shot
+from osediff_video.flow.matching import match_images
 from train.data.shots import scenes
-from train.data.shots.compression import FILTERS, Yuv420, encoded, pick, scaled, subsampled
+from train.data.shots.compression import FILTERS, Yuv420, encode_shot, pick, scale_shot, subsample_chroma
 from train.data.shots.footage import Frames, blurred
 from train.data.shots.pool import ShotPool
 from train.data.shots.scenes import HEIGHT, WIDTH
 from train.settings.data import DataConfig
 
 KEPT_FRAMES = 8
-"""The last ones of a shot: before them the fusion has little to remember."""
+"""The last ones of a shot: before them the recurrence has little to remember."""
 
 FACTORS = {4.0: 0.76, 3.2: 0.1, 8 / 3: 0.06, 2.0: 0.08}
 
-FUSION = Fusion("crisp", "low-band")
-"""Every cascade is trained to start from this head."""
+VERSION = 6
+"""Counts up when shots change, so that cached ones are not used."""
 
 TEXT_EVERY = 10
 """Every tenth shot is a page of text."""
@@ -57,7 +53,7 @@ class DoubledPool:
 
     def __init__(self, data: DataConfig, held_out: bool = False) -> None:
         self.scenes, self.bundle = ShotPool(data, held_out), find_doubler(data)
-        networks = f"{weights_digest(self.bundle)}-{fusion.VERSION}"
+        networks = f"{weights_digest(self.bundle)}-{VERSION}"
         self.folder = self.scenes.folder.with_name(f"{self.scenes.folder.name}-{networks}")
         self.loaded: CompactUpscaler | None = None
 
@@ -66,7 +62,9 @@ class DoubledPool:
 
     @property
     def model(self) -> CompactUpscaler:
-        self.loaded = self.loaded or cast(CompactUpscaler, load_upscaler(str(self.bundle.path), device="cpu"))
+        if self.loaded is None:
+            self.loaded = cast(CompactUpscaler, load_upscaler(str(self.bundle.path), device="cpu"))
+            self.loaded.estimator = None  # the network for clean sources alone
         return self.loaded
 
     def __getitem__(self, number: int) -> DoubledShot:
@@ -84,23 +82,22 @@ class DoubledPool:
         scene = self.scenes.text_scene(rng) if text else self.scenes.scene(rng)
         high = scenes.with_events(scene, self.scenes.fonts, rng)
         factor = float(rng.choice(list(FACTORS), p=list(FACTORS.values())))
-        low = scaled(subsampled(softened(high, factor, rng)), pick(FILTERS, rng), factor)
-        images = scenes.to_rgb(with_full_chroma(encoded(with_noise(low, rng), rng)))
-        return self.shot_of(images, scenes.to_rgb(high[-KEPT_FRAMES:]))
+        low = scale_shot(subsample_chroma(soften_shot(high, factor, rng)), pick(FILTERS, rng), factor)
+        images = scenes.to_rgb(with_full_chroma(encode_shot(with_noise(low, rng), rng)))
+        starts = [self.make_start(image, (HEIGHT, WIDTH)) for image in images[-KEPT_FRAMES:]]
+        motion = match_shot(images[-KEPT_FRAMES - 1 :], WIDTH / images.shape[2])
+        return DoubledShot(scenes.to_rgb(high[-KEPT_FRAMES:]), np.stack(starts), motion)
 
-    def shot_of(self, images: NDArray[np.uint8], high: NDArray[np.uint8]) -> DoubledShot:
-        """Compute the starts and the optical flow of degraded frames as a job does."""
-        steps, factor = fused_shot(images, HEIGHT, WIDTH, FUSION)[-KEPT_FRAMES:], WIDTH / images.shape[2]
-        motion = np.zeros((KEPT_FRAMES, *images.shape[1:]), np.float16)
-        for field, step in zip(motion, steps, strict=True):
-            if step.motion is not None:
-                field[:] = np.dstack([factor * step.motion.flow.clip(-WIDTH, WIDTH), step.motion.confidence])
-        return DoubledShot(high, np.stack([self.start_of(step.frame.image, step.source) for step in steps]), motion)
+    def make_start(self, image: ImageArray, size: tuple[int, int]) -> ImageArray:
+        """Return what the generator starts from in a single image."""
+        return resize_bicubic(self.model([image])[0], *size)
 
-    def start_of(self, image: ImageArray, upsampled: ImageArray) -> ImageArray:
-        low, plain = (to_tensor_with_kernel([one]) for one in (image, upsampled))
-        start = with_doubled_detail(luma_doubler(self.model.doubler), low, plain, resize_plane)
-        return quantize_with_kernel(start, 255)[0].numpy()
+
+def match_shot(images: NDArray[np.uint8], factor: float) -> NDArray[np.float16]:
+    """Return `DoubledShot.motion` for each frame but the first."""
+    matches = (match_images(current, previous) for previous, current in pairwise(images))
+    fields = [np.dstack([factor * one.flow.clip(-WIDTH, WIDTH), one.confidence]) for one in matches]
+    return np.stack(fields).astype(np.float16)
 
 
 def is_text(number: int) -> bool:
@@ -115,7 +112,7 @@ def find_doubler(data: DataConfig) -> Bundle:
     return bundle
 
 
-def softened(frames: Frames, factor: float, rng: Generator) -> Frames:
+def soften_shot(frames: Frames, factor: float, rng: Generator) -> Frames:
     """Blur some shots: much video is less sharp than its size allows."""
     if rng.random() > 0.35:
         return frames

@@ -13,8 +13,8 @@ from torch.nn import functional as F
 from torch.utils.data import Dataset
 
 from image_core.autoencoder import LATENT_PX
-from image_core.backends.bicubic import resize_with_kernel
 from image_core.errors import RecipeError
+from image_core.images import resize_bicubic
 from train.data.contours import contour_page
 from train.data.damage import KINDS, MATERIALS, damage, jpeg
 from train.data.samples import Sample, draw_kind
@@ -22,7 +22,7 @@ from train.data.shots.doubled import KEPT_FRAMES, DoubledPool, DoubledShot, is_t
 from train.data.shots.faces import read_faces, tiled_faces
 from train.data.shots.restored import RestoredPool
 from train.data.shots.scenes import HEIGHT, WIDTH
-from train.data.shots.softness import defocused, reachable
+from train.data.shots.softness import defocus_pair, reachable
 from train.settings.data import DataConfig
 
 TEXT = "text"
@@ -77,11 +77,11 @@ class DoubledSamples(Dataset[Sample[str]]):
         rng, data = np.random.default_rng((self.seed, number)), self.data
         caption, arrays = self.repeated_still(number) or self.drawn_sequence(rng)
         if data.shots.damaged:
-            arrays = softened(arrays, caption, rng)
+            arrays = soften_sample(arrays, caption, rng)
         start, motion, high = (torch.tensor(array).permute(0, 3, 1, 2) for array in arrays)
-        start, motion, high = augmented(start, motion, high, rng, keeps_colors=caption == FACES)
+        start, motion, high = augment_sample(start, motion, high, rng, keeps_colors=caption == FACES)
         low = torch.cat([start / 127.5 - 1, motion], 1)
-        return Sample(padded(low, data.frames), padded(high[-2:] / 127.5 - 1, 2), caption)
+        return Sample(pad_planes(low, data.frames), pad_planes(high[-2:] / 127.5 - 1, 2), caption)
 
     def repeated_still(self, number: int) -> Captioned | None:
         """Return the single image of a sample, or None if the sample is a sequence."""
@@ -99,7 +99,7 @@ class DoubledSamples(Dataset[Sample[str]]):
         if kind == "video" and rng.random() > SINGLE_FRAME_SHARE:
             return None
         index = int(rng.integers(self.shots))
-        return TEXT if is_text(index) else kind, self.still(still_of(self.pool[index], side, kind, rng), kind, rng)
+        return TEXT if is_text(index) else kind, self.still(make_still(self.pool[index], side, kind, rng), kind, rng)
 
     def drawn_sequence(self, rng: Generator) -> Captioned:
         index = int(rng.integers(self.shots))
@@ -110,25 +110,25 @@ class DoubledSamples(Dataset[Sample[str]]):
         low = damage(high, kind, scale, rng)
         if kind == "clean" and rng.random() < 0.5:  # as images on the web
             low = jpeg(low, (60, 97), rng)
-        start = self.pool.start_of(low, resize_with_kernel(low, *high.shape[:2]))
+        start = self.pool.make_start(low, (len(high), high.shape[1]))
         inner = np.s_[None, MARGIN_PX:-MARGIN_PX, MARGIN_PX:-MARGIN_PX]
         return start[inner], np.zeros(high.shape, np.float32)[inner], high[inner]
 
 
-def softened(arrays: Arrays, caption: str, rng: Generator) -> Arrays:
+def soften_sample(arrays: Arrays, caption: str, rng: Generator) -> Arrays:
     """Limit the sharpness of the ground truth, except that of text and drawings, and defocus some samples."""
     start, motion, high = arrays
     if caption not in (TEXT, LINES):
         high = reachable(start, high)
     if rng.random() < DEFOCUSED_SHARE:
-        start, high = defocused(start, high, float(np.exp(rng.uniform(*np.log(DEFOCUS_PX)))))
+        start, high = defocus_pair(start, high, float(np.exp(rng.uniform(*np.log(DEFOCUS_PX)))))
     return start, motion, high
 
 
-def still_of(shot: DoubledShot, side: int, kind: str, rng: Generator) -> NDArray[np.uint8]:
+def make_still(shot: DoubledShot, side: int, kind: str, rng: Generator) -> NDArray[np.uint8]:
     frame, zoom = shot.high[rng.integers(KEPT_FRAMES)], rng.uniform(1, MAX_ZOOM) if kind in PHOTOGRAPHED else 1
     part = np.array(frame[draw_crop(frame, round(side / zoom), 1, rng)])
-    return np.asarray(resize_with_kernel(part, side, side), np.uint8)
+    return np.asarray(resize_bicubic(part, side, side), np.uint8)
 
 
 def sequence(shot: DoubledShot, data: DataConfig, rng: Generator) -> Arrays:
@@ -151,7 +151,7 @@ def draw_crop(image: NDArray[np.uint8], side: int, grid: int, rng: Generator) ->
     return max(crops, key=lambda crop: np.diff(image[crop][::2, ::2, 1].astype(np.int16)).std())
 
 
-def augmented(
+def augment_sample(
     start: Tensor, motion: Tensor, high: Tensor, rng: Generator, keeps_colors: bool
 ) -> tuple[Tensor, Tensor, Tensor]:
     """Mirror, transpose and swap red with blue, each by chance."""
@@ -166,7 +166,7 @@ def augmented(
     return start, motion, high
 
 
-def padded(frames: Tensor, count: int) -> Tensor:
+def pad_planes(frames: Tensor, count: int) -> Tensor:
     return F.pad(frames, (0, 0, 0, 0, 0, 0, count - len(frames), 0))
 
 

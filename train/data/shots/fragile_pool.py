@@ -9,11 +9,11 @@ from numpy.random import Generator
 
 from image_core.controls import Controls
 from train.data.shots import fragile
-from train.data.shots.compression import Yuv420, draw_generation, pick, subsampled, transcoded
+from train.data.shots.compression import Yuv420, draw_generation, pick, subsample_chroma, transcode_shot
 from train.data.shots.damage import Signal, add_noise, damaged, draw_scaler, packed
 from train.data.shots.damaged_pool import DamagedPool
 from train.data.shots.footage import Frames, resized
-from train.data.shots.pool import Shot, ShotPool, flows_of
+from train.data.shots.pool import Shot, ShotPool, estimate_flows
 from train.data.shots.scenes import FRAMES, HEIGHT, WIDTH
 from train.settings.data import DataConfig
 
@@ -63,7 +63,9 @@ class FragilePool(ShotPool):
             low = deinterlaced(low, rng)
         margin = np.ones((32, 32) if kind == "pixel art" else (4, 4), np.uint8)  # artifacts spread far from dither
         grown = np.stack([cv2.dilate(one, margin)[1::2, 1::2] for one in mask.astype(np.uint8)])
-        return Shot(subsampled(frames), low, flows_of(low), np.array(controls, np.float32), True, grown[:, None] > 0)
+        return Shot(
+            subsample_chroma(frames), low, estimate_flows(low), np.array(controls, np.float32), True, grown[:, None] > 0
+        )
 
 
 def lightly_damaged(frames: Frames, scaler: str, noisy_share: float, rng: Generator) -> tuple[Yuv420, Controls]:
@@ -89,7 +91,9 @@ def deinterlaced(low: Yuv420, rng: Generator) -> Yuv420:
     woven[:, HEIGHT // 2 :, WIDTH // 4 :] = low[1::2, HEIGHT // 2 :, WIDTH // 4 :]  # two chroma lines share a row
     source = graph.add_buffer(None, WIDTH // 2, HEIGHT // 2, av.VideoFormat("yuv420p"), None, Fraction(1, 25))
     graph.link_nodes(source, graph.add("bwdif", "send_field:tff:all"), graph.add("buffersink")).configure()
-    for number, planes in enumerate(transcoded(woven, *draw_generation(rng, rng.uniform(0, 0.4), rng.random() < 0.5))):
+    for number, planes in enumerate(
+        transcode_shot(woven, *draw_generation(rng, rng.uniform(0, 0.4), rng.random() < 0.5))
+    ):
         frame = av.VideoFrame.from_ndarray(planes, "yuv420p")
         frame.pts = number
         graph.vpush(frame)

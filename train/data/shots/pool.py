@@ -13,10 +13,10 @@ from numpy.typing import NDArray
 
 from image_core.errors import RecipeError
 from image_core.storage.files import replacing
-from osediff_video.temporal.coarse_flow import coarse_flow, flow_image
+from osediff_video.flow.estimate import estimate_flow, halve_luma
 from train.data.files import Sources, find_sources, list_files, read_training_image
 from train.data.shots import scenes
-from train.data.shots.compression import Yuv420, degraded, subsampled
+from train.data.shots.compression import Yuv420, degrade_shot, subsample_chroma
 from train.data.shots.footage import Frames, cut_shot, draw_weights, reduced, resized
 from train.data.shots.graphics import graphic, screen, square
 from train.data.shots.scenes import FRAMES, HEIGHT, WIDTH
@@ -79,9 +79,9 @@ class ShotPool:
         return self[int(rng.integers(self.data.shots.count))]
 
     def make(self, rng: Generator) -> Shot:
-        high = subsampled(scenes.with_events(self.scene(rng), self.fonts, rng))
-        low = degraded(high, rng)
-        return Shot(high, low, flows_of(low))
+        high = subsample_chroma(scenes.with_events(self.scene(rng), self.fonts, rng))
+        low = degrade_shot(high, rng)
+        return Shot(high, low, estimate_flows(low))
 
     def scene(self, rng: Generator) -> Frames:
         """Return a piece of a video, or an animated photograph or drawing."""
@@ -110,9 +110,9 @@ class ShotPool:
         return scenes.filmed(resized(image, *(round(side * scale) for side in photo.shape[:2])), rng)
 
 
-def flows_of(low: Yuv420) -> NDArray[np.float16]:
-    images = [flow_image(frame[: len(frame) * 2 // 3]) for frame in low]
-    flows = [coarse_flow(current, previous) for previous, current in pairwise(images)]
+def estimate_flows(low: Yuv420) -> NDArray[np.float16]:
+    images = [halve_luma(frame[: len(frame) * 2 // 3]) for frame in low]
+    flows = [estimate_flow(current, previous) for previous, current in pairwise(images)]
     return np.stack([np.zeros_like(flows[0]), *flows]).astype(np.float16)
 
 

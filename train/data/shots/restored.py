@@ -1,34 +1,31 @@
 """Make the shots of a cascade on the restoration network: reduced by 4, damaged, then restored to twice their size."""
 
 from collections.abc import Iterator
-from itertools import pairwise
 from typing import cast
 
 import numpy as np
 from numpy.random import Generator
 from numpy.typing import NDArray
 
-from image_core.backends.bicubic import resize_with_kernel
 from image_core.compact.doubler import Doubled, FrameInput, Neighbour
 from image_core.compact.upscaler import CompactUpscaler
 from image_core.controls import Controls
 from image_core.errors import RecipeError
-from image_core.images import ImageArray
+from image_core.images import resize_bicubic
 from image_core.models.identity import weights_digest
 from image_core.options import UpscaleOptions
 from image_core.upscalers.by_name import load_upscaler
-from osediff_video.temporal.flow import dis_flow, motion
 from train.data.shots import scenes
 from train.data.shots.compression import Yuv420
 from train.data.shots.damage import packed
 from train.data.shots.damaged_pool import DamagedPool
-from train.data.shots.doubled import KEPT_FRAMES, DoubledPool, DoubledShot, find_doubler, with_full_chroma
-from train.data.shots.pool import flows_of
+from train.data.shots.doubled import KEPT_FRAMES, DoubledPool, DoubledShot, find_doubler, match_shot, with_full_chroma
+from train.data.shots.pool import estimate_flows
 from train.data.shots.samples import keeps_grain, misjudged, planes
 from train.data.shots.scenes import HEIGHT, WIDTH
 from train.settings.data import DataConfig
 
-VERSION = 2
+VERSION = 3
 """Counts up when shots change, so that cached ones are not used."""
 
 FACTORS = {4.0: 0.85, 3.2: 0.15}
@@ -66,20 +63,16 @@ class RestoredPool(DoubledPool):
         model = self.model.with_options(UpscaleOptions(2, denoise=0 if is_kept else "auto"))
         # as an image, without auto's extra sharpening, which the generator would learn to undo
         model = model.for_damage(Controls(*misjudged(np.array(controls), rng).tolist()), is_image=True)
-        doubled = [packed(luma[None], chroma[None]) for luma, chroma in restored(cast(CompactUpscaler, model), low)]
-        starts = [resize_with_kernel(image, HEIGHT, WIDTH) for image in to_rgb(np.concatenate(doubled[-KEPT_FRAMES:]))]
-        found = (motion(*pair, dis_flow) for pair in pairwise(to_rgb(low[-KEPT_FRAMES - 1 :])))
-        fields = [np.dstack([factor * one.flow.clip(-WIDTH, WIDTH), one.confidence]) for one in found]
-        return DoubledShot(scenes.to_rgb(high[-KEPT_FRAMES:]), np.stack(starts), np.stack(fields).astype(np.float16))
-
-    def start_of(self, image: ImageArray, upsampled: ImageArray) -> ImageArray:
-        return resize_with_kernel(self.model([image])[0], *upsampled.shape[:2])
+        doubled = [packed(luma[None], chroma[None]) for luma, chroma in restore_shot(cast(CompactUpscaler, model), low)]
+        starts = [resize_bicubic(image, HEIGHT, WIDTH) for image in to_rgb(np.concatenate(doubled[-KEPT_FRAMES:]))]
+        motion = match_shot(to_rgb(low[-KEPT_FRAMES - 1 :]), factor)
+        return DoubledShot(scenes.to_rgb(high[-KEPT_FRAMES:]), np.stack(starts), motion)
 
 
-def restored(model: CompactUpscaler, low: Yuv420) -> Iterator[Doubled]:
+def restore_shot(model: CompactUpscaler, low: Yuv420) -> Iterator[Doubled]:
     """Run the recurrence over a shot as a job does."""
     lumas, chromas = (plane.astype(np.float32) for plane in planes(low))
-    flows, previous = flows_of(low).astype(np.float32), None
+    flows, previous = estimate_flows(low).astype(np.float32), None
     for time in range(len(low)):
         has_next = time + 1 < len(low)
         following = Neighbour(lumas[time + 1, 0], -flows[time + 1], chromas[time + 1]) if has_next else None

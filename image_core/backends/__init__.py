@@ -1,1 +1,0 @@
-"""Compute networks by other means than eager PyTorch: C kernels, Vulkan, torch.compile."""

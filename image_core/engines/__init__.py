@@ -1,0 +1,1 @@
+"""Run networks: `interface.py` defines what an engine offers, and each runtime has a file that implements it."""

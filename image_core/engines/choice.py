@@ -1,0 +1,67 @@
+"""Choose the backend that runs a model when the device is the CPU."""
+
+from image_core.device.installation import complaint
+from image_core.engines.tuned import read_tuned
+from image_core.errors import ModelNotFoundError
+from image_core.kernel.choice import find_kernel
+from image_core.options import ENGINES, Engine, Precision
+from image_core.vulkan.gpus import find_gpu
+
+
+def preferred_engine(engine: Engine, device: str, covered: bool, fast: bool = False, allow_gpu: bool = True) -> Engine:
+    """Return what "auto" stands for whatever the precision is; "auto" where that decides.
+
+    It is what was measured to be fastest here (`bench --tune`), else a GPU that torch does not know. Graphics
+    in a CPU are slower than its cores more often than not, so only a measurement chooses them. allow_gpu: False
+    where the user says that the CPU is to compute.
+    """
+    if engine != "auto" or not covered or device != "cpu":
+        return engine
+    if (tuned := read_tuned(fast)) is not None and (allow_gpu or tuned.engine != "vulkan"):
+        return tuned.engine
+    gpu = find_gpu() if allow_gpu else None
+    return "vulkan" if gpu is not None and gpu.kind == "discrete GPU" else "auto"
+
+
+def choose_engine(
+    engine: Engine,
+    preferred: Engine,
+    device: str,
+    precision: Precision,
+    covered: bool,
+    in_parts: bool = False,
+) -> Engine:
+    """Choose what multiplies; "auto" is `preferred`, which `preferred_engine` said of it, else the kernel.
+
+    covered: it is a model of the embedded kind. in_parts: it is of any other kind, of which the kernel may compute
+    layer by layer. "auto" is torch where nothing else can be used. Raises ModelNotFoundError for an unusable engine.
+    """
+    if engine not in ENGINES:
+        raise ValueError(f"engine must be one of {', '.join(ENGINES)}, got {engine!r}")
+    wanted: Engine = "kernel" if preferred == "auto" else preferred
+    covered = covered or (in_parts and wanted == "kernel")
+    obstacle = engine_obstacle(wanted, device, precision, covered)
+    if obstacle and engine == "auto":  # such as a GPU that is gone since it was measured
+        wanted, obstacle = "kernel", engine_obstacle("kernel", device, precision, covered)
+    if obstacle and engine != "auto":
+        raise ModelNotFoundError(f"engine {engine!r} cannot be used here: {obstacle}")
+    return "torch" if obstacle else wanted
+
+
+def engine_obstacle(engine: Engine, device: str, precision: Precision, covered: bool) -> str | None:
+    """Return why an engine cannot be used, and what helps; None where it can."""
+    if engine == "torch":
+        return None
+    if engine == "onnxruntime":
+        return "it runs only ONNX files"
+    if not covered:
+        return "it runs only models with the architecture of the bundled ones"
+    if device != "cpu":
+        place = "on GPUs that torch does not support" if engine == "vulkan" else "on a CPU"
+        return f"it runs {place}, not on {device}; add --device cpu"
+    if engine in ("kernel", "vulkan") and precision != "fp32":
+        return "it computes in fp32; leave --precision at auto"
+    if engine == "vulkan":
+        missing = "no Vulkan driver finds a GPU; use --engine kernel"
+        return None if find_gpu() else complaint("vulkan") or missing
+    return None if find_kernel() else "no library was built for this CPU; use --engine torch"

@@ -1,0 +1,142 @@
+"""Define what every engine offers. Networks take and return NumPy arrays, wherever they compute. Imports no torch.
+
+An image is (H, W, 3) of float32 in [-1, 1].
+"""
+
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+from importlib import import_module
+from typing import TYPE_CHECKING, Any, NamedTuple, Protocol, cast
+
+from image_core.bundle import Bundle
+from image_core.compact.doubler import Doubler
+from image_core.compact.weights import CompactWeights
+from image_core.device.memory import Workload
+from image_core.images import Values
+from image_core.kernel.choice import NO_KERNEL
+from image_core.options import Engine as EngineName
+from image_core.options import UpscaleOptions
+
+if TYPE_CHECKING:
+    from torch import Tensor
+
+ENGINE_MODULES = {"kernel": "kernel", "torch": "torch", "vulkan": "ncnn", "onnxruntime": "onnxruntime"}
+"""The file in this folder for each value of `--engine`."""
+
+Progress = Callable[[float], None]
+Networks = Sequence[tuple[str, object]]
+"""Modules by name, in the order in which they fall back to float32 after an overflow."""
+
+
+@dataclass(frozen=True, eq=False)
+class LoadSpec:
+    """Hold the argument of each kind's `load`. device and the dtypes are torch's names, such as cuda:0 and float16.
+
+    gpu: the number of the GPU that onnxruntime may use. int16: the kernel may multiply in 16-bit integers.
+    """
+
+    bundle: Bundle
+    options: UpscaleOptions
+    device: str
+    dtype: str
+    autoencoder_dtype: str
+    engine: EngineName
+    report: Callable[[str], None]
+    gpu: int | None = None
+    int16: bool = False
+
+    def identity(self, digest: str) -> str:
+        """Return the identity of the model with these weights."""
+        return " ".join((self.bundle.config.name, digest, *dict.fromkeys((self.dtype, self.autoencoder_dtype))))
+
+
+class ImageNetwork(NamedTuple):
+    """Hold a network with a fixed scale.
+
+    run: upscales an image, in tiles of a size and an overlap in its own pixels. Raises NotFiniteError.
+    """
+
+    run: Callable[[Values, int, int, Progress], Values]
+    scale: int
+    bytes_per_pixel: int = 0
+    module: object = None
+
+
+@dataclass(frozen=True)
+class Step:
+    """Hold what a one-step generator gets for a batch.
+
+    starts: upsampled images, padded to whole latent positions. strengths: of the UNet, (H/8, W/8) each; None is 1.
+    embedding: (B or 1, L, D). negative: the same, for guidance. noise: standard normal, of the latent's shape, to
+    sample the encoder's posterior instead of taking its mode.
+    """
+
+    starts: Sequence[Values]
+    options: UpscaleOptions
+    workload: Workload
+    progress: Progress = lambda _: None
+    strengths: Sequence[Values] | None = None
+    embedding: "Tensor | None" = None
+    negative: "Tensor | None" = None
+    noise: "Tensor | None" = None
+
+
+class Previous(NamedTuple):
+    """Hold the previous frame of a video for the latent blend, at the size of the output.
+
+    image: its result, warped onto the present frame. flow: (H, W, 2). confidence: (H, W). strength: its weight at full
+    confidence. features: what the engine kept of it, on its device.
+    """
+
+    image: Values
+    flow: Values
+    confidence: Values
+    strength: float
+    features: Any = None
+
+
+class StepNetwork(Protocol):
+    """Run a one-step generator. sees_image: its decoder reads the start too, and so restores without the UNet."""
+
+    sees_image: bool
+    networks: Networks
+
+    def generate(self, step: Step) -> Sequence[Values]:
+        """Encode, denoise and decode. Raises NotFiniteError."""
+
+    def predict_latents(self, step: Step) -> Sequence[Any] | None:
+        """Compute each image up to the latent blend, and leave it on the device; None if the workload has no blend."""
+
+    def decode_latent(self, latent: Any, step: Step, previous: Previous | None) -> tuple[Values, Any]:
+        """Blend one of those with the previous frame and decode it. Also returns the next `Previous.features`."""
+
+
+class Engine:
+    """Load the networks of one model for one runtime. What a runtime does not cover goes to torch.
+
+    threads: returns how many one call may use. The `load` methods raise CheckpointError, and set the other attributes.
+    version: of what computes in torch's place; it decides how results round. identity: what a runtime adds to the
+    model's. provider: onnxruntime's execution provider. most_bytes: the free memory of a GPU that torch does not know.
+    """
+
+    def __init__(self, spec: LoadSpec, threads: Callable[[], int]) -> None:
+        self.spec, self.threads = spec, threads
+        self.version, self.identity, self.provider, self.uses_torch = NO_KERNEL, "", "", False
+        self.most_bytes: int | None = None
+
+    def load_doubler(self, weights: CompactWeights) -> Doubler:
+        """Return a compact network, with the step around it."""
+        raise NotImplementedError
+
+    def load_generator(self) -> StepNetwork:
+        """Return the one-step generator of the bundle, which has been verified."""
+        raise NotImplementedError
+
+    def load_image_network(self, denoise: float) -> ImageNetwork:
+        """Return a community model. denoise: the share of its main weights, where it has a weakly denoising twin."""
+        raise NotImplementedError
+
+
+def open_engine(spec: LoadSpec, threads: Callable[[], int]) -> Engine:
+    """Return the engine that a spec names."""
+    return cast(Engine, import_module(f"{__package__}.{ENGINE_MODULES[spec.engine]}").ENGINE(spec, threads))

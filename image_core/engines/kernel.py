@@ -1,0 +1,182 @@
+"""Run networks on a CPU with the C kernel.
+
+The bundled architectures and Compact models run wholly on it, without torch. Other networks are built in torch, and the
+kernel replaces the layers that it covers.
+"""
+
+from collections.abc import Sequence
+from functools import cached_property, partial
+from itertools import pairwise, product
+
+import numpy as np
+
+from image_core.bundle import EMBEDDED, Bundle
+from image_core.color import average_blocks
+from image_core.community.catalogue import WEAK_DENOISE
+from image_core.community.compact_weights import find_main_file, read_compact
+from image_core.compact.doubler import Doubler
+from image_core.compact.on_kernel import KernelDoubler, is_covered
+from image_core.compact.weights import CompactWeights
+from image_core.device.installation import require_torch
+from image_core.device.processor import default_threads
+from image_core.engines.interface import Engine, ImageNetwork, Networks, Previous, Progress, Step, StepNetwork
+from image_core.images import LATENT_PX, Values, check_finite, pad_to_latent
+from image_core.kernel.binding import Binding
+from image_core.kernel.feedforward import Feedforward
+from image_core.kernel.generator import ArrayAutoencoder, ArrayUNet
+from image_core.kernel.usable import load_binding
+from image_core.kinds import ONNX
+from image_core.options import UpscaleOptions, diffusion_settings
+from image_core.storage.arrays import read_float_arrays
+
+
+class KernelEngine(Engine):
+    @cached_property
+    def binding(self) -> Binding | None:
+        binding = load_binding(Binding, self.spec.report)
+        return binding and binding.with_threads(self.threads)
+
+    def fall_back(self) -> Engine:
+        """Return the torch engine. Raises ModelNotFoundError in the small installation."""
+        require_torch(f"the model {self.spec.bundle.config.name} with these options", "leave it out")
+        from image_core.engines.torch import TorchEngine
+
+        self.uses_torch = True
+        return TorchEngine(self.spec, self.threads)
+
+    def load_doubler(self, weights: CompactWeights) -> Doubler:
+        if not (is_covered(weights.shape) and self.binding):
+            return self.fall_back().load_doubler(weights)
+        binding = self.binding.with_int16() if self.spec.int16 else self.binding
+        self.version = binding.version
+        return KernelDoubler(weights, binding)
+
+    def load_generator(self) -> StepNetwork:
+        bundle = self.spec.bundle
+        weights = read_lite_weights(bundle) if runs_without_torch(self.spec.options) else None
+        if weights and self.binding:
+            self.version = self.binding.version
+            return KernelGenerator(*weights, self.binding, bundle.config.alpha_bar)
+        return self.load_torch_generator()
+
+    def load_torch_generator(self) -> StepNetwork:
+        """Return the generator as torch modules, whose layers the kernel computes."""
+        engine = self.fall_back()
+        from image_core.engines.torch import read_generator, wrap_generator
+        from image_core.kernel.replace_layers import use_kernel_for_generator
+
+        generator = read_generator(engine)
+        self.version = use_kernel_for_generator(generator, self.spec.report) if self.binding else self.version
+        self.identity = engine.identity
+        return wrap_generator(generator, self.spec)
+
+    def load_image_network(self, denoise: float) -> ImageNetwork:
+        bundle, int16 = self.spec.bundle, self.spec.int16
+        compact = read_compact(find_main_file(bundle))
+        if compact and denoise != 1:
+            weak = read_compact(bundle.file(f"{WEAK_DENOISE}.safetensors"))
+            compact = compact.mix_with(weak, denoise) if weak else None
+        if compact and self.binding:
+            return self.wrap_feedforward(compact.build(self.binding, int16))
+        other = self.fall_back()
+        from image_core.community.kernel_conversion import convert_layers, convert_whole
+        from image_core.community.torch_network import TorchNetwork
+        from image_core.engines.onnxruntime import OnnxEngine
+        from image_core.engines.torch import read_community_network, wrap_community_network
+
+        onnx = OnnxEngine(self.spec, self.threads)
+        network = onnx.network if bundle.config.kind == ONNX else read_community_network(self.spec, denoise)
+        if self.binding and (whole := convert_whole(network, self.binding, int16)):
+            return self.wrap_feedforward(whole)
+        if not isinstance(network, TorchNetwork):
+            loaded = onnx.load_image_network(denoise)
+            self.provider, self.identity = onnx.provider, onnx.identity
+            return loaded
+        if self.binding and convert_layers(network):
+            self.version = self.binding.version
+            return wrap_community_network(network, self.spec)
+        self.spec.report(f"{bundle.config.name} is not supported by the kernel backend, so torch is used")
+        return other.load_image_network(denoise)
+
+    def wrap_feedforward(self, network: Feedforward) -> ImageNetwork:
+        self.version = network.binding.version
+        # up to four images of features, and a few of the output in float32
+        return ImageNetwork(partial(run_in_tiles, network), network.scale, 16 * network.width // network.scale**2 + 60)
+
+
+class KernelGenerator:
+    """Implement `StepNetwork` for the architecture of `lite`."""
+
+    sees_image = True
+    networks: Networks = ()
+
+    def __init__(
+        self, autoencoder: dict[str, Values], unet: dict[str, Values], binding: Binding, alpha_bar: float
+    ) -> None:
+        self.weights, self.binding, self.alpha_bar = autoencoder, binding, alpha_bar
+        self.autoencoder, self.unet = ArrayAutoencoder(autoencoder, binding), ArrayUNet(unet, binding)
+
+    @cached_property
+    def blending_autoencoder(self) -> ArrayAutoencoder:
+        """Return the autoencoder on all cores: the latent blend decodes one frame after another."""
+        return ArrayAutoencoder(self.weights, self.binding.with_threads(default_threads))
+
+    def generate(self, step: Step) -> Sequence[Values]:
+        pairs = enumerate(zip(self.predict_latents(step), step.starts, strict=True))
+        decode = partial(self.autoencoder.decode, tile_px=step.workload.tile_px, progress=step.progress)
+        return [check_finite(decode(latent, start), index) for index, (latent, start) in pairs]
+
+    def predict_latents(self, step: Step) -> Sequence[Values]:
+        latents = [self.autoencoder.encode(start) for start in step.starts]
+        for index, latent in enumerate(latents if step.options.runs_unet else ()):
+            noise = self.unet(latent) * np.float32((1 - self.alpha_bar) ** 0.5)
+            latent -= noise if step.strengths is None else noise * step.strengths[index][..., None]
+        return [latent / np.float32(self.alpha_bar**0.5) for latent in latents]
+
+    def decode_latent(self, latent: Values, step: Step, previous: Previous | None) -> tuple[Values, None]:
+        autoencoder = self.blending_autoencoder
+        if previous is not None:
+            carried = autoencoder.encode(pad_to_latent(previous.image)) / np.float32(self.alpha_bar**0.5)
+            weight = np.float32(previous.strength) * average_blocks(pad_to_latent(previous.confidence), LATENT_PX)
+            latent = latent + weight[..., None] * (carried - latent)
+        return check_finite(autoencoder.decode(latent, step.starts[0], step.workload.tile_px)), None
+
+
+def runs_without_torch(options: UpscaleOptions) -> bool:
+    """Return whether `KernelGenerator` has all that the options ask for."""
+    return diffusion_settings(options) in ([], ["--fast"])
+
+
+def read_lite_weights(bundle: Bundle) -> tuple[dict[str, Values], dict[str, Values]] | None:
+    """Read the autoencoder and the UNet of a bundle, if it has the architecture of `lite`."""
+    if bundle.kind.is_large or bundle.has_light_unet or any(name.startswith("lora.") for name in bundle.config.files):
+        return None
+    found = []
+    for name in ("autoencoder.safetensors", "unet.safetensors"):
+        own, known = (read_float_arrays(folder / name) or {} for folder in (bundle.path, EMBEDDED / "lite"))
+        if {key: array.shape for key, array in own.items()} != {key: array.shape for key, array in known.items()}:
+            return None
+        found.append(own)
+    return found[0], found[1]
+
+
+def run_in_tiles(network: Feedforward, image: Values, tile: int, margin: int, progress: Progress) -> Values:
+    """Apply the network to equal tiles, each with a margin that is cut off. Raises NotFiniteError."""
+    counts = [1 if side <= tile else -(-side // max(margin, tile - 2 * margin)) for side in image.shape[:2]]
+    if counts == [1, 1]:
+        result = network(image)
+        progress(1.0)
+        return check_finite(result)
+    scale = network.scale
+    result = np.empty((scale * len(image), scale * image.shape[1], 3), np.float32)
+    spans = [pairwise(np.arange(count + 1) * side // count) for side, count in zip(image.shape, counts, strict=False)]
+    for done, ((top, bottom), (left, right)) in enumerate(product(*spans), 1):
+        above, before = min(top, margin), min(left, margin)
+        made = network(image[top - above : bottom + margin, left - before : right + margin])
+        place = result[scale * top : scale * bottom, scale * left : scale * right]
+        place[...] = made[scale * above :, scale * before :][: len(place), : place.shape[1]]
+        progress(done / (counts[0] * counts[1]))
+    return check_finite(result)
+
+
+ENGINE = KernelEngine

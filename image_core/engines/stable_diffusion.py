@@ -1,0 +1,170 @@
+"""Run a model with the VAE of Stable Diffusion, whose tone depends on all that it sees at once.
+
+An image that is too large goes through the VAE in strips and through the UNet whole, which changes nothing but
+rounding. Where not even that fits, tiles go through the whole model one by one, and each gets the tones of its input.
+"""
+
+from collections.abc import Sequence
+from functools import partial
+from typing import Any, cast
+
+import numpy as np
+import torch
+from torch import Tensor
+from torch.nn import functional as F
+
+from image_core.autoencoder import clamped
+from image_core.color import extract_low_frequencies
+from image_core.device.memory import Workload
+from image_core.device.strip_planner import StripPlanner
+from image_core.device.strips import (
+    FeatureMap,
+    Strips,
+    at_once,
+    decoder_steps,
+    encoder_steps,
+    run_steps,
+    tiny_decoder_steps,
+)
+from image_core.device.strips import Step as Layer
+from image_core.device.transfer import download_images, upload, upload_images
+from image_core.engines.interface import Previous, Step
+from image_core.engines.torch_generator import DECODING, Span, TorchGenerator, report_share
+from image_core.generator import Generator, KLAutoencoder, dtype_of
+from image_core.images import LATENT_PX, Values, check_finite, pad_to_latent
+
+FEATURE_WEIGHT = 5 / 7
+"""Of the previous frame's features, relative to the temporal strength."""
+
+STRIP_ROWS, BICUBIC_ROWS = 64, 2
+
+STEPS_AFTER_BLEND = 3
+"""Of the decoder, all at full size: in the VAE two residual blocks and the last layers, a tenth of the work."""
+
+
+class StripAutoencoder(KLAutoencoder):
+    """Compute with the weights of another autoencoder, in strips."""
+
+    def __init__(self, like: KLAutoencoder, layout: Strips) -> None:
+        super().__init__(like.vae, like.latent_scale, like.tiny_decoder)
+        self.layout = layout
+
+    def posterior(self, image: Tensor) -> Any:
+        from diffusers.models.autoencoders.vae import DiagonalGaussianDistribution  # lite must not import diffusers
+
+        moments = self.compute(encoder_steps(self.vae.encoder), image)
+        return DiagonalGaussianDistribution(moments if self.vae.quant_conv is None else self.vae.quant_conv(moments))
+
+    def decode(self, latent: Tensor, image: Tensor) -> Tensor:  # noqa: ARG002
+        return clamped(self.compute(self.decoding, latent))
+
+    @property
+    def decoding(self) -> list[Layer]:
+        if self.tiny_decoder is not None:
+            return tiny_decoder_steps(self.tiny_decoder)
+        first = self.vae.post_quant_conv or torch.nn.Identity()
+        return [at_once(lambda latent: first(latent / self.latent_scale)), *decoder_steps(self.vae.decoder)]
+
+    def compute_features(self, steps: list[Layer], values: Tensor) -> FeatureMap:
+        strips = (strip.to(dtype_of(self)) for strip in values.split(self.layout.rows, 2))
+        return run_steps(steps, FeatureMap.of(strips, self.layout))
+
+    def compute(self, steps: list[Layer], values: Tensor) -> Tensor:
+        return self.compute_features(steps, values).whole().to(self.layout.device)
+
+
+class StableDiffusionGenerator(TorchGenerator):
+    """Run `sd21`. Its latent blend mixes the decoder's features at full size.
+
+    The layers that follow restore the contrast which averaging takes, so this costs less sharpness than a firmer pixel
+    blend. Coarser features, and the latent itself, are blurred by the warp.
+    """
+
+    planner: StripPlanner
+
+    def create_planner(self, bytes_per_pixel: int) -> StripPlanner:
+        """Return the planner that its model must use."""
+        self.planner = StripPlanner(self.device, bytes_per_pixel, dtype_of(self.generator.unet).itemsize)
+        return self.planner
+
+    def split_autoencoder(self, step: Step, image: Tensor, span: Span = None) -> StripAutoencoder:
+        """Return the autoencoder in strips for a padded image, (B, C, H, W)."""
+        layout = self.planner.strips(step.workload, (image.shape[2], image.shape[3]), partial(report_share, step, span))
+        return StripAutoencoder(cast(KLAutoencoder, self.generator.autoencoder), layout)
+
+    def select_generator(self, step: Step, image: Tensor, span: Span = None) -> Generator:
+        own = self.generator
+        if not step.workload.in_strips:
+            return own
+        return Generator(self.split_autoencoder(step, image, span), own.unet, own.alpha_bar, own.timestep)
+
+    @torch.inference_mode()
+    def generate(self, step: Step) -> Sequence[Values]:
+        if not is_tiled(step.workload):
+            return super().generate(step)
+
+        def run_tile(tile: Tensor, *planes: Tensor | None) -> Tensor:  # blended latents would mix unlike statistics
+            return self.decode_tile(self.denoise_tile(self.generator, step, tile, *planes), tile)
+
+        inputs = self.gather_inputs(upload_images(step.starts, self.device), step)
+        return download_images(self.run_tiled(run_tile, inputs, LATENT_PX, step, (0.0, 1.0)))
+
+    def decode(self, latent: Tensor, image: Tensor, step: Step) -> Tensor:
+        if not is_tiled(step.workload):
+            return super().decode(latent, image, step)
+        return self.run_tiled(self.decode_tile, [(latent, 1), (image, LATENT_PX)], LATENT_PX, step, DECODING)
+
+    def decode_tile(self, latent: Tensor, tile: Tensor) -> Tensor:
+        """Decode, and take the low frequencies from the input, on which all tiles agree."""
+        result = self.generator.decode(latent, tile).float()
+        lows = [extract_low_frequencies(plane) for plane in (tile - result).flatten(0, 1).cpu().numpy()]
+        return result + upload(lows, self.device).unflatten(0, result.shape[:2])
+
+    @torch.inference_mode()
+    def predict_latents(self, step: Step) -> Sequence[Tensor] | None:
+        if is_tiled(step.workload):
+            return None
+        image, found = upload_images(step.starts, self.device), []
+        autoencoder = self.split_autoencoder(step, image, DECODING)
+        for index, latent in enumerate(self.predict_clean(image, step).split(1)):
+            features = autoencoder.compute_features(autoencoder.decoding[:-STEPS_AFTER_BLEND], latent)
+            check_finite(torch.cat([mean for _, mean, _ in features.moments], 2).float().cpu().numpy(), index)
+            # several of these are held at once: by the queue, the blend and its warm-up
+            found.append(features.whole().cpu() if step.workload.in_strips else features.whole())
+        return found
+
+    @torch.inference_mode()
+    def decode_latent(self, latent: Tensor, step: Step, previous: Previous | None) -> tuple[Values, Tensor]:
+        if previous is not None and previous.features is not None:
+            latent = mix_features(latent, previous, self.device)
+        autoencoder = self.split_autoencoder(step, latent)
+        result = clamped(autoencoder.compute(autoencoder.decoding[-STEPS_AFTER_BLEND:], latent)).float()
+        return download_images(result)[0], latent
+
+
+def is_tiled(workload: Workload) -> bool:
+    """Return whether an image takes several tiles; None stands for one that a single tile holds."""
+    return workload.in_strips is False
+
+
+def mix_features(current: Tensor, previous: Previous, device: torch.device) -> Tensor:
+    """Mix the previous frame's warped features into `current`, (1, C, H, W). device: computes, a strip at a time."""
+    weight = previous.confidence * np.float32(FEATURE_WEIGHT * previous.strength)
+    fields, result = pad_to_latent(np.dstack([previous.flow, weight])), torch.empty_like(current)
+    for top in range(0, len(fields), STRIP_ROWS):
+        rows = slice(top, top + STRIP_ROWS)
+        warped = warp_strip(previous.features, fields[rows, :, :2], top, device)
+        mixture = torch.lerp(current[:, :, rows].to(device).float(), warped, upload([fields[rows, :, 2]], device))
+        result[:, :, rows] = mixture.to(result.dtype).to(result.device)
+    return result
+
+
+def warp_strip(features: Tensor, flow: Values, top: int, device: torch.device) -> Tensor:
+    """Warp the rows from `top` on, bicubically. Only the rows that the flow reaches go to the device."""
+    height, width = features.shape[2:]
+    x = np.arange(width, dtype=np.float32) + flow[..., 0]
+    y = np.arange(top, top + len(flow), dtype=np.float32)[:, None] + flow[..., 1]
+    first, last = np.clip([y.min() - BICUBIC_ROWS, y.max() + BICUBIC_ROWS], 0, height - 1).astype(int).tolist()
+    source = features[:, :, first : last + 1].to(device).float()
+    grid = np.dstack([(2 * x + 1) / width - 1, (2 * (y - first) + 1) / source.shape[2] - 1])
+    return F.grid_sample(source.contiguous(), upload([grid], device), "bicubic", "border", align_corners=False)

@@ -1,0 +1,99 @@
+"""Convolve and regroup arrays, (H, W, C) in float32, with the kernel. Needs no torch."""
+
+import ctypes
+import math
+
+import numpy as np
+from numpy.typing import NDArray
+
+from image_core.kernel.binding import CHANNELS, RESULTS, Binding, Floats, allocate_aligned, pointer
+
+
+def reuse_buffer(buffers: dict[str, Floats], name: str, *shape: int) -> Floats:
+    """Return an array in the memory kept under `name`: fresh memory costs a page fault and clearing."""
+    size = math.prod(shape)
+    if len(buffers.get(name, ())) < size:
+        buffers.pop(name, None)
+        buffers[name] = allocate_aligned(size)
+    return buffers[name][:size].reshape(shape)
+
+
+def allocate_array(*shape: int) -> Floats:
+    return allocate_aligned(math.prod(shape)).reshape(shape)
+
+
+class ArrayConv:
+    """Convolve as torch's `Conv2d` with zero padding. Output channels are padded with zeros to a multiple of 16.
+
+    So must the input channels of a plain 1x1 or 3x3 convolution be; any other is a product with unfolded patches.
+    binding: None computes with NumPy, slowly.
+    """
+
+    def __init__(
+        self, binding: Binding | None, weight: Floats, bias: Floats, stride: int = 1, dilation: int = 1
+    ) -> None:
+        self.binding, self.side, self.stride, self.dilation = binding, weight.shape[2], stride, dilation
+        self.unfolds = self.side not in (1, 3) or stride > 1 or dilation > 1 or binding is None
+        if self.unfolds:
+            weight = weight.transpose(0, 2, 3, 1).reshape(len(weight), -1, 1, 1)
+        outputs, inputs = ((0, -count % CHANNELS) for count in weight.shape[:2])
+        weight = np.pad(weight, (outputs, inputs, (0, 0), (0, 0)))
+        self.inputs, self.is_product = weight.shape[1], weight.shape[2] == 1
+        self.weights = binding.pack_weights(weight, for_project=self.is_product) if binding else weight[:, :, 0, 0].T
+        self.bias = np.pad(bias, outputs)
+
+    def __call__(self, image: Floats, silu: bool = False, into: Floats | None = None) -> Floats:
+        """Return the convolution or its SiLU. into: an image that the result is added to, in place."""
+        image = self.unfold_patches(image) if self.unfolds else image
+        (height, width, inputs), outputs, binding = image.shape, len(self.bias), self.binding
+        output = allocate_array(height, width, outputs) if into is None else into
+        if binding is None:
+            sums = image @ self.weights[:inputs] + self.bias
+            output[...] = (sums / (1 + np.exp(-sums)) if silu else sums) + (0 if into is None else into)
+            return output
+        assert inputs == self.inputs and output.shape == (height, width, outputs)
+        if self.is_product:
+            binding.functions.project(
+                pointer(image), ctypes.c_ssize_t(height * width), inputs, outputs, pointer(self.weights),
+                pointer(self.bias), silu, None if into is None else pointer(into), pointer(output),
+            )  # fmt: skip
+        else:
+            arguments = image, height, width, inputs, outputs, self.weights, self.bias, silu, into, output
+            binding.by_rows(binding.convolution, -(-height // RESULTS), binding.scratch(inputs, outputs), *arguments)
+        return output
+
+    def unfold_patches(self, image: Floats) -> Floats:
+        reach, step, gap = self.dilation * (self.side - 1), self.stride, self.dilation
+        padded = np.pad(image, ((reach // 2,), (reach // 2,), (0,)))
+        windows = np.lib.stride_tricks.sliding_window_view(padded, (reach + 1, reach + 1), (0, 1))
+        chosen = windows[::step, ::step, :, ::gap, ::gap].transpose(0, 1, 3, 4, 2)
+        return np.ascontiguousarray(chosen).reshape(*chosen.shape[:2], -1)
+
+
+def unshuffle_pixels(image: Floats, side: int) -> Floats:
+    """Turn blocks of side x side pixels into one pixel each, which has the channels of one after another.
+
+    Channels of zeros follow, up to a number that the kernel takes.
+    """
+    used = image.shape[2] * side**2
+    result = allocate_array(len(image) // side, image.shape[1] // side, used + -used % CHANNELS)
+    if used % CHANNELS:
+        result.fill(0)
+    for row in range(side):
+        pixels = image[row::side].reshape(*result.shape[:2], -1)
+        view_channel_runs(result, side * image.shape[2], row)[...] = view_channel_runs(pixels)
+    return result
+
+
+def shuffle_pixels(blocks: Floats, side: int, result: Floats) -> Floats:
+    """Undo `unshuffle_pixels`, into `result`."""
+    for row in range(side):
+        pixels = result[row::side].reshape(*blocks.shape[:2], -1)
+        view_channel_runs(pixels)[...] = view_channel_runs(blocks, side * result.shape[2], row)
+    return result
+
+
+def view_channel_runs(image: Floats, length: int = 0, number: int = 0) -> NDArray[np.void]:
+    """Return a view whose items are runs of channels, all by default: those copy fastest."""
+    length = length or image.shape[2]
+    return image[..., number * length : (number + 1) * length].view((np.void, 4 * length))[..., 0]

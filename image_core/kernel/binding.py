@@ -1,0 +1,226 @@
+"""Load a library of the kernel, and call it on NumPy arrays. Needs no torch."""
+
+import copy
+import ctypes
+import math
+import os
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor, wait
+from functools import cache
+from itertools import pairwise
+from typing import Any, Self
+
+import numpy as np
+from numpy.typing import NDArray
+
+from image_core.device.processor import default_threads
+from image_core.kernel.choice import Kernel
+
+Floats = NDArray[np.float32]
+
+VERSION = 4
+"""Counts up with every change of a bit of the results."""
+
+CHANNELS = 16
+"""Channels come in multiples of it: as many as the widest vector holds."""
+
+RESULTS = 6
+"""Rows of pixels that are computed at once."""
+
+WEIGHTS_TO_PRODUCTS = np.array(
+    [
+        [1, 0, 0],
+        [-2 / 9, -2 / 9, -2 / 9],
+        [-2 / 9, 2 / 9, -2 / 9],
+        [1 / 90, 1 / 45, 2 / 45],
+        [1 / 90, -1 / 45, 2 / 45],
+        [32 / 45, 16 / 45, 8 / 45],
+        [32 / 45, -16 / 45, 8 / 45],
+        [0, 0, 1],
+    ]
+)
+"""The matrix G of winograd.h."""
+
+ALL_TO_PRODUCTS = np.kron(WEIGHTS_TO_PRODUCTS, WEIGHTS_TO_PRODUCTS)
+"""G on both sides of 3x3 weights, as one matrix for all nine."""
+
+LARGEST_INPUT = 16383
+"""Of fixed_point.h."""
+
+
+class Binding:
+    """Call one library. Raises OSError for a file that is none.
+
+    threads: returns how many share one call. int16: `pack_weights` rounds weights to 16-bit integers.
+    """
+
+    def __init__(self, kernel: Kernel) -> None:
+        self.kind, self.functions = kernel.kind, ctypes.CDLL(str(kernel.path))
+        for name in ("scratch", "blocks_scratch", "flow_scratch"):
+            getattr(self.functions, name).restype = ctypes.c_ssize_t
+        self.scratch = cache(self.functions.scratch)
+        self.threads: Callable[[], int] = default_threads
+        self.int16 = False
+
+    @property
+    def version(self) -> str:
+        """Return what decides how it rounds."""
+        return f"{VERSION}{' plain' * (self.kind == 'plain')}{' int16' * self.int16}"
+
+    def with_int16(self) -> Self:
+        """Return a binding that convolves in 16-bit integers."""
+        other = copy.copy(self)
+        other.int16 = True
+        return other
+
+    def with_threads(self, threads: Callable[[], int]) -> Self:
+        other = copy.copy(self)
+        other.threads = threads
+        return other
+
+    @property
+    def convolution(self) -> str:
+        """Return the name of the function for the 3x3 weights from `pack_weights`."""
+        return "convolve_fixed" if self.int16 else "convolve"
+
+    def in_parts(self, work: Callable[[int, int, int], None], images: int, count: int) -> None:
+        """Do `work(number, first, last)` for each image on what it has, `count`, spread over the threads.
+
+        A thread takes the next part when it is free: cores differ in speed, and the encoder takes some of them.
+        """
+        threads = max(1, min(self.threads(), count))
+        if threads == 1 and images == 1:
+            work(0, 0, count)
+            return
+        ends = part_ends(count, threads)
+        parts = iter([(number, *part) for number in range(images) for part in pairwise(ends)])
+
+        def take() -> None:
+            for part in parts:
+                work(*part)
+
+        others = [_pool().submit(take) for _ in range(threads - 1)]
+        try:
+            take()
+        finally:
+            others = [other for other in others if not other.cancel()]
+            wait(others)  # they write into arrays that the caller may free or use again
+        for other in others:
+            other.result()
+
+    def by_rows(self, name: str, rows: int, scratch: int, *arguments: Any) -> None:
+        """Call a function whose last arguments are a thread's own floats, its first row and the one after its last."""
+        function = getattr(self.functions, name)
+
+        def part(_: int, first: int, last: int) -> None:
+            values = *arguments, allocate_aligned(scratch), first, last  # alive in this thread, also after Ctrl-C
+            function(*(pointer(value) if isinstance(value, np.ndarray) else value for value in values))
+
+        self.in_parts(part, 1, rows)
+
+    def packed(self, weights: Floats) -> Floats:
+        """Lay out matrices, (outputs, inputs, rows, columns), as product.h reads them, one for each row and column."""
+        panel, inputs = self.functions.panel(len(weights)), weights.shape[1]
+        padded = np.pad(weights, ((0, -len(weights) % panel), (0, 0), (0, 0), (0, 0)))
+        return np.ascontiguousarray(padded.reshape(len(padded) // panel, panel, inputs, -1).transpose(3, 0, 2, 1))
+
+    def pack_weights(self, weights: Floats, for_project: bool = False) -> Floats:
+        """Return the weights of a 1x1 or 3x3 convolution as the kernel reads them. `project` has no int16."""
+        packed = self.packed(weights)
+        values = packed.reshape(len(packed), -1)
+        values = values if len(packed) == 1 else ALL_TO_PRODUCTS @ values
+        if self.int16 and not for_project:
+            values = fixed_point(values.reshape(-1, *packed.shape[2:]).astype(np.float32))
+        result = allocate_aligned(values.size).reshape(values.shape)
+        result[:] = values
+        return result
+
+    def convolve_array(self, image: Floats, weights: Floats, bias: Floats, output: Floats, residual: bool) -> None:
+        """Write a 3x3 convolution of (H, W, C) to `output`; with `residual` its SiLU plus the image."""
+        (height, width, inputs), outputs = image.shape, len(bias)
+        arguments = image, height, width, inputs, outputs, weights, bias, residual, image if residual else None, output
+        self.by_rows(self.convolution, -(-height // RESULTS), self.scratch(inputs, outputs), *arguments)
+
+    def clamp(self, values: Floats) -> Floats:
+        """Clamp to [-1, 1] in place; infinity becomes NaN."""
+        self.functions.clamp(pointer(values), ctypes.c_ssize_t(values.size))
+        return values
+
+    def carry(
+        self,
+        image: Floats,
+        motion: Floats,
+        other: Floats,
+        first: int,
+        result: Floats,
+        limit: float = math.inf,
+    ) -> None:
+        """Write rows of the mixture of `image`, moved, and `other`, which holds these alone, from number `first` on.
+
+        image: (H, W) or (H, W, 3). motion, (3, rows, W), and limit: see moving.c.
+        """
+        height, width = image.shape[:2]
+        self.functions.carry(
+            pointer(image), height, width, image[0, 0].size, pointer(motion), motion.shape[1], ctypes.c_float(limit),
+            pointer(other), pointer(result), first, first + len(other),
+        )  # fmt: skip
+
+    def check(self) -> None:
+        """Compute one layer and compare it with NumPy's. Raises ArithmeticError for a library that computes wrong."""
+        values = np.sin(np.arange(9 * CHANNELS**2, dtype=np.float32))
+        weights, bias = values.reshape(CHANNELS, CHANNELS, 3, 3) * np.float32(0.125), values[:CHANNELS]
+        image = np.cos(values[: 80 * CHANNELS] * 9).reshape(8, 10, CHANNELS)
+        windows = np.lib.stride_tricks.sliding_window_view(np.pad(image, ((1, 1), (1, 1), (0, 0))), (3, 3), (0, 1))
+        output = np.zeros_like(image)
+        for binding, tolerance in ((self, 1e-3), (self.with_int16(), 0.1)):
+            binding.convolve_array(image, binding.pack_weights(weights), bias, output, residual=False)
+            if not np.allclose(output, np.einsum("yxcij,kcij->yxk", windows, weights) + bias, atol=tolerance):
+                raise ArithmeticError("it computes wrong results")
+
+
+def fixed_point(panels: Floats) -> Floats:
+    """Round panels of weights, (count, inputs, outputs), for fixed_point.h; the result only has the type of floats."""
+    count, inputs, outputs = panels.shape
+    sizes, most = np.abs(panels).astype(np.float64), (2**31 - 1) // LARGEST_INPUT - inputs  # rounding may add to it
+    units = np.maximum(np.maximum(sizes.max(1) / 32766, sizes.sum(1) / most), 1e-15).astype(np.float32)[:, None]
+    integers = np.rint(panels / units).astype(np.int16).reshape(count, -1, 2, CHANNELS // 2, outputs)
+    pairs = np.ascontiguousarray(np.moveaxis(integers, 2, -1)).view(np.int32).reshape(count, -1, outputs)
+    return np.concatenate([pairs, units.view(np.int32)], 1).view(np.float32)
+
+
+def part_ends(count: int, threads: int) -> list[int]:
+    """Return where parts of `count` rows begin and end: large ones first, so that the threads finish together."""
+    ends, least = [0], -(-count // (8 * threads))
+    while (left := count - ends[-1]) > 0:
+        ends.append(ends[-1] + (left if threads == 1 else min(left, max(least, left // (2 * threads)))))
+    return ends
+
+
+def allocate_aligned(count: int) -> NDArray[np.float32]:
+    """Return room for floats that begins with a line of the cache.
+
+    Not torch's: up to 2.37 glibc does not find what was freed again when it is asked to align as much, so the heap
+    fills with holes.
+    """
+    return aligned_part(np.empty(count + CHANNELS, np.float32))
+
+
+def aligned_part(room: NDArray[np.float32]) -> NDArray[np.float32]:
+    """Return all but `CHANNELS` floats of an array, from the first line of the cache on."""
+    first = -room.ctypes.data // room.itemsize % CHANNELS
+    return room[first : first + len(room) - CHANNELS]
+
+
+def pointer(array: NDArray[Any], kind: type = np.float32) -> ctypes.c_void_p:
+    """Return where the numbers of an array begin, which must follow each other."""
+    assert array.flags.c_contiguous and array.dtype == kind
+    return ctypes.c_void_p(array.ctypes.data)
+
+
+@cache
+def _pool() -> ThreadPoolExecutor:
+    return ThreadPoolExecutor(2 * (os.cpu_count() or 1), "kernel")
+
+
+if hasattr(os, "register_at_fork"):  # a child has none of the pool's threads
+    os.register_at_fork(after_in_child=_pool.cache_clear)

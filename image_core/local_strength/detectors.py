@@ -1,0 +1,110 @@
+"""Find small text and small faces, which a model would redraw, with two networks of a few thousand weights.
+
+Text is letters of up to 8 pixels, faces are upright and 6 to 16 pixels across. train/small_networks trains both.
+"""
+
+from functools import cache
+from pathlib import Path
+from typing import Any, NamedTuple
+
+import numpy as np
+from safetensors.numpy import load_file
+
+from image_core.images import ImageArray, Values, compute_luma, peak
+from image_core.kernel.array_layers import ArrayConv
+from image_core.kernel.binding import Binding
+from image_core.kernel.resampling import stretch_mask
+from image_core.kernel.usable import shared_binding
+
+CELL_PX, WIDTH, FAINT = 4, 16, 0.03
+
+LEFT_ON_TEXT, LEFT_ON_FACES = 0.0, 0.25
+"""How much of the model's result remains there. On text, even a tenth costs legibility."""
+
+
+class Detector(NamedTuple):
+    """Describe a network.
+
+    planes: how many it reads. reaches: the dilation of each later layer. doubtful, sure: the scores from which a
+    finding counts at all, and in full.
+    """
+
+    weights: Path
+    planes: int
+    reaches: tuple[int, ...]
+    doubtful: float
+    sure: float
+
+
+TEXT = Detector(Path(__file__).with_name("small_print.safetensors"), 1, (1, 2, 1, 2), 0.6, 0.9)
+"""Its scores are probabilities."""
+
+FACES = Detector(Path(__file__).with_name("small_faces.safetensors"), 3, (1, 1, 1), -1.0, 1.0)
+"""Its scores are log-odds: far apart, or a face would blink in a video."""
+
+
+def find_fragile_detail(image: ImageArray) -> Values:
+    """Return how much of a model's result to take back: (H/4, W/4), rounded up, from 0 to 1."""
+    return np.maximum((1 - LEFT_ON_TEXT) * find_text(image), (1 - LEFT_ON_FACES) * find_faces(image))
+
+
+def find_text(image: ImageArray) -> Values:
+    """Return where an image has small text: (H/4, W/4), rounded up, from 0 to 1."""
+    odds = compute_log_odds(TEXT, extract_features(compute_luma(normalize(image))))
+    return scale_scores(TEXT, 0.5 + 0.5 * np.tanh(odds / 2))
+
+
+def find_faces(image: ImageArray) -> Values:
+    """Do the same for small faces."""
+    odds = compute_log_odds(FACES, extract_face_features(normalize(image)))
+    return scale_scores(FACES, combine_neighbours(odds, np.maximum))
+
+
+def extract_features(luma: Values, *others: Values) -> Values:
+    """Return a network's input, (H, W, planes). luma: in [-1, 1]. Pale print looks like black on white in it."""
+    detail = luma - average_nearby(luma)
+    return np.dstack([detail / (average_nearby(np.abs(detail)) + FAINT), *others])
+
+
+def extract_face_features(values: Values) -> Values:
+    """Add tints, which are nearly the same in light and shade. values: RGB in [-1, 1]."""
+    luma = compute_luma(values)
+    return extract_features(luma, *((values[..., channel] - luma) * (3 / (luma + 1.3)) for channel in (0, 2)))
+
+
+def scale_scores(detector: Detector, scores: Any) -> Values:
+    return ((scores - detector.doubtful) / (detector.sure - detector.doubtful)).clip(0, 1)
+
+
+def normalize(image: ImageArray) -> Values:
+    padded = np.pad(image, [(0, -side % CELL_PX) for side in image.shape[:2]] + [(0, 0)], "edge")
+    return np.multiply(padded, 2 / peak(image), dtype=np.float32) - 1
+
+
+def compute_log_odds(detector: Detector, features: Values) -> Values:
+    strokes, letters, *lines, odds = load_layers(detector, shared_binding())
+    found = letters(np.maximum(strokes(features), 0))
+    for layer in lines:
+        layer(np.maximum(found, 0), into=found)
+    return odds(np.maximum(found, 0))[..., 0]
+
+
+@cache
+def load_layers(detector: Detector, binding: Binding | None) -> list[ArrayConv]:
+    state = {key: value.astype(np.float32) for key, value in load_file(detector.weights).items()}
+    lines = {f"lines.{number}": (1, reach) for number, reach in enumerate(detector.reaches)}
+    steps = {"strokes": (2, 1), "letters": (2, 1), **lines, "odds": (1, 1)}
+    return [ArrayConv(binding, state[f"{name}.weight"], state[f"{name}.bias"], *steps[name]) for name in steps]
+
+
+def average_nearby(plane: Values) -> Values:
+    """Return the mean over three by three cells around each pixel."""
+    rows = plane.reshape(-1, CELL_PX, plane.shape[1]).sum(1)
+    cells = sum(rows[:, column::CELL_PX] for column in range(CELL_PX))
+    return stretch_mask(combine_neighbours(cells, np.add) / np.float32(9 * CELL_PX**2), plane.shape)
+
+
+def combine_neighbours(cells: Any, combine: np.ufunc) -> Values:
+    padded = np.pad(cells, 1, "edge")
+    rows = combine(combine(padded[:-2], padded[1:-1]), padded[2:])
+    return combine(combine(rows[:, :-2], rows[:, 1:-1]), rows[:, 2:])

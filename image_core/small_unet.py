@@ -1,3 +1,0 @@
-"""Moved: see image_core/unets/small.py."""
-
-from image_core.unets.small import *  # noqa: F403

@@ -1,0 +1,121 @@
+"""Add a model's fine detail to a restored picture. Imports no torch.
+
+result = restored + weight * highpass(model(guide) - restored)
+"""
+
+import math
+from collections.abc import Sequence
+from typing import Any, NamedTuple
+
+import numpy as np
+from numpy.typing import NDArray
+
+from image_core.controls import Controls, given_controls
+from image_core.device.memory import Size
+from image_core.images import ImageArray, Region, Values, compute_luma, factor_between, peak, scale_region, with_depth
+from image_core.kernel.resampling import Filter, apply_filters, resample_bicubic, stretch_mask
+from image_core.local_strength.degradation import measure_degradation
+from image_core.local_strength.detectors import CELL_PX, find_faces, find_text
+from image_core.options import UpscaleOptions
+
+SOURCE_LUMA = 0.5
+"""The source's share in the guide's luma. From a fully restored picture, models draw surfaces like plastic."""
+
+SHARES, SIGMAS_PX = (0.6, 1.0), (0.5, 1.0)
+"""The weight, and the Gaussian of the high-pass in source pixels, for a source that needs the model least and most."""
+
+DAMAGED = 0.6
+"""From this sum of the controls a source needs all of the model."""
+
+FACTORS, SHARP, SOFTER = (2, 4), (0.75, 0.95), 0.2
+"""Models overdo what is sharp already. At these factors a clean source needs least from this ratio of its two finest
+octaves on, and most if the ratio is so much lower."""
+
+DENOISE, NOISY_SIGMAS_PX = (0.1, 0.4), (1.0, 0.55)
+"""Over this range of `denoise` the Gaussian narrows: in noise, many frames tell more than the model can from one."""
+
+FLAT = 0.25, 0.5
+"""The source's local contrast, in 8-bit code values, over which detail fades in. Models draw grids on flat colour."""
+
+
+class DetailWeights(NamedTuple):
+    """Say how much of a model's result is taken. The planes are (h, w) from 0 to 1; all is in source pixels.
+
+    plain: the share of bicubic in place of the restoration, which redraws small letters too.
+    """
+
+    weight: Values
+    plain: Values
+    sigma_px: float
+
+
+def make_guide(source: ImageArray, restored: ImageArray) -> ImageArray:
+    """Return what the model is given, at the source's size: restored chroma and partly restored luma, in 16 bits."""
+    small = resample_bicubic(with_depth(restored, np.uint16), (len(source), source.shape[1]))
+    return round_to_16_bits(small + SOURCE_LUMA * compute_luma(with_depth(source, np.uint16) - small)[..., None])
+
+
+def weigh_detail(source: ImageArray, size: Size, options: UpscaleOptions, is_multi_frame: bool) -> DetailWeights:
+    """Return how much of the model a source needs for an output of `size`."""
+    (height, width), controls = source.shape[:2], Controls(**given_controls(options))
+    padded = height + -height % CELL_PX, width + -width % CELL_PX
+    text, faces = (stretch_mask(find(source), padded)[:height, :width] for find in (find_text, find_faces))
+    luma, weight = compute_luma(source) * (255 / peak(source)), options.strength * (1 - np.maximum(text, faces))
+    if options.adaptive:
+        weight *= measure_degradation(luma)
+    once = blur(luma, 0.7, 0.7)
+    fine, coarse = np.abs(luma - once), np.abs(once - blur(once, 1.4, 1.4))
+    sharpness, damage = (fine.mean() + 1e-3) / (coarse.mean() + 1e-3), min(1, sum(controls) / DAMAGED)
+    need = max(damage, ramp(np.interp(factor_between(source.shape, size), FACTORS, SHARP) - sharpness, (0, SOFTER)))
+    weight *= ramp(blur(fine + coarse, 1.4, 1.4), FLAT) * np.float32(np.interp(need, (0, 1), SHARES))
+    sigma_px = min(np.interp(need, (0, 1), SIGMAS_PX), np.interp(controls.denoise, DENOISE, NOISY_SIGMAS_PX))
+    # in a damaged video, bicubic would be a patch of moving noise
+    plain = text * np.float32(options.strength * (1 - damage if is_multi_frame else 1))
+    return DetailWeights(weight, plain, float(sigma_px))
+
+
+def add_detail(
+    restored: ImageArray, drawn: ImageArray, source: ImageArray, weights: DetailWeights, regions: Sequence[Region] = ()
+) -> ImageArray:
+    """Return the restored picture with the detail of `drawn`, at its size, in 16 bits.
+
+    regions: of the source, where only these were drawn; the rest is then black.
+    """
+    result, size = np.zeros(drawn.shape, np.uint16), source.shape[:2]
+    for region in regions or [np.s_[0 : size[0], 0 : size[1]]]:
+        place = scale_region(region, size, drawn.shape[:2])
+        target, start = result[place], restored[scale_region(region, size, restored.shape[:2])]
+        shape = target.shape[0], target.shape[1]
+        base, weight = resample_bicubic(start, shape, 65535 / peak(start)), stretch_mask(weights.weight[region], shape)
+        sigmas = [weights.sigma_px * large / small for large, small in zip(shape, source[region].shape, strict=False)]
+        plain = None
+        if weights.plain[region].any():
+            plain = resample_bicubic(source[region], shape, 65535 / peak(source)) - base
+            plain *= stretch_mask(weights.plain[region], shape)[..., None]
+        for channel in range(3):
+            detail = with_depth(drawn[place][..., channel], np.uint16).astype(np.float32) - base[..., channel]
+            detail -= blur(detail, *sigmas)
+            detail *= weight
+            detail += base[..., channel]
+            target[..., channel] = round_to_16_bits(detail if plain is None else detail + plain[..., channel])
+    return result
+
+
+def round_to_16_bits(values: NDArray[Any]) -> NDArray[np.uint16]:
+    """Round and clip floats; overwrites them."""
+    return np.rint(values, out=values).clip(0, 65535, out=values).astype(np.uint16)
+
+
+def ramp(value: Any, ends: tuple[float, float]) -> Any:
+    return np.clip((value - ends[0]) / (ends[1] - ends[0]), 0, 1)
+
+
+def blur(plane: Values, sigma_down: float, sigma_across: float) -> Values:
+    down, across = map(make_gaussian, plane.shape, (sigma_down, sigma_across))
+    return apply_filters(plane, down, across, 1, None)
+
+
+def make_gaussian(samples: int, sigma: float) -> Filter:
+    reach = math.ceil(2.5 * sigma)
+    taps = np.exp(-np.square(np.arange(-reach, reach + 1) / sigma) / 2).astype(np.float32)
+    return Filter(np.arange(samples, dtype=np.int32) - reach, np.tile(taps / taps.sum(), (samples, 1)), is_shift=True)

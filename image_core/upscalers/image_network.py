@@ -1,0 +1,70 @@
+"""Upscale with an RGB network of a fixed scale: run it, resize to the output, apply the strength and the colour fix."""
+
+from collections.abc import Callable
+from functools import partial
+from typing import TYPE_CHECKING
+
+import numpy as np
+
+from image_core.device.memory import SMALLEST_TILE_PX
+from image_core.engines.interface import ImageNetwork
+from image_core.errors import NotFiniteError
+from image_core.images import ImageArray, Values, scale_region
+from image_core.kernel.resampling import resample_bicubic
+from image_core.local_strength.degradation import map_strength
+from image_core.upscalers.arrays import fix_colors, pull_back, quantize, upsample
+from image_core.upscalers.interface import Batch, Prediction, Request, Size, Upscaler
+
+if TYPE_CHECKING:
+    from torch import Tensor
+
+
+def upscale_directly(
+    upscaler: Upscaler, batch: Batch, network: "Callable[[Tensor], Tensor]", scale: int
+) -> list[Prediction]:
+    """Implement `forward`. network: from (1, 3, H, W) in [0, 1] to the same, `scale` times as large, in float32."""
+    from image_core.engines.torch import run_image_network
+
+    run = partial(run_image_network, network, scale, upscaler.planner.device)
+    return upscale_batch(upscaler, batch, ImageNetwork(run, scale))
+
+
+def upscale_batch(upscaler: Upscaler, batch: Batch, network: ImageNetwork) -> list[Prediction]:
+    """Implement `forward` with an engine's network."""
+    predictions = []
+    for index, request in enumerate(batch.requests):
+        try:
+            image = (upscale_regions if request.regions else upscale_whole)(upscaler, batch, network, request)
+        except NotFiniteError as error:
+            raise NotFiniteError(index) from error
+        predictions.append(Prediction(image))
+    return predictions
+
+
+def upscale_whole(upscaler: Upscaler, batch: Batch, network: ImageNetwork, request: Request) -> ImageArray:
+    image, options = request.image, upscaler.options
+    result = run_network(upscaler, batch, network, image, batch.size)
+    if upscaler.adjusts_output:
+        reference = upsample(image, batch.size)
+        pull_back(result, reference, 1 - map_strength(image, batch.size, options))
+        fix_colors(result, reference, upscaler.color_fix, options.keep_tones, request.color_stats)
+    elif options.strength < 1:
+        pull_back(result, upsample(image, batch.size), 1 - options.strength)
+    return quantize(result, batch.white)
+
+
+def upscale_regions(upscaler: Upscaler, batch: Batch, network: ImageNetwork, request: Request) -> ImageArray:
+    """Compute the request's regions alone; the rest is black."""
+    result = np.zeros((*batch.size, 3), np.uint16 if request.deep else request.image.dtype)
+    for region in request.regions:
+        place = result[scale_region(region, request.image.shape[:2], batch.size)]
+        crop = Request(request.image[region].copy(), deep=request.deep)
+        place[...] = upscale_whole(upscaler, Batch([crop], place.shape[:2], batch.workload), network, crop)
+    return result
+
+
+def run_network(upscaler: Upscaler, batch: Batch, network: ImageNetwork, image: ImageArray, size: Size) -> Values:
+    tile_px, overlap_px = batch.workload.tile_px or SMALLEST_TILE_PX, upscaler.options.tile_overlap_px
+    source = upsample(image, (len(image), image.shape[1]))
+    result = network.run(source, tile_px // network.scale, max(1, overlap_px // network.scale), upscaler.progress)
+    return result if result.shape[:2] == size else resample_bicubic(result, size).clip(-1, 1)

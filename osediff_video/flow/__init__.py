@@ -1,0 +1,1 @@
+"""Estimate optical flow, say where it holds, find duplicate frames, and warp."""

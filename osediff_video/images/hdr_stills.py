@@ -1,0 +1,124 @@
+"""Make images of HDR and wide-gamut video: PNG states their colours (cICP), other formats get them in sRGB."""
+
+from contextlib import suppress
+from dataclasses import replace
+from pathlib import Path
+from typing import Any, cast
+
+import numpy as np
+from numpy.typing import NDArray
+
+from osediff_video.images import png
+from osediff_video.images.image_file import ImageFile
+from osediff_video.images.metadata import Metadata
+from osediff_video.types import ColorTags, ImageArray, Plane
+from osediff_video.types.color import BT709, BT2020, HLG, PQ, RGB, SRGB, UNSAID
+
+LINEAR = 8
+TRANSFERS = {PQ: "HDR (PQ)", HLG: "HDR (HLG)", LINEAR: "linear light"}
+P3 = ((0.680, 0.320), (0.265, 0.690), (0.150, 0.060))
+WIDE = {BT2020: ((0.708, 0.292), (0.170, 0.797), (0.131, 0.046)), 11: P3, 12: P3}
+"""Chromaticities of red, green and blue, by primaries of ITU-T H.273. Those of SD video pass for sRGB."""
+
+NARROW, D65 = ((0.64, 0.33), (0.30, 0.60), (0.15, 0.06)), (0.3127, 0.3290)
+
+WHITE_NITS = 203
+"""Diffuse white of HDR (ITU-R BT.2408)."""
+
+KNEE = 0.7
+"""Light below this share of white is kept; all above it is compressed into the rest."""
+
+
+def is_like_srgb(color: ColorTags) -> bool:
+    """Return whether a viewer that assumes sRGB shows these colours about right."""
+    return color.transfer not in TRANSFERS and color.primaries not in WIDE
+
+
+def color_note(color: ColorTags, suffix: str) -> str | None:
+    """Return what becomes of the colours in an image format; None for ordinary ones."""
+    if is_like_srgb(color):
+        return None
+    what = TRANSFERS.get(color.transfer, "wide-gamut colour")
+    if suffix.lower() == ".png":
+        return f"{what} is kept and tagged in the PNG (cICP); for viewers that ignore the tag write .jpg"
+    done = "tone-mapped to SDR" if color.transfer in (PQ, HLG) else "converted to sRGB"
+    return f"{what} is {done}: {suffix} cannot state it; write .png or a video to keep it"
+
+
+def convert_frame(image: ImageArray, alpha: Plane | None, color: ColorTags, suffix: str) -> ImageFile:
+    """Return a frame of a video as an image for the format of `suffix`."""
+    if is_like_srgb(color) or suffix.lower() != ".png":
+        return ImageFile(to_srgb(image, color), alpha)
+    transfer = BT709 if color.transfer == UNSAID else color.transfer
+    chunk = b"cICP", bytes((choose_primaries(color), transfer, 0, 1))
+    return ImageFile(image, alpha, metadata=Metadata(colors=(chunk,)))
+
+
+def stated_color(path: Path) -> ColorTags:
+    """Return the colours of an image file as a frame: sRGB, unless it is a PNG whose cICP says HDR or wide gamut."""
+    color = tagged_color(path)
+    return (
+        ColorTags(RGB, BT709, SRGB, True) if color is None or is_like_srgb(color) else replace(color, full_range=True)
+    )
+
+
+def tagged_color(path: Path) -> ColorTags | None:
+    """Return what the cICP chunk of a PNG says, which overrides a profile (PNG, third edition, 4.3); None without."""
+    with suppress(OSError), path.open("rb") as file:  # damage is reported when the frame is read
+        is_png = file.read(len(png.SIGNATURE)) == png.SIGNATURE
+        while is_png and (head := file.read(8))[4:] not in (b"", b"IDAT"):
+            if head == b"\0\0\0\4cICP" and len(chunk := file.read(4)) == 4:
+                return ColorTags(RGB, chunk[0], chunk[1], bool(chunk[3]))
+            file.seek(int.from_bytes(head[:4]) + 4, 1)
+    return None
+
+
+def to_full_range(image: ImageArray) -> ImageArray:
+    """Return RGB whose black and white lie at 16 and 235 of 256 with them at the ends of its dtype."""
+    top = np.iinfo(image.dtype).max
+    levels = (np.arange(top + 1) / ((top + 1) / 256) - 16) / 219
+    return cast(ImageArray, np.rint(levels.clip(0, 1) * top).astype(image.dtype)[image])
+
+
+def choose_primaries(color: ColorTags) -> int:
+    if color.primaries != UNSAID:
+        return color.primaries
+    return BT2020 if color.transfer in (PQ, HLG) else BT709
+
+
+def to_srgb(image: ImageArray, color: ColorTags) -> ImageArray:
+    """Return RGB (H, W, 3) of these colours as sRGB of the same dtype; HDR is tone-mapped."""
+    if is_like_srgb(color):
+        return image
+    top = np.iinfo(image.dtype).max
+    light = decode_transfer(np.arange(top + 1) / top, color.transfer).astype(np.float32)[image]
+    if color.transfer == HLG:  # the system gamma of 1.2 on a display of 1000 nits (ITU-R BT.2100)
+        light *= (light @ np.array([0.2627, 0.6780, 0.0593], np.float32))[..., None] ** 0.2 * (1000 / WHITE_NITS)
+    gamut = np.linalg.solve(to_xyz(NARROW), to_xyz(WIDE.get(choose_primaries(color), NARROW)))
+    light = np.maximum(light @ gamut.T.astype(np.float32), 0)
+    if color.transfer in (PQ, HLG):  # by the largest channel, which keeps the hue
+        over = np.maximum(light.max(axis=-1, keepdims=True) - KNEE, 0)
+        light *= (KNEE + over * (1 - KNEE) / (over + 1 - KNEE)) / (KNEE + over)
+    light = np.minimum(light, 1)
+    signal = np.where(light < 0.0031308, 12.92 * light, 1.055 * light ** (1 / 2.4) - 0.055)
+    return cast(ImageArray, np.rint(signal * top).astype(image.dtype))
+
+
+def decode_transfer(signal: NDArray[Any], transfer: int) -> NDArray[Any]:
+    """Return linear light with white at 1; for HLG that of the scene, with its peak at 1."""
+    if transfer == PQ:  # SMPTE ST 2084
+        power = signal ** (32 / 2523)
+        light = (np.maximum(power - 107 / 128, 0) / (2413 / 128 - 2392 / 128 * power)) ** (8192 / 1305)
+        return cast(NDArray[Any], light * 10000 / WHITE_NITS)
+    if transfer == HLG:
+        return np.where(signal <= 0.5, signal**2 / 3, (np.exp((signal - 0.55991073) / 0.17883277) + 0.28466892) / 12)
+    if transfer == LINEAR:
+        return signal
+    # SDR video is shown like sRGB on a computer, so its greys stay as they are
+    return np.where(signal < 0.04045, signal / 12.92, ((signal + 0.055) / 1.055) ** 2.4)
+
+
+def to_xyz(primaries: tuple[tuple[float, float], ...]) -> NDArray[np.float64]:
+    """Return the matrix from linear RGB to CIE XYZ, with the white of D65."""
+    points = np.array([(x / y, 1, (1 - x - y) / y) for x, y in (*primaries, D65)]).T
+    return cast(NDArray[np.float64], points[:, :3] * np.linalg.solve(points[:, :3], points[:, 3]))

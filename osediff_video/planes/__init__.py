@@ -1,0 +1,1 @@
+"""Resample and change pictures as YUV planes."""

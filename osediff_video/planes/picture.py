@@ -1,0 +1,211 @@
+"""Bring a frame of any format to the 4:2:0 planes that the compact network reads, and its result to the output."""
+
+from dataclasses import dataclass, replace
+from typing import TYPE_CHECKING, Any
+
+import cv2
+import numpy as np
+from numpy.typing import NDArray
+
+from image_core.color import fix_plane_colors, resize_bilinear
+from image_core.compact.doubler import Doubled, Floats
+from image_core.images import ImageArray, to_eight_bit
+from image_core.local_strength.degradation import measure_degradation
+from osediff_video.media.writing.samples import planes_of
+from osediff_video.planes.resampling import Layout, make_layout, resample
+from osediff_video.planes.yuv import resize_plane
+from osediff_video.types import ColorTags, Frame, Planes
+from osediff_video.types.color import BT709, FULL_RGB
+from osediff_video.types.frame import Compare, Samples, Unrounded, scale_samples
+from osediff_video.types.planes import CENTER, TOP_LEFT, weighted_sum
+
+if TYPE_CHECKING:
+    from image_core.upscalers.interface import Upscaler
+
+FOR_RGB = ColorTags(BT709, BT709, BT709, full_range=False)
+"""How RGB frames are converted and converted back; 16 bits and no subsampling lose nothing."""
+
+
+def get_planes(frame: Frame) -> Planes:
+    return frame.planes or Planes.from_rgb(frame.image, 16, FOR_RGB, (1, 1), TOP_LEFT)
+
+
+def get_unit(planes: Planes) -> int:
+    """Return how many code values of these planes make one of 8 bits, which is what the network computes in."""
+    return 1 << (planes.bit_depth - 8)
+
+
+def locate_plane(planes: Planes, index: int) -> tuple[NDArray[Any], Layout]:
+    """Return Y, U or V with its place on the picture."""
+    plane, grid = (planes.y, planes.u, planes.v)[index], (planes.subsampling, planes.siting) if index else ()
+    return plane, make_layout(plane.shape, planes.y.shape, *grid)
+
+
+def resample_source(planes: Planes, index: int, target: Layout) -> Floats:
+    """Return Y, U or V on another grid, in 8-bit code values."""
+    return resample(*locate_plane(planes, index), target, 1 / get_unit(planes))
+
+
+def convert_for_network(planes: Planes) -> tuple[Floats, Floats]:
+    """Return luma, padded to multiples of 4, and both chroma planes with centred siting."""
+    size = planes.y.shape
+    padded = [side + -side % 4 for side in size]
+    cells = make_layout([side // 2 for side in padded], size, (2, 2), CENTER)
+    chroma = np.stack([resample_source(planes, index, cells) for index in (1, 2)])
+    return resample_source(planes, 0, make_layout(padded, size)), chroma
+
+
+@dataclass(frozen=True)
+class OutputGrid:
+    """Place Y, U and V of a frame of the output size."""
+
+    layouts: tuple[Layout, ...]
+    subsampling: tuple[int, int]
+    siting: tuple[float, float]
+
+
+def place_on_output(planes: Planes, size: tuple[int, int], encoded_siting: tuple[float, float] | None) -> OutputGrid:
+    """Return the grid for the result of a source. encoded_siting: of the encoder's chroma; None asks for 4:4:4."""
+    subsampling, siting = planes.subsampling, planes.siting
+    if encoded_siting is None:
+        subsampling, siting = (1, 1), TOP_LEFT
+    elif min(subsampling) >= 2:
+        subsampling, siting = (2, 2), encoded_siting
+    chroma_shape = [-(-side // step) for side, step in zip(size, subsampling[::-1], strict=True)]
+    chroma = make_layout(chroma_shape, size, subsampling, siting)
+    return OutputGrid((make_layout(size, size), chroma, chroma), subsampling, siting)
+
+
+@dataclass(frozen=True)
+class Picture(Unrounded):
+    """Hold a source and the compact network's result, which is resampled to `grid` when it is asked for.
+
+    planes: of the source, from `get_planes`. doubled: None gives Lanczos. is_rgb: the source was.
+    """
+
+    planes: Planes
+    doubled: Doubled | None
+    grid: OutputGrid
+    model: "Upscaler"
+    is_rgb: bool
+
+    @property
+    def size(self) -> tuple[int, int]:
+        rows, columns = self.grid.layouts[0]
+        return rows.samples, columns.samples
+
+    @property
+    def is_adjusted(self) -> bool:
+        return self.model.options.strength < 1 or self.model.adjusts_output
+
+    def to_rgb(self) -> ImageArray:
+        if self.is_adjusted:
+            return Frame(pixels=self.quantize(16)).image
+        planes, full, restored = self.planes, self.grid.layouts[0], self.list_restored()
+        yuv = [resample(*own, full) for own in restored]
+        yuv += [resample_source(planes, index, full) for index in range(len(restored), 3)]
+        return scale_samples(cv2.transform(cv2.merge(yuv), self.rgb_matrix), 1, cv2.CV_16U)
+
+    @property
+    def rgb_matrix(self) -> NDArray[np.float64]:
+        """Return the affine map (3, 4) from the network's planes to RGB in 16-bit code values."""
+        planes = self.planes
+        matrix = FULL_RGB.coding(16) @ np.linalg.inv(planes.color.coding(planes.bit_depth))
+        return matrix[:3] * [*3 * [get_unit(planes)], 1]
+
+    def get_coding(self, index: int, bit_depth: int) -> tuple[float, float]:
+        """Return gain and offset from the network's Y, U or V to code values of at least the source's depth."""
+        color, own = self.planes.color, self.planes.bit_depth
+        row = (color.coding(max(bit_depth, own)) @ np.linalg.inv(color.coding(own))).round(9)[index]
+        return float(row[index] * get_unit(self.planes)), float(row[3])
+
+    def correct(self, compare: Compare) -> "Picture":
+        if self.doubled is None or not self.model.restores:
+            return self  # the network for clean sources removes no noise, and `patterns` bounds what it adds
+        luma, chroma = convert_for_network(self.planes)
+        made, source = [self.doubled[0], *self.doubled[1]], [luma, *chroma]
+        changes = compare(source, [resize_plane(a, b.shape) for a, b in zip(made, source, strict=True)])
+        y, u, v = (a if b is None else a + resize_plane(b, a.shape) for a, b in zip(made, changes, strict=True))
+        return replace(self, doubled=(y, np.stack([u, v])))
+
+    def read_source_rgb(self) -> ImageArray:
+        return self.planes.rgb
+
+    def read_source_luma(self) -> Floats:
+        """Return it in 8-bit code values."""
+        return np.divide(self.planes.y, get_unit(self.planes), dtype=np.float32, order="C")
+
+    def convert_result(self, frame: Frame) -> Planes:
+        """Return what a model has made of this picture as 16-bit planes on the output's grid."""
+        return planes_of(frame, 16, self.planes.color, self.grid.subsampling, self.grid.siting)
+
+    def list_restored(self) -> list[tuple[Any, Layout]]:
+        """Return those of the network's planes that the output gets: luma, and usually chroma."""
+        planes, doubled = self.planes, self.doubled
+        if doubled is None:
+            return []
+        twice = [2 * side for side in planes.y.shape]
+        restored = [(doubled[0], make_layout(doubled[0].shape, twice))]
+        # the network's chroma would lose what clean 4:2:2 and 4:4:4 have; flat chroma, as in black and white, stays so
+        if (min(planes.subsampling) >= 2 or self.model.restores) and (np.ptp(planes.u) or np.ptp(planes.v)):
+            restored += [(plane, make_layout(plane.shape, twice, (2, 2), CENTER)) for plane in doubled[1]]
+        return restored
+
+    def list_layers(self) -> list[tuple[Floats, Layout]]:
+        """Return Y, U and V in 8-bit code values, without padding: the network's, or else the source's."""
+        layers = []
+        for plane, axes in self.list_restored():
+            rows, columns = (axis._replace(samples=round(1 / axis.pitch)) for axis in axes)
+            layers.append((np.ascontiguousarray(plane[: rows.samples, : columns.samples]), (rows, columns)))
+        rest, unit = [locate_plane(self.planes, index) for index in range(len(layers), 3)], get_unit(self.planes)
+        return layers + [(np.divide(plane, unit, dtype=np.float32, order="C"), own) for plane, own in rest]
+
+    def quantize(self, bit_depth: int) -> Samples:
+        planes, restored, targets = self.planes, self.list_restored(), self.grid.layouts
+        if self.is_adjusted:
+            made = [resample(*own, target) for own, target in zip(restored, targets, strict=False)]
+            pairs = [(plane, resample_source(planes, index, targets[index])) for index, plane in enumerate(made)]
+            adjusted = apply_strength_and_colors(pairs, planes, self.grid.subsampling, self.model)
+            restored = list(zip(adjusted, targets, strict=False))
+        rounded = [self.resample_and_round(*own, index, bit_depth) for index, own in enumerate(restored)]
+        return self.complete(rounded, bit_depth)
+
+    def resample_and_round(
+        self, plane: NDArray[Any], own: Layout, index: int, bit_depth: int, unit: int = 1
+    ) -> NDArray[Any]:
+        """Resample Y, U or V to the output and round it. unit: the plane's code values for one of 8 bits."""
+        (gain, offset), target = self.get_coding(index, bit_depth), self.grid.layouts[index]
+        depth = max(bit_depth, self.planes.bit_depth)
+        if offset:  # chroma of full range in another depth
+            return weighted_sum([resample(plane, own, target, gain / unit)], np.ones(1), offset, depth)
+        return resample(plane, own, target, gain / unit, depth)
+
+    def complete(self, finished: list[NDArray[Any]], bit_depth: int) -> Samples:
+        """Return the picture. finished: its first planes; the others are resampled from the source's."""
+        planes, grid = self.planes, self.grid
+        rest = [
+            self.resample_and_round(*locate_plane(planes, i), i, bit_depth, get_unit(planes))
+            for i in range(len(finished), 3)
+        ]
+        y, u, v = finished + rest
+        made = Planes(y, u, v, max(bit_depth, planes.bit_depth), planes.color, grid.subsampling, grid.siting)
+        if not self.is_rgb:
+            return made
+        return to_eight_bit(made.rgb) if bit_depth <= 8 else made.rgb
+
+
+def apply_strength_and_colors(
+    pairs: list[tuple[Floats, Floats]], planes: Planes, subsampling: tuple[int, int], model: "Upscaler"
+) -> list[Floats]:
+    """Apply the strength and the colour fix to planes of the network, each with its Lanczos."""
+    options, results = model.options, []
+    local = measure_degradation(np.divide(planes.y, get_unit(planes), dtype=np.float32)) if options.adaptive else None
+    for index, (plane, plain) in enumerate(pairs):
+        share = np.float32(options.strength) * (1 if local is None else resize_bilinear(local, *plane.shape))
+        result, (across, down) = plain + share * (plane - plain), subsampling if index else (1, 1)
+        if model.color_fix != "none" or options.keep_tones:
+            large = [one.repeat(down, 0).repeat(across, 1) for one in (result, plain)]  # fixes count luma pixels
+            fixed = fix_plane_colors(large[0], large[1], model.color_fix, options.keep_tones)
+            result = np.mean([fixed[y::down, x::across] for y in range(down) for x in range(across)], 0)
+        results.append(result)
+    return results

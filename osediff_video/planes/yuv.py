@@ -1,0 +1,63 @@
+"""Read and change a picture as luma and chroma, whether it has planes or is RGB."""
+
+from collections.abc import Sequence
+from dataclasses import replace
+
+import cv2
+import numpy as np
+from numpy.typing import NDArray
+
+from image_core.images import get_white
+from osediff_video.types import ColorTags, Frame, Planes
+from osediff_video.types.color import BT709
+
+Floats = NDArray[np.float32]
+
+CODING = ColorTags(BT709, BT709, BT709, full_range=True).coding(8)[:3, :3]
+"""From RGB in 0 to 1, to luma in 0 to 255 and chroma around 0."""
+
+
+def read_yuv(frame: Frame, size: tuple[int, int]) -> list[Floats]:
+    """Return luma of `size`, 0 for black to 255 for white, and both chroma planes at half of that, around 0."""
+    half = (size[0] + 1) // 2, (size[1] + 1) // 2
+    if (planes := frame.planes) is None:
+        small = resize_plane(frame.image, size).astype(np.float32)
+        y, u, v = cv2.split(cv2.transform(small, CODING / get_white(frame.image)))
+        return [np.asarray(y, np.float32), resize_plane(u, half), resize_plane(v, half)]
+    gains, zeros = get_units(planes)
+    parts = zip((planes.y, planes.u, planes.v), (size, half, half), gains, zeros, strict=True)
+    return [(resize_plane(plane, shape) - np.float32(zero)) / np.float32(gain) for plane, shape, gain, zero in parts]
+
+
+def add_changes(frame: Frame, changes: Sequence[Floats]) -> Frame:
+    """Add planes of any size, in the units of `read_yuv`, to luma and chroma. The result has 16 bits."""
+    if (planes := frame.planes) is None:
+        size = changes[0].shape[0], changes[0].shape[1]
+        yuv = cv2.merge([resize_plane(change, size) for change in changes])
+        rgb = resize_plane(cv2.transform(yuv, np.linalg.inv(CODING)[:, : len(changes)]), frame.size)
+        return replace(frame, image=add_to_samples(frame.image, 65535 / get_white(frame.image), rgb, 65535))
+    deep = planes.converted(16, planes.color, planes.subsampling, planes.siting)
+    result = [deep.y, deep.u, deep.v]
+    for index, (change, gain) in enumerate(zip(changes, get_units(deep)[0], strict=False)):
+        result[index] = add_to_samples(result[index], 1, resize_plane(change, result[index].shape), gain)
+    return replace(frame, planes=replace(deep, y=result[0], u=result[1], v=result[2]))
+
+
+def get_units(planes: Planes) -> tuple[list[float], list[float]]:
+    """Return for each plane the code values of one unit of `read_yuv`, and that of its 0."""
+    coding = planes.color.coding(planes.bit_depth)
+    gains = np.diag(coding @ np.linalg.inv(replace(planes.color, full_range=True).coding(8)))
+    return gains[:3].tolist(), coding[:3, 3].tolist()
+
+
+def resize_plane(plane: NDArray, size: Sequence[int]) -> NDArray:
+    if plane.shape[:2] == tuple(size):
+        return plane
+    while plane.shape[:2] in [(factor * size[0], factor * size[1]) for factor in (4, 8)]:
+        plane = cv2.resize(plane, None, fx=0.5, fy=0.5, interpolation=cv2.INTER_AREA)  # OpenCV's fast case
+    method = cv2.INTER_AREA if plane.shape[0] > size[0] else cv2.INTER_CUBIC
+    return cv2.resize(plane, (size[1], size[0]), interpolation=method)
+
+
+def add_to_samples(samples: NDArray, own_gain: float, change: Floats, gain: float) -> NDArray[np.uint16]:
+    return np.asarray(cv2.addWeighted(samples, own_gain, change, gain, 0, dtype=cv2.CV_16U), np.uint16)

@@ -1,0 +1,82 @@
+"""Decode a video and mark its frames with their scene and its damage, in one way for every kind of run."""
+
+import time
+from collections.abc import Callable, Generator, Iterable, Iterator
+from contextlib import closing
+from dataclasses import dataclass, replace
+from functools import partial
+from itertools import islice
+
+from osediff_video.images.edges import extend_colors
+from osediff_video.plan import VideoPlan
+from osediff_video.prefetch import QUEUE_BYTES, StageHangsError, prefetch
+from osediff_video.runner.damage import DamageTracker
+from osediff_video.shots.scenes import Scenes
+from osediff_video.sources.bookmarks import Bookmarks
+from osediff_video.stages.pace import Clock
+from osediff_video.types import Frame
+
+DECODER_PATIENCE_S = 120.0
+MOST_DECODED = 4
+
+
+@dataclass(frozen=True)
+class Analysis:
+    """Give the chain its input. damage: None without automatic controls."""
+
+    plan: VideoPlan
+    scenes: Scenes
+    damage: DamageTracker | None = None
+
+    @property
+    def context_frames(self) -> int:
+        """Return after how many frames the marks no longer depend on where decoding began."""
+        return self.scenes.context_frames + (self.plan.segment_frames if self.damage else 0)
+
+    def frames(
+        self,
+        first: int,
+        start: int,
+        bookmarks: Bookmarks,
+        clock: Clock | None = None,
+        on_cut: Callable[[int], None] = lambda _: None,
+    ) -> Generator[Frame, None, None]:
+        """Yield the frames from number `first` on, with `index`, `cut`, `settings_index` and `damage` set.
+
+        start: the segment boundary that `first` is the context of. clock: is told when live frames arrive.
+        on_cut: called with the number of each frame that begins a scene, before `--shots` adds its own.
+        """
+        plan, scenes = self.plan, self.scenes
+        bookmark = None if scenes.needs_whole_video else bookmarks.at(start)
+        begin = bookmark.position if bookmark else max(0, first - self.context_frames)
+        begin = 0 if scenes.needs_whole_video else begin
+        decoded = bookmarks.frames(plan.source, begin, bookmark)
+        decoded = clock.arriving(decoded, plan.info.time_base) if clock else decoded
+        with closing(prefetch_frames(prepare_frames(decoded, begin), plan)) as frames:
+            marked = scenes.marked(frames, plan.info, begin, on_cut)
+            if self.damage:  # it is stored for segment boundaries only, and may change within the context
+                boundary = first - first % plan.segment_frames
+                marked, begin = self.damage.marked(islice(marked, boundary - begin, None), boundary), boundary
+            yield from islice(marked, first - begin, None)
+
+
+def prepare_frames(frames: Generator[Frame, None, None], begin: int) -> Iterator[Frame]:
+    """Number the frames, and fill transparent pixels with the nearest visible colours, so that no others bleed in."""
+    with closing(frames):
+        for index, frame in enumerate(frames, begin):
+            pixels = frame.pixels if frame.alpha is None else extend_colors(frame.image, frame.alpha)
+            yield replace(frame, pixels=pixels, index=index)
+
+
+def prefetch_frames(frames: Iterable[Frame], plan: VideoPlan) -> Generator[Frame, None, None]:
+    """Decode frames in a thread of their own. Raises StageHangsError."""
+    info = plan.info
+    frame_bytes = info.height * info.width * (4 if info.alpha else 3) * (2 if info.bit_depth > 8 else 1)
+    return prefetch(frames, max(1, min(MOST_DECODED, QUEUE_BYTES // frame_bytes)), partial(watch, plan))
+
+
+def watch(plan: VideoPlan) -> None:
+    """Raise StageHangsError when the decoder has produced nothing for long."""
+    silence = time.monotonic() - plan.source.last_sign
+    if silence > DECODER_PATIENCE_S:
+        raise StageHangsError(f"{plan.info.path}: the decoder produced nothing for {silence:.0f} s; giving up")

@@ -1,0 +1,55 @@
+"""Find what the anchors on both sides of a frame do not show of it, and which regions the model has to compute."""
+
+from collections.abc import Sequence
+
+import cv2
+import numpy as np
+
+from image_core.images import Region, Values
+from osediff_video.flow.matching import Match, Smoothed
+
+CELL_PX, MARGIN_PX, CLEAR_EDGE, MOST_IN_CELLS = 4, 8, 30, 0.3
+"""A region covers the cells around which more of the edges are unmatched, and a margin that the model only reads."""
+
+MOST_UNMATCHED, MOST_IN_REGION, REGION_PX = 0.1, 0.6, 32
+"""So much of a frame's edges, and of any region, may be found in neither anchor."""
+
+MOST_AREA = 0.4
+"""A frame whose regions cover more becomes an anchor, which helps its neighbours too."""
+
+
+def choose_regions(own: Smoothed, matches: Sequence[Match], allows_regions: bool) -> tuple[Region, ...] | None:
+    """Return what the model has to compute of a frame that is matched with both anchors; None is all of it."""
+    edges = np.minimum(own.planes[..., 3] / np.float32(CLEAR_EDGE), 1)
+    missing = (1 - matches[0].confidence - matches[1].confidence).clip(0, 1) * edges
+    if allows_regions:
+        regions = enclose_missing(missing)
+        return regions if sum(missing[region].size for region in regions) <= MOST_AREA * missing.size else None
+    in_region = cv2.blur(missing, (REGION_PX, REGION_PX), borderType=cv2.BORDER_CONSTANT).max()
+    return () if missing.sum() <= MOST_UNMATCHED * edges.sum() and in_region <= MOST_IN_REGION else None
+
+
+def enclose_missing(missing: Values) -> tuple[Region, ...]:
+    """Return rectangles around what is unmatched."""
+    (height, width), reach = missing.shape, CELL_PX + MARGIN_PX
+    cells = cv2.blur(missing, (4 * CELL_PX, 4 * CELL_PX))[::CELL_PX, ::CELL_PX] > MOST_IN_CELLS
+    mask = cv2.dilate(cells.astype(np.uint8), np.ones(2 * [2 * reach // CELL_PX + 1]))
+    while True:  # until no rectangles overlap
+        boxes = cv2.connectedComponentsWithStats(mask)[2][1:, :4]
+        if (boxes[:, 2] * boxes[:, 3]).sum() == mask.sum():
+            break
+        for left, top, columns, rows in boxes:
+            mask[top : top + rows, left : left + columns] = 1
+    return tuple(
+        (slice(top, min(top + rows, height)), slice(left, min(left + columns, width)))
+        for left, top, columns, rows in sorted((CELL_PX * boxes).tolist())
+    )
+
+
+def weigh_regions(regions: Sequence[Region], size: Sequence[int]) -> Values:
+    """Return 1 within the regions, fading to 0 in their margins."""
+    mask = np.zeros(size, np.float32)
+    for region in regions:
+        mask[region] = 1
+    inner = cv2.erode(mask, np.ones(2 * [2 * MARGIN_PX + 1]))
+    return np.asarray(cv2.blur(inner, 2 * [MARGIN_PX - 1]), np.float32)

@@ -1,0 +1,1 @@
+"""Correct what a result lacks or adds: the fidelity guard."""

@@ -1,0 +1,54 @@
+"""Find where motion cannot be followed. The nearer picture is shown there: a warp would tear."""
+
+from typing import NamedTuple
+
+import cv2
+import numpy as np
+
+from osediff_video.stages.interpolation.flows import Pair
+from osediff_video.stages.interpolation.grids import (
+    CELL_PX,
+    Array,
+    compute_l1_norm,
+    displace_grid,
+    double_image,
+    sample_image,
+)
+from osediff_video.stages.interpolation.network import Layers
+
+MOST_COST, MOST_ERROR_PX, STRONG_EDGE = 4, 8, 24
+"""A cell is lost if it matches worse than the first, and the flow back misses it by more than the second."""
+
+REGION_CELLS, REGION_SHARES = 17, (0.65, 0.85)
+"""Between these shares of lost cells a region fades to the nearer picture."""
+
+
+class Lost(NamedTuple):
+    """Hold the share of all edges that are lost, and for each cell the weight of the nearer picture."""
+
+    share: float
+    regions: Array
+
+
+def find_lost(pair: Pair) -> Lost:
+    shares, regions = [], []
+    for picture, own, other in ((pair.first, pair.forward, pair.backward), (pair.second, pair.backward, pair.forward)):
+        edges = np.minimum(cv2.morphologyEx(picture.cells[..., 0], cv2.MORPH_GRADIENT, np.ones((3, 3))), STRONG_EDGE)
+        x, y, *_ = cv2.split(sample_image(other.evidence, displace_grid(own.matched, 1 / CELL_PX)))
+        is_lost = (compute_l1_norm(own.matched + cv2.merge([x, y])) > MOST_ERROR_PX) & (
+            own.evidence[..., 2] > MOST_COST
+        )
+        shares.append(edges[is_lost].sum() / (edges.sum() + 0.1 * edges.size))
+        regions.append(cv2.blur(is_lost.astype(np.float32), (REGION_CELLS, REGION_CELLS)))
+    in_both = np.minimum(regions[0], regions[1])  # what only one picture loses is an occlusion
+    weight = np.interp(in_both, REGION_SHARES, (0, 1)).astype(np.float32)
+    return Lost(float(max(shares)), cv2.dilate(weight, np.ones((REGION_CELLS // 2 + 1,) * 2)))  # out to its edge
+
+
+def apply_fallback(layers: Layers, lost: Lost, time: float) -> Layers:
+    if not lost.regions.any():
+        return layers
+    share = double_image(lost.regions)
+    weights = layers.weights * (1 - share)
+    weights[-2 if time <= 0.5 else -1] += share
+    return Layers(layers.offsets, weights)

@@ -1,0 +1,1 @@
+"""Restore frames with the recurrent compact network."""

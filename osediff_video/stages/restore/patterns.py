@@ -1,0 +1,70 @@
+"""Keep patterns that the source lacks from growing through the recurrence.
+
+On dither and on fine slats the network can amplify its own errors from frame to frame. Such a pattern hardly shows
+once the result is reduced, so it is found by its slopes, which are steeper than any in the source.
+"""
+
+from typing import Any
+
+import cv2
+import numpy as np
+
+from image_core.compact.doubler import Doubled, FrameInput
+
+TILE_PX = 4
+"""Of the source. Slopes are averaged over three tiles each way."""
+
+GAIN, MARGIN = 1.15, 0.5
+"""The result's mean step from pixel to pixel may be so many times the source's, and so many code values more.
+
+Bicubic has a gain of 0.5, and the network usually less than 1.
+"""
+
+RIPPLE = 0.04
+"""The share of a straight edge's step by which the result may vary along it, or such edges would turn soft."""
+
+
+def remove_patterns(source: FrameInput, doubled: Doubled, deblur: float) -> Doubled:
+    """Fade a result to bicubic where it is too busy along its rows or its columns. Changes no plane in place."""
+    luma, made = source.luma, doubled[0]
+    tiles, gain = (len(luma) // TILE_PX, luma.shape[1] // TILE_PX), GAIN * (1 + 2 * deblur)
+    # a checkerboard cancels in a pair of lines, and so justifies nothing
+    in_rows = measure_steps(luma[::2] + luma[1::2], 1, tiles) / 2
+    in_columns = measure_steps(luma[:, ::2] + luma[:, 1::2], 0, tiles) / 2
+    across = measure_steps(made[1::4], 1, tiles) / (gain * in_rows + RIPPLE * in_columns + MARGIN)
+    down = measure_steps(made[:, 1::4], 0, tiles) / (gain * in_columns + RIPPLE * in_rows + MARGIN)
+    share = (across.clip(1, None) + down.clip(1, None) - 2).clip(0, 1)
+    if not (share > 0).any():
+        return doubled
+    doubled = made.copy(), doubled[1].copy()  # an engine knows its last result by its arrays
+    for window in enclose_tiles(share > 0):
+        for result, plane in zip((doubled[0], *doubled[1]), (luma, *source.chroma), strict=True):
+            part, own = (one[scale_window(window, len(one) // tiles[0])] for one in (result, plane))
+            plain = cv2.resize(own, part.shape[::-1], interpolation=cv2.INTER_CUBIC)
+            part += cv2.resize(share[window], part.shape[::-1]) * (plain - part)
+    return doubled
+
+
+def measure_steps(lines: Any, axis: int, tiles: tuple[int, int]) -> Any:
+    """Return the mean absolute difference of neighbouring samples around each tile."""
+    padded = cv2.copyMakeBorder(lines, 0, 1 - axis, 0, axis, cv2.BORDER_REPLICATE)
+    steps = cv2.absdiff(padded[1 - axis :, axis:], padded[: len(lines), : lines.shape[1]])
+    halved = cv2.resize(steps, None, fx=0.5, fy=0.5, interpolation=cv2.INTER_AREA)  # OpenCV's fast case first
+    return cv2.blur(
+        cv2.resize(halved, tiles[::-1], interpolation=cv2.INTER_AREA), (3, 3), borderType=cv2.BORDER_REPLICATE
+    )
+
+
+def enclose_tiles(marked: Any, margin: int = 2) -> list[tuple[slice, slice]]:
+    """Return disjoint rectangles that hold the marked tiles, with a margin for the filters."""
+    wide = cv2.dilate(marked.view(np.uint8), np.ones((2 * margin + 1,) * 2, np.uint8))
+    return [(rows, columns) for rows in find_runs(wide.any(1)) for columns in find_runs(wide[rows].any(0))]
+
+
+def find_runs(marked: Any) -> list[slice]:
+    edges = np.flatnonzero(np.diff(marked, prepend=False, append=False)).tolist()
+    return [slice(*pair) for pair in zip(edges[::2], edges[1::2], strict=True)]
+
+
+def scale_window(window: tuple[slice, slice], factor: int) -> tuple[slice, ...]:
+    return tuple(slice(factor * along.start, factor * along.stop) for along in window)

@@ -1,1 +1,0 @@
-"""Use neighbouring frames: optical flow, multi-frame super-resolution, and temporal consistency."""

@@ -1,0 +1,83 @@
+"""Sort the tests into suites, and keep the quick one quick. A pytest plugin; CONTRIBUTING.md lists the suites."""
+
+import os
+import subprocess
+import sys
+from collections import defaultdict
+from pathlib import Path
+
+import pytest
+
+from tests.support.grids import choose_pairwise
+
+QUICK = "not gpu and not weights and not integration and not slow and not browser"
+OTHER_SUITES = ("gpu", "weights", "integration", "slow", "browser", "smoke")
+
+COSTLY = {
+    "runs a video through the chain": ("osediff_video.runner.pipeline", "Pipeline.frames"),
+    "trains a model": ("train.loop", "build_stage"),
+}
+"""What a quick test must not do, and the function that every such test calls."""
+
+IS_LINUX = sys.platform == "linux"  # read once: tests pretend other platforms
+
+STARTED = pytest.StashKey[set]()
+
+
+def pytest_configure(config):
+    """Run the integration tests too where files or folders are named."""
+    if config.option.markexpr == QUICK and [Path(path).name for path in config.args] != ["tests"]:
+        config.option.markexpr = QUICK.replace(" and not integration", "")
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_collection_modifyitems(items):
+    """Leave most cases of a grid to the slow suite."""
+    grids = defaultdict(list)
+    for item in items:
+        if item.get_closest_marker("pairwise"):
+            grids[item.nodeid.partition("[")[0]].append(item)
+    for grid in grids.values():
+        chosen = choose_pairwise([item.callspec.params for item in grid])
+        for item in (item for index, item in enumerate(grid) if index not in chosen):
+            item.add_marker("slow")
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_protocol(item):
+    """Note what a quick test and its fixtures start. This counts calls, so a slow machine fails nothing."""
+    item.stash[STARTED] = started = set()
+
+    def watch(patch, owner, name, describe):
+        function = getattr(owner, name)
+        patch.setattr(owner, name, lambda *given, **named: started.add(describe(*given)) or function(*given, **named))
+
+    with pytest.MonkeyPatch.context() as patch:
+        if not any(map(item.get_closest_marker, OTHER_SUITES)):
+            watch(patch, subprocess.Popen, "__init__", describe_process)
+            for cost, (module, path) in COSTLY.items():
+                if owner := sys.modules.get(module):
+                    *classes, name = path.split(".")
+                    watch(patch, getattr(owner, classes[0]) if classes else owner, name, lambda *_, cost=cost: cost)
+        return (yield)
+
+
+def describe_process(_, command=(), *__):
+    is_ours = isinstance(command, list | tuple) and (command[0] == sys.executable or "osediff" in Path(command[0]).name)
+    return "starts a Python process" if is_ours else None
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_call(item):
+    policy = get_scheduling_policy()
+    result = yield
+    if (left := get_scheduling_policy()) != policy:
+        os.sched_setscheduler(0, policy, os.sched_param(0))
+        assert left == os.SCHED_BATCH, "the test has left its process at real-time priority"  # the command sets batch
+    if started := item.stash[STARTED] - {None}:
+        pytest.fail(f"a quick test {' and '.join(sorted(started))}: mark it with pytest.mark.integration", False)
+    return result
+
+
+def get_scheduling_policy():
+    return os.sched_getscheduler(0) if IS_LINUX else None

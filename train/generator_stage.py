@@ -1,5 +1,0 @@
-"""Moved: see train/stages/generator.py."""
-
-from train.stages.generator import GeneratorStage, Parts
-
-__all__ = ["GeneratorStage", "Parts"]

@@ -1,5 +1,0 @@
-"""Moved: see train/settings/read.py."""
-
-from train.settings.read import build, load_recipe
-
-__all__ = ["build", "load_recipe"]
