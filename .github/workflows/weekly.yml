@@ -1,4 +1,4 @@
-name: newest versions
+name: release checks
 on:
   schedule:
     - cron: "0 5 * * 1"
@@ -8,13 +8,19 @@ permissions:
 jobs:
   test:
     runs-on: ubuntu-latest
-    timeout-minutes: 60
+    timeout-minutes: 120
+    strategy:
+      fail-fast: false
+      matrix:
+        checks: [release, weekly]
     steps:
       - uses: actions/checkout@v4
       - uses: actions/setup-python@v5
         with:
           python-version: "3.13"
-      - run: .ci/weekly
+      - uses: mamba-org/setup-micromamba@v2 # for the emulated platforms
+      - run: sudo apt-get update && sudo apt-get install -y --no-install-recommends wine wine64 binutils qemu-user libc6-arm64-cross
+      - run: .ci/${{ matrix.checks }}
         env:
           PIP_EXTRA_INDEX_URL: https://download.pytorch.org/whl/cpu
           UV_TORCH_BACKEND: cpu
