@@ -138,7 +138,7 @@ def text() -> str:
 
 
 def speed() -> str:
-    """Time of whole runs, against release 0.5.0 and against a loop in ncnn."""
+    """Time of whole runs, against release 0.6.0 and against a loop in ncnn."""
     figures = {
         row["clip"]: [row["lite_s"], row["before_s"] / row["lite_s"], row["lite_computed"], row["lite_mb"] / 1e3,
                       row["best_s"], row["ncnn_s"] / row["best_s"], row["best_computed"]]
