@@ -148,7 +148,6 @@ def test_block_latent_is_white_and_the_untrained_generator_passes_it_through(ima
     assert torch.allclose(clean[0].flatten(1), latent, atol=1e-4)
 
 
-@pytest.mark.slow
 def test_the_full_model_becomes_a_bundle_and_the_published_layout(sd21_recipe, tiny_base, tmp_path):
     recipe = sd21_recipe
     run(recipe, tmp_path / "run", quiet)

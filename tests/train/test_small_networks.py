@@ -22,7 +22,7 @@ def material(tmp_path_factory):
     return folder
 
 
-@pytest.mark.slow
+@pytest.mark.integration
 def test_the_detector_learns_where_print_is(material, tmp_path):
     small_print.main([str(material), str(material), str(tmp_path / "out"), "--pages", "30", "--steps", "200"])
     network, rng = DetectorNetwork(small_print.TEXT).requires_grad_(False), np.random.default_rng(1)
@@ -33,7 +33,7 @@ def test_the_detector_learns_where_print_is(material, tmp_path):
     assert odds[labels == YES].mean() > odds[labels == NO].mean() + 0.5
 
 
-@pytest.mark.slow
+@pytest.mark.integration
 def test_the_detector_learns_where_faces_are(material, tmp_path):
     face = cv2.circle(np.zeros((200, 200, 3), np.uint8), (100, 100), 45, (90, 140, 220), -1)
     cv2.imwrite(str(tmp_path / "face.png"), face)
