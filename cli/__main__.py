@@ -1,8 +1,10 @@
-"""Run the commands, from the console scripts and as `python -m cli`."""
+"""Run the commands. `python -m cli` works too, except beside a user's own `cli.py`."""
 
 import gc
 import os
 import sys
+
+from osediff_video.search_path import prefer_own_packages
 
 
 def run(name: str | None = None) -> None:
@@ -31,4 +33,5 @@ def run(name: str | None = None) -> None:
 
 
 if __name__ == "__main__":
+    prefer_own_packages()
     run("osediff-video")

@@ -44,7 +44,7 @@ def gui(
     from image_core.errors import ModelNotFoundError
 
     if shortcut:
-        from page.shortcut import this_program, write_shortcut
+        from cli.web_ui.shortcut import this_program, write_shortcut
 
         if missing := complaint("gui"):  # now, not in a window that closes at once
             raise ModelNotFoundError(f"the web UI: {missing}")
@@ -53,7 +53,7 @@ def gui(
         say(f"{write_shortcut([*this_program(), 'gui', *words, '--open'])}: click it to open the web UI")
         return
 
-    from page.serve import LOOPBACK, RunsAlreadyError, serve
+    from cli.web_ui.serve import LOOPBACK, RunsAlreadyError, serve
 
     def ready(address: str) -> None:
         say(f"{address} is ready; Ctrl-C stops it, and the queue resumes at the next start")

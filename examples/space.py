@@ -8,7 +8,7 @@ or use it with people you know.
 import sys
 from pathlib import Path
 
-from page.serve import serve
+from cli.web_ui.serve import serve
 
 files = Path("files")
 files.mkdir(exist_ok=True)

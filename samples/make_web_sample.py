@@ -1,4 +1,4 @@
-"""Make page/static/sample.mp4: the street of `make_clip.py`, with the damage that each restoration control removes.
+"""Make cli/web_ui/static/sample.mp4: the street of `make_clip.py`, with the damage that the restoration removes.
 
 python -m samples.make_web_sample, from the project's root
 """
@@ -12,7 +12,7 @@ from numpy.typing import NDArray
 
 from samples.make_clip import RATE, Canvas, street
 
-TARGET = Path(__file__).parents[1] / "page" / "static" / "sample.mp4"
+TARGET = Path(__file__).parents[1] / "cli" / "web_ui" / "static" / "sample.mp4"
 WIDTH, HEIGHT, FRAMES = 640, 360, 24
 """Resolution Auto makes 1080p of this with the x2 model, which is quick and needs no torch."""
 

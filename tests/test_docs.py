@@ -26,8 +26,8 @@ ROOT = Path(__file__).parent.parent
 DOCS = ROOT / "docs"
 PAGES = [ROOT / "README.md", ROOT / "CONTRIBUTING.md", ROOT / "benchmarks" / "README.md", *sorted(DOCS.rglob("*.md"))]
 NAMES = ("osediff", "osediff-video")
-PACKAGES = r"(?:image_core|osediff_video|train|page|cli|tests|benchmarks|docs|samples|examples)"
-CODE = ("image_core", "osediff_video", "train", "page", "cli")
+PACKAGES = r"(?:image_core|osediff_video|train|cli|tests|benchmarks|docs|samples|examples)"
+CODE = ("image_core", "osediff_video", "train", "cli")
 FOREIGN_OPTIONS = {
     "--peer",
     "--cache",
@@ -82,8 +82,8 @@ def commands_of(text):
             for part in line.split("&&"):
                 words = [each for word in shlex.split(part, comments=True) for each in expanded(word)]
                 start = next((n for n, word in enumerate(words) if Path(word).name in NAMES), None)
-                if start is None and "-m cli" in part:
-                    start = words.index("cli")
+                if start is None and "-m osediff_video" in part:
+                    start = words.index("osediff_video")
                 if start is not None:
                     end = next((n for n in range(start, len(words)) if words[n] in (">", "|")), None)
                     yield words[start + 1 : end]
@@ -218,7 +218,7 @@ def test_paths_and_modules_in_the_text_exist(path):
     for code in re.findall(r"`([^`\n]+)`", prose(path)):
         if re.fullmatch(rf"{PACKAGES}/[\w./-]*", code):
             assert (ROOT / code).exists() or (ROOT / f"{code}.py").exists(), f"{path.name}: {code}"
-        for module in re.findall(rf"python -m ({PACKAGES}[\w.]*)", code):
+        for module in re.findall(rf"python (?:-P )?-m ({PACKAGES}[\w.]*)", code):
             assert importlib.util.find_spec(module), f"{path.name}: {module}"
 
 

@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 ROOT = Path(__file__).parent.parent
-PACKAGES = ("image_core", "osediff_video", "train", "page", "cli")
+PACKAGES = ("image_core", "osediff_video", "train", "cli")
 OUTSIDE = (".*", "build", "dist", "runs", "*.egg-info", "__pycache__", "tests", "benchmarks", "docs")
 
 

@@ -11,10 +11,10 @@ import click
 import pytest
 
 from cli.main import cli
+from cli.web_ui.queue import read_entry
 from image_core.compat.former_modules import FORMER_MODULES
 from image_core.models.catalogue import ALIASES, find_model
 from osediff_video import Damage, VideoOptions
-from page.queue import read_entry
 from tests.releases.list_offers import NOT_REPORTED, commands, positions, public_names, recipe_words, reported
 from tests.releases.write_queue import routes
 from tests.support.media_files import write_video

@@ -9,12 +9,12 @@ import pytest
 from image_core.kinds import KINDS
 
 ROOT = Path(__file__).parent.parent
-PACKAGES = ("image_core", "osediff_video", "train", "page", "cli")
+PACKAGES = ("image_core", "osediff_video", "train", "cli")
 FORBIDDEN = {
-    "image_core": {"osediff_video", "train", "page", "cli", "av", "cv2", "click", "accelerate", "ray"},
-    "osediff_video": {"train", "page", "cli", "click", "accelerate", "peft", "gradio"},
-    "train": {"page", "cli", "click"},
-    "page": {"image_core", "train", "cli", "click", "torch", "av", "cv2"},
+    "image_core": {"osediff_video", "train", "cli", "av", "cv2", "click", "accelerate", "ray"},
+    "osediff_video": {"train", "cli", "click", "accelerate", "peft", "gradio"},
+    "train": {"cli", "click"},
+    "cli/web_ui": {"image_core", "train", "click", "torch", "av", "cv2"},
     "cli": set(),
 }
 HEAVY = {
@@ -31,7 +31,6 @@ HEAVY = {
     "PIL",
     "rich",
     "psutil",
-    "page",
     "gradio",
 }
 
@@ -56,6 +55,7 @@ def sources(package: str) -> list[Path]:
     return sorted((ROOT / package).rglob("*.py"))
 
 
+COMMANDS = sorted({*sources("cli")} - {*sources("cli/web_ui")})
 MODULES = {
     ".".join(path.relative_to(ROOT).with_suffix("").parts).removesuffix(".__init__"): path
     for package in PACKAGES
@@ -63,7 +63,7 @@ MODULES = {
 }
 
 
-@pytest.mark.parametrize("package", PACKAGES)
+@pytest.mark.parametrize("package", FORBIDDEN)
 def test_no_import_crosses_a_wall(package):
     for path in sources(package):
         crossed = imports(parsed(path)) & (FORBIDDEN[package] | {"benchmarks", "tests"})
@@ -71,19 +71,21 @@ def test_no_import_crosses_a_wall(package):
 
 
 def test_commands_import_heavy_libraries_inside_their_bodies():
-    for path in sources("cli"):
+    for path in COMMANDS:
         tree = parsed(path)
         outside = [node for node in tree.body if isinstance(node, ast.Import | ast.ImportFrom)]
         heavy = imports(ast.Module(outside, [])) & HEAVY
+        heavy |= {line for line in map(ast.unparse, outside) if "web_ui" in line}
         assert not heavy, f"{path.name} imports {heavy} before it is run"
 
 
 def test_the_page_goes_through_the_public_door_and_only_its_command_knows_it():
-    for path in sources("page"):
-        inner = {module for module in imported_modules(path) if (module or "").startswith("osediff_video.")}
+    for path in sources("cli/web_ui"):
+        inner = {module for module in imported_modules(path) if (module or "").startswith(("osediff_video.", "cli"))}
+        inner = {module for module in inner if not module.startswith("cli.web_ui")}
         assert not inner, f"{path.relative_to(ROOT)} imports {inner}"
-    for path in sources("cli"):
-        assert path.name == "gui.py" or "page" not in imports(parsed(path)), path
+    for path in COMMANDS:
+        assert path.name == "gui.py" or not any("web_ui" in name for name in reached_from(path)), path
 
 
 def test_train_reaches_into_video_only_for_media_flow_and_metrics():
@@ -99,7 +101,7 @@ def test_train_reaches_into_video_only_for_media_flow_and_metrics():
 
 
 VIDEO_LAYERS = [
-    "suffixes disc types encoding parsing prefetch",
+    "suffixes disc types encoding parsing prefetch search_path",
     "target stage flow",
     "warmup",
     "images",
@@ -244,7 +246,7 @@ def test_modules_import_each_other_in_no_circle():
     assert not in_circles(arrows)
 
 
-@pytest.mark.parametrize("package", ["train", "page", "cli"])
+@pytest.mark.parametrize("package", ["train", "cli"])
 def test_folders_import_each_other_in_no_circle(package):
     """A folder counts as one, with all that is in it: what it imports never comes back to it."""
     arrows: dict[str, set[str]] = {}

@@ -1,4 +1,4 @@
-"""Replace the weights and the card of a bundled x4 model by those of an export: python -m train.embed BUNDLE lite."""
+"""Replace the weights and card of a bundled x4 model by those of an export: python -P -m train.embed BUNDLE lite."""
 
 import argparse
 import shutil

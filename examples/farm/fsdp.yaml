@@ -1,6 +1,6 @@
 # Training on several machines, weights and optimizer states in shards: on each machine
 #   accelerate launch --config_file examples/farm/fsdp.yaml --machine_rank RANK --main_process_ip FIRST \
-#     -m cli train RECIPE
+#     -m osediff_video train RECIPE
 # and for a trial in two processes of a CPU: --num_machines 1 --num_processes 2, and a recipe with loop.device = "cpu"
 compute_environment: LOCAL_MACHINE
 distributed_type: FSDP

@@ -82,7 +82,7 @@ found["order"] = [order_from(stored, Path("out.mkv")).options.made_up]
 del stored["options"]["made_up"]
 found["order"].append(order_from(stored, Path("out.mkv")).options.made_up)
 
-from page.form import form
+from cli.web_ui.form import form
 
 found["web"] = [[one.kind, one.label, one.group] for one in (form()["options.made_up"], form()["options.mood"])]
 

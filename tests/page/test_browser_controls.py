@@ -5,8 +5,8 @@ from fractions import Fraction
 import numpy as np
 import pytest
 
+from cli.web_ui.form import form
 from osediff_video import estimate_damage, probe
-from page.form import form
 from tests.support.browser import (
     LONG_MS,
     button,

@@ -9,14 +9,14 @@ from pathlib import Path
 import pytest
 from PIL import Image
 
+from cli.web_ui.actions import Actions, controls_from
+from cli.web_ui.facts import settings_of, setup_facts, shortened
+from cli.web_ui.folders import make_folders
+from cli.web_ui.form import control_name, form
+from cli.web_ui.queue import Entry, Queue, read_entry, write_entry
+from cli.web_ui.request import Request
+from cli.web_ui.wording import reworded
 from osediff_video import OseDiffError, option_specs, preset_names, read_preset
-from page.actions import Actions, controls_from
-from page.facts import settings_of, setup_facts, shortened
-from page.folders import make_folders
-from page.form import control_name, form
-from page.queue import Entry, Queue, read_entry, write_entry
-from page.request import Request
-from page.wording import reworded
 from tests.support.media_files import write_video
 
 ROOT = Path(__file__).parents[2]

@@ -5,14 +5,14 @@ import sys
 
 import pytest
 
+from cli.web_ui.facts import plan_facts
+from cli.web_ui.folders import make_folders
 from osediff_video import MediaError, VideoOptions, preview, probe
-from page.facts import plan_facts
-from page.folders import make_folders
 from tests.media.test_crop import framed
 from tests.support.media_files import write_video
 from tests.support.woven import as_film, moments, write_woven
 
-routes = pytest.importorskip("page.routes")
+routes = pytest.importorskip("cli.web_ui.routes")
 
 
 @pytest.fixture

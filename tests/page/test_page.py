@@ -16,18 +16,18 @@ from click.testing import CliRunner
 from cli.main import cli
 from cli.model_options import image_options
 from cli.video_options import encoding, video_options
+from cli.web_ui.actions import Actions, Controls, command_of, controls_from
+from cli.web_ui.facts import estimate_of, settings_of
+from cli.web_ui.folders import make_folders
+from cli.web_ui.queue import Queue
+from cli.web_ui.request import Request, from_json
+from cli.web_ui.serve import address_of, listening, queue_folder
+from cli.web_ui.units import clock, size_of
+from cli.web_ui.uploads import KEPT_S, receive, remove_unneeded
+from cli.web_ui.views import Views
+from cli.web_ui.work import Outcome
 from osediff_video import MediaError, OseDiffError, OutputError, Preset, Preview, preset_names, read_preset
 from osediff_video.images.image_file import ImageFile, write_image
-from page.actions import Actions, Controls, command_of, controls_from
-from page.facts import estimate_of, settings_of
-from page.folders import make_folders
-from page.queue import Queue
-from page.request import Request, from_json
-from page.serve import address_of, listening, queue_folder
-from page.units import clock, size_of
-from page.uploads import KEPT_S, receive, remove_unneeded
-from page.views import Views
-from page.work import Outcome
 from tests.support.media_files import sample_image, write_video
 
 
@@ -162,7 +162,7 @@ def test_a_preview_that_is_stopped_leaves_nothing(actions, tmp_path, monkeypatch
     write_video(tmp_path / "films" / "in.mp4", [512 * n for n in range(30)], size=(16, 24))
     (tmp_path / "views").mkdir()
     views, controls = Views(actions.folders, actions.queue, tmp_path / "views"), Controls(size="x1", model="lite")
-    monkeypatch.setattr("page.views.Running.__init__", lambda running: setattr(running, "stopped", True))
+    monkeypatch.setattr("cli.web_ui.views.Running.__init__", lambda running: setattr(running, "stopped", True))
     assert views.preview(actions.look("in.mp4", controls), controls, "a tab") == {}
     assert not list(views.folder.iterdir()) and not views.previews and actions.queue.held_by == 0
     views.stop_preview("a tab")
@@ -181,7 +181,7 @@ async def chunks(*parts):
 
 
 def test_of_a_broken_upload_nothing_is_left(tmp_path, monkeypatch):
-    monkeypatch.setattr("page.uploads.LARGEST_BYTES", 4)
+    monkeypatch.setattr("cli.web_ui.uploads.LARGEST_BYTES", 4)
     for name, parts, error, words in (
         ("a.mp4", (b"ab", EOFError("gone")), EOFError, "gone"),
         ("a.mp4", (b"ab", OSError(28, "No space left on device")), OutputError, r"\(No space left on device\)"),
@@ -213,7 +213,9 @@ def test_the_queue_survives_a_full_disk(tmp_path):
 
 def test_every_option_of_gui_reaches_the_page(tmp_path, monkeypatch):
     calls = []
-    monkeypatch.setattr("page.serve.serve", lambda folders, output, **named: calls.append((folders, output, named)))
+    monkeypatch.setattr(
+        "cli.web_ui.serve.serve", lambda folders, output, **named: calls.append((folders, output, named))
+    )
     monkeypatch.setattr("click.launch", calls.append)
     invoke = CliRunner().invoke
     assert invoke(cli, ["gui"]).exit_code == 0
@@ -269,7 +271,7 @@ def test_a_scale_is_read_as_people_write_it(size):
 
 
 def test_the_icon_shows_the_page_that_runs(folders, tmp_path, monkeypatch):
-    monkeypatch.setattr("page.serve.make_folders", lambda *_: folders)
+    monkeypatch.setattr("cli.web_ui.serve.make_folders", lambda *_: folders)
     opened = []
     monkeypatch.setattr("click.launch", opened.append)
     queue_folder(folders).mkdir(parents=True)
@@ -285,7 +287,7 @@ def test_the_usual_port_gives_way(monkeypatch):
     with socket.socket() as taken:
         taken.bind(("127.0.0.1", 0))
         taken.listen()
-        monkeypatch.setattr("page.serve.USUAL_PORT", taken.getsockname()[1])
+        monkeypatch.setattr("cli.web_ui.serve.USUAL_PORT", taken.getsockname()[1])
         with listening("127.0.0.1", taken.getsockname()[1]) as server:
             assert server.getsockname()[1] != taken.getsockname()[1]
 

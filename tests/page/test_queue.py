@@ -8,11 +8,11 @@ from functools import partial
 
 import pytest
 
+from cli.web_ui.queue import Queue
+from cli.web_ui.request import Request
+from cli.web_ui.work import Outcome, carry_out
 from osediff_video import MediaError, OutputError, Progress
 from osediff_video.job.folder import job_folder
-from page.queue import Queue
-from page.request import Request
-from page.work import Outcome, carry_out
 from tests.support.media_files import read_times, write_video
 from tests.support.plain_resize import PlainResize
 

@@ -9,8 +9,8 @@ import pytest
 from click.testing import CliRunner
 
 from cli.main import cli
+from cli.web_ui.shortcut import this_program, write_shortcut
 from image_core.errors import OutputError
-from page.shortcut import this_program, write_shortcut
 
 WORDS = ["/opt/a program", "gui", r"""/home/me/50% \ d'été "$HOME" `x`""", "--open"]
 
@@ -43,7 +43,7 @@ def test_windows_keeps_percent_signs_and_letters(tmp_path):
 def test_the_option_writes_it_once_and_replaces_nothing_else(tmp_path, monkeypatch):
     monkeypatch.setattr("platformdirs.user_desktop_path", lambda: tmp_path)
     monkeypatch.setattr("image_core.device.installation.complaint", lambda _="": None)
-    monkeypatch.setattr("page.serve.serve", lambda *_, **__: pytest.fail("the page was started"))
+    monkeypatch.setattr("cli.web_ui.serve.serve", lambda *_, **__: pytest.fail("the page was started"))
     for _ in range(2):
         done = CliRunner().invoke(cli, ["gui", "--shortcut", str(tmp_path / "films"), "--port", "81"])
         assert done.exit_code == 0, done.output

@@ -11,8 +11,8 @@ from pathlib import Path
 from types import SimpleNamespace
 
 sys.path.insert(0, "")
-from page.queue import Entry, write_entry
-from page.request import Request
+from cli.web_ui.queue import Entry, write_entry
+from cli.web_ui.request import Request
 
 ENTRIES = {
     "done": {"size": "x2"},
@@ -23,7 +23,7 @@ ENTRIES = {
 
 def routes() -> list[str]:
     """Return each route as its method and path."""
-    from page.routes import api_routes, file_routes
+    from cli.web_ui.routes import api_routes, file_routes
 
     views = SimpleNamespace(folder=Path())
     every = [*api_routes(None, views, True), *file_routes(None, views)]

@@ -16,16 +16,16 @@ from click.testing import CliRunner
 from PIL import Image
 from safetensors.numpy import save_file
 
-import page.routes  # noqa: F401
 from cli.main import cli
+from cli.web_ui import routes  # noqa: F401
+from cli.web_ui.actions import Controls
+from cli.web_ui.facts import setup_facts
+from cli.web_ui.folders import make_folders
+from cli.web_ui.models import Models
+from cli.web_ui.serve import working
+from cli.web_ui.work import carry_out
 from image_core.device.installation import is_small
 from osediff_video import OseDiffError, preset_names, read_frame, upscale_image
-from page.actions import Controls
-from page.facts import setup_facts
-from page.folders import make_folders
-from page.models import Models
-from page.serve import working
-from page.work import carry_out
 
 CROP = "--crop 64x48+96+64"
 

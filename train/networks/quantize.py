@@ -1,6 +1,6 @@
 """Halve the files of a small one-step model by storing its large weights in int8. It still computes in floating point.
 
-python -m train.networks.quantize BUNDLE OUT
+python -P -m train.networks.quantize BUNDLE OUT
 """
 
 import argparse

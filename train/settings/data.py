@@ -7,7 +7,7 @@ from image_core.errors import RecipeError
 
 @dataclass(frozen=True)
 class PoolConfig:
-    """Define the pairs that `python -m train.data.pool RECIPE` makes ahead from whole images.
+    """Define the pairs that `python -P -m train.data.pool RECIPE` makes ahead from whole images.
 
     shards: how often every image is damaged; 0 is no pool, samples are made as they are needed.
     folder: folder of pools; empty is the user's cache.

@@ -1,6 +1,6 @@
 """Train the network that sets the automatic controls, on the damaged shots of a recipe.
 
-python -m train.small_networks.damage_estimator RECIPE OUT.safetensors [--set KEY=VALUE]
+python -P -m train.small_networks.damage_estimator RECIPE OUT.safetensors [--set KEY=VALUE]
 
 The result is the file estimator.safetensors of a bundle.
 """

@@ -1,6 +1,6 @@
 """Train the networks of frame interpolation.
 
-python -m train.small_networks.interpolation CLIPS RUN [--samples 3500] [--steps 11000]
+python -P -m train.small_networks.interpolation CLIPS RUN [--samples 3500] [--steps 11000]
 
 Samples are made from the videos in the folder CLIPS and kept in the folder RUN, 1.1 MB each. The command resumes where
 it stopped, also with more samples or steps. RUN/network.safetensors is the result: it replaces the file of that name in

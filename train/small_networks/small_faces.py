@@ -1,6 +1,6 @@
 """Teach the network that finds small faces.
 
-python -m train.small_networks.small_faces IMAGES FACES.csv OUT.safetensors [--pages 11000] [--steps 35000]
+python -P -m train.small_networks.small_faces IMAGES FACES.csv OUT.safetensors [--pages 11000] [--steps 35000]
 
 FACES.csv has the columns file, x, y and width: the middle of each face in an image of that name and how wide it is, in
 pixels. Images that it does not name show what is no face. faces.csv beside this file is that of the images which the

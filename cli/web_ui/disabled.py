@@ -1,9 +1,9 @@
 """Decide which controls do not apply to a source, a model or the other settings, and say why."""
 
+from cli.web_ui.form import control_name, form, offered_options
+from cli.web_ui.request import Request
+from cli.web_ui.wording import reworded
 from osediff_video import ChosenModel, ImagePlan, VideoPlan
-from page.form import control_name, form, offered_options
-from page.request import Request
-from page.wording import reworded
 
 WITHOUT_RATE = ("prores", "ffv1")
 ANIMATIONS = (".gif", ".webp", ".png", ".apng", ".avif")

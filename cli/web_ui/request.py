@@ -4,8 +4,8 @@ from collections.abc import Collection
 from dataclasses import dataclass, field, fields, replace
 from typing import Any, TypeVar
 
+from cli.web_ui.form import OWN_CONTROLS, RESTORATION_CONTROLS, offered_options
 from osediff_video import Encoding, Preset, UpscaleOptions, VideoOptions, read_preset
-from page.form import OWN_CONTROLS, RESTORATION_CONTROLS, offered_options
 
 NO_PRESET = "none"
 Options = TypeVar("Options", UpscaleOptions, VideoOptions, Encoding)

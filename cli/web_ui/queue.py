@@ -16,9 +16,9 @@ from typing import Any, Literal
 
 from filelock import FileLock, Timeout
 
+from cli.web_ui.request import Request, from_json
+from cli.web_ui.work import Work
 from osediff_video import MediaError, OseDiffError, OutputError, Progress, discard_unfinished, unfinished_frames
-from page.request import Request, from_json
-from page.work import Work
 
 State = Literal["waiting", "running", "paused", "done", "failed"]
 OPEN: tuple[State, ...] = ("waiting", "running", "paused")

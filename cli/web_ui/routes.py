@@ -15,12 +15,12 @@ from starlette.responses import FileResponse, Response
 from starlette.routing import BaseRoute, Mount, Route
 from starlette.staticfiles import StaticFiles
 
+from cli.web_ui import uploads
+from cli.web_ui.actions import STATIC, Actions, controls_from
+from cli.web_ui.facts import setup_facts, shortened
+from cli.web_ui.models import Models
+from cli.web_ui.views import Views, picture_of
 from osediff_video import OseDiffError
-from page import uploads
-from page.actions import STATIC, Actions, controls_from
-from page.facts import setup_facts, shortened
-from page.models import Models
-from page.views import Views, picture_of
 
 LOCAL_HOSTS = re.compile(rb"(127\.0\.0\.1|localhost|\[::1\])(:\d+)?", re.IGNORECASE)
 HEADERS = [

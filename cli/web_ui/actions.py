@@ -11,6 +11,13 @@ from dataclasses import dataclass, field, fields, replace
 from pathlib import Path
 from typing import Any
 
+from cli.web_ui.disabled import disabled_controls, overridden
+from cli.web_ui.facts import entry_facts, plan_facts
+from cli.web_ui.folders import Folders
+from cli.web_ui.form import PREFIX, RESTORATION_CONTROLS, offered_options
+from cli.web_ui.geometry import geometry_of
+from cli.web_ui.queue import Entry, Queue
+from cli.web_ui.request import NO_PRESET, Request
 from osediff_video import (
     ChosenModel,
     Damage,
@@ -23,13 +30,6 @@ from osediff_video import (
     probe,
     read_frame,
 )
-from page.disabled import disabled_controls, overridden
-from page.facts import entry_facts, plan_facts
-from page.folders import Folders
-from page.form import PREFIX, RESTORATION_CONTROLS, offered_options
-from page.geometry import geometry_of
-from page.queue import Entry, Queue
-from page.request import NO_PRESET, Request
 
 STATIC = Path(__file__).parent / "static"
 SAMPLE = STATIC / "sample.mp4"

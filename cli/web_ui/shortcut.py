@@ -16,7 +16,7 @@ NAME = "Upscale videos"
 def this_program() -> list[str]:
     """Return the command that starts this installation, from anywhere."""
     script = Path(sys.executable).with_name("osediff-video.exe" if os.name == "nt" else "osediff-video")
-    return [str(script)] if script.is_file() else [sys.executable, "-m", "cli"]
+    return [str(script)] if script.is_file() else [sys.executable, "-m", "osediff_video"]
 
 
 def write_shortcut(words: Sequence[str], system: str = sys.platform, folder: Path | None = None) -> Path:

@@ -10,13 +10,13 @@ from pathlib import Path
 
 import platformdirs
 
+from cli.web_ui.actions import Actions
+from cli.web_ui.folders import Folders, make_folders
+from cli.web_ui.queue import Queue, is_locked
+from cli.web_ui.uploads import remove_unneeded
+from cli.web_ui.views import Views
+from cli.web_ui.work import Work, carry_out
 from osediff_video import OutputError
-from page.actions import Actions
-from page.folders import Folders, make_folders
-from page.queue import Queue, is_locked
-from page.uploads import remove_unneeded
-from page.views import Views
-from page.work import Work, carry_out
 
 LOOPBACK = ("127.0.0.1", "localhost", "::1")
 USUAL_PORT = 7860
@@ -52,7 +52,7 @@ def serve(
 
     import uvicorn
 
-    from page.routes import build_app
+    from cli.web_ui.routes import build_app
 
     with listening(host, port) as server, working(places, carry_out) as (actions, views):
         app = build_app(actions, views, is_local=host in LOOPBACK)

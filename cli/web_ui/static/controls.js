@@ -1,4 +1,4 @@
-// One row of the settings, built from the server's description of a control (page/form.py).
+// One row of the settings, built from the server's description of a control (../form.py).
 import { element } from './common.js';
 
 const make = (tag, properties) => Object.assign(element(tag), properties);

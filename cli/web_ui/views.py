@@ -16,12 +16,12 @@ from urllib.parse import quote
 
 from PIL import Image
 
+from cli.web_ui.actions import Controls, Looked, seconds
+from cli.web_ui.facts import estimate_of
+from cli.web_ui.folders import Folders
+from cli.web_ui.geometry import kept_part
+from cli.web_ui.queue import Entry, Queue, StoppedError
 from osediff_video import Progress, VideoOptions, browser_clip, preview, read_frame, still
-from page.actions import Controls, Looked, seconds
-from page.facts import estimate_of
-from page.folders import Folders
-from page.geometry import kept_part
-from page.queue import Entry, Queue, StoppedError
 
 MOST_VIEWS = 12
 LONGEST_PREVIEW_S = 10.0

@@ -6,9 +6,9 @@ from collections.abc import Callable
 from dataclasses import dataclass, replace
 from pathlib import Path
 
+from cli.web_ui.request import Request
+from cli.web_ui.units import clock, size_of
 from osediff_video import Progress, Result, Upscaler, VideoPlan, load_upscaler, probe, summarize, upscale, upscale_image
-from page.request import Request
-from page.units import clock, size_of
 
 
 @dataclass(frozen=True)

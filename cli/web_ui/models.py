@@ -3,10 +3,10 @@
 from dataclasses import dataclass, field
 from typing import Any
 
+from cli.web_ui.queue import StoppedError
+from cli.web_ui.units import size_of
+from cli.web_ui.wording import reworded
 from osediff_video import DownloadError, ModelInfo, list_models, pull_model
-from page.queue import StoppedError
-from page.units import size_of
-from page.wording import reworded
 
 
 @dataclass

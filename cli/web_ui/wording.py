@@ -2,8 +2,8 @@
 
 import re
 
+from cli.web_ui.form import Control, control_name, form
 from osediff_video import option_specs
-from page.form import Control, control_name, form
 
 PHRASES = {
     "--deinterlace on is single-rate": 'Deinterlace "Single rate" avoids that',

@@ -7,6 +7,12 @@ from dataclasses import asdict
 from pathlib import Path
 from typing import Any
 
+from cli.web_ui.folders import AUTOMATIC, Folders
+from cli.web_ui.form import OWN_CONTROLS, PREFIX, form, offered_options, unset_value
+from cli.web_ui.queue import Entry
+from cli.web_ui.request import NO_PRESET, preset_values
+from cli.web_ui.units import clock, size_of
+from cli.web_ui.wording import reworded
 from osediff_video import (
     ImagePlan,
     Preset,
@@ -17,12 +23,6 @@ from osediff_video import (
     read_preset,
     summarize,
 )
-from page.folders import AUTOMATIC, Folders
-from page.form import OWN_CONTROLS, PREFIX, form, offered_options, unset_value
-from page.queue import Entry
-from page.request import NO_PRESET, preset_values
-from page.units import clock, size_of
-from page.wording import reworded
 
 RESIZE_ONLY = ("Resize only (none)", "none")
 
