@@ -37,7 +37,7 @@ TRAINING, EXPORT = "Training", "Export"
     TRAINING,
     "--check",
     is_flag=True,
-    help="Try data, weights, memory, disk and one step in seconds, and train nothing.",
+    help="Check data, weights, memory and disk, and estimate the total time from two trial steps.",
 )
 @option(
     EXPORT,

@@ -1,4 +1,4 @@
-"""Check in seconds whether a recipe would run here: everything that can fail later is tried now."""
+"""Check whether a recipe would run here: everything that can fail later is tried now."""
 
 import dataclasses
 import shutil
@@ -25,7 +25,7 @@ GB = 1e9
 
 
 def check(runs: Sequence[Run]) -> Iterator[str]:
-    """Yield what was found of each, a line at a time: data, weights, memory, disk, and the time of a step.
+    """Yield what was found of each, a line at a time: data, weights, memory, disk, and the time.
 
     A run that starts from one before it, which is not trained yet, starts from the two steps that were tried of that.
     Raises what training would: RecipeError, CheckpointError, OutputError, DivergedError.
@@ -42,9 +42,10 @@ def check(runs: Sequence[Run]) -> Iterator[str]:
 def _check_one(recipe: Recipe, out: Path, trials: Path) -> Iterator[str]:
     recipe = with_start_shape(with_starts(recipe, out.parent, trials), trials / out.name)
     _, high, caption = open_material(recipe.data, recipe.loop.seed, 1)[0]
-    yield f"data: items of {high.shape[0]} x {high.shape[-1]} x {high.shape[-2]} px, caption {caption!r}"
+    prompt = f", caption {caption!r}" if recipe.model == "sd21" else ""  # the other models read no text
+    yield f"data: items of {high.shape[0]} x {high.shape[-1]} x {high.shape[-2]} px{prompt}"
     if recipe.loop.validate_every or recipe.loop.sample_every:
-        yield f"held out: {len(held_out(recipe.data))} images"
+        yield f"validation: {len(held_out(recipe.data))} samples; data.holdout reserves {recipe.data.holdout} files"
     stage = build_stage(recipe, torch.device("cpu"))
     for name, module in stage.modules.items():
         learnt = sum(p.numel() for p in trainable(module).values())
@@ -78,6 +79,8 @@ def _two_steps(recipe: Recipe, out: Path, trial: Path) -> Iterator[str]:
     assert file is not None
     checkpoint, images = file.stat().st_size, read_run(file)["items_per_step"]
     yield f"a step: {images / pace[-1]:.2f} s ({pace[-1]:.2f} images per second, once warm)"
+    total = format_duration(recipe.loop.steps * images / pace[-1])
+    yield f"total: about {total} for {recipe.loop.steps} steps at this rate, without validation"
     yield f"memory, measured: {peak_memory() / GB:.2f} GB at most"
     required, free = checkpoint * (recipe.loop.keep + 1), shutil.disk_usage(_existing(out)).free
     yield f"disk: {required / GB:.2f} GB for {recipe.loop.keep} checkpoints and one on the way, {free / GB:.1f} GB free"
@@ -85,6 +88,10 @@ def _two_steps(recipe: Recipe, out: Path, trial: Path) -> Iterator[str]:
         raise RecipeError(
             f"{out}: not enough room for the checkpoints; free some, lower loop.keep, or choose another --output"
         )
+
+
+def format_duration(seconds: float) -> str:
+    return f"{seconds / 3600:.1f} h" if seconds >= 3600 else f"{max(1, round(seconds / 60))} min"
 
 
 def peak_memory() -> int:
