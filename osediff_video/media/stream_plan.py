@@ -143,6 +143,7 @@ def plan_stream(stream: Stream, target: str, has_chapters: bool) -> StreamPlan:
     if kind == "audio" and not has_parameters(stream):
         return planned("drop", reason="its sample rate or channels cannot be known; is it damaged?")
     if kind == "audio" and target in SOUND:
+        remedy = remedy and f"for an archive rather than a TV, {remedy}"
         return planned("convert", SOUND[target], f"{target} does not hold {codec}", remedy)
     if stream.codec_context is None and kind in ("audio", "video", "subtitle"):
         return planned("drop", reason="FFmpeg does not know what it is")

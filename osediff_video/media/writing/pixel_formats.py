@@ -6,13 +6,23 @@ from image_core.errors import OutputError
 from osediff_video.encoding import Encoding
 from osediff_video.media.color import is_rgb
 from osediff_video.media.yuv import SAMPLING, depth_of, has_alpha, sampling_of
-from osediff_video.types import VideoInfo
+from osediff_video.types import Remark, VideoInfo
 from osediff_video.types.color import RGB
 
 NEEDS_EVEN_SIZES = {"libx264", "libx265"}
 """In 4:2:0; the other encoders round chroma up."""
 
-KEEPS_ALL = "--codec ffv1 in .mkv keeps them"
+DELIVERY_CODECS = ("264", "265", "hevc", "av1", "vp9")
+"""Parts of the names of encoders whose output is meant for TVs, phones and browsers."""
+
+
+def is_delivery_codec(codec: str) -> bool:
+    return any(part in codec for part in DELIVERY_CODECS)
+
+
+def is_playable(codec: str, pix_fmt: str) -> bool:
+    """Return whether common hardware decoders take a delivery codec in this pixel format."""
+    return sampling_of(pix_fmt) in (None, (2, 2)) and depth_of(pix_fmt) <= (8 if "264" in codec else 10)
 
 
 def is_subsampled(info: VideoInfo, encoding: Encoding, suffix: str) -> bool:
@@ -71,17 +81,22 @@ def format_losses(info: VideoInfo, codec: str, pix_fmt: str) -> list[str]:
     formats = [
         name for name in formats_of(codec) if not name.startswith("yuvj") and has_alpha(name) == has_alpha(pix_fmt)
     ]
+    if is_delivery_codec(codec):
+        formats = [name for name in formats if is_playable(codec, name) and has_chroma(name, chroma)]
     formats.sort(key=is_rgb)
     deep = [name for name in formats if depth_of(name) >= info.bit_depth]
     both = next((name for name in deep if has_chroma(name, full)), None)
     if info.bit_depth > depth:
-        better = both or next(iter(deep), None)
-        losses.append(f"{info.bit_depth} bits a sample are stored as {depth}; {remedy(better)}")
+        better = suggest_format(both or next(iter(deep), None))
+        if "264" in codec and info.bit_depth <= 10:
+            better = "--codec x265 --pix-fmt yuv420p10le"
+        losses.append(f"{info.bit_depth} bits a sample are stored as {depth}; {better} keeps them")
     if full is not None and chroma is not None and (chroma[0] > full[0] or chroma[1] > full[1]):
         wide = (name for name in formats if depth_of(name) >= min(info.bit_depth, depth) and has_chroma(name, full))
         source = "RGB" if is_rgb(info.pix_fmt) else f"chroma of {SAMPLING.get(full, 'its own')}"
-        kept = remedy(both or next(wide, None)).replace("them", "it")
-        losses.append(f"{source} is stored as {SAMPLING.get(chroma, 'less chroma')}; {kept}")
+        better = suggest_format(both or next(wide, None))
+        loss = f"{source} is stored as {SAMPLING.get(chroma, 'less chroma')}; {better} keeps it"
+        losses.append(Remark(loss) if is_delivery_codec(codec) else loss)  # players need 4:2:0
     if full is not None and chroma is None:
         losses.append("colour is lost: the pixel format holds grey only")
     return losses
@@ -93,5 +108,6 @@ def has_chroma(pix_fmt: str, full: tuple[int, int] | None) -> bool:
     return full is None or (own is not None and own[0] <= full[0] and own[1] <= full[1])
 
 
-def remedy(better: str | None) -> str:
-    return f"--pix-fmt {better} keeps them" if better else KEEPS_ALL
+def suggest_format(pix_fmt: str | None) -> str:
+    """Return the option for a pixel format, or for lossless output where the codec has none that fits."""
+    return f"--pix-fmt {pix_fmt}" if pix_fmt else "for an archive rather than a TV, --codec ffv1 in .mkv"

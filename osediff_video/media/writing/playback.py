@@ -4,8 +4,7 @@ import math
 from fractions import Fraction
 
 from osediff_video.encoding import WIDEST_H264, Encoding
-from osediff_video.media.writing.pixel_formats import needs_full_chroma
-from osediff_video.media.yuv import depth_of
+from osediff_video.media.writing.pixel_formats import is_delivery_codec, is_playable, needs_full_chroma
 
 H264_LEVELS = {"4.1": (8192, 245_760), "4.2": (8704, 522_240), "5.1": (36_864, 983_040), "5.2": (36_864, 2_073_600)}
 """The levels of HD and 4K players, with macroblocks per frame and per second (H.264, table A-1)."""
@@ -30,13 +29,20 @@ def playback_notes(encoding: Encoding, codec: str, pix_fmt: str, width: int, hei
         notes.append(
             f"{width} x {height} is odd: encoded as 4:4:4; many players show 4:2:0 only, which needs even sizes"
         )
+    elif is_delivery_codec(codec) and not is_playable(codec, pix_fmt):
+        notes.append(describe_unplayable(codec, pix_fmt))
     if codec == "libx264" and encoding.codec is None and max(width, height) > WIDEST_H264:
         notes.append(
-            f"{width} x {height}: many players decode H.264 up to {WIDEST_H264} pixels a side only, HEVC twice as "
-            "far: --codec x265"
+            f"{width} x {height}: many players decode H.264 up to {WIDEST_H264} pixels a side only; choose a "
+            "smaller --size, or --codec x265 for an 8K player"
         )
-    if codec == "libx264" and depth_of(pix_fmt) > 8:
-        notes.append("few televisions, phones and browsers play 10-bit H.264: use --codec x265 or --pix-fmt yuv420p")
     if codec == "libsvtav1" and (encoding.preset or "").isdigit() and int(encoding.preset or 0) >= 10:
         notes.append(f"--preset {encoding.preset}: SVT-AV1 warns of visible artifacts from preset 10 on")
     return notes
+
+
+def describe_unplayable(codec: str, pix_fmt: str) -> str:
+    """Return a warning about a pixel format that players refuse, with the options for one that they take."""
+    if is_playable("libx265", pix_fmt):
+        return "few TVs, phones and browsers play 10-bit H.264: use --codec x265 or --pix-fmt yuv420p"
+    return f"few TVs, phones and browsers play {codec} in {pix_fmt}: leave out --pix-fmt for 4:2:0"
