@@ -74,11 +74,12 @@ def bench(source: Path | None, against: tuple[str, ...], rounds: int, tune: bool
     if values["peer_frames"] and not set(against) - {"lanczos"}:
         raise click.UsageError("--peer-frames needs --against span, peer or plain")
 
+    from image_core.models.catalogue import resolve_tier
     from osediff_video.workflow.bench import measure
     from osediff_video.workflow.bench import tune as tuning
 
     if tune:
-        model = "lite" if values["model"] == "auto" else values["model"]
+        model = "lite" if resolve_tier(values["model"]) == "auto" else values["model"]
         row = tuning.tune(model, report=say, fast=values["fast"])
     else:
         row = measure.bench(values.pop("model"), source=source, against=against, rounds=rounds, report=say, **values)

@@ -24,6 +24,9 @@ BEST_FIRST = ("sd21", "lite", "lite-x2")
 AUTOMATIC = {"auto-crisp": "lite", "auto-faithful": "lite-faithful"}
 """Names for a look whatever the factor, and their models for large factors; see choice.py."""
 
+TIERS = {"fast": "lite-x2-fast", "standard": "auto"}
+"""The manual's names for the choices beside best, which is a model of the catalogue."""
+
 ALIASES = {"lite-cascade": "lite"}
 """Former models whose names stand for a bundled one, unless the user has installed a model of that name."""
 
@@ -59,13 +62,21 @@ def installed() -> dict[str, Path]:
     return {path.parent.name: path.parent for path in folders}
 
 
+def resolve_tier(name: str) -> str:
+    """Return the model that "fast" or "standard" stands for, unless the user has one of that name; else the name."""
+    tier = name.lower()
+    if tier not in TIERS or {name, tier} & installed().keys():
+        return name
+    return name if Path(name).is_file() or Path(name, "bundle.json").is_file() else TIERS[tier]
+
+
 def find_model(name: str, report: Callable[[str], None] = lambda _: None, device: str = "auto") -> Bundle:
     """Return the bundle of a known name, of "auto", or of a path.
 
     report: called with a sentence for each better model that "auto" cannot take. device: on which it will run.
     Raises ModelNotFoundError, or CheckpointError for a bad bundle.
     """
-    known = installed()
+    known, name = installed(), resolve_tier(name)
     if name == "auto":
         return best_model(known, report, device)
     for meant in (AUTOMATIC.get(name), name, ALIASES.get(name)):
@@ -101,8 +112,9 @@ def find_model(name: str, report: Callable[[str], None] = lambda _: None, device
             f"{name}: is not on this machine; osediff-video models pull {name.lower()} downloads it "
             f"({KNOWN[name.lower()].gigabytes[0]:g} GB)"
         )
+    names = dict.fromkeys(["auto", *usable_names(), *TIERS, "best", *KNOWN])
     raise ModelNotFoundError(
-        f"there is no model {name!r} here: expected one of {', '.join(['auto', *usable_names()])}, none, the folder "
+        f"there is no model {name!r} here: expected one of {', '.join(names)}, none, the folder "
         "of a bundle, or a file of weights (osediff-video models list shows what is here and what osediff-video models "
         "pull can download)"
     )

@@ -11,7 +11,14 @@ from image_core.engines.choice import choose_engine, preferred_engine
 from image_core.errors import ModelNotFoundError
 from image_core.kernel.choice import find_kernel, has_int16
 from image_core.kinds import ONNX
-from image_core.models.catalogue import AUTOMATIC, find_model, installed, needs_torch, require_torch_for_model
+from image_core.models.catalogue import (
+    AUTOMATIC,
+    find_model,
+    installed,
+    needs_torch,
+    require_torch_for_model,
+    resolve_tier,
+)
 from image_core.options import Engine, Precision, UpscaleOptions, diffusion_settings
 from image_core.vulkan.gpus import find_gpu
 
@@ -134,7 +141,7 @@ def automatic_models(name: str, device: str = "auto") -> tuple[str, str] | None:
 
     Raises as `find_model`.
     """
-    if name.lower() not in ("auto", *AUTOMATIC):
+    if resolve_tier(name).lower() not in ("auto", *AUTOMATIC):
         return None
     bundle = find_model(name, device=device)
     partner = bundle.config.partner

@@ -15,6 +15,12 @@ from image_core.storage.files import sha256
 if TYPE_CHECKING:
     from image_core.community.torch_network import TorchNetwork
 
+UNSUPPORTED_FORMATS = {
+    ".param": "ncnn", ".engine": "TensorRT", ".trt": "TensorRT", ".mlmodel": "Core ML", ".tflite": "TensorFlow Lite",
+    ".pb": "TensorFlow", ".glsl": "GLSL", ".gguf": "GGUF",
+}  # fmt: skip
+"""Formats in which upscalers are also published, by their extension."""
+
 
 def read_model_file(path: Path) -> Bundle:
     """Describe a model file. Raises CheckpointError, or ModelNotFoundError without the library that reads it."""
@@ -22,7 +28,19 @@ def read_model_file(path: Path) -> Bundle:
         status = path.stat()
     except OSError as error:
         raise CheckpointError(f"{path}: no such file") from error
+    refuse_unsupported(path)
     return _described(path, status.st_size, status.st_mtime_ns)
+
+
+def refuse_unsupported(path: Path) -> None:
+    """Raise CheckpointError for a model in the format of another runtime."""
+    suffix = path.suffix.lower()
+    if suffix == ".bin" and path.with_suffix(".param").is_file():  # alone it may be PyTorch's
+        suffix = ".param"
+    if name := UNSUPPORTED_FORMATS.get(suffix):
+        raise CheckpointError(
+            f"{path}: the {name} format is not supported; use the model's .pth, .safetensors or .onnx file"
+        )
 
 
 @functools.lru_cache(maxsize=8)

@@ -23,7 +23,7 @@ from ray.util.scheduling_strategies import NodeAffinitySchedulingStrategy
 from image_core.bundle.write import save_config
 from image_core.device.silence import silence
 from image_core.errors import OutputError
-from image_core.models.catalogue import EMBEDDED, find_model, pinned_name
+from image_core.models.catalogue import EMBEDDED, find_model, pinned_name, resolve_tier
 from image_core.storage.files import sha256
 from osediff_video.farm.options import CORES_EACH, FarmOptions, check_address
 from osediff_video.farm.program import identify_program
@@ -87,6 +87,7 @@ class WorkerPool:
         if ray.is_initialized():
             raise OutputError("this program has already connected to a Ray cluster; end that first (ray.shutdown())")
         bundle = find_model(self.choice.model, device=self.choice.device)  # said before a cluster is asked
+        self.choice = replace(self.choice, model=resolve_tier(self.choice.model))
         if self.choice.model == "auto":  # chosen once: each machine would choose by its own models and GPU
             self.choice = replace(self.choice, model=pinned_name(bundle))
         if self.settings.cluster is not None and EMBEDDED not in bundle.path.parents:

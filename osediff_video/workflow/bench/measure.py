@@ -10,6 +10,7 @@ import torch
 from image_core.device.choice import AUTOENCODER_NAMES, DTYPE_NAMES
 from image_core.engines.tuned import machine
 from image_core.kinds import COMPACT
+from image_core.models.catalogue import resolve_tier
 from image_core.models.choice import Choice, choose_model
 from image_core.options import Engine, Precision, UpscaleOptions
 from osediff_video.api import load_upscaler
@@ -51,7 +52,7 @@ def bench(
     check_installed(others, span_file)
     if source is not None:
         open_source(source, VideoOptions())  # refused now, not after the parts
-    model = "lite-x2" if model == "auto" and {"lanczos", "span"} & set(others) else model
+    model = "lite-x2" if resolve_tier(str(model)) == "auto" and {"lanczos", "span"} & set(others) else model
     choice = choose_model(model, device, precision, report, engine, fast)
     path, is_compact = str(choice.bundle.path), choice.bundle.config.kind == COMPACT
     scale, (length, *shape) = (2, COMPACT_CLIP) if is_compact else (SCALE, (FRAMES, HEIGHT, WIDTH))
