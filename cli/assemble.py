@@ -5,7 +5,7 @@ from pathlib import Path
 import click
 
 from cli.help import OUTPUT, READING, command, option
-from cli.video_options import overwrite_option
+from cli.video_options import overwrite_option, verbose_option
 
 
 @command()
@@ -17,6 +17,7 @@ from cli.video_options import overwrite_option
     help="Path of the input on this machine.  [default: the planned one]",
 )
 @overwrite_option
+@verbose_option
 @option(OUTPUT, "--json", "as_json", is_flag=True, help="Report as JSON events on standard output.")
 def assemble(target: Path, source: Path | None, overwrite: bool, as_json: bool) -> None:
     """Join the segments of TARGET that `upscale --segments` has encoded.

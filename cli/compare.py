@@ -8,7 +8,7 @@ import click
 from cli.help import OUTPUT, command, option
 from cli.jobs.sources import in_folder
 from cli.printing import write
-from cli.video_options import encoding, overwrite_option, writing_options
+from cli.video_options import encoding, overwrite_option, verbose_option, writing_options
 from osediff_video.options import LAYOUTS, Layout, Order
 
 
@@ -17,6 +17,7 @@ from osediff_video.options import LAYOUTS, Layout, Order
 @click.argument("second", type=click.Path(path_type=Path))
 @option(OUTPUT, "-o", "--output", type=click.Path(path_type=Path), help="File to write.  [default: beside SECOND]")
 @overwrite_option
+@verbose_option
 @option(
     OUTPUT,
     "--layout",

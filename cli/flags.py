@@ -7,10 +7,12 @@ from typing import Any
 import click
 
 from cli.help import option, together
+from cli.jobs.mistakes import Scale, refuse_factor
 from cli.jobs.typed import number_words
 from cli.jobs.value_types import EncoderOption
 from cli.presets import yield_to_scale
 from image_core.option_spec import OptionSpec
+from image_core.options import MAX_SCALE, MIN_SCALE
 from osediff_video.options import option_specs
 
 SPECS = {spec.name: spec for spec in option_specs()}
@@ -34,6 +36,12 @@ def crop_words(_: click.Context, __: click.Parameter, words: str | None) -> str 
     return None if words is None or words.lower() in ("none", "off") else words.strip().lower()
 
 
+def read_size(ctx: click.Context, param: click.Parameter, size: str | None) -> str | None:
+    """Return the size that applies. Raises BadParameter for a factor."""
+    refuse_factor(size or "")
+    return yield_to_scale(ctx, param, size)
+
+
 def encoder_preset(_: click.Context, __: click.Parameter, name: str | None) -> str | None:
     """Return the name of an encoder's preset. Raises BadParameter for one of ours."""
     if name is not None:
@@ -45,8 +53,10 @@ def encoder_preset(_: click.Context, __: click.Parameter, name: str | None) -> s
 
 
 ON_THE_COMMAND_LINE: dict[str, dict[str, Any]] = {
-    "scale": {"default": None, "show_default": False},  # the model advises one
-    "size": {"callback": yield_to_scale},
+    "scale": {"default": None, "show_default": False, "type": Scale(MIN_SCALE, MAX_SCALE)},  # the model advises one
+    "size": {"callback": read_size},
+    "fast": {"hidden": True},  # retired: it is hardly faster, and is taken for --model fast
+    "lora_scale": {"hidden": True},  # retired in favour of --strength
     "tile_px": {"type": click.IntRange(128)},  # the overlap has no flag
     "crop": {"callback": crop_words},
     "preset": {"callback": encoder_preset, "help": "Encoder speed preset, such as slow. For dvd or vhs, see "

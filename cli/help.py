@@ -1,10 +1,12 @@
 """Show the help of a command in two depths: the common options, or all of them in named groups."""
 
+import re
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, TypeVar
 
 import click
 
+from cli.jobs.mistakes import refuse_extra_arguments, refuse_output_as_source, suggest_options
 from cli.jobs.no_effect import without_effect
 from cli.jobs.typed import as_meant, as_typed, renamed
 from cli.printing import say
@@ -39,7 +41,7 @@ BRIEF_NAMES_WIDTH = 24
 
 COMMON = frozenset({
     "--output", "--overwrite", "--preset-file", "--model", "--at", "--seconds", "--format", "--settle", "--once",
-    "--estimate", "--help", "--help-all", *(spec.flag for spec in option_specs() if spec.short_help),
+    "--estimate", "--verbose", "--help", "--help-all", *(spec.flag for spec in option_specs() if spec.short_help),
 })  # fmt: skip
 """What --help shows of a command with more than `MANY` options."""
 MANY = 20
@@ -90,10 +92,21 @@ class GroupedCommand(ShortHelp):
         args, notes = renamed([as_meant(argument) for argument in args], self.former)
         for note in notes:
             say(note)
-        return super().parse_args(ctx, args)
+        ctx.meta["arguments"], ctx.allow_extra_args = args, True  # refused below, with advice
+        try:
+            extra = super().parse_args(ctx, list(args))
+        except click.NoSuchOption as error:
+            if meant := suggest_options(self, error.option_name):
+                message = f"No such option '{error.option_name}'. Did you mean '{meant[0]}'?"
+                raise click.NoSuchOption(error.option_name, message, ctx=ctx) from error
+            raise
+        if not ctx.resilient_parsing:
+            refuse_extra_arguments(ctx, args, extra)
+        return extra
 
     def invoke(self, ctx: click.Context) -> Any:
         """Run the command, after a note on each option that has no effect."""
+        refuse_output_as_source(ctx, ctx.meta["arguments"])
         for sentence in without_effect(ctx):
             say(f"note: {sentence}")
         return super().invoke(ctx)
@@ -105,8 +118,9 @@ class GroupedCommand(ShortHelp):
             options.sort(key=place_in_help)
         if HELP_ALL in options and not ctx.meta.get("help_all"):
             records = [one.get_help_record(ctx) for one in options if COMMON.intersection(one.opts)]
+            brief = [(names, shorten_help(text)) for names, text in filter(None, records)]
             with formatter.section("Common options"):
-                formatter.write_dl([record for record in records if record], col_max=BRIEF_NAMES_WIDTH)
+                formatter.write_dl(brief, col_max=BRIEF_NAMES_WIDTH)
             return
         groups: dict[str, list[tuple[str, str]]] = {}
         for parameter in sorted(options, key=lambda parameter: getattr(parameter, "group", OTHER) == OTHER):
@@ -124,6 +138,12 @@ class GroupedCommand(ShortHelp):
             with formatter.section("Examples"):
                 for purpose, arguments in self.examples.items():
                     formatter.write(f"  # {purpose}\n  {ctx.command_path} {arguments}\n")
+
+
+def shorten_help(text: str) -> str:
+    """Return the first sentence of an option's help, with its default and range."""
+    sentences, bracket, default = text.partition("  [")
+    return re.split(r"(?<=\.) ", sentences)[0] + bracket + default
 
 
 def place_in_help(one: click.Option) -> int:

@@ -14,12 +14,14 @@ from cli.jobs.image_sources import expand, names_several
 from cli.jobs.progress import ImageProgress
 from cli.jobs.sources import make_folder, told_apart, without_results
 from cli.jobs.typed import names_folder
-from cli.model_options import build_upscaler, image_options, model_options, say_model, size_options
+from cli.model_options import build_upscaler, image_options, model_options, size_options
 from cli.presets import preset_settings
 from cli.printing import say
-from cli.video_options import on_done_option, overwrite_option
+from cli.verbosity import create_reporter
+from cli.video_options import on_done_option, overwrite_option, verbose_option
 from image_core.errors import OseDiffError, OutputError
 from image_core.options import AsPublished, Draws, UpscaleOptions
+from image_core.remarks import add_prefix
 from osediff_video.options import parse_size
 from osediff_video.suffixes import WRITABLE_IMAGES, is_image
 
@@ -38,6 +40,7 @@ if TYPE_CHECKING:
     help="File or folder to write.  [default: a PNG beside SOURCE]",
 )
 @overwrite_option
+@verbose_option
 @option(
     OUTPUT,
     "--format",
@@ -115,7 +118,7 @@ def image(
     from osediff_video.plan import output_size
     from osediff_video.workflow.on_done import run_on_done
 
-    upscaler = build_upscaler(options, say_model, size, **values)
+    upscaler = build_upscaler(options, size, **values)
     if uncertainty is not None:
         upscaler = upscaler.require_latent("--uncertainty")
     if published:
@@ -195,8 +198,9 @@ def published_wish(
 
 def report_line(source: Path, *, error: str = "", target: str = "", notes: Sequence[str] = (), **_: Any) -> None:
     """Say on standard error what became of one image."""
+    report = create_reporter()
     for note in notes:
-        say(f"note: {source}: {note}")
+        report(add_prefix(f"note: {source}: ", note))
     say(f"Error: {error}" if error else f"{source} -> {target}")
 
 

@@ -3,7 +3,6 @@
 Shared by every command that runs one.
 """
 
-from collections.abc import Callable
 from dataclasses import fields
 from typing import TYPE_CHECKING, Any
 
@@ -12,7 +11,7 @@ import click
 from cli.flags import flag, flags
 from cli.help import LOADING, MODEL, option, together
 from cli.presets import preset_option, without_flag
-from cli.printing import say
+from cli.verbosity import create_reporter
 from image_core.option_spec import specs_of
 from image_core.options import ENGINES, PRECISIONS, UpscaleOptions
 
@@ -24,8 +23,8 @@ size_options = together([preset_option, flag("scale"), flag("size")])
 choice_options = together([
     option(
         MODEL, "--model", default="auto", show_default=True, metavar="NAME|FOLDER|FILE",
-        help="Fast is lite-x2-fast, standard is auto; best needs `models pull best` first. Or another name "
-        "(see `models list`), a folder, or a file (.safetensors, .pth, .onnx). none only resizes.",
+        help="Model: fast, standard, best (after `models pull best`), or one from `models list`. fast is "
+        "lite-x2-fast, standard is auto, and none only resizes. A file may be .safetensors, .pth or .onnx.",
     ),
     option(MODEL, "--device", default="auto", show_default=True, help="Hardware to run on: cpu, cuda, cuda:1 or mps."),
     option(
@@ -35,22 +34,23 @@ choice_options = together([
     ),
     option(
         LOADING, "--engine", type=click.Choice(ENGINES), default="auto", show_default=True,
+        metavar=f"[{'|'.join(name for name in ENGINES if not name.startswith('openvino'))}]",  # those are retired
         help="Backend that runs the model when --device is the CPU: kernel is built in, vulkan uses any GPU, "
-        "and both match torch within one 8-bit code value; onnxruntime runs ONNX files; the openvino names mean "
-        "kernel. auto is what bench --tune found fastest, else vulkan, kernel or torch.",
+        "and both match torch within one 8-bit code value; onnxruntime runs ONNX files. "
+        "auto is what bench --tune found fastest, else vulkan, kernel or torch.",
     ),
 ])  # fmt: skip
 
 model_options = together([choice_options, flags(spec for spec in specs_of(UpscaleOptions) if spec.name != "scale")])
 
 
-def image_options(values: dict[str, Any], model: str = "auto") -> UpscaleOptions:
+def image_options(values: dict[str, Any]) -> UpscaleOptions:
     """Take out of `values` what `size_options` and `model_options` added to it.
 
-    model: where it is no part of `values`. Without --scale and --size the model says its own. Raises UsageError.
+    Without --scale and --size the model says its own. Raises UsageError.
     """
     if "scale" in values and values["scale"] is None:
-        values["scale"] = UpscaleOptions.scale if values.get("size") else own_scale(values.get("model", model))
+        values["scale"] = UpscaleOptions.scale if values.get("size") else own_scale(values.get("model", "auto"))
     try:
         names = [field.name for field in fields(UpscaleOptions) if field.name in values]
         return UpscaleOptions(**{name: values.pop(name) for name in names}, **without_flag(UpscaleOptions))
@@ -69,20 +69,8 @@ def own_scale(model: str) -> float:
         return UpscaleOptions.scale
 
 
-def say_model(sentence: str) -> None:
-    """Print what loading reports; of the model its name and backend, without the summary that `models show` has."""
-    say(sentence.partition(". ")[0] if sentence.startswith("model: ") else sentence)
-
-
-def say_backend(sentence: str) -> None:
-    """Print as `say_model`, for commands that name the model later: only a GPU or an optional backend gets a line."""
-    if not (sentence.startswith("model: ") and " on cpu" in sentence and " through " not in sentence):
-        say_model(sentence)
-
-
 def build_upscaler(
     options: UpscaleOptions,
-    report: Callable[[str], None] = say_model,
     size: str | None = None,
     /,
     *,
@@ -91,9 +79,10 @@ def build_upscaler(
     precision: Any,
     engine: Any,
 ) -> "Upscaler":
-    """Load the model and say on standard error which one runs, and where. Raises OseDiffError."""
+    """Load the model so that it reports on standard error. Raises OseDiffError."""
     from image_core.device.own_process import setting_up
 
+    report = create_reporter()
     with setting_up():
         from osediff_video.api import load_upscaler
 

@@ -10,7 +10,8 @@ import click
 
 from cli.help import OUTPUT, Group, command, option, together
 from cli.jobs.sources import in_folder
-from cli.printing import printable, say, write
+from cli.printing import has_terminal, printable, say, write
+from image_core.errors import ModelNotFoundError
 
 if TYPE_CHECKING:
     from image_core.bundle import Bundle
@@ -122,13 +123,15 @@ def pull(name: str, tagger: bool, offline: bool, output: Path | None, merge: boo
 
     from image_core.community.catalogue import entries
     from image_core.device.installation import require_torch
-    from image_core.models.catalogue import models_folder
+    from image_core.models.catalogue import EMBEDDED, TIERS, models_folder
     from image_core.models.downloads import KNOWN
     from image_core.models.downloads import pull as pull_model
 
-    if not sys.stderr.isatty():
+    if not has_terminal():
         disable_progress_bars()
     name = name.lower()
+    if name in TIERS or any(name == folder.name for folder in EMBEDDED.iterdir()):
+        raise ModelNotFoundError(f"{name} is bundled and needs no download; use it with --model {name}")
     if (entry := entries().get(name)) and not output:
         entry = entries()[entry.installed_as]
     target = output or models_folder() / (entry.name if entry else name)
@@ -154,7 +157,7 @@ def pull_entry(entry: "Entry", target: Path, offline: bool) -> "Bundle":
 
     for file in () if offline or target.exists() else entry.files.values():
         say(f"downloading {file.download_bytes / 1e6:.1f} MB from {file.url}")
-    with click.progressbar(length=entry.download_bytes, file=sys.stderr, hidden=not sys.stderr.isatty()) as bar:
+    with click.progressbar(length=entry.download_bytes, file=sys.stderr, hidden=not has_terminal()) as bar:
         return install(entry, target, offline, lambda done, _: bar.update(done - bar.pos))
 
 

@@ -1,5 +1,6 @@
 """Define the command `osediff-video plan`."""
 
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -7,7 +8,7 @@ import click
 
 from cli.help import OUTPUT, command, option
 from cli.jobs.sources import jobs, make_folders
-from cli.model_options import build_upscaler, image_options, say_model
+from cli.model_options import build_upscaler, image_options
 from cli.video_options import check_named_files, encoding, job_options, overwrite_option, video_options
 from osediff_video.options import Order
 
@@ -46,15 +47,15 @@ def plan(
     make_folders(pairs, sources, output)
     for source, target in pairs:
         check_target(source, target, overwrite)
-    upscaler, failed = build_upscaler(images, say_model, options.effective_size, **values), 0
+    upscaler, failed = build_upscaler(images, options.effective_size, **values), 0
     for source, target in pairs:
         teller = (JsonTeller if as_json else Teller)(source)
         try:
             order = Order(source, target, images.scale, how, options, overwrite, restart)
             backend = resumed_backend(order, upscaler, values)
             size = options.effective_size
-            chosen = build_upscaler(images, say_model, size, **(values | backend)) if backend else upscaler
-            teller.plan_done(plan_job(order, chosen, planned=teller.planned))
+            chosen = build_upscaler(images, size, **(values | backend)) if backend else upscaler
+            teller.plan_done(plan_job(order, chosen, planned=partial(teller.planned, upscaler=chosen)))
         except OseDiffError as error:
             if len(pairs) == 1:
                 raise

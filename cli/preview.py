@@ -2,6 +2,7 @@
 
 import tempfile
 from fractions import Fraction
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -10,9 +11,9 @@ import click
 from cli.flags import flag
 from cli.help import MODEL, OUTPUT, SIZE, command, option
 from cli.jobs.headline import size_of
-from cli.jobs.sources import in_folder
+from cli.jobs.sources import in_folder, is_video_folder, sources_below
 from cli.jobs.value_types import Time
-from cli.model_options import build_upscaler, image_options, say_model
+from cli.model_options import build_upscaler, image_options
 from cli.printing import say
 from cli.video_options import check_named_files, encoding, job_options, overwrite_option, video_options
 from osediff_video.options import Order
@@ -44,13 +45,18 @@ def preview(
 ) -> None:  # fmt: skip
     """Upscale a short sample of SOURCE, show it beside the input, and estimate the time for the whole video.
 
-    SOURCE is a video or an image sequence; the options are those of `upscale`.
+    SOURCE is a video, an image sequence, or a folder of videos, of which the first is taken. The options are those of
+    `upscale`.
     """
     images, how = image_options(values), encoding(values)
     origin = split_pattern(source)[0].resolve()
     target = in_folder(output, origin.with_name(f"{origin.stem}_preview.mp4"))
     options = video_options(values)
     check_named_files(options)
+    if is_video_folder(source, options):
+        source, *others = sources_below(source, target)
+        if others:
+            say(f"note: previewing {source}, the first of {len(others) + 1} videos; name another to see that one")
 
     from osediff_video.sources.open import open_source
     from osediff_video.target import check_target
@@ -66,11 +72,12 @@ def preview(
     from osediff_video.sources.comparison import open_comparison
     from osediff_video.workflow.preview import make_sample
 
-    upscaler = build_upscaler(images, say_model, options.effective_size, **values)
+    upscaler = build_upscaler(images, options.effective_size, **values)
     teller = Teller(source)
+    headline = partial(teller.print_headline, upscaler=upscaler)
     with tempfile.TemporaryDirectory(dir=target.absolute().parent, prefix=".preview.") as folder:
         file = Path(folder) / "sample.mkv"
-        sample = make_sample(source, file, upscaler, how, options, at_s, Fraction(seconds), teller.progress)
+        sample = make_sample(source, file, upscaler, how, options, at_s, Fraction(seconds), teller.progress, headline)
         teller.end()
         order = Order(file, target, 1.0, how, overwrite=overwrite, restart=True)
         plan = plan_opened(open_comparison(source, file, "side", sample.part), order, sources=(source,))

@@ -1,10 +1,13 @@
-"""Make text harmless for the terminal.
+"""Print messages and progress, with text made harmless for the terminal.
 
 Names of files and models come from anywhere: they must not steer it or forge a line.
 """
 
+import os
 import re
+import sys
 import unicodedata
+from contextlib import suppress
 
 import click
 from click.core import ParameterSource
@@ -46,7 +49,34 @@ def named_as_given(message: str) -> str:
 
 def say(sentence: str) -> None:
     """Write a sentence to standard error."""
-    click.echo(printable(named_as_given(sentence.strip())), err=True)
+    if has_terminal():
+        show_progress("")  # else the end of a longer progress line would stay
+    write_stderr(printable(named_as_given(sentence.strip())) + "\n")
+
+
+def show_progress(line: str) -> None:
+    """Write a line of progress; on a terminal over the last one, cutting the name rather than the numbers."""
+    if not has_terminal():
+        write_stderr(line + "\n")
+        return
+    width = 79
+    with suppress(OSError):  # on Windows NUL passes for a terminal
+        width = (os.get_terminal_size(sys.stderr.fileno()).columns or 80) - 1
+    line = line if len(line) <= width else line.rpartition(": ")[2][:width]
+    write_stderr(f"{line:{width}}\r")
+
+
+def has_terminal() -> bool:
+    """Return whether standard error is open and a terminal."""
+    return sys.stderr is not None and sys.stderr.isatty()
+
+
+def write_stderr(text: str) -> None:
+    """Write to standard error. A job continues when nothing reads its messages any more."""
+    try:
+        click.echo(text, nl=False, err=True)
+    except BrokenPipeError:
+        os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stderr.fileno())  # Python flushes it again at exit
 
 
 def message_of(error: BaseException) -> str:

@@ -2,7 +2,8 @@
 
 import json
 import math
-from dataclasses import asdict, replace
+from collections.abc import Callable
+from dataclasses import asdict, dataclass, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -11,12 +12,13 @@ import click
 from cli.help import OUTPUT, command, option
 from cli.jobs.headline import hints, size_of, size_warning
 from cli.jobs.progress import clock, plan_facts
-from cli.jobs.sources import video_target
+from cli.jobs.sources import is_video_folder, jobs, video_target
 from cli.jobs.typed import names_folder
-from cli.model_options import build_upscaler, image_options, say_backend
+from cli.model_options import build_upscaler, image_options
 from cli.printing import named_as_given, say, write
 from cli.video_options import check_named_files, encoding, job_options, video_options
 from image_core.controls import KINDS, USING
+from image_core.errors import OseDiffError
 from image_core.options import UpscaleOptions
 from osediff_video.options import Order
 from osediff_video.suffixes import is_photo
@@ -32,20 +34,42 @@ PRIMARIES = {1: "BT.709", 2: "unspecified", 5: "BT.601 PAL", 6: "BT.601 NTSC", 9
 TRANSFERS = {1: "BT.709", 2: "unspecified", 6: "BT.601", 13: "sRGB", 14: "BT.2020", 16: "PQ", 18: "HLG"}
 
 
+@dataclass(frozen=True)
+class ProbeSettings:
+    """Hold what applies to every source. loading: the model, device, precision and engine."""
+
+    images: UpscaleOptions
+    loading: dict[str, Any]
+    estimate: bool
+    as_json: bool
+
+    def choose_model(self, factor: float, report: Callable[[str], None] = lambda _: None) -> "Choice":
+        """Return what would run at an upscale factor. Raises OseDiffError."""
+        from image_core.models.choice import choose_model, model_for_factor
+
+        model, device, precision, engine = (self.loading[key] for key in ("model", "device", "precision", "engine"))
+        name = model_for_factor(model, factor, self.images, device, precision, engine)
+        return choose_model(name, device, precision, report=report, engine=engine, fast=self.images.fast)
+
+    def choose_for_plan(self, plan: "VideoPlan | ImagePlan") -> "Choice":
+        from osediff_video.workflow.damage import compute_factor
+
+        return self.choose_model(compute_factor(plan))
+
+
 @command(former=dict.fromkeys(["--pipe-format", "--draws", "--seed", "--uncertainty"]))
 @click.argument("source", type=click.Path(path_type=Path))
 @option(
     OUTPUT, "-o", "--output", type=click.Path(path_type=Path), help="Target to plan for.  [default: as for upscale]"
 )
 @option(OUTPUT, "--estimate", is_flag=True, help="Upscale a short sample to predict the time and the file size.")
-@option(OUTPUT, "--json", "as_json", is_flag=True, help="Print one JSON object on standard output.")
+@option(OUTPUT, "--json", "as_json", is_flag=True, help="Print one JSON object; for a folder, one line per video.")
 @job_options("probe")
 def probe(
     source: Path,
     output: Path | None,
     estimate: bool,
     as_json: bool,
-    model: str,
     device: str,
     precision: Any,
     engine: Any,
@@ -53,77 +77,112 @@ def probe(
 ) -> None:
     """Show what SOURCE contains and what `upscale` or `image` would make of it with the same options.
 
-    No output is written. To see the picture, use `preview`.
+    SOURCE is a video, a folder of videos, an image sequence or an image. No output is written. To see the picture, use
+    `preview`.
     """
-    from image_core.models.choice import choose_model, model_for_factor
-    from osediff_video.workflow.damage import compute_factor
-
-    images, options, how = image_options(values, model), video_options(values), encoding(values)
-    loading = {"model": model, "device": device, "precision": precision, "engine": engine}
-
-    def measured(target: Path) -> dict[str, Any]:
-        return measure(Order(source, target, images.scale, how, options), images, loading) if estimate else {}
-
-    def chosen_for(plan: "VideoPlan | ImagePlan") -> "Choice":
-        name = model_for_factor(model, compute_factor(plan), images, device, precision, engine)
-        return choose_model(name, device, precision, engine=engine, fast=images.fast)
-
-    # a model or device that cannot be used is reported before the source is read
-    best = model_for_factor(model, math.inf, images, device, precision, engine)
-    choose_model(best, device, precision, report=say, engine=engine, fast=images.fast)
-
-    new_folder = output if output and names_folder(output) and not output.exists() and source.is_file() else None
-    if new_folder:  # `upscale` would create it; nothing is written here
-        output = next(folder for folder in new_folder.absolute().parents if folder.exists())
+    images, options, how = image_options(values), video_options(values), encoding(values)
+    loading = {"model": values["model"], "device": device, "precision": precision, "engine": engine}
+    settings, label = ProbeSettings(images, loading, estimate, as_json), options.size or f"x{images.scale:g}"
+    settings.choose_model(math.inf, say)  # a model or device that cannot be used is reported before the source is read
+    is_new_folder = output is not None and names_folder(output) and not output.exists() and source.is_file()
     if is_photo(source) and source.is_file():
         from osediff_video.workflow.probe import is_single_image, plan_single_image
 
         if is_single_image(source):
-            image = plan_single_image(source, output, images.scale, options.size, overwrite=True)
-            shown = replace(image, target=new_folder / image.target.name) if new_folder else image
-            facts = {"model": described(chosen_for(image))} | found_damage(image, images, **loading)
-            tell_image(shown, facts | measured(image.target), as_json)
+            place = find_existing_parent(output) if output and is_new_folder else output
+            image = plan_single_image(source, place, images.scale, options.size, overwrite=True)
+            shown = replace(image, target=output / image.target.name) if output and is_new_folder else image
+            facts = {"model": described(settings.choose_for_plan(image))} | found_damage(image, images, **loading)
+            facts |= measure(Order(source, image.target, images.scale, how, options), settings)
+            tell_image(shown, facts, as_json)
             return
-    target = video_target(source, output, options.size or f"x{images.scale:g}", False, options)
     check_named_files(options)
+    if is_video_folder(source, options):
+        pairs = jobs((source,), output, label, options)
+        probe_videos([Order(video, target, images.scale, how, options) for video, target in pairs], settings)
+    else:
+        target = video_target(source, output, label, False, options)
+        probe_video(Order(source, target, images.scale, how, options), settings, is_new_folder, indent=1)
 
+
+def probe_videos(orders: list[Order], settings: ProbeSettings) -> None:
+    """Report on each video of a folder as it is read. Exits with 1 at the end if any failed."""
+    failed = 0
+    for order in orders:
+        if not settings.as_json:
+            write(f"{order.source}:")
+        try:
+            probe_video(order, settings, creates_folder=True, indent=None)
+        except OseDiffError as error:
+            failed += 1
+            facts = {"source": str(order.source), "error": str(error)}
+            write(json.dumps(facts) if settings.as_json else f"{'error':10} {error}")
+        if not settings.as_json:
+            write("")
+    if failed:
+        say(f"{failed} of {len(orders)} videos failed")
+        raise SystemExit(1)
+
+
+def probe_video(order: Order, settings: ProbeSettings, creates_folder: bool, indent: int | None) -> None:
+    """Plan one video and print the plan. Raises OseDiffError.
+
+    creates_folder: `upscale` would create the target's folder. indent: of JSON.
+    """
     from osediff_video.plan import plan_video
+
+    target = order.target
+    if creates_folder:  # nothing is written here, so plan for the same disk
+        order = replace(order, target=find_existing_parent(target) / target.name)
+    plan = plan_video(replace(order, overwrite=True))
+    if creates_folder:
+        plan = replace(plan, target=target)
+    if target.exists():
+        plan = replace(plan, notes=(*plan.notes, f"{target} exists already: upscale replaces it with --overwrite only"))
+    choice = settings.choose_for_plan(plan)
+    tiny = choice.bundle.chosen_tiny_decoder(settings.images.tiny_decoder)
+    model = f"{choice} It decodes by the AutoencoderTiny in {tiny}." if tiny else described(choice)
+    facts = {"model": model} | found_damage(plan, settings.images, **settings.loading)
+    if settings.as_json:
+        facts = {"source": str(order.source)} | plan_facts(plan) | facts | measure(order, settings)
+        click.echo(json.dumps(facts, indent=indent))
+    else:
+        tell_video(plan, choice.bundle.config.name, facts)
+        tell_estimate(measure(order, settings))
+
+
+def find_existing_parent(path: Path) -> Path:
+    return next(folder for folder in path.absolute().parents if folder.exists())
+
+
+def tell_video(plan: "VideoPlan", model: str, facts: dict[str, Any]) -> None:
+    """Print what would be done with a video."""
     from osediff_video.workflow.summary import summarize
 
-    order = Order(source, target, images.scale, how, options, overwrite=True)  # which `upscale` has to be told
-    plan = plan_video(order)
-    choice = chosen_for(plan)
-    if new_folder:
-        plan = replace(plan, target=new_folder / target.name)
-    elif target.exists():
-        plan = replace(plan, notes=(*plan.notes, f"{target} exists already: upscale replaces it with --overwrite only"))
-    tiny = choice.bundle.chosen_tiny_decoder(images.tiny_decoder)
-    chosen = f"{choice} It decodes by the AutoencoderTiny in {tiny}." if tiny else described(choice)
-    damage = found_damage(plan, images, **loading)
-    if as_json:
-        click.echo(json.dumps(plan_facts(plan) | {"model": chosen} | damage | measured(target), indent=1))
-    else:
-        summary = summarize(plan)
-        write(f"{summary}, {choice.bundle.config.name}")
-        for name, value in rows(plan).items():
-            write(f"{name:10} {value}")
-        write(f"{'model':10} {chosen.removeprefix('model: ')}")
-        tell_damage(damage)
-        for stream in plan.streams:
-            where = f"stream {stream.index}" if stream.index >= 0 else "video"
-            write(f"{where:10} {stream.kind} {stream.codec}".rstrip() + f" {stream.fate}")
-        for note in (*size_warning(plan, summary), *plan.notes):
-            write(f"{'note':10} {named_as_given(note)}")
-        for hint in hints(summary):
-            write(f"{'hint':10} {hint}")
-        tell_estimate(measured(target))
+    summary = summarize(plan)
+    for warning in size_warning(plan):
+        write(f"warning: {warning}")
+    write(f"{summary}, {model}")
+    for name, value in (rows(plan) | {"model": facts["model"]}).items():
+        write(f"{name:10} {value}")
+    tell_damage(facts)
+    for stream in plan.streams:
+        where = f"stream {stream.index}" if stream.index >= 0 else "video"
+        write(f"{where:10} {stream.kind} {stream.codec}".rstrip() + f" {stream.fate}")
+    for note in plan.notes:
+        write(f"{'note':10} {named_as_given(note)}")
+    for hint in hints(plan, summary):
+        write(f"{'hint':10} {hint}")
 
 
-def measure(order: Order, images: UpscaleOptions, loading: dict[str, Any]) -> dict[str, Any]:
-    """Return the time and the file size that a sample predicts; None for what is unknown. Raises OseDiffError."""
+def measure(order: Order, settings: ProbeSettings) -> dict[str, Any]:
+    """Return the time and the file size from a sample, if requested; None for what is unknown. Raises OseDiffError."""
+    if not settings.estimate:
+        return {}
+
     from osediff_video.workflow.preview import quick_sample
 
-    made = quick_sample(order, build_upscaler(images, say_backend, **loading))
+    made = quick_sample(order, build_upscaler(settings.images, **settings.loading))
     return {"estimate": {"seconds": made.whole_s, "bytes": made.whole_bytes, "sample_frames": made.frames}}
 
 

@@ -12,7 +12,7 @@ from cli.help import OUTPUT, command, option
 from cli.jobs.interrupt import what_is_kept
 from cli.jobs.library import pop_library
 from cli.jobs.sources import jobs, make_folders
-from cli.model_options import build_upscaler, image_options, say_backend, say_model
+from cli.model_options import build_upscaler, image_options
 from cli.printing import say
 from cli.video_options import (
     check_named_files,
@@ -33,7 +33,6 @@ from osediff_video.suffixes import PIPE
 if TYPE_CHECKING:
     from cli.jobs.progress import Teller
     from image_core.upscalers.interface import Upscaler
-    from osediff_video.plan import VideoPlan
 
 EXAMPLES = {
     "Upscale to the next standard resolution": "in.mp4 --size auto",
@@ -51,7 +50,8 @@ EXAMPLES = {
     "-o",
     "--output",
     type=click.Path(path_type=Path, allow_dash=True),
-    help="File or folder to write, - for standard output.  [default: beside SOURCE]",
+    help="File or folder to write, - for standard output. An image sequence stays one unless this names a video.  "
+    "[default: beside SOURCE]",
 )
 @overwrite_option
 @option(OUTPUT, "--restart", is_flag=True, help="Discard unfinished work and start over.")
@@ -72,8 +72,7 @@ def upscale(
 ) -> None:
     """Upscale each SOURCE: a video, a folder of videos, or an image sequence (a folder, or in/%06d.png).
 
-    Timestamps, audio and subtitles are kept. in.mp4 becomes in_x4.mp4; an image sequence stays one unless --output
-    names a video. After an interruption, the same command resumes.
+    in.mp4 becomes in_x4.mp4, with its timestamps, audio and subtitles. After an interruption, the same command resumes.
     """
     library = pop_library(values)
     images, options, how = image_options(values), video_options(values), encoding(values)
@@ -131,7 +130,7 @@ def upscale(
         return
     upscaler: Upscaler | None = None
     backend: dict[str, str] = {}
-    waiting, report = deque(accepted), say_model if as_json else say_backend
+    waiting = deque(accepted)
     while waiting:
         order = waiting.popleft()
         if not library.may_work():
@@ -144,8 +143,10 @@ def upscale(
             failed += refused(error, teller, len(pairs) == 1 and not as_json)
             library.failed.append(order.source.name)
             continue
+        if job and job[1] is None and not as_json:
+            teller.warn_of_size(job[0])  # before anything that loading reports
         if upscaler is None or backend:  # of the job before, and of no other
-            upscaler = build_upscaler(images, report, options.effective_size, **values)
+            upscaler = build_upscaler(images, options.effective_size, **values)
 
         from osediff_video.farm.segment_range import make_range  # with torch, for which a refusal must not wait
         from osediff_video.job.resume import resumed_backend
@@ -155,8 +156,8 @@ def upscale(
         backend = resumed_backend(order, upscaler, values)
         try:
             if backend:  # with an engine that may be gone
-                upscaler = build_upscaler(images, report, options.effective_size, **(values | backend))
-            progress, planned = library.watched(teller.progress, order), partial(announce, teller, upscaler)
+                upscaler = build_upscaler(images, options.effective_size, **(values | backend))
+            progress, planned = library.watched(teller.progress, order), partial(teller.planned, upscaler=upscaler)
             if segments is not None:
                 made = make_range(order, upscaler, segments, mixed=allow_mixed, progress=progress, planned=planned)
                 teller.range_done(made)
@@ -183,13 +184,6 @@ def upscale(
         library.tell()
     if failed:
         raise SystemExit(1)
-
-
-def announce(teller: "Teller", upscaler: "Upscaler", plan: "VideoPlan") -> None:
-    """Say what will be made, and with which model."""
-    from osediff_video.job.resume import choose_job_model
-
-    teller.planned(plan, choose_job_model(plan, upscaler))
 
 
 def refused(error: OseDiffError, teller: "Teller", is_all: bool) -> int:

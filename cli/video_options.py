@@ -13,6 +13,7 @@ from cli.help import FARM, LIBRARY, OUTPUT, option, together
 from cli.jobs.value_types import Segments
 from cli.model_options import model_options, size_options
 from cli.presets import preset_settings, without_flag
+from cli.verbosity import store_verbose
 from image_core.option_spec import specs_of
 from osediff_video.encoding import Encoding
 from osediff_video.farm.options import FarmOptions
@@ -22,11 +23,16 @@ from osediff_video.workflow.hours import parse_hours
 
 writing_options = flags(specs_of(Encoding))
 
+verbose_option: Any = option(
+    OUTPUT, "-v", "--verbose", is_flag=True, expose_value=False, callback=store_verbose,
+    help="Also print the technical details.",
+)  # fmt: skip
+
 
 def job_options(command: str) -> Any:
     """Return the decorator for all options of the model, the video and the encoder that a command has."""
     of_video = flags((spec for spec in specs_of(VideoOptions) if spec.name != "size"), command)
-    return together([size_options, model_options, writing_options, of_video])
+    return together([verbose_option, size_options, model_options, writing_options, of_video])
 
 
 farm_options = together([

@@ -1,5 +1,6 @@
 """Define the command `osediff-video watch`."""
 
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -8,7 +9,7 @@ import click
 from cli.help import OUTPUT, command, option
 from cli.jobs.library import pop_library
 from cli.jobs.sources import named_in_full
-from cli.model_options import build_upscaler, image_options, say_model
+from cli.model_options import build_upscaler, image_options
 from cli.printing import say
 from cli.video_options import check_named_files, encoding, job_options, library_options, on_done_option, video_options
 from osediff_video.options import Order
@@ -66,7 +67,7 @@ def watch(
 
     check_watched(folder, output)
     output.mkdir(exist_ok=True)
-    loaded: Upscaler | None = build_upscaler(images, say_model, options.effective_size, **values)
+    loaded: Upscaler | None = build_upscaler(images, options.effective_size, **values)
 
     def handle(source: Path, teller: "Teller", upscaler: "Upscaler") -> bool:
         """Upscale one file; return whether it is whole. Raises OseDiffError."""
@@ -99,8 +100,8 @@ def watch(
             if shares_name(source, lambda path: result_name(path, label)) and not is_made_of(target, source):
                 target = target_of(is_taken=True)
             if backend := resumed_backend(Order(source, target, images.scale), upscaler, values):
-                upscaler = build_upscaler(images, say_model, options.effective_size, **(values | backend))
-            progress, planned = library.watched(teller.progress), teller.planned
+                upscaler = build_upscaler(images, options.effective_size, **(values | backend))
+            progress, planned = library.watched(teller.progress), partial(teller.planned, upscaler=upscaler)
             result = upscale_video(source, target, upscaler, how, options, progress=progress, planned=planned)
             is_well = is_well_done(teller, result, options.allow_damaged, on_done)
             library.ended(source, target, is_well, result.already_finished)
@@ -116,7 +117,7 @@ def watch(
             if not library.may_work():
                 loaded = None  # others have the memory meanwhile
                 library.wait()
-            loaded = loaded or build_upscaler(images, say_model, options.effective_size, **values)
+            loaded = loaded or build_upscaler(images, options.effective_size, **values)
             try:
                 return handle(source, teller, loaded)
             except TimeIsUpError:

@@ -2,6 +2,8 @@
 
 from typing import Literal, NamedTuple, Protocol
 
+from image_core.remarks import Remark
+
 Control = float | Literal["auto"]
 
 
@@ -26,6 +28,7 @@ class Controls(NamedTuple):
 
 
 KINDS = ("noise", "blur", "halos", "compression")
+PLAIN_KINDS = ("noise", "blur", "halos", "compression artifacts")
 
 USING = "; using: "
 """Separates what was found from what is used, in a description."""
@@ -124,7 +127,23 @@ def describe(options: Options, found: Controls, is_image: bool = False, is_casca
     # LEAST_DENOISE in place of 0 needs no excuse
     estimate = found._replace(denoise=max(found.denoise, LEAST_DENOISE))._replace(**given)
     if any(chosen) and chosen != estimate:
-        reasons.append("auto is calibrated for this model")
+        reasons.append("auto chooses the values that work best with this model")
     elif not any(chosen) and any(found._replace(**given)):
-        reasons.append("too little damage for the restoration network")
+        reasons.append("too little damage to need repair")
     return f"{words}{USING}{chosen.flags}" + (f" ({'; '.join(reasons)})" if reasons else "")
+
+
+def describe_repairs(
+    options: Options, found: Controls, is_image: bool = False, is_cascade: bool = False, where: str = ""
+) -> Remark:
+    """Return a job's message on damage; its brief form is like "repairing: strong noise, slight blur".
+
+    where: the part of the video, such as " from 3.0 s on".
+    """
+    chosen = chosen_controls(options, found, is_image, is_cascade)
+    kinds = zip(PLAIN_KINDS, found._replace(**given_controls(options)), chosen, strict=True)
+    repairs = ", ".join(f"{degree(amount)} {kind}" for kind, amount, control in kinds if amount and control)
+    is_clean = choose_calibration(options, is_image, is_cascade).is_clean(found)
+    nothing = "nothing, the source looks clean" if is_clean else "nothing with these settings"
+    details = describe(options, found, is_image, is_cascade)
+    return Remark(f"found{where}: {details}", f"repairing{where}: {repairs or nothing}")

@@ -11,6 +11,7 @@ from typing import overload
 from image_core.images import ImageArray
 from image_core.models.catalogue import advised_scale
 from image_core.options import AsPublished, Engine, Precision, UpscaleOptions, checked
+from image_core.remarks import add_prefix
 from image_core.upscalers.by_name import load_upscaler
 from image_core.upscalers.interface import Upscaler
 from osediff_video.chain import list_image_stages
@@ -91,7 +92,7 @@ def upscale(
     plan, finished = plan_run(order)
     upscaler = _upscaler(model, settings, device, precision, report, engine, video.effective_size)
     if report and video.fps != VideoOptions.fps and not is_sequence(origin):
-        report("note: fps: without effect, it is the rate of an image sequence; a video keeps its timestamps")
+        report("note: fps: without effect, it is the rate of an image sequence; interpolate raises that of a video")
     asked = {"precision": precision, "engine": engine}
     if not isinstance(model, Upscaler) and (how := resumed_backend(order, upscaler, asked)):
         upscaler = load_upscaler(model, settings, device=device, report=report, **(asked | how))  # type: ignore[arg-type]
@@ -212,7 +213,7 @@ def upscale_image(
     made, notes = restore_file(upscaler, file, str(origin), shape, as_published, record, stages)
     result, lost = made.fitted(output.suffix)
     for note in (*file.notes, *notes, *lost) if report else ():
-        report(f"{origin}: {note}")  # type: ignore[misc]
+        report(add_prefix(f"{origin}: ", note))  # type: ignore[misc]
     write_image(output, result, overwrite=overwrite)
     return output
 

@@ -59,8 +59,9 @@ class Encoding:
 
     # fmt: off
     codec: str | None = option(
-        None, help="Video encoder: x264, x265, av1, vp9, prores, ffv1, an FFmpeg name, or on a GPU nvenc, qsv, amf, "
-        "videotoolbox or hardware (the first that opens).", unset="x264; x265 for 10 bit; one with alpha if needed",
+        None, help="Video encoder: x264, x265, av1, vp9, prores, ffv1 or hardware. hardware is the first of nvenc, "
+        "qsv, amf and videotoolbox that opens; these and FFmpeg's names work too.",
+        unset="x264; x265 for 10 bit; one with alpha if needed",
         group=ENCODING, short_help=True,
     )
     crf: float | None = option(

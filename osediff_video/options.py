@@ -156,7 +156,7 @@ class VideoOptions:
     )
     from_preset: str | None = field(default=None, compare=False)
     crop: str | None = option(
-        None, help="Part of the upright frame to keep: auto removes black bars; 720x360+0+60 is 720 wide and 360 "
+        None, help="Part of the upright frame to keep: auto removes black bars. 720x360+0+60 is 720 wide and 360 "
         "high, 0 from the left and 60 from the top.",
         metavar="auto|WxH+X+Y", choices=("auto", "none"), group=READING, short_help=True,
     )
@@ -170,8 +170,9 @@ class VideoOptions:
         label="Reuse still regions", group=TEMPORAL, rare=True, ignored_if=NO_TEMPORAL, before=False,
     )
     aspect: str | None = option(
-        None, help="Display aspect ratio of the source's whole upright frame, such as 4:3, 16:9 or 2.35, where its tag "
-        "is missing or wrong. auto takes an untagged 720x480, 720x576 or 704-wide source as 4:3.", unset="as tagged",
+        None, help="Aspect ratio of a source that looks stretched, such as 4:3, 16:9 or 2.35. It describes the whole "
+        "upright frame, and replaces the tag. auto takes an untagged 720x480, 720x576 or 704-wide source as 4:3.",
+        unset="as tagged", short_help=True,
         label="Aspect ratio", metavar="auto|W:H", choices=("auto", "4:3", "16:9", "none"), convert=parse_aspect,
         group=READING,
     )
@@ -195,8 +196,8 @@ class VideoOptions:
         range=(1, 8), group=TEMPORAL, rare=True, before=1,
     )
     interpolate: str | None = option(
-        None, help="Raise the frame rate by a factor or to a rate, up to 240 fps, with frames computed from the "
-        "motion. Duplicate frames are replaced too.", unset="off", label="Frame interpolation",
+        None, help="Raise the frame rate, such as to 60 or by 2x. New frames are computed from the motion, up to 240 "
+        "fps. Duplicate frames are replaced too.", unset="off", label="Frame interpolation", short_help=True,
         metavar="2x|RATE", choices=("2x", "3x", "4x", "50", "60", "none"), convert=parse_interpolation,
         group=SIZE, rare=True,
     )

@@ -134,7 +134,7 @@ def imported_modules(path):
 
 
 CORE_LAYERS = [
-    "errors option_spec options images color storage kinds controls compat.former compat.bundles",
+    "errors remarks option_spec options images color storage kinds controls compat.former compat.bundles",
     "device bundle architecture autoencoder generator unets lora perceptual models.identity",
     "kernel prompts",
     "local_strength compact.doubler compact.shape compact.estimator compact.weights engines.interface",

@@ -5,22 +5,39 @@ from typing import TYPE_CHECKING
 
 import click
 
+from image_core.options import UpscaleOptions
+
 if TYPE_CHECKING:
     from osediff_video.plan import VideoPlan
     from osediff_video.workflow.summary import Summary
 
 
-def size_warning(plan: "VideoPlan", summary: "Summary") -> list[str]:
+def size_warning(plan: "VideoPlan") -> list[str]:
     """Return a warning if a scale factor leads past 4K, else nothing."""
-    if plan.options.effective_size is not None or not summary.above_4k:
-        return []
-
     from osediff_video.parsing import AUTO_SIZE, parse_size
+    from osediff_video.workflow.summary import is_above_4k
 
+    if plan.options.effective_size is not None or not is_above_4k(plan):
+        return []
     height, width = parse_size(AUTO_SIZE, plan.info.height, plan.info.width, plan.info.sample_aspect_ratio)
     if height * width >= plan.height * plan.width:
         return []
-    return [f"the output will be {summary.output}, larger than 4K; --size auto gives {width}x{height}"]
+    return [
+        f"the output will be {plan.width}x{plan.height}, larger than 4K: that is slow, and few TVs play it; "
+        f"--size auto gives {width}x{height}"
+    ]
+
+
+def explain_name(plan: "VideoPlan") -> list[str]:
+    """Return advice where the default name states a preset's scale, but the preset chose another size."""
+    ctx = click.get_current_context(silent=True)
+    if ctx is None or plan.options.size or not plan.options.auto_size:
+        return []
+    scale, factor = ctx.params.get("scale") or UpscaleOptions.scale, plan.height / plan.info.height
+    is_default = plan.target != ctx.params.get("output") and plan.target.stem.endswith(f"_x{scale:g}")
+    if not is_default or abs(factor - scale) < 0.5:
+        return []
+    return [f"{plan.target.name} will be x{factor:.2g} despite its name; --size auto names it by its resolution"]
 
 
 def preset_advice(summary: "Summary") -> list[str]:
@@ -30,16 +47,16 @@ def preset_advice(summary: "Summary") -> list[str]:
         return []
     size = "" if ctx.params.get("size") or ctx.params.get("scale") else " --size auto"  # names the output by its size
     advice = f"this looks like {summary.detected}; --preset-file {summary.preset}{size} has settings for it"
-    if summary.preset in ("dvd", "vhs") and ctx.params.get("model") == "auto":
+    if summary.preset in ("dvd", "vhs") and ctx.params.get("model") in ("auto", "standard"):
         advice += "; for the best picture, add --model best"
         advice += " (anime: --preset-file animation --model realesr-animevideo)" * (summary.preset == "dvd")
     return [advice]
 
 
-def hints(summary: "Summary") -> list[str]:
+def hints(plan: "VideoPlan", summary: "Summary") -> list[str]:
     """Return advice on the preset, the aspect ratio and black bars, as far as the running command has the options."""
     ctx = click.get_current_context(silent=True)
-    found = preset_advice(summary)
+    found = preset_advice(summary) + explain_name(plan)
     if ctx is None or "crop" not in ctx.params:
         return found
     if aspect := summary.likely_aspect:

@@ -18,7 +18,7 @@ from osediff_video.suffixes import PIPE, is_image, is_pattern, is_photo
 
 Values = Mapping[str, Any]
 Rule = tuple[str, Callable[[Values], object], str]
-"""Names of parameters, when they have no effect, and why."""
+"""Names of parameters, when they have no effect, and why; {value} stands for what was given."""
 
 FLAGS = {spec.name: spec for spec in option_specs() if spec.commands != ()}
 OF_VIDEOS = " ".join("encoder_options" if name == "options" else name for name in FLAGS if not FLAGS[name].images)
@@ -93,6 +93,8 @@ def declared_rule(name: str, other: str, value: Any) -> Rule:
 
 RULES: tuple[Rule, ...] = (
     (OF_VIDEOS, is_one_image, "the source is an image"),
+    ("fps", lambda v: "interpolate" in v and not v["interpolate"] and not reads_sequence(v),
+     "it is the rate of an image sequence; to raise that of a video, use --interpolate {value}"),
     ("fps", lambda v: not reads_sequence(v), "it is the rate of an image sequence; a video keeps its timestamps"),
     ("scale", lambda v: v.get("size"), "--size decides"),
     ("pipe_format", lambda v: v["output"] != PIPE, "it is for --output -"),
@@ -120,4 +122,4 @@ def without_effect(ctx: click.Context) -> Iterator[str]:
             reasons = (why for names, holds, why in RULES if option.name in names.split() and holds(ctx.params))
             if why := next(reasons, None):
                 flags = option.secondary_opts if ctx.params[option.name] is False else option.opts
-                yield f"{flags[-1]}: without effect, {why}"
+                yield f"{flags[-1]}: without effect, {why.format(value=ctx.params[option.name])}"

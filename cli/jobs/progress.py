@@ -1,10 +1,7 @@
 """Report what a running job does: one line that rewrites itself, plain lines when piped, or events in JSON."""
 
 import json
-import os
-import sys
 import time
-from contextlib import suppress
 from dataclasses import asdict
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -12,7 +9,9 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from cli.jobs.headline import bytes_of, hints, size_of, size_warning
-from cli.printing import printable, say
+from cli.printing import has_terminal, printable, show_progress, write_stderr
+from cli.verbosity import create_reporter
+from image_core.remarks import Remark, add_prefix
 
 if TYPE_CHECKING:
     from image_core.upscalers.interface import Upscaler
@@ -20,18 +19,7 @@ if TYPE_CHECKING:
     from osediff_video.farm.segment_range import SegmentRange
     from osediff_video.plan import VideoPlan
     from osediff_video.run import Progress, Result
-
-
-def show(line: str) -> None:
-    """Write a line of progress; on a terminal over the last one, cutting the name rather than the numbers."""
-    if not sys.stderr.isatty():
-        click.echo(line, err=True)
-        return
-    width = 79
-    with suppress(OSError):  # on Windows NUL passes for a terminal
-        width = (os.get_terminal_size(sys.stderr.fileno()).columns or 80) - 1
-    line = line if len(line) <= width else line.rpartition(": ")[2][:width]
-    click.echo(f"{line:{width}}\r", nl=False, err=True)
+    from osediff_video.workflow.summary import Summary
 
 
 class ImageProgress:
@@ -44,17 +32,17 @@ class ImageProgress:
 
     def __call__(self, share: float) -> None:
         """Show the share of the work that is done, 0 to 1."""
-        now, live = time.monotonic(), sys.stderr.isatty()
+        now, live = time.monotonic(), has_terminal()
         if share >= 1 or not share or now - self.started < 2 or now - self.last < (0.2 if live else 10):
             return
         self.last, self.shown = now, True
         left = clock((now - self.started) * (1 - share) / share)
-        show(f"{printable(self.source.name)}: {share:.0%}, about {left} left")
+        show_progress(f"{printable(self.source.name)}: {share:.0%}, about {left} left")
 
     def end(self) -> None:
         """Leave the line, so that what follows begins a new one."""
-        if self.shown and sys.stderr.isatty():
-            click.echo(err=True)
+        if self.shown and has_terminal():
+            write_stderr("\n")
 
 
 class Teller:
@@ -65,37 +53,53 @@ class Teller:
 
         self.source, self.process, self.last = source, psutil.Process(), 0.0
         self.reported: tuple[str, ...] = ()
-        self.output = ""
+        self.output, self.has_warned = "", False
+        self.report = create_reporter()
 
-    def planned(self, plan: "VideoPlan", upscaler: "Upscaler | None" = None) -> None:
+    def warn_of_size(self, plan: "VideoPlan") -> None:
+        """Print the warning about an output above 4K, once."""
+        if not self.has_warned:
+            for warning in size_warning(plan):
+                self.line(f"warning: {warning}")
+        self.has_warned = True
+
+    def print_headline(self, plan: "VideoPlan", upscaler: "Upscaler | None" = None) -> "Summary":
+        """Print what goes in and what comes out, with the model that `upscaler` takes for it."""
+        from osediff_video.job.resume import choose_job_model
         from osediff_video.workflow.summary import summarize
 
-        summary = summarize(plan)
-        self.output = summary.output
-        for warning in size_warning(plan, summary):
-            self.line(f"warning: {warning}")
-        self.line(f"{summary}, {upscaler.name}" if upscaler and upscaler.name else str(summary))
-        for advice in hints(summary):
+        self.warn_of_size(plan)
+        summary, model = summarize(plan), upscaler and choose_job_model(plan, upscaler).name
+        self.line(f"{summary}, {model}" if model else str(summary))
+        return summary
+
+    def planned(self, plan: "VideoPlan", upscaler: "Upscaler | None" = None) -> None:
+        summary = self.print_headline(plan, upscaler)
+        self.output, self.reported = summary.output, plan.notes
+        for advice in hints(plan, summary):
             self.line(f"hint: {advice}")
         for stream in plan.streams:
             if stream.action not in ("copy", "upscale"):
-                self.line(f"note: {stream}")
-        self.reported = plan.notes
+                self.print_note(str(stream) if stream.lossy else Remark(str(stream)))
         for note in plan.notes:
-            self.line(f"note: {note}")
+            self.print_note(note)
+
+    def print_note(self, note: str) -> None:
+        self.line(add_prefix("note: ", note))
 
     def progress(self, progress: "Progress") -> None:
-        now, live = time.monotonic(), sys.stderr.isatty()
+        now, live = time.monotonic(), has_terminal()
         if self.last and now - self.last < (0.2 if live else 10):
             return
         self.last = now
-        show(self.progress_line(progress))
+        show_progress(self.progress_line(progress))
 
     def progress_line(self, progress: "Progress") -> str:
         if progress.final_pass:
             share = progress.encoded / progress.frames
             return f"{printable(self.source.name)}: final encode, pass {progress.final_pass} ({share:.0%})"
-        total = f" of {progress.total} ({progress.frames / progress.total:.0%})" if progress.total else ""
+        expected = progress.total and max(progress.total, progress.frames)  # the total is an estimate
+        total = f" of {expected} ({progress.frames / expected:.0%})" if expected else ""
         eta = f", {clock(progress.eta_s)} left" if progress.eta_s is not None else ""
         size = f", file ~{size_of(progress.estimated_bytes)}" if progress.estimated_bytes else ""
         rate = f"{progress.fps:.2f} fps{eta}{size}, RAM {size_of(self.process.memory_info().rss)}"
@@ -115,11 +119,11 @@ class Teller:
         if result.in_time:
             self.line(str(result.in_time))
         for note in result.notes[len(self.reported) :]:
-            self.line(f"note: {note}")
+            self.print_note(note)
         if result.faults:
             self.line(f"damage: {result.faults}")
-        if result.verification:
-            self.line(str(result.verification))
+        if check := result.verification:
+            self.line(Remark(str(check)) if check.ok else str(check))
         size = bytes_of(result.target)
         made = ", ".join(filter(None, (self.output, size_of(size) if size else "", f"{result.frames} frames{before}")))
         took = f"{result.elapsed_s:.1f} s" if result.elapsed_s < 60 else clock(result.elapsed_s)
@@ -140,11 +144,11 @@ class Teller:
         self.line(f"{self.source}: {message}" if str(self.source) not in message else message)
 
     def line(self, sentence: str) -> None:
-        say(sentence)
+        self.report(sentence)
 
     def end(self) -> None:
-        if self.last and sys.stderr.isatty():
-            click.echo(err=True)
+        if self.last and has_terminal():
+            write_stderr("\n")
         self.last = 0.0
 
 
@@ -152,7 +156,10 @@ class JsonTeller(Teller):
     """Report on one video in events on standard output, one JSON object per line."""
 
     def event(self, name: str, **values: Any) -> None:
-        click.echo(json.dumps({"event": name, "source": str(self.source), **values}, default=str))
+        try:
+            click.echo(json.dumps({"event": name, "source": str(self.source), **values}, default=str))
+        except BrokenPipeError as error:  # the program that started the job has gone
+            raise click.ClickException("standard output was closed; run the same command again to resume") from error
 
     def planned(self, plan: "VideoPlan", upscaler: "Upscaler | None" = None) -> None:  # noqa: ARG002 - as Teller
         self.event("plan", **plan_facts(plan))

@@ -9,7 +9,7 @@ import click
 from cli.jobs.typed import names_folder
 from cli.jobs.wildcards import matching
 from cli.printing import say
-from image_core.errors import OutputError
+from image_core.errors import MediaError, OutputError
 from osediff_video.disc import disc_advice, refuse_disc
 from osediff_video.options import VideoOptions
 from osediff_video.sources.kinds import folders_below, kind_of, left_out
@@ -117,6 +117,24 @@ def holds_images(folder: Path) -> bool:
     """Return whether a folder is a sequence of frames: it holds images and no video, or nothing at all."""
     paths = visible(folder)
     return not paths or (any(map(is_image, paths)) and not any(kind_of(path) == "video" for path in paths))
+
+
+def is_video_folder(source: Path, options: VideoOptions) -> bool:
+    """Return whether `probe` and `preview` take the videos below a folder.
+
+    A readable image sequence beside the videos has priority, with a note, as in earlier releases.
+    """
+    if not source.is_dir() or holds_images(source):
+        return False
+
+    from osediff_video.sources.open import open_source
+
+    try:
+        open_source(source, options)
+    except MediaError:
+        return True
+    say(f"note: {source}: its images are read as a sequence; upscale takes its videos instead, so name one of those")
+    return False
 
 
 def visible(folder: Path) -> list[Path]:

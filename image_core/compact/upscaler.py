@@ -8,7 +8,7 @@ from image_core.compact.estimator import image_damage
 from image_core.compact.images import upscale_image
 from image_core.compact.on_kernel import KernelDoubler
 from image_core.compact.weights import RESTORATION, read_estimator, read_weights
-from image_core.controls import Controls, chosen_controls, describe, given_controls, is_automatic
+from image_core.controls import Controls, chosen_controls, describe_repairs, given_controls, is_automatic
 from image_core.device.memory import Size, TilePlanner
 from image_core.device.processor import default_threads
 from image_core.engines.interface import LoadSpec, Networks, open_engine
@@ -87,7 +87,7 @@ class CompactUpscaler(Upscaler):
         """Estimate what the automatic controls need to know of a single image, and report damage."""
         found = image_damage(self.estimator, image) if self.estimator and is_automatic(self.options) else None
         if found and any(chosen_controls(self.options, found, is_image=True)):
-            self.report(f"found: {describe(self.options, found, is_image=True)}")
+            self.report(describe_repairs(self.options, found, is_image=True))
         return found
 
 

@@ -23,6 +23,7 @@ from image_core.images import Values
 from image_core.models.fold import fold
 from image_core.models.load_generator import load_generator
 from image_core.models.tiny_decoder import identify_tiny, use_tiny_decoder
+from image_core.remarks import Remark
 
 Network = Callable[[Tensor], Tensor]
 
@@ -59,7 +60,7 @@ def read_generator(engine: Engine) -> Generator:
     if folder := spec.bundle.chosen_tiny_decoder(spec.options.tiny_decoder):
         use_tiny_decoder(generator, folder)
         engine.identity = f" {identify_tiny(folder)}"
-        spec.report(f"decoder: the AutoencoderTiny in {folder}")
+        spec.report(Remark(f"decoder: the AutoencoderTiny in {folder}"))
     if spec.bundle.kind.is_large:
         fold(generator)
     return generator

@@ -13,6 +13,7 @@ from image_core.options import UpscaleOptions
 from image_core.prompts.embedding import Prompts
 from image_core.prompts.tagger import Tagger, load_tagger
 from image_core.prompts.written import Reader, load_reader, said_of
+from image_core.remarks import Remark
 
 
 def published_prompt(tags: Sequence[str], prompt: str) -> str:
@@ -91,5 +92,7 @@ def negative_embedding(prompts: Prompts, options: UpscaleOptions) -> Tensor | No
             f"{config.name} reads no prompts, so guidance {options.guidance:g} has nothing to lead away from; "
             "leave it at 1, or choose a model that reads text"
         )
-    prompts.report(f"guidance {options.guidance:g}: two passes of the model's UNet for every image instead of one")
+    prompts.report(
+        Remark(f"guidance {options.guidance:g}: two passes of the model's UNet for every image instead of one")
+    )
     return prompts(options.negative_prompt or "")

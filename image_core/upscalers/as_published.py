@@ -86,8 +86,8 @@ def check_model(upscaler: Upscaler, embedding: Tensor | None = None) -> None:
     name = upscaler.identity.split(" ")[0]
     if not isinstance(upscaler.generator.autoencoder, Unsure):
         raise CheckpointError(
-            f"the model {name} is not the published one: its encoder has nothing to draw from; use a model of the kind "
-            "sd21 (osediff-video models pull sd21 --tagger), or leave --as-published out"
+            f"the model {name} is not the published OSEDiff: add --model sd21 (after osediff-video models pull "
+            "sd21 --tagger), or leave --as-published out"
         )
     if embedding is None and upscaler.prompter is None:
         raise CheckpointError(

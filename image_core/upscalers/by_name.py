@@ -14,6 +14,7 @@ from image_core.models.catalogue import NO_MODEL
 from image_core.models.choice import Choice, automatic_models, choose_model
 from image_core.models.prefilters import find_prefilters
 from image_core.options import Engine, Precision, UpscaleOptions, checked, refuse_missing_controls, with_defaults
+from image_core.remarks import Remark
 from image_core.upscalers.auto import AutoUpscaler, Candidates
 from image_core.upscalers.interface import Upscaler
 from image_core.upscalers.load import load_bundle
@@ -83,7 +84,7 @@ def load_resize(options: UpscaleOptions, report: Callable[[str], None]) -> tuple
     if options.prefilter is not None:
         raise CheckpointError(f"--model none restores nothing; in place of --prefilter use --model {options.prefilter}")
     upscaler = load_bundle(NO_MODEL, options, device="cpu", dtype="float32", report=report)
-    return upscaler, f"model: none. {NO_MODEL.config.description}"
+    return upscaler, Remark(f"model: none. {NO_MODEL.config.description}")
 
 
 def load_recurrence(upscaler: Upscaler) -> CompactUpscaler:
@@ -110,7 +111,7 @@ def load_prefilter(
     config = choice.bundle.config
     own = UpscaleOptions(config.scale, tile_px=options.tile_px, tile_overlap_px=options.tile_overlap_px)
     prefilter, announcement = load_choice(choice, own, report)
-    report(f"prefilter: {announcement.removeprefix('model: ').removesuffix(f'. {config.description}')}")
+    report(Remark(f"prefilter: {announcement.removeprefix('model: ').removesuffix(f'. {config.description}')}"))
     return prefilter
 
 
@@ -137,4 +138,5 @@ def load_choice(choice: Choice, options: UpscaleOptions, report: Callable[[str],
     if choice.engine == "kernel" and upscaler.kernel == NO_KERNEL:  # it could not be used, which was reported
         choice = replace(choice, engine="torch")
     choice = replace(choice, int16=upscaler.kernel.endswith("int16"))  # not every network gets it
-    return upscaler, f"model: {choice}"
+    is_routine = choice.device == "cpu" and choice.engine in ("kernel", "torch")  # owners of a GPU want to see it used
+    return upscaler, Remark(f"model: {choice}") if is_routine else f"model: {choice}"

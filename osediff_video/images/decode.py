@@ -9,6 +9,7 @@ from typing import cast
 import numpy as np
 from PIL import Image
 
+from image_core.remarks import Remark
 from osediff_video.images import deep, png, profiles
 from osediff_video.images.decoded import Decoded, check_memory
 from osediff_video.images.heic import decode_heic
@@ -78,7 +79,7 @@ def decode(data: bytes) -> Decoded:
     if GAIN_MAP not in result.metadata.attached.names:  # which Pillow counts as an image
         result.notes[:0] = more_images
     if made := find_record((result.metadata.xmp or b"").decode("utf-8", "replace")):
-        result.notes.append(f"the file says: {made}")
+        result.notes.append(Remark(f"the file says: {made}"))
     result.color = turn(result.color)
     result.alpha = None if result.alpha is None else turn(result.alpha)
     return result
@@ -137,7 +138,7 @@ def decode_pixels(opened: Image.Image, data: bytes, clear: bytes | None, notes: 
     pixels = np.asarray(opened.convert("RGBA" if has_alpha else "RGB"))
     alpha = pixels[..., 3] if has_alpha else None
     if alpha is not None and opened.format == "TGA" and not (data[TGA_DESCRIPTOR] & TGA_ALPHA_BITS and alpha.any()):
-        notes.append("its fourth byte is unused and is not taken for transparency")
+        notes.append(Remark("its fourth byte is unused and is not taken for transparency"))
         alpha = None
     return with_profile(Decoded(pixels[..., :3], alpha, notes=notes), icc)
 

@@ -57,7 +57,7 @@ class Verification:
         return times and audio and self.same_images and not self.changed and not self.differences
 
     def __str__(self) -> str:
-        shift = f", everything starts {float(self.shift_s) * 1000:.0f} ms later" if self.shift_s else ""
+        shift = f", all streams delayed alike by {float(self.shift_s) * 1000:.0f} ms" if self.shift_s else ""
         audio = "" if self.sound_error_s is None else f", audio offset {float(self.sound_error_s) * 1000:.3f} ms"
         changed = f", {' and '.join(self.changed)} not as in the source" if self.changed else ""
         verdict = "verified" if self.ok else "verification FAILED"

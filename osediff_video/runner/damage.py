@@ -12,10 +12,11 @@ from operator import le
 from statistics import median
 
 from image_core.compact.estimator import GRID, DamageEstimator, typical
-from image_core.controls import Controls, chosen_controls, describe, is_automatic
+from image_core.controls import Controls, chosen_controls, describe_repairs, is_automatic
 from image_core.device.processor import cores
 from image_core.errors import MediaError
 from image_core.options import UpscaleOptions
+from image_core.remarks import Remark
 from image_core.upscalers.interface import Upscaler
 from osediff_video.job.folder import Job
 from osediff_video.media.reading.glimpse import glimpse
@@ -87,7 +88,7 @@ class DamageTracker:
     @cached_property
     def usual(self) -> Controls | None:
         found = find_damage(self.source, self.estimator)
-        self.announce(found, "found")
+        self.announce(found)
         return found
 
     def marked(self, frames: Iterator[Frame], start: int) -> Iterator[Frame]:
@@ -104,7 +105,7 @@ class DamageTracker:
         usual, own = self.usual, estimate(self.estimator, pair)
         if own is None or (usual and max(abs(a - b) for a, b in zip(own, usual, strict=True)) <= DIFFERENCE + 1e-6):
             return usual
-        self.announce(own, f"found in the scene at {self.time_of(pair[0])}")
+        self.announce(own, f" in the scene at {self.time_of(pair[0])}")
         return own
 
     def followed(self, damage: Controls, ahead: Lookahead) -> Controls:
@@ -117,19 +118,19 @@ class DamageTracker:
             if min(changes) < NOISE_CHANGE and max(changes) > -NOISE_CHANGE:
                 return damage
         damage = damage._replace(denoise=round(damage.denoise + median(changes[1:]), 2))
-        self.announce(damage, f"found from {self.time_of(ahead.pair()[0])} on")
+        self.announce(damage, f" from {self.time_of(ahead.pair()[0])} on")
         return damage
 
     def time_of(self, frame: Frame) -> str:
         return f"{float(self.source.info.since_start(frame.pts)):.1f} s"
 
-    def announce(self, found: Controls | None, what: str) -> None:
+    def announce(self, found: Controls | None, where: str = "") -> None:
         """Report the video's damage, and that of the first part that is treated otherwise."""
         if found is None or len(self.reported) >= 2:
             return
         if (chosen := chosen_controls(self.options, found, is_cascade=self.is_cascade)) not in self.reported:
-            words = describe(self.options, found, is_cascade=self.is_cascade)
-            self.report(f"{what}: {words}{'; more may follow' if self.reported else ''}")
+            message = describe_repairs(self.options, found, is_cascade=self.is_cascade, where=where)
+            self.report(Remark(f"{message}; more may follow", message.brief) if self.reported else message)
             self.reported.append(chosen)
 
 

@@ -1,5 +1,6 @@
 """Find the prompt of each scene before the chain runs."""
 
+from image_core.remarks import Remark
 from image_core.upscalers.interface import Upscaler
 from osediff_video.job.folder import Job
 from osediff_video.plan import VideoPlan
@@ -18,7 +19,7 @@ def prepare_prompts(plan: VideoPlan, upscaler: Upscaler, scenes: Scenes, job: Jo
         upscaler.report("reading the video once to find the sharpest frame of each scene, for its prompt")
         frames = scenes.with_cuts(prefetch_frames(plan.source.frames(), plan), plan.info)
         shots = describe_shots(frames, prompter, *plan.upscaled_size)
-        upscaler.report(f"scenes: {len(shots)}; prompt of the first: {shots[0].prompt}")
+        upscaler.report(Remark(f"scenes: {len(shots)}; prompt of the first: {shots[0].prompt}"))
         if job:
             job.begin()
             write_shots(job.folder, shots)

@@ -61,7 +61,9 @@ def crop_notes(window: Window | None, crop: str | None) -> list[str]:
     """Return what an automatic crop has found."""
     if crop != AUTO_CROP:
         return []
-    return [Remark(f"black bars are removed: --crop {window}" if window else "--crop auto: no black bars were found")]
+    if not window:
+        return [Remark("--crop auto: no black bars were found")]
+    return [Remark(f"black bars are removed: --crop {window}", "cropping: black bars")]
 
 
 def has_wide_bars(info: VideoInfo) -> bool:

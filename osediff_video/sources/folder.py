@@ -50,6 +50,8 @@ def list_frames(folder: Path) -> list[Path]:
         raise MediaError(f"{folder}: no frames of this pattern; expected names such as {frame_name(folder.name, 1)}")
     paths = sorted((p for p in folder.iterdir() if is_visible_image(p) and p.is_file()), key=natural_order)
     if not paths:
+        if not any(folder.iterdir()):
+            raise MediaError(f"{folder}: is empty, it holds no videos and no frames")
         if any(map(is_video, folder.iterdir())):
             raise MediaError(f"{folder}: holds no frames but videos; name one of them")
         raise MediaError(

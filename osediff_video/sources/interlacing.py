@@ -67,7 +67,7 @@ def as_found(info: VideoInfo, fields: Fields) -> tuple[Deinterlacer | None, list
         if method.kind == "film"
         else f"double-rate deinterlacing to {rate}, which takes twice as long; --deinterlace on is single-rate"
     )
-    return method, [Remark(f"{what}{share}{FIRST[fields.first]}: {done}")]
+    return method, [Remark(f"{what}{share}{FIRST[fields.first]}: {done}", f"deinterlacing: to {rate}")]
 
 
 def deinterlaced_info(info: VideoInfo, method: Deinterlacer) -> VideoInfo:

@@ -1,6 +1,8 @@
 """Open whatever a user names as a source of frames."""
 
+import math
 from dataclasses import replace
+from fractions import Fraction
 from pathlib import Path
 
 from image_core.errors import MediaError
@@ -90,5 +92,9 @@ def frames_within(info: VideoInfo, options: VideoOptions) -> int | None:
     """Return how many frames to expect: the video's, or the share of them in the selected part."""
     if info.frame_count_estimate is None or not info.duration_s:
         return info.frame_count_estimate
-    end_s = info.duration_s if options.end_s is None else min(float(options.end_s), info.duration_s)
-    return max(1, round(info.frame_count_estimate * max(0.0, end_s - float(options.start_s or 0)) / info.duration_s))
+    count, rate = info.frame_count_estimate, info.frame_rate
+    if abs(rate * info.duration_s - count) > 1:  # a variable rate: take its average
+        rate = count / Fraction(info.duration_s)
+    # a frame belongs to the part if it begins in it
+    end = count if options.end_s is None else math.ceil(min(Fraction(count), options.end_s * rate))
+    return max(1, end - math.ceil((options.start_s or 0) * rate))

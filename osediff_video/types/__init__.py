@@ -10,6 +10,7 @@ from typing import Protocol
 import numpy as np
 
 from image_core.images import ImageArray
+from image_core.remarks import Remark
 from osediff_video.types.color import ColorTags
 from osediff_video.types.frame import Frame
 from osediff_video.types.geometry import UNCROPPED, UPRIGHT, Crop, Orientation, Window
@@ -22,10 +23,6 @@ __all__ = [
 
 MILLISECOND = Fraction(1, 1000)
 """A time base, in seconds."""
-
-
-class Remark(str):
-    """Mark a note as routine: it reports what is done, and nothing that the user has to weigh."""
 
 
 @dataclass(frozen=True)

@@ -70,6 +70,7 @@ def make_sample(
     at_s: Fraction | None,
     seconds: Fraction,
     progress: Callable[[Progress], None] = lambda _: None,
+    planned: Callable[[VideoPlan], object] = lambda _: None,
 ) -> Sample:
     """Upscale a sample of a video. at_s: where it begins; None is after a third. Raises OseDiffError."""
     info = open_source(source, options)[0].info
@@ -80,7 +81,12 @@ def make_sample(
         start_s = max(Fraction(0), Fraction(around(source, start_s)[2]) - MILLISECOND)
         part = replace(options, start_s=start_s, end_s=start_s + seconds)
     plans: list[VideoPlan] = []
-    result = upscale_video(source, target, upscaler, encoding, part, progress=progress, planned=plans.append)
+
+    def keep_plan(plan: VideoPlan) -> None:
+        plans.append(plan)
+        planned(plan)
+
+    result = upscale_video(source, target, upscaler, encoding, part, progress=progress, planned=keep_plan)
     frames = info.frame_count_estimate
     if not (frames and plans):
         return Sample(result, part, frames)

@@ -69,12 +69,16 @@ def summarize(plan: VideoPlan) -> Summary:
         resolution(plan.width, plan.height, encoder.sample_aspect_ratio),
         codec_name(info.codec) or ending(plan.path)[1:].upper() or "image sequence",
         codec,
-        plan.width * plan.height > 4096 * 2160,
+        is_above_4k(plan),
         *fitting_preset(plan),
         has_bars(plan),
         likely_aspect(plan),
         encoder.rate if plan.is_retimed else None,
     )
+
+
+def is_above_4k(plan: VideoPlan) -> bool:
+    return plan.width * plan.height > 4096 * 2160
 
 
 def has_bars(plan: VideoPlan) -> bool:

@@ -53,7 +53,7 @@ def test_every_command_explains_itself():
 
 
 def test_a_video_becomes_four_times_larger_with_its_sound(video):
-    output = run("upscale", video)
+    output = run("upscale", video, "--verbose")
     target = video.with_name("video_x4.mp4")
     facts = probe(target)
     assert (
@@ -334,7 +334,7 @@ def test_control_c_keeps_the_work_and_says_how_to_go_on(tmp_path, presses):
     assert process.returncode == 1 and errors.count("Run the same command again") == 1
     assert "Traceback" not in errors and "ignored" not in errors
     assert not (tmp_path / "in_x4.mp4").exists()
-    messages = run("upscale", source)
+    messages = run("upscale", source, "--verbose")
     assert "from an earlier run" in messages and "verified: 90 of 90" in messages
 
 
@@ -417,7 +417,7 @@ def test_options_that_do_nothing_beside_the_others_are_named(video):
 
 
 def test_a_folder_of_videos_is_not_said_to_be_empty(video):
-    assert "no frames but videos" in run("probe", video.parent, code=1)
+    assert "video_x4.mp4" in run("probe", video.parent)
 
 
 def test_one_result_goes_into_a_folder_that_is_there(video, tmp_path):

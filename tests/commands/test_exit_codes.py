@@ -93,7 +93,7 @@ def test_exit_code(complete, verified, allow_damaged, strict, whole, cut_short, 
 
         monkeypatch.setattr(finalize, "assemble", assemble)
     source = whole if complete else cut_short
-    words = ["--allow-damaged"] * allow_damaged + ["--strict"] * strict
+    words = ["--allow-damaged"] * allow_damaged + ["--strict"] * strict + ["--verbose"] * verified
     expected = 0 if verified and (complete or allow_damaged) else 1
     output = run("upscale", source, "-o", tmp_path / "out.mkv", "--scale", 1, "--preset", "ultrafast",
                  "--temporal", "off", *words, code=expected)  # fmt: skip

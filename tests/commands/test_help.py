@@ -41,7 +41,7 @@ def test_every_option_stands_in_a_group_with_a_sentence_of_its_own(context):
     for one in options(context):
         assert isinstance(one, GroupedOption) and one.group != OTHER, one.name
         assert one.help and one.help[0].isupper() and "." in one.help, one.name
-        assert len(re.findall(rf"^  {re.escape(', '.join(one.opts))}(?: |$)", text, re.M)) == 1
+        assert len(re.findall(rf"^  {re.escape(', '.join(one.opts))}(?: |$)", text, re.M)) == (not one.hidden)
     headings = [line for line in text.splitlines() if re.fullmatch(r"[A-Z][a-z ]+:", line)]
     assert len(headings) == len(set(headings))
 
@@ -49,7 +49,7 @@ def test_every_option_stands_in_a_group_with_a_sentence_of_its_own(context):
 @pytest.mark.parametrize("context", ALL, ids=lambda context: context.command_path)
 def test_numbers_say_their_range(context):
     for one in options(context):
-        if isinstance(one.type, click.types.FloatParamType | click.types.IntParamType):
+        if isinstance(one.type, click.types.FloatParamType | click.types.IntParamType) and not one.hidden:
             record = one.get_help_record(context)[1]
             assert re.search(r"\d", record) or "lower is better" in record, record
 
@@ -59,7 +59,9 @@ def test_help_is_short_and_help_all_is_complete():
     assert len(brief.splitlines()) <= 60 and "--help-all" in brief and "--realtime" not in brief
     assert all(f"  --{name} " in brief for name in ("size", "denoise", "deblur", "dehalo", "deblock", "crop"))
     upscale = next(context for context in ALL if context.info_name == "upscale")
-    assert all(one.opts[-1] in full for one in options(upscale))
+    assert all(one.opts[-1] in full for one in options(upscale) if not one.hidden)
+    assert {one.opts[-1] for one in options(upscale) if one.hidden} == {"--fast", "--lora-scale"}
+    assert "openvino" not in full and all(f" --{name} " in brief for name in ("interpolate", "aspect", "verbose"))
     assert {flag for context in ALL for one in options(context) for flag in one.opts} >= COMMON - {
         "--help",
         "--help-all",

@@ -73,7 +73,7 @@ SHARED = {
 }
 
 
-PRINTED = {"--json", "--estimate"}
+PRINTED = {"--json", "--estimate", "--verbose"}
 """Changes what is said, not what is done; tested with what is said."""
 
 
@@ -111,6 +111,7 @@ def record(monkeypatch, *words):
     monkeypatch.setattr("osediff_video.api.load_upscaler", load)
     planned = recorder(calls, "run", ("order",), result=("the plan", None))
     monkeypatch.setattr("osediff_video.job.begin.plan_run", planned)
+    monkeypatch.setattr("cli.jobs.progress.size_warning", lambda _: [])
     of_run = recorder(calls, "run", ("plan", "upscaler", "finished"), ends=True)
     monkeypatch.setattr("osediff_video.run.upscale_planned", of_run)
     for farm in ("planning.plan_job", "segment_range.make_range"):
@@ -212,7 +213,7 @@ def test_every_option_of_assemble_reaches_the_library(monkeypatch):
         invoke("assemble", "out.mkv", *words)
         return calls
 
-    assert OPTIONS["assemble"] == {"--source", "--overwrite", "--json"}
+    assert OPTIONS["assemble"] == {"--source", "--overwrite", "--json", "--verbose"}
     before = call()
     assert before == {"call.target": Path("out.mkv"), "call.source": None, "call.overwrite": False}
     assert difference(before, call("--source", "a.mkv")) == {"call.source": Path("a.mkv")}
@@ -241,7 +242,7 @@ def test_every_option_of_compare_reaches_the_library(monkeypatch):
 
     before = call()
     assert before["run.target"] == Path("in_vs_in.mp4")
-    rows = {option: SHARED[option] for option in OPTIONS["compare"] - {"--layout"}}
+    rows = {option: SHARED[option] for option in OPTIONS["compare"] - {"--layout", "--verbose"}}
     rows["--layout"] = Row(["--layout", "wipe"], {"open.layout": "wipe"})
     for option, row in rows.items():
         assert difference(before, call(*row.words)) == row.changes, option
@@ -263,7 +264,7 @@ def test_every_option_of_watch_reaches_the_library(monkeypatch):
     Path("IN").mkdir()
     before = call()
     assert before["files.folder"] == Path("IN") and before["run.target"] == Path("OUT/in_x2.mkv")
-    assert OPTIONS["watch"] - set(SHARED) == {"--settle", "--once"} | OF_FILES | OF_RESULTS | OF_LIBRARIES
+    assert OPTIONS["watch"] - set(SHARED) == {"--settle", "--once", "--verbose"} | OF_FILES | OF_RESULTS | OF_LIBRARIES
     for option in sorted(OPTIONS["watch"] & set(SHARED) - {"--output"}):
         changed = difference(before, call(*SHARED[option].words))
         if option in ("--scale", "--size"):  # part of the name
@@ -331,7 +332,17 @@ def test_every_option_of_image_reaches_the_library(monkeypatch):
         return {key: value for key, value in calls.items() if not isinstance(value, np.ndarray)}
 
     before = call()
-    own = {"--output", "--overwrite", "--json", "--size", "--uncertainty", "--draws", "--seed", "--preset-file"}
+    own = {
+        "--verbose",
+        "--output",
+        "--overwrite",
+        "--json",
+        "--size",
+        "--uncertainty",
+        "--draws",
+        "--seed",
+        "--preset-file",
+    }
     own |= {"--record", "--as-published", "--on-done", "--format"}  # in test_as_published, test_watch and test_cli
     assert OPTIONS["image"] - set(SHARED) - own == set()
     for option in sorted(OPTIONS["image"] - own):

@@ -26,7 +26,7 @@ def command(clip, target, *words, before=""):
 
 
 def test_without_a_kernel_torch_computes_and_says_so(clip, tmp_path):
-    words = command(clip, tmp_path / "out.mp4", "--end", "0.5", before="import platform; platform.machine = str")
+    words = command(clip, tmp_path / "out.mp4", "--end", "0.5", "-v", before="import platform; platform.machine = str")
     said = subprocess.run(words, capture_output=True, text=True, check=True).stderr
     assert said.count("the kernel was not built for this CPU, so torch computes") == 1 and "verified: 3 of 3" in said
 

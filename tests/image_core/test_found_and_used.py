@@ -5,7 +5,7 @@ import re
 
 import pytest
 
-from image_core.controls import KINDS, USING, Controls, chosen_controls, degree, describe
+from image_core.controls import KINDS, USING, Controls, chosen_controls, degree, describe, describe_repairs
 from image_core.options import UpscaleOptions
 
 pytestmark = pytest.mark.integration
@@ -22,6 +22,9 @@ def test_words_and_numbers_agree(given, is_image, is_cascade):
         chosen = chosen_controls(options, found, is_image, is_cascade)
         flags, _, reasons = using.partition(" (")
         assert flags == chosen.flags and all(name in reasons for name in given)
+        brief = describe_repairs(options, found, is_image, is_cascade).brief
+        assert not re.search(r"\d|--", brief) and ("nothing" in brief) == (not any(chosen)), (found, chosen)
+        assert all(control or kind not in brief for kind, control in zip(KINDS, chosen, strict=True))
         automatic = [name for name in Controls._fields if name not in given]
         if any(abs(getattr(chosen, name) - getattr(found, name)) > 0.051 for name in automatic):
             assert "auto" in reasons or "too little" in reasons, (found, using)

@@ -59,7 +59,7 @@ def automatic_choice():
         (f"upscale clip.mp4 {CROP} --end 0.2 --preset-file archive --scale 4 -o faithful.mp4", "lite-faithful"),
         (f"preview clip.mp4 {CROP} --seconds 0.2 -o preview_x4.mp4", "lite"),
         (f"still clip.mp4 {CROP} --at 0.5 --model auto -o auto.png", "lite"),
-        ("image frame.png", "lite"),
+        ("image frame.png --verbose", "lite"),
         ("probe clip.mp4", "lite"),
     ):
         assert re.search(rf" {model}( on cpu|$)", said := run(words), re.MULTILINE), f"{words}: {said}"

@@ -71,7 +71,7 @@ def test_the_command_keeps_the_colours_and_knows_the_prefilter_by_its_weights(tm
         return CliRunner().invoke(cli, [*map(str, words), *more])
 
     brightener(tmp_path / "1x.pth", 0)
-    output = run().output
+    output = run("--verbose").output
     assert "prefilter: 1x.pth" in output and "--denoise" in output
     assert np.abs((planes(target) - plain).mean((0, 2, 3))).max() < 1 and run().exit_code == 0
     brightener(tmp_path / "1x.pth", 20)

@@ -122,7 +122,7 @@ def test_the_command_upscales_what_is_there_and_goes_on_after_a_failure(folders)
     ]
     hook = subprocess.list2cmdline(map(str, note)) if sys.platform == "win32" else " ".join(map(quoted, note))
     words = ["watch", source, "-o", output, "--once", "--settle", SETTLE_S, "--scale", "2", "--model", "lite"]
-    said = run(*words, "--on-done", hook, code=1)
+    said = run(*words, "--on-done", hook, "--verbose", code=1)
     assert "broken.mp4" in said and "verified: 5 of 5 frames" in said
     photo = output / "trip" / "photo_x2.png"
     assert sorted(output.rglob("*")) == [output / "film_x2.mp4", photo.parent, photo]

@@ -124,9 +124,10 @@ def plan_encoder(info: VideoInfo, width: int, height: int, encoding: Encoding, s
     if suffix == ".gif" and info.frame_rate > MOST_GIF_RATE:
         notes.append(f"a GIF shows at most {MOST_GIF_RATE} fps: extra frames are dropped")
     if info.color.guessed:
-        notes.append(Remark(f"the colour matrix is untagged: assuming {matrix_name(info.color.matrix)} for its size"))
+        standard = matrix_name(info.color.matrix)
+        notes.append(Remark(f"the source names no colour standard: {standard} is assumed, as usual for its size"))
     if info.blank_alpha:
-        notes.append("transparency is 0 everywhere, by which nothing would be seen: taken as unused")
+        notes.append(Remark("transparency is 0 everywhere, by which nothing would be seen: taken as unused"))
     if hdr:
         kind = "PQ" if info.color.transfer == PQ else "HLG"
         notes.append(Remark(f"HDR ({kind}): the image is restored in its own signal, not in linear light"))
