@@ -31,11 +31,13 @@ if TYPE_CHECKING:
     from osediff_video.options import VideoOptions, option_specs
     from osediff_video.plan import VideoPlan
     from osediff_video.run import Progress, Result
+    from osediff_video.sources.kinds import list_videos
     from osediff_video.sources.names import output_name
     from osediff_video.stage import Format, Stage
     from osediff_video.types import Frame
     from osediff_video.workflow.chosen_model import ChosenModel, chosen_model
     from osediff_video.workflow.damage import Damage, estimate_damage
+    from osediff_video.workflow.frame_preview import preview_frame
     from osediff_video.workflow.models import ModelInfo, list_models, pull_model
     from osediff_video.workflow.presets import Preset, preset_names, read_preset
     from osediff_video.workflow.preview import Preview, browser_clip, preview
@@ -82,12 +84,14 @@ __all__ = [
     "discard_unfinished",
     "estimate_damage",
     "list_models",
+    "list_videos",
     "load_upscaler",
     "model_names",
     "option_specs",
     "output_name",
     "preset_names",
     "preview",
+    "preview_frame",
     "probe",
     "pull_model",
     "read_frame",
@@ -126,12 +130,14 @@ _MODULES = {
     "discard_unfinished": "osediff_video.job.folder",
     "estimate_damage": "osediff_video.workflow.damage",
     "list_models": "osediff_video.workflow.models",
+    "list_videos": "osediff_video.sources.kinds",
     "load_upscaler": "osediff_video.api",
     "model_names": "osediff_video.workflow.probe",
     "option_specs": "osediff_video.options",
     "output_name": "osediff_video.sources.names",
     "preset_names": "osediff_video.workflow.presets",
     "preview": "osediff_video.workflow.preview",
+    "preview_frame": "osediff_video.workflow.frame_preview",
     "probe": "osediff_video.workflow.probe",
     "pull_model": "osediff_video.workflow.models",
     "read_frame": "osediff_video.workflow.probe",

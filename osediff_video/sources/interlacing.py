@@ -2,6 +2,7 @@
 
 from collections import Counter
 from dataclasses import replace
+from functools import lru_cache
 
 from osediff_video.compat.deinterlace import ALIASES, FORMER_AUTO
 from osediff_video.media.deinterlace import Deinterlacer
@@ -27,13 +28,19 @@ def choose_deinterlacer(info: VideoInfo, options: VideoOptions) -> tuple[Deinter
         return None, []
     if option == FORMER_AUTO:
         return (Deinterlacer("frames") if info.interlaced else None), []
-    fields = Fields() if info.path == PIPE else find_fields(info, strict=option == "auto" and not info.interlaced)
+    strict = option == "auto" and not info.interlaced
+    fields = Fields() if info.path == PIPE else detect_fields(info, info.path.stat().st_mtime_ns, strict)
     if option == "auto":
         return as_found(info, fields)
     if option in ("film", "begun film", "begun matched"):
         repeats = info.frame_rate > TELECINED_RATE and option != "begun matched"
         return Deinterlacer("film", fields.first, repeats), []
     return Deinterlacer("frames" if option == "on" else "fields", fields.first, adapts=option == "begun fields"), []
+
+
+@lru_cache(8)  # it takes seconds, and the web UI opens its source after each change
+def detect_fields(info: VideoInfo, changed_ns: int, strict: bool) -> Fields:  # noqa: ARG001 - a key
+    return find_fields(info, strict)
 
 
 def may_be_interlaced(info: VideoInfo) -> bool:

@@ -72,6 +72,17 @@ def folders_below(folder: Path, leave: Path | None = None) -> Iterator[tuple[Pat
             yield from folders_below(path, leave)
 
 
+def list_videos(folder: str | Path) -> list[Path]:
+    """Return the videos in a folder, sorted by name, without opening them.
+
+    folder: its subfolders and hidden files are left out.
+
+    Raises OSError for a folder that cannot be read.
+    """
+    _, files = next(folders_below(Path(folder)))
+    return [path for path in files if kind_of(path) == "video"]
+
+
 def left_out(paths: Iterable[Path]) -> str:
     """Say how many files of which endings are left out, and why; nothing where there are none."""
     counts = Counter((kind_of(path) == "unreadable", path.suffix.lower() or "without an ending") for path in paths)

@@ -76,10 +76,7 @@ def make_sample(
     info = open_source(source, options)[0].info
     begins_s, ends_s = options.start_s or Fraction(0), options.end_s or Fraction(info.duration_s or 0)
     start_s = at_s if at_s is not None else begins_s + (ends_s - begins_s) / 3
-    part = replace(options, start_s=start_s, end_s=start_s + seconds)
-    if not holds_frame(source, part):  # a still part of a screen recording: begin with the frame that is shown there
-        start_s = max(Fraction(0), Fraction(around(source, start_s)[2]) - MILLISECOND)
-        part = replace(options, start_s=start_s, end_s=start_s + seconds)
+    part = select_part(source, options, start_s, seconds)
     plans: list[VideoPlan] = []
 
     def keep_plan(plan: VideoPlan) -> None:
@@ -91,6 +88,16 @@ def make_sample(
     if not (frames and plans):
         return Sample(result, part, frames)
     return Sample(result, part, plans[0].output_frames(frames), whole_bytes(plans[0], result, options, frames))
+
+
+def select_part(source: Path, options: VideoOptions, start_s: Fraction, seconds: Fraction) -> VideoOptions:
+    """Return the options with a range in which a frame begins. Raises MediaError."""
+    part = replace(options, start_s=start_s, end_s=start_s + seconds)
+    if holds_frame(source, part):
+        return part
+    # a still part of a screen recording: begin with the frame that is shown there
+    start_s = max(Fraction(0), Fraction(around(source, start_s)[2]) - MILLISECOND)
+    return replace(options, start_s=start_s, end_s=start_s + seconds)
 
 
 def holds_frame(source: Path, part: VideoOptions) -> bool:
