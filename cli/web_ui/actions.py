@@ -1,4 +1,4 @@
-"""Open sources, plan them with the settings of the web UI, and manage their jobs in the queue."""
+"""Plan sources with the settings of the web UI, and manage their jobs in the queue."""
 
 import os
 import shlex
@@ -12,11 +12,12 @@ from pathlib import Path
 from typing import Any
 
 from cli.web_ui.disabled import disabled_controls, overridden
-from cli.web_ui.facts import entry_facts, plan_facts
-from cli.web_ui.folders import Folders
+from cli.web_ui.facts import describe_presets, entry_facts, plan_facts
+from cli.web_ui.folders import AUTOMATIC, Folders
 from cli.web_ui.form import PREFIX, RESTORATION_CONTROLS, offered_options
 from cli.web_ui.geometry import geometry_of
-from cli.web_ui.queue import Entry, Queue
+from cli.web_ui.presets import SAVED, save_preset
+from cli.web_ui.queue import OPEN, Entry, Queue
 from cli.web_ui.request import NO_PRESET, Request
 from osediff_video import (
     ChosenModel,
@@ -28,7 +29,6 @@ from osediff_video import (
     estimate_damage,
     output_name,
     probe,
-    read_frame,
 )
 
 STATIC = Path(__file__).parent / "static"
@@ -37,6 +37,8 @@ SUFFIXES = {".mp4", ".m4v", ".mkv", ".mov", ".webm", ".ts", ".gif", ".png", ".jp
 """What counts as an extension in a typed name, unlike the end of "Vol. 2"."""
 
 BOOLEANS = {"true": True, "false": False}
+AV1_SPEEDS = {"veryfast": "9", "fast": "8", "medium": "6", "slow": "4"}
+"""SVT-AV1 has numbers for the encoder speeds that the list offers."""
 
 
 @dataclass(frozen=True)
@@ -45,7 +47,7 @@ class Controls:
 
     container, image_format: extension of the output, for a video and for an image.
     start, end: the selection on the timeline, in seconds. only_stretch: upscale the selection alone.
-    options: as in `Request`.
+    options: as in `Request`. folder: of the output.
     """
 
     preset: str = NO_PRESET
@@ -69,6 +71,7 @@ class Controls:
     dehalo: str = "auto"
     deblock: str = "auto"
     options: dict[str, Any] = field(default_factory=dict)
+    folder: str = ""
 
     @property
     def restoration(self) -> dict[str, float]:
@@ -108,19 +111,15 @@ class Actions:
     queue: Queue
     estimated: tuple[object, Damage | None] = (None, None)
 
-    def open(self, words: str) -> dict[str, str]:
-        """Return the path and the name of a source whose first frame can be read. Raises OseDiffError."""
-        source = self.folders.readable(words)
-        read_frame(source)
-        return {"source": str(source), "label": source.name}
-
     def request(self, source: str, controls: Controls) -> Request:
         """Return what the controls ask for, without a target. Raises OseDiffError or ValueError."""
-        crf = controls.crf.strip()
+        crf, options = controls.crf.strip(), dict(controls.options)
+        if controls.codec == "av1" and (speed := AV1_SPEEDS.get(str(options.get("preset")))):
+            options["preset"] = speed
         return Request(
             source=source,
             target="",
-            preset=controls.preset,
+            preset=NO_PRESET if controls.preset.startswith(SAVED) else controls.preset,
             model=self.folders.model(controls.model),
             size=controls.size.strip(),
             strength=controls.strength,
@@ -133,7 +132,7 @@ class Actions:
             crop=controls.crop.strip().lower() or None,
             prefilter=self.folders.model(controls.prefilter) if controls.prefilter else None,
             restoration=controls.restoration,
-            options=controls.options,
+            options=options,
         )
 
     def look(self, words: str, controls: Controls) -> Looked:
@@ -146,7 +145,7 @@ class Actions:
             usual = output_name(source, options.scale, video.size, video.crop, aspect=video.aspect)
             plan = probe(
                 source,
-                self.target(usual, controls),
+                self.target(usual, controls, str(source)),
                 model=request.model,
                 scale=options.scale,
                 overwrite=True,  # `add` refuses an existing file
@@ -164,14 +163,27 @@ class Actions:
             model = chosen_model(None, request.image_options(), model=request.model)
             return {"disabled": disabled_controls(request, model, None)}
 
-    def target(self, usual: str, controls: Controls) -> Path:
+    def save_preset(self, name: str, controls: Controls, overwrite: bool = False) -> dict[str, Any]:
+        """Save the settings that apply to the model and the codec, and return the new list. Raises OseDiffError."""
+        with arguments_checked():
+            request = self.request("", controls)
+            # which model an automatic name stands for depends on the source
+            is_automatic = request.model in AUTOMATIC.values()
+            lacks = () if is_automatic else chosen_model(None, request.image_options(), model=request.model).lacks
+            path = save_preset(name.strip(), request.without({*overridden(request), *lacks}), overwrite)
+        return describe_presets() | {"name": SAVED + path.stem}
+
+    def target(self, usual: str, controls: Controls, source: str = "") -> Path:
         """Return the path of the output: the typed name, or the usual one, numbered if taken. Raises OutputError."""
         stem, suffix = split_name(usual)
         typed_stem, typed_suffix = split_name(controls.name.strip())
         suffix = (controls.image_format if suffix == ".png" else controls.container) or typed_suffix or suffix
+        folders = self.folders.choose_output(controls.folder)
         if typed_stem:
-            return self.folders.writable(typed_stem + suffix)
-        return self.folders.unused(stem, suffix)
+            return folders.writable(typed_stem + suffix)
+        queued = (entry.request for entry in self.queue.listed() if entry.state in OPEN)
+        # tape.avi and tape.mpg have the same usual name
+        return folders.unused(stem, suffix, {one.target for one in queued if one.source != source})
 
     def inspect(self, words: str, controls: Controls) -> dict[str, Any]:
         """Return what the web UI shows of a source under these settings. Raises OseDiffError."""
@@ -209,10 +221,12 @@ class Actions:
         return self.queue.add(request)
 
     def act(self, number: int, action: str, is_local: bool = True) -> None:
-        """Pause, resume or remove a job, or show its result in the file manager. Raises OseDiffError."""
+        """Pause, resume, remove or prioritize a job, or show its result in the file manager. Raises OseDiffError."""
         actions = {"pause": self.queue.pause, "resume": self.queue.resume, "remove": self.queue.remove}
         if action in actions:
             actions[action](number)
+        elif action == "next":
+            self.queue.run_next(number)
         elif action == "reveal" and is_local:
             reveal(Path(self.finished(number).request.target))
 
@@ -225,7 +239,9 @@ class Actions:
 
     def listed(self, is_local: bool = True) -> list[dict[str, Any]]:
         """Return the rows of the queue. is_local: the browser runs on this machine."""
-        return [entry_facts(entry, self.folders, is_local) for entry in self.queue.listed()]
+        entries = self.queue.listed()
+        first = next((entry for entry in entries if entry.state == "waiting"), None)
+        return [entry_facts(entry, self.folders, is_local, entry is first) for entry in entries]
 
 
 def reveal(path: Path) -> None:

@@ -27,7 +27,8 @@ def disabled_controls(request: Request, model: ChosenModel, plan: VideoPlan | Im
         for other, value in spec.ignored_if.items()
         if other in values and values[other] == value and control_name(other) != control_name(name)
     }
-    reasons |= dict.fromkeys(model.lacks, f"Not available with {model.name}.") | overridden(request)
+    lacking = "Needs a model." if request.model == "none" else f"Not available with {model.name}."
+    reasons |= dict.fromkeys(model.lacks, lacking) | overridden(request)
     if isinstance(plan, VideoPlan):
         if plan.path.is_dir() or plan.path.suffix.lower() in ANIMATIONS:
             reasons["deinterlace"] = "Image sequences and animations are progressive."

@@ -8,7 +8,8 @@ from pathlib import Path
 from typing import Any
 
 from cli.web_ui.folders import AUTOMATIC, Folders
-from cli.web_ui.form import OWN_CONTROLS, PREFIX, form, offered_options, unset_value
+from cli.web_ui.form import OWN_CONTROLS, PREFIX, control_name, form, offered_options, unset_value
+from cli.web_ui.presets import SAVED, get_presets_folder, read_saved_presets
 from cli.web_ui.queue import Entry
 from cli.web_ui.request import NO_PRESET, preset_values
 from cli.web_ui.units import clock, size_of
@@ -25,19 +26,18 @@ from osediff_video import (
 )
 
 RESIZE_ONLY = ("Resize only (none)", "none")
+BROWSER_VIDEOS = (".mp4", ".m4v", ".mov", ".mkv", ".webm")
+"""Containers that a browser may play, depending on the codec."""
 
 
 def setup_facts(folders: Folders, largest_upload: int) -> dict[str, Any]:
     """Return what the web UI offers when it loads."""
-    presets = [Preset(NO_PRESET, "None"), *map(read_preset, preset_names())]
     models = list_models()
     usable = [model for model in models if model.installed and not (model.damage or model.unavailable)]
     files = folders.model_files()
     limit = size_of(largest_upload)
     return {
-        "presets": [
-            {"name": one.name, "label": one.summary.partition(":")[0], "settings": settings_of(one)} for one in presets
-        ],
+        **describe_presets(),
         "models": [*AUTOMATIC.items(), *((model.name, model.name) for model in usable), RESIZE_ONLY, *files],
         "prefilters": [
             ("lite-x2", "lite-x2"),
@@ -49,9 +49,29 @@ def setup_facts(folders: Folders, largest_upload: int) -> dict[str, Any]:
         "files": folders.names(),
         "output": str(folders.output),
         "largest_upload": largest_upload,
-        "limit": f"Up to {limit} each. Open larger files and image sequences by their path.",
+        "limit": f"Up to {limit} each. For larger files, open their folder or enter their path.",
         "too_large": f"is larger than {limit}. Open it by its path instead.",
     }
+
+
+def describe_presets() -> dict[str, Any]:
+    """Return the bundled and the saved presets. `sets` names the controls that the file of one mentions."""
+    saved, errors = read_saved_presets()
+    bundled = [Preset(NO_PRESET, "None"), *map(read_preset, preset_names())]
+    named = [(one.name, one.summary.partition(":")[0], one) for one in bundled]
+    named += [(SAVED + name, name, one) for name, one in saved.items()]
+    special = {"model": "model", "auto_size": "size"}
+    presets = [
+        {
+            "name": name,
+            "label": label,
+            "saved": name.startswith(SAVED),
+            "settings": settings_of(preset),
+            "sets": [special.get(key, control_name(key)) for key in preset.given],
+        }
+        for name, label, preset in named
+    ]
+    return {"presets": presets, "preset_errors": errors, "presets_folder": str(get_presets_folder())}
 
 
 def settings_of(preset: Preset) -> dict[str, Any]:
@@ -121,6 +141,8 @@ def video_facts(plan: VideoPlan, preset: str) -> dict[str, Any]:
         "suggestion": {"preset": summary.preset, "text": f"Looks like {summary.detected}."} if suggests else None,
         "has_bars": summary.has_bars,
         "likely_aspect": summary.likely_aspect,
+        "may_play": plan.path.suffix.lower() in BROWSER_VIDEOS,
+        "crf": dict(plan.encoder.options).get("crf"),
         "timeline": timeline_of(info.duration_s),
     }
 
@@ -141,8 +163,8 @@ def estimate_of(preview: Preview) -> str:
     return f"time {clock(preview.whole_s)}{size}"
 
 
-def entry_facts(entry: Entry, folders: Folders, is_local: bool) -> dict[str, Any]:
-    """Return one row of the queue. is_local: the browser runs on this machine."""
+def entry_facts(entry: Entry, folders: Folders, is_local: bool, is_next: bool = False) -> dict[str, Any]:
+    """Return one row of the queue. is_local: the browser runs on this machine. is_next: none waits before it."""
     progress, target = entry.progress, Path(entry.request.target)
     share = min(1.0, progress.frames / progress.total) if progress and progress.total else None
     of_result = ["compare", "download"] * target.is_file() + ["reveal"] * is_local if entry.state == "done" else []
@@ -155,7 +177,7 @@ def entry_facts(entry: Entry, folders: Folders, is_local: bool) -> dict[str, Any
         "share": share,
         "detail": shortened(detail_of(entry), folders),
         "lines": [shortened(line, folders) for line in entry.lines],
-        "actions": [*(actions or ["pause"]), "remove"],
+        "actions": [*(actions or ["pause"]), "remove"] + ["next"] * (entry.state == "waiting" and not is_next),
     }
 
 

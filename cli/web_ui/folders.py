@@ -1,7 +1,8 @@
 """Decide which files the page may read, and where its results go."""
 
 import os
-from dataclasses import dataclass
+from collections.abc import Collection
+from dataclasses import dataclass, replace
 from itertools import count
 from pathlib import Path
 
@@ -29,22 +30,30 @@ class Folders:
     output: Path
     uploads: Path
 
-    def readable(self, words: str) -> Path:
-        """Return the file or folder that a user named, links resolved. Raises MediaError for one outside the roots."""
+    def serves(self, place: Path) -> bool:
+        """Return whether a resolved path lies in a root or in the output folder."""
+        return any(place.is_relative_to(root) for root in (*self.roots, self.output))
+
+    def resolve_path(self, words: str) -> Path:
+        """Return the absolute path that a user typed, links resolved. Raises MediaError."""
         words = words.strip()
         if len(words) > 1 and words[0] == words[-1] in "\"'" and not os.path.lexists(self.roots[0] / words):
             words = words[1:-1]  # as Windows copies a path
         if not words or "\0" in words:
-            raise MediaError("enter the path of a video, an image or an image sequence, or drop a file")
+            raise MediaError("enter the path of a video, an image or a folder, or drop a file")
         # Windows would take ~clip.mp4 for the home of a user clip.mp4
         if os.name != "nt" or Path(words).parts[:1] == ("~",):
             words = os.path.expanduser(words)  # noqa: PTH111 - leaves ~clip.mp4 alone, where pathlib raises
         path = self.roots[0] / words
         try:
-            place = path.resolve()
+            return path.resolve()
         except (OSError, RuntimeError) as error:  # a circle of links, a name too long
             raise MediaError(f"{words[:200]}: not a path that can be read ({error})") from error
-        if not any(place.is_relative_to(root) for root in (*self.roots, self.output, self.uploads)):
+
+    def readable(self, words: str) -> Path:
+        """Return the file or folder that a user named, links resolved. Raises MediaError for one outside the roots."""
+        place = self.resolve_path(words)
+        if not (self.serves(place) or place.is_relative_to(self.uploads)):
             shown = ", ".join(map(str, self.roots))
             raise MediaError(
                 f"{words}: is outside the folders of this web UI ({shown}); drop the file here, or restart with "
@@ -56,6 +65,23 @@ class Folders:
         except OSError as error:
             raise MediaError(f"{words[:200]}: cannot be read ({error})") from error
         return place
+
+    def choose_output(self, words: str, create: bool = False) -> "Folders":
+        """Return these folders with the output folder that a user named; none keeps it. Raises OseDiffError."""
+        if not words.strip():
+            return self
+        place = self.resolve_path(words)
+        if not self.serves(place):
+            shown = ", ".join(map(str, dict.fromkeys((*self.roots, self.output))))
+            raise OutputError(
+                f"{place}: is outside the folders of this web UI ({shown}); choose one inside them, or restart with "
+                "osediff-video gui -o FOLDER"
+            )
+        if create:
+            create_folder(place)
+        if not place.is_dir() or not os.access(place, os.W_OK):
+            raise OutputError(f"{place}: is missing or read-only; choose another output folder")
+        return replace(self, output=place)
 
     def model_files(self) -> list[tuple[str, str]]:
         """Return name and path of the files of weights that lie in the roots themselves."""
@@ -85,10 +111,18 @@ class Folders:
             raise OutputError(f"{name or 'the name of the result'}: expected the name of a file, without a folder")
         return place
 
-    def unused(self, stem: str, suffix: str) -> Path:
-        """Return a path in the output folder that does not exist: the name, numbered from 2 if it is taken."""
+    def unused(self, stem: str, suffix: str, reserved: Collection[str] = ()) -> Path:
+        """Return a path in the output folder with this name, numbered from 2 if it exists or is reserved."""
         places = (self.writable(f"{stem}{f'_{number}' * (number > 1)}{suffix}") for number in count(1))
-        return next(place for place in places if not place.exists())
+        return next(place for place in places if not place.exists() and str(place) not in reserved)
+
+
+def create_folder(folder: Path) -> None:
+    """Create a folder unless it exists. Raises OutputError."""
+    try:
+        folder.mkdir(parents=True, exist_ok=True)
+    except OSError as error:
+        raise OutputError(f"{folder}: cannot be made or used as a folder ({error.strerror})") from error
 
 
 def make_folders(roots: tuple[Path, ...], output: Path | None, uploads: Path) -> Folders:
@@ -100,10 +134,7 @@ def make_folders(roots: tuple[Path, ...], output: Path | None, uploads: Path) ->
         if not folder.is_dir():
             raise OutputError(f"{folder}: no such folder; name folders that exist")
     if output is not None:
-        try:
-            output.mkdir(parents=True, exist_ok=True)
-        except OSError as error:
-            raise OutputError(f"{output}: cannot be made or used as a folder ({error.strerror})") from error
+        create_folder(output)
     uploads.mkdir(parents=True, exist_ok=True)
     resolved = tuple(root.resolve() for root in roots)
     return Folders(resolved, (output or roots[0]).resolve(), uploads.resolve())

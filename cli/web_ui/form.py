@@ -1,10 +1,11 @@
-"""Describe the controls of the web UI. They follow from `option_specs`; only wording and order are decided here."""
+"""Describe the controls of the web UI. They follow from `option_specs`; only their order is decided here."""
 
 import math
 from dataclasses import dataclass, replace
 from functools import cache
 from typing import Literal
 
+from cli.web_ui.labels import CHOICES, CONTAINERS, EXAMPLES, HELP, IMAGE_FORMATS, LABELS
 from osediff_video import OptionSpec, option_specs
 
 PREFIX = "options."
@@ -25,23 +26,6 @@ GROUPS = {
 }  # fmt: skip
 """Groups of the command's help that are merged here; any other keeps its name."""
 
-SIZES = {
-    "auto": "Auto", "720p": "720p", "1080p": "1080p (Full HD)", "1440p": "1440p", "4k": "4K (UHD)",
-    "x1": "1x (restore only)", "x2": "2x", "x3": "3x", "x4": "4x",
-}  # fmt: skip
-CODECS = {
-    "": "Auto", "x264": "H.264", "x265": "HEVC (H.265)", "av1": "AV1", "vp9": "VP9", "prores": "ProRes",
-    "ffv1": "FFV1 (lossless)", "hardware": "Hardware encoder (GPU)",
-}  # fmt: skip
-CONTAINERS = {"": "Auto", ".mp4": "MP4", ".mkv": "MKV", ".mov": "MOV", ".webm": "WebM"}
-IMAGE_FORMATS = {"": "PNG", ".jpg": "JPEG", ".webp": "WebP", ".tif": "TIFF"}
-CHOICE_LABELS = {
-    "deinterlace": {"fields": "Double rate (bob)", "on": "Single rate", "film": "Inverse telecine"},
-    "aspect": {"auto": "4:3 if untagged SD"},
-    "interpolate": {"50": "50 fps", "60": "60 fps"},
-    "color_fix": {"adain": "AdaIN"},
-}
-
 
 @dataclass(frozen=True)
 class Control:
@@ -50,6 +34,7 @@ class Control:
     name: its key in a request. choices: value and label of each entry of a select.
     placeholder: of a text; a select that has one also takes typed text.
     range: minimum, maximum and step of a slider. auto: the slider has an Auto button.
+    auto_value: what it holds then.
     rare: it is folded away. media: the only kind of source that it is shown for.
     """
 
@@ -62,6 +47,7 @@ class Control:
     placeholder: str = ""
     range: tuple[float, float, float] | None = None
     auto: bool = False
+    auto_value: str = "auto"
     rare: bool = False
     media: Literal["video", "image"] | None = None
 
@@ -80,32 +66,26 @@ def control_name(option: str) -> str:
 def form() -> dict[str, Control]:
     """Return all controls by name, in the order in which they are shown."""
     made = {name: control_of(spec) for name, spec in offered_options().items()}
-    crop_help = "Part of the frame to keep. Type auto to remove black bars, or width x height + left + top."
-    aspect_help = "Shape of the source's whole frame, where its tag is missing or wrong, as in many tape captures."
-    flicker_help = "Blends each frame with the previous one along the optical flow. Lower it if you see ghosting."
+    flicker_help = "Blends each frame with the previous one. Lower it if you see ghosting."
     first = [
         Control("preset", "Preset", "", help="Fills in the settings for one kind of source."),
-        Control("size", "Resolution", UPSCALING, choices=tuple(SIZES.items()), placeholder="1920x1080 or 1.5x",
+        replace(made["size"], label="Resolution", choices=tuple(CHOICES["size"].items()), media=None,
                 help="Auto makes 1080p of SD and 720p, and 4K of 1080p."),
         Control("model", "Model", UPSCALING),
-        replace(made["prefilter"], kind="select", choices=(("", "None"),), placeholder="", rare=True),
-        replace(made["interpolate"], placeholder="such as 59.94 or 5x"),
+        replace(made["interpolate"], rare=False),
+        replace(made["prefilter"], rare=True),
         *(made[name] for name in RESTORATION_CONTROLS),
         replace(made["strength"], rare=True),
         Control("steadiness", "Flicker reduction", RESTORATION, "slider", flicker_help, range=(0, 0.95, 0.05),
                 rare=True, media="video"),
-        replace(made["crop"], kind="text", choices=(), placeholder="none", help=crop_help),
-        replace(made["aspect"], placeholder="such as 2.35 or 5:4", help=aspect_help),
-        replace(made["deinterlace"], help="Auto detects interlaced and telecined video."),
-        replace(made["codec"], kind="select", choices=tuple(CODECS.items()), placeholder="",
-                help="Auto is H.264, or HEVC for HDR and 10-bit video."),
-        Control("container", "Container", OUTPUT, choices=tuple(CONTAINERS.items()), media="video"),
-        Control("image_format", "Format", OUTPUT, choices=tuple(IMAGE_FORMATS.items()), media="image"),
+        replace(made["guard"], rare=True),
+        replace(made["crop"], choices=tuple(CHOICES["crop"].items())),
+        *(made[name] for name in ("aspect", "deinterlace", "codec")),
+        Control("container", "File type", OUTPUT, choices=tuple(CONTAINERS.items()), media="video"),
+        Control("image_format", "Image type", OUTPUT, choices=tuple(IMAGE_FORMATS.items()), media="image"),
         Control("name", "File name", OUTPUT, "text"),
-        replace(made["crf"], rare=True),
-        replace(made["bitrate"], placeholder="such as 5M"),
-        replace(made["preset"], placeholder="such as slow"),
-        replace(made["pix_fmt"], placeholder="such as yuv420p10le"),
+        replace(made["crf"], kind="slider", range=(0, 51, 1), auto=True, auto_value="", rare=True),
+        *(made[name] for name in ("bitrate", "preset", "pix_fmt")),
         replace(made["strict"], rare=True),
     ]  # fmt: skip
     controls = {one.name: one for one in first}
@@ -119,19 +99,23 @@ def control_of(spec: OptionSpec) -> Control:
     """Return the control that suits the type of an option."""
     group = GROUPS.get(spec.group, spec.group)
     media: Literal["video"] | None = None if spec.images else "video"
-    plain = Control(control_name(spec.name), spec.label, group, help=spec.help, rare=spec.rare, media=media)
+    label, explanation = LABELS.get(spec.name, spec.label), HELP.get(spec.name, spec.help)
+    plain = Control(control_name(spec.name), label, group, help=explanation, rare=spec.rare, media=media)
     if spec.kind == "bool" and spec.optional:
         return replace(plain, choices=(("", "Auto"), ("true", "On"), ("false", "Off")))
     if spec.kind == "bool":
         return replace(plain, kind="checkbox")
     if steps := slider_range(spec):
         return replace(plain, kind="slider", range=steps, auto=spec.auto)
+    unset = {unset_value(spec): spec.unset.capitalize() or "Default"} if spec.optional else {}
+    labels = unset | {value: value.capitalize() for value in spec.choices if value not in unset}
+    if spec.name in CHOICES:
+        example = f"such as {EXAMPLES[spec.name]}" if spec.name in EXAMPLES else ""
+        return replace(plain, choices=tuple((labels | CHOICES[spec.name]).items()), placeholder=example)
     if spec.kind == "number" or not spec.choices:
         return replace(plain, kind="text", placeholder=spec.unset)
-    labels = {value: value.capitalize() for value in spec.choices} | CHOICE_LABELS.get(spec.name, {})
-    unset = {unset_value(spec): spec.unset.capitalize() or "Default"} if spec.optional else {}
-    choices = tuple((unset | labels | unset).items())  # `unset` comes first and keeps its label
-    return replace(plain, choices=choices, placeholder="" if spec.kind == "choice" else spec.metavar or spec.label)
+    placeholder = "" if spec.kind == "choice" else spec.metavar or label
+    return replace(plain, choices=tuple(labels.items()), placeholder=placeholder)
 
 
 def unset_value(spec: OptionSpec) -> str:

@@ -1,12 +1,14 @@
 """Describe the models for the web UI, and download those of the catalogue."""
 
+from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import Any
 
+from cli.web_ui.folders import Folders
 from cli.web_ui.queue import StoppedError
 from cli.web_ui.units import size_of
 from cli.web_ui.wording import reworded
-from osediff_video import DownloadError, ModelInfo, list_models, pull_model
+from osediff_video import DownloadError, ModelInfo, OseDiffError, UpscaleOptions, chosen_model, list_models, pull_model
 
 
 @dataclass
@@ -52,6 +54,16 @@ class Models:
     def progress(self) -> dict[str, float]:
         """Return the finished share of each download."""
         return {name: download.share for name, download in list(self.downloads.items())}
+
+
+def list_prefilter_files(folders: Folders) -> list[str]:
+    """Return the user's model files that can run as a prefilter. Each is read, which can take seconds."""
+    usable = []
+    for _, path in folders.model_files():
+        with suppress(OseDiffError):
+            chosen_model(None, UpscaleOptions(prefilter=folders.model(path)))
+            usable.append(path)
+    return usable
 
 
 def model_facts(model: ModelInfo) -> dict[str, Any]:

@@ -4,6 +4,7 @@ Each request is a small file; what is finished of it is in the job's own folder 
 """
 
 import json
+import math
 import sys
 import threading
 import traceback
@@ -32,7 +33,7 @@ class StoppedError(Exception):
 class Entry:
     """Hold one request and how far it is.
 
-    number: place in the queue.
+    number: counts up as requests are added.
     stamp: size and time of the source when it was queued; another one means another file.
     lines: what happened, in sentences.
     ok: finished and verified.
@@ -40,6 +41,7 @@ class Entry:
     frames: finished by earlier runs; None where there are none.
     progress: of the work, as it runs.
     summary, span_s: as in `Outcome`.
+    rank: its place in the queue after a reordering; None is its number.
     """
 
     number: int
@@ -53,6 +55,11 @@ class Entry:
     progress: Progress | None = field(default=None, compare=False)
     summary: str = ""
     span_s: tuple[float, ...] = ()
+    rank: float | None = None
+
+    @property
+    def place(self) -> float:
+        return self.number if self.rank is None else self.rank
 
 
 def is_locked(folder: Path) -> bool:
@@ -136,6 +143,14 @@ class Queue:
             self._save(entry)
             self.changed.notify_all()
 
+    def run_next(self, number: int) -> None:
+        """Move a waiting request before all others that wait."""
+        with self.changed:
+            entry, first = self.entries.get(number), self._find_waiting()
+            if entry and first and entry.state == "waiting":
+                entry.rank = math.nextafter(first.place, -math.inf)  # so that no other record has to change
+                self._save(entry)
+
     def remove(self, number: int) -> None:
         """Take a request out of the queue and discard its unfinished work; a finished result stays.
 
@@ -166,7 +181,10 @@ class Queue:
     def listed(self) -> list[Entry]:
         """Return the entries in their order."""
         with self.changed:
-            return [self.entries[number] for number in sorted(self.entries)]
+            return sorted(self.entries.values(), key=lambda entry: entry.place)
+
+    def _find_waiting(self) -> Entry | None:
+        return next((entry for entry in self.listed() if entry.state == "waiting"), None)
 
     def _stop_if_running(self, number: int) -> None:
         if self.running == number:
@@ -207,10 +225,8 @@ class Queue:
             while True:
                 if self.closing:
                     return None
-                waiting = [number for number, entry in self.entries.items() if entry.state == "waiting"]
-                if waiting:
-                    self.running, self.stopping = min(waiting), False
-                    entry = self.entries[self.running]
+                if entry := self._find_waiting():
+                    self.running, self.stopping = entry.number, False
                     entry.state, entry.progress = "running", None
                     self._save(entry)
                     return entry
@@ -266,6 +282,7 @@ def read_entry(file: Path) -> Entry:
         stamp, state = tuple(values["stamp"]), values["state"]
         entry = Entry(number, request, stamp, state, tuple(values["lines"]), values["ok"], values["begun"])
         entry.summary, entry.span_s = values.get("summary", ""), tuple(values.get("span_s", ()))
+        entry.rank = values.get("rank")
     except (OSError, ValueError, TypeError, KeyError) as error:
         why = f"cannot be read any more ({type(error).__name__}); add the file again, then clear this"
         return Entry(number, Request("", str(file)), (0, 0), "failed", (why,))

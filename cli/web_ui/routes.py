@@ -4,6 +4,7 @@ import json
 import mimetypes
 import re
 from collections.abc import Callable
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 from urllib.parse import parse_qsl
@@ -17,8 +18,9 @@ from starlette.staticfiles import StaticFiles
 
 from cli.web_ui import uploads
 from cli.web_ui.actions import STATIC, Actions, controls_from
-from cli.web_ui.facts import setup_facts, shortened
-from cli.web_ui.models import Models
+from cli.web_ui.browsing import describe_folder, open_path
+from cli.web_ui.facts import BROWSER_VIDEOS, setup_facts, shortened
+from cli.web_ui.models import Models, list_prefilter_files
 from cli.web_ui.views import Views, picture_of
 from osediff_video import OseDiffError
 
@@ -69,7 +71,7 @@ def api_routes(actions: Actions, views: Views, is_local: bool) -> list[BaseRoute
 
     def add(body: Body) -> Body:
         actions.add(body["source"], controls_from(body["controls"]))
-        return jobs()
+        return {} if body.get("brief") else jobs()  # a long list after each of many files would be slow
 
     def act(body: Body) -> Body:
         actions.act(body["number"], body["action"], is_local)
@@ -86,13 +88,8 @@ def api_routes(actions: Actions, views: Views, is_local: bool) -> list[BaseRoute
             return Response(status_code=400)
         return answer({"source": str(path)})
 
-    def preview(body: Body) -> Body:
-        controls = controls_from(body["controls"])
-        return views.preview(actions.look(body["source"], controls), controls, body["client"])
-
-    def still(body: Body) -> Body:
-        aspect = actions.request("", controls_from(body.get("controls", {}))).video_options().aspect
-        return views.still(actions.folders.readable(body["source"]), body["at"], aspect)
+    def save_preset(body: Body) -> Body:
+        return actions.save_preset(body["name"], controls_from(body["controls"]), bool(body.get("overwrite")))
 
     return [
         Route("/api/setup", lambda _: answer(setup_facts(actions.folders, uploads.LARGEST_BYTES))),
@@ -101,17 +98,48 @@ def api_routes(actions: Actions, views: Views, is_local: bool) -> list[BaseRoute
         Route("/api/models", lambda _: answer(models.listed())),
         post("models/pull", lambda body: models.pull(body["name"])),
         post("models/stop", lambda body: models.stop(body["name"])),
+        Route("/api/prefilters", lambda _: answer({"files": list_prefilter_files(actions.folders)})),
+        post("presets", save_preset),
+        post("folder", lambda body: describe_folder(actions.folders, body["path"])),
+        post("output", lambda body: {"path": str(actions.folders.choose_output(body["path"], create=True).output)}),
         post("sample", lambda _: {"source": str(actions.sample())}),
-        post("open", lambda body: actions.open(body["source"])),
+        post("open", lambda body: open_path(actions.folders, body["source"])),
         post("inspect", lambda body: actions.inspect(body["source"], controls_from(body["controls"]))),
         post("settings", lambda body: actions.check(controls_from(body["controls"]))),
-        post("preview", preview),
-        post("preview/stop", lambda body: views.stop_preview(body["client"])),
-        post("still", still),
+        *list_view_routes(actions, views),
         post("queue", add),
+        post("queue/{number:int}/{action}", act),
+    ]
+
+
+def list_view_routes(actions: Actions, views: Views) -> list[BaseRoute]:
+    """Return the routes that make something for the viewer."""
+
+    def preview(body: Body) -> Body:
+        controls = controls_from(body["controls"])
+        return views.preview(actions.look(body["source"], controls), controls, body["client"])
+
+    def preview_frame(body: Body) -> Body:
+        controls = controls_from(body["controls"])
+        upright = replace(controls, options=controls.options | {"keep_rotation": False, "strict": False})
+        return views.preview_frame(actions.look(body["source"], upright), controls.start or 0)
+
+    def convert_source(body: Body) -> Body:
+        return views.convert_source(actions.folders.readable(body["source"]), controls_from(body["controls"]))
+
+    def still(body: Body) -> Body:
+        controls = controls_from(body.get("controls", {}))
+        aspect = actions.request("", controls).video_options().aspect
+        return views.still(actions.folders.readable(body["source"]), body["at"], aspect, controls.folder)
+
+    return [
+        post("preview", preview),
+        post("preview/frame", preview_frame),
+        post("preview/stop", lambda body: views.stop_preview(body["client"])),
+        post("excerpt", convert_source),
+        post("still", still),
         post("queue/{number:int}/compare", lambda body: views.compare(actions.finished(body["number"]))),
         post("queue/{number:int}/excerpt", lambda body: views.excerpt(actions.finished(body["number"]), body["at"])),
-        post("queue/{number:int}/{action}", act),
     ]
 
 
@@ -119,12 +147,15 @@ def file_routes(actions: Actions, views: Views) -> list[BaseRoute]:
     """Return the routes of the UI itself, frames, previews, and the sources and results of finished jobs."""
 
     def picture(request: Request) -> Response:
-        query = dict(
-            parse_qsl(request.scope["query_string"].decode("latin-1"), keep_blank_values=True, errors="surrogateescape")
-        )
+        query = read_query(request)
         path = actions.folders.readable(query.get("path", ""))
         data = picture_of(path, path.stat().st_mtime_ns, float(query.get("at", 0)), "large" in query)
         return Response(data, media_type="image/jpeg")
+
+    def video(request: Request) -> Response:
+        path = actions.folders.readable(read_query(request).get("path", ""))
+        # the served folders may hold documents too
+        return send(path) if path.suffix.lower() in BROWSER_VIDEOS else Response(status_code=404)
 
     def result(request: Request) -> Response:
         path = Path(actions.finished(request.path_params["number"]).request.target)
@@ -136,11 +167,18 @@ def file_routes(actions: Actions, views: Views) -> list[BaseRoute]:
     return [
         Route("/", lambda _: send(STATIC / "index.html")),
         Route("/picture", picture),
+        Route("/video", video),
         Route("/result/{number:int}", result),
         Route("/source/{number:int}", source),
         Mount("/view", StaticFiles(directory=views.folder)),
         Mount("/static", StaticFiles(directory=STATIC)),
     ]
+
+
+def read_query(request: Request) -> dict[str, str]:
+    """Return the parameters of an address, keeping bytes of a file name that are not UTF-8."""
+    query = request.scope["query_string"].decode("latin-1")
+    return dict(parse_qsl(query, keep_blank_values=True, errors="surrogateescape"))
 
 
 def send(path: Path, download_as: str | None = None) -> Response:

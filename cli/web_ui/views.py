@@ -21,7 +21,17 @@ from cli.web_ui.facts import estimate_of
 from cli.web_ui.folders import Folders
 from cli.web_ui.geometry import kept_part
 from cli.web_ui.queue import Entry, Queue, StoppedError
-from osediff_video import Progress, VideoOptions, browser_clip, preview, read_frame, still
+from osediff_video import (
+    Progress,
+    VideoOptions,
+    VideoPlan,
+    browser_clip,
+    load_upscaler,
+    preview,
+    preview_frame,
+    read_frame,
+    still,
+)
 
 MOST_VIEWS = 12
 LONGEST_PREVIEW_S = 10.0
@@ -51,12 +61,12 @@ class Views:
     machine: threading.Lock = field(default_factory=threading.Lock)
 
     @contextmanager
-    def new_view(self) -> Iterator[Path]:
-        """Yield an empty folder, which is removed on failure; the oldest views make room."""
+    def new_view(self, kind: str = "clip") -> Iterator[Path]:
+        """Yield an empty folder, which is removed on failure; the oldest views of its kind make room."""
         with self.queue.held(), self.machine:
-            for old in sorted(self.folder.iterdir(), key=lambda one: one.stat().st_mtime)[:-MOST_VIEWS]:
+            for old in sorted(self.folder.glob(f"{kind}-*"), key=lambda one: one.stat().st_mtime)[:-MOST_VIEWS]:
                 shutil.rmtree(old, ignore_errors=True)
-            folder = self.folder / secrets.token_hex(16)
+            folder = self.folder / f"{kind}-{secrets.token_hex(16)}"
             folder.mkdir()
             try:
                 yield folder
@@ -67,7 +77,7 @@ class Views:
     def preview(self, looked: Looked, controls: Controls, client: str) -> dict[str, Any]:
         """Make a preview of the selection; the answer is empty if `stop_preview` ended it. Raises OseDiffError."""
         running = self.previews[client] = Running()
-        request, start, told = looked.request, controls.start or 0, list[str]()
+        request, start, model = looked.request, controls.start or 0, looked.model.name
 
         def report(progress: Progress) -> None:
             running.progress = progress
@@ -87,17 +97,39 @@ class Views:
                     seconds=min(LONGEST_PREVIEW_S, (controls.end or LONGEST_PREVIEW_S) - start),
                     suffix=Path(request.target).suffix,
                     progress=report,
-                    report=told.append,
                 )
         except StoppedError:
             return {}
         finally:
             self.previews.pop(client, None)
         pair = {"before": address(made.before), "after": address(made.after)}
-        model = next((line[7:].partition(" on ")[0] for line in reversed(told) if line.startswith("model: ")), None)
-        if request.is_image and size_of_image(made.after) != (looked.plan.width, looked.plan.height):
-            pair["label"] = "Source, centre crop"
+        pair["label"] = label_source(looked, made.after)
         return pair | {"video": not request.is_image, "begins": start, "estimate": estimate_of(made), "model": model}
+
+    def preview_frame(self, looked: Looked, at_s: float) -> dict[str, Any]:
+        """Upscale one frame of a video, or the centre of an image. Raises OseDiffError."""
+        request, plan, options = looked.request, looked.plan, looked.request.image_options()
+        shown: dict[str, Any] = {"begins": at_s, "model": looked.model.name}
+        with self.new_view("frame") as folder:
+            model = load_upscaler(request.model, options, any_factor=not request.scale)
+            if isinstance(plan, VideoPlan):
+                paths = folder / "before.png", folder / "after.png"
+                for path, image in zip(paths, preview_frame(plan, model, Fraction(seconds(at_s) or 0)), strict=True):
+                    Image.fromarray(image).save(path, compress_level=0)  # compressing would add most of a second
+                shown["size"] = [round(plan.width * plan.encoder.sample_aspect_ratio), plan.height]
+            else:
+                made = preview(request.source, folder, model=model, video=request.video_options(), suffix=".bmp")
+                paths = made.before, made.after
+                shown["label"] = label_source(looked, made.after)
+        return shown | {"before": address(paths[0]), "after": address(paths[1])}
+
+    def convert_source(self, source: Path, controls: Controls) -> dict[str, Any]:
+        """Convert the selection of a source for a browser that cannot play it. Raises OseDiffError."""
+        start = Fraction(seconds(controls.start) or 0)
+        length = min(LONGEST_PREVIEW_S, max(EXCERPT_S, (controls.end or 0) - float(start)))
+        part = VideoOptions(start_s=start, end_s=start + Fraction(length))
+        with self.new_view() as folder:
+            return {"after": address(browser_clip(source, folder / "source.mp4", part)), "begins": float(start)}
 
     def progress(self, client: str) -> dict[str, Any] | None:
         """Return how far the preview of a browser tab is; None before its first frame."""
@@ -112,9 +144,9 @@ class Views:
         if running := self.previews.get(client):
             running.stopped = True
 
-    def still(self, source: Path, at_s: float, aspect: str | None = None) -> dict[str, Any]:
+    def still(self, source: Path, at_s: float, aspect: str | None = None, output: str = "") -> dict[str, Any]:
         """Combine the frames around a moment into an image in the output folder. Raises OseDiffError."""
-        target = self.folders.unused(f"{source.stem}_at_{seconds(at_s)}s", ".png")
+        target = self.folders.choose_output(output).unused(f"{source.stem}_at_{seconds(at_s)}s", ".png")
         with self.new_view() as folder:
             made = still(source, target, at_s=at_s, aspect=aspect)
             view = address(Path(shutil.copy(target, folder / "still.png")))
@@ -161,10 +193,12 @@ def address(path: Path) -> str:
     return f"view/{path.parent.name}/{path.name}"
 
 
-def size_of_image(path: Path) -> tuple[int, int]:
-    """Return width and height of an image file."""
-    with Image.open(path) as image:
-        return image.size
+def label_source(looked: Looked, result: Path) -> str:
+    """Return the caption of the source in a preview, which of a large image shows only the centre."""
+    if not looked.request.is_image:
+        return "Source"
+    with Image.open(result) as image:
+        return "Source" if image.size == (looked.plan.width, looked.plan.height) else "Source, centre crop"
 
 
 @lru_cache(maxsize=64)

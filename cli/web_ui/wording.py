@@ -8,6 +8,7 @@ from osediff_video import option_specs
 PHRASES = {
     "--deinterlace on is single-rate": 'Deinterlace "Single rate" avoids that',
     "--scale or --size": "--size",
+    "leave out --pix-fmt": "set --pix-fmt to Auto",
     "--temporal off": "--temporal 0",
     "--temporal is off": "--temporal is 0",
     "--crop auto": "automatic crop",

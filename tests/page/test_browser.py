@@ -60,7 +60,7 @@ def test_a_preview_plays_in_sync_is_saved_as_shown_and_goes_stale(page, films):
 def test_the_wipe_zooms_and_pans_both_pictures_alike(page, films):
     Image.fromarray(sample_image(0, 96, 160)).save(films / "photo.png")
     open_source(page, "photo.png", "x4")
-    assert control(page, "Format").is_visible() and not control(page, "Codec").is_visible()
+    assert control(page, "Image type").is_visible() and not control(page, "Codec").is_visible()
     button(page, "Preview").click()
     page.locator("#wipe").wait_for(timeout=LONG_MS)
     until(page, "document.querySelector('.before img').naturalWidth === 640")
@@ -136,8 +136,8 @@ def test_several_dropped_files_are_queued_in_a_codec_that_the_browser_cannot_pla
     page.dispatch_event("#viewer", "drop", {"dataTransfer": dropped})
     control(page, "Resolution").select_option("x2")
     control(page, "Codec").select_option("ffv1")
-    control(page, "Container").select_option(".mkv")
-    button(page, "Upscale all 2").click()
+    control(page, "File type").select_option(".mkv")
+    button(page, "Upscale 2 files").click()
     shown_in(job(page, "b_x2.mkv"), "128x72, FFV1", LONG_MS)
     assert probe(films / "a_x2.mkv").info.codec == "ffv1"
     button(page, "Compare a_x2.mkv").click()

@@ -16,6 +16,7 @@ from tests.support.browser import (
     open_source,
     serving,
     shown_in,
+    type_custom,
     unfold,
     until,
 )
@@ -36,8 +37,8 @@ def test_an_auto_slider_stands_at_its_value_and_a_nudge_starts_there(page, films
     found = estimate_damage(probe(write_clip(films / "noisy.mkv", frames), scale=2)).controls()["denoise"]
     assert 0.3 < found < 1
     open_source(page, "noisy.mkv")
-    slider, value = control(page, "Denoise"), page.locator("[name=denoise] + output")
-    auto = button(page, "Auto denoise")
+    slider, value = control(page, "Noise removal"), page.locator("[name=denoise] + output")
+    auto = button(page, "Auto noise removal")
     shown_in(value, f"{found:.2f}")
     assert float(slider.input_value()) == found and auto.get_attribute("aria-pressed") == "true"
     button(page, "Preview").click()
@@ -60,13 +61,13 @@ def test_rare_settings_are_folded_and_tell_when_they_are_set(page):
     open_source(page, "clip.mp4")
     assert page.locator("#settings h2:visible").all_text_contents() == ["Upscaling", "Restoration", "Picture", "Output"]
     common = {one.label for one in form().values() if not one.rare and one.media != "image"}
-    assert set(page.locator("#settings label:visible").all_text_contents()) == common and "Keep tones" not in common
+    assert set(page.locator("#settings label:visible").all_text_contents()) == common and "Exact colours" not in common
     control(page, "Codec").select_option("x265")
     control(page, "Preset").select_option("film-scan")
     command_has(page, "--preset-file film-scan --scale 2 --codec x265")
     assert button(page, "More restoration settings").inner_text() == "More (3 set)"
     unfold(page, "restoration")
-    control(page, "Keep tones").uncheck()
+    control(page, "Exact colours").uncheck()
     command_has(page, "--no-keep-tones")
     control(page, "Preset").select_option("none")
     command_lacks(page, "--preset-file")
@@ -75,12 +76,17 @@ def test_rare_settings_are_folded_and_tell_when_they_are_set(page):
 
 def test_a_control_that_does_not_apply_is_disabled_with_the_reason(page, films):
     write_model(films / "mine.pth", compact(2))
+    write_model(films / "cleaner.pth", compact(1))
     page.reload()
-    control(page, "Deblur").fill("0.4")
+    unfold(page, "upscaling")
+    offered = page.locator("[name=prefilter] option:enabled", has_text=".pth")
+    offered.wait_for(state="attached", timeout=LONG_MS)
+    assert offered.all_text_contents() == ["cleaner.pth"]
+    control(page, "Sharpening").fill("0.4")
     control(page, "Model").select_option(label="mine.pth")
     shown_in(page.locator(".reason:visible"), "Not available with mine.pth.", LONG_MS)  # before a file is open
     open_source(page, "clip.mp4")
-    assert control(page, "Deblur").is_disabled() and button(page, "Auto denoise").is_disabled()
+    assert control(page, "Sharpening").is_disabled() and button(page, "Auto noise removal").is_disabled()
     assert button(page, "Upscale").is_enabled() and "--deblur" not in page.locator("#command").input_value()
     control(page, "Model").select_option("auto")
     command_has(page, "--deblur 0.4")
@@ -88,13 +94,12 @@ def test_a_control_that_does_not_apply_is_disabled_with_the_reason(page, films):
 
     unfold(page, "output")
     control(page, "Quality (CRF)").fill("20")
-    control(page, "Bitrate").fill("2M")
-    control(page, "Bitrate").press("Tab")
+    control(page, "Bitrate").select_option("2M")
     command_has(page, "--bitrate 2M")
     assert control(page, "Quality (CRF)").is_disabled() and "--crf" not in page.locator("#command").input_value()
     shown_in(page.locator("#reason-crf"), "Bitrate")
 
-    control(page, "Bitrate").fill("fast")
+    type_custom(page, "Bitrate", "fast")
     unfold(page, "output")  # folds it; the error opens it again
     shown_in(page.locator("#answer"), "Bitrate must be")
     assert control(page, "Bitrate").is_visible() and control(page, "Bitrate").get_attribute("aria-invalid") == "true"

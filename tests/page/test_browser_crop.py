@@ -18,6 +18,7 @@ from tests.support.browser import (
     looking,
     open_source,
     shown_in,
+    type_custom,
     until,
 )
 from tests.support.tiny_compact import write_clip
@@ -57,9 +58,9 @@ def assert_crop(page, width, height, left, top):
 def test_the_crop_is_drawn_and_follows_the_mouse_and_the_keyboard(page):
     open_source(page, "bars.mp4")
     assert page.locator("#crop").is_hidden()
-    control(page, "Crop").fill("60x40+100+0")
+    type_custom(page, "Crop", "60x40+100+0")
     assert page.locator("#crop-size").inner_text() == "60 × 40"  # while it is typed
-    control(page, "Crop").press("Enter")
+    control(page, "Custom crop").press("Enter")
     assert_crop(page, 60, 40, 100, 0)
 
     drag(page, *on_screen(page, 130, 20), *on_screen(page, 90, 30))
@@ -105,7 +106,7 @@ def test_a_cropped_job_lies_on_the_same_part_of_its_source(page, crop):
         button(page, "Crop them").click()
         assert_drawn(page, WIDTH - 2 * BAR, HEIGHT, BAR, 0)
     else:
-        control(page, "Crop").fill(crop)
+        type_custom(page, "Crop", crop)
     button(page, "Upscale").click()
     button(page, f"Compare {name}").click(timeout=LONG_MS)
     until(page, "[...document.querySelectorAll('#view video')].every((video) => video.currentTime > 0)", LONG_MS)
@@ -135,8 +136,8 @@ def test_the_picture_takes_the_shape_that_aspect_gives_it(page):
     has_shape(".before video", 4 / 3)
     control(page, "Aspect ratio").select_option(label="Custom")
     control(page, "Custom aspect ratio").fill("2.5")
-    control(page, "Crop").fill("60x40+100+0")
-    control(page, "Crop").press("Enter")
+    type_custom(page, "Crop", "60x40+100+0")
+    control(page, "Custom crop").press("Enter")
     assert_crop(page, 60, 40, 100, 0)
     has_shape(".after img", 2.5)
     page.get_by_text("Multi-frame still").click()
@@ -152,6 +153,6 @@ def test_an_untagged_tape_capture_gets_a_hint_and_the_preset_can_be_overridden(p
     shown_in(page.locator("#output-format"), "1440x1080")
     assert page.locator("#shape").is_hidden()
     control(page, "Preset").select_option("vhs")
-    control(page, "Aspect ratio").select_option(label="As tagged")
+    control(page, "Aspect ratio").select_option(label="Same as source")
     command_has(page, "--preset-file vhs --size auto --aspect none")
     shown_in(page.locator("#output-format"), "1620x1080")

@@ -80,4 +80,4 @@ def test_the_small_installation_previews_and_offers_nothing_that_needs_torch(chr
         shown_in(page.locator("#model-rows tr", has_text="deh264").last, "Needs torch")
         assert page.get_by_label("Compare lite", exact=True).is_enabled()
         shown = [one.get_attribute("aria-label") for one in page.locator("#model-rows button:visible").all()]
-        assert {"Use lite", "Download best"} <= set(shown) and "Download deh264" not in shown
+        assert {"Use auto", "Use lite", "Download best"} <= set(shown) and "Download deh264" not in shown

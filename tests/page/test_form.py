@@ -35,11 +35,18 @@ def test_every_offered_option_has_a_control_and_no_help_names_a_flag(actions):
     assert not [one for one in setup["controls"] if "--" in one["help"]]
 
 
+def test_the_manual_lists_each_control_where_it_is():
+    rows = [line.split("|")[1:4] for line in (ROOT / "docs/page.md").read_text("utf-8").splitlines() if "|" in line]
+    cells = {group.strip(): rest for group, *rest in rows}
+    assert not [one.label for one in form().values() if one.group and one.label not in cells[one.group][one.rare]]
+
+
 @pytest.mark.parametrize("name", preset_names())
 def test_the_controls_can_hold_a_preset_unchanged(actions, name):
     values = settings_of(read_preset(name))
     for key, value in values.items():
-        if (steps := form()[key].range) and value != "auto":
+        if (steps := form()[key].range) and value != form()[key].auto_value:
+            value = float(value)
             assert steps[0] <= value <= steps[1] and value / steps[2] == pytest.approx(round(value / steps[2]))
     words = actions.request("in.mp4", controls_from(values | {"preset": name})).words()
     assert words[5:7] == ["--preset-file", name] and len(words) == 9  # and the size
@@ -49,10 +56,10 @@ def test_the_controls_can_hold_a_preset_unchanged(actions, name):
     ("values", "said"),
     [
         ({"options.color_fix": "pink"}, "Colour correction must be one of"),
-        ({"options.keep_tones": 3}, "Keep tones must be true or false"),
+        ({"options.keep_tones": 3}, "Exact colours must be true or false"),
         ({"options.bitrate": "5"}, "Bitrate 5 needs its unit"),
         ({"options.aspect": "0"}, "Aspect ratio must be"),
-        ({"denoise": "2"}, "Denoise must be"),
+        ({"denoise": "2"}, "Noise removal must be"),
         ({"crf": "fine"}, "Quality (CRF) must be a number"),
         ({"steadiness": "1"}, "Flicker reduction must be"),
         ({"crop": "10x"}, "Crop must be like"),
@@ -74,7 +81,7 @@ def test_a_wrong_value_is_named_by_its_control(actions, values, said):
 
 
 def test_messages_name_controls_and_leave_other_words_alone():
-    assert reworded("use --codec x265 or --pix-fmt yuv420p") == 'use Codec "HEVC (H.265)" or Pixel format yuv420p'
+    assert reworded("use --codec x265 or --pix-fmt yuv420p") == 'use Codec "HEVC (H.265)" or Colour depth "8-bit"'
     assert (
         reworded("a smaller --scale or --size, or --tile 512")
         == "a smaller Resolution, or the command line's --tile 512"

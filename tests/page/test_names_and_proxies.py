@@ -7,7 +7,7 @@ import pytest
 
 from cli.web_ui.facts import plan_facts
 from cli.web_ui.folders import make_folders
-from osediff_video import MediaError, VideoOptions, preview, probe
+from osediff_video import Encoding, MediaError, VideoOptions, preview, probe
 from tests.media.test_crop import framed
 from tests.support.media_files import write_video
 from tests.support.woven import as_film, moments, write_woven
@@ -55,7 +55,9 @@ def test_routine_is_no_warning_and_bars_are_offered_for_cropping(folders, tmp_pa
     source = write_woven(tmp_path / "in.mkv", [framed(frame, 12, 12) for frame in as_film(moments(32, 5))])
     facts = plan_facts(probe(source, scale=2), "none", folders)
     assert facts["has_bars"] and facts["notes"][0].startswith("Telecined film")
-    assert [text.split()[0] for text in facts["warnings"]] == ["Chroma"]
+    assert not facts["warnings"]
+    (warning,) = plan_facts(probe(source, scale=2, encoding=Encoding(pix_fmt="yuv422p")), "none", folders)["warnings"]
+    assert "yuv422p" in warning and "Colour depth" in warning
 
 
 @pytest.mark.integration

@@ -17,6 +17,7 @@ from cli.main import cli
 from cli.model_options import image_options
 from cli.video_options import encoding, video_options
 from cli.web_ui.actions import Actions, Controls, command_of, controls_from
+from cli.web_ui.browsing import open_path
 from cli.web_ui.facts import estimate_of, settings_of
 from cli.web_ui.folders import make_folders
 from cli.web_ui.queue import Queue
@@ -243,7 +244,7 @@ def test_a_broken_file_is_one_line(actions, tmp_path):
     (tmp_path / "films" / "broken.png").write_bytes(b"no image at all" * 100)
     for name in ("broken.mp4", "broken.png"):
         with pytest.raises(OseDiffError, match=name) as caught:
-            actions.open(name)
+            open_path(actions.folders, name)
         assert "\n" not in str(caught.value)
 
 

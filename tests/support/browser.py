@@ -47,6 +47,7 @@ def films(tmp_path_factory):
 def serving(films, home, slower_s=0.0, port=0):
     """Run the page as a process of its own; give its address and the process."""
     environment = os.environ | {"PYTHONPATH": str(ROOT), "XDG_STATE_HOME": str(home), "XDG_CACHE_HOME": str(home)}
+    environment["XDG_CONFIG_HOME"] = str(home)
     words = [sys.executable, "-m", "tests.support.page_server", films, home / "outside", slower_s, port]
     with subprocess.Popen([*map(str, words)], env=environment, cwd=ROOT, stdout=subprocess.PIPE, text=True) as process:
         try:
@@ -72,6 +73,8 @@ def is_failure(message):
 def looking(chromium, address, **settings):
     """Open the page in a fresh browser; at the end nothing outside was asked, and no script has failed."""
     context = chromium.new_context(viewport={"width": 1366, "height": 768}, **settings)
+    # a model run after every change would multiply the time; the tests of the live preview turn it on
+    context.add_init_script("if (location.host) localStorage.live ??= 'false'")
     page = context.new_page()
     page.set_default_timeout(SHORT_MS)
     asked, failures = [], []
@@ -99,6 +102,11 @@ def button(page, name):
 
 def control(page, label):
     return page.get_by_label(label, exact=True)
+
+
+def type_custom(page, label, text):
+    control(page, label).select_option(label="Custom")
+    control(page, f"Custom {label.lower()}").fill(text)
 
 
 def unfold(page, group):

@@ -1,7 +1,10 @@
 // The open files and what the buttons do with them. The server owns the queue; this tab remembers files and settings.
 import { $, Offline, api, clock, element, say } from './common.js';
 import * as crop from './crop.js';
+import * as folders from './folders.js';
+import * as live from './live.js';
 import * as models from './models.js';
+import * as presets from './presets.js';
 import * as queue from './queue.js';
 import * as settings from './settings.js';
 import * as summary from './summary.js';
@@ -11,47 +14,74 @@ import * as viewer from './viewer.js';
 
 const POLL_MS = 1000, client = String(Math.random()).slice(2);
 const saved = JSON.parse(sessionStorage.getItem('workspace') ?? '{}');
-const files = saved.files ?? [];  // each {source, label, name, start, end, trim, preview}
+const files = saved.files ?? [];  // each {source, label, name, start, end, trim, preview, settings}; without settings, it has the shared ones
 let file = files[saved.current], plan = null, result = null, busy = false, inspections = 0, shownKey = null, finished = null, step = '';
 let drawing = false, general = null;  // the crop is being drawn; what the server says of the settings while no file is open
+let planning = false, playback = null;  // the plan is of earlier settings; the source as a video, while it is played
+let shared = saved.settings, output = saved.output ?? '', queueing = null;  // queueing: {done, total, stopped}
 
-const controlsOf = (one) => ({ ...settings.read(), name: one.name ?? '', only_stretch: Boolean(one.trim), start: one.start, end: one.end });
+/** The form may be ahead of these while a slider is dragged or a value is typed. */
+const getSettings = (one) => one.settings ?? shared;
+const controlsOf = (one) => ({
+  ...getSettings(one), folder: output, name: one.name ?? '', only_stretch: Boolean(one.trim), start: one.start, end: one.end,
+});
 const requestOf = (one) => ({ source: one.source, controls: controlsOf(one), client });
 /** A preview of another part or shape of the frame gives way to the source, on which the crop is drawn. */
-const framingOf = () => JSON.stringify([settings.read().crop, settings.read()['options.aspect']]);
+const framingOf = () => JSON.stringify([getSettings(file).crop, getSettings(file)['options.aspect']]);
 /** Everything that a preview and its estimate depend on. A comparison of models does not depend on the chosen one. */
-const keyOf = (one, compared) => JSON.stringify([{ ...settings.read(), ...compared && { model: '' } }, one.trim ? [one.start, one.end] : null]);
+const keyOf = (one, compared) => JSON.stringify([{ ...getSettings(one), ...compared && { model: '' } }, one.trim ? [one.start, one.end] : null]);
+/** Everything that the live frame depends on; it is not encoded. */
+function markFrame(one) {
+  const values = Object.entries(getSettings(one)).filter(([name]) => settings.controls[name]?.group !== 'Output');
+  return { source: one.source, start: one.start, framing: framingOf(), key: JSON.stringify(values) };
+}
 
 function complain(text) { say('notice', [$('notice').textContent, text].filter(Boolean).join('\n')); }
 
 function render() {
-  sessionStorage.setItem('workspace', JSON.stringify({ files, current: files.indexOf(file), settings: settings.read() }));
+  sessionStorage.setItem('workspace', JSON.stringify({ files, current: files.indexOf(file), settings: shared, output }));
   const stale = Boolean(file?.preview) && file.preview.key !== keyOf(file, file.preview.compared);
   const valid = plan && !plan.refused;
   const chosen = file?.preview?.compared?.find((made) => made.value === settings.read().model);
-  summary.show(valid ? plan : null, stale ? null : (chosen ?? file?.preview)?.estimate);
+  summary.show(valid ? plan : null, stale ? null : (chosen ?? file?.preview)?.estimate, planning);
   models.showChosen(Boolean(valid) && !busy, plan?.model);
   settings.show(plan ?? general);
   $('analyzing').hidden = !file || Boolean(plan);
   Object.assign($('crop-draw'), { disabled: !plan?.frame, ariaPressed: drawing });
   timeline.show(file, result ? null : plan?.timeline);
-  $('stale').hidden = !stale || Boolean(result) || !previewOf(file);
   $('result').hidden = !result;
   $('preview').disabled = $('still').disabled = !valid || busy;
-  $('upscale').disabled = !valid;
-  $('upscale-all').hidden = files.length < 2;
-  $('upscale-all').textContent = `Upscale all ${files.length}`;
-  const media = result ?? previewOf(file) ?? sourceOf(file), key = JSON.stringify(media);
-  if (key !== shownKey) viewer.show(media && { ...media });
-  shownKey = key;
-  crop.show(result || previewOf(file) ? null : plan, drawing);
+  $('upscale').disabled = !valid || Boolean(queueing);
+  $('upscale-all').hidden = Math.max(files.length, queueing?.total ?? 0) < 2;
+  $('upscale-all').textContent = queueing?.total > 1 ? `Stop adding (${queueing.done})` : `Upscale ${files.length} files`;
+  $('several').hidden = files.length < 2 && !file?.settings;
+  $('own-settings').checked = Boolean(file?.settings);
+  $('output-folder').textContent = `Output folder: ${output || setup.output}`;
+  renderViewer(stale);
 }
 
-function previewOf(one) {
-  if (!one?.preview || one.preview.start !== one.start) return null;  // elsewhere on the timeline, the source is shown
-  if (drawing || one.preview.framing !== framingOf()) return null;
-  const failed = () => { one.preview = null; render(); };  // previews are deleted when the server stops
-  return { ...one.preview, name: one.label, failed, use: models.use };
+/** Show the first that exists: a result, the playing source, a current preview, an outdated one, a frame of the source. */
+function renderViewer(staleClip) {
+  const marks = file && markFrame(file), last = live.getFrame();
+  const clip = fitPreview(file?.preview, () => { file.preview = null; });
+  const frame = fitPreview(last?.source === file?.source && !last?.error && last, () => { last.error = 'The preview cannot be shown.'; });
+  const asked = result ?? (playback && { ...playback, size: plan?.display_size }) ?? (staleClip ? null : clip);
+  const isCurrent = Boolean(file) && live.hasMarks(marks);
+  const shown = asked ?? frame ?? clip, media = shown ?? sourceOf(file), key = JSON.stringify(media);
+  if (key !== shownKey) viewer.show(media && { ...media });
+  shownKey = key;
+  $('stale').hidden = !shown || Boolean(asked) || (shown === frame && isCurrent);
+  $('live-error').textContent = !asked && isCurrent ? last.error ?? '' : '';
+  $('live-box').hidden = Boolean(asked);
+  Object.assign($('play-source'), { hidden: !plan?.frame || Boolean(result), disabled: busy, textContent: playback ? 'Close player' : 'Play source' });
+  crop.show(shown ? null : planning ? { ...plan, crop: null } : plan, drawing);
+  live.updateFrame(plan && !(plan.refused || asked || drawing || busy) ? requestOf(file) : null, marks, planning);
+}
+
+/** Return a preview for the viewer, if it is of the selected time and part of the frame. discard: called if its files are gone. */
+function fitPreview(made, discard) {
+  if (!made || made.start !== file.start || drawing || made.framing !== framingOf()) return null;
+  return { ...made, name: file.label, failed: () => { discard(); render(); }, use: models.use };
 }
 
 function sourceOf(one) {
@@ -71,33 +101,40 @@ function renderTabs() {
     tab.append(name, close);
     return tab;
   }));
+  $('files').querySelector('[aria-current=true]')?.parentElement.scrollIntoView({ block: 'nearest', inline: 'nearest' });
 }
 
 function select(one) {
-  if (one !== file) [plan, drawing] = [null, false];
+  if (one !== file) { [plan, drawing] = [null, false]; viewer.setZoom(0); }
+  if (one?.settings || file?.settings) settings.write(one?.settings ?? shared);
   [file, result] = [one, null];
   settings.controls.name.write(file?.name ?? '');
   renderTabs();
   return inspect();
 }
 
-/** Plan the current file with the current settings; only the latest answer counts. */
-async function inspect() {
+function storeSettings() {
+  if (file) file.name = settings.controls.name.read();
+  if (file?.settings) file.settings = settings.read(); else shared = settings.read();
+}
+
+/** Plan the current file with the current settings; only the latest answer counts. changed: the user has changed them. */
+async function inspect(changed = true) {
   const turn = ++inspections;
-  say('answer');
+  if (changed) { [planning, playback] = [true, null]; say('answer'); }
   render();
   const asked = file ? api('inspect', requestOf(file)) : api('settings', { controls: settings.read() });
   const answer = await asked.catch((error) => ({ ...plan, refused: error.message }));
   if (turn !== inspections) return;
-  [plan, general] = file ? [answer, null] : [null, answer];
+  if (answer.refused || (plan ?? general)?.refused) say('answer', answer.refused);
+  [plan, general, planning] = file ? [answer, null, false] : [null, answer, false];
   render();
-  say('answer', answer.refused);
 }
 
 async function open(path, show = true) {
-  const { source, label } = await api('open', { source: path });
-  if (!files.some((one) => one.source === source)) files.push({ source, label });
-  await select(show ? files.find((one) => one.source === source) : file);
+  const opened = await api('open', { source: path }), known = new Set(files.map((one) => one.source));
+  files.push(...opened.files.filter((one) => !known.has(one.source)));
+  if (show) select(files.find((one) => one.source === opened.source)); else { renderTabs(); render(); }
 }
 
 async function openNamed(path) {
@@ -121,11 +158,26 @@ async function work(text, task, stoppable = false) {
   render();
 }
 
+/** Play the file itself, or else a converted excerpt. */
+function playSource() {
+  const one = file, turn = JSON.stringify(requestOf(one));
+  const show = (media) => { [playback, drawing] = [media && { ...media, video: true }, false]; render(); };
+  const unplayable = () => { complain(`${one.label}: this browser cannot play it.`); show(null); };
+  const convert = () => work('Converting an excerpt', async () => {
+    show(null);
+    const made = await api('excerpt', requestOf(one));
+    if (file && turn === JSON.stringify(requestOf(file))) show({ ...made, label: 'Source, converted excerpt', failed: unplayable });
+  });
+  if (playback) show(null);
+  else if (plan.may_play) show({ after: timeline.locateVideo(one.source), from: one.start, failed: convert });
+  else convert();
+}
+
 function preview() {
   const one = file, key = keyOf(one), framing = framingOf(), { start } = one;
   work('Loading the model', async () => {
     const made = await api('preview', requestOf(one));
-    if (made.after) [one.preview, result, drawing] = [{ ...made, key, framing, start }, null, false];
+    if (made.after) showPreview(one, { ...made, key, framing, start });
   }, true);
 }
 
@@ -143,12 +195,17 @@ function compareModels(chosen) {
       if (made) compared.push({ ...made, value, model: label });
     }
     step = '';
-    if (compared.length) [one.preview, result, drawing] = [{ ...compared[0], estimate: null, compared, key, framing, start }, null, false];
+    if (compared.length) showPreview(one, { ...compared[0], estimate: null, compared, key, framing, start });
   }, true);
 }
 
+function showPreview(one, made) {
+  one.preview = made;
+  if (one === file) [result, playback, drawing] = [null, null, false];
+}
+
 function showResult(shown) {
-  [result, drawing] = [shown, false];
+  [result, playback, drawing] = [shown, null, false];
   $('result-name').textContent = shown.name;
   $('result-summary').textContent = shown.summary;
   $('result-download').href = shown.download;
@@ -171,15 +228,25 @@ async function compare(number) {
   showResult({ ...job, failed: job.video ? excerpt : unplayable });
 }
 
+/** Queue files with the settings that they have now. One that is refused does not stop the others. */
 async function upscale(list) {
-  const errors = [];
+  const errors = [], requests = list.map(requestOf);
   say('answer');
-  for (const one of list) {
+  queueing = { done: 0, total: list.length };
+  for (const [number, { label }] of list.entries()) {
+    if (queueing.stopped) break;
+    queueing.done = number;
+    render();
     try {
-      queue.show((await api('queue', requestOf(one))).jobs);
-      $('queue').lastElementChild.scrollIntoView({ block: 'nearest' });
-    } catch (error) { errors.push(list.length > 1 && !error.message.includes(one.label) ? `${one.label}: ${error.message}` : error.message); }
+      const { jobs } = await api('queue', { ...requests[number], brief: number < list.length - 1 });
+      if (jobs) { queue.show(jobs); $('queue').lastElementChild.scrollIntoView({ block: 'nearest' }); }
+    } catch (error) {
+      errors.push(list.length > 1 && !error.message.includes(label) ? `${label}: ${error.message}` : error.message);
+      queueing.stopped ||= error instanceof Offline;
+    }
   }
+  queueing = null;
+  render();
   say('answer', errors.join('\n'));
 }
 
@@ -193,20 +260,23 @@ async function poll() {
       if (status.preview.share) $('busy-bar').value = status.preview.share;
     }
     // A finished job takes its file name, and a restart may have ended an error.
-    if (!$('offline').hidden || done > (finished ?? done)) inspect();
-    finished = done;
+    if (!$('offline').hidden || (done > (finished ?? done) && !planning)) inspect(false);
+    if (!$('offline').hidden) live.forgetFrame();
+    if (!planning) finished = done;
     $('offline').hidden = true;
   } catch (error) { $('offline').hidden = !(error instanceof Offline); }
   setTimeout(poll, POLL_MS);
 }
 
 const setup = await api('setup');
-$('path').placeholder = `or open a file in ${setup.folder}`;
+$('path').placeholder = `or enter a file or folder in ${setup.folder}`;
 $('known-files').append(...setup.files.map((name) => new Option(name)));
 $('limit').textContent = setup.limit;
-settings.start(setup, saved.settings, () => { if (file) file.name = settings.controls.name.read(); inspect(); });
-settings.controls.crop.field.oninput = render;
-settings.controls.crop.field.onchange = () => { result = null; };
+say('notice', setup.preset_errors.join('\n'));
+settings.start(setup, shared, () => { storeSettings(); inspect(); });
+shared = settings.read();
+for (const part of settings.controls.crop.parts) Object.assign(part, { oninput: () => crop.showTyped(), onchange: () => { result = null; } });
+presets.start(setup);
 await models.start(setup, compareModels, render);
 let first = true;  // of several files that are dropped together, the first is shown
 uploads.start(setup, {
@@ -216,20 +286,38 @@ uploads.start(setup, {
 });
 timeline.onPick(inspect);
 queue.onCompare(compare);
+live.onChange(render);
+crop.onAdjust(() => { drawing = true; render(); });  // or the live frame would replace the source under the pointer
+$('open-folder').onclick = () => folders.choose({
+  title: 'Open a folder', action: 'Open this folder', from: setup.folder,
+  hint: 'Opens all videos in it. A folder of images opens as one image sequence.',
+  accept: (path) => { say('notice'); return open(path); },
+});
+$('output-change').onclick = () => folders.choose({
+  title: 'Output folder', action: 'Use this folder', from: output || setup.output,
+  hint: 'To create a folder, add its name to the path. Jobs in the queue keep their folder.',
+  accept: async (path) => { output = (await api('output', { path })).path; inspect(); },
+});
+$('close-all').onclick = () => { files.length = 0; select(undefined); };
+$('own-settings').onchange = (event) => {
+  file.settings = event.target.checked ? shared : undefined;
+  settings.write(shared);
+  inspect();
+};
+$('play-source').onclick = playSource;
 $('open').onsubmit = (event) => { event.preventDefault(); openNamed($('path').value); };
 $('sample').onclick = () => openNamed(api('sample', {}).then((answer) => answer.source));
 $('crop-draw').onclick = () => {
-  [drawing, result] = [!drawing, null];
+  [drawing, result, playback] = [!drawing, null, null];
   render();
   if (drawing) { viewer.setZoom(0); $('crop-box').focus(); }
 };
 $('preview').onclick = preview;
 $('stop').onclick = () => api('preview/stop', { client }).catch(() => {});
 $('upscale').onclick = () => upscale([file]);
-$('upscale-all').onclick = () => upscale([...files]);
+$('upscale-all').onclick = () => { if (queueing) queueing.stopped = true; else upscale([...files]); };
 $('still').onclick = () => work('Merging frames', async () => showResult(await api('still', { ...requestOf(file), at: viewer.position() })));
 $('result-close').onclick = () => { result = null; render(); };
 addEventListener('pagehide', () => { if (busy) navigator.sendBeacon('api/preview/stop', JSON.stringify({ client })); });
-$('output-folder').textContent = `Output folder: ${setup.output}`;
 select(file);
 poll();

@@ -16,7 +16,7 @@ const KINDS = {
   },
 
   /** With a placeholder, the last entry reveals a field for any other value. */
-  select({ label, choices, placeholder }) {
+  select({ name, label, choices, placeholder }) {
     const select = element('select'), other = new Option('Custom', 'custom');
     const typed = make('input', { placeholder, ariaLabel: `Custom ${label.toLowerCase()}`, spellcheck: false, hidden: true });
     select.append(...choices.map(([value, text]) => new Option(text, value)), ...placeholder ? [other] : []);
@@ -27,13 +27,15 @@ const KINDS = {
       write(value) {
         if ([...select.options].some((option) => option.value === String(value))) select.value = value;
         else if (placeholder) [other.selected, typed.value] = [true, value];
+        // a model that was removed since a preset named it: the server says so, and no other runs in its place
+        else if (name !== 'preset') select.append(new Option(value, value, false, true));
         typed.hidden = !other.selected;
       },
     };
   },
 
   /** At Auto the thumb stands at the value that the server found, so that a nudge starts from there. */
-  slider({ label, range: [min, max, step], auto }) {
+  slider({ label, range: [min, max, step], auto, auto_value: autoValue }) {
     const input = make('input', { type: 'range', min, max, step }), output = make('output', { ariaLive: 'off' });
     const toggle = make('button', { type: 'button', className: 'auto', textContent: 'Auto', ariaLabel: `Auto ${label.toLowerCase()}` });
     const decimals = String(step).split('.')[1]?.length ?? 0;
@@ -48,8 +50,8 @@ const KINDS = {
     toggle.onclick = () => { isAuto = !isAuto; show(); input.dispatchEvent(new Event('change', { bubbles: true })); };
     return {
       parts: auto ? [input, output, toggle] : [input, output],
-      read: () => (isAuto ? 'auto' : input.value),
-      write(value) { isAuto = value === 'auto'; if (!isAuto) input.value = value; show(); },
+      read: () => (isAuto ? autoValue : input.value),
+      write(value) { isAuto = value === autoValue; if (!isAuto) input.value = value; show(); },
       showAutomatic(value) { found = value; show(); },
     };
   },

@@ -5,7 +5,9 @@ import * as settings from './settings.js';
 const canvas = $('crop'), box = $('crop-box');
 const LEAST_PX = 8, STEP_PX = 2, SHIFT_STEPS = 10, CLICK_PX = 4;  // even numbers keep chroma samples and fields aligned
 const EDGES = ['left', 'top', 'right', 'bottom'];  // the order of `edges`; number % 2 is the axis
-let frame = null, found = null, edges = null, drawing = false, adjusting = false;
+let frame = null, found = null, edges = null, drawing = false, adjusting = false, began = () => {};
+
+export function onAdjust(callback) { began = callback; }
 
 /** plan: {frame, crop} of the source that the viewer shows, or null. always: draw the whole frame if there is no crop. */
 export function show(plan, always) {
@@ -13,7 +15,7 @@ export function show(plan, always) {
   if (!adjusting) showTyped();
 }
 
-function showTyped() {
+export function showTyped() {
   const text = settings.controls.crop.read().toLowerCase().replace(/\s/g, ''), typed = text.match(/^(\d+)[x×](\d+)\+(\d+)\+(\d+)$/);
   const crop = typed ? [3, 4, 1, 2].map((group) => Number(typed[group])) : text === 'auto' ? found : drawing && frame && [0, 0, ...frame];
   canvas.hidden = !frame || !crop;
@@ -55,7 +57,7 @@ function spanned(from, to) {
 }
 
 function adjust(next) {
-  adjusting = true;
+  if (!adjusting) { adjusting = true; began(); }
   draw(next);
   settings.controls.crop.write(isWhole(next) ? '' : `${size(next).join('x')}+${next[0]}+${next[1]}`);
 }

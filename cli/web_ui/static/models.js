@@ -5,6 +5,7 @@ import * as settings from './settings.js';
 const MOST_COMPARED = 4, dialog = $('models'), rows = new Map();
 const AUTOMATIC = ['auto', 'auto-crisp', 'auto-faithful'];
 const CHOICES = { 'lite-x2-fast': 'Fast', auto: 'Standard', best: 'Best' };
+const STANDARD = { name: 'auto', description: 'Most videos and images. Picks a bundled model for the source and the resolution.', state: 'installed' };
 let models = [], files = [], downloads = {}, canCompare = false, chosen = 'auto';
 const pulling = new Set();  // asked for by this tab, and perhaps not yet in the server's status
 
@@ -15,6 +16,7 @@ export async function start(setup, compare, closed) {
     .map(([label, value]) => ({ name: value, label, description: 'Your own file', state: 'installed' }));
   render();
   groupChoices();
+  checkPrefilters();
   $('models-open').onclick = () => { dialog.showModal(); reload().catch((error) => say('models-error', error.message)); };
   dialog.onclose = closed;
   $('models-close').onclick = () => dialog.close();
@@ -27,7 +29,6 @@ function groupChoices() {
   chosen = select.value;
   others.append(...select.options);
   select.append(...Object.keys(CHOICES).flatMap((name) => others.querySelector(`[value="${name}"]`) ?? []), others);
-  select.querySelector('[value="auto"]').textContent = `${CHOICES.auto} (auto)`;
   select.value = chosen;
   select.addEventListener('change', (event) => {
     const row = rows.get(select.value);
@@ -37,6 +38,25 @@ function groupChoices() {
     dialog.showModal();
     row.querySelector('button').focus();
   });
+}
+
+/** Offer only those of the user's files that can be a prefilter. The server has to read them, so it is asked late. */
+function checkPrefilters() {
+  const { field, row } = settings.controls.prefilter;
+  const own = [...field.options].filter((option) => files.some((file) => file.name === option.value));
+  const offer = (usable) => own.forEach((option) => { option.hidden = option.disabled = !usable.includes(option.value); });
+  offer([]);
+  new IntersectionObserver((entries, observer) => {
+    if (!entries.some((entry) => entry.isIntersecting)) return;
+    observer.disconnect();
+    api('prefilters').then((answer) => offer(answer.files), () => {});
+  }).observe(row);
+}
+
+/** Return the rows of the list, the main choices first. */
+function listRows() {
+  const all = [STANDARD, ...models, ...files];
+  return [...new Set([...Object.keys(CHOICES).flatMap((name) => all.filter((one) => one.name === name)), ...all])];
 }
 
 export function use(name) {
@@ -67,7 +87,7 @@ async function reload() {
 }
 
 const boxOf = (name) => rows.get(name).querySelector('input');
-const ticked = () => [...models, ...files].filter((model) => rows.has(model.name) && boxOf(model.name).checked)
+const ticked = () => listRows().filter((model) => rows.has(model.name) && boxOf(model.name).checked)
   .map((model) => ({ value: model.name, label: model.label ?? model.name }));
 
 /** Split a description into its use, which is its first clause, and the rest. */
@@ -77,7 +97,7 @@ function useOf(model) {
 }
 
 function render() {
-  const all = [...models, ...files], [select, prefilter] = ['model', 'prefilter'].map((name) => settings.controls[name].field);
+  const all = listRows(), [select, prefilter] = ['model', 'prefilter'].map((name) => settings.controls[name].field);
   for (const [name, row] of rows) {
     if (!all.some((model) => model.name === name)) { row.remove(); rows.delete(name); }
   }
@@ -99,7 +119,7 @@ function render() {
 function fill(row, model) {
   const part = (selector) => row.querySelector(selector), label = model.label ?? model.name;
   const loading = model.state === 'absent' && (pulling.has(model.name) || model.name in downloads);
-  for (const [name, text] of Object.entries({ ...model, ...useOf(model), name: label })) {
+  for (const [name, text] of Object.entries({ ...model, ...useOf(model), name: CHOICES[label] ? `${CHOICES[label]} (${label})` : label })) {
     const cell = part('.' + name);
     if (cell && cell.textContent !== text) cell.textContent = text;
   }

@@ -1,19 +1,23 @@
 // The list of jobs. Rows are updated in place, so that the keyboard focus survives the refresh every second.
 import { $, api, say } from './common.js';
 
-const rows = new Map();
+const rows = new Map(), filled = new WeakMap();
 const OPEN = ['waiting', 'running', 'paused'];
 let compare = () => {};
 
 export function onCompare(callback) { compare = callback; }
 
 export function show(jobs) {
+  const numbers = new Set(jobs.map((job) => job.number));
   for (const [number, row] of rows) {
-    if (!jobs.some((job) => job.number === number)) { row.remove(); rows.delete(number); }
+    if (!numbers.has(number)) { row.remove(); rows.delete(number); }
   }
-  for (const job of jobs) {
+  for (const [place, job] of jobs.entries()) {
     if (!rows.has(job.number)) rows.set(job.number, $('queue').appendChild($('job').content.firstElementChild.cloneNode(true)));
-    fill(rows.get(job.number), job);
+    const row = rows.get(job.number), there = $('queue').children[place], text = JSON.stringify(job);
+    if (there !== row) there.before(row);
+    if (filled.get(row) !== text) fill(row, job);  // a folder can make a thousand rows
+    filled.set(row, text);
   }
 }
 

@@ -1,4 +1,4 @@
-// The settings form: named groups, each with its rare controls folded away. The values apply to every open file.
+// The settings form: named groups, each with its rare controls folded away.
 import { $, element } from './common.js';
 import { build } from './controls.js';
 
@@ -9,19 +9,18 @@ let presets = {}, preset = 'none';
 
 /** Build the form from what the server offers, and restore saved values. changed: called after every change. */
 export function start(setup, saved, changed) {
-  presets = Object.fromEntries(setup.presets.map((preset) => [preset.name, preset.settings]));
   for (const description of setup.controls) {
     const control = controls[description.name] = build(description), group = groupOf(control.group);
     (control.rare ? group.folded : group.common).append(control.row);
   }
-  controls.preset.field.append(...setup.presets.map((preset) => new Option(preset.label, preset.name)));
+  listPresets(setup.presets);
+  controls.preset.field.after($('preset-open'));
   controls.model.field.append(...setup.models.map(([label, value]) => new Option(label, value)));
   controls.prefilter.field.append(...setup.prefilters.map(([label, value]) => new Option(label, value)));
   controls.model.field.after($('models-open'));
   controls.model.row.append($('model-about'));
   controls.crop.field.after($('crop-draw'));
-  controls.crop.field.setAttribute('list', 'crops');
-  write({ ...presets.none, ...saved });
+  write({ ...presets.none.settings, ...saved });
   form.onsubmit = (event) => event.preventDefault();
   form.onchange = (event) => {
     if (event.target === controls.preset.field) choosePreset();
@@ -29,12 +28,20 @@ export function start(setup, saved, changed) {
   };
 }
 
-/** Fill in a preset. Of Picture and Output, only what it or the previous one sets changes: a crop or a codec stays. */
+/** Fill the list of presets; the user's own have a heading. */
+export function listPresets(list) {
+  const own = Object.assign(element('optgroup'), { label: 'Your presets' }), { field } = controls.preset;
+  presets = Object.fromEntries(list.map((one) => [one.name, one]));
+  field.replaceChildren();
+  for (const one of list) (one.saved ? own : field).append(new Option(one.label, one.name));
+  if (own.children.length) field.append(own);
+}
+
+/** Fill in what a preset sets, and undo the previous one. Any other choice of the user stays. */
 function choosePreset() {
-  const before = presets[preset], after = presets[preset = controls.preset.read()];
-  const ofSource = (name) => ['Picture', 'Output'].includes(controls[name].group);
-  write(Object.fromEntries(Object.entries(after)
-    .filter(([name, value]) => !ofSource(name) || value !== presets.none[name] || before[name] !== presets.none[name])));
+  const before = (presets[preset] ?? presets.none).settings, { settings, sets } = presets[controls.preset.read()];
+  const changes = ([name]) => sets.includes(name) || String(controls[name].read()) === String(before[name]);
+  write(Object.fromEntries(Object.entries(settings).filter(changes)));
 }
 
 function groupOf(name) {
@@ -64,17 +71,18 @@ export function set(name, value) {
   controls[name].field.dispatchEvent(new Event('change', { bubbles: true }));
 }
 
-function write(values) {
+export function write(values) {
   for (const [name, value] of Object.entries(values)) controls[name]?.write(value);
   preset = controls.preset.read();
 }
 
-/** plan: what the server says of the current file and settings, {is_image, restoration, disabled, refused}, or null. */
+/** plan: what the server says of the current file and settings, {is_image, restoration, crf, disabled, refused}, or null. */
 export function show(plan) {
   const reasons = { ...!plan?.refused && plan?.disabled };  // after a refusal, any control may be the one to correct
+  const automatic = { ...plan?.restoration, crf: plan?.crf ?? undefined };
   for (const control of Object.values(controls)) {
     control.row.hidden = control.media === (plan?.is_image ? 'video' : 'image');
-    control.showAutomatic?.(plan?.restoration?.[control.name]);
+    control.showAutomatic?.(automatic[control.name]);
     for (const part of control.parts) part.disabled = control.name in reasons;
     control.reason.textContent = reasons[control.name] ?? '';
     const wrong = Boolean(plan?.refused?.toLowerCase().startsWith(control.label.toLowerCase()));
@@ -87,7 +95,7 @@ export function show(plan) {
 function showGroup(name) {
   const { section, more } = groups.get(name);
   const shown = Object.values(controls).filter((one) => one.group === name && !one.row.hidden), rare = shown.filter((one) => one.rare);
-  const changed = rare.filter((one) => !one.field.disabled && String(one.read()) !== String(presets.none[one.name]));
+  const changed = rare.filter((one) => !one.field.disabled && String(one.read()) !== String(presets.none.settings[one.name]));
   section.hidden = !shown.length;
   more.hidden = !rare.length;
   more.textContent = changed.length ? `More (${changed.length} set)` : 'More';

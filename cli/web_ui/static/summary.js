@@ -2,8 +2,13 @@
 import { $, element } from './common.js';
 import * as settings from './settings.js';
 
-/** plan: the server's answer for the current file and settings, or null. estimate: of an up-to-date preview. */
-export function show(plan, estimate) {
+/**
+ * plan: the server's answer for the current file, or null. estimate: of an up-to-date preview.
+ * planning: the settings have changed since that answer.
+ */
+export function show(plan, estimate, planning) {
+  document.querySelector('aside').ariaBusy = $('copy').disabled = planning;
+  settings.controls.name.field.placeholder = plan && !planning ? plan.name : '';
   for (const id of ['summary', 'details', 'command-box']) $(id).hidden = !plan;
   $('still-box').hidden = !plan?.timeline;
   $('suggestion').hidden = !plan?.suggestion;
@@ -12,15 +17,14 @@ export function show(plan, estimate) {
   for (const id of ['notes', 'warnings']) $(id).replaceChildren(...(plan?.[id] ?? []).map((text) => element('li', text)));
   if (!plan) return;
   $('source-format').textContent = plan.source_format;
-  $('output-format').textContent = plan.output_format;
+  $('output-format').textContent = planning ? 'Calculating…' : plan.output_format;
   $('estimate').textContent = estimate ?? 'Preview measures time and size';
   $('estimate').classList.toggle('dim', !estimate);
-  settings.controls.name.field.placeholder = plan.name;
   $('streams').replaceChildren(...plan.streams.flatMap(([name, text]) => [element('dt', name), element('dd', text)]));
   $('command').value = plan.command;
   $('suggestion').firstElementChild.textContent = plan.suggestion?.text ?? '';
   $('suggestion').lastElementChild.onclick = () => settings.set('preset', plan.suggestion.preset);
-  $('shape').firstElementChild.textContent = `Untagged, but probably ${plan.likely_aspect}.`;
+  $('shape').firstElementChild.textContent = `The shape is probably ${plan.likely_aspect}.`;
   Object.assign($('shape').lastElementChild, {
     textContent: `Use ${plan.likely_aspect}`, onclick: () => settings.set('options.aspect', plan.likely_aspect),
   });

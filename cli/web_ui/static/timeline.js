@@ -8,6 +8,7 @@ export function onPick(callback) { picked = callback; }
 
 // A byte of a name that is not UTF-8 arrives as a lone surrogate, which encodeURIComponent refuses.
 const encoded = (path) => [...path].map((sign) => (/^[\udc80-\udcff]$/.test(sign) ? `%${(sign.charCodeAt(0) & 255).toString(16)}` : encodeURIComponent(sign))).join('');
+export const locateVideo = (source) => `video?path=${encoded(source)}`;
 export const pictureOf = (source, at) => `picture?path=${encoded(source)}&at=${at.toFixed(3)}`;
 
 /** Show the selection of a file, {source, start, end, trim}, which is changed in place. track: null hides the timeline. */

@@ -32,7 +32,7 @@ export function start(setup, { began, added, failed }) {
 async function upload(file, setup, button) {
   if (!button.isConnected) return null;
   if (file.size > setup.largest_upload) throw new Error(setup.too_large);
-  await file.slice(0, 1).arrayBuffer().catch(() => { throw new Error('cannot be read. To open a folder, enter its path.'); });
+  await file.slice(0, 1).arrayBuffer().catch(() => { throw new Error('cannot be read. For a folder, click Open folder.'); });
   return new Promise((resolve, reject) => {
     const request = new XMLHttpRequest();
     request.open('POST', 'api/upload?name=' + encodeURIComponent(file.name));

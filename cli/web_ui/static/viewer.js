@@ -7,14 +7,15 @@ const NEAR_S = 0.008, FAR_S = 0.12, PAN_PX = 60, GRID_PANES = 4;
 let shown = null, zoom = 0, split = 50, centre = [0.5, 0.5], frameRequest = 0, playing = false;
 
 /**
- * Show a pair {before, after}, a single picture {after, label}, or nothing.
- * video: both are videos. offset: seconds by which `before` is ahead. begins: time of the first frame in the source.
+ * Show a pair {before, after}, a single picture or video {after, label}, or nothing.
+ * video: they are videos. offset: seconds by which `before` is ahead. begins: time of the first frame in the source.
  * size: the pixels at 100%, where they are not the file's. name: for saved frames. failed: called if it cannot be shown.
  * window: the part of `before` that `after` shows: left, top, width and height as shares of it.
+ * keepsZoom: it appears without a click, so the view must not jump. from: seconds at which a video starts.
  * compared: the results of several models, each {after, model, value, estimate}. use: called with the value of one.
  */
 export function show(media) {
-  const wasComparing = Boolean(shown?.before);
+  const wasComparing = Boolean(shown?.before) && !shown.keepsZoom;
   shown = media;
   view.hidden = $('toolbar').hidden = !media;
   $('empty').hidden = Boolean(media);
@@ -30,16 +31,24 @@ export function show(media) {
   $('transport').hidden = !media.video;
   $('layouts').hidden = $('save-frame').hidden = !media.before || Boolean(media.compared);
   if (media.video) {
-    lead.src = media.after; follow.src = media.before;
+    lead.src = media.after + (media.from ? `#t=${media.from}` : '');
+    if (media.before) follow.src = media.before;
     lead.muted = $('audio').ariaPressed !== 'true';
     play();
   } else {
-    image.src = media.after;
-    if (media.before) before.querySelector('img').src = media.before;
+    loadImage(image, media.after);
+    if (media.before) loadImage(before.querySelector('img'), media.before);
   }
   for (const [number, name] of ['--x', '--y', '--w', '--h'].entries()) view.style.setProperty(name, (media.window ?? [0, 0, 1, 1])[number]);
   // Fitted to the window, a result looks much like its source; the source alone is for choosing a scene and a crop.
-  setZoom(media.before ? zoom || 1 : wasComparing ? 0 : zoom);
+  setZoom(media.keepsZoom ? zoom : media.before ? zoom || 1 : wasComparing ? 0 : zoom);
+}
+
+/** A browser shows the previous picture until the next has loaded, which would be under the wrong caption. */
+function loadImage(target, address) {
+  target.src = address;
+  target.classList.toggle('loading', !target.complete);
+  target.onload = () => { target.classList.remove('loading'); place(); };
 }
 
 /** Give each compared model a pane with a caption. The source takes a pane that is left over. */
@@ -57,7 +66,7 @@ function addPanes(media) {
   }
 }
 
-const followers = () => [follow, ...view.querySelectorAll('.other video')];
+const followers = () => [...view.querySelectorAll(':is(.before, .other) video[src]')];
 
 /** Return the time in the source of the frame that is shown. */
 export const position = () => (shown.begins ?? 0) + (shown.video ? lead.currentTime : 0);
@@ -210,7 +219,6 @@ for (const video of [lead, follow]) {
   video.onerror = fail;
   video.onloadedmetadata = () => (video.videoWidth ? place() : fail());  // without a decoder, only the audio plays
 }
-image.onload = place;
 image.onerror = fail;
 new ResizeObserver(place).observe(view);
 setSplit(50);

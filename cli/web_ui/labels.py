@@ -1,0 +1,66 @@
+"""Word the controls and their choices for people who know no video terms. The keys are names of options."""
+
+LABELS = {
+    "interpolate": "Frame rate", "prefilter": "Clean-up model", "denoise": "Noise removal", "deblur": "Sharpening",
+    "dehalo": "Halo removal", "deblock": "Block removal", "guard": "Detail protection",
+    "adaptive": "Spare sharp areas", "keep_tones": "Exact colours", "reuse": "Skip still areas", "grain": "Film grain",
+    "pix_fmt": "Colour depth", "strict": "Stop on any loss", "keep_date": "Keep file date",
+    "detail_every": "Detail refresh",
+}  # fmt: skip
+
+HELP = {
+    "interpolate": "Makes motion smoother by computing new frames between those of the source.",
+    "prefilter": "A model that removes noise and blocks before the main model runs.",
+    "dehalo": "Removes the bright outlines that cameras and tape recorders add to edges.",
+    "deblock": "Removes the squares and ripples of strong compression.",
+    "guard": "Puts back small things that the model took for noise, such as rain and stars.",
+    "detail_every": "How often fine detail is computed; the frames between reuse it. Less often is faster.",
+    "color_fix": "Matches the colours of the result to those of the source.",
+    "crop": "Part of the frame to keep. A custom one is width x height + left + top.",
+    "aspect": "Shape of the source's whole frame, where its tag is missing or wrong, as in many tape captures.",
+    "deinterlace": "Removes the comb pattern of tapes, DVDs and TV recordings. Auto detects what is needed.",
+    "grain": "Adds fine grain, which hides waxy skin and foliage.",
+    "codec": "How the video is compressed. Auto is H.264, which plays everywhere, or HEVC for HDR and 10-bit video.",
+    "crf": "Further right is a better picture and a larger file.",
+    "bitrate": "Sets the file size instead of the quality: 8 Mbit/s is 3.6 GB an hour.",
+    "preset": "Slower encoding makes a smaller file of the same quality.",
+    "pix_fmt": "10-bit has smoother gradients, but older players need 8-bit. TVs rarely play 4:2:2 or 4:4:4.",
+}
+
+CHOICES = {
+    "size": {
+        "auto": "Auto", "720p": "720p", "1080p": "1080p (Full HD)", "1440p": "1440p", "4k": "4K (UHD)",
+        "x1": "1x (restore only)", "x2": "2x", "x3": "3x", "x4": "4x",
+    },
+    "interpolate": {"none": "Same as source", "50": "50 fps", "60": "60 fps"},
+    "prefilter": {"": "None"},
+    "color_fix": {"adain": "Whole picture", "wavelet": "Area by area", "none": "Off"},
+    "detail_every": {
+        "": "Model's default", "auto": "Follow the motion", "1": "Every frame (slowest)",
+        **{str(count): f"Every {count} frames" for count in range(2, 9)},
+    },
+    "crop": {"": "None", "auto": "Black bars"},
+    "aspect": {"none": "Same as source", "auto": "4:3 if SD and unknown"},
+    "deinterlace": {"fields": "Double rate (bob)", "on": "Single rate", "film": "Film (inverse telecine)"},
+    "grain": {"": "Model's default", "0": "Off", "auto": "Where needed", "1": "Light", "2": "Medium", "3": "Strong"},
+    "codec": {
+        "": "Auto", "x264": "H.264", "x265": "HEVC (H.265)", "av1": "AV1", "vp9": "VP9", "prores": "ProRes",
+        "ffv1": "FFV1 (lossless)", "hardware": "Hardware encoder (GPU)",
+    },
+    "bitrate": {"": "Set by the quality", **{f"{rate}M": f"{rate} Mbit/s" for rate in (2, 5, 8, 12, 20, 40)}},
+    "preset": {"": "Auto", "veryfast": "Very fast", "fast": "Fast", "medium": "Medium", "slow": "Slow (smaller file)"},
+    "pix_fmt": {
+        "": "Auto", "yuv420p": "8-bit", "yuv420p10le": "10-bit", "yuv422p10le": "10-bit 4:2:2 (editing)",
+        "yuv444p10le": "10-bit 4:4:4 (editing)",
+    },
+}  # fmt: skip
+"""Labels of an option's own choices, and further values to offer. The empty value leaves the option unset."""
+
+EXAMPLES = {
+    "size": "1920x1080 or 1.5x", "interpolate": "59.94 or 5x", "crop": "720x360+0+60", "aspect": "2.35 or 5:4",
+    "grain": "1.5", "bitrate": "800k or 6M", "preset": "veryslow", "pix_fmt": "yuv422p",
+}  # fmt: skip
+"""The lists of `CHOICES` that end with Custom, and what could be typed there."""
+
+CONTAINERS = {"": "Auto", ".mp4": "MP4", ".mkv": "MKV", ".mov": "MOV", ".webm": "WebM"}
+IMAGE_FORMATS = {"": "PNG", ".jpg": "JPEG", ".webp": "WebP", ".tif": "TIFF"}

@@ -1,0 +1,127 @@
+"""The live preview, playing the source, folders and presets in a browser. Requests are held to see the time between."""
+
+import io
+import os
+
+import pytest
+from PIL import Image
+
+from osediff_video import Encoding, upscale
+from tests.support.browser import MARKUP, button, clear, command_has, control, job, open_source, shown_in, until
+
+pytestmark = pytest.mark.browser
+
+
+def hold(page, path):
+    """Hold the next request to a path, and return a function that waits for it and returns its route."""
+    held = []
+    page.route(f"**/{path}", lambda route: held.append(route), times=1)
+
+    def wait():
+        for _ in range(1500):
+            if held:
+                return held[0]
+            page.wait_for_timeout(20)
+        raise AssertionError(f"{path} was not requested")
+
+    return wait
+
+
+def test_the_live_frame_follows_the_settings_and_nothing_outdated_looks_current(page):
+    control(page, "Model").select_option("none")
+    open_source(page, MARKUP)
+    control(page, "Live preview").check()
+    until(page, "document.querySelector('.before img').naturalWidth === 128")
+    plan, frame = hold(page, "inspect"), hold(page, "preview/frame")
+    control(page, "Resolution").select_option("x3")
+    assert "128x72" not in page.locator("#summary").inner_text() and page.locator("#updating").is_visible()
+    plan().continue_()
+    overtaken, latest = frame(), hold(page, "preview/frame")
+    control(page, "Resolution").select_option("x4")
+    overtaken.continue_()
+    latest()
+    assert page.locator("#updating").is_visible()
+    latest().continue_()
+    page.locator("#updating").wait_for(state="hidden")
+    until(page, "document.querySelector('.after img').naturalWidth === 256")
+
+    button(page, "100%").click()
+    frame = hold(page, "preview/frame")
+    open_source(page, "clip.mp4", "x4")
+    assert page.locator("#wipe").is_hidden() and button(page, "Fit").get_attribute("aria-pressed") == "true"
+    frame().fulfill(json={"error": "not enough memory"})
+    shown_in(page.locator("#live-error"), "not enough memory")
+    button(page, "Play source").click()
+    until(page, "(video => video.duration > 5 && video.currentTime > 1.7)(document.querySelector('.after video'))")
+
+
+def test_a_source_that_the_browser_cannot_play_is_converted_and_blank_until_then(page, films, served):
+    upscale(films / MARKUP, films / "tape.mkv", model="none", scale=1, encoding=Encoding("ffv1"))
+    control(page, "Model").select_option("none")
+    control(page, "File type").select_option(".mp4")
+    open_source(page, "tape.mkv")
+    button(page, "Play source").click()
+    until(page, "document.querySelector('.after video').currentTime > 0")
+    button(page, "Upscale").click()
+    excerpt = hold(page, "excerpt")
+    button(page, "Compare tape_x2.mp4").click()
+    excerpt()
+    until(page, "document.querySelector('.after video').readyState > 1")
+    view = Image.open(io.BytesIO(page.locator("#view").screenshot())).convert("L")
+    source, result = (view.getpixel((view.width // 2 + x, view.height // 2)) for x in (-40, 40))
+    assert source == 0 < result
+    excerpt().abort()
+    (films / "letter.txt").write_text("private")
+    assert all(page.request.get(f"{served}/video?path={path}").status == 404 for path in ("letter.txt", "../a.mp4"))
+
+
+@pytest.mark.parametrize("count", [3, pytest.param(1000, marks=pytest.mark.slow)])
+def test_a_folder_opens_and_is_queued_with_settings_by_file(page, films, count):
+    (folder := films / f"<b>{count} tapes").mkdir()
+    for number in range(count):
+        os.link(films / MARKUP, folder / f"{number:03}.mp4")
+    control(page, "Model").select_option("none")
+    control(page, "Resolution").select_option("x1")
+    button(page, "Change the output folder").click()
+    control(page, "Folder").fill("..")
+    button(page, "Use this folder").click()
+    shown_in(page.locator("#folders-error"), "outside")
+    control(page, "Folder").fill(f"{folder.name}/done")
+    button(page, "Use this folder").click()
+    button(page, "Open folder").click()
+    button(page, folder.name).click()
+    button(page, "Open this folder").click()
+    shown_in(page.locator("#upscale-all"), f"{count} files")
+    page.locator("#own-settings").check()
+    page.locator("[name=size]").select_option("x2")
+    page.locator("#files li:nth-child(2) button").first.click()
+    assert page.locator("[name=size]").input_value() == "x1"
+
+    first = hold(page, "api/queue")
+    page.locator("#upscale-all").click()
+    first()
+    second = hold(page, "api/queue")
+    first().continue_()
+    second()
+    page.locator("#upscale-all").click()  # stops adding
+    second().continue_()
+    page.locator("#close-all").click()
+    shown_in(job(page, "001_x1.mp4"), "took")
+    assert sorted(path.name for path in (folder / "done").iterdir()) == ["000_x2.mp4", "001_x1.mp4"]
+    clear(page, "001_x1.mp4")
+
+
+def test_a_preset_changes_only_what_it_sets_and_a_saved_one_comes_back(page):
+    control(page, "Frame rate").select_option("60")
+    control(page, "Sharpening").fill("0.4")
+    control(page, "Deinterlace").select_option("film")
+    control(page, "Preset").select_option("web")
+    button(page, "Save the settings as a preset").click()
+    control(page, "Name of the preset").fill("Mine &amp; yours")
+    button(page, "Save preset").click()
+    page.locator("#save-preset").wait_for(state="hidden")
+    control(page, "Preset").select_option("none")
+    page.reload()
+    control(page, "Preset").select_option(label="Mine &amp; yours")
+    open_source(page, MARKUP)
+    command_has(page, "--model auto-crisp --deblur 0.4 --deinterlace off --interpolate 60 --crf 20")
