@@ -76,15 +76,16 @@ def make_linear_filter(old: int, new: int) -> Filter:
 
 
 def resample_bicubic(image: NDArray[Any], size: tuple[int, int], gain: float = 1) -> Floats:
-    """Resize (H, W, 3) with Pillow's bicubic filter, without rounding or clipping."""
+    """Resize (H, W) or (H, W, C) with Pillow's bicubic filter, without rounding or clipping."""
     if image.shape[:2] == size:
         return np.multiply(image, gain, dtype=np.float32)
-    down, across = make_bicubic_filter(len(image), size[0], 1), make_bicubic_filter(image.shape[1], size[1], 3)
+    channels = image[0, 0].size
+    down, across = make_bicubic_filter(len(image), size[0], 1), make_bicubic_filter(image.shape[1], size[1], channels)
     rows = image.reshape(len(image), -1)
     if len(image) < size[0]:  # filtering across is the slower pass, so it gets the fewer rows
         rows = apply_filters(rows, make_identity_filter(len(image)), across, 1, None)
-        across = make_identity_filter(3 * size[1])
-    return apply_filters(rows, down, across, gain, None).reshape(*size, 3)
+        across = make_identity_filter(channels * size[1])
+    return apply_filters(rows, down, across, gain, None).reshape(*size, *image.shape[2:])
 
 
 def make_identity_filter(samples: int) -> Filter:

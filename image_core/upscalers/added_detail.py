@@ -86,19 +86,25 @@ def add_detail(
         place = scale_region(region, size, drawn.shape[:2])
         target, start = result[place], restored[scale_region(region, size, restored.shape[:2])]
         shape = target.shape[0], target.shape[1]
-        base, weight = resample_bicubic(start, shape, 65535 / peak(start)), stretch_mask(weights.weight[region], shape)
+        weight = stretch_mask(weights.weight[region], shape)
         sigmas = [weights.sigma_px * large / small for large, small in zip(shape, source[region].shape, strict=False)]
-        plain = None
-        if weights.plain[region].any():
-            plain = resample_bicubic(source[region], shape, 65535 / peak(source)) - base
-            plain *= stretch_mask(weights.plain[region], shape)[..., None]
-        for channel in range(3):
-            detail = with_depth(drawn[place][..., channel], np.uint16).astype(np.float32) - base[..., channel]
+        plain = stretch_mask(weights.plain[region], shape) if weights.plain[region].any() else None
+        for channel in range(3):  # one by one: each worker holds these floats beside the model's buffers
+            base = upsample_channel(start, channel, shape)
+            detail = with_depth(drawn[place][..., channel], np.uint16) - base
             detail -= blur(detail, *sigmas)
             detail *= weight
-            detail += base[..., channel]
-            target[..., channel] = round_to_16_bits(detail if plain is None else detail + plain[..., channel])
+            detail += base
+            if plain is not None:
+                base -= upsample_channel(source[region], channel, shape)
+                detail -= np.multiply(base, plain, out=base)
+            target[..., channel] = round_to_16_bits(detail)
     return result
+
+
+def upsample_channel(image: ImageArray, channel: int, size: Size) -> Values:
+    """Return one channel in 16-bit code values."""
+    return resample_bicubic(image[..., channel], size, 65535 / peak(image))
 
 
 def round_to_16_bits(values: NDArray[Any]) -> NDArray[np.uint16]:

@@ -39,7 +39,7 @@ class Change(NamedTuple):
     peak: float
 
 
-class Region(NamedTuple):
+class ChangedRegion(NamedTuple):
     """Hold the rows and columns of cells that are computed, and those of them that are kept."""
 
     outer: tuple[slice, slice]
@@ -74,7 +74,7 @@ class StillBlocks:
     def start(cls, first: Signature) -> "StillBlocks":
         return cls(first.copy(), np.zeros([-(-side // BLOCK) for side in first.shape[1:]], np.int32))
 
-    def choose_regions(self, current: Signature, settling: int) -> list[Region] | None:
+    def choose_regions(self, current: Signature, settling: int) -> list[ChangedRegion] | None:
         """Return what to compute of the next frame; None for all of it.
 
         settling: for how many frames the network still improves a block that does not change.
@@ -96,7 +96,7 @@ class StillBlocks:
         return np.asarray(sums > STILL_MEAN * BLOCK**2)
 
 
-def enclose_blocks(active: NDArray[np.bool_], cells: Sequence[int]) -> list[Region] | None:
+def enclose_blocks(active: NDArray[np.bool_], cells: Sequence[int]) -> list[ChangedRegion] | None:
     """Return rectangles that cover the active blocks; None where they would save too little."""
     grown = cv2.dilate(active.astype(np.uint8), np.ones((2 * MARGIN + 1,) * 2, np.uint8))
     _, labels, boxes, _ = cv2.connectedComponentsWithStats(grown)
@@ -111,4 +111,4 @@ def enclose_blocks(active: NDArray[np.bool_], cells: Sequence[int]) -> list[Regi
         return rows, columns
 
     groups = [np.nonzero(active & (labels == label)) for label in range(1, len(boxes))]
-    return [Region(around(places, MARGIN), around(places, 0)) for places in groups]
+    return [ChangedRegion(around(places, MARGIN), around(places, 0)) for places in groups]

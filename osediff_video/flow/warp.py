@@ -42,8 +42,9 @@ def resize_to_blocks(motion: Values, shape: tuple[int, ...]) -> Values:
     blocks = cv2.resize(motion, [-(-side // BLOCK_PX) for side in shape[::-1]])
     scales = np.diag([shape[1] / motion.shape[1], shape[0] / motion.shape[0], 1])
     blocks = np.asarray(cv2.transform(blocks, scales), np.float32)
-    fraction = blocks[..., :2] - np.floor(blocks[..., :2])
-    blocks[..., :2] -= PHASE_ERROR * fraction * (1 - fraction) * (1 - 2 * fraction)
+    fraction = blocks - np.floor(blocks)  # NumPy is slow with two of three channels
+    fraction[..., 2] = 0
+    blocks -= PHASE_ERROR * fraction * (1 - fraction) * (1 - 2 * fraction)
     return blocks
 
 

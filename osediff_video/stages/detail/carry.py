@@ -1,4 +1,4 @@
-"""Bring the model's results to planes, and give each skipped frame the detail of the anchors on both sides.
+"""Give each skipped frame the detail of the anchors on both sides.
 
 All is computed on YUV planes in 8-bit code values: detail = the model's result - the upsampled picture before it.
 """
@@ -34,8 +34,8 @@ class Anchor(NamedTuple):
     """Hold Y, U and V of a computed frame. energy: of its luma's detail, at the source's size."""
 
     result: Planes
-    detail: Sequence[Floats] = ()
-    energy: Floats = np.zeros((1, 1), np.float32)
+    detail: Sequence[Floats]
+    energy: Floats
 
 
 class Carry(Stage):
@@ -49,7 +49,7 @@ class Carry(Stage):
 
     def run(self, frames: Iterator[Frame]) -> Iterator[Frame]:
         if not self.context:
-            return map(convert_anchor, frames)
+            return frames
         return parallel_map(self.pair_with_anchors(frames), lambda work: finish_frame(*work), self.threads)
 
     def pair_with_anchors(self, frames: Iterator[Frame]) -> Iterator[tuple[Frame, Sequence[Anchor]]]:
@@ -64,15 +64,9 @@ class Carry(Stage):
                 earlier = later
 
 
-def convert_anchor(frame: Frame, planes: Planes | None = None) -> Frame:
-    """Return a computed frame as its source was: in planes, or still in RGB, which is then exact."""
-    picture: Picture = frame.side[Picture]
-    return frame if picture.is_rgb else replace(frame, pixels=planes or picture.convert_result(frame))
-
-
 def finish_frame(frame: Frame, anchors: Sequence[Anchor]) -> Frame:
     if (between := frame.side.get(Between)) is None:
-        return convert_anchor(frame, anchors[1].result)
+        return frame
     picture, anchors = frame.side[Picture], [*anchors, extract_detail(frame)] if between.regions else anchors
     planes = carry_detail(picture, anchors, between) if between.matches else anchors[round(between.way)].result
     return replace(frame, pixels=planes.rgb if picture.is_rgb else planes).with_side(replace(between, matches=()))

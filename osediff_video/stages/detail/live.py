@@ -15,7 +15,7 @@ from osediff_video.prefetch import prefetch
 from osediff_video.shots.overrides import SceneOverrides
 from osediff_video.shots.prompts import ScenePrompts
 from osediff_video.stage import Format
-from osediff_video.stages.detail.stage import Detail
+from osediff_video.stages.detail.stage import Detail, attach_result
 from osediff_video.stages.motion import Movement, get_movement
 from osediff_video.stages.pace import FAST, FULL, RESIZED, Pace
 from osediff_video.types import Frame
@@ -57,7 +57,7 @@ class LiveDetail(Detail):
             # a resized frame is neither blended with a restored one nor repeated in its place
             if pending is None or was_resized:
                 frame = replace(frame, flow=None, flow_confidence=None)
-            yield replace(frame if (pending is None) == was_resized else frame.with_side(Movement()), pixels=image)
+            yield attach_result(frame if (pending is None) == was_resized else frame.with_side(Movement()), image)
             was_resized = pending is None
 
     def schedule(self, frames: Iterator[Frame]) -> Iterator[tuple[Frame, Pending[Prediction] | None, int]]:

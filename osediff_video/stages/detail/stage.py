@@ -8,6 +8,7 @@ from functools import cache, partial
 from image_core.color import ColorStats
 from image_core.device.memory import trim_heap
 from image_core.errors import NotFiniteError
+from image_core.images import ImageArray
 from image_core.upscalers.interface import Prediction, Request, Size, Upscaler
 from osediff_video.planes.picture import Picture
 from osediff_video.prefetch import QUEUE_BYTES
@@ -140,13 +141,19 @@ class Detail(Stage):
         if wait is None:
             return replace(frame, pixels=frame.side[Picture])
         prediction = wait()
-        result = replace(frame, pixels=prediction.array())
+        result = attach_result(frame, prediction.array())
         if self.video.uncertainty:
             from osediff_video.stages.detail.uncertainty import write_uncertainty  # imports torch
 
             model = self.choose_model(frame)
             write_uncertainty(frame.index, model, self.make_request(frame, model), prediction, self.video)
         return result.with_side(prediction) if prediction.decode else result
+
+
+def attach_result(frame: Frame, image: ImageArray) -> Frame:
+    """Return a frame with the model's result as planes, which take half the memory; an RGB source stays exact."""
+    picture, result = frame.side[Picture], replace(frame, pixels=image)
+    return result if picture.is_rgb else replace(frame, pixels=picture.convert_result(result))
 
 
 def count_running(frames: Iterable[tuple[Frame, object]]) -> int:

@@ -5,13 +5,13 @@ from dataclasses import replace
 from typing import Any
 
 from image_core.compact.doubler import Doubled, FrameInput, Neighbour
-from osediff_video.flow.duplicates import Region
+from osediff_video.flow.duplicates import ChangedRegion
 
 Cells = tuple[slice, slice]
 
 
 def double_regions(
-    double: Callable[[FrameInput], Doubled], frame: FrameInput, regions: Sequence[Region], last: Doubled
+    double: Callable[[FrameInput], Doubled], frame: FrameInput, regions: Sequence[ChangedRegion], last: Doubled
 ) -> Doubled:
     if not regions:
         return last
