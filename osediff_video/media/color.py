@@ -7,8 +7,10 @@ from typing import cast
 
 import numpy as np
 from av import VideoFrame
+from av.video.format import VideoFormat
 from av.video.reformatter import ColorRange, Colorspace, Interpolation, VideoReformatter
 
+from image_core.images import to_eight_bit
 from osediff_video.types import ColorTags, ImageArray, Plane
 from osediff_video.types.color import BT470BG, BT709, SMPTE170M
 
@@ -85,9 +87,11 @@ class ColorConverter:
     def from_rgb(self, image: ImageArray, pix_fmt: str, alpha: Plane | None = None) -> VideoFrame:
         """Return a frame in the encoder's pixel format. image: (H, W, 3) RGB. alpha: (H, W) or None."""
         pixels = cast(ImageArray, np.ascontiguousarray(image) if alpha is None else np.dstack([image, alpha]))
-        # no copy: what keeps a frame without buffers of FFmpeg's own copies it
-        frame = VideoFrame.from_numpy_buffer(pixels, rgb_layout(image.dtype == np.uint16, alpha is not None))
         rgb = is_rgb(pix_fmt)
+        if rgb and VideoFormat(pix_fmt).components[0].bits <= 8:
+            pixels = to_eight_bit(pixels)  # swscale divides by 256, which brightens by up to one code value
+        # no copy: what keeps a frame without buffers of FFmpeg's own copies it
+        frame = VideoFrame.from_numpy_buffer(pixels, rgb_layout(pixels.dtype == np.uint16, alpha is not None))
         return self.reformatter.reformat(
             frame,
             format=pix_fmt,
