@@ -5,6 +5,7 @@ Mesa's software driver (package mesa-vulkan-drivers of Debian) stands for a card
 
 import os
 import sys
+from types import SimpleNamespace
 
 import numpy as np
 import pytest
@@ -51,12 +52,10 @@ def made():
 @pytest.fixture(scope="module")
 def on_card():
     """Return the model on a card, which says nothing."""
-    engine = pytest.importorskip("image_core.vulkan.runtime", reason="the extra vulkan is not installed")
+    module = pytest.importorskip("image_core.engines.ncnn", reason="the extra vulkan is not installed")
     if find_gpu() is None:
         pytest.skip("no driver for Vulkan")
-    generator, version = engine.with_vulkan(made(), pytest.fail)
-    assert find_gpu().name in version
-    return generator
+    return module.NcnnEngine(SimpleNamespace(report=pytest.fail), lambda: 1).move_to_gpu(made(), find_gpu())
 
 
 @pytest.mark.slow  # the driver in software compiles for half a minute

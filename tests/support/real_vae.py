@@ -83,8 +83,12 @@ def write_round_trip(base: Path, out: Path) -> Bundle:
 
 def shift_tones(model) -> None:
     """Let the UNet shift the tone by all that it sees in one call, as the normalizations of the real one do."""
-    denoise = model.generator.denoise
-    model.generator.denoise = lambda latent, text: denoise(latent, text) + 0.2 * latent.mean((2, 3), keepdim=True)
+    gain = 0.2 * (model.generator.alpha_bar / (1 - model.generator.alpha_bar)) ** 0.5  # 0.2 in the clean latent
+
+    def shift(_, inputs, result):
+        result.sample = result.sample - gain * inputs[0].mean((2, 3), keepdim=True)
+
+    model.generator.unet.register_forward_hook(shift)  # strips share the UNet, not the generator
 
 
 def tone_error(result: np.ndarray, reference: np.ndarray) -> tuple[float, float]:
