@@ -200,3 +200,12 @@ def test_a_former_module_has_the_names_of_its_successors(name):
         names = [old] if new else [one for one in vars(import_module(word)) if not one.startswith("_")]
         assert all(hasattr(former, one) for one in names)
     assert not hasattr(former, "no_such_name")
+
+
+def test_the_released_example_of_a_space_finds_its_server():
+    pytest.importorskip("uvicorn")
+    from page.serve import serve as former
+
+    from cli.web_ui.serve import serve
+
+    assert former is serve
