@@ -19,7 +19,7 @@ AUXILIARY = {
 }
 """Networks that the x4 models use and that are in no bundle."""
 
-IGNORED = UNDECISIVE | {"scale", "draws", "fps", "pipe_format", "detection"}
+IGNORED = UNDECISIVE | {"scale", "draws", "fps", "pipe_format", "detection", "deinterlacer"}
 """Options whose defaults shape no stored result: the sources are progressive files, and are not cropped."""
 
 Scope = Literal["video", "image"]

@@ -1,6 +1,6 @@
 """List the stages that a video passes through. The same options give the same list on every device.
 
-Decoded frames, marked by `Analysis` with scene changes and damage, pass from `Motion` to the encoder as NumPy planes.
+Decoded frames, marked by `Analysis` with scene changes and damage, pass through them to the encoder as NumPy planes.
 A model's "first stage" is its compact network. docs/architecture.md says what each stage does.
 """
 
@@ -10,8 +10,9 @@ from image_core.errors import CheckpointError
 from image_core.upscalers.by_name import load_recurrence
 from image_core.upscalers.interface import Upscaler
 from image_core.upscalers.restored import get_first_stage, get_start_size
-from osediff_video.flow.estimate import Estimator
+from osediff_video.flow.estimate import Estimator, count_flow_threads
 from osediff_video.job.folder import Job
+from osediff_video.media.reading.reader import VideoSource
 from osediff_video.media.yuv import sampling_of
 from osediff_video.options import VideoOptions
 from osediff_video.plan import VideoPlan
@@ -24,6 +25,7 @@ from osediff_video.shots.prompts import ScenePrompts
 from osediff_video.shots.scenes import Scenes
 from osediff_video.stage import Stage
 from osediff_video.stages.blend import Blend
+from osediff_video.stages.deinterlace import Deinterlace
 from osediff_video.stages.detail.anchors import Anchors
 from osediff_video.stages.detail.carry import Carry
 from osediff_video.stages.detail.live import LiveDetail
@@ -40,7 +42,7 @@ from osediff_video.stages.restore.stage import Restore
 
 
 def list_stages(plan: VideoPlan, scenes: SceneOverrides, prompts: ScenePrompts | None = None) -> list[Stage]:
-    """Return `Motion`, then those of the later stages that the model and the options need."""
+    """Return `Deinterlace` and `Motion`, then those of the later stages that the model and the options need."""
     model, options, source = scenes.usual.upscaler, plan.options, plan.source_format
     restore = build_restore(plan, scenes)
     has_fresh_texture = model.has_detail or bool(restore and not restore.is_recurrent)
@@ -58,7 +60,21 @@ def list_stages(plan: VideoPlan, scenes: SceneOverrides, prompts: ScenePrompts |
     stages = [stage for stage in later if stage]
     is_recurrent, reuses = bool(restore and restore.is_recurrent), bool(restore and restore.reuses)
     motion = Motion(source, stages, load_flow_estimator(options, model), is_recurrent, reuses, find_pace(stages))
-    return [motion, *stages]  # first: flow, its confidence and duplicate frames, as far as the later stages need them
+    return [
+        *build_deinterlace(plan, model),  # a network fills the missing lines of fields
+        motion,  # flow, its confidence and duplicate frames, as far as the later stages need them
+        *stages,
+    ]
+
+
+def build_deinterlace(plan: VideoPlan, model: Upscaler) -> list[Stage]:
+    """Return the stage if the source may have interlaced frames. Without it they keep bwdif's lines."""
+    source, options = plan.source, plan.options
+    if options.deinterlacer == "bwdif" or options.realtime or not isinstance(source, VideoSource):
+        return []
+    if source.deinterlace:
+        return [Deinterlace(model.runtime, count_flow_threads(*plan.source_format.size))]
+    return [Deinterlace()] if source.follows_combs else []  # rare, so it takes no threads and no GPU
 
 
 def build_restore(plan: VideoPlan, scenes: SceneOverrides) -> Restore | None:

@@ -201,6 +201,11 @@ class VideoOptions:
         metavar="2x|RATE", choices=("2x", "3x", "4x", "50", "60", "none"), convert=parse_interpolation,
         group=SIZE, rare=True,
     )
+    deinterlacer: Literal["network", "bwdif"] = option(
+        "network", help="What fills the missing lines of a field: the bundled network, or FFmpeg's bwdif, which is "
+        "faster and leaves jagged edges. --realtime always uses bwdif.",
+        group=READING, rare=True, ignored_if={"deinterlace": "off"},
+    )
     # fmt: on
 
     @property

@@ -95,6 +95,7 @@ def test_train_reaches_into_video_only_for_media_flow_and_metrics():
                 assert (node.module or "").split(".")[1:2] in (
                     ["media"],
                     ["flow"],
+                    ["fields"],
                     ["metrics"],
                     ["suffixes"],
                 ) or node.module.startswith("osediff_video.stages.interpolation.")
@@ -103,7 +104,7 @@ def test_train_reaches_into_video_only_for_media_flow_and_metrics():
 VIDEO_LAYERS = [
     "suffixes disc types encoding parsing prefetch search_path",
     "target stage flow",
-    "warmup",
+    "warmup fields",
     "images",
     "media",
     "compat",

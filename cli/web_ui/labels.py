@@ -19,6 +19,7 @@ HELP = {
     "crop": "Part of the frame to keep. A custom one is width x height + left + top.",
     "aspect": "Shape of the source's whole frame, where its tag is missing or wrong, as in many tape captures.",
     "deinterlace": "Removes the comb pattern of tapes, DVDs and TV recordings. Auto detects what is needed.",
+    "deinterlacer": "What fills the missing lines. The network gives smoother edges, bwdif is faster.",
     "grain": "Adds fine grain, which hides waxy skin and foliage.",
     "codec": "How the video is compressed. Auto is H.264, which plays everywhere, or HEVC for HDR and 10-bit video.",
     "crf": "Further right is a better picture and a larger file.",
@@ -42,6 +43,7 @@ CHOICES = {
     "crop": {"": "None", "auto": "Black bars"},
     "aspect": {"none": "Same as source", "auto": "4:3 if SD and unknown"},
     "deinterlace": {"fields": "Double rate (bob)", "on": "Single rate", "film": "Film (inverse telecine)"},
+    "deinterlacer": {"network": "Best (network)", "bwdif": "Fast (bwdif)"},
     "grain": {"": "Model's default", "0": "Off", "auto": "Where needed", "1": "Light", "2": "Medium", "3": "Strong"},
     "codec": {
         "": "Auto", "x264": "H.264", "x265": "HEVC (H.265)", "av1": "AV1", "vp9": "VP9", "prores": "ProRes",

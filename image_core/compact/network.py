@@ -39,7 +39,7 @@ class CompactNetwork(nn.Sequential):
         body: list[nn.Module] = [Layer(shape.width) for _ in range(shape.layers)]
         if shape.coarse_layers:
             body.insert(shape.layers // 2, CoarseLevel(shape.width, shape.coarse_width, shape.coarse_layers))
-        last = nn.Conv2d(shape.width, shape.features, 3, padding=1)
+        last = nn.Conv2d(shape.width, shape.outputs, 3, padding=1)
         for parameter in last.parameters():
             nn.init.zeros_(parameter)
         super().__init__(nn.Conv2d(shape.features, shape.width, 3, padding=1), *body, last)

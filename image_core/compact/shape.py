@@ -35,6 +35,10 @@ class CompactShape:
         return FEATURES + CHROMA_FEATURES * self.restoration
 
     @property
+    def outputs(self) -> int:
+        return self.features
+
+    @property
     def shifted(self) -> dict[str, int]:
         """Return the channels of each convolution whose bias the controls shift, in the order of use."""
         return {name: sides[0] for name, sides in self.weights.items() if name.endswith("conv")}
@@ -48,7 +52,7 @@ class CompactShape:
             layers = {f"layers.{number}.conv": (coarse, coarse, 3, 3) for number in range(self.coarse_layers)}
             body.insert(self.layers // 2, {"down": (coarse, 4 * fine, 1, 1), **layers, "up": (4 * fine, coarse, 1, 1)})
         inner = {f"{number}.{name}": shape for number, part in enumerate(body, 1) for name, shape in part.items()}
-        return {"0": (fine, self.features, 3, 3), **inner, str(len(body) + 1): (self.features, fine, 3, 3)}
+        return {"0": (fine, self.features, 3, 3), **inner, str(len(body) + 1): (self.outputs, fine, 3, 3)}
 
     @property
     def reach(self) -> int:
@@ -58,6 +62,6 @@ class CompactShape:
     @property
     def multiply_adds(self) -> float:
         """Return the multiply-adds of all convolutions for one source pixel."""
-        fine = 9 * self.width * (2 * self.features + self.layers * self.width)
+        fine = 9 * self.width * (self.features + self.outputs + self.layers * self.width)
         coarse = self.coarse_width * (8 * self.width + 9 * self.coarse_layers * self.coarse_width)
         return fine / 4 + (coarse / 16 if self.coarse_layers else 0)

@@ -23,6 +23,9 @@ if TYPE_CHECKING:
 ENGINE_MODULES = {"kernel": "kernel", "torch": "torch", "vulkan": "ncnn", "onnxruntime": "onnxruntime"}
 """The file in this folder for each value of `--engine`."""
 
+Convolutions = Callable[[Values], Values]
+"""A `CompactNetwork` on arrays, (1, C, h, w). Threads may share it."""
+
 Progress = Callable[[float], None]
 Networks = Sequence[tuple[str, object]]
 """Modules by name, in the order in which they fall back to float32 after an overflow."""
@@ -126,6 +129,10 @@ class Engine:
 
     def load_doubler(self, weights: CompactWeights) -> Doubler:
         """Return a compact network, with the step around it."""
+        raise NotImplementedError
+
+    def load_convolutions(self, weights: CompactWeights) -> Convolutions:
+        """Return a compact network alone, in float32 whatever the model's precision. This sets no attribute."""
         raise NotImplementedError
 
     def load_generator(self) -> StepNetwork:

@@ -15,11 +15,21 @@ from image_core.color import average_blocks
 from image_core.community.catalogue import WEAK_DENOISE
 from image_core.community.compact_weights import find_main_file, read_compact
 from image_core.compact.doubler import Doubler
+from image_core.compact.on_cpu import load_cpu_convolutions
 from image_core.compact.on_kernel import KernelDoubler, is_covered
 from image_core.compact.weights import CompactWeights
 from image_core.device.installation import require_torch
 from image_core.device.processor import default_threads
-from image_core.engines.interface import Engine, ImageNetwork, Networks, Previous, Progress, Step, StepNetwork
+from image_core.engines.interface import (
+    Convolutions,
+    Engine,
+    ImageNetwork,
+    Networks,
+    Previous,
+    Progress,
+    Step,
+    StepNetwork,
+)
 from image_core.images import LATENT_PX, Values, check_finite, pad_to_latent
 from image_core.kernel.binding import Binding
 from image_core.kernel.feedforward import Feedforward
@@ -50,6 +60,9 @@ class KernelEngine(Engine):
         binding = self.binding.with_int16() if self.spec.int16 else self.binding
         self.version = binding.version
         return KernelDoubler(weights, binding)
+
+    def load_convolutions(self, weights: CompactWeights) -> Convolutions:
+        return load_cpu_convolutions(weights)
 
     def load_generator(self) -> StepNetwork:
         bundle = self.spec.bundle

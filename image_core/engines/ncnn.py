@@ -8,7 +8,7 @@ from image_core.compact.doubler import Doubler
 from image_core.compact.on_kernel import KernelDoubler
 from image_core.compact.on_torch import TorchDoubler, build_network, wrap_for_arrays
 from image_core.compact.weights import CompactWeights
-from image_core.engines.interface import StepNetwork
+from image_core.engines.interface import Convolutions, StepNetwork
 from image_core.engines.kernel import KernelEngine
 from image_core.engines.torch import read_generator, wrap_generator
 from image_core.generator import Generator
@@ -23,16 +23,22 @@ from image_core.vulkan.runtime import GpuStatus, WithFallback, build_graph, desc
 
 class NcnnEngine(KernelEngine):
     def load_doubler(self, weights: CompactWeights) -> Doubler:
-        doubler, network, gpu = super().load_doubler(weights), build_network(weights), find_gpu()
-        assert gpu is not None, "the engine was chosen with it"
-        graph = build_graph(gpu, GraphWriter.compact, network)
-        on_gpu = WithFallback(graph, network, GpuStatus(gpu, self.spec.report), unit_px=4)
+        doubler, on_gpu = super().load_doubler(weights), self.build_compact_graph(weights)
         if isinstance(doubler, KernelDoubler):
             doubler.external = wrap_for_arrays(on_gpu)
         elif isinstance(doubler, TorchDoubler):
             doubler.convolutions = on_gpu
-        self.version = describe_version(gpu)
+        self.version = describe_version(on_gpu.status.gpu)
         return doubler
+
+    def load_convolutions(self, weights: CompactWeights) -> Convolutions:
+        return wrap_for_arrays(self.build_compact_graph(weights))
+
+    def build_compact_graph(self, weights: CompactWeights) -> WithFallback:
+        network, gpu = build_network(weights), find_gpu()
+        assert gpu is not None, "the engine was chosen with it"
+        graph = build_graph(gpu, GraphWriter.compact, network)
+        return WithFallback(graph, network, GpuStatus(gpu, self.spec.report), unit_px=4)
 
     def load_generator(self) -> StepNetwork:
         gpu, generator = find_gpu(), read_generator(self.fall_back())

@@ -4,7 +4,9 @@ from functools import cached_property, partial
 
 from image_core.community.onnx_network import OnnxNetwork
 from image_core.community.providers import CPU, short_name
-from image_core.engines.interface import Engine, ImageNetwork
+from image_core.compact.on_cpu import load_cpu_convolutions
+from image_core.compact.weights import CompactWeights
+from image_core.engines.interface import Convolutions, Engine, ImageNetwork
 from image_core.engines.torch import run_image_network
 
 
@@ -12,6 +14,9 @@ class OnnxEngine(Engine):
     @cached_property
     def network(self) -> OnnxNetwork:
         return OnnxNetwork(self.spec.bundle.path / self.spec.bundle.names[0], self.spec.gpu)
+
+    def load_convolutions(self, weights: CompactWeights) -> Convolutions:
+        return load_cpu_convolutions(weights)  # this runtime takes ONNX files only
 
     def load_image_network(self, denoise: float) -> ImageNetwork:  # noqa: ARG002
         network = self.network

@@ -14,7 +14,7 @@ from image_core.compact.on_torch import TorchDoubler, build_network
 from image_core.compact.weights import CompactWeights
 from image_core.device.tiling import even_tile, run_tiled
 from image_core.device.transfer import download_images, upload_images
-from image_core.engines.interface import Engine, ImageNetwork, LoadSpec, Progress
+from image_core.engines.interface import Convolutions, Engine, ImageNetwork, LoadSpec, Progress
 from image_core.engines.stable_diffusion import StableDiffusionGenerator
 from image_core.engines.torch_generator import TorchGenerator
 from image_core.errors import CheckpointError
@@ -37,6 +37,10 @@ class TorchEngine(Engine):
 
     def load_doubler(self, weights: CompactWeights) -> Doubler:
         return TorchDoubler(build_network(weights, self.spec.device, self.spec.dtype))
+
+    def load_convolutions(self, weights: CompactWeights) -> Convolutions:
+        network, device = build_network(weights, self.spec.device), torch.device(self.spec.device)
+        return lambda features: network(upload_images([features[0].transpose(1, 2, 0)], device)).cpu().numpy()
 
     def load_generator(self) -> TorchGenerator:
         generator = read_generator(self)

@@ -120,6 +120,8 @@ class Upscaler:
     """Version of the kernel that computes in torch's place."""
     provider = ""
     """The execution provider, where onnxruntime computes."""
+    runtime: Engine | None = None
+    """The engine that has loaded its networks."""
     prefilter: "Upscaler | None" = None
     """The x1 model that the options name. `__call__` applies it; `predict` does not."""
     default_color_fix = "none"
@@ -158,6 +160,7 @@ class Upscaler:
         """Take over what is known of an engine once it has loaded the networks."""
         self.kernel, self.provider, self.uses_torch = engine.version, engine.provider, engine.uses_torch
         self.identity, self.planner.most_bytes = self.identity + engine.identity, engine.most_bytes
+        self.runtime = engine
 
     def forward(self, batch: Batch) -> list[Prediction]:
         """Run the model once. The scheduler retries what runs out of memory or is not finite."""

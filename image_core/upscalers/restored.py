@@ -43,7 +43,7 @@ class RestoredUpscaler(Upscaler):
         vars(self).update({name: getattr(model, name) for name in OF_THE_MODEL})
         self.compact, self.model, self.is_cascade = compact, model, is_cascade
         self.controls, self.defaults, self.estimator = compact.controls, compact.defaults, compact.estimator
-        self.uses_torch = compact.uses_torch or model.uses_torch
+        self.uses_torch, self.runtime = compact.uses_torch or model.uses_torch, compact.runtime
         gains = model.blend[:2] if model.generative else (1, 1)
         self.blend = BlendProfile(gains[0], gains[1], chroma=False, holds_still=is_cascade)
         if is_cascade:

@@ -6,13 +6,12 @@ from dataclasses import dataclass, field
 from fractions import Fraction
 from typing import Literal
 
-from av.video.frame import VideoFrame
-
 from osediff_video.media.interlace.cadence import MARGIN, repeated_frame
 from osediff_video.media.interlace.evidence import REACH
 from osediff_video.media.interlace.frames import buffer_arguments, woven
 from osediff_video.media.interlace.pulldown import CYCLE
-from osediff_video.media.interlace.stretch import Stretch, Timed
+from osediff_video.media.interlace.refinement import Progressive
+from osediff_video.media.interlace.stretch import Stretch, Timed, TimedProgressive
 from osediff_video.media.side_data import captions_of
 from osediff_video.types import VideoInfo
 
@@ -28,7 +27,7 @@ class Moment:
     begin: int | None
     end: int | None
     captions: bytes
-    images: list[VideoFrame] = field(default_factory=list)
+    images: list[Progressive] = field(default_factory=list)
 
 
 @dataclass(frozen=True)
@@ -58,7 +57,7 @@ class Deinterlacer:
         """Return how many parts of the source's units of time the times of the images are counted in."""
         return {"frames": 1, "fields": 2, "film": 4}[self.kind]
 
-    def __call__(self, frames: Iterator[Timed], info: VideoInfo) -> Iterator[Timed]:
+    def __call__(self, frames: Iterator[Timed], info: VideoInfo) -> Iterator[TimedProgressive]:
         """Yield the progressive frames, each with its time. info: of these."""
         usual = round(self.rate / (info.frame_rate * info.time_base))
         for stretch in stretches(frames, self.first, CONTEXT_FRAMES if self.repeats else REACH):
@@ -75,10 +74,12 @@ class Deinterlacer:
         is_stand_in = frame is stretch.frames.get(number - 1)
         captions = b"" if is_stand_in else captions_of(frame)
         # each gets a duration and captions of its own, so the decoder's frame is copied
-        images = [woven(frame, frame) if image is frame else image for image in self.images(stretch, number)]
+        images = [
+            Progressive(woven(frame, frame)) if one.frame is frame else one for one in self.images(stretch, number)
+        ]
         return Moment(number, begin, end, captions, images)
 
-    def images(self, stretch: Stretch, number: int) -> list[VideoFrame]:
+    def images(self, stretch: Stretch, number: int) -> list[Progressive]:
         evidence = stretch.evidence
         if self.kind == "film":
             return stretch.bobbed(number) if evidence.is_video(number) else [stretch.matched(number)]
@@ -124,24 +125,24 @@ def stretches(frames: Iterator[Timed], first: str, reach: int, strict: bool = Fa
         yield Stretch(run, first, reach, strict)
 
 
-def without_combs(frames: Iterator[Timed], found: Callable[[int | None], None]) -> Iterator[Timed]:
+def without_combs(frames: Iterator[Timed], found: Callable[[int | None], None]) -> Iterator[TimedProgressive]:
     """Yield the frames of a progressive video, with interlaced sections and regions deinterlaced at single rate.
 
     found: called with the time of each frame that is changed.
     """
     for stretch in stretches(frames, "auto", REACH, strict=True):
         for number in stretch:
-            image = frame = stretch.frames[number]
+            image = Progressive(frame := stretch.frames[number])
             if not frame.format.has_palette and stretch.evidence.is_in_combed_section(number):
                 image = stretch.bobbed(number)[0] if stretch.evidence.is_video(number) else stretch.matched(number)
-            if image is not frame:
-                image.opaque = b"" if frame is stretch.frames.get(number - 1) else captions_of(frame)
-                image.duration = frame.duration
+            if image.frame is not frame:
+                image.frame.opaque = b"" if frame is stretch.frames.get(number - 1) else captions_of(frame)
+                image.frame.duration = frame.duration
                 found(stretch.times[number])
             yield image, stretch.times[number]
 
 
-def spread_times(stretch: list[Moment], usual: int) -> Iterator[Timed]:
+def spread_times(stretch: list[Moment], usual: int) -> Iterator[TimedProgressive]:
     """Yield images spread evenly over the time of their frames, the first one with the captions of all."""
     images = [image for moment in stretch for image in moment.images]
     begin, end, longest = stretch[0].begin, stretch[-1].end, 2 * usual * len(stretch)
@@ -149,6 +150,6 @@ def spread_times(stretch: list[Moment], usual: int) -> Iterator[Timed]:
     if length <= 0 or (len(images) > 1 and length >= longest):  # the second field does not wait in a gap
         length = usual * len(stretch)
     for number, image in enumerate(images):
-        image.opaque = b"".join(moment.captions for moment in stretch) if number == 0 else b""
-        image.duration = length * (number + 1) // len(images) - length * number // len(images)
+        image.frame.opaque = b"".join(moment.captions for moment in stretch) if number == 0 else b""
+        image.frame.duration = length * (number + 1) // len(images) - length * number // len(images)
         yield image, None if begin is None else begin + length * number // len(images)

@@ -22,8 +22,9 @@ from osediff_video.options import VideoOptions, parse_crop
 from osediff_video.plan import square_size
 from osediff_video.sources.aspect import with_aspect
 from osediff_video.sources.open import open_source
+from osediff_video.stages.deinterlace import Deinterlace
 from osediff_video.target import check_image_target
-from osediff_video.types import VideoInfo
+from osediff_video.types import Frame, VideoInfo
 from osediff_video.workflow.burst import fuse_burst
 from osediff_video.workflow.probe import LONGEST_FRAME_S, is_single_image
 
@@ -147,10 +148,10 @@ def around(path: Path, at_s: Fraction) -> tuple[list[ImageArray], int, float, Vi
 def near(path: Path, start_s: Fraction, at_s: Fraction) -> tuple[list[ImageArray], list[Fraction], VideoInfo]:
     """Return the frames from `start_s` on that are nearest to a moment, and their times. Raises MediaError."""
     source, _ = open_source(path, VideoOptions(start_s=start_s))
-    info, frames, times = source.info, list[ImageArray](), list[Fraction]()
+    info, frames, times = source.info, list[Frame](), list[Fraction]()
     end_s = Fraction(info.duration_s or 0)
     for frame in source.frames() if at_s <= end_s or not end_s else ():
-        frames.append(frame.image)
+        frames.append(frame)
         times.append(info.since_start(frame.pts))
         end_s = max(end_s, info.since_start(frame.pts + frame.duration))
         before = sum(time_s <= at_s for time_s in times)
@@ -160,4 +161,4 @@ def near(path: Path, start_s: Fraction, at_s: Fraction) -> tuple[list[ImageArray
             del frames[0], times[0]
     if at_s > end_s:
         raise MediaError(f"{path}: ends at {float(end_s):.3f} s, and shows nothing at {float(at_s):g} s")
-    return frames, times, info
+    return [frame.image for frame in Deinterlace().run(iter(frames))], times, info

@@ -57,7 +57,7 @@ def test_an_interlaced_section_is_found_wherever_it_lies(tmp_path, before, first
 @pytest.mark.parametrize("pix_fmt", ["yuv420p", "yuv422p10le", "yuyv422", "nv12", "rgb24", "bgra"])
 def test_a_ticker_is_deinterlaced_and_the_picture_behind_it_is_not(pix_fmt):
     frames = [av.VideoFrame.from_ndarray(one, "rgb24").reformat(format=pix_fmt) for one in with_ticker(moments(8))]
-    made = [frame for frame, _ in without_combs(((frame, 0) for frame in frames), lambda _: None)]
+    made = [image.frame for image, _ in without_combs(((frame, 0) for frame in frames), lambda _: None)]
     for old, new in zip(frames, made, strict=True):
         before, after = (frame.to_ndarray(format="rgb24") for frame in (old, new))
         assert new.format.name == pix_fmt and np.array_equal(before[:56], after[:56])

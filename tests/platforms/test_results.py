@@ -88,6 +88,12 @@ def test_restored_frames_are_those_of_linux(tmp_path):
     assert_as_on_linux("restored", read_planes(tmp_path / "out.mkv"))
 
 
+def test_deinterlaced_frames_are_those_of_linux(tmp_path):
+    source, video = write_y4m(tmp_path / "in.y4m", 2, noise=12), VideoOptions(deinterlace="on")
+    upscale(source, tmp_path / "out.mkv", model="none", scale=1, video=video, encoding=LOSSLESS)
+    assert_as_on_linux("deinterlaced", read_planes(tmp_path / "out.mkv"))
+
+
 def test_an_image_is_that_of_linux():
     image = np.stack([texture(32, 48, seed) for seed in range(3)], -1)
     assert_as_on_linux("image", upscale_image(image, scale=2))

@@ -55,12 +55,14 @@ VIDEO_WAYS = {
 }  # fmt: skip
 X2_WAYS = {
     "resized": ["--scale", "2.5"],
+    "deinterlaced": ["--deinterlace", "on"],
     "adjusted": ["--strength", "0.5"],
     "clean": ["--denoise", "0", "--deblock", "0"],
 }
 X4_WAYS = {"lite": IMAGE_WAYS["lite"], "tones": IMAGE_WAYS["lite tones"], "faithful": ["--model", "lite-faithful"]}
 CHAINS = {
     "default": ["--model", "auto", "--scale", "4"], "x2": ["--model", "lite-x2", "--grain", "1"],
+    "deinterlaced": ["--model", "lite-x2", "--deinterlace", "on"],
     "x2 raft": ["--model", "lite-x2", "--flow", "raft.safetensors"],
     "x2 prefilter": ["--model", "lite-x2", "--prefilter", "x1.safetensors"],
     "x4 latent": ["--model", "lite-faithful", "--temporal", "latent", "--keep-tones", "--prefilter", "x1.safetensors"],

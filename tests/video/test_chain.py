@@ -45,6 +45,7 @@ FIXED = {
     "every frame": ["--model", "lite", "--detail-every", "1"],
     "regions": ["--model", "x2.safetensors", "--prefilter", "lite-x2", "--detail-every", "auto"],
     "anchors across segments": ["--model", "x2.safetensors", "--prefilter", "lite-x2", "--detail-every", "5"],
+    "deinterlaced": ["--model", "lite-x2", "--deinterlace", "fields"],
     "cascade": ["--model", "lite"],
     "a clean cascade": ["--model", "lite-faithful", *(f"--{name}=0" for name in CLEAN)],
 }
@@ -123,13 +124,16 @@ def by_workers(target, words):
     return packets(target, "video")
 
 
-@chains(range(5, 10), gating=["cascade", "regions", "statistics after a prefilter", "a scene's settings alone", 9])
+@chains(
+    range(5, 10),
+    gating=["deinterlaced", "cascade", "regions", "statistics after a prefilter", "a scene's settings alone", 9],
+)
 def test_a_split_job_gives_the_bits_of_a_whole_run(words, tmp_path):
     assert by_segments(tmp_path / "split.mkv", words) == in_one_run(tmp_path / "whole.mkv", words)
 
 
 @pytest.mark.filterwarnings("ignore")
-@chains(range(5), ["no cuts for the blend", "after the restoration"], gating=["after the restoration"])
+@chains(range(5), ["no cuts for the blend", "after the restoration", "deinterlaced"], gating=["after the restoration"])
 def test_every_kind_of_run_gives_the_same_bits(words, tmp_path):
     pytest.importorskip("ray", reason="needs ray: pip install '.[cluster]'")
     whole = in_one_run(tmp_path / "whole.mkv", words)

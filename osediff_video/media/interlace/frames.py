@@ -38,10 +38,13 @@ def pulled(graph: Graph) -> Iterator[VideoFrame]:
 
 
 class Interpolator:
-    """Interpolate both fields of chosen frames. frames: by their numbers, with the neighbours of those."""
+    """Interpolate both fields of chosen frames. frames: by their numbers, with the neighbours of those.
 
-    def __init__(self, frames: Mapping[int, VideoFrame]) -> None:
-        self.frames = frames
+    is_planar: the results stay in the planar format that bwdif has computed in.
+    """
+
+    def __init__(self, frames: Mapping[int, VideoFrame], is_planar: bool = False) -> None:
+        self.frames, self.is_planar = frames, is_planar
         self.latest: tuple[int, str] | None = None
         self.graph = Graph()
         self.images: list[VideoFrame] = []
@@ -51,7 +54,7 @@ class Interpolator:
         if self.latest == (number, first):
             return self.images
         if self.latest != (number - 1, first):
-            self.graph = bwdif(self.frames[number], first)
+            self.graph = bwdif(self.frames[number], first, self.is_planar)
             for earlier in self.frames.keys() & {number - 1}:
                 self.push(earlier)
             self.push(number)
@@ -67,12 +70,12 @@ class Interpolator:
         self.graph.vpush(frame)
 
 
-def bwdif(frame: VideoFrame, first: str) -> Graph:
+def bwdif(frame: VideoFrame, first: str, is_planar: bool) -> Graph:
     """Return a graph that doubles the rate of such frames, and keeps their format unless it has a palette."""
     name, parts = frame.format.name, frame.format.components
     planar = "gbrap" if any(part.is_alpha for part in parts) else "gbrp"
     before = [("format", planar + "16le" * (max(part.bits for part in parts) > 8))] if is_rgb(name) else []
-    after = [] if frame.format.has_palette else [("format", name)]
+    after = [] if is_planar or frame.format.has_palette else [("format", name)]
     return chain(buffer_arguments(frame), *before, ("bwdif", f"mode=send_field:deint=all:parity={first}"), *after)
 
 

@@ -1,16 +1,20 @@
 """Walk through frames of one size and format with their neighbours at hand, and make progressive frames of them."""
 
 from collections.abc import Iterator
+from functools import partial
 
 from av.video.frame import VideoFrame
 
 from osediff_video.media.interlace.confirmation import StrictEvidence
 from osediff_video.media.interlace.evidence import Evidence
 from osediff_video.media.interlace.frames import Interpolator, patch, woven
+from osediff_video.media.interlace.refinement import Progressive, refine_field
 from osediff_video.media.reading.luma import LumaReader
 
 Timed = tuple[VideoFrame, int | None]
 """A decoded frame and its presentation time."""
+
+TimedProgressive = tuple[Progressive, int | None]
 
 MOST_PATCHED = 0.6
 """A frame with more combs is interpolated as a whole."""
@@ -48,11 +52,17 @@ class Stretch:
                 self.times.pop(number - self.BEHIND, None)
         yield from range(max(0, count - self.reach), count)
 
-    def bobbed(self, number: int) -> list[VideoFrame]:
+    def bobbed(self, number: int) -> list[Progressive]:
         """Return a frame for each field, with the missing rows interpolated."""
-        return list(self.interpolate(number, self.evidence.first(number)))
+        first = self.evidence.first(number)
+        near = {other: self.frames[other] for other in range(number - 2, number + 3) if other in self.frames}
+        can_refine = len(near) > 1 and not near[number].format.has_palette
+        return [
+            Progressive(rough, partial(refine_field, near, field, first, rough) if can_refine else None)
+            for field, rough in enumerate(self.interpolate(number, first), 2 * number)
+        ]
 
-    def matched(self, number: int, place: int = 0) -> VideoFrame:
+    def matched(self, number: int, place: int = 0) -> Progressive:
         """Return the first (0) or second (1) field with the one of its moment; what stays combed is interpolated.
 
         A progressive frame is returned itself for its first field.
@@ -64,8 +74,14 @@ class Stretch:
         if region.mean() > MOST_PATCHED or frames[number].format.has_palette:
             return self.bobbed(number)[place]
         if partner == number and not place and not region.any():
-            return frames[number]
-        frame = woven(frames[top], frames[bottom])
-        if region.any():
-            patch(frame, self.bobbed(number)[place], region)
-        return frame
+            return Progressive(frames[number])
+        pair = frames[top], frames[bottom]
+        if not region.any():
+            return Progressive(woven(*pair))
+
+        def weave_around(interpolated: VideoFrame) -> VideoFrame:
+            patch(frame := woven(*pair), interpolated, region)
+            return frame
+
+        rough, refine = self.bobbed(number)[place]
+        return Progressive(weave_around(rough), (lambda networks: weave_around(refine(networks))) if refine else None)

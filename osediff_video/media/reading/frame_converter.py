@@ -9,6 +9,7 @@ from av.video.frame import VideoFrame
 
 from image_core.errors import MediaError
 from osediff_video.media.color import ColorConverter
+from osediff_video.media.interlace.refinement import Interpolated, Progressive
 from osediff_video.media.probe import color_tags, is_transparent
 from osediff_video.media.reading.aspects import Aspects
 from osediff_video.media.reading.bars import shows_picture
@@ -54,8 +55,16 @@ class FrameConverter:
         self.last: VideoFrame | None = None
         self.changed: set[str] = set()
 
-    def __call__(self, frame: VideoFrame, pts: int, duration: int) -> Frame:
+    def __call__(self, image: Progressive, pts: int, duration: int) -> Frame:
         """Return the frame as ours. Raises MediaError for a change where nothing may be lost."""
+        frame, refine = self.convert(image.frame, pts, duration), image.refine
+        if refine is None:
+            return frame
+        other = FrameConverter(self.info, Faults(), False, self.aspects)  # this one goes on in the decoder's thread
+        other.first = self.first
+        return frame.with_side(Interpolated(lambda networks: other.convert(refine(networks), pts, duration)))
+
+    def convert(self, frame: VideoFrame, pts: int, duration: int) -> Frame:
         info = self.info
         tags = color_tags(frame, float(info.frame_rate))
         if tags.guessed:  # YUV that a filter made of RGB has FFmpeg's default matrix

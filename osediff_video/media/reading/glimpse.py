@@ -9,7 +9,7 @@ from fractions import Fraction
 import av
 
 from osediff_video.media.container import open_container, video_stream
-from osediff_video.media.interlace.stretch import Timed
+from osediff_video.media.interlace.stretch import TimedProgressive
 from osediff_video.media.reading.aspects import Aspects
 from osediff_video.media.reading.frame_converter import FrameConverter
 from osediff_video.media.reading.reader import VideoSource
@@ -26,20 +26,21 @@ def glimpse(source: VideoSource, time_s: Fraction, count: int) -> list[Frame]:
     """
     own = copy.copy(source)
     own.faults, own.jumps, own.aspects = Faults(), [], Aspects()  # the job's stay as they are
-    found: Sequence[Timed] = ()
+    own.follows_combs = False
+    found: Sequence[TimedProgressive] = ()
     with suppress(av.FFmpegError):  # a raw stream has no times to look for
         found = last_frames(own, time_s, count, seek=True)
     convert = FrameConverter(own.info, own.faults, False, own.aspects)
     return [convert(frame, pts or 0, own.usual_ticks) for frame, pts in found or last_frames(own, time_s, count, False)]
 
 
-def last_frames(source: VideoSource, time_s: Fraction, count: int, seek: bool) -> Sequence[Timed]:
-    info, last = source.info, deque[Timed](maxlen=count)
+def last_frames(source: VideoSource, time_s: Fraction, count: int, seek: bool) -> Sequence[TimedProgressive]:
+    info, last = source.info, deque[TimedProgressive](maxlen=count)
     with open_container(info.path) as container:
         if seek:
             container.seek(int(time_s * 1_000_000))
         with closing(source.decode(container, video_stream(container, info.path), sought=seek)) as decoded:
-            for number, timed in enumerate(source.deinterlace(decoded, info) if source.deinterlace else decoded, 1):
+            for number, timed in enumerate(source.progressive(decoded), 1):
                 last.append(timed)
                 has_arrived = last[0][1] is not None and last[0][1] * info.time_base >= time_s
                 if number >= (LEAST_FRAMES if has_arrived else MOST_FRAMES):

@@ -11,7 +11,6 @@ import av
 from av.container import InputContainer
 from av.packet import Packet
 from av.video.codeccontext import VideoCodecContext
-from av.video.frame import VideoFrame
 from av.video.stream import VideoStream
 
 from image_core.errors import MediaError
@@ -25,7 +24,8 @@ from osediff_video.media.container import (
     video_stream,
 )
 from osediff_video.media.deinterlace import CONTEXT_FRAMES, Deinterlacer, without_combs
-from osediff_video.media.interlace.stretch import Timed
+from osediff_video.media.interlace.refinement import Progressive
+from osediff_video.media.interlace.stretch import Timed, TimedProgressive
 from osediff_video.media.probe import ALPHA_DECODER
 from osediff_video.media.reading.aspects import Aspects
 from osediff_video.media.reading.file_end import FileEnd
@@ -91,13 +91,13 @@ class VideoSource:
         self.faults, self.jumps, self.aspects, self.stays_until = Faults(), [], Aspects(), None
         info, count, usual = self.info, 0, self.usual_ticks
         convert = FrameConverter(info, self.faults, self.strict, self.aspects)
-        held: tuple[VideoFrame, int] | None = None  # until its successor's time says how long it lasts
+        held: tuple[Progressive, int] | None = None  # until its successor's time says how long it lasts
         try:
             self.last_sign = time.monotonic()
-            for frame, pts in self.timed_frames(start_s):
+            for image, pts in self.timed_frames(start_s):
                 if held is not None:
                     if pts is None:
-                        pts = held[1] + (held[0].duration or usual)
+                        pts = held[1] + (held[0].frame.duration or usual)
                     elif pts <= held[1]:  # no encoder takes a time that is not after its predecessor's
                         self.faults.moved += 1
                         pts = held[1] + 1
@@ -107,11 +107,11 @@ class VideoSource:
                         self.last_sign = math.inf  # from here on others work
                         yield result
                         self.last_sign = time.monotonic()
-                held = (frame, pts or 0)
+                held = (image, pts or 0)
             if held is None:
                 raise MediaError(f"{info.path}: holds no frame that can be decoded{self.in_range()}")
             if count >= skip:
-                result = convert(*held, max(held[0].duration or usual, (self.stays_until or 0) - held[1]))
+                result = convert(*held, max(held[0].frame.duration or usual, (self.stays_until or 0) - held[1]))
                 self.last_sign = math.inf
                 yield result
         finally:
@@ -128,16 +128,16 @@ class VideoSource:
         """Return how long a frame lasts that does not say it."""
         return max(1, round(1 / (self.info.frame_rate * self.info.time_base)))
 
-    def timed_frames(self, start_s: Fraction | None) -> Iterator[Timed]:
+    def timed_frames(self, start_s: Fraction | None) -> Iterator[TimedProgressive]:
         """Yield decoded frames from `start_s` to the selected end."""
         base, started = self.info.time_base, False
         time_s: Fraction | None = None
         counted: int | None = 0  # until a frame has a time, which those of raw streams never have
-        for frame, pts in self.from_start(start_s, seek=True):
+        for image, pts in self.from_start(start_s, seek=True):
             if pts is not None:
                 counted = None
             elif counted is not None:
-                pts, counted = counted, counted + (frame.duration or self.usual_ticks)
+                pts, counted = counted, counted + (image.frame.duration or self.usual_ticks)
             time_s = time_s if pts is None else pts * base  # a frame without a time follows the one before
             if start_s is not None and not started:
                 if time_s is not None and time_s < start_s:
@@ -145,9 +145,9 @@ class VideoSource:
                 started = True
             if self.end_s is not None and time_s is not None and time_s >= self.end_s:
                 return
-            yield frame, pts
+            yield image, pts
 
-    def from_start(self, start_s: Fraction | None, seek: bool) -> Iterator[Timed]:
+    def from_start(self, start_s: Fraction | None, seek: bool) -> Iterator[TimedProgressive]:
         """Yield all frames, or with `seek` at least those from `start_s` on."""
         # what becomes of a frame depends on those before it, at any rate that fields come in
         context_s = Fraction(CONTEXT_FRAMES, 20) if self.deinterlace or self.follows_combs else 0
@@ -169,14 +169,14 @@ class VideoSource:
             else:
                 yield from self.progressive(frames)
 
-    def progressive(self, frames: Iterator[Timed]) -> Iterator[Timed]:
+    def progressive(self, frames: Iterator[Timed]) -> Iterator[TimedProgressive]:
         def found(pts: int | None) -> None:
             times = (*(self.combed or ()), pts or 0)
             self.combed = min(times), max(times)
 
         if self.deinterlace:
             return self.deinterlace(frames, self.info)
-        return without_combs(frames, found) if self.follows_combs else frames
+        return without_combs(frames, found) if self.follows_combs else ((Progressive(one), pts) for one, pts in frames)
 
     def decode(
         self, container: InputContainer, stream: VideoStream, start_s: Fraction | None = None, sought: bool = False

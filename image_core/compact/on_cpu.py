@@ -1,0 +1,17 @@
+"""Load a compact network alone for the CPU, which needs no model and no engine."""
+
+from image_core.compact.on_kernel import KernelDoubler
+from image_core.compact.weights import CompactWeights
+from image_core.device.installation import require_torch
+from image_core.engines.interface import Convolutions
+from image_core.kernel.usable import shared_binding
+
+
+def load_cpu_convolutions(weights: CompactWeights) -> Convolutions:
+    """Implement `Engine.load_convolutions`, with torch where there is no kernel. Raises ModelNotFoundError."""
+    if binding := shared_binding():
+        return KernelDoubler(weights, binding).convolutions
+    require_torch("deinterlacing on this CPU", "add --deinterlacer bwdif")
+    from image_core.compact.on_torch import build_network, wrap_for_arrays
+
+    return wrap_for_arrays(build_network(weights))

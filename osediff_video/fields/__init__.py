@@ -1,0 +1,1 @@
+"""The learned deinterlacer: a network corrects the lines that bwdif has interpolated."""
