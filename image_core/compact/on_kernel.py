@@ -2,7 +2,7 @@
 
 from collections.abc import Callable
 from ctypes import Structure, byref, c_float, c_int, c_void_p
-from functools import partial
+from functools import cached_property, partial
 
 import numpy as np
 
@@ -28,9 +28,13 @@ class KernelDoubler:
     """Implement `Doubler`. external: computes the convolutions in the kernel's place."""
 
     def __init__(self, weights: CompactWeights, binding: Binding) -> None:
-        self.shape, self.binding = weights.shape, binding
+        self.weights, self.shape, self.binding = weights, weights.shape, binding
         self.external: Callable[[Floats], Floats] | None = None
-        self.layers: list[tuple[str, Floats, Floats]] = []
+
+    @cached_property
+    def layers(self) -> list[tuple[str, Floats, Floats]]:
+        """Pack the weights on first use: a damaged video never runs the network for clean ones."""
+        weights, layers = self.weights, []
         by_pixel = np.arange(4 * self.shape.width).reshape(-1, 4).T.ravel()  # `pixel_unshuffle` orders by channel
         for name in self.shape.weights:
             kind, weight, bias = name.split(".")[-1], weights.arrays[f"{name}.weight"], weights.arrays[f"{name}.bias"]
@@ -38,7 +42,8 @@ class KernelDoubler:
                 weight = weight[:, by_pixel]
             if kind == "up":
                 weight, bias = weight[by_pixel], bias[by_pixel]
-            self.layers.append((kind, binding.pack_weights(weight), bias))
+            layers.append((kind, self.binding.pack_weights(weight), bias))
+        return layers
 
     def __call__(self, frame: FrameInput, tile_px: int | None = None) -> Doubled:
         rows, columns = frame.chroma.shape[1:]

@@ -54,7 +54,7 @@ class CompactUpscaler(Upscaler):
         shifted = copy.copy(self.prepared)
         shifted.layers = [
             (kind, weight, weights.arrays[f"{name}.bias"] if name in weights.shape.shifted else bias)
-            for name, (kind, weight, bias) in zip(weights.shape.weights, shifted.layers, strict=True)
+            for name, (kind, weight, bias) in zip(weights.shape.weights, self.prepared.layers, strict=True)
         ]
         return shifted
 

@@ -11,6 +11,8 @@ from contextlib import suppress
 import numpy as np
 from numpy.typing import NDArray
 
+from image_core.device.own_process import FROM_HEAP
+
 MOST_BYTES = 128 << 20
 """Of an image that is kept: 4K in float32."""
 
@@ -23,6 +25,8 @@ def recycled(*shape: int, spare: deque[NDArray[np.float32]] = _spare) -> NDArray
     spare: keeps that memory; arrays of another size need their own, or they would displace each other.
     """
     size, memory = math.prod(shape), None
+    if 4 * size <= FROM_HEAP:  # the heap keeps it, and lends it to others meanwhile
+        return np.empty(shape, np.float32)
     with suppress(IndexError):
         memory = spare.pop()
     if memory is None or memory.size != size:

@@ -80,6 +80,7 @@ class ArrayAutoencoder:
             for block in self.decoder:
                 features = block(features)
             kept = self.to_patch(features, into=cells)[top - first : top - first + step]
+            del features  # or they would stay beside those of the next strip
             strip = shuffle_pixels(kept, side, result[side * top : side * (top + step)])
             self.binding.clamp(strip)
             progress(min(1.0, (top + step) / rows))

@@ -11,7 +11,6 @@ import torch
 from numpy.typing import NDArray
 from torch import Tensor
 
-from image_core.device.own_process import FROM_HEAP
 from image_core.device.recycling import recycled
 from image_core.kernel.binding import CHANNELS, RESULTS, Binding, aligned_part, allocate_aligned, pointer
 from image_core.kernel.choice import Kernel
@@ -96,7 +95,7 @@ class Library(Binding):
 def new_image(batch: int, channels: int, height: int, width: int) -> Tensor:
     """Return an image for the kernel to write."""
     count = batch * channels * height * width
-    room = aligned_part(recycled(count + CHANNELS, spare=_SPARE)) if 4 * count > FROM_HEAP else allocate_aligned(count)
+    room = aligned_part(recycled(count + CHANNELS, spare=_SPARE))
     return torch.from_numpy(room.reshape(batch, height, width, channels).transpose(0, 3, 1, 2))
 
 
