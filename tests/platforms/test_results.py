@@ -26,7 +26,7 @@ IS_ARM = "neon" in HERE
 CLIP = Path(__file__).parents[2] / "samples" / "clip.mp4"
 LOSSLESS = Encoding(codec="ffv1")
 
-pytestmark = pytest.mark.skipif(not REFERENCE, reason="run by .ci/emulated")
+pytestmark = [pytest.mark.integration, pytest.mark.skipif(not REFERENCE, reason="run by .ci/emulated")]
 
 
 def linux_result(name, result):
