@@ -207,14 +207,14 @@ def measure_speed(data: Path, work: Path) -> Iterator[Row]:
         )
 
 
-def print_rows(rows: Iterable[Row]) -> None:
+def print_rows(rows: Iterable[Row], digits: int = 2) -> None:
     """Print each row as it comes, then the mean, the median and the extremes."""
     seen = []
     for row in rows:
-        print(json.dumps({"clip": row.pop("clip")} | {key: round(one, 2) for key, one in row.items()}), flush=True)
+        print(json.dumps({"clip": row.pop("clip")} | {key: round(one, digits) for key, one in row.items()}), flush=True)
         seen.append(row)
     for summary in (np.mean, np.median, np.min, np.max):
-        values = {key: round(summary([row[key] for row in seen if key in row]), 2) for key in seen[0]}
+        values = {key: round(summary([row[key] for row in seen if key in row]), digits) for key in seen[0]}
         print(json.dumps({"clip": summary.__name__} | values))
 
 

@@ -130,6 +130,7 @@ def probe_video(order: Order, settings: ProbeSettings, creates_folder: bool, ind
     creates_folder: `upscale` would create the target's folder. indent: of JSON.
     """
     from osediff_video.plan import plan_video
+    from osediff_video.workflow.film_advice import advise_repairs
 
     target = order.target
     if creates_folder:  # nothing is written here, so plan for the same disk
@@ -143,6 +144,7 @@ def probe_video(order: Order, settings: ProbeSettings, creates_folder: bool, ind
     tiny = choice.bundle.chosen_tiny_decoder(settings.images.tiny_decoder)
     model = f"{choice} It decodes by the AutoencoderTiny in {tiny}." if tiny else described(choice)
     facts = {"model": model} | found_damage(plan, settings.images, **settings.loading)
+    facts["suggestions"] = advise_repairs(plan)
     if settings.as_json:
         facts = {"source": str(order.source)} | plan_facts(plan) | facts | measure(order, settings)
         click.echo(json.dumps(facts, indent=indent))
@@ -171,7 +173,7 @@ def tell_video(plan: "VideoPlan", model: str, facts: dict[str, Any]) -> None:
         write(f"{where:10} {stream.kind} {stream.codec}".rstrip() + f" {stream.fate}")
     for note in plan.notes:
         write(f"{'note':10} {named_as_given(note)}")
-    for hint in hints(plan, summary):
+    for hint in (*hints(plan, summary), *facts["suggestions"]):
         write(f"{'hint':10} {hint}")
 
 

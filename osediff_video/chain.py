@@ -30,6 +30,9 @@ from osediff_video.stages.detail.anchors import Anchors
 from osediff_video.stages.detail.carry import Carry
 from osediff_video.stages.detail.live import LiveDetail
 from osediff_video.stages.detail.stage import Detail
+from osediff_video.stages.film.deflicker import Deflicker
+from osediff_video.stages.film.despot import Despot
+from osediff_video.stages.film.stabilize import Stabilize, TrackCamera
 from osediff_video.stages.grain import Grain
 from osediff_video.stages.guard.stage import Guard
 from osediff_video.stages.motion import Motion
@@ -46,20 +49,28 @@ def list_stages(plan: VideoPlan, scenes: SceneOverrides, prompts: ScenePrompts |
     model, options, source = scenes.usual.upscaler, plan.options, plan.source_format
     restore = build_restore(plan, scenes)
     has_fresh_texture = model.has_detail or bool(restore and not restore.is_recurrent)
+    film = [
+        build_per_scene(scenes, "stabilize", lambda _: TrackCamera(float(plan.info.sample_aspect_ratio))),
+        build_per_scene(scenes, "deflicker", lambda _: Deflicker()),
+        build_per_scene(scenes, "despot", lambda _: Despot()),
+    ]
     later = [
+        *film,  # plan the camera's path, and take flicker and dirt out of the source
         model.prefilter and Prefilter(model.prefilter, source),  # an x1 model, whose result replaces the source
         restore,  # the compact network: removes damage and upscales, as a rule from several frames
         *(build_detail(plan, scenes, prompts) if model.has_detail else ()),  # a single-image model adds fine detail
         None if restore or model.has_detail else Resize(plan.upscaled_size),  # --model none
         Blend(scenes) if has_fresh_texture and options.temporal != "off" else None,  # reduces flicker
         build_per_scene(scenes, "guard", Guard),  # puts back erased content; on by option or by the model's default
+        build_per_scene(scenes, "stabilize", lambda _: Stabilize()),  # moves the result onto that path
         *plan.stages,  # the user's own
         plan.interpolation,  # raises the frame rate
         build_per_scene(scenes, "grain", Grain),  # last, so that each new frame gets its own
     ]
     stages = [stage for stage in later if stage]
     is_recurrent, reuses = bool(restore and restore.is_recurrent), bool(restore and restore.reuses)
-    motion = Motion(source, stages, load_flow_estimator(options, model), is_recurrent, reuses, find_pace(stages))
+    estimator = load_flow_estimator(options, model)
+    motion = Motion(source, stages, estimator, is_recurrent, reuses, find_pace(stages), repairs_film=any(film))
     return [
         *build_deinterlace(plan, model),  # a network fills the missing lines of fields
         motion,  # flow, its confidence and duplicate frames, as far as the later stages need them

@@ -206,7 +206,24 @@ class VideoOptions:
         "faster and leaves jagged edges. --realtime always uses bwdif.",
         group=READING, rare=True, ignored_if={"deinterlace": "off"},
     )
+    deflicker: bool = option(
+        False, help="Steady the brightness and colour from frame to frame, as old film needs. Fades and flashes stay.",
+        group=RESTORATION, rare=True, per_scene=True,
+    )
+    despot: bool = option(
+        False, help="Remove dust, blotches, hairs and tape dropouts that last one frame.",
+        group=RESTORATION, rare=True, per_scene=True,
+    )
+    stabilize: bool = option(
+        False, help="Remove camera shake and gate weave, and keep pans. Zooms in by up to 10% to hide the borders.",
+        group=RESTORATION, rare=True, per_scene=True,
+    )
     # fmt: on
+
+    @property
+    def repairs_film(self) -> bool:
+        """Return whether `deflicker`, `despot` or `stabilize` is on."""
+        return self.deflicker or self.despot or self.stabilize
 
     @property
     def can_carry_detail(self) -> bool:
@@ -233,6 +250,8 @@ class VideoOptions:
             raise ValueError("realtime has no time for temporal latent or uncertainty; leave it or them out")
         if self.realtime and self.interpolate:
             raise ValueError("realtime cannot wait for the later frames that interpolate needs; leave one of them out")
+        if self.realtime and self.repairs_film:
+            raise ValueError("realtime cannot wait for the later frames that deflicker, despot and stabilize need")
         if (self.start_s or 0) < 0:
             raise ValueError(f"start must not be negative, got {float(self.start_s or 0):g} s")
         if self.end_s is not None and self.end_s <= (self.start_s or 0):

@@ -5,7 +5,8 @@ LABELS = {
     "dehalo": "Halo removal", "deblock": "Block removal", "guard": "Detail protection",
     "adaptive": "Spare sharp areas", "keep_tones": "Exact colours", "reuse": "Skip still areas", "grain": "Film grain",
     "pix_fmt": "Colour depth", "strict": "Stop on any loss", "keep_date": "Keep file date",
-    "detail_every": "Detail refresh",
+    "detail_every": "Detail refresh", "deflicker": "Steady brightness", "despot": "Remove dirt",
+    "stabilize": "Steady camera",
 }  # fmt: skip
 
 HELP = {
@@ -14,6 +15,7 @@ HELP = {
     "dehalo": "Removes the bright outlines that cameras and tape recorders add to edges.",
     "deblock": "Removes the squares and ripples of strong compression.",
     "guard": "Puts back small things that the model took for noise, such as rain and stars.",
+    "stabilize": "Removes camera shake and keeps pans. Zooms in by up to 10%. Only a video preview shows it.",
     "detail_every": "How often fine detail is computed; the frames between reuse it. Less often is faster.",
     "color_fix": "Matches the colours of the result to those of the source.",
     "crop": "Part of the frame to keep. A custom one is width x height + left + top.",

@@ -1,11 +1,8 @@
 """Find the damage of a video for the automatic controls: of all of it, of unlike scenes, and as its noise changes."""
 
-import copy
 from collections import deque
 from collections.abc import Callable, Iterator
-from contextlib import suppress
 from dataclasses import replace
-from fractions import Fraction
 from functools import cached_property
 from itertools import islice, takewhile
 from operator import le
@@ -13,24 +10,15 @@ from statistics import median
 
 from image_core.compact.estimator import GRID, DamageEstimator, typical
 from image_core.controls import Controls, chosen_controls, describe_repairs, is_automatic
-from image_core.device.processor import cores
-from image_core.errors import MediaError
 from image_core.options import UpscaleOptions
 from image_core.remarks import Remark
 from image_core.upscalers.interface import Upscaler
 from osediff_video.job.folder import Job
-from osediff_video.media.reading.glimpse import glimpse
-from osediff_video.media.reading.reader import VideoSource
 from osediff_video.plan import VideoPlan
 from osediff_video.planes.picture import convert_for_network, get_planes
-from osediff_video.prefetch import parallel_map
+from osediff_video.runner.samples import PairRepair, read_samples
 from osediff_video.shots.scenes import Scenes
-from osediff_video.sources.folder import FolderSource
-from osediff_video.suffixes import PIPE
 from osediff_video.types import Frame, Source
-
-PLACES, SECONDS_PER_PLACE = (3, 9), 5
-"""A video is sampled in so many places, at least and at most."""
 
 DIFFERENCE = 0.3
 """A scene gets its own estimate if an amount is further than this from the video's: one frame is a weak witness."""
@@ -39,7 +27,7 @@ TINY_PIXELS, ERROR_IF_TINY = 15_000, Controls(denoise=0.1, deblur=0.2, dehalo=0.
 """On the few patches of a smaller frame, the picture itself can pass for so much damage."""
 
 CHECK_FRAMES, CHECK_GRID = 8, (2, 3)
-"""The noise is checked at this interval, on few patches."""
+"""The noise is checked at this interval, on few patches of unrepaired frames."""
 
 NOISE_CHANGE, CONFIRMING = 0.15, (0, 3, 9)
 """It is followed once it differs so much, in one direction, so many frames after a check: no flash or keyframe does."""
@@ -60,10 +48,10 @@ class Lookahead:
         self.held.extend(islice(self.frames, max(0, count - len(self.held))))
         return list(islice(self.held, count))
 
-    def pair(self, offset: int = 0) -> list[Frame]:
-        """Return two frames from so many after the present one; the last two, or the only one, if the scene ends."""
-        present, *later = self.read(offset + 2)
-        return [present, *takewhile(lambda frame: not frame.cut, later)][-2:]
+    def take(self, count: int, offset: int = 0) -> list[Frame]:
+        """Return `count` frames from so many after the present one; the last ones, or fewer, if the scene ends."""
+        present, *later = self.read(offset + count)
+        return [present, *takewhile(lambda frame: not frame.cut, later)][-count:]
 
 
 class DamageTracker:
@@ -81,13 +69,15 @@ class DamageTracker:
         carried: Callable[[int], Controls | None] = lambda _: None,
         report: Callable[[str], None] = lambda _: None,
         is_cascade: bool = False,
+        repair: PairRepair | None = None,
     ) -> None:
         self.source, self.estimator, self.options, self.is_cascade = source, estimator, options, is_cascade
         self.carried, self.report, self.reported = carried, report, list[Controls]()
+        self.repair = repair or PairRepair()
 
     @cached_property
     def usual(self) -> Controls | None:
-        found = find_damage(self.source, self.estimator)
+        found = find_damage(self.source, self.estimator, self.repair)
         self.announce(found)
         return found
 
@@ -96,7 +86,7 @@ class DamageTracker:
         damage, ahead = self.carried(start) or self.usual, Lookahead(frames)
         for frame in ahead:
             if frame.cut or damage is None:
-                damage = self.of_scene(ahead.pair())
+                damage = self.of_scene(self.repair(ahead.take(self.repair.frames)))
             if damage and (frame.cut or frame.index % CHECK_FRAMES == 0):
                 damage = self.followed(damage, ahead)
             yield replace(frame, damage=damage)
@@ -112,13 +102,13 @@ class DamageTracker:
         """Return the damage with the present noise, if that has changed and stays so."""
         changes = []
         for offset, grid in ((0, CHECK_GRID), *((offset, GRID) for offset in CONFIRMING)):
-            pair = ahead.pair(offset)
+            pair = self.repair(ahead.take(self.repair.frames, offset)) if changes else ahead.take(2)
             found = estimate(self.estimator, pair, grid) if len(pair) == 2 else None
             changes.append(round(found.denoise - damage.denoise, 2) if found else 0)
             if min(changes) < NOISE_CHANGE and max(changes) > -NOISE_CHANGE:
                 return damage
         damage = damage._replace(denoise=round(damage.denoise + median(changes[1:]), 2))
-        self.announce(damage, f" from {self.time_of(ahead.pair()[0])} on")
+        self.announce(damage, f" from {self.time_of(ahead.take(1)[0])} on")
         return damage
 
     def time_of(self, frame: Frame) -> str:
@@ -147,14 +137,16 @@ def create_tracker(plan: VideoPlan, upscaler: Upscaler, scenes: Scenes, job: Job
         found |= dict(enumerate(job.first_pass.damage if job.first_pass else ()))
         return found.get(start // plan.segment_frames - 1)
 
+    repair = PairRepair(plan.options, scenes.shots)
     return DamageTracker(
-        plan.source, upscaler.estimator, upscaler.options, carried, upscaler.report, upscaler.is_cascade
+        plan.source, upscaler.estimator, upscaler.options, carried, upscaler.report, upscaler.is_cascade, repair
     )
 
 
-def find_damage(source: Source, estimator: DamageEstimator) -> Controls | None:
+def find_damage(source: Source, estimator: DamageEstimator, repair: PairRepair | None = None) -> Controls | None:
     """Return the damage of the whole file, also if only a part is upscaled: a preview then shows the same."""
-    return typical([estimate(estimator, pair) for pair in sample_pairs(source)])
+    repair = repair or PairRepair()
+    return typical([estimate(estimator, repair(sample)) for sample in read_samples(source, repair.frames)])
 
 
 def estimate(estimator: DamageEstimator, pair: list[Frame], grid: tuple[int, int] = GRID) -> Controls | None:
@@ -164,24 +156,3 @@ def estimate(estimator: DamageEstimator, pair: list[Frame], grid: tuple[int, int
     if found and luma.size < TINY_PIXELS and all(map(le, found, ERROR_IF_TINY)):
         return Controls()
     return found
-
-
-def sample_pairs(source: Source) -> Iterator[list[Frame]]:
-    """Yield one or two consecutive frames from evenly spread places; none of a non-seekable input."""
-    info = source.info
-    if info.path == PIPE or not isinstance(source, VideoSource | FolderSource):
-        return
-    duration_s = Fraction(info.duration_s or 0)
-    count = min(max(PLACES[0], round(duration_s / SECONDS_PER_PLACE)), PLACES[1]) if duration_s else 1
-
-    def read(place: int) -> list[Frame]:
-        share = Fraction(2 * place + 1, 2 * count)
-        with suppress(MediaError):  # the job reports it when it gets there
-            if isinstance(source, VideoSource):
-                return glimpse(source, info.begins_s + share * duration_s, 2)
-            # a copy, since reading resets a source's count of faults
-            return list(islice(copy.copy(source).frames(int(share * len(source.paths))), 2))
-        return []
-
-    # the first frame waits for this
-    yield from filter(None, parallel_map(range(count), read, min(cores(), PLACES[0])))

@@ -13,6 +13,7 @@ from image_core.options import Engine, Precision, UpscaleOptions, refuse_missing
 from osediff_video.images.image_file import read_image
 from osediff_video.plan import VideoPlan, deciding_factor
 from osediff_video.runner.damage import find_damage
+from osediff_video.runner.samples import PairRepair
 from osediff_video.workflow.probe import ImagePlan
 
 
@@ -80,7 +81,7 @@ def estimate_damage(
     if isinstance(plan, ImagePlan):
         found = image_damage(estimator, read_image(plan.source).image)
     else:
-        found = find_damage(plan.source, estimator)
+        found = find_damage(plan.source, estimator, PairRepair(plan.options))
     return found and Damage(found, isinstance(plan, ImagePlan), bundle.config.defaults, bundle.is_cascade)
 
 

@@ -45,7 +45,8 @@ def preview_frame(plan: VideoPlan, model: Upscaler, at_s: Fraction) -> tuple[Ima
     tone-mapped. The frame is treated as the first of a scene, so earlier frames add nothing to it. Raises an
     `OseDiffError` for everything that `upscale` refuses.
     """
-    alone = replace(plan.options, interpolate=None, detail_every=1, uncertainty=None)  # no later frame is upscaled
+    # no later frame is upscaled, and both images show the same view
+    alone = replace(plan.options, interpolate=None, detail_every=1, uncertainty=None, stabilize=False)
     model = choose_job_model(plan, model, before={})
     try:
         source, result = upscale_first_frame(plan, model, replace(alone, start_s=at_s, end_s=at_s + READ_S))

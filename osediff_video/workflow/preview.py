@@ -211,6 +211,7 @@ def browser_clip(source: AnyPath, target: AnyPath, video: VideoOptions | None = 
     Raises an `OseDiffError` for everything that `upscale` refuses.
     """
     plain = replace(video or VideoOptions(), interpolate=None, detail_every=None, guard=None, grain=None)
+    plain = replace(plain, deflicker=False, despot=False, stabilize=False)
     plain = replace(plain, temporal="off", fuse=None, cuts="off", shots=None, uncertainty=None, strict=False)
     return upscale_video(as_path(source, "source"), as_path(target, "target"), Lanczos(), VIEW, plain).target
 

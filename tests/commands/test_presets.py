@@ -43,7 +43,7 @@ def test_each_preset_is_sound_and_explains_itself(name):
 def test_the_list_names_every_preset_with_its_summary():
     output = run("presets", "list")
     assert preset_names() == sorted(path.stem for path in SHIPPED.iterdir())
-    assert {"phone", "dvd", "vhs", "animation", "web", "film-scan", "archive"} == set(preset_names())
+    assert {"phone", "dvd", "vhs", "animation", "web", "film-scan", "old-film", "archive"} == set(preset_names())
     assert all(name in output and read_preset(name).summary in output for name in preset_names())
 
 

@@ -43,6 +43,6 @@ def last_frames(source: VideoSource, time_s: Fraction, count: int, seek: bool) -
             for number, timed in enumerate(source.progressive(decoded), 1):
                 last.append(timed)
                 has_arrived = last[0][1] is not None and last[0][1] * info.time_base >= time_s
-                if number >= (LEAST_FRAMES if has_arrived else MOST_FRAMES):
+                if number >= (max(count, LEAST_FRAMES) if has_arrived else MOST_FRAMES):
                     break
     return last

@@ -1,5 +1,6 @@
 """Measure the mean luma and chroma of a frame in a few cells, by which a result is compared with its source."""
 
+from dataclasses import dataclass, replace
 from typing import cast
 
 import cv2
@@ -8,6 +9,7 @@ from numpy.typing import NDArray
 
 from osediff_video.types import ColorTags, Frame
 from osediff_video.types.color import BT709, FULL_RGB
+from osediff_video.types.frame import Samples
 
 SAMPLED = (0, 6, 12)
 """The frames of a segment that are compared."""
@@ -34,9 +36,21 @@ def levels(frame: Frame, cells: tuple[int, int], rows: slice = slice(None)) -> N
     return cast(NDArray[np.float64], values @ (MEASURE @ np.linalg.inv(coding))[:3].T)
 
 
+@dataclass(frozen=True)
+class Unrepaired:
+    """Hold the decoded picture of a frame whose `original` a stage has changed."""
+
+    samples: Samples
+
+
+def replace_source(frame: Frame, source: Samples) -> Frame:
+    """Return the frame with what later stages are to take for its source."""
+    return replace(frame.with_side(frame.side.get(Unrepaired, Unrepaired(frame.original))), original=source)
+
+
 def model_change(frame: Frame) -> float:
     """Return by how much the model moved the levels of a frame: the mean over the cells, in the worst channel."""
-    before = Frame(pixels=frame.original)
+    before = Frame(pixels=frame.side.get(Unrepaired, Unrepaired(frame.original)).samples)
     height, width = (before.planes.y if before.planes else before.image).shape[:2]
     if frame.planes is None:  # what RGB cannot hold is not the model's doing
         before = Frame(before.image)

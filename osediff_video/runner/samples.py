@@ -1,0 +1,78 @@
+"""Read a few frames from several places of a source, and repair them as the chain does before the model."""
+
+import copy
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
+from dataclasses import replace
+from fractions import Fraction
+from itertools import islice
+
+from image_core.device.processor import cores
+from image_core.errors import MediaError
+from osediff_video.media.reading.glimpse import glimpse
+from osediff_video.media.reading.reader import VideoSource
+from osediff_video.options import VideoOptions
+from osediff_video.prefetch import parallel_map
+from osediff_video.shots.shot_list import ShotSettings
+from osediff_video.sources.folder import FolderSource
+from osediff_video.stage import Format
+from osediff_video.stages.deinterlace import Deinterlace
+from osediff_video.stages.film.deflicker import Deflicker
+from osediff_video.stages.film.despot import Despot
+from osediff_video.stages.motion import Motion
+from osediff_video.suffixes import PIPE
+from osediff_video.types import Frame, Source
+
+PLACES, SECONDS_PER_PLACE = (3, 9), 5
+"""A video is sampled in so many places, at least and at most."""
+
+FILM_FRAMES = 4
+"""Flicker and dirt in a pair of frames are found from so many."""
+
+
+class PairRepair:
+    """Give the damage estimator what the model will see, without a pass over the whole video. Runs on the CPU."""
+
+    def __init__(self, options: VideoOptions | None = None, shots: Sequence[ShotSettings] = ()) -> None:
+        self.options, self.shots, self.deinterlace = options or VideoOptions(), shots, Deinterlace()
+        every = self.options, *(shot.video(self.options) for shot in shots)
+        self.frames = FILM_FRAMES if any(one.deflicker or one.despot for one in every) else 2
+
+    def __call__(self, sample: Sequence[Frame]) -> list[Frame]:
+        """Return the first two of up to `frames` consecutive frames."""
+        entry = sample[0].settings_index
+        options = self.options if entry is None else self.shots[entry].video(self.options)
+        if options.deinterlacer == "network":
+            sample = list(self.deinterlace.run(iter(sample)))
+        stages = [stage() for stage, is_on in ((Deflicker, options.deflicker), (Despot, options.despot)) if is_on]
+        frames = relate_frames(sample) if stages else iter(sample)
+        for stage in stages:
+            frames = stage.run(frames)
+        return list(frames)[:2]
+
+
+def relate_frames(sample: Sequence[Frame]) -> Iterator[Frame]:
+    """Prepare consecutive frames for the repairs of film."""
+    motion = Motion(Format(*sample[0].size, 8, Fraction(1), Fraction(1)), (), repairs_film=True)
+    return motion.run(replace(frame, index=index) for index, frame in enumerate(sample))
+
+
+def read_samples(source: Source, frames: int) -> Iterator[list[Frame]]:
+    """Yield up to so many consecutive frames from evenly spread places; none of a non-seekable input."""
+    info = source.info
+    if info.path == PIPE or not isinstance(source, VideoSource | FolderSource):
+        return
+    duration_s = Fraction(info.duration_s or 0)
+    count = min(max(PLACES[0], round(duration_s / SECONDS_PER_PLACE)), PLACES[1]) if duration_s else 1
+
+    def read(place: int) -> list[Frame]:
+        share = Fraction(2 * place + 1, 2 * count)
+        with suppress(MediaError):  # the job reports it when it gets there
+            if isinstance(source, VideoSource):
+                return glimpse(source, info.begins_s + share * duration_s, frames)
+            # a copy, since reading resets a source's count of faults
+            return list(islice(copy.copy(source).frames(int(share * len(source.paths))), frames))
+        return []
+
+    # the first frame waits for this
+    yield from filter(None, parallel_map(range(count), read, min(cores(), PLACES[0])))

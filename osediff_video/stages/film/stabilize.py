@@ -1,0 +1,202 @@
+"""Remove gate weave and hand shake: `--stabilize`.
+
+`TrackCamera` plans a view of each frame before the model, where its long window costs little. `Stabilize` resamples the
+result once. Points are complex numbers, x + iy, from the frame's centre, in half diagonals of the displayed picture.
+"""
+
+from collections.abc import Iterator
+from dataclasses import replace
+from functools import partial
+from typing import Any, NamedTuple
+
+import cv2
+import numpy as np
+from numpy.typing import NDArray
+
+from osediff_video.media.writing.levels import replace_source
+from osediff_video.planes.yuv import read_yuv, resize_plane
+from osediff_video.stage import Stage
+from osediff_video.stages.film.window import MARGIN, Window, map_windows, read_flow, read_pictures
+from osediff_video.types import Frame, Planes
+from osediff_video.types.frame import Samples
+
+MOST_ZOOM = 1.1
+
+REACH, SHORT_REACH = 11, 4
+"""Frames on each side over which the path is smoothed; the second where the first would need too much zoom."""
+
+ZOOM_IN, ZOOM_OUT = 36, 90
+"""Frames that the zoom takes to rise before it is needed, and to fall afterwards."""
+
+CELLS, LEAST_TEXTURE, LEAST_CELLS, TRIALS = 600, 1.0, 0.04, 48
+"""The flow is read in so many cells; those with this gradient both ways count, if they are this share of all."""
+
+STILL_PX, STILL_SHARE, STEADY_PX = 0.12, 0.35, 0.15
+"""The camera stands still if this share of the cells moves less. A path that needs no larger correction gets none."""
+
+BLACK = 8
+
+Box = tuple[int, int, int, int]
+"""The black bars at the top, bottom, left and right, in source pixels."""
+
+
+class View(NamedTuple):
+    """Show the point `turn * z + shift` at z, between the bars. size: the source's. aspect: of its pixels."""
+
+    turn: complex
+    shift: complex
+    bars: Box
+    size: tuple[int, int]
+    aspect: float
+
+    @property
+    def unit_px(self) -> float:
+        return float(np.hypot(self.size[0], self.size[1] * self.aspect)) / 2
+
+    def locate(self, rows: Any, columns: Any) -> Any:
+        """Return points. rows, columns: in source pixels from the top left corner."""
+        return ((columns - self.size[1] / 2) * self.aspect + 1j * (rows - self.size[0] / 2)) / self.unit_px
+
+    def measure_overhang(self) -> float:
+        """Return the share by which the view must shrink to show no border."""
+        (top, bottom, left, right), (height, width) = self.bars, self.size
+        corners = self.locate(np.array([[top], [height - bottom]]), np.array([left, width - right])).ravel()
+        turned = (corners * self.turn).view(float)
+        return max(0.0, float((1 - (corners - self.shift).view(float) / turned).max()))
+
+
+class TrackCamera(Stage):
+    """Follow `Motion`, and attach a `View` to each frame that must move. aspect: of the source's pixels."""
+
+    context, lookahead = REACH + ZOOM_OUT + MARGIN, REACH + ZOOM_IN + MARGIN
+    restarts = uses_device = False
+
+    def __init__(self, aspect: float = 1) -> None:
+        self.aspect = aspect
+
+    def run(self, frames: Iterator[Frame]) -> Iterator[Frame]:
+        steps = read_pictures(frames, partial(measure_step, aspect=self.aspect))
+        for held, view in map_windows(map_windows(steps, smooth_path, REACH, REACH), add_zoom, ZOOM_OUT, ZOOM_IN):
+            yield from (frame.with_side(view) if view.turn != 1 or view.shift else frame for frame in held)
+
+
+class Stabilize(Stage):
+    """Follow the stages that compare a result with its source. The source moves along, for those after it."""
+
+    context, restarts, uses_device = 1, False, False
+
+    def run(self, frames: Iterator[Frame]) -> Iterator[Frame]:
+        view = None
+        for frame in frames:
+            previous, view = view, frame.side.get(View)
+            if view:
+                pixels = move_samples(frame.samples, view)
+                original = pixels if frame.original is frame.pixels else move_samples(frame.original, view)
+                alpha = None if frame.alpha is None else move_plane(frame.alpha, view)
+                frame = replace(replace_source(frame, original), pixels=pixels, alpha=alpha)
+                frame = move_flow(frame, view, previous or view)
+            yield frame
+
+
+def measure_step(frame: Frame, aspect: float = 1) -> View:
+    """Return where the background of a frame was in the previous one."""
+    flow, luma = read_flow(frame), read_yuv(frame, frame.size)[0]
+    is_lit = luma > BLACK
+    rows, columns = is_lit[:, ::4].mean(1), is_lit[::4].mean(0)
+    bars = measure_bar(rows), measure_bar(rows[::-1]), measure_bar(columns), measure_bar(columns[::-1])
+    still, side = View(1, 0, bars, frame.size, aspect), max(2, round((flow.size / 2 / CELLS) ** 0.5))
+    texture = cv2.cornerMinEigenVal(cv2.GaussianBlur(resize_plane(luma, flow.shape[:2]), (5, 5), 1), 7)
+    top, bottom, left, right = np.array(bars) // 2 + 4
+    x, y = np.meshgrid(np.arange(left, flow.shape[1] - right, side), np.arange(top, len(flow) - bottom, side))
+    is_textured = texture[y, x] > 4 * LEAST_TEXTURE**2
+    if is_textured.sum() < max(8, LEAST_CELLS * y.size):
+        return still
+    y, x = y[is_textured], x[is_textured]
+    points, (across, down) = still.locate(2 * y + 1, 2 * x + 1), 2 * flow[y, x].T.astype(float)
+    turn, shift = fit_background(points, across * aspect + 1j * down, still.unit_px / 400)
+    return still._replace(turn=1 + turn / still.unit_px, shift=shift / still.unit_px)
+
+
+def measure_bar(lit: NDArray[np.float64]) -> int:
+    """Return the lines of a bar, with any subtitle in it. lit: the share of each line, from the edge inwards."""
+    picture = int(np.argmax(lit > (0.6 if lit.max() > 0.6 else 0)))
+    black = np.flatnonzero(lit[: min(picture, len(lit) * 2 // 5)] < 0.02)
+    return int(black[-1]) + 1 if len(black) else 0
+
+
+def fit_background(points: Any, moves: Any, tolerance_px: float) -> tuple[complex, complex]:
+    """Return the a and b for which most moves, in pixels, are a * point + b. Subjects are mostly in the middle."""
+    trust = 0.3 + np.abs(points)
+    if np.average(np.abs(moves) < STILL_PX, weights=trust) > STILL_SHARE:
+        return 0, 0
+    first = np.arange(TRIALS) * len(points) // TRIALS
+    second = (first + len(points) * 2 // 5) % len(points)
+    turns = (moves[first] - moves[second]) / (points[first] - points[second])
+    trials = np.abs(moves - moves[first, None] - turns[:, None] * (points - points[first, None]))
+    errors = trials[(trust / (1 + np.square(trials / tolerance_px))).sum(1).argmax()]
+    for _ in range(5):
+        weights = trust / (1 + np.square(errors / (8 * np.quantile(errors, 0.3) + 0.05))) ** 2
+        centre, move = (np.average(one, weights=weights) for one in (points, moves))
+        turn = np.average((moves - move) * (points - centre).conj(), weights=weights)
+        turn /= np.average(np.abs(points - centre) ** 2, weights=weights) + 1e-3
+        errors = np.abs(moves - move - turn * (points - centre))
+    return complex(turn), complex(move - turn * centre)
+
+
+def smooth_path(window: Window[View]) -> tuple[View, float]:
+    """Return the view from the smoothed path, not yet zoomed, with its overhang. The lens's own zoom is left alone."""
+    steps = np.array([(step.shift.real, step.shift.imag, np.angle(step.turn)) for step in window.items])
+    steps[0] = 0
+    path, own = steps.cumsum(0), window.items[window.own]
+    own = own._replace(bars=tuple(np.min([step.bars for step in window.items], 0).tolist()))
+    short, long = (window.fit_line(path - path[window.own], window.weigh(one)) for one in (SHORT_REACH, REACH))
+
+    def make_view(move: NDArray[np.float64]) -> View:
+        return own._replace(turn=complex(np.exp(1j * move[2])), shift=complex(move[0], move[1]))
+
+    most = 1 - 1 / MOST_ZOOM
+    move = short + (long - short) / np.hypot(1, make_view(long - short).measure_overhang() / (0.7 * most))
+    unrest_px = own.unit_px * np.abs(np.diff(steps[1:], axis=0)).max(initial=0)
+    move *= np.clip(unrest_px / STEADY_PX - 1, 0, 1)
+    while (overhang := make_view(move).measure_overhang()) > most:
+        move *= 0.99 * most / overhang
+    return make_view(move), overhang
+
+
+def add_zoom(window: Window[tuple[View, float]]) -> View:
+    weights = np.where(np.greater(window.distances, 0), window.weigh(ZOOM_IN), window.weigh(ZOOM_OUT))
+    view, overhangs = window.items[window.own][0], [overhang for _, overhang in window.items]
+    return view._replace(turn=view.turn * (1 - float((weights * overhangs).max())))
+
+
+def move_flow(frame: Frame, view: View, previous: View) -> Frame:
+    """Return the frame with the flow between the two views, for the user's stages."""
+    if frame.flow is None or frame.flow_confidence is None:
+        return frame
+    points = view.locate(*(axis.astype(np.float32) + 0.5 for axis in np.indices(view.size, sparse=True)))
+    change = ((view.turn - previous.turn) * points + (view.shift - previous.shift)) * view.unit_px
+    flow = (move_plane(frame.flow, view) + np.dstack([change.real / view.aspect, change.imag])) / abs(previous.turn)
+    return replace(frame, flow=flow, flow_confidence=move_plane(frame.flow_confidence, view).clip(0, 1))
+
+
+def move_samples(samples: Samples, view: View) -> Samples:
+    if not isinstance(samples, Planes):
+        return move_plane(samples, view)
+    deep = samples.converted(16, samples.color, *samples.grid)
+    return replace(deep, y=move_plane(deep.y, view), u=move_plane(deep.u, view), v=move_plane(deep.v, view))
+
+
+def move_plane(plane: NDArray[Any], view: View) -> NDArray[Any]:
+    """Resample the part between the bars of a plane or an image of any size."""
+    down, across = np.divide(plane.shape[:2], view.size)
+    top, bottom, left, right = np.multiply(view.bars, (down, down, across, across)).astype(int)
+    inner, result = np.s_[top : len(plane) - bottom, left : plane.shape[1] - right], plane.copy()
+    first, turn = view.locate((top + 0.5) / down, (left + 0.5) / across), view.turn
+    shift, ratio = (turn * first + view.shift - first) * view.unit_px, across / (down * view.aspect)
+    matrix = [
+        [turn.real, -turn.imag * ratio, shift.real * down * ratio],
+        [turn.imag / ratio, turn.real, shift.imag * down],
+    ]
+    flags, size = cv2.INTER_CUBIC | cv2.WARP_INVERSE_MAP, plane[inner].shape[1::-1]
+    result[inner] = cv2.warpAffine(plane[inner], np.array(matrix), size, None, flags, cv2.BORDER_REPLICATE)
+    return result
