@@ -81,8 +81,8 @@ def run_ffmpeg(luma: np.ndarray, *passes: str) -> np.ndarray:
 
 def measure_dirt(path: Path) -> Row:
     """Return percentages: of the squared error that goes, and of clean pixels that change by more than 12."""
-    clean, row = read_luma(path, 22), {}
-    dirty = draw_dirt(clean, np.random.default_rng(0))
+    clean, row = read_luma(path, 50)[22:], {}  # earlier frames served for tuning
+    dirty = draw_dirt(clean, np.random.default_rng(list(path.name.encode())))
     mirrored = dirty[[2, *range(len(dirty)), -3]]
     results = {"": run_stages(dirty, Despot()), "tmedian ": run_ffmpeg(mirrored, "tmedian")[: len(clean)]}
     before = dirty.astype(np.float32) - clean

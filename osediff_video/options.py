@@ -215,7 +215,7 @@ class VideoOptions:
         group=RESTORATION, rare=True, per_scene=True,
     )
     stabilize: bool = option(
-        False, help="Remove camera shake and gate weave, and keep pans. Zooms in by up to 10% to hide the borders.",
+        False, help="Remove camera shake and gate weave, and keep pans. Zooms in by up to 15% to hide the borders.",
         group=RESTORATION, rare=True, per_scene=True,
     )
     # fmt: on

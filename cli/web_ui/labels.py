@@ -15,7 +15,7 @@ HELP = {
     "dehalo": "Removes the bright outlines that cameras and tape recorders add to edges.",
     "deblock": "Removes the squares and ripples of strong compression.",
     "guard": "Puts back small things that the model took for noise, such as rain and stars.",
-    "stabilize": "Removes camera shake and keeps pans. Zooms in by up to 10%. Only a video preview shows it.",
+    "stabilize": "Removes camera shake and keeps pans. Zooms in by up to 15%. Only a video preview shows it.",
     "detail_every": "How often fine detail is computed; the frames between reuse it. Less often is faster.",
     "color_fix": "Matches the colours of the result to those of the source.",
     "crop": "Part of the frame to keep. A custom one is width x height + left + top.",

@@ -64,7 +64,8 @@ class Deflicker(Stage):
 
 
 def measure_steps(frames: Iterable[Frame]) -> Iterator[tuple[list[Frame], tuple[Exposure, Terms]]]:
-    return map_windows(read_pictures(frames, read_exposure), measure_step, LONGEST_HOLD, 0)
+    pictures = read_pictures(frames, read_exposure, is_exact=True)  # slight flicker in a still shot looks like a hold
+    return map_windows(pictures, measure_step, LONGEST_HOLD, 0)
 
 
 def read_exposure(frame: Frame) -> Exposure:

@@ -37,20 +37,20 @@ FLOW_CELLS = 2500
 LEAST_PEAK, PEAK_IF_LARGE, PEAK_PER_UNREST, LEAST_EDGE = 4.0, 25.0, 3.0, 4
 """Dirt stands out by the sum of the first three; unrest is the neighbours' disagreement. It ends below the last."""
 
-JOINT, TRACE = 0.7, 0.1
+JOINT, TRACE = 0.8, 0.1
 """A spot is a limb if the neighbours differ at its edge by this share of its contrast, or if each of them has
 something of its own nearby, with this share of its energy."""
 
 UNREST_PX, MOST_SPOTS = 13, 400
 
-MOST_AREA, MOST_AREA_AT_END = 0.05, 0.0004
+MOST_AREA, MOST_AREA_AT_END = 0.05, 0.0015
 """The share of a picture that dirt may cover. At the end of a scene, both neighbours are on one side and tell less."""
 
-FASTEST, STRAY, MANY = 0.25, 0.2, 6
+FASTEST, STRAY, MANY = 0.25, 0.2, 4
 """An object moves by up to this share of the picture's diagonal, and leaves a straight path by this share of that."""
 
 CROWD_RADIUS, CROWD = 0.15, 3
-"""So many spots within this share of the diagonal, with a like contrast and in most near pictures, are rain, sparks or glitter."""
+"""So many like spots within this share of the diagonal, in most near pictures, are rain, sparks or glitter."""
 
 SQUARE, FEATHER = np.ones((3, 3), np.uint8), np.array([0.45, 1, 0.45], np.float32)
 
@@ -165,7 +165,7 @@ def describe_spots(luma: Bytes, first: Bytes, second: Bytes, fills: list[Floats]
     is_clear = ((peaks[numbers] + contrasts) / 2 > doubts) & ~is_limb & (areas < most_area * luma.size)
     margins = np.min([rows, columns, len(luma) - 1 - rows, luma.shape[1] - 1 - columns], 0)
     sizes = np.where(2 * margins > np.sqrt(areas), np.log(areas + 2) / 0.7, np.nan)  # unknown where the frame cuts it
-    looks = np.stack([sizes, signs * np.log(contrasts) / 0.5, average(luma) / 40], 1)
+    looks = np.stack([sizes, signs * np.log(contrasts) / 0.5, average(luma) / 25], 1)
     return Spots(labels, fills, numbers, (columns + 1j * rows) / np.hypot(*luma.shape), looks, is_clear)
 
 
@@ -208,5 +208,6 @@ def is_moving(own: Spots, spot: int, others: dict[int, Spots]) -> bool:
     strays = STRAY * np.minimum(np.abs(tried), 0.08) + 0.003
     found = np.sum([(np.abs((one - tried) * offset) < strays).any(1) for offset, one in speeds.items()], 0)
     # among many like spots, some line up by chance; what enters or leaves the frame shows little of its path
-    needed = min(len(others), 2 + len(tried) // MANY) - np.isnan(own.looks[spot, 0])
+    is_leaving = np.isnan(own.looks[spot, 0]) & (np.abs(tried[:, 0]) < FASTEST / 2)
+    needed = min(len(others), 2 + len(tried) // MANY) - is_leaving
     return bool((found >= needed).any())

@@ -20,9 +20,9 @@ from osediff_video.stages.film.window import MARGIN, Window, map_windows, read_f
 from osediff_video.types import Frame, Planes
 from osediff_video.types.frame import Samples
 
-MOST_ZOOM = 1.1
+MOST_ZOOM = 1.15
 
-REACH, SHORT_REACH = 11, 4
+REACH, SHORT_REACH = 10, 4
 """Frames on each side over which the path is smoothed; the second where the first would need too much zoom."""
 
 ZOOM_IN, ZOOM_OUT = 36, 90
@@ -155,7 +155,7 @@ def smooth_path(window: Window[View]) -> tuple[View, float]:
         return own._replace(turn=complex(np.exp(1j * move[2])), shift=complex(move[0], move[1]))
 
     most = 1 - 1 / MOST_ZOOM
-    move = short + (long - short) / np.hypot(1, make_view(long - short).measure_overhang() / (0.7 * most))
+    move = short + (long - short) / (1 + (make_view(long - short).measure_overhang() / (0.65 * most)) ** 4) ** 0.25
     unrest_px = own.unit_px * np.abs(np.diff(steps[1:], axis=0)).max(initial=0)
     move *= np.clip(unrest_px / STEADY_PX - 1, 0, 1)
     while (overhang := make_view(move).measure_overhang()) > most:

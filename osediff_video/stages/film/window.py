@@ -15,7 +15,7 @@ from numpy.typing import NDArray
 from osediff_video.flow.warp import get_positions
 from osediff_video.media.writing.levels import replace_source
 from osediff_video.planes.yuv import Floats, add_changes
-from osediff_video.stages.motion import get_movement
+from osediff_video.stages.motion import Movement, get_movement
 from osediff_video.types import Frame
 
 S = TypeVar("S")
@@ -51,11 +51,14 @@ class Window(Generic[T]):
         return np.einsum("n,nc->c", weights * (1 - centre * (times - centre) / spread), values)
 
 
-def read_pictures(frames: Iterable[Frame], read: Callable[[Frame], T]) -> Iterator[tuple[list[Frame], T]]:
-    """Yield the frames of each picture, with what `read` makes of the first."""
+def read_pictures(
+    frames: Iterable[Frame], read: Callable[[Frame], T], is_exact: bool = False
+) -> Iterator[tuple[list[Frame], T]]:
+    """Yield the frames of each picture, with what `read` makes of the first. is_exact: repeats are identical."""
     held, count = list[Frame](), 0
     for frame in chain(frames, [None]):
-        count = count + 1 if frame and get_movement(frame).is_held else 1
+        movement = get_movement(frame) if frame else Movement()
+        count = count + 1 if (movement.is_identical if is_exact else movement.is_held) else 1
         if held and not 1 < count <= LONGEST_HOLD:
             groups = [held] if count == 1 else [[one] for one in held]
             yield from ((group, read(group[0])) for group in groups)
