@@ -34,7 +34,7 @@ from train.small_networks.field_samples import join_samples, load_samples
 
 BATCH, WEIGHT_DECAY, CHECKPOINT_STEPS = 16, 0.05, 1000
 LEARNING_RATES = {"luma": 1e-3, "chroma": 2e-3}
-HELD_OUT, VALIDATED = 0.04, 480
+HELD_OUT, MOST_GAIN_DB = 0.04, 10
 POWER, FLOORS = 0.25, {"luma": 2.0, "chroma": 0.5}
 """A sample's loss is (squared error + floor) ** power, so that neither hopeless nor flawless samples prevail."""
 
@@ -60,10 +60,11 @@ def measure_errors(
 
 @torch.no_grad()
 def validate(network: nn.Module, samples: Sequence[np.ndarray], floor: float) -> float:
-    """Return the median gain over bwdif in dB. A single drawn pattern can decide the mean."""
-    rng, chosen = np.random.default_rng(0), samples[:: max(1, len(samples) // VALIDATED)]
-    errors = [measure_errors(network, chosen[first : first + BATCH], rng) for first in range(0, len(chosen), BATCH)]
-    return 10 * torch.cat([(theirs + floor) / (ours + floor) for ours, theirs in errors]).log10().median().item()
+    """Return the mean gain over bwdif in dB. Gains are clipped, or a single drawn pattern would decide."""
+    rng = np.random.default_rng(0)
+    errors = [measure_errors(network, samples[first : first + BATCH], rng) for first in range(0, len(samples), BATCH)]
+    gains = 10 * torch.cat([(theirs + floor) / (ours + floor) for ours, theirs in errors]).log10()
+    return gains.clamp(-MOST_GAIN_DB, MOST_GAIN_DB).mean().item()
 
 
 def export_weights(network: CompactNetwork, path: Path) -> None:
@@ -108,8 +109,8 @@ def main(words: Sequence[str] | None = None) -> None:
     for name in ("clips", "photos", "run"):
         parser.add_argument(name, type=Path)
     parser.add_argument("--shots", type=int, default=2000)
-    parser.add_argument("--luma-steps", type=int, default=29000)
-    parser.add_argument("--chroma-steps", type=int, default=2500)
+    parser.add_argument("--luma-steps", type=int, default=50000)
+    parser.add_argument("--chroma-steps", type=int, default=6000)
     given = parser.parse_args(words)
     if given.shots < 1:
         parser.error("--shots must be 1 or more")
