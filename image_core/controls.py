@@ -13,6 +13,9 @@ class Options(Protocol):
     @property
     def deblock(self) -> Control: ...
 
+    @property
+    def scale(self) -> float: ...
+
 
 class Controls(NamedTuple):
     """Hold an amount for each kind of damage, from 0 to 1: as it was found, or as it is to be removed."""
@@ -64,8 +67,9 @@ class Calibration(NamedTuple):
 
 
 CALIBRATIONS = {
-    "x2": Calibration(Controls(0.1, 0.3, 0.2, 0.47), Controls(0.9, 1.4, 1.1, 1), Controls(0, -0.1, -0.04, -0.1)),
-    "x4": Calibration(Controls(0.1, 0.2, 0.2, 0.32), Controls(1, 1.5, 1, 1), Controls(-0.05, 0, -0.15, -0.1)),
+    "x1": Calibration(Controls(0.2, 0.45, 0.35, 0.57), Controls(1.1, 2, 1.3, 1), Controls(-0.12, -0.55, -0.2, -0.1)),
+    "x2": Calibration(Controls(0.1, 0.3, 0.2, 0.47), Controls(0.9, 1.65, 1.1, 1), Controls(0, -0.225, -0.04, -0.1)),
+    "x4": Calibration(Controls(0.1, 0.2, 0.2, 0.32), Controls(1, 1.4, 1, 1), Controls(-0.05, -0.05, -0.15, -0.1)),
     "faithful": Calibration(
         Controls(0.16, 0.3, 0.46, 0.62), Controls(1, 1.5, 1.1, 1), Controls(-0.05, -0.1, -0.05, -0.1)
     ),
@@ -73,7 +77,8 @@ CALIBRATIONS = {
 """Fitted by `benchmarks.calibration`: those for video to PSNR and LPIPS, the faithful one to PSNR alone.
 
 Two fitted offsets are replaced by gains: at x2 slight noise stayed, and at x4 a source without blur was sharpened.
-The offset of dehalo at x2 trades PSNR on tape against LPIPS.
+The offset of dehalo at x2 trades PSNR on tape against LPIPS, and that of deblur spares a camera's own softness.
+x1 is set by hand: without upscaling there is no sharpness to gain, so only clear damage is worth a change.
 """
 
 
@@ -99,7 +104,7 @@ def choose_calibration(options: Options, is_image: bool, is_cascade: bool) -> Ca
     """Return the faithful one for an image and where grain is kept: sharpening would amplify artifacts and grain."""
     if is_image or given_controls(options).get("denoise") == 0:
         return CALIBRATIONS["faithful"]
-    return CALIBRATIONS["x4" if is_cascade else "x2"]
+    return CALIBRATIONS["x1" if options.scale < 1.25 else "x4" if is_cascade else "x2"]
 
 
 def chosen_controls(options: Options, found: Controls, is_image: bool = False, is_cascade: bool = False) -> Controls:

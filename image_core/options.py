@@ -122,6 +122,10 @@ class UpscaleOptions:
         "controls, and leaves only fine detail to --model. The result of an x1 model replaces the source.",
         metavar="NAME|FILE", group=MODEL, recorded=False,  # with the model
     )
+    keep_grid: bool = option(
+        False, help="Take a community model's raw output, with the faint dot grid that many draw on skin and sky.",
+        group=MODEL, rare=True, web=False,
+    )
     # fmt: on
 
     def __post_init__(self) -> None:

@@ -21,6 +21,12 @@ LEAST_CONTRAST = 1.5
 BAR_LEVEL, BAR_SPREAD = 22, 1.5
 """Half of a row of a bar is at most so bright, and so even, in code values."""
 
+FALSE_HALOS, MISSED_HALOS = ((5, 9, 13), (0, 0.15, 0.22)), ((2, 5), (0.13, 0))
+"""The network's bias by the density of texture: the fine contrast that three quarters of a frame have."""
+
+DOUBTFUL_HALOS = 0.18
+"""Clean grass cannot be told from sharpened grass. This amount harms neither."""
+
 FEATURES, HEADS = 18, 4
 CONVOLUTIONS = ((FEATURES, 32, 3, 1), (32, 64, 2, 2), (64, 64, 3, 1), (64, 64, 3, 1))
 """Inputs, outputs, kernel size and stride."""
@@ -56,7 +62,10 @@ class DamageEstimator:
         starts = [patch_starts(side, most) for side, most in zip(luma.shape, grid, strict=True)]
         patches = [patch_features(luma, chroma, following, top, left) for top, left in product(*starts)]
         usable = [patch for patch in patches if patch is not None]
-        return round_controls(Controls(*self.amounts(np.stack(usable)).tolist())) if usable else None
+        if not usable:
+            return None
+        stacked = np.stack(usable)
+        return round_controls(discount_texture(Controls(*self.amounts(stacked).tolist()), stacked))
 
     def amounts(self, patches: Floats) -> Floats:
         """Return the four amounts for patches of one frame, (N, 24, 24, 18)."""
@@ -75,6 +84,15 @@ class DamageEstimator:
         weight, bias = self.arrays[f"{name}.weight"], self.arrays[f"{name}.bias"]
         products = values.reshape(-1, values.shape[-1]) @ weight.reshape(len(bias), -1).T
         return products.reshape(*values.shape[:-1], -1) + bias
+
+
+def discount_texture(found: Controls, patches: Floats) -> Controls:
+    """Take the scene's own share out of the amounts: grass and leaves look sharpened, and a soft scene hides it."""
+    density = np.quantile(16 * np.abs(patches[..., 4:8]).reshape(-1, 6, 4, 6, 16).mean((2, 4)), 0.25)
+    halos = max(found.dehalo - float(np.interp(density, *FALSE_HALOS)), min(found.dehalo, DOUBTFUL_HALOS))
+    halos += np.interp(density, *MISSED_HALOS) * np.interp(halos, (0.12, 0.3), (0, 1))
+    scrolls = patches[:, 0, 0, -1] * ~patches[..., 8:12].any((1, 2, 3))  # what moves unchanged is no noise
+    return found._replace(denoise=0 if scrolls.mean() > 0.5 else found.denoise, dehalo=float(halos))
 
 
 def between_bars(luma: Floats) -> slice:

@@ -34,9 +34,6 @@ octaves on, and most if the ratio is so much lower."""
 DENOISE, NOISY_SIGMAS_PX = (0.1, 0.4), (1.0, 0.55)
 """Over this range of `denoise` the Gaussian narrows: in noise, many frames tell more than the model can from one."""
 
-FLAT = 0.25, 0.5
-"""The source's local contrast, in 8-bit code values, over which detail fades in. Models draw grids on flat colour."""
-
 
 class DetailWeights(NamedTuple):
     """Say how much of a model's result is taken. The planes are (h, w) from 0 to 1; all is in source pixels.
@@ -67,7 +64,7 @@ def weigh_detail(source: ImageArray, size: Size, options: UpscaleOptions, is_mul
     fine, coarse = np.abs(luma - once), np.abs(once - blur(once, 1.4, 1.4))
     sharpness, damage = (fine.mean() + 1e-3) / (coarse.mean() + 1e-3), min(1, sum(controls) / DAMAGED)
     need = max(damage, ramp(np.interp(factor_between(source.shape, size), FACTORS, SHARP) - sharpness, (0, SOFTER)))
-    weight *= ramp(blur(fine + coarse, 1.4, 1.4), FLAT) * np.float32(np.interp(need, (0, 1), SHARES))
+    weight *= np.float32(np.interp(need, (0, 1), SHARES))
     sigma_px = min(np.interp(need, (0, 1), SIGMAS_PX), np.interp(controls.denoise, DENOISE, NOISY_SIGMAS_PX))
     # in a damaged video, bicubic would be a patch of moving noise
     plain = text * np.float32(options.strength * (1 - damage if is_multi_frame else 1))

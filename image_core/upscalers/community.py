@@ -5,9 +5,11 @@ from functools import lru_cache
 from image_core.community.catalogue import WEAK_DENOISE
 from image_core.controls import USUAL_DENOISE, given_controls
 from image_core.device.memory import TilePlanner
-from image_core.engines.interface import LoadSpec, Networks, open_engine
+from image_core.engines.interface import LoadSpec, Networks, Progress, open_engine
+from image_core.images import Values
 from image_core.models.identity import weights_digest
 from image_core.options import UpscaleOptions
+from image_core.upscalers.grid import remove_grid
 from image_core.upscalers.image_network import upscale_batch
 from image_core.upscalers.interface import Batch, BlendProfile, Prediction, Upscaler
 
@@ -52,7 +54,12 @@ class CommunityUpscaler(Upscaler):
         return not (self.adjusts_output or self.provider)
 
     def forward(self, batch: Batch) -> list[Prediction]:
-        return upscale_batch(self, batch, self.network)
+        is_raw = self.options.keep_grid or self.network.scale == 1
+        return upscale_batch(self, batch, self.network if is_raw else self.network._replace(run=self.run_without_grid))
+
+    def run_without_grid(self, image: Values, tile_px: int, overlap_px: int, progress: Progress) -> Values:
+        remove_grid(result := self.network.run(image, tile_px, overlap_px, progress), self.network.scale)
+        return result
 
 
 load = CommunityUpscaler

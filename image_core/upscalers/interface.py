@@ -17,7 +17,7 @@ from image_core.device.scheduler import Pending, Scheduler
 from image_core.device.workers import Workers
 from image_core.engines.interface import Engine, LoadSpec, Networks, Previous
 from image_core.errors import CheckpointError, NotFiniteError
-from image_core.images import ImageArray, Region, factor_between, grey_as, peak, scaled_size
+from image_core.images import ImageArray, Region, Values, factor_between, grey_as, peak, scaled_size
 from image_core.kernel.choice import NO_KERNEL
 from image_core.options import UpscaleOptions, refuse_diffusion_settings, refuse_missing_controls, with_defaults
 
@@ -36,6 +36,7 @@ class Request:
     color_stats: temporal smoothing for the AdaIN colour fix. embedding: (1, L, D), in place of the model's own prompt.
     start: a larger, restored image, which is upsampled in its place. is_multi_frame: that was made of several frames,
     so small text is taken from it. share: how much of what a generator changes in the start is kept.
+    mix: first combines its result, in place, with the upsampled start.
     regions: only these parts are needed; see `Upscaler.computes_regions`. defers_decoding: see `Prediction`.
     deep: the result may have 16 bits whatever the image has, for a later stage.
     """
@@ -49,6 +50,7 @@ class Request:
     regions: tuple[Region, ...] = ()
     defers_decoding: bool = False
     deep: bool = False
+    mix: Callable[[Values, Values], None] | None = None
 
 
 @dataclass(frozen=True)

@@ -149,6 +149,8 @@ class OneStepUpscaler(Upscaler):
         """Crop a decoded image, protect small text and faces, and fix its colours. Overwrites `decoded`."""
         image, size, options = request.image, (len(start), start.shape[1]), self.options
         result, is_fixed = decoded[: size[0], : size[1]], self.color_fix != "none" or options.keep_tones
+        if request.mix:
+            request.mix(result, start)
         if request.share < 1:
             pull_back(result, start, 1 - request.share)
         protects = self.protects_detail and min(size[0] / len(image), size[1] / image.shape[1]) >= LEAST_SCALE

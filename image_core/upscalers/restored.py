@@ -18,6 +18,7 @@ from image_core.images import ImageArray, factor_between, with_depth
 from image_core.options import UpscaleOptions
 from image_core.upscalers.added_detail import add_detail, make_guide, weigh_detail
 from image_core.upscalers.arrays import restore_tones
+from image_core.upscalers.contours import keep_contours
 from image_core.upscalers.interface import Batch, BlendProfile, Prediction, Request, Size, Upscaler
 from image_core.upscalers.one_step import OneStepUpscaler
 
@@ -92,6 +93,12 @@ class RestoredUpscaler(Upscaler):
         if not self.is_cascade:
             guide = make_guide(request.image, cast(ImageArray, request.start))
             return replace(request, image=guide, start=None, deep=True)
+        keeps_grain = (self.defaults or {}).get("denoise") == 0  # such a generator has learned no perceptual loss
+        if request.is_multi_frame and not keeps_grain:
+            denoise = given_controls(self.options).get("denoise", 0)
+            request = replace(
+                request, mix=partial(keep_contours, request.image, cast(ImageArray, request.start), denoise)
+            )
         # below x4 the start is sharper than those of the training, and would be overdone
         return replace(request, share=min(1.0, max(LEAST_SHARE, factor_between(request.image.shape, size) / 2 - 1)))
 

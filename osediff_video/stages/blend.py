@@ -10,7 +10,7 @@ import numpy as np
 from image_core.engines.interface import Previous
 from image_core.images import with_depth
 from image_core.upscalers.arrays import restore_tones, upsample
-from image_core.upscalers.interface import Prediction
+from image_core.upscalers.interface import BlendProfile, Prediction
 from osediff_video.flow.matching import Match
 from osediff_video.flow.warp import add_warped, resize_flow, resize_to_blocks, warp
 from osediff_video.options import VideoOptions
@@ -33,6 +33,10 @@ UNSETTLED = 12.0
 
 LIGHT_PX, LIGHT_LIMIT = 8, 128
 """The mean of such a square of the source changes by at most this in 16-bit code values, so a fade does not lag."""
+
+LEAST_LAG, LAG_PER_FLICKER = 64, 5
+"""A held result differs from the new one by at most this in 16-bit code values, and so many times the frame's median
+difference. What stands out more is no flicker but content that has left, such as the end of a fade."""
 
 
 @dataclass(frozen=True)
@@ -87,7 +91,7 @@ class Blend(Stage):
         else:
             match = Match(match.flow, weight * match.confidence)
         fine = (1 - (1 - strength) ** profile.fine_gain) / weight if profile.fine_gain != profile.coarse_gain else 1
-        blended = [blend_plane(*pair, match, fine, profile.limit) for pair in zip(blended, last.blended, strict=True)]
+        blended = [blend_plane(*pair, match, fine, profile) for pair in zip(blended, last.blended, strict=True)]
         rounded: Any = dict(zip("yuv", (scale_samples(plane, 1, cv2.CV_16U) for plane in blended), strict=False))
         return State(replace(planes, **rounded), blended, source, features)
 
@@ -120,10 +124,16 @@ def hold_still(match: Match, difference: Floats, strength: float) -> Match:
     return Match(flow * (1 - still[..., None]), still * kept + (1 - still) * strength * match.confidence)
 
 
-def blend_plane(own: Floats, previous: Floats, match: Match, fine_share: float, limit: float) -> Floats:
+def limit_lag(lag: Floats) -> Floats:
+    """Return the largest weight that keeps no ghost. lag: the previous result less this one, at the source's size."""
+    sizes = np.abs(cv2.GaussianBlur(lag, (3, 3), 0))
+    return (LEAST_LAG + LAG_PER_FLICKER * float(np.median(sizes[::4, ::4]))) / (sizes + 1)
+
+
+def blend_plane(own: Floats, previous: Floats, match: Match, fine_share: float, profile: BlendProfile) -> Floats:
     """Mix the warped previous plane into `own`, both in 16-bit code values.
 
-    match: its confidence is the weight. fine_share: of that weight, for high frequencies. limit: in 8-bit code values.
+    match: its confidence is the weight. fine_share: of that weight, for high frequencies.
     """
     change, size = np.zeros_like(own), own.shape[::-1]
     weight = cv2.blur(match.confidence, (3, 3))
@@ -132,7 +142,10 @@ def blend_plane(own: Floats, previous: Floats, match: Match, fine_share: float, 
         coarse = cv2.GaussianBlur(change, (0, 0), BANDS_SIGMA_PX)
         change = cv2.addWeighted(change, fine_share, coarse, 1 - fine_share, 0)
     cells = [-(-side // LIGHT_PX) for side in weight.shape]
-    light = resize_plane(weight * cv2.resize(change, weight.shape[::-1]), cells) / (resize_plane(weight, cells) + 1e-3)
+    lag = cv2.resize(change, weight.shape[::-1])
+    light = resize_plane(weight * lag, cells) / (resize_plane(weight, cells) + 1e-3)
     change -= cv2.resize(light - light.clip(-LIGHT_LIMIT, LIGHT_LIMIT), size)
+    if profile.holds_still:
+        weight = np.minimum(weight, limit_lag(lag - cv2.resize(light, lag.shape[::-1])))
     change *= cv2.resize(np.minimum(weight, match.confidence), size)  # a weight for each block would show as a grid
-    return np.add(own, change.clip(-256 * limit, 256 * limit, out=change), out=change)
+    return np.add(own, change.clip(-256 * profile.limit, 256 * profile.limit, out=change), out=change)

@@ -16,8 +16,9 @@ from osediff_video.types import Frame
 SIZE_PX, SIZE_PER_SCALE = 0.3, 0.1
 """The blur of the grain, in output pixels: 0.5 at x2 and 0.7 at x4."""
 
-FLAT, TEXTURED = 0.1, 0.4
-"""The source's mean curvature, in 8-bit code values, at which the grain starts and from which it is complete."""
+HARD_EDGE, RINGING_PX, HARD_SHARES, LEAST_AREA = 24, 17, (0.45, 0.7), 0.005
+"""A flat area is graphics if such a share of its rim has so many 8-bit code values of contrast within so many pixels,
+and if it covers this share of the frame."""
 
 WINDOW_PX = 7
 
@@ -48,7 +49,7 @@ class Grain(Stage):
         for frame in frames:
             (height, width), source = frame.size, frame.source
             luma, factor = read_yuv(source, source.size)[0].clip(0, 255), height / source.size[0]
-            weight = texture(luma) * np.sqrt(luma * (255 - luma)) / 127.5
+            weight = (1 - find_graphics(luma)) * np.sqrt(luma * (255 - luma)) / 127.5
             if (amount := self.amount) is None:
                 recent.append(flatness(luma))
                 most = np.interp(factor, AUTO_FACTORS, AUTO_AMOUNTS)
@@ -65,6 +66,7 @@ def flatness(luma: Floats) -> float:
     """Return the share of even pixels beside strong edges: drawings are flat up to their outlines, objects shaded."""
     size = scaled_size(luma.shape[0], luma.shape[1], min(1, (JUDGED_PIXELS / luma.size) ** 0.5))
     small, square = cv2.convertScaleAbs(cv2.resize(luma, size[::-1], interpolation=cv2.INTER_AREA)), np.ones((3, 3))
+    small = small[len(small) // 6 : len(small) * 7 // 10 + 1]  # subtitles would count as drawing
     edges = cv2.morphologyEx(small, cv2.MORPH_GRADIENT, square) > EDGE
     beside = (cv2.dilate(edges.view(np.uint8), square, iterations=3) > 0) & ~edges & (small > BLACK)  # not in bars
     is_even = cv2.morphologyEx(cv2.medianBlur(small, 5), cv2.MORPH_GRADIENT, square) <= EVEN
@@ -77,12 +79,18 @@ def smoothness(luma: Floats) -> Floats:
     return np.interp(contrast, SHADING, (0, 1, 1, 0)).astype(np.float32)
 
 
-def texture(luma: Floats) -> Floats:
-    """Return 1 where the source has texture or noise, and 0 where it is flat, as in bars, titles and drawings."""
-    # the clip and the erosion keep a single edge from counting as texture
-    curvature = np.minimum(np.abs(cv2.Laplacian(luma, cv2.CV_32F)), 1)
-    mean = cv2.erode(cv2.blur(curvature, (WINDOW_PX, WINDOW_PX)), np.ones((WINDOW_PX + 2,) * 2, np.uint8))
-    return np.clip((mean - FLAT) / (TEXTURED - FLAT), 0, 1).astype(np.float32)
+def find_graphics(luma: Floats) -> Floats:
+    """Return 1 in bars, titles and fills: flat areas that end at edges. Those that a codec has flattened end softly."""
+    levels = cv2.convertScaleAbs(luma)
+    near, far = (cv2.morphologyEx(levels, cv2.MORPH_GRADIENT, np.ones((side, side))) for side in (5, RINGING_PX))
+    is_flat = cv2.morphologyEx((near == 0).view(np.uint8), cv2.MORPH_CLOSE, np.ones((3, 3)))
+    count, labels = cv2.connectedComponents(is_flat)
+    rim = np.flatnonzero(is_flat > cv2.erode(is_flat, np.ones((3, 3))))
+    hard, whole = (np.bincount(labels.take(rim), weights, count) for weights in (far.take(rim) > HARD_EDGE, None))
+    shares = np.interp((hard + 1e-3) / (whole + 1e-3), HARD_SHARES, (0, 1))
+    shares *= np.bincount(labels.ravel(), minlength=count) >= LEAST_AREA * luma.size
+    shares[0] = 0
+    return cv2.dilate(shares.astype(np.float32).take(labels), np.ones((WINDOW_PX + 2,) * 2, np.uint8))
 
 
 def pattern(draw: np.random.Generator, height: int, width: int, size_px: float) -> Floats:

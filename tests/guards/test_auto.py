@@ -48,12 +48,7 @@ def test_an_overlay_hides_no_damage(control, overlay):
     assert bare >= 0.3 and getattr(found(map(OVERLAYS[overlay], frames)), control) == pytest.approx(bare, abs=0.151)
 
 
-LIKE_NOISE = pytest.mark.xfail(strict=True, reason="these random tiles of low contrast are taken for noise of 0.5")
-
-
-@pytest.mark.parametrize(
-    ("seed", "zoom"), [(0, 1), (1, 1), pytest.param(2, 1, marks=LIKE_NOISE), (0, 2), (1, 2), (2, 2)]
-)
+@pytest.mark.parametrize(("seed", "zoom"), [(0, 1), (1, 1), (2, 1), (0, 2), (1, 2), (2, 2)])
 def test_pixel_art_has_no_damage_to_remove(seed, zoom):
     rng = np.random.default_rng(seed)
     screen = np.tile(rng.integers(4, size=(8, 8)), (18, 25))

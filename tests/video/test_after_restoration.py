@@ -31,7 +31,7 @@ pytestmark = pytest.mark.integration
 
 FRAMES = [resize_bicubic(image, 32, 48) // 2 + 40 for image in sample_images(2, 4, 6)]
 CLEAN, UNGUARDED = Controls()._asdict(), VideoOptions(guard=False)
-OPTIONS = UpscaleOptions(2, prefilter="lite-x2", **CLEAN)
+OPTIONS = UpscaleOptions(2, prefilter="lite-x2", keep_grid=True, **CLEAN)  # the stripes below are a grid
 
 
 def tinting():
@@ -78,7 +78,10 @@ def test_a_clean_source_gets_less_at_a_small_factor(chain):
 
 
 def test_flat_colour_gets_no_pattern(chain):
-    assert of_image(chain, np.full((24, 24, 3), (120, 40, 200), np.uint8)).std((0, 1)).max() < 0.5
+    assert (
+        of_image(changed(chain, keep_grid=False), np.full((24, 24, 3), (120, 40, 200), np.uint8)).std((0, 1)).max()
+        < 0.5
+    )
 
 
 @pytest.mark.parametrize("made", [of_video, of_image])

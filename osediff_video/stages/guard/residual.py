@@ -61,12 +61,12 @@ class Residual:
         return (peaks - self.ringing) / noise
 
     def content(self, streaks: bool = False) -> Floats | None:
-        """Return the difference where it stands out, or None. streaks: also look for what falls, such as rain."""
+        """Return the difference where it stands out, or None. streaks: also look for rain, which has no colour."""
         deviations = self.deviations(self.smoothed, self.noise)
         if streaks:
             long = cv2.GaussianBlur(self.difference, (3, 11), 0.7, sigmaY=2.5, borderType=cv2.BORDER_CONSTANT)
             deviations = np.maximum(deviations, self.deviations(long, self.noise_of(long)))
-        share = compute_share(deviations, self.difference)
+        share = compute_share(deviations, self.difference, may_swarm=streaks)
         return None if share is None else share * limit_difference(self.difference, self.smoothed)
 
     def subtract(self, points: Floats) -> None:
@@ -121,9 +121,12 @@ def shift_plane(plane: Floats, shift: NDArray[np.float64]) -> Floats:
     return cv2.sepFilter2D(plane, -1, across / across.sum(), down / down.sum(), borderType=cv2.BORDER_CONSTANT)
 
 
-def compute_share(deviations: Floats, like: Floats, reach: int = 5) -> Floats | None:
-    """Return how much of a difference to put back. It fades in with its peak, so that nothing blinks."""
-    frequency = np.count_nonzero(deviations > FOUND) / deviations.size
+def compute_share(deviations: Floats, like: Floats, reach: int = 5, may_swarm: bool = True) -> Floats | None:
+    """Return how much of a difference to put back. It fades in with its peak, so that nothing blinks.
+
+    may_swarm: many faint peaks are content. In chroma they are what a codec has left of the noise.
+    """
+    frequency = np.count_nonzero(deviations > FOUND) / deviations.size if may_swarm else 0
     least = float(np.interp(frequency, (RARE, FREQUENT), (FOUND_ALONE, FOUND)))
     if deviations.max() <= least:
         return None

@@ -1,0 +1,51 @@
+"""Take a cascade's generator where it helps a video: on clear contours.
+
+On shading and irregular texture it paints flat shapes, and wipes out the faint texture that several frames have
+recovered. Luma is in 8-bit code values, and sizes are in source pixels.
+"""
+
+import numpy as np
+
+from image_core.images import ImageArray, Values, compute_luma, peak, strips
+from image_core.kernel.resampling import resample_bicubic, stretch_mask
+from image_core.upscalers.added_detail import blur, ramp
+
+LEAST_SHARE, COHERENCE, SLOPES = 0.2, (0.2, 0.75), (5.0, 16.0)
+"""The generator's share rises to 1 over these ranges: of how well nearby gradients align, and of their size."""
+
+FAINT_GAIN, FAINT = 1.3, 2.0
+SOURCE_GAIN, REMOVED = 0.45, 12.0
+"""Texture below these variances is added: the finest of the start, and what the first stage took from the source."""
+
+NOISY = 0.1, 0.3
+"""Over this range of `denoise` that texture fades out, since it is noise."""
+
+
+def keep_contours(source: ImageArray, restored: ImageArray, denoise: float, result: Values, start: Values) -> None:
+    """Change the luma of the generator's result in place. start: `restored`, upsampled like it, in [-1, 1]."""
+    own, luma = (compute_luma(one) * np.float32(255 / peak(one)) for one in (source, restored))
+    small, size = stretch_mask(luma, own.shape), (len(result), result.shape[1])
+    texture = find_texture(own - resample_bicubic(luma, own.shape), luma)
+    texture = resample_bicubic(texture, size, (1 - ramp(denoise, NOISY)) / 127.5)
+    rest = stretch_mask(1 - weigh_contours(small), size)
+    for rows in strips(*size):
+        change = rest[rows] * compute_luma(start[rows] - result[rows]) + texture[rows]
+        for channel in range(3):
+            result[rows, :, channel] += change
+
+
+def weigh_contours(luma: Values) -> Values:
+    """Return the generator's share, from the structure tensor."""
+    padded = np.pad(luma, 1, "edge")
+    down, across = (padded[2:, 1:-1] - padded[:-2, 1:-1]) / 2, (padded[1:-1, 2:] - padded[1:-1, :-2]) / 2
+    yy, xx, xy = (blur(one, 1.4, 1.4) for one in (down * down, across * across, down * across))
+    coherence = np.sqrt(np.square(xx - yy) + 4 * np.square(xy)) / (xx + yy + 12)
+    return LEAST_SHARE + (1 - LEAST_SHARE) * ramp(coherence, COHERENCE) * ramp(np.sqrt(xx + yy), SLOPES)
+
+
+def find_texture(removed: Values, luma: Values) -> Values:
+    """Return the texture to add, at the size of the restored `luma`."""
+    fine, removed = luma - blur(luma, 0.8, 0.8), removed - blur(removed, 1.2, 1.2)
+    removed *= SOURCE_GAIN * REMOVED / (REMOVED + blur(removed * removed, 0.8, 0.8))
+    fine *= FAINT_GAIN * FAINT / (FAINT + blur(fine * fine, 1, 1))
+    return fine + resample_bicubic(removed, luma.shape)
