@@ -3,12 +3,16 @@
 Each sheet shows one crop of one frame at 150 %, at x4 its middle at 100 %: Lanczos, then the methods as A, B, C
 shuffled anew for each clip. The order goes to KEY, which the reader must not see. Methods are named as in
 `benchmarks.restoration`. To save time only the crop is upscaled, with a margin, and with the controls that `auto`
-chooses for the whole clip. There is no grain unless a method ends in `+grain`.
+chooses for the whole clip. There is no grain unless a method ends in `+grain`. MODEL@CHECKOUT runs another
+version of this project. The peer's grid is removed.
 """
 
 import argparse
 import json
+import os
 import random
+import subprocess
+import sys
 import tempfile
 from collections import deque
 from itertools import islice
@@ -21,9 +25,11 @@ from PIL import Image, ImageDraw, ImageFont
 from benchmarks.encoded_clips import decoded, scaled
 from benchmarks.methods import PEER, peer, peers_installed
 from benchmarks.restoration import parse_method
+from image_core.controls import Controls
 from osediff_video import Encoding, VideoOptions, load_upscaler, upscale
 from osediff_video.runner.damage import find_damage
 from osediff_video.sources.open import open_source
+from osediff_video.stages.deinterlace import Deinterlace
 
 WIDTH, HEIGHT, MARGIN, FRAME, ZOOM = 200, 160, 16, 20, 3
 CORNERS = {
@@ -40,6 +46,13 @@ CORNERS = {
 }
 """Left and top of each crop, which has a face or lettering in it."""
 
+MORE = (
+    "old/film_earthquake_1906.mp4", "old/film_market_street_1906.mp4", "old/film_train_robbery_1903.mp4",
+    "old/interlaced_trees.mp4", "old/shaky_fountain.mp4", "old/shaky_street.mp4", "io/androidx_bear-vp9.webm",
+    "io/imageio_realshort.mp4", "io/torchcodec_nasa_13013.mp4", "old/shaky_walking_person.mp4",
+)  # fmt: skip
+"""Further clips for --at-end."""
+
 
 def write_crop(clip: Path, path: Path, at_end: bool = False) -> None:
     """Write the 13 deinterlaced frames up to the one after `FRAME` losslessly, cropped with the margin.
@@ -52,7 +65,7 @@ def write_crop(clip: Path, path: Path, at_end: bool = False) -> None:
     with av.open(str(path), "w") as container:
         stream = container.add_stream("ffv1", 25)
         stream.width, stream.height = WIDTH + 2 * MARGIN, HEIGHT + 2 * MARGIN
-        for frame in frames:
+        for frame in Deinterlace().run(iter(frames)):
             parts = [
                 np.pad(plane, 2 * MARGIN // step, "edge")[(top + MARGIN) // step :, (left + MARGIN) // step :]
                 [: stream.height // step, : stream.width // step].reshape(-1, stream.width)
@@ -62,11 +75,24 @@ def write_crop(clip: Path, path: Path, at_end: bool = False) -> None:
         container.mux(stream.encode(None))
 
 
+def upscale_in_checkout(model: str, checkout: str, clip: Path, crop: Path, scale: int) -> av.VideoFrame:
+    def run(*words: str | Path) -> bytes:
+        command = [sys.executable, "-m", "cli", *words, "--model", model, "--scale", str(scale), "-o", target]
+        return subprocess.check_output(command, cwd=checkout, env=os.environ | {"PYTHONPATH": checkout})
+
+    target = crop.with_name("other.mkv")
+    controls = Controls(**json.loads(run("probe", clip.resolve(), "--json"))["damage"]["controls"])
+    run("upscale", crop, *f"{controls.flags} --deinterlace off --grain 0 --codec ffv1 --pix-fmt yuv420p".split())
+    return decoded(target)[-2]
+
+
 def upscaled(method: str, clip: Path, crop: Path, data: Path, scale: int, encoded: bool = False) -> av.VideoFrame:
     """Return the shown frame of a crop. encoded: by the default encoder; the size of the file is printed."""
     source, size = decoded(crop)[-2], (scale * (WIDTH + 2 * MARGIN), scale * (HEIGHT + 2 * MARGIN))
+    if "@" in method:
+        return upscale_in_checkout(*method.partition("@")[::2], clip, crop, scale)
     if method == PEER:
-        source = av.VideoFrame.from_ndarray(np.array(peer(data)(rgb(source))), "rgb24")
+        source = av.VideoFrame.from_ndarray(np.array(peer(data, keep_grid=False)(rgb(source))), "rgb24")
     if method in (PEER, "Lanczos"):
         return scaled([source], *size, "lanczos")[0]
     model = load_upscaler(*parse_method(method.removesuffix("+grain"), scale))
@@ -105,13 +131,13 @@ def main() -> None:
     parser.add_argument("--data", type=Path, required=True, help="see benchmarks/README.md")
     parser.add_argument("--methods", nargs="+", default=["lite-x2", "lite-x2,off", PEER])
     parser.add_argument("--scale", type=int, choices=(2, 4), default=2)
-    parser.add_argument("--clips", nargs="+", choices=CORNERS, default=list(CORNERS))
+    parser.add_argument("--clips", nargs="+", choices=[*CORNERS, *MORE])
     parser.add_argument("--at-end", action="store_true", help="other crops: the middle of each clip's last frames")
     parser.add_argument("--encoded", action="store_true", help="show our results after the default encode")
     arguments, key = parser.parse_args(), {}
     arguments.sheets.mkdir(parents=True, exist_ok=True)
-    for name in arguments.clips:
-        clip = arguments.data / "video" / "real" / name
+    for name in arguments.clips or [*CORNERS, *MORE * arguments.at_end]:
+        clip = arguments.data / "video" / (name if name in MORE else f"real/{name}")
         key[clip.stem] = dict(zip("ABCDE", random.sample(arguments.methods, len(arguments.methods)), strict=False))
         with tempfile.TemporaryDirectory() as folder, peers_installed(arguments.data):
             write_crop(clip, crop := Path(folder, "crop.mkv"), arguments.at_end)
@@ -121,7 +147,7 @@ def main() -> None:
                 for label, method in methods.items()
             }
         sheet(panels).save(arguments.sheets / f"{clip.stem}.png")
-    arguments.key.write_text(json.dumps(key, indent=1))
+        arguments.key.write_text(json.dumps(key, indent=1))
 
 
 if __name__ == "__main__":

@@ -114,6 +114,26 @@ def rows(case: Case) -> Scores:
     return {"rows": case.result.shape[2]}
 
 
+def ghost(case: Case) -> Scores:
+    plain, changes = case.plain[:, 0], (case.result - case.plain)[36:, 0]
+    letters = plain.max(0) - plain[-1] > 30
+    around = cv2.dilate(letters.view(np.uint8), np.ones((17, 17))) > letters
+    return {"levels": (changes[:, letters].mean(1) - changes[:, around].mean(1)).max()}
+
+
+def blotches(case: Case) -> Scores:
+    chroma = case.result[4:, 1:]
+    return {"per mille": 1000 * (np.linalg.norm(chroma - np.median(chroma, 0), axis=1) > 6).mean()}
+
+
+def holes(case: Case) -> Scores:
+    with av.open(str(case.target)) as container:
+        luma = np.array([frame.to_ndarray()[: frame.height] for frame in container.decode(video=0)], np.float32)
+    tiles = luma.reshape(len(luma), luma.shape[1] // 8, 8, -1, 8)
+    grain = np.diff(np.diff(tiles, axis=2), axis=4).std((2, 4)) / 1.5
+    return {"holes": 100 * (grain[abs(tiles.mean((2, 4)) - 125) < 75] < 1).mean()}
+
+
 CASES: dict[str, tuple[Callable[[Case], Scores], str]] = {
     "red_ball": (ball, ""),
     "letterboxed_noise": (lambda case: {"noise": noise(case.result[..., 70:314, :])}, ""),
@@ -126,6 +146,9 @@ CASES: dict[str, tuple[Callable[[Case], Scores], str]] = {
     "interlaced_louvres": (hatching, ""),
     "dusk_sky": (bands, "--pix-fmt yuv420p10le"),
     "caption_line": (rows, "--crop auto"),
+    "faded_title": (ghost, ""),
+    "dim_noise": (blotches, ""),
+    "soft_background": (holes, "--grain 3 --codec ffv1"),
 }
 
 
@@ -140,7 +163,7 @@ def main() -> None:
     with tempfile.TemporaryDirectory() as scratch:
         for scale in arguments.scales:
             for name in arguments.cases:
-                (measure, own), source = CASES[name], next(arguments.folder.resolve().glob(f"{name}.*"))
+                (measure, own), source = CASES[name], next(arguments.folder.resolve().rglob(f"{name}.*"))
                 target = Path(arguments.keep or scratch, f"{name}_x{scale}.mkv").resolve()
                 command = ["upscale", source, "--scale", scale, "-o", target, "--overwrite", *own.split(), *flags]
                 run = subprocess.run([*PROGRAM, *command], cwd=arguments.checkout, capture_output=True, text=True)

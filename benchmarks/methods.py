@@ -80,9 +80,11 @@ def checkpoint(path: Path) -> Method:
         return model(str(export_run(path, recipe, Path(folder) / "bundle")))
 
 
-def peer(data: Path) -> Method:
+def peer(data: Path, keep_grid: bool = True) -> Method:
     """realesr-general-x4v3, from the benchmarks' data."""
-    return with_upscaler(load_upscaler(str(data / "peers" / f"{PEER}.safetensors")))
+    return with_upscaler(
+        load_upscaler(str(data / "peers" / f"{PEER}.safetensors"), UpscaleOptions(keep_grid=keep_grid))
+    )
 
 
 @contextmanager

@@ -13,6 +13,7 @@ from click.core import ParameterSource
 from cli.jobs.typed import names_folder
 from image_core.controls import Controls
 from image_core.errors import OseDiffError
+from image_core.kinds import COMMUNITY, ONNX, PULLED
 from osediff_video.options import option_specs
 from osediff_video.suffixes import PIPE, is_image, is_pattern, is_photo
 
@@ -64,10 +65,21 @@ def reads_no_text(values: Values) -> bool:
         return False
 
 
+def has_no_grid(values: Values) -> bool:
+    """Return whether the model is one of ours, from which no grid is removed."""
+    from image_core.models.catalogue import find_model
+
+    try:
+        return find_model(values["model"]).config.kind not in (COMMUNITY, PULLED, ONNX)
+    except OseDiffError:  # loading it reports that
+        return False
+
+
 def ignores_cuts(values: Values) -> bool:
     """Return whether nothing is done per shot: blending, settings, smoothed colours or prompts."""
     is_unused = values["temporal"] == "off" and not values["shots"] and values["color_fix"] != "adain"
-    return is_unused and reads_no_text(values)
+    repairs = any(map(values.get, ("deflicker", "despot", "stabilize")))
+    return is_unused and not repairs and reads_no_text(values)
 
 
 def skips_restoration(values: Values) -> bool:
@@ -107,6 +119,7 @@ RULES: tuple[Rule, ...] = (
     (" ".join(Controls._fields), skips_restoration, "--strength is 0"),
     ("strength adaptive color_fix keep_tones temporal_strength reuse tile_px batch precision engine",
      lambda v: v.get("model") == "none", "--model none only resizes"),
+    ("keep_grid", has_no_grid, "it is for best and community models"),
     ("cuts", lambda v: not v.get("interpolate") and ignores_cuts(v), "--temporal is off"),
     ("kind", lambda v: v.get("as_published") and v["kind"] != "png", "--as-published writes PNG"),
     ("kind", lambda v: names_file(v) and is_image(v["output"]), "the name given to --output decides"),

@@ -7,10 +7,10 @@ from image_core.engines.interface import Convolutions
 from image_core.kernel.usable import shared_binding
 
 
-def load_cpu_convolutions(weights: CompactWeights) -> Convolutions:
+def load_cpu_convolutions(weights: CompactWeights, int16: bool = False) -> Convolutions:
     """Implement `Engine.load_convolutions`, with torch where there is no kernel. Raises ModelNotFoundError."""
     if binding := shared_binding():
-        return KernelDoubler(weights, binding).convolutions
+        return KernelDoubler(weights, binding.with_int16() if int16 else binding).convolutions
     require_torch("deinterlacing on this CPU", "add --deinterlacer bwdif")
     from image_core.compact.on_torch import build_network, wrap_for_arrays
 

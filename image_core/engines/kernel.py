@@ -62,7 +62,7 @@ class KernelEngine(Engine):
         return KernelDoubler(weights, binding)
 
     def load_convolutions(self, weights: CompactWeights) -> Convolutions:
-        return load_cpu_convolutions(weights)
+        return load_cpu_convolutions(weights, self.spec.int16)
 
     def load_generator(self) -> StepNetwork:
         bundle = self.spec.bundle

@@ -4,7 +4,6 @@ import ctypes
 import math
 
 import numpy as np
-from numpy.typing import NDArray
 
 from image_core.kernel.binding import CHANNELS, RESULTS, Binding, Floats, allocate_aligned, pointer
 
@@ -62,6 +61,13 @@ class ArrayConv:
             binding.by_rows(binding.convolution, -(-height // RESULTS), binding.scratch(inputs, outputs), *arguments)
         return output
 
+    def write_spaced(self, image: Floats, output: Floats, spacing: int) -> None:
+        """Write a plain 3x3 convolution to every `spacing`th row of `output`."""
+        (height, width, inputs), outputs, binding = image.shape, len(self.bias), self.binding
+        assert binding and inputs == self.inputs and output[::spacing].size == height * width * outputs
+        arguments = image, height, width, inputs, outputs, self.weights, self.bias, spacing, output
+        binding.by_rows("convolve_spaced", -(-height // RESULTS), binding.scratch(inputs, outputs), *arguments)
+
     def unfold_patches(self, image: Floats) -> Floats:
         reach, step, gap = self.dilation * (self.side - 1), self.stride, self.dilation
         padded = np.pad(image, ((reach // 2,), (reach // 2,), (0,)))
@@ -70,30 +76,12 @@ class ArrayConv:
         return np.ascontiguousarray(chosen).reshape(*chosen.shape[:2], -1)
 
 
-def unshuffle_pixels(image: Floats, side: int) -> Floats:
-    """Turn blocks of side x side pixels into one pixel each, which has the channels of one after another.
+def unshuffle_pixels(binding: Binding, image: Floats, side: int) -> Floats:
+    """Turn blocks of side x side RGB pixels into one pixel each, which has the channels of one after another.
 
     Channels of zeros follow, up to a number that the kernel takes.
     """
-    used = image.shape[2] * side**2
+    image, used = np.ascontiguousarray(image), 3 * side**2
     result = allocate_array(len(image) // side, image.shape[1] // side, used + -used % CHANNELS)
-    if used % CHANNELS:
-        result.fill(0)
-    for row in range(side):
-        pixels = image[row::side].reshape(*result.shape[:2], -1)
-        view_channel_runs(result, side * image.shape[2], row)[...] = view_channel_runs(pixels)
+    binding.functions.unshuffle(pointer(image), *result.shape, side, pointer(result))
     return result
-
-
-def shuffle_pixels(blocks: Floats, side: int, result: Floats) -> Floats:
-    """Undo `unshuffle_pixels`, into `result`."""
-    for row in range(side):
-        pixels = result[row::side].reshape(*blocks.shape[:2], -1)
-        view_channel_runs(pixels)[...] = view_channel_runs(blocks, side * result.shape[2], row)
-    return result
-
-
-def view_channel_runs(image: Floats, length: int = 0, number: int = 0) -> NDArray[np.void]:
-    """Return a view whose items are runs of channels, all by default: those copy fastest."""
-    length = length or image.shape[2]
-    return image[..., number * length : (number + 1) * length].view((np.void, 4 * length))[..., 0]

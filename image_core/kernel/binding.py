@@ -141,11 +141,6 @@ class Binding:
         arguments = image, height, width, inputs, outputs, weights, bias, residual, image if residual else None, output
         self.by_rows(self.convolution, -(-height // RESULTS), self.scratch(inputs, outputs), *arguments)
 
-    def clamp(self, values: Floats) -> Floats:
-        """Clamp to [-1, 1] in place; infinity becomes NaN."""
-        self.functions.clamp(pointer(values), ctypes.c_ssize_t(values.size))
-        return values
-
     def carry(
         self,
         image: Floats,

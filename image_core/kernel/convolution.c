@@ -119,10 +119,10 @@ INLINE void finish(const float *sums, int outputs, const float *bias, int activa
 
 // As `finish`, for a tile of an image. Whole tiles of Compact and SPAN get code without branches.
 INLINE void finish_tile(const float *sums, int height, int width, int outputs, const float *bias, int activation,
-                        const float *added, float *output, tile at) {
+                        const float *added, float *output, int spacing, tile at) {
     int rows = height - at.top < RESULTS ? height - at.top : RESULTS;
     int columns = width - at.left < RESULTS ? width - at.left : RESULTS;
-    ptrdiff_t place = (at.origin + (ptrdiff_t)at.top * width + at.left) * outputs, row = (ptrdiff_t)width * outputs;
+    ptrdiff_t row = (ptrdiff_t)spacing * width * outputs, place = (at.origin + at.left) * outputs + at.top * row;
     int is_usual = rows == RESULTS && columns == RESULTS && (outputs <= 32 || outputs == 48 || outputs == 64);
 #define WHOLE(activation, added) finish(sums, outputs, bias, activation, added, output + place, row, RESULTS, RESULTS)
     if (is_usual && activation == PRELU && !added) WHOLE(PRELU, 0);
@@ -134,7 +134,7 @@ INLINE void finish_tile(const float *sums, int height, int width, int outputs, c
 
 INLINE void in_groups(const float *image, int height, int width, int inputs, int outputs, const float *weights,
                       const float *bias, int activation, const float *added, float *output, int first, int last,
-                      float *scratch, bool is_fixed) {
+                      float *scratch, bool is_fixed, int spacing) {
     int across = (width + RESULTS - 1) / RESULTS, wide = padded(outputs), most = group(inputs, outputs);
     int words = is_fixed ? inputs / 2 : inputs;  // of a tile at one position
     ptrdiff_t apart = room(words, wide) + is_fixed * POSITIONS;
@@ -152,7 +152,7 @@ INLINE void in_groups(const float *image, int height, int width, int inputs, int
             // a little at each position: what the next group gathers and this one has not, and where this one ends
             int i = position / VALUES, j = position % VALUES;
             if (j < RESULTS) ask_ahead(image, height, width, inputs, y + i - 1, x + most * RESULTS + j + 1, most);
-            if (j < RESULTS && i >= 2) ask_ahead(output, height, width, outputs, y + i - 2, x + j, count);
+            if (j < RESULTS && i >= 2) ask_ahead(output, spacing * height, width, outputs, spacing * (y + i - 2), x + j, count);
             if (activation == GATE && j < RESULTS && i >= 2) ask_ahead(added, height, width, outputs, y + i - 2, x + j, count);
             for (int k = 0; k < wide; k += panel_for(outputs))
                 for (int t = 0; t < count; t += ROWS) {
@@ -164,7 +164,7 @@ INLINE void in_groups(const float *image, int height, int width, int inputs, int
                 }
         }
         for (int t = 0; t < count; t++)
-            finish_tile(sums + t * apart, height, width, outputs, bias, activation, added, output, tile_at(start + t, height, width));
+            finish_tile(sums + t * apart, height, width, outputs, bias, activation, added, output, spacing, tile_at(start + t, height, width));
     }
 }
 
@@ -174,7 +174,7 @@ INLINE void in_groups(const float *image, int height, int width, int inputs, int
 // without SiLU or GATE it may be the output.
 void convolve(const float *image, int height, int width, int inputs, int outputs, const float *weights,
               const float *bias, int activation, const float *added, float *output, float *scratch, int first, int last) {
-#define AS(in, out) in_groups(image, height, width, in, out, weights, bias, activation, added, output, first, last, scratch, false)
+#define AS(in, out) in_groups(image, height, width, in, out, weights, bias, activation, added, output, first, last, scratch, false, 1)
     // for the layers of the shipped models the compiler works out all places beforehand
     if (inputs == 48 && outputs == 48) AS(48, 48);
     else if (inputs == 64 && outputs == 64) AS(64, 64);
@@ -187,16 +187,27 @@ void convolve(const float *image, int height, int width, int inputs, int outputs
     else AS(inputs, outputs);
 }
 
+// As `convolve` of one image without an activation, into every `spacing`th row of `output`: one row of a pixel shuffle.
+void convolve_spaced(const float *image, int height, int width, int inputs, int outputs, const float *weights,
+                     const float *bias, int spacing, float *output, float *scratch, int first, int last) {
+#define SPACED(in, out) in_groups(image, height, width, in, out, weights, bias, LINEAR, 0, output, first, last, scratch, false, spacing)
+    if (inputs == 16 && outputs == 128) SPACED(16, 128);
+    else SPACED(inputs, outputs);
+}
+
 // As `convolve`, with weights as fixed_point.h has them.
 void convolve_fixed(const float *image, int height, int width, int inputs, int outputs, const float *weights,
                     const float *bias, int activation, const float *added, float *output, float *scratch, int first, int last) {
-#define FIXED(in, out) in_groups(image, height, width, in, out, weights, bias, activation, added, output, first, last, scratch, true)
+#define FIXED(in, out) in_groups(image, height, width, in, out, weights, bias, activation, added, output, first, last, scratch, true, 1)
     if (inputs == 48 && outputs == 48) FIXED(48, 48);
     else if (inputs == 64 && outputs == 64) FIXED(64, 64);
     else if (inputs == 96 && outputs == 96) FIXED(96, 96);
     else if (inputs == 128 && outputs == 128) FIXED(128, 128);
     else if (inputs == 32 && outputs == 48) FIXED(32, 48);
     else if (inputs == 48 && outputs == 32) FIXED(48, 32);
+    else if (inputs == 80 && outputs == 48) FIXED(80, 48);
+    else if (inputs == 48 && outputs == 64) FIXED(48, 64);
+    else if (inputs == 80 && outputs == 16) FIXED(80, 16);
     else FIXED(inputs, outputs);
 }
 

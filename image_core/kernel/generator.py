@@ -7,7 +7,7 @@ import numpy as np
 
 from image_core.device.recycling import recycled
 from image_core.images import LATENT_PX
-from image_core.kernel.array_layers import ArrayConv, allocate_array, shuffle_pixels, unshuffle_pixels
+from image_core.kernel.array_layers import ArrayConv, allocate_array, unshuffle_pixels
 from image_core.kernel.binding import RESULTS, Binding, Floats
 
 STRIP_CELLS = 120
@@ -21,13 +21,21 @@ class Layers:
         self.state, self.binding = state, binding
 
     def conv(self, name: str, side_in: int = 1, side_out: int = 1, factor: float = 1, stride: int = 1) -> ArrayConv:
-        """Return a convolution between blocks of these sides, ordered as by `unshuffle_pixels`, not as in torch."""
+        return ArrayConv(self.binding, *self.reorder(name, side_in, side_out, factor), stride)
+
+    def conv_rows(self, name: str, side_out: int) -> list[ArrayConv]:
+        """Return a convolution for each row of the blocks."""
+        weights, biases = (np.split(one, side_out) for one in self.reorder(name, 1, side_out, 1))
+        return [ArrayConv(self.binding, *pair) for pair in zip(weights, biases, strict=True)]
+
+    def reorder(self, name: str, side_in: int, side_out: int, factor: float) -> tuple[Floats, Floats]:
+        """Return weight and bias for blocks of these sides, ordered as by `unshuffle_pixels`, not as in torch."""
         weight, bias = (self.state[f"{name}.{part}"] * np.float32(factor) for part in ("weight", "bias"))
         outputs, inputs = (
             np.arange(count).reshape(-1, side**2).T.ravel()
             for count, side in zip(weight.shape[:2], (side_out, side_in), strict=True)
         )
-        return ArrayConv(self.binding, weight[outputs][:, inputs], bias[outputs], stride)
+        return weight[outputs][:, inputs], bias[outputs]
 
     def blocks(self, name: str) -> list[Callable[[Floats], Floats]]:
         """Return the residual blocks of a sequence. Each overwrites its input."""
@@ -49,14 +57,14 @@ class ArrayAutoencoder:
         self.projection, self.first = layers.conv("projection", LATENT_PX), layers.conv("encoder.0", LATENT_PX)
         self.encoder, self.decoder = layers.blocks("encoder"), layers.blocks("decoder")
         self.last = layers.conv(f"encoder.{len(self.encoder) + 1}")
-        self.from_latent = layers.conv("from_latent", side_out=self.growth)
+        self.from_latent = layers.conv_rows("from_latent", self.growth)
         self.from_image = layers.conv("from_image", self.cell_px)
         self.to_patch = layers.conv("to_patch", side_out=self.cell_px, factor=0.1)
         # whole tiles of the convolution, which then rounds alike in every strip
         self.margin = -(-(2 * len(self.decoder) + 2) // RESULTS) * RESULTS
 
     def encode(self, image: Floats) -> Floats:
-        strips = (unshuffle_pixels(image[top : top + 32], LATENT_PX) for top in range(0, len(image), 32))
+        strips = (unshuffle_pixels(self.binding, image[top : top + 32], LATENT_PX) for top in range(0, len(image), 32))
         features, linear = map(np.concatenate, zip(*((self.first(x), self.projection(x)) for x in strips), strict=True))
         for block in self.encoder:
             features = block(features)
@@ -75,24 +83,23 @@ class ArrayAutoencoder:
         step = min(STRIP_CELLS, max(1, fitting // RESULTS) * RESULTS)
         for top in range(0, rows, step):
             first, end = max(0, top - self.margin), min(rows, top + step + self.margin)
-            cells = unshuffle_pixels(image[side * first : side * end], side)
+            cells = unshuffle_pixels(self.binding, image[side * first : side * end], side)
             features = self.from_image(cells, into=self.grown(latent, first, end))
             for block in self.decoder:
                 features = block(features)
             kept = self.to_patch(features, into=cells)[top - first : top - first + step]
             del features  # or they would stay beside those of the next strip
-            strip = shuffle_pixels(kept, side, result[side * top : side * (top + step)])
-            self.binding.clamp(strip)
+            self.binding.by_rows("shuffle", len(kept), 0, kept, None, *kept.shape[1:], side, result[side * top :])
             progress(min(1.0, (top + step) / rows))
         return result
 
     def grown(self, latent: Floats, first: int, end: int) -> Floats:
         """Return what the latent adds to some rows of cells."""
         growth, top = self.growth, max(0, first // self.growth - 1)
-        blocks = self.from_latent(latent[top : -(-end // growth) + 1])
-        cells = shuffle_pixels(
-            blocks, growth, allocate_array(growth * len(blocks), growth * latent.shape[1], self.width)
-        )
+        part = latent[top : -(-end // growth) + 1]
+        cells = allocate_array(growth * len(part), growth * part.shape[1], self.width)
+        for row, conv in enumerate(self.from_latent):
+            conv.write_spaced(part, cells[row:], growth)
         return cells[first - growth * top : end - growth * top]
 
 

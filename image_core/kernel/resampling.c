@@ -23,19 +23,35 @@ static void filter_down(const plane *from, const filter *down, int row, float *r
     }
 }
 
+// Four partial sums of sample x.
+INLINE four weigh(const float *line, const filter *across, int taps, ptrdiff_t x) {
+    const float *source = line + across->starts[x], *weights = across->weights + x * taps;
+    four sum = load_four(source) * load_four(weights);
+    for (int tap = 4; tap < taps; tap += 4) sum += load_four(source + tap) * load_four(weights + tap);
+    return sum;
+}
+
+INLINE four add_pairs(four a, four b) { return __builtin_shufflevector(a, b, 0, 2, 4, 6) + __builtin_shufflevector(a, b, 1, 3, 5, 7); }
+
+// Four samples share the additions across lanes.
+INLINE void filter_fours(const float *line, const filter *across, int taps, float *restrict sums) {
+    int x = 0;
+#define AT(i) weigh(line, across, taps, x + i)
+    for (; x + 4 <= across->count; x += 4) store_four(sums + x, add_pairs(add_pairs(AT(0), AT(1)), add_pairs(AT(2), AT(3))));
+    for (; x < across->count; x++) sums[x] = add_pairs(add_pairs(AT(0), 0), 0).x;
+}
+
 static void filter_across(const float *line, const filter *across, float *restrict sums) {
     int count = across->count, taps = across->taps;
     for (int tap = 0; across->is_shift && tap < taps; tap++) {
         const float *source = line + across->starts[0] + tap, weight = across->weights[tap];
         for (int x = 0; x < count; x++) sums[x] = (tap ? sums[x] : 0) + weight * source[x];
     }
-    for (ptrdiff_t x = 0; !across->is_shift && x < count; x++) {
-        const float *source = line + across->starts[x], *weights = across->weights + x * taps;
-        four sum = load_four(source) * load_four(weights);
-#pragma nounroll
-        for (int tap = 4; tap < taps; tap += 4) sum += load_four(source + tap) * load_four(weights + tap);
-        sums[x] = (sum.x + sum.y) + (sum.z + sum.w);
-    }
+    if (across->is_shift) return;
+    if (taps == 4) filter_fours(line, across, 4, sums);
+    else if (taps == 8) filter_fours(line, across, 8, sums);
+    else if (taps == 12) filter_fours(line, across, 12, sums);
+    else filter_fours(line, across, taps, sums);
 }
 
 // Write rows of `to`, times `gain`; whole numbers are rounded and clipped to `peak`. Past its edges `from` repeats.

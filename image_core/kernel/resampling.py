@@ -38,6 +38,9 @@ def apply_filters(
 
     bit_depth: of the result, which is rounded and clipped; None for float32.
     """
+    if len(down.starts) >= 2 * len(plane) and not across.is_shift:  # the slower pass gets the fewer rows
+        plane = apply_filters(plane, make_identity_filter(len(plane)), across, 1, None)
+        across = make_identity_filter(plane.shape[1])
     dtype = np.float32 if bit_depth is None else np.uint8 if bit_depth == 8 else np.uint16
     peak = (1 << (bit_depth or 0)) - 1
     if (binding := shared_binding()) is None:
@@ -69,6 +72,7 @@ def stretch_mask(mask: Floats, shape: tuple[int, ...]) -> Floats:
     return apply_filters(mask, down, across, 1, None)
 
 
+@lru_cache(16)
 def make_linear_filter(old: int, new: int) -> Filter:
     starts, shares = np.divmod((np.arange(new) + 0.5) * old / new - 0.5, 1)
     weights = np.maximum(1 - np.abs(np.arange(4) - shares[:, None]), 0)
@@ -82,17 +86,15 @@ def resample_bicubic(image: NDArray[Any], size: tuple[int, int], gain: float = 1
     channels = image[0, 0].size
     down, across = make_bicubic_filter(len(image), size[0], 1), make_bicubic_filter(image.shape[1], size[1], channels)
     rows = image.reshape(len(image), -1)
-    if len(image) < size[0]:  # filtering across is the slower pass, so it gets the fewer rows
-        rows = apply_filters(rows, make_identity_filter(len(image)), across, 1, None)
-        across = make_identity_filter(channels * size[1])
     return apply_filters(rows, down, across, gain, None).reshape(*size, *image.shape[2:])
 
 
+@lru_cache(16)
 def make_identity_filter(samples: int) -> Filter:
     return Filter(np.arange(samples, dtype=np.int32), np.ones((samples, 1), np.float32), is_shift=True)
 
 
-@lru_cache(8)
+@lru_cache(16)
 def make_bicubic_filter(old: int, new: int, channels: int) -> Filter:
     """Return the weights for an axis along which the samples of so many channels alternate."""
     width, centres = max(1, old / new), (np.arange(new)[:, None] + 0.5) * old / new - 0.5

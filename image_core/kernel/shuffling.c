@@ -1,4 +1,4 @@
-// The last step of Compact and SPAN: the channels of each pixel become a block of `scale` x `scale` RGB pixels.
+// Turn the channels of each pixel into a block of `scale` x `scale` RGB pixels, and back.
 #include "lanes.h"
 
 // blocks: [row][column][channels], of which the first are [scale][scale][3]. image: RGB that is added to each pixel of its
@@ -20,4 +20,21 @@ void shuffle(const float *blocks, const float *image, int width, int channels, i
                 *value = (above < 1 ? above : 1) + (x - x);
             }
         }
+}
+
+INLINE void unshuffle_by(int scale, const float *image, ptrdiff_t rows, int width, int channels, float *restrict blocks) {
+    int run = 3 * scale;
+    for (ptrdiff_t row = 0; row < rows; row++)
+        for (int column = 0; column < width; column++, blocks += channels) {
+            for (int c = scale * run; c < channels; c++) blocks[c] = 0;
+            for (int i = 0; i < scale; i++)
+                for (int c = 0; c < run; c++) blocks[i * run + c] = image[((row * scale + i) * width + column) * run + c];
+        }
+}
+
+// Undo `shuffle`. rows, width: of the blocks, whose other channels become 0.
+void unshuffle(const float *image, int rows, int width, int channels, int scale, float *blocks) {
+    if (scale == 2 && channels == 16) unshuffle_by(2, image, rows, width, 16, blocks);
+    else if (scale == 8 && channels == 192) unshuffle_by(8, image, rows, width, 192, blocks);
+    else unshuffle_by(scale, image, rows, width, channels, blocks);
 }

@@ -5,6 +5,7 @@ result = restored + weight * highpass(model(guide) - restored)
 
 import math
 from collections.abc import Sequence
+from functools import lru_cache
 from typing import Any, NamedTuple
 
 import numpy as np
@@ -118,6 +119,7 @@ def blur(plane: Values, sigma_down: float, sigma_across: float) -> Values:
     return apply_filters(plane, down, across, 1, None)
 
 
+@lru_cache(16)
 def make_gaussian(samples: int, sigma: float) -> Filter:
     reach = math.ceil(2.5 * sigma)
     taps = np.exp(-np.square(np.arange(-reach, reach + 1) / sigma) / 2).astype(np.float32)

@@ -24,9 +24,8 @@ NOISY = 0.1, 0.3
 def keep_contours(source: ImageArray, restored: ImageArray, denoise: float, result: Values, start: Values) -> None:
     """Change the luma of the generator's result in place. start: `restored`, upsampled like it, in [-1, 1]."""
     own, luma = (compute_luma(one) * np.float32(255 / peak(one)) for one in (source, restored))
-    small, size = stretch_mask(luma, own.shape), (len(result), result.shape[1])
-    texture = find_texture(own - resample_bicubic(luma, own.shape), luma)
-    texture = resample_bicubic(texture, size, (1 - ramp(denoise, NOISY)) / 127.5)
+    small, size = resample_bicubic(luma, own.shape), (len(result), result.shape[1])
+    texture = resample_bicubic(find_texture(own - small, luma), size, (1 - ramp(denoise, NOISY)) / 127.5)
     rest = stretch_mask(1 - weigh_contours(small), size)
     for rows in strips(*size):
         change = rest[rows] * compute_luma(start[rows] - result[rows]) + texture[rows]

@@ -38,7 +38,7 @@ def remove_grid(image: Values, scale: int) -> None:
         bias += sums.sum((2, 3), keepdims=True) / (counts[0, 0].sum() + 1e-12)  # dense texture gets the image's own
         bias = (bias - bias.mean((0, 1))) / (combine_neighbours(counts[0, 0], np.add) + 1)
         padded.reshape(fine.shape)[...] -= bias.transpose(2, 0, 3, 1).repeat(BLOCK, 2).reshape(rows, 1, scale, -1)
-        plane[...] = padded[:height, :width]
+        plane[...] = padded[:height, :width].clip(-1, 1)
 
 
 def make_mean_filter(samples: int, period: int) -> Filter:

@@ -179,3 +179,17 @@ def test_a_sharpened_clip(tmp_path, shared):
     results = restored(shared / "cases/discs/meadow_sharpened.mp4", tmp_path)
     after, before = (np.mean((frames[:, : image.height] - truth) ** 2) for frames in results)
     assert 10 * np.log10(after / before) < 0.5
+
+
+def test_scale_1_does_not_harm_sharp_compressed_video(tmp_path):
+    images = filmed(6, 3)
+    clip = write_clip(tmp_path / "in.mkv", images, codec="libx264", rate=25, options={"crf": "23", **PORTABLE})
+    truth = planes(write_clip(tmp_path / "truth.mkv", images, rate=25))[:, :HEIGHT]
+    result = upscale(clip, scale=1, encoding=Encoding("ffv1"), video=VideoOptions(deinterlace="off")).target
+    assert 20 * np.log10(error(planes(result), truth) / error(planes(clip), truth)) < 0.1
+
+
+def test_the_guard_puts_back_no_colour_noise(tmp_path, shared):
+    result, _ = restored(shared / "cases/motion/dim_noise.mp4", tmp_path)
+    chroma = result[4:].reshape(len(result) - 4, 6, -1)[:, 4:]
+    assert (np.linalg.norm(chroma - np.median(chroma, 0), axis=1) > 6).mean() < 0.0015

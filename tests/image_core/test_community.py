@@ -63,7 +63,7 @@ def test_the_images_are_those_of_the_network(folder, image, network, suffix):
     expected = to_images(expected[..., : 31 * int(scale), : 43 * int(scale)], np.uint8)[0]
     assert expected.shape == (31 * scale, 43 * scale, 3)
     for engine in ("torch", "auto"):  # the kernel computes the same, or is left out where a layer cannot be replaced
-        result = run(path, [image], engine=engine, scale=scale)[0]
+        result = run(path, [image], engine=engine, scale=scale, keep_grid=True)[0]
         # the odd side was padded for windows of 8 pixels: the last ones see other neighbours
         assert apart(result[:32, :32], expected[:32, :32]) <= 1
 

@@ -181,7 +181,8 @@ def test_pixels_that_move_together_get_the_bits_that_they_get_alone(library, cha
 
 def test_infinity_is_not_clamped_to_white(library):
     values = torch.tensor([-7, -1, 0.3, 1.01, torch.inf, -torch.inf, torch.nan]).repeat(1, 3, 1, 9)
-    assert np.array_equal(library.clamp(values.numpy().copy()), clamped(values).numpy(), equal_nan=True)
+    library.by_rows("shuffle", 1, 0, values.numpy(), None, 63, 3, 1, result := np.empty_like(values.numpy()))
+    assert np.array_equal(result, clamped(values).numpy(), equal_nan=True)
 
 
 @pytest.mark.parametrize("content", [b"", b"no library", None])

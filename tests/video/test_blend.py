@@ -149,3 +149,13 @@ def test_a_fade_changes_the_shot_in_the_black_a_dissolve_nowhere_and_neither_lea
     for images in (faded, mixed):
         for calm, image in zip(run(images), images, strict=True):
             assert np.abs(calm.astype(float) - image).mean() < 1.5
+
+
+@pytest.mark.parametrize("steps", [6, 30])
+@pytest.mark.parametrize("noise", [0, 1])
+def test_a_faded_title_leaves_no_ghost(steps, noise):
+    image, title, draw = view(scene(6), 0, 0)[:48, :64] / 2, np.zeros((48, 64, 3), bool), np.random.default_rng(0)
+    title[18:30, 10:54] = (np.arange(44) % 6 < 2)[:, None]
+    levels = [*np.linspace(40, 0, steps), *[0] * 9]
+    fade = [draw.normal(image + 20 + level * title, noise).round().astype(np.uint8) for level in levels]
+    assert (run(fade, STILL)[-1] - image - 20)[title].mean() < 1

@@ -90,3 +90,16 @@ def test_planes_get_it_in_luma_alone(tmp_path, pix_fmt):
     unit = 219 / 255 * 2 ** (plain.bit_depth - 8)
     assert (grainy.y.astype(int) - plain.y).std() / unit == pytest.approx(2, rel=0.1)
     assert np.abs(grainy.u.astype(int) - plain.u).max() <= 1 and (grainy.u != plain.u).mean() < 0.01
+
+
+def test_blocks_that_a_codec_has_flattened_get_it_too():
+    blocks = np.random.default_rng(0).integers(126, 130, (3, 4, 1), np.uint8)
+    (grain,) = added([blocks.repeat(16, 0).repeat(16, 1).repeat(3, 2)], grain=3)
+    assert grain[..., 0].reshape(6, 16, 8, 16).std((1, 3)).min() > 2
+
+
+def test_auto_does_not_change_with_a_subtitle():
+    face = cv2.resize(cv2.imread(str(Path(__file__).parents[1] / "guards" / "face.png")), (160, 160))[..., ::-1].copy()
+    boxed = cv2.rectangle(face.copy(), (4, 122), (156, 156), (30, 30, 30), -1)
+    titled = cv2.putText(boxed, "Where to?", (10, 146), 0, 0.8, (255, 255, 255), 2)
+    assert np.array_equal(*(added([image], grain="auto")[0, :200] for image in (face, titled)))

@@ -76,7 +76,9 @@ def correct_frame(frame: Frame, compare: Compare) -> Frame:
         source = Frame(source.image)  # RGB has lost what lies outside it
     size = min(source.size[0], frame.size[0]), min(source.size[1], frame.size[1])
     wanted = read_yuv(source, size)
-    changes = compare(wanted, read_yuv(frame, size))
-    if all(change is None for change in changes):
+    changes = list(compare(wanted, read_yuv(frame, size)))
+    while changes and changes[-1] is None:
+        changes.pop()
+    if not changes:
         return frame
     return add_changes(frame, [np.zeros_like(wanted[0]) if change is None else change for change in changes])

@@ -1,0 +1,33 @@
+"""The grid of a pixel shuffle goes, and patterns of the source stay."""
+
+import cv2
+import numpy as np
+import pytest
+
+from image_core.upscalers.grid import remove_grid
+
+ROWS, COLUMNS = np.indices((37, 50))
+SOURCES = {
+    "flat": 0 * ROWS + 0.3,
+    "sky": ROWS / 100,
+    "checkerboard": (ROWS + COLUMNS) % 2 * 0.5,
+    "faint checkerboard": (ROWS + COLUMNS) % 2 * 0.03,
+    "weave": (ROWS // 2 + COLUMNS // 2) % 2 * 0.2,
+    "slats": (ROWS % 3 == 0) * 0.1,
+    "edge": (ROWS > 17) * 0.8,
+}
+
+
+@pytest.mark.parametrize("scale", [2, 3, 4])
+@pytest.mark.parametrize("source", SOURCES)
+def test_only_the_grid_goes(source, scale):
+    clean = cv2.resize(np.dstack(3 * [np.float32(SOURCES[source])]), None, None, scale, scale, cv2.INTER_LANCZOS4)
+    bias = np.random.default_rng(0).normal(0, 1 / 127.5, (scale, scale, 3)).astype(np.float32)
+    remove_grid(image := clean + np.tile(bias - bias.mean((0, 1)), (*ROWS.shape, 1)), scale)
+    assert 127.5 * (image - clean).std() < 0.15 + 2 * clean.std()  # a pattern changes by less than 2 %
+
+
+@pytest.mark.parametrize("side", [1, 2, 9])
+def test_black_stays_black_at_any_size(side):
+    remove_grid(image := np.full((4 * side, 4 * side, 3), -1, np.float32), 4)
+    assert (image == -1).all()
