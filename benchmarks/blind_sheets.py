@@ -132,7 +132,12 @@ def main() -> None:
     parser.add_argument("--methods", nargs="+", default=["lite-x2", "lite-x2,off", PEER])
     parser.add_argument("--scale", type=int, choices=(2, 4), default=2)
     parser.add_argument("--clips", nargs="+", choices=[*CORNERS, *MORE])
-    parser.add_argument("--at-end", action="store_true", help="other crops: the middle of each clip's last frames")
+    parser.add_argument(
+        "--at-end",
+        action=argparse.BooleanOptionalAction,
+        default=True,
+        help="the middle of the last frames; else the crops for tuning",
+    )
     parser.add_argument("--encoded", action="store_true", help="show our results after the default encode")
     arguments, key = parser.parse_args(), {}
     arguments.sheets.mkdir(parents=True, exist_ok=True)

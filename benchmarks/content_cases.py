@@ -128,7 +128,7 @@ def blotches(case: Case) -> Scores:
 
 def holes(case: Case) -> Scores:
     with av.open(str(case.target)) as container:
-        luma = np.array([frame.to_ndarray()[: frame.height] for frame in container.decode(video=0)], np.float32)
+        luma = np.array([frame.to_ndarray(format="gray") for frame in container.decode(video=0)], np.float32)
     tiles = luma.reshape(len(luma), luma.shape[1] // 8, 8, -1, 8)
     grain = np.diff(np.diff(tiles, axis=2), axis=4).std((2, 4)) / 1.5
     return {"holes": 100 * (grain[abs(tiles.mean((2, 4)) - 125) < 75] < 1).mean()}

@@ -9,7 +9,7 @@ from typing import TypeVar
 
 from image_core.images import resize_bicubic, with_depth
 from image_core.upscalers.interface import Upscaler
-from osediff_video.media.writing.levels import Unrepaired
+from osediff_video.media.writing.levels import strip_frame
 from osediff_video.media.yuv import depth_of, planar_format
 from osediff_video.plan import VideoPlan
 from osediff_video.prefetch import QUEUE_BYTES, prefetch
@@ -133,8 +133,7 @@ def map_and_close(work: Callable[..., T], items: Iterable[object]) -> Generator[
 
 def finish_frame(frame: Frame, bit_depth: int) -> Frame:
     """Round a frame for the encoder, drop what only stages need, and resize its alpha."""
-    side = {kind: data for kind, data in frame.side.items() if kind is Unrepaired}
-    result = replace(frame, pixels=frame.quantize(bit_depth), flow=None, flow_confidence=None, side=side)
+    result = replace(strip_frame(frame), pixels=frame.quantize(bit_depth))
     if frame.alpha is None:
         return result
     samples = result.planes.y if result.planes else result.image

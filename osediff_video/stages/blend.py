@@ -34,7 +34,7 @@ UNSETTLED = 12.0
 LIGHT_PX, LIGHT_LIMIT = 8, 128
 """The mean of such a square of the source changes by at most this in 16-bit code values, so a fade does not lag."""
 
-LEAST_LAG, LAG_PER_FLICKER = 64, 5
+LEAST_LAG, LAG_PER_FLICKER = 64, 4
 """A held result differs from the new one by at most this in 16-bit code values, and so many times the frame's median
 difference. What stands out more is no flicker but content that has left, such as the end of a fade."""
 
@@ -126,7 +126,7 @@ def hold_still(match: Match, difference: Floats, strength: float) -> Match:
 
 def limit_lag(lag: Floats) -> Floats:
     """Return the largest weight that keeps no ghost. lag: the previous result less this one, at the source's size."""
-    sizes = np.abs(cv2.GaussianBlur(lag, (3, 3), 0))
+    sizes = np.abs(cv2.GaussianBlur(lag, (3, 3), 0) - np.median(lag[::4, ::4]))
     return (LEAST_LAG + LAG_PER_FLICKER * float(np.median(sizes[::4, ::4]))) / (sizes + 1)
 
 
@@ -146,6 +146,6 @@ def blend_plane(own: Floats, previous: Floats, match: Match, fine_share: float, 
     light = resize_plane(weight * lag, cells) / (resize_plane(weight, cells) + 1e-3)
     change -= cv2.resize(light - light.clip(-LIGHT_LIMIT, LIGHT_LIMIT), size)
     if profile.holds_still:
-        weight = np.minimum(weight, limit_lag(lag - cv2.resize(light, lag.shape[::-1])))
+        weight = np.minimum(weight, limit_lag(lag))
     change *= cv2.resize(np.minimum(weight, match.confidence), size)  # a weight for each block would show as a grid
     return np.add(own, change.clip(-256 * profile.limit, 256 * profile.limit, out=change), out=change)

@@ -190,6 +190,34 @@ def test_bars_and_their_subtitles_stay_still():
     assert measure_jitter(result[:, 16:-24]) < 0.2 * measure_jitter(source[:, 16:-24])
 
 
+@pytest.mark.parametrize("black", [16, 26])
+def test_bars_stay_still_in_a_fade(black):
+    source = (black + (film(1, 1.5) - black) * LIGHTS["fade"][:, None, None]).astype(np.uint8)
+    source[:, :20] = black
+    assert (repair(source, *STABILIZE)[:, :20] == black).all()
+
+
+def test_a_night_sky_is_no_bar():
+    night = cv2.circle(np.where(np.arange(300)[:, None] < 66, 16, draw_wall()), (110, 42), 6, 230, -1)
+    source = film(0, 2, wall=night)
+    moons = ([np.argwhere(y[:36] > 200).mean(0) for y in one] for one in (source, repair(source, *STABILIZE)))
+    before, after = (np.diff(one, 2, axis=0).std() for one in moons)
+    assert after < 0.2 * before
+
+
+def test_a_blinking_lamp_stays():
+    source = film()
+    source[9:12, 60:70, 60:70] = 235
+    assert np.array_equal(repair(source, Despot()), source)
+
+
+@pytest.mark.parametrize("black", [0, 16])
+def test_a_black_frame_stays_black(rng, black):
+    source = draw_flicker(film(1), rng, is_local=False)
+    source[9] = black
+    assert repair(source, Deflicker(), Despot())[9].max() <= 17
+
+
 def test_alpha_source_and_flow_move_with_the_picture():
     frames = with_motion([replace(one, alpha=one.planes.y) for one in make_frames(film(1, 1))], repairs_film=True)
     result = through(Stabilize(), through(TrackCamera(), frames))
@@ -262,7 +290,8 @@ def test_a_job_is_repaired_and_verified(tmp_path, rng, model, pix_fmt):
 
 @pytest.mark.integration
 def test_probe_suggests_only_what_would_help(tmp_path, rng):
-    sources = {"--deflicker": draw_flicker(film(2), rng, False), "--stabilize": film(2, 1), "": film(2)}
+    on_twos = film(2, 1).repeat(2, 0) + (rng.random((2 * COUNT, HEIGHT, WIDTH)) < 0.1)
+    sources = {"--deflicker": draw_flicker(film(), rng, False), "--stabilize": on_twos, "": film(2)}
     for flag, luma in sources.items():
         source = write_luma(tmp_path / f"in{flag}.mkv", luma)
         assert [flag in line for line in advise_repairs(probe(source))] == [True] * bool(flag)

@@ -48,6 +48,12 @@ def replace_source(frame: Frame, source: Samples) -> Frame:
     return replace(frame.with_side(frame.side.get(Unrepaired, Unrepaired(frame.original))), original=source)
 
 
+def strip_frame(frame: Frame) -> Frame:
+    """Return the frame without what only stages need."""
+    side = {kind: data for kind, data in frame.side.items() if kind is Unrepaired}
+    return replace(frame, flow=None, flow_confidence=None, side=side)
+
+
 def model_change(frame: Frame) -> float:
     """Return by how much the model moved the levels of a frame: the mean over the cells, in the worst channel."""
     before = Frame(pixels=frame.side.get(Unrepaired, Unrepaired(frame.original)).samples)

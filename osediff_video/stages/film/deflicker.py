@@ -22,9 +22,9 @@ from osediff_video.stages.film.window import (
     Window,
     change_sources,
     find_inside,
+    group_pictures,
     map_windows,
     read_flow,
-    read_pictures,
 )
 from osediff_video.types import Frame
 
@@ -64,12 +64,13 @@ class Deflicker(Stage):
 
 
 def measure_steps(frames: Iterable[Frame]) -> Iterator[tuple[list[Frame], tuple[Exposure, Terms]]]:
-    pictures = read_pictures(frames, read_exposure, is_exact=True)  # slight flicker in a still shot looks like a hold
-    return map_windows(pictures, measure_step, LONGEST_HOLD, 0)
+    pictures = group_pictures(frames, is_exact=True)  # slight flicker in a still shot looks like a hold
+    return map_windows(((held, read_exposure(held[0])) for held in pictures), measure_step, LONGEST_HOLD, 0)
 
 
 def read_exposure(frame: Frame) -> Exposure:
     (height, width), planes = frame.size, read_yuv(frame, frame.size)
+    planes[0] = np.maximum(planes[0], 0)
     size = scaled_size(height, width, min(0.5, (4 * SAMPLES / (height * width)) ** 0.5))
     small = cv2.GaussianBlur(cv2.merge([resize_plane(plane, size) for plane in planes]), (5, 5), 0.8)
     rounded = [cv2.add(plane, zero, dtype=cv2.CV_8U) for plane, zero in zip(planes, (0, 128, 128), strict=True)]

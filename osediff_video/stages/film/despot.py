@@ -22,9 +22,9 @@ from osediff_video.stages.film.window import (
     Window,
     change_sources,
     find_inside,
+    group_pictures,
     map_windows,
     read_flow,
-    read_pictures,
 )
 from osediff_video.types import Frame
 
@@ -58,10 +58,14 @@ Bytes = NDArray[np.uint8]
 
 
 class Plate(NamedTuple):
-    """Hold Y, U and V of a picture, and its smoothed flow to the previous one."""
+    """Hold Y, U and V of a picture, and its smoothed flow to the previous one.
+
+    held_change: `measure_change` within a picture of several frames.
+    """
 
     planes: list[Floats]
     flow: Floats
+    held_change: float | None
 
 
 class Spots(NamedTuple):
@@ -87,15 +91,22 @@ class Despot(Stage):
     restarts = uses_device = False
 
     def run(self, frames: Iterator[Frame]) -> Iterator[Frame]:
-        spots = map_windows(read_pictures(frames, read_plate), find_spots, REACH, REACH)
+        plates = ((held, read_plate(held)) for held in group_pictures(frames))
+        spots = map_windows(plates, find_spots, REACH, REACH)
         return change_sources(map_windows(spots, compute_changes, REACH, REACH))
 
 
-def read_plate(frame: Frame) -> Plate:
-    height, width = frame.size
+def read_plate(held: list[Frame]) -> Plate:
+    frame, (height, width) = held[0], held[0].size
     cells = scaled_size(height, width, min(1 / 6, (FLOW_CELLS / (height * width)) ** 0.5))
     flow = cv2.merge([cv2.medianBlur(one, 5) for one in cv2.split(resize_flow(read_flow(frame), *cells))])
-    return Plate(read_yuv(frame, frame.size), flow)
+    planes = read_yuv(frame, frame.size)
+    return Plate(planes, flow, measure_change(planes, read_yuv(held[-1], frame.size)) if held[1:] else None)
+
+
+def measure_change(first: list[Floats], second: list[Floats]) -> float:
+    """Return the difference of two pictures as a whole, on which a spot has no effect."""
+    return float(np.minimum(cv2.absdiff(first[0], second[0]), 4).mean())
 
 
 def align_plate(window: Window[Plate], offset: int) -> list[Floats]:
@@ -124,6 +135,11 @@ def find_spots(window: Window[Plate]) -> Spots | None:
     own, offsets = window.items[window.own], [offset for offset in (-1, 1, -2, 2) if window.get(offset)]
     if len(offsets) < 2:
         return None
+    if (
+        own.held_change is not None
+        and measure_change(own.planes, window.items[window.own + offsets[0]].planes) < 1.5 * own.held_change + 0.2
+    ):
+        return None  # no held frame, but a still shot in which something blinks
     before, after = (align_plate(window, offset) for offset in offsets[:2])
     fills = [cv2.addWeighted(first, 0.5, second, 0.5, 0) for first, second in zip(before, after, strict=True)]
     luma, first, second = (cv2.add(own.planes[0], one, dtype=cv2.CV_8U) for one in (0, before[0], after[0]))

@@ -4,9 +4,8 @@
 result once. Points are complex numbers, x + iy, from the frame's centre, in half diagonals of the displayed picture.
 """
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
-from functools import partial
 from typing import Any, NamedTuple
 
 import cv2
@@ -16,7 +15,7 @@ from numpy.typing import NDArray
 from osediff_video.media.writing.levels import replace_source
 from osediff_video.planes.yuv import read_yuv, resize_plane
 from osediff_video.stage import Stage
-from osediff_video.stages.film.window import MARGIN, Window, map_windows, read_flow, read_pictures
+from osediff_video.stages.film.window import MARGIN, Window, group_pictures, map_windows, read_flow
 from osediff_video.types import Frame, Planes
 from osediff_video.types.frame import Samples
 
@@ -34,9 +33,10 @@ CELLS, LEAST_TEXTURE, LEAST_CELLS, TRIALS = 600, 1.0, 0.04, 48
 STILL_PX, STILL_SHARE, STEADY_PX = 0.12, 0.35, 0.15
 """The camera stands still if this share of the cells moves less. A path that needs no larger correction gets none."""
 
-BLACK = 8
+BRIGHTEST_BLACK, BLACK_NOISE, UNKNOWN = 16, 6, -1
+"""Of a bar, in 8-bit code values. Its size is unknown where the picture beside it is dark."""
 
-Box = tuple[int, int, int, int]
+Box = tuple[int, ...]
 """The black bars at the top, bottom, left and right, in source pixels."""
 
 
@@ -75,7 +75,7 @@ class TrackCamera(Stage):
         self.aspect = aspect
 
     def run(self, frames: Iterator[Frame]) -> Iterator[Frame]:
-        steps = read_pictures(frames, partial(measure_step, aspect=self.aspect))
+        steps = ((held, measure_step(held[0], self.aspect)) for held in group_pictures(frames))
         for held, view in map_windows(map_windows(steps, smooth_path, REACH, REACH), add_zoom, ZOOM_OUT, ZOOM_IN):
             yield from (frame.with_side(view) if view.turn != 1 or view.shift else frame for frame in held)
 
@@ -101,7 +101,7 @@ class Stabilize(Stage):
 def measure_step(frame: Frame, aspect: float = 1) -> View:
     """Return where the background of a frame was in the previous one."""
     flow, luma = read_flow(frame), read_yuv(frame, frame.size)[0]
-    is_lit = luma > BLACK
+    is_lit = luma > np.clip(np.quantile(luma[::4, ::4], 0.02), 0, BRIGHTEST_BLACK) + BLACK_NOISE
     rows, columns = is_lit[:, ::4].mean(1), is_lit[::4].mean(0)
     bars = measure_bar(rows), measure_bar(rows[::-1]), measure_bar(columns), measure_bar(columns[::-1])
     still, side = View(1, 0, bars, frame.size, aspect), max(2, round((flow.size / 2 / CELLS) ** 0.5))
@@ -118,10 +118,18 @@ def measure_step(frame: Frame, aspect: float = 1) -> View:
 
 
 def measure_bar(lit: NDArray[np.float64]) -> int:
-    """Return the lines of a bar, with any subtitle in it. lit: the share of each line, from the edge inwards."""
-    picture = int(np.argmax(lit > (0.6 if lit.max() > 0.6 else 0)))
-    black = np.flatnonzero(lit[: min(picture, len(lit) * 2 // 5)] < 0.02)
-    return int(black[-1]) + 1 if len(black) else 0
+    """Return the lines of a bar, with any subtitle in it, or `UNKNOWN`. lit: the share of each line, inwards."""
+    black = np.flatnonzero(lit[: len(lit) * 2 // 5] < 0.02)
+    if not len(black) or black[0] > 2:
+        return 0
+    return int(black[-1]) + 1 if lit[black[-1] :][:5].max() > 0.3 else UNKNOWN
+
+
+def choose_bar(found: Sequence[int]) -> int:
+    """Return the bar on which a window agrees. The edge of a night sky moves with the picture, and is none."""
+    known = np.sort([lines for lines in found if lines != UNKNOWN] or [0])
+    usual = int(known[len(known) // 2])
+    return usual if np.mean(np.abs(known - usual) <= 1) > 0.8 else 0
 
 
 def fit_background(points: Any, moves: Any, tolerance_px: float) -> tuple[complex, complex]:
@@ -148,7 +156,7 @@ def smooth_path(window: Window[View]) -> tuple[View, float]:
     steps = np.array([(step.shift.real, step.shift.imag, np.angle(step.turn)) for step in window.items])
     steps[0] = 0
     path, own = steps.cumsum(0), window.items[window.own]
-    own = own._replace(bars=tuple(np.min([step.bars for step in window.items], 0).tolist()))
+    own = own._replace(bars=tuple(map(choose_bar, zip(*(step.bars for step in window.items), strict=True))))
     short, long = (window.fit_line(path - path[window.own], window.weigh(one)) for one in (SHORT_REACH, REACH))
 
     def make_view(move: NDArray[np.float64]) -> View:

@@ -21,7 +21,7 @@ from osediff_video.types import Frame
 S = TypeVar("S")
 T = TypeVar("T")
 
-LONGEST_HOLD = 3
+LONGEST_HOLD = 4
 """Frames. A longer hold is no pulldown but a standstill, in which each frame is a picture."""
 
 MARGIN = 2 * LONGEST_HOLD
@@ -51,17 +51,14 @@ class Window(Generic[T]):
         return np.einsum("n,nc->c", weights * (1 - centre * (times - centre) / spread), values)
 
 
-def read_pictures(
-    frames: Iterable[Frame], read: Callable[[Frame], T], is_exact: bool = False
-) -> Iterator[tuple[list[Frame], T]]:
-    """Yield the frames of each picture, with what `read` makes of the first. is_exact: repeats are identical."""
+def group_pictures(frames: Iterable[Frame], is_exact: bool = False) -> Iterator[list[Frame]]:
+    """Yield the frames of each picture. is_exact: only identical frames repeat one."""
     held, count = list[Frame](), 0
     for frame in chain(frames, [None]):
         movement = get_movement(frame) if frame else Movement()
         count = count + 1 if (movement.is_identical if is_exact else movement.is_held) else 1
         if held and not 1 < count <= LONGEST_HOLD:
-            groups = [held] if count == 1 else [[one] for one in held]
-            yield from ((group, read(group[0])) for group in groups)
+            yield from [held] if count == 1 else [[one] for one in held]
             held = []
         held += [frame] if frame else []
 

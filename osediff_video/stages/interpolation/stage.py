@@ -12,6 +12,7 @@ import cv2
 import numpy as np
 
 from osediff_video.flow.duplicates import HELD_PEAK, HELD_SHARE, Change
+from osediff_video.media.writing.levels import strip_frame
 from osediff_video.options import VideoOptions
 from osediff_video.stage import Format, Stage
 from osediff_video.stages.interpolation.grids import Array, halve_image
@@ -124,7 +125,7 @@ def make_entries(frames: Iterator[Frame], clock: Clock) -> Iterator[Entry]:
     last: Entry | None = None
     for frame in frames:
         picture, start_s = make_working_picture(frame), clock.start(frame, last.frame if last else None)
-        bare = replace(frame, side={}, flow=None, flow_confidence=None)
+        bare = strip_frame(frame)
         yield (last := Entry(bare, picture, start_s, measure_change(last.picture, picture) if last else START))
 
 
