@@ -19,6 +19,7 @@ from itertools import islice
 from pathlib import Path
 
 import av
+import cv2
 import numpy as np
 from PIL import Image, ImageDraw, ImageFont
 
@@ -31,7 +32,7 @@ from osediff_video.runner.damage import find_damage
 from osediff_video.sources.open import open_source
 from osediff_video.stages.deinterlace import Deinterlace
 
-WIDTH, HEIGHT, MARGIN, FRAME, ZOOM = 200, 160, 16, 20, 3
+WIDTH, HEIGHT, MARGIN, FRAME, LATE_FRAME, ZOOM = 200, 160, 16, 20, 34, 3
 CORNERS = {
     "cartoon_monkey_king.mp4": (112, 16),
     "cctv_corridor.mp4": (112, 160),
@@ -51,17 +52,24 @@ MORE = (
     "old/interlaced_trees.mp4", "old/shaky_fountain.mp4", "old/shaky_street.mp4", "io/androidx_bear-vp9.webm",
     "io/imageio_realshort.mp4", "io/torchcodec_nasa_13013.mp4", "old/shaky_walking_person.mp4",
 )  # fmt: skip
-"""Further clips for --at-end."""
+"""Further clips for --unseen."""
 
 
-def write_crop(clip: Path, path: Path, at_end: bool = False) -> None:
+def find_detail(luma: np.ndarray) -> tuple[int, int]:
+    """Return left and top of the crop with most texture."""
+    detail = cv2.blur(np.abs(cv2.Laplacian(luma, cv2.CV_32F)).clip(0, 12), (WIDTH, HEIGHT), anchor=(0, 0))
+    corners = detail[:-HEIGHT:16, :-WIDTH:16]
+    row, column = divmod(int(corners.argmax()), corners.shape[1])
+    return 16 * column, 16 * row
+
+
+def write_crop(clip: Path, path: Path, unseen: bool = False) -> None:
     """Write the 13 deinterlaced frames up to the one after `FRAME` losslessly, cropped with the margin.
 
-    at_end: the middle of the last 13 frames instead.
+    unseen: the most detailed place of `LATE_FRAME` instead.
     """
-    frames = deque(islice(open_source(clip, VideoOptions())[0].frames(), None if at_end else FRAME + 2), 13)
-    height, width = frames[0].planes.y.shape
-    left, top = ((width - WIDTH) // 32 * 16, (height - HEIGHT) // 32 * 16) if at_end else CORNERS[clip.name]
+    frames = deque(islice(open_source(clip, VideoOptions())[0].frames(), (LATE_FRAME if unseen else FRAME) + 2), 13)
+    left, top = find_detail(frames[-2].planes.y) if unseen else CORNERS[clip.name]
     with av.open(str(path), "w") as container:
         stream = container.add_stream("ffv1", 25)
         stream.width, stream.height = WIDTH + 2 * MARGIN, HEIGHT + 2 * MARGIN
@@ -133,19 +141,19 @@ def main() -> None:
     parser.add_argument("--scale", type=int, choices=(2, 4), default=2)
     parser.add_argument("--clips", nargs="+", choices=[*CORNERS, *MORE])
     parser.add_argument(
-        "--at-end",
+        "--unseen",
         action=argparse.BooleanOptionalAction,
         default=True,
-        help="the middle of the last frames; else the crops for tuning",
+        help="a detailed place of a later frame; else the crops for tuning",
     )
     parser.add_argument("--encoded", action="store_true", help="show our results after the default encode")
     arguments, key = parser.parse_args(), {}
     arguments.sheets.mkdir(parents=True, exist_ok=True)
-    for name in arguments.clips or [*CORNERS, *MORE * arguments.at_end]:
+    for name in arguments.clips or [*CORNERS, *MORE * arguments.unseen]:
         clip = arguments.data / "video" / (name if name in MORE else f"real/{name}")
         key[clip.stem] = dict(zip("ABCDE", random.sample(arguments.methods, len(arguments.methods)), strict=False))
         with tempfile.TemporaryDirectory() as folder, peers_installed(arguments.data):
-            write_crop(clip, crop := Path(folder, "crop.mkv"), arguments.at_end)
+            write_crop(clip, crop := Path(folder, "crop.mkv"), arguments.unseen)
             methods = {"source": "Lanczos", **key[clip.stem]}
             panels = {
                 label: upscaled(method, clip, crop, arguments.data, arguments.scale, arguments.encoded)

@@ -1,5 +1,6 @@
 """Define the restoration controls, and choose their values from what was found in a source. Standard library only."""
 
+import math
 from typing import Literal, NamedTuple, Protocol
 
 from image_core.remarks import Remark
@@ -67,9 +68,9 @@ class Calibration(NamedTuple):
 
 
 CALIBRATIONS = {
-    "x1": Calibration(Controls(0.2, 0.45, 0.35, 0.57), Controls(1.1, 2, 1.3, 1), Controls(-0.12, -0.55, -0.2, -0.1)),
+    "x1": Calibration(Controls(0.2, 0.45, math.inf, 0.57), Controls(1.1, 2, 0, 1), Controls(-0.12, -0.55, 0, -0.1)),
     "x2": Calibration(Controls(0.1, 0.3, 0.2, 0.47), Controls(0.9, 1.65, 1.1, 1), Controls(0, -0.225, -0.04, -0.1)),
-    "x4": Calibration(Controls(0.1, 0.2, 0.2, 0.32), Controls(1, 1.4, 1, 1), Controls(-0.05, -0.05, -0.15, -0.1)),
+    "x4": Calibration(Controls(0.1, 0.2, 0.2, 0.32), Controls(1, 1.5, 1, 1), Controls(-0.05, -0.04, -0.15, -0.1)),
     "faithful": Calibration(
         Controls(0.16, 0.3, 0.46, 0.62), Controls(1, 1.5, 1.1, 1), Controls(-0.05, -0.1, -0.05, -0.1)
     ),
@@ -78,7 +79,7 @@ CALIBRATIONS = {
 
 Two fitted offsets are replaced by gains: at x2 slight noise stayed, and at x4 a source without blur was sharpened.
 The offset of dehalo at x2 trades PSNR on tape against LPIPS, and that of deblur spares a camera's own softness.
-x1 is set by hand: without upscaling there is no sharpness to gain, so only clear damage is worth a change.
+x1 is set by hand: without upscaling only clear damage is worth a change, and a camera's halos do not grow.
 """
 
 

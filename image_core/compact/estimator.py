@@ -90,7 +90,7 @@ def discount_texture(found: Controls, patches: Floats) -> Controls:
     """Take the scene's own share out of the amounts: grass and leaves look sharpened, and a soft scene hides it."""
     density = np.quantile(16 * np.abs(patches[..., 4:8]).reshape(-1, 6, 4, 6, 16).mean((2, 4)), 0.25)
     halos = max(found.dehalo - float(np.interp(density, *FALSE_HALOS)), min(found.dehalo, DOUBTFUL_HALOS))
-    halos += np.interp(density, *MISSED_HALOS) * np.interp(halos, (0.12, 0.3), (0, 1))
+    halos += np.interp(density, *MISSED_HALOS) * np.interp(halos, (DOUBTFUL_HALOS, 0.3), (0, 1))
     scrolls = patches[:, 0, 0, -1] * ~patches[..., 8:12].any((1, 2, 3))  # what moves unchanged is no noise
     return found._replace(denoise=0 if scrolls.mean() > 0.5 else found.denoise, dehalo=float(halos))
 

@@ -40,11 +40,13 @@ class DetailWeights(NamedTuple):
     """Say how much of a model's result is taken. The planes are (h, w) from 0 to 1; all is in source pixels.
 
     plain: the share of bicubic in place of the restoration, which redraws small letters too.
+    texture: luma to add with the detail, in 8-bit code values at the restoration's size.
     """
 
     weight: Values
     plain: Values
     sigma_px: float
+    texture: Values | None = None
 
 
 def make_guide(source: ImageArray, restored: ImageArray) -> ImageArray:
@@ -82,15 +84,18 @@ def add_detail(
     result, size = np.zeros(drawn.shape, np.uint16), source.shape[:2]
     for region in regions or [np.s_[0 : size[0], 0 : size[1]]]:
         place = scale_region(region, size, drawn.shape[:2])
-        target, start = result[place], restored[scale_region(region, size, restored.shape[:2])]
+        part = scale_region(region, size, restored.shape[:2])
+        target, start = result[place], restored[part]
         shape = target.shape[0], target.shape[1]
         weight = stretch_mask(weights.weight[region], shape)
         sigmas = [weights.sigma_px * large / small for large, small in zip(shape, source[region].shape, strict=False)]
         plain = stretch_mask(weights.plain[region], shape) if weights.plain[region].any() else None
+        texture = 0 if weights.texture is None else resample_bicubic(weights.texture[part], shape, 257)
         for channel in range(3):  # one by one: each worker holds these floats beside the model's buffers
             base = upsample_channel(start, channel, shape)
             detail = with_depth(drawn[place][..., channel], np.uint16) - base
             detail -= blur(detail, *sigmas)
+            detail += texture
             detail *= weight
             detail += base
             if plain is not None:

@@ -10,7 +10,7 @@ from image_core.images import ImageArray, Values, compute_luma, peak, strips
 from image_core.kernel.resampling import resample_bicubic, stretch_mask
 from image_core.upscalers.added_detail import blur, ramp
 
-LEAST_SHARE, COHERENCE, SLOPES = 0.2, (0.2, 0.75), (5.0, 16.0)
+LEAST_SHARE, COHERENCE, SLOPES = 0.25, (0.2, 0.75), (2.5, 9.0)
 """The generator's share rises to 1 over these ranges: of how well nearby gradients align, and of their size."""
 
 FAINT_GAIN, FAINT = 1.3, 2.0
@@ -23,9 +23,8 @@ NOISY = 0.1, 0.3
 
 def keep_contours(source: ImageArray, restored: ImageArray, denoise: float, result: Values, start: Values) -> None:
     """Change the luma of the generator's result in place. start: `restored`, upsampled like it, in [-1, 1]."""
-    own, luma = (compute_luma(one) * np.float32(255 / peak(one)) for one in (source, restored))
-    small, size = resample_bicubic(luma, own.shape), (len(result), result.shape[1])
-    texture = resample_bicubic(find_texture(own - small, luma), size, (1 - ramp(denoise, NOISY)) / 127.5)
+    (own, small, luma), size = read_lumas(source, restored), (len(result), result.shape[1])
+    texture = resample_bicubic(find_texture(own, small, luma, denoise), size, 1 / 127.5)
     rest = stretch_mask(1 - weigh_contours(small), size)
     for rows in strips(*size):
         change = rest[rows] * compute_luma(start[rows] - result[rows]) + texture[rows]
@@ -38,13 +37,19 @@ def weigh_contours(luma: Values) -> Values:
     padded = np.pad(luma, 1, "edge")
     down, across = (padded[2:, 1:-1] - padded[:-2, 1:-1]) / 2, (padded[1:-1, 2:] - padded[1:-1, :-2]) / 2
     yy, xx, xy = (blur(one, 1.4, 1.4) for one in (down * down, across * across, down * across))
-    coherence = np.sqrt(np.square(xx - yy) + 4 * np.square(xy)) / (xx + yy + 12)
+    coherence = np.sqrt(np.square(xx - yy) + 4 * np.square(xy)) / (xx + yy + 5)
     return LEAST_SHARE + (1 - LEAST_SHARE) * ramp(coherence, COHERENCE) * ramp(np.sqrt(xx + yy), SLOPES)
 
 
-def find_texture(removed: Values, luma: Values) -> Values:
-    """Return the texture to add, at the size of the restored `luma`."""
-    fine, removed = luma - blur(luma, 0.8, 0.8), removed - blur(removed, 1.2, 1.2)
+def read_lumas(source: ImageArray, restored: ImageArray) -> tuple[Values, Values, Values]:
+    """Return the luma of the source, of the restoration at that size, and at its own."""
+    own, luma = (compute_luma(one) * np.float32(255 / peak(one)) for one in (source, restored))
+    return own, resample_bicubic(luma, own.shape), luma
+
+
+def find_texture(own: Values, small: Values, luma: Values, denoise: float) -> Values:
+    """Return the texture to add to the restoration, from the results of `read_lumas`."""
+    fine, removed = luma - blur(luma, 0.8, 0.8), own - small - blur(own - small, 1.2, 1.2)
     removed *= SOURCE_GAIN * REMOVED / (REMOVED + blur(removed * removed, 0.8, 0.8))
     fine *= FAINT_GAIN * FAINT / (FAINT + blur(fine * fine, 1, 1))
-    return fine + resample_bicubic(removed, luma.shape)
+    return (fine + resample_bicubic(removed, luma.shape)) * np.float32(1 - ramp(denoise, NOISY))

@@ -18,7 +18,7 @@ from image_core.images import ImageArray, factor_between, with_depth
 from image_core.options import UpscaleOptions
 from image_core.upscalers.added_detail import add_detail, make_guide, weigh_detail
 from image_core.upscalers.arrays import restore_tones
-from image_core.upscalers.contours import keep_contours
+from image_core.upscalers.contours import find_texture, keep_contours, read_lumas
 from image_core.upscalers.interface import Batch, BlendProfile, Prediction, Request, Size, Upscaler
 from image_core.upscalers.one_step import OneStepUpscaler
 
@@ -117,7 +117,11 @@ class RestoredUpscaler(Upscaler):
             return replace(drawn, decode=partial(self.decode_and_add, request, drawn))
         image, size = request.image, (len(drawn.image), drawn.image.shape[1])
         weights = weigh_detail(image, size, self.options, request.is_multi_frame)
-        result = add_detail(cast(ImageArray, request.start), drawn.array(), image, weights, request.regions)
+        start = cast(ImageArray, request.start)
+        if request.is_multi_frame:
+            texture = find_texture(*read_lumas(image, start), given_controls(self.options).get("denoise", 0))
+            weights = weights._replace(texture=texture)
+        result = add_detail(start, drawn.array(), image, weights, request.regions)
         result = result if request.deep else with_depth(result, image.dtype)
         return replace(drawn, image=restore_tones(result, image) if self.options.keep_tones else result)
 

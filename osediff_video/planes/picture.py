@@ -9,6 +9,7 @@ from numpy.typing import NDArray
 
 from image_core.color import fix_plane_colors, resize_bilinear
 from image_core.compact.doubler import Doubled, Floats
+from image_core.controls import LEAST_DENOISE, Controls, given_controls
 from image_core.images import ImageArray, to_eight_bit
 from image_core.local_strength.degradation import measure_degradation
 from osediff_video.media.writing.samples import planes_of
@@ -95,8 +96,17 @@ class Picture(Unrounded):
         return rows.samples, columns.samples
 
     @property
+    def strength(self) -> float:
+        """Return the network's share. Without upscaling it errs as much as a source that is only compressed."""
+        options = self.model.options
+        if self.doubled is None or self.size != self.planes.y.shape:
+            return options.strength
+        damage = max(Controls(**given_controls(options))._replace(deblock=0))
+        return options.strength * float(np.interp(damage, (LEAST_DENOISE, 0.2), (0.5, 1)))
+
+    @property
     def is_adjusted(self) -> bool:
-        return self.model.options.strength < 1 or self.model.adjusts_output
+        return self.strength < 1 or self.model.adjusts_output
 
     def to_rgb(self) -> ImageArray:
         if self.is_adjusted:
@@ -165,7 +175,7 @@ class Picture(Unrounded):
         if self.is_adjusted:
             made = [resample(*own, target) for own, target in zip(restored, targets, strict=False)]
             pairs = [(plane, resample_source(planes, index, targets[index])) for index, plane in enumerate(made)]
-            adjusted = apply_strength_and_colors(pairs, planes, self.grid.subsampling, self.model)
+            adjusted = apply_strength_and_colors(pairs, self)
             restored = list(zip(adjusted, targets, strict=False))
         rounded = [self.resample_and_round(*own, index, bit_depth) for index, own in enumerate(restored)]
         return self.complete(rounded, bit_depth)
@@ -194,14 +204,13 @@ class Picture(Unrounded):
         return to_eight_bit(made.rgb) if bit_depth <= 8 else made.rgb
 
 
-def apply_strength_and_colors(
-    pairs: list[tuple[Floats, Floats]], planes: Planes, subsampling: tuple[int, int], model: "Upscaler"
-) -> list[Floats]:
+def apply_strength_and_colors(pairs: list[tuple[Floats, Floats]], picture: Picture) -> list[Floats]:
     """Apply the strength and the colour fix to planes of the network, each with its Lanczos."""
+    planes, subsampling, model = picture.planes, picture.grid.subsampling, picture.model
     options, results = model.options, []
     local = measure_degradation(np.divide(planes.y, get_unit(planes), dtype=np.float32)) if options.adaptive else None
     for index, (plane, plain) in enumerate(pairs):
-        share = np.float32(options.strength) * (1 if local is None else resize_bilinear(local, *plane.shape))
+        share = np.float32(picture.strength) * (1 if local is None else resize_bilinear(local, *plane.shape))
         result, (across, down) = plain + share * (plane - plain), subsampling if index else (1, 1)
         if model.color_fix != "none" or options.keep_tones:
             large = [one.repeat(down, 0).repeat(across, 1) for one in (result, plain)]  # fixes count luma pixels
