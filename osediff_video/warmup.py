@@ -9,6 +9,7 @@ from fractions import Fraction
 
 from image_core.errors import OseDiffError, StageError
 from image_core.images import ImageArray, with_depth
+from osediff_video.media.writing.captions import SpreadCaptions
 from osediff_video.stage import Format, Stage, compute_output_format
 from osediff_video.types import Frame
 
@@ -97,7 +98,8 @@ class Run:
             if is_retimed and self.pts is not None and frame.pts <= self.pts:
                 raise link.error(f"yielded pts {frame.pts} after {self.pts}; expected rising timestamps")
             self.ahead, self.pts = None, frame.pts
-            yield replace(frame, captions=b"") if found else frame  # a copy would show them twice
+            is_copy = found and not isinstance(frame.captions, SpreadCaptions)
+            yield replace(frame, captions=b"") if is_copy else frame  # a copy would show them twice
             found = True
         if not (found or link.output.is_retimed):
             raise link.error(f"yielded nothing for frame {index + 1}; expected a changed copy of each, in order")

@@ -100,7 +100,7 @@ class DamageTracker:
 
     def followed(self, damage: Controls, ahead: Lookahead) -> Controls:
         """Return the damage with the present noise, if that has changed and stays so."""
-        changes = []
+        changes = list[float]()
         for offset, grid in ((0, CHECK_GRID), *((offset, GRID) for offset in CONFIRMING)):
             pair = self.repair(ahead.take(self.repair.frames, offset)) if changes else ahead.take(2)
             found = estimate(self.estimator, pair, grid) if len(pair) == 2 else None

@@ -142,6 +142,40 @@ def test_compressed_duplicates_are_bridged(repeats, tmp_path):
     assert shifts == [2 * min(number, 4 * repeats) for number in range(5 * repeats)]
 
 
+def test_nothing_morphs_across_a_jump_cut(tmp_path):
+    images = [pan(number, (96, 128)) for number in range(10)]
+    for number, image in enumerate(images):
+        image[30:54, 20 + 60 * (number > 4) :][:, :20] = 255 - pan(0, (24, 20), 1) // 4
+    made = lumas(interpolated(clip(tmp_path / "in.mkv", images), "2x"))
+    assert [number for number in range(9) if made[2 * number] == made[2 * number + 1]] == [4]
+
+
+def test_dropped_frames_are_no_cut(tmp_path, shared):
+    (source := tmp_path / "in.mp4").write_bytes((shared / "cases/motion/dropped_frames.mp4").read_bytes())
+    assert lumas(interpolated(source, "60")) == lumas(interpolated(source, "60", "uncut.mkv", cuts="off"))
+
+
+def test_closed_captions_are_spread(tmp_path, shared):
+    (source := tmp_path / "in.ts").write_bytes((shared / "cases/closed_captions.ts").read_bytes())
+    target = interpolated(source, "2x", deinterlace="off", grain=1)
+    before, after = (
+        [np.frombuffer(one.captions, np.uint8).reshape(-1, 3) for one in read(p)] for p in (source, target)
+    )
+    assert sum(map(len, before))
+    for whole, first, second in zip(before, after[::2], after[1::2], strict=True):
+        for kind in (0, 2):
+            all_of_kind, early, late = (one[one[:, 0] & 2 == kind].tolist() for one in (whole, first, second))
+            assert early + late == all_of_kind and len(late) == len(all_of_kind) // 2
+
+
+def test_a_rate_beyond_the_levels_of_h264_gets_a_note(tmp_path):
+    source = clip(tmp_path / "in.mkv", [np.zeros((270, 480, 3), np.uint8)] * 2, 30)
+    plans = (
+        plan_video(Order(source, tmp_path / "out.mkv", 8, options=VideoOptions(interpolate=n))) for n in ("2x", "4x")
+    )
+    assert [any("--codec x265" in note for note in plan.warnings) for plan in plans] == [False, True]
+
+
 def test_a_duplicate_that_the_codec_refines_is_bridged(tmp_path):
     images = [np.full((48, 64, 3), 30, np.uint8) for _ in range(6)]
     for number, image in enumerate(images):

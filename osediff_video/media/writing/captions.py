@@ -4,6 +4,8 @@ H.264 and HEVC carry them in a supplemental message (SEI), AV1 in a metadata uni
 a message registered by ITU-T T.35 (ATSC A/53, part 4, 6.2.3).
 """
 
+from collections.abc import Iterator
+
 from av.packet import Packet
 
 MOST_TRIPLETS = 31
@@ -40,6 +42,19 @@ def with_captions(packet: Packet, captions: bytes, codec: str) -> Packet:
     result.pts, result.dts, result.time_base = packet.pts, packet.dts, packet.time_base
     result.duration, result.is_keyframe, result.stream = packet.duration, packet.is_keyframe, packet.stream
     return result
+
+
+class SpreadCaptions(bytes):
+    """Mark the captions of a new frame as its own share, not a copy of the source frame's."""
+
+
+def spread_captions(captions: bytes, count: int) -> Iterator[bytes]:
+    """Divide a frame's captions among `count` frames: CTA-708 asks for a steady rate, also of the CEA-608 triplets."""
+    triplets = [captions[at : at + 3] for at in range(0, len(captions), 3)]
+    kinds = [[one for one in triplets if one[0] & 2 == kind] for kind in (0, 2)]
+    for number in range(count):
+        parts = (kind[-(-number * len(kind) // count) : -(-(number + 1) * len(kind) // count)] for kind in kinds)
+        yield SpreadCaptions(b"".join(map(b"".join, parts)))
 
 
 def t35_message(captions: bytes) -> bytes:

@@ -120,7 +120,7 @@ def plan_encoder(info: VideoInfo, width: int, height: int, encoding: Encoding, s
     if suffix in ("", ".gif") and (note := color_note(info.color, picture_suffix)):
         (notes if picture_suffix == ".png" else losses).append(note)
     losses += extras_losses(info, codec, suffix)
-    notes += playback_notes(encoding, codec, pix_fmt, width, height)
+    notes += playback_notes(encoding, codec, pix_fmt, width, height, info.frame_rate)
     if suffix == ".gif" and info.frame_rate > MOST_GIF_RATE:
         notes.append(f"a GIF shows at most {MOST_GIF_RATE} fps: extra frames are dropped")
     if info.color.guessed:

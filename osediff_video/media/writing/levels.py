@@ -50,7 +50,7 @@ def replace_source(frame: Frame, source: Samples) -> Frame:
 
 def strip_frame(frame: Frame) -> Frame:
     """Return the frame without what only stages need."""
-    side = {kind: data for kind, data in frame.side.items() if kind is Unrepaired}
+    side: dict[type, object] = {kind: data for kind, data in frame.side.items() if kind is Unrepaired}
     return replace(frame, flow=None, flow_confidence=None, side=side)
 
 

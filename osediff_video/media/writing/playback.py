@@ -13,16 +13,20 @@ MANY_REFERENCES = ("slow", "slower", "veryslow", "placebo")
 """Presets of x264 whose reference frames raise the level, to 5.0 and more for 1080p, unless one is given."""
 
 
+def count_blocks(width: int, height: int) -> int:
+    return math.ceil(width / 16) * math.ceil(height / 16)
+
+
 def level_option(codec: str, options: dict[str, str], width: int, height: int, rate: Fraction) -> dict[str, str]:
     """Return the option that limits x264 to the level that the size and the frame rate need, where it would not."""
     if codec != "libx264" or options.get("preset") not in MANY_REFERENCES or options.keys() & {"level", "refs"}:
         return {}
-    blocks = math.ceil(width / 16) * math.ceil(height / 16)
+    blocks = count_blocks(width, height)
     fitting = (name for name, (size, speed) in H264_LEVELS.items() if blocks <= size and blocks * rate <= speed)
     return {"level": level} if (level := next(fitting, None)) else {}
 
 
-def playback_notes(encoding: Encoding, codec: str, pix_fmt: str, width: int, height: int) -> list[str]:
+def playback_notes(encoding: Encoding, codec: str, pix_fmt: str, width: int, height: int, rate: Fraction) -> list[str]:
     """Return a sentence for each reason why many players will not show the result, or not well."""
     notes = []
     if encoding.pix_fmt is None and needs_full_chroma(codec, width, height):
@@ -36,6 +40,8 @@ def playback_notes(encoding: Encoding, codec: str, pix_fmt: str, width: int, hei
             f"{width} x {height}: many players decode H.264 up to {WIDEST_H264} pixels a side only; choose a "
             "smaller --size, or --codec x265 for an 8K player"
         )
+    elif codec == "libx264" and encoding.codec is None and count_blocks(width, height) * rate > H264_LEVELS["5.2"][1]:
+        notes.append(f"{width} x {height} at {float(rate):g} fps is beyond most H.264 players; use --codec x265")
     if codec == "libsvtav1" and (encoding.preset or "").isdigit() and int(encoding.preset or 0) >= 10:
         notes.append(f"--preset {encoding.preset}: SVT-AV1 warns of visible artifacts from preset 10 on")
     return notes

@@ -200,7 +200,7 @@ def compute_changes(window: Window[Spots | None]) -> list[Floats]:
     if (own := window.get(0)) is None:
         return []
     others = {offset: spots for offset in (-2, -1, 1, 2) if (spots := window.get(offset))}
-    dirt = [own.numbers[spot] for spot in np.flatnonzero(own.is_clear) if not is_moving(own, spot, others)]
+    dirt = [own.numbers[spot] for spot in np.flatnonzero(own.is_clear) if not is_moving(own, int(spot), others)]
     if not dirt:
         return []
     is_dirt = np.zeros(own.labels.max() + 1, np.uint8)

@@ -9,6 +9,7 @@ from dataclasses import dataclass, replace
 from itertools import chain
 from typing import Generic, TypeVar
 
+import cv2
 import numpy as np
 from numpy.typing import NDArray
 
@@ -99,4 +100,4 @@ def read_flow(frame: Frame) -> Floats:
 def find_inside(flow: Floats) -> NDArray[np.bool_]:
     """Return where a flow ends within the other picture."""
     places = get_positions(*flow.shape[:2]) + flow + 0.5
-    return ((places >= 0) & (places <= flow.shape[1::-1])).all(-1)
+    return cv2.inRange(places, (0, 0), flow.shape[1::-1]) > 0

@@ -12,6 +12,9 @@ import cv2
 import numpy as np
 
 from osediff_video.flow.duplicates import HELD_PEAK, HELD_SHARE, Change
+from osediff_video.flow.estimate import estimate_flow
+from osediff_video.flow.warp import warp
+from osediff_video.media.writing.captions import spread_captions
 from osediff_video.media.writing.levels import strip_frame
 from osediff_video.options import VideoOptions
 from osediff_video.stage import Format, Stage
@@ -30,18 +33,25 @@ PAUSE_FRAMES, PAUSE_S = 2.5, (0.2, 0.55)
 REFINED = Change(energy=0.02, peak=0.15)
 """A codec goes on refining a picture in its duplicates, by up to these shares of the change that led to it."""
 
-CODEC_NOISE = 1
+JUMP_RATIO, LEAST_JUMP = 10, 12
+"""At a jump cut the background stays, but so much more is unexplained than in the steps beside it."""
+
+CODEC_NOISE, NOISE = 1, 6
 START = Change(np.inf, 255)
 
 
 @dataclass(frozen=True, eq=False)
 class Entry:
-    """Hold a source frame, its `make_working_picture`, its time, and its change from the previous frame."""
+    """Hold a source frame, its `make_working_picture`, its time, and its change from the previous frame.
+
+    unexplained: see `measure_unexplained`.
+    """
 
     frame: Frame
     picture: list[Array]
     start_s: Fraction
-    change: Change
+    change: Change = START
+    unexplained: float = np.inf
 
 
 Window = Mapping[int, Entry]
@@ -77,14 +87,13 @@ class Interpolation(Stage):
                 times = [own.frame.pts * clock.tick_s, window[index + 1].start_s]
             captions.append(own.frame.captions)
             (early, late), is_cut = self.ends(window, index), own.frame.cut
-            for time_s, end_s in pairwise(times):
+            spans = [(start, end) for start, end in pairwise(times) if round(end / tick_s) > round(start / tick_s)]
+            for (time_s, end_s), part in zip(spans, spread_captions(b"".join(captions), len(spans)), strict=True):
                 pts, end, shown = round(time_s / tick_s), round(end_s / tick_s), own.frame
-                if end <= pts:
-                    continue
                 if early.start_s < time_s < late.start_s:
                     shown = transition(early, late).at(float((time_s - early.start_s) / (late.start_s - early.start_s)))
                 frame = replace(own.frame, pixels=shown.pixels, original=shown.original, alpha=shown.alpha)
-                yield replace(frame, pts=pts, duration=end - pts, cut=is_cut, captions=b"".join(captions))
+                yield replace(frame, pts=pts, duration=end - pts, cut=is_cut, captions=part)
                 captions.clear()
                 is_cut = False
 
@@ -112,11 +121,13 @@ class Interpolation(Stage):
         if late.start_s - early.start_s > self.pause_s or not late.change.peak:
             return still
         if end - start == 1:
-            beside = [one.change for one in (early, window.get(end + 1)) if one and one.change != START]
-            is_slide = beside and all(is_duplicate(change, late.change) for change in beside)
-            return still if late.frame.cut or is_slide else (early, late)
-        # next to duplicates, the detector takes every step of fast motion for a cut
-        is_step = self.detects_cuts and late.change.energy < 1.5 * early.change.energy
+            beside = [one for one in (early, window.get(end + 1)) if one and one.change != START]
+            is_slide = beside and all(is_duplicate(one.change, late.change) for one in beside)
+            is_jump = self.detects_cuts and beside and all(is_jump_beside(late, one) for one in beside)
+            return still if late.frame.cut or is_slide or is_jump else (early, late)
+        # next to duplicates, the detector takes every step of fast motion for a cut; dropped frames lengthen the step
+        most_energy = 1.5 * early.change.energy * (1 if is_jump_beside(late, early) else end - start) ** 2
+        is_step = self.detects_cuts and late.change.energy < most_energy
         is_cut = late.frame.cut and not (is_step and early.frame.settings_index == late.frame.settings_index)
         return still if is_cut else (early, late)
 
@@ -126,7 +137,11 @@ def make_entries(frames: Iterator[Frame], clock: Clock) -> Iterator[Entry]:
     for frame in frames:
         picture, start_s = make_working_picture(frame), clock.start(frame, last.frame if last else None)
         bare = strip_frame(frame)
-        yield (last := Entry(bare, picture, start_s, measure_change(last.picture, picture) if last else START))
+        entry = Entry(bare, picture, start_s)
+        if last:
+            entry = replace(entry, change=measure_change(last.picture, picture))
+            entry = replace(entry, unexplained=measure_unexplained(last.picture[0], picture[0]))
+        yield (last := entry)
 
 
 def slide_window(items: Iterator[Entry], first: int, reach: int) -> Iterator[tuple[int, Window]]:
@@ -145,6 +160,19 @@ def measure_change(before: list[Array], after: list[Array]) -> Change:
     difference = cv2.absdiff(a, b)
     above_noise = cv2.threshold(difference, CODEC_NOISE, 0, cv2.THRESH_TOZERO)[1]
     return Change(cv2.norm(above_noise, cv2.NORM_L2SQR), float(difference.max()))
+
+
+def measure_unexplained(before: Array, after: Array) -> float:
+    """Return the mean square of what neither motion, light nor noise explains between two working lumas."""
+    a, b = (cv2.GaussianBlur(halve_image(luma), (3, 3), 0) for luma in (before, after))
+    difference = np.subtract(warp(a, cv2.merge(list(estimate_flow(b, a))), cv2.INTER_LINEAR), b, dtype=np.float32)
+    rows, columns = (side // 10 for side in b.shape)  # a pan brings new content in at the borders
+    inner = difference[rows:-rows, columns:-columns]
+    return float(np.square(np.maximum(np.abs(inner - np.median(inner)) - NOISE, 0)).mean())
+
+
+def is_jump_beside(entry: Entry, neighbour: Entry) -> bool:
+    return entry.unexplained > JUMP_RATIO * neighbour.unexplained + LEAST_JUMP
 
 
 def is_duplicate(change: Change, motion: Change) -> bool:
