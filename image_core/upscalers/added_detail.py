@@ -55,11 +55,17 @@ def make_guide(source: ImageArray, restored: ImageArray) -> ImageArray:
     return round_to_16_bits(small + SOURCE_LUMA * compute_luma(with_depth(source, np.uint16) - small)[..., None])
 
 
-def weigh_detail(source: ImageArray, size: Size, options: UpscaleOptions, is_multi_frame: bool) -> DetailWeights:
-    """Return how much of the model a source needs for an output of `size`."""
+def weigh_detail(
+    source: ImageArray, size: Size, options: UpscaleOptions, is_multi_frame: bool, regions: Sequence[Region] = ()
+) -> DetailWeights:
+    """Return how much of the model a source needs for an output of `size`. regions: see `add_detail`."""
     (height, width), controls = source.shape[:2], Controls(**given_controls(options))
-    padded = height + -height % CELL_PX, width + -width % CELL_PX
-    text, faces = (stretch_mask(find(source), padded)[:height, :width] for find in (find_text, find_faces))
+    text, faces = np.zeros((2, height, width), np.float32)
+    for region in regions or [np.s_[:, :]]:
+        rows, columns = text[region].shape
+        padded = rows + -rows % CELL_PX, columns + -columns % CELL_PX
+        for mask, find in ((text, find_text), (faces, find_faces)):
+            mask[region] = stretch_mask(find(source[region]), padded)[:rows, :columns]
     luma, weight = compute_luma(source) * (255 / peak(source)), options.strength * (1 - np.maximum(text, faces))
     if options.adaptive:
         weight *= measure_degradation(luma)

@@ -4,11 +4,12 @@ Each phase of the shuffle has its own small bias. That pattern repeats with ever
 source can, so fabric, halftones and screens keep theirs.
 """
 
+from functools import lru_cache
+
 import numpy as np
 
 from image_core.images import Values
 from image_core.kernel.resampling import Filter, apply_filters
-from image_core.local_strength.detectors import combine_neighbours
 
 BLOCK = 4
 """Source pixels. The bias is the mean over three by three such blocks."""
@@ -19,28 +20,49 @@ SMOOTH = 4 / 127.5
 
 def remove_grid(image: Values, scale: int) -> None:
     """Subtract the local mean of each phase from a network's result, (H, W, 3) in [-1, 1], in place."""
-    side, (height, width, _) = BLOCK * scale, image.shape
-    rows, columns = -(-height // side), -(-width // side)
-    down, across = make_mean_filter(rows * side, scale), make_mean_filter(columns * side, scale)
-    for plane in image.transpose(2, 0, 1):
-        padded = np.pad(plane, ((0, -height % side), (0, -width % side)), "edge")
-        fine = (padded - apply_filters(padded, down, across, 1, None)).reshape(rows, BLOCK, scale, -1)
-        squares = np.einsum("rbsx,rbsx->rbx", fine, fine)
-        energy = sum(squares[..., phase::scale] for phase in range(scale))
-        weights = np.square(1 / (1 + energy / np.float32(scale * SMOOTH) ** 2)).repeat(scale, -1)
-        lines = weights.reshape(rows * BLOCK, -1)  # the mean is wrong at the borders
-        lines[:1] = lines[height // scale - 1 :] = lines[:, :scale] = lines[:, width - scale :] = 0
-        sums, counts = (
-            np.einsum("rscbp->sprc", one.reshape(rows, -1, columns, BLOCK, scale))
-            for one in (np.einsum("rbsx,rbx->rsx", fine, weights), weights.sum(1))
-        )
-        bias = np.array([[combine_neighbours(one, np.add) for one in phases] for phases in sums])
-        bias += sums.sum((2, 3), keepdims=True) / (counts[0, 0].sum() + 1e-12)  # dense texture gets the image's own
-        bias = (bias - bias.mean((0, 1))) / (combine_neighbours(counts[0, 0], np.add) + 1)
-        padded.reshape(fine.shape)[...] -= bias.transpose(2, 0, 3, 1).repeat(BLOCK, 2).reshape(rows, 1, scale, -1)
-        plane[...] = padded[:height, :width].clip(-1, 1)
+    side, weights, biases = BLOCK * scale, None, {}
+    for channel in (1, 0, 2):  # green decides where the image is smooth
+        fine = extract_fine(image[..., channel], scale)
+        weights = weigh_pixels(fine, image.shape) if weights is None else weights
+        biases[channel] = estimate_bias(fine, weights)
+    for row, bias in enumerate(np.stack([biases[channel] for channel in range(3)], -1)):
+        strip, pattern = image[side * row : side * (row + 1)], bias.repeat(BLOCK, 1).reshape(scale, -1, 3)
+        strip -= np.tile(pattern[:, : image.shape[1]], (len(strip) // scale, 1, 1))
+        strip.clip(-1, 1, out=strip)
 
 
+def extract_fine(plane: Values, scale: int) -> Values:
+    """Return a plane less its mean over a period, padded to whole blocks: (rows, BLOCK, scale, W)."""
+    padded = np.zeros([side + -side % (BLOCK * scale) for side in plane.shape], np.float32)
+    padded[: len(plane), : plane.shape[1]] = plane
+    down, across = (make_mean_filter(side, scale) for side in padded.shape)
+    padded -= apply_filters(padded, down, across, 1, None)
+    return padded.reshape(-1, BLOCK, scale, padded.shape[1])
+
+
+def weigh_pixels(fine: Values, size: tuple[int, ...]) -> Values:
+    """Return how much each source pixel counts, (rows, BLOCK, W). None at the borders, where the mean is wrong."""
+    scale, squares = fine.shape[2], np.einsum("rbsx,rbsx->rbx", fine, fine).reshape(-1, fine.shape[3])
+    energy = np.sum([squares[:, phase::scale] for phase in range(scale)], 0)
+    weights, inner = np.zeros_like(energy), np.s_[1 : size[0] // scale - 1, 1 : size[1] // scale - 1]
+    weights[inner] = np.square(1 / (1 + energy[inner] / np.float32(scale * SMOOTH) ** 2))
+    return weights.repeat(scale, 1).reshape(len(fine), BLOCK, -1)
+
+
+def estimate_bias(fine: Values, weights: Values) -> Values:
+    """Return the bias of each phase in each block, (rows, scale, columns, scale)."""
+    rows, _, scale, _ = fine.shape
+    lines = np.concatenate([np.einsum("rbsx,rbx->rsx", fine, weights), weights.sum(1, keepdims=True)], 1)
+    blocks = lines.reshape(rows, scale + 1, -1, BLOCK, scale).transpose(3, 1, 4, 0, 2).copy().sum(0)
+    whole, padded = blocks.sum((2, 3), keepdims=True), np.pad(blocks, ((0,), (0,), (1,), (1,)), "edge")
+    near = padded[..., :-2] + padded[..., 1:-1] + padded[..., 2:]
+    # dense texture has no weight, and gets the bias of the whole image
+    near = near[:, :, :-2] + near[:, :, 1:-1] + near[:, :, 2:] + whole / (whole[-1] + np.float32(1e-12))
+    bias = near[:-1] / (near[-1] + np.float32(1e-12))
+    return (bias - bias.mean((0, 1))).transpose(2, 0, 3, 1)
+
+
+@lru_cache(16)
 def make_mean_filter(samples: int, period: int) -> Filter:
     """Return the centred mean over one period."""
     taps = np.convolve(np.ones(period), [1] if period % 2 else [0.5, 0.5]).astype(np.float32) / period

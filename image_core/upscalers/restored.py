@@ -116,7 +116,7 @@ class RestoredUpscaler(Upscaler):
         if drawn.decode is not None:
             return replace(drawn, decode=partial(self.decode_and_add, request, drawn))
         image, size = request.image, (len(drawn.image), drawn.image.shape[1])
-        weights = weigh_detail(image, size, self.options, request.is_multi_frame)
+        weights = weigh_detail(image, size, self.options, request.is_multi_frame, request.regions)
         start = cast(ImageArray, request.start)
         if request.is_multi_frame:
             texture = find_texture(*read_lumas(image, start), given_controls(self.options).get("denoise", 0))

@@ -8,6 +8,7 @@ import cv2
 import numpy as np
 
 from image_core.images import scaled_size
+from image_core.upscalers.added_detail import ramp
 from osediff_video.options import VideoOptions
 from osediff_video.planes.yuv import Floats, add_changes, read_yuv
 from osediff_video.stage import Stage
@@ -76,7 +77,7 @@ def flatness(luma: Floats) -> float:
 def smoothness(luma: Floats) -> Floats:
     """Return 1 where a result is shaded but has little texture, as waxy skin has."""
     contrast = cv2.blur(cv2.absdiff(luma, cv2.blur(luma, (WINDOW_PX,) * 2)), (WINDOW_PX,) * 2)
-    return np.interp(contrast, SHADING, (0, 1, 1, 0)).astype(np.float32)
+    return ramp(contrast, SHADING[:2]) - ramp(contrast, SHADING[2:])
 
 
 def find_graphics(luma: Floats) -> Floats:
