@@ -27,7 +27,10 @@ def pull_back(result: Values, reference: Values, share: Values | float) -> None:
     for rows in strips(*shares.shape):
         if len(columns := np.flatnonzero(shares[rows].max(0))):
             part = rows, slice(columns[0], columns[-1] + 1)
-            result[part] += shares[part][..., None] * (reference[part] - result[part])
+            change = reference[part] - result[part]
+            for channel in range(3):  # NumPy is slow to broadcast over three channels
+                change[..., channel] *= shares[part]
+            result[part] += change
 
 
 def fix_colors(result: Values, reference: Values, fix: str, keeps_tones: bool, stats: ColorStats | None = None) -> None:

@@ -8,7 +8,7 @@ import cv2
 import numpy as np
 
 from image_core.engines.interface import Previous
-from image_core.images import with_depth
+from image_core.images import strips, with_depth
 from image_core.upscalers.arrays import restore_tones, upsample
 from image_core.upscalers.interface import BlendProfile, Prediction
 from osediff_video.flow.matching import Match
@@ -144,8 +144,13 @@ def blend_plane(own: Floats, previous: Floats, match: Match, fine_share: float, 
     cells = [-(-side // LIGHT_PX) for side in weight.shape]
     lag = cv2.resize(change, weight.shape[::-1])
     light = resize_plane(weight * lag, cells) / (resize_plane(weight, cells) + 1e-3)
-    change -= cv2.resize(light - light.clip(-LIGHT_LIMIT, LIGHT_LIMIT), size)
+    excess = cv2.resize(light - light.clip(-LIGHT_LIMIT, LIGHT_LIMIT), size)
     if profile.holds_still:
         weight = np.minimum(weight, limit_lag(lag))
-    change *= cv2.resize(np.minimum(weight, match.confidence), size)  # a weight for each block would show as a grid
-    return np.add(own, change.clip(-256 * profile.limit, 256 * profile.limit, out=change), out=change)
+    weight = cv2.resize(np.minimum(weight, match.confidence), size)  # a weight for each block would show as a grid
+    for rows in strips(*own.shape):  # which stay in the cache
+        part = change[rows]
+        part -= excess[rows]
+        part *= weight[rows]
+        np.add(own[rows], part.clip(-256 * profile.limit, 256 * profile.limit, out=part), out=part)
+    return change

@@ -1,7 +1,8 @@
 """Relate each frame to the previous one, once for the whole chain: optical flow, its confidence, and duplicates."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
+from functools import cache, partial
 from itertools import chain, pairwise
 
 import numpy as np
@@ -47,7 +48,6 @@ class Analysed:
     planes: Planes
     halved: NDArray[np.uint8] | None
     signature: Signature | None
-    smoothed: Smoothed | None
 
 
 class Motion(Stage):
@@ -80,26 +80,34 @@ class Motion(Stage):
 
     def run(self, frames: Iterator[Frame]) -> Iterator[Frame]:
         compared = parallel_map(pairwise(chain([None], map(self.analyse, frames))), self.compare, self.threads)
+        marked = self.mark_holds(compared)
+        return parallel_map(self.pair_smoothed(marked), match_pair, self.threads) if self.is_dense else marked
+
+    def mark_holds(self, compared: Iterator[tuple[Frame, Change | None]]) -> Iterator[Frame]:
         for (frame, change), later in look_ahead(compared, self.lookahead):
             movement: Movement = frame.side[Movement]
             if movement.is_identical or is_held(change, movement.coarse_flow, [one for _, one in later]):
-                frame = frame.with_side(
-                    replace(movement, is_held=True, is_repeated=self.reuses or movement.is_repeated)
-                )
-                frame = replace(frame, flow=None, flow_confidence=None) if self.reuses else frame
-            yield frame
+                movement = replace(movement, is_held=True, is_repeated=self.reuses or movement.is_repeated)
+            yield replace(frame, flow=frame.flow if self.is_dense and not movement.is_repeated else None).with_side(
+                movement
+            )
+
+    def pair_smoothed(self, frames: Iterator[Frame]) -> Iterator[tuple[Frame, tuple[Smoothed, Smoothed] | None]]:
+        """Yield each frame with what its dense flow is made of; a repeated one has none, and costs nothing."""
+        previous: Callable[[], Smoothed] | None = None
+        for frame in frames:
+            own = cache(partial(smooth_frame, frame))
+            is_skipped = frame.cut or get_movement(frame).is_repeated or (self.pace and self.pace.mode == RESIZED)
+            yield frame, None if is_skipped or previous is None else (own(), previous())
+            previous = own
 
     def analyse(self, frame: Frame) -> Analysed:
-        planes = get_planes(frame)
-        halved = signature = smoothed = None
+        planes, halved, signature = get_planes(frame), None, None
         if self.is_coarse:
             luma, chroma = convert_for_network(planes)
             halved = halve_luma(luma)
             signature = make_signature(halved, chroma) if self.finds_holds else None
-        if self.is_dense:
-            yuv = (np.divide(plane, get_unit(planes), dtype=np.float32) for plane in (planes.y, planes.u, planes.v))
-            smoothed = smooth_planes([resize_plane(plane, planes.y.shape) for plane in yuv], is_neighbour=True)
-        return Analysed(frame, planes, halved, signature, smoothed)
+        return Analysed(frame, planes, halved, signature)
 
     def compare(self, pair: tuple[Analysed | None, Analysed | None]) -> tuple[Frame, Change | None]:
         """Relate the second of two frames to the first."""
@@ -115,9 +123,7 @@ class Motion(Stage):
         if not (self.is_coarse or self.is_dense) or (self.pace and self.pace.mode == RESIZED):
             return frame.with_side(movement), change
         flow = self.estimate(frame.image, previous.frame.image) if self.estimate else None
-        if current.smoothed and previous.smoothed:
-            match = match_frames(current.smoothed, previous.smoothed, flow, is_noisy=True)
-            frame = replace(frame, flow=match.flow, flow_confidence=match.confidence)
+        frame = replace(frame, flow=flow)
         if current.halved is None or previous.halved is None:
             return frame.with_side(movement), change
         if flow is None:  # the other grid's flow would cost the recurrence or the blend about 0.1 dB in noise
@@ -125,6 +131,21 @@ class Motion(Stage):
         else:
             coarse = resize_flow(flow, *current.halved.shape).transpose(2, 0, 1).copy()
         return frame.with_side(replace(movement, coarse_flow=coarse)), change
+
+
+def smooth_frame(frame: Frame) -> Smoothed:
+    planes = get_planes(frame)
+    yuv = (np.divide(plane, get_unit(planes), dtype=np.float32) for plane in (planes.y, planes.u, planes.v))
+    return smooth_planes([resize_plane(plane, planes.y.shape) for plane in yuv], is_neighbour=True)
+
+
+def match_pair(work: tuple[Frame, tuple[Smoothed, Smoothed] | None]) -> Frame:
+    """Return the frame with its dense flow, which is estimated unless RAFT has set it, and the confidence."""
+    frame, pair = work
+    if pair is None:
+        return frame
+    match = match_frames(*pair, frame.flow, is_noisy=True)
+    return replace(frame, flow=match.flow, flow_confidence=match.confidence)
 
 
 def get_movement(frame: Frame) -> Movement:
