@@ -119,6 +119,13 @@ def rgb(frame: av.VideoFrame) -> np.ndarray:
     return scaled([frame], frame.width, frame.height, "bicubic", "gbrp")[0].to_ndarray(format="rgb24")
 
 
+def measure_grid(frame: av.VideoFrame, period: int) -> float:
+    """Return the RMS of the pattern that repeats with every source pixel, in 8-bit code values."""
+    grey = rgb(frame).mean(2)
+    fine = (grey - cv2.GaussianBlur(grey, (0, 0), 3))[16:-16, 16:-16]
+    return float(fine.reshape(len(fine) // period, period, -1, period).mean((0, 2)).std())
+
+
 def sheet(panels: dict[str, av.VideoFrame]) -> Image.Image:
     width, height = ZOOM * WIDTH, ZOOM * HEIGHT
     page = Image.new("RGB", (2 * width + 4, -(-len(panels) // 2) * (height + 4) - 4), "white")
@@ -159,6 +166,11 @@ def main() -> None:
                 label: upscaled(method, clip, crop, arguments.data, arguments.scale, arguments.encoded)
                 for label, method in methods.items()
             }
+        print(
+            clip.name,
+            "grid",
+            {methods[label]: round(measure_grid(one, arguments.scale), 2) for label, one in panels.items()},
+        )
         sheet(panels).save(arguments.sheets / f"{clip.stem}.png")
         arguments.key.write_text(json.dumps(key, indent=1))
 

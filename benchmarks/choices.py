@@ -45,7 +45,7 @@ def results(models: dict[str, Upscaler], low: Path, top: int, left: int) -> dict
     video = VideoOptions(deinterlace="off", grain=0, crop=f"{SIDE // 2}x{SIDE // 2}+{left}+{top}")
     damage = find_damage(open_source(low, VideoOptions(deinterlace="off"))[0], models["lite-x2"].estimator)
     for name, model in models.items():
-        if model.is_recurrent:
+        if model.estimator:
             target, encoding = low.with_name(f"{name}.mkv"), Encoding("ffv1", pix_fmt="yuv420p")
             upscale(low, target, model=model.for_damage(damage), video=video, encoding=encoding)
             made[name] = decoded(target)[SCORED]

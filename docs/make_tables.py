@@ -104,12 +104,14 @@ def controls() -> str:
 
 
 def blind() -> str:
-    """The clips that each judge gave to our model."""
+    """Each judge's wins, ties and losses of our model."""
     cells = {
-        (f"{title(row['model'])} at x{row['scale']}", row["crops"]): ", ".join(map(str, row["wins"]))
+        (f"{title(row['model'])} at x{row['scale']}", title(row["against"])): ", ".join(
+            "{}-{}-{}".format(*one) for one in row["counts"]
+        )
         for row in rows("blind_sheets")
     }
-    return grid("wins of 10, by crop", cells)
+    return grid("wins, ties and losses against", cells)
 
 
 def lpips_and_psnr(row: Row) -> str:

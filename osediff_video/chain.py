@@ -4,6 +4,7 @@ Decoded frames, marked by `Analysis` with scene changes and damage, pass through
 A model's "first stage" is its compact network. docs/architecture.md says what each stage does.
 """
 
+from dataclasses import replace
 from pathlib import Path
 
 from image_core.errors import CheckpointError
@@ -115,6 +116,8 @@ def build_pipeline(plan: VideoPlan, model: Upscaler, job: Job | None = None) -> 
     """Read the files that the options name, and connect the stages. Raises MediaError or CheckpointError."""
     options, known = plan.options, job.first_pass.cuts if job and job.first_pass else None
     check_chain(options, model)
+    if model.estimator and plan.upscaled_size == plan.source_format.size:  # --size counts as --scale 1 for auto
+        model = model.with_options(replace(model.options, scale=1))
     needs_cuts = bool(plan.stages or options.interpolate) or (model.estimator is not None and not options.realtime)
     scenes = Scenes(options, known, model.report, needs_cuts)
     overrides = SceneOverrides(scenes.shots, options, model)

@@ -1,6 +1,6 @@
 """Tell what the automatic controls will find in a planned video or image, without loading the model."""
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from image_core.compact.estimator import image_damage
 from image_core.compact.weights import read_estimator
@@ -25,19 +25,25 @@ class Damage:
     is_image: the source is a single image, which is sharpened less.
     defaults: the numbers that the model takes for controls at auto, whatever is found.
     is_cascade: the model is an x4 one, for which auto chooses other values.
+    keeps_size: the video is not upscaled, so auto changes less.
     """
 
     amounts: tuple[float, float, float, float]
     is_image: bool = False
     defaults: dict[str, float] | None = None
     is_cascade: bool = False
+    keeps_size: bool = False
+
+    def _complete(self, options: UpscaleOptions | None) -> UpscaleOptions:
+        options = with_defaults(options or UpscaleOptions(), self.defaults)
+        return replace(options, scale=1) if self.keeps_size else options
 
     def controls(self, options: UpscaleOptions | None = None) -> dict[str, float]:
         """Return the values of denoise, deblur, dehalo and deblock that a job uses, except in scenes that differ.
 
         options: controls that are set to a number keep it.
         """
-        options = with_defaults(options or UpscaleOptions(), self.defaults)
+        options = self._complete(options)
         return chosen_controls(options, Controls(*self.amounts), self.is_image, self.is_cascade)._asdict()
 
     def describe(self, options: UpscaleOptions | None = None) -> str:
@@ -45,7 +51,7 @@ class Damage:
 
         options: as for `controls`.
         """
-        options = with_defaults(options or UpscaleOptions(), self.defaults)
+        options = self._complete(options)
         return describe(options, Controls(*self.amounts), self.is_image, self.is_cascade)
 
 
@@ -82,7 +88,8 @@ def estimate_damage(
         found = image_damage(estimator, read_image(plan.source).image)
     else:
         found = find_damage(plan.source, estimator, PairRepair(plan.options))
-    return found and Damage(found, isinstance(plan, ImagePlan), bundle.config.defaults, bundle.is_cascade)
+    keeps_size = isinstance(plan, VideoPlan) and plan.upscaled_size == plan.source_format.size
+    return found and Damage(found, isinstance(plan, ImagePlan), bundle.config.defaults, bundle.is_cascade, keeps_size)
 
 
 def compute_factor(plan: VideoPlan | ImagePlan) -> float:

@@ -3,6 +3,7 @@
 import random
 import subprocess
 import sys
+from dataclasses import replace
 
 import numpy as np
 import pytest
@@ -26,7 +27,9 @@ IMAGE = resize_bicubic(sample_images(1, 6, 8)[0], 45, 71)
 
 
 def run(path, engine="onnxruntime"):
-    return load_upscaler(str(path), device="cpu", engine=engine)([IMAGE])[0].astype(int)
+    """Return the raw output, in which a padded border reaches no further than the network."""
+    model = load_upscaler(str(path), device="cpu", engine=engine)
+    return model.with_options(replace(model.options, keep_grid=True))([IMAGE])[0].astype(int)
 
 
 @pytest.mark.parametrize("half", [False, True])
