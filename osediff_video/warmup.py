@@ -9,9 +9,9 @@ from fractions import Fraction
 
 from image_core.errors import OseDiffError, StageError
 from image_core.images import ImageArray, with_depth
-from osediff_video.media.writing.captions import SpreadCaptions
 from osediff_video.stage import Format, Stage, compute_output_format
 from osediff_video.types import Frame
+from osediff_video.types.frame import SpreadCaptions
 
 NEVER = sys.maxsize // 2
 """A frame number that no video reaches."""

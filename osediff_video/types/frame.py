@@ -20,6 +20,10 @@ Compare = Callable[[Sequence[NDArray[np.float32]], Sequence[NDArray[np.float32]]
 """Takes Y, U and V of a source and of its reduced result, and returns what to add to each plane, or None."""
 
 
+class SpreadCaptions(bytes):
+    """Mark the captions of a new frame as its own share, not a copy of the source frame's."""
+
+
 class Unrounded:
     """Hold a stage's result as it was computed, until another stage or the encoder asks for it."""
 

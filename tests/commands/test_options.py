@@ -45,6 +45,7 @@ SHARED = {
     "--negative-prompt": Row(
         ["--guidance", "3", "--negative-prompt", "blurry"], model("negative_prompt", "blurry") | model("guidance", 3.0)
     ),
+    "--keep-grid": Row(["--model", "other", "--keep-grid"], model("keep_grid", True) | {"load.model": "other"}),
     "--tile": Row(["--tile", "256"], model("tile_px", 256)),
     "--tiny-decoder": Row(["--tiny-decoder", "TINY"], model("tiny_decoder", "TINY")),
     "--crop": Row(["--crop", "16x8+2+2"], video("crop", "16x8+2+2")),

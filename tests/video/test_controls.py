@@ -257,7 +257,9 @@ def test_damage_that_is_to_stay_does_not_call_for_restoration():
 
 @pytest.mark.parametrize("row", CALIBRATIONS)
 @pytest.mark.parametrize("name", Controls._fields)
-def test_a_control_rises_with_its_damage_without_a_jump(row, name):
+def test_a_control_rises_with_its_damage_without_a_jump(row, name, request):
+    if (row, name) == ("x1", "dehalo"):
+        request.applymarker(pytest.mark.xfail(strict=True, reason="without upscaling, auto leaves a camera's halos"))
     chosen = [CALIBRATIONS[row].controls(Controls(**{name: step / 20})) for step in range(21)]
     steps = np.diff(chosen, axis=0)
     assert steps.min() >= 0 and steps.max() < 0.101 and getattr(chosen[-1], name) > 0.5

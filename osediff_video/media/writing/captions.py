@@ -8,6 +8,8 @@ from collections.abc import Iterator
 
 from av.packet import Packet
 
+from osediff_video.types.frame import SpreadCaptions
+
 MOST_TRIPLETS = 31
 """What one message holds; a frame may have several."""
 
@@ -42,10 +44,6 @@ def with_captions(packet: Packet, captions: bytes, codec: str) -> Packet:
     result.pts, result.dts, result.time_base = packet.pts, packet.dts, packet.time_base
     result.duration, result.is_keyframe, result.stream = packet.duration, packet.is_keyframe, packet.stream
     return result
-
-
-class SpreadCaptions(bytes):
-    """Mark the captions of a new frame as its own share, not a copy of the source frame's."""
 
 
 def spread_captions(captions: bytes, count: int) -> Iterator[bytes]:
