@@ -5,7 +5,7 @@ import numpy as np
 import pytest
 
 from osediff_video import Encoding, UpscaleOptions, upscale
-from osediff_video.media.writing.dither import dithered
+from osediff_video.media.writing.dither import dithered, with_pattern
 from osediff_video.types import ColorTags, Planes
 from osediff_video.types.color import BT709
 from tests.support.media_files import read
@@ -48,3 +48,8 @@ def test_a_denoised_sky_is_dithered(tmp_path, scale):
     exact = luma("yuv420p16le") / 256
     with_dither, without = (cv2.blur(one - exact, (8, 8)).std() for one in (luma("yuv420p"), exact.round()))
     assert with_dither < 0.6 * without
+
+
+def test_black_in_a_gradient_stays_black():
+    plane = np.tile((16 * np.arange(-68, 60)).clip(0).astype(np.uint16), (64, 1))
+    assert with_pattern(plane)[plane == 0].max() < 128

@@ -27,19 +27,17 @@ def with_pattern(plane: Plane) -> Plane:
     is_gradient = (near < 2 * STEEP * UNIT) & (far > 6 * FLAT * UNIT) & (far < 6 * STEEP * UNIT)
     if not is_gradient.any():
         return plane
-    mask = is_gradient.astype(np.uint16).repeat(BLOCK_PX, 1)[:, None]  # NumPy is slow with mixed types, OpenCV too
-    offsets = (pattern(mask.shape[2]) * mask).reshape(-1, mask.shape[2])[: len(plane), : plane.shape[1]]
-    result = plane.clip(UNIT // 2 - 1, 65536 - UNIT // 2)
-    return np.add(result, offsets, out=result)
+    mask = is_gradient.view(np.uint8).repeat(BLOCK_PX, 1).repeat(BLOCK_PX, 0)[: len(plane), : plane.shape[1]]
+    return cv2.add(plane, pattern(*plane.shape) * mask, dtype=cv2.CV_16U)
 
 
 @lru_cache(2)
-def pattern(width: int) -> NDArray[np.uint16]:
-    """Return a row of Bayer matrices of less than half a code value, in two's complement.
+def pattern(height: int, width: int) -> NDArray[np.int16]:
+    """Return a Bayer matrix of less than half a code value.
 
     It stands still and has cells of two pixels: an encoder would spend more on a finer one, and keep less of it.
     """
     two = np.array([[0, 2], [3, 1]])
     four = 4 * np.tile(two, (2, 2)) + two.repeat(2, 0).repeat(2, 1)
     block = ((four - 7.5) * UNIT / 16).astype(np.int16).repeat(2, 0).repeat(2, 1)
-    return np.tile(block, (1, width // BLOCK_PX)).view(np.uint16)
+    return np.tile(block, (-(-height // BLOCK_PX), -(-width // BLOCK_PX)))[:height, :width]
