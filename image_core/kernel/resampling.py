@@ -89,9 +89,16 @@ def resample_bicubic(image: NDArray[Any], size: tuple[int, int], gain: float = 1
     return apply_filters(rows, down, across, gain, None).reshape(*size, *image.shape[2:])
 
 
+def make_centred_filter(taps: Floats, samples: int, stride: int = 1) -> Filter:
+    """Return the filter that centres an odd number of taps on every `stride`th sample."""
+    starts = stride * np.arange(samples, dtype=np.int32) - len(taps) // 2
+    weights = taps if stride == 1 else np.pad(taps, (0, -len(taps) % 4))
+    return Filter(starts, np.tile(weights, (samples, 1)), is_shift=stride == 1)
+
+
 @lru_cache(16)
 def make_identity_filter(samples: int) -> Filter:
-    return Filter(np.arange(samples, dtype=np.int32), np.ones((samples, 1), np.float32), is_shift=True)
+    return make_centred_filter(np.ones(1, np.float32), samples)
 
 
 @lru_cache(16)

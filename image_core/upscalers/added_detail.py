@@ -14,7 +14,7 @@ from numpy.typing import NDArray
 from image_core.controls import Controls, given_controls
 from image_core.device.memory import Size
 from image_core.images import ImageArray, Region, Values, compute_luma, factor_between, peak, scale_region, with_depth
-from image_core.kernel.resampling import Filter, apply_filters, resample_bicubic, stretch_mask
+from image_core.kernel.resampling import Filter, apply_filters, make_centred_filter, resample_bicubic, stretch_mask
 from image_core.local_strength.degradation import measure_degradation
 from image_core.local_strength.detectors import CELL_PX, find_faces, find_text
 from image_core.options import UpscaleOptions
@@ -134,4 +134,4 @@ def blur(plane: Values, sigma_down: float, sigma_across: float) -> Values:
 def make_gaussian(samples: int, sigma: float) -> Filter:
     reach = math.ceil(2.5 * sigma)
     taps = np.exp(-np.square(np.arange(-reach, reach + 1) / sigma) / 2).astype(np.float32)
-    return Filter(np.arange(samples, dtype=np.int32) - reach, np.tile(taps / taps.sum(), (samples, 1)), is_shift=True)
+    return make_centred_filter(taps / taps.sum(), samples)

@@ -9,7 +9,7 @@ from functools import lru_cache
 import numpy as np
 
 from image_core.images import Values
-from image_core.kernel.resampling import Filter, apply_filters
+from image_core.kernel.resampling import Filter, apply_filters, make_centred_filter
 
 BLOCK = 4
 """Source pixels. The bias is the mean over three by three such blocks."""
@@ -65,5 +65,5 @@ def estimate_bias(fine: Values, weights: Values) -> Values:
 @lru_cache(16)
 def make_mean_filter(samples: int, period: int) -> Filter:
     """Return the centred mean over one period."""
-    taps = np.convolve(np.ones(period), [1] if period % 2 else [0.5, 0.5]).astype(np.float32) / period
-    return Filter(np.arange(samples, dtype=np.int32) - period // 2, np.tile(taps, (samples, 1)), is_shift=True)
+    taps = np.convolve(np.ones(period), [1] if period % 2 else [0.5, 0.5]).astype(np.float32) / np.float32(period)
+    return make_centred_filter(taps, samples)

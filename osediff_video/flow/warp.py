@@ -30,6 +30,16 @@ def warp(image: NDArray, flow: Flow, interpolation: int = cv2.INTER_CUBIC) -> ND
     return cv2.remap(image, get_positions(*flow.shape[:2]) + flow, None, interpolation, None, cv2.BORDER_REPLICATE)
 
 
+def filter_median(flow: Flow, side: int) -> Flow:
+    return cv2.merge([cv2.medianBlur(part, side) for part in cv2.split(flow)])
+
+
+def mask_inside(image: NDArray, places: Values) -> Values:
+    """Return 1 where places lie in an image, else 0."""
+    (height, width), (x, y) = image.shape[:2], cv2.split(places)
+    return ((x >= -0.5) & (x <= width - 0.5) & (y >= -0.5) & (y <= height - 0.5)).astype(np.float32)
+
+
 def resize_flow(flow: Flow, height: int, width: int) -> Flow:
     """Return a flow on a grid of another size, in the pixels of that grid."""
     rows, columns = flow.shape[:2]

@@ -11,7 +11,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from image_core.images import ImageArray
-from image_core.kernel.resampling import Filter, apply_filters
+from image_core.kernel.resampling import apply_filters, make_centred_filter
 from osediff_video.types.color import FULL_RGB, ColorTags
 from osediff_video.types.geometry import UNCROPPED, Crop, Orientation
 
@@ -163,8 +163,8 @@ def resampled(plane: NDArray[Any], grid: Grid, to: Grid, shape: tuple[int, ...])
     result = np.empty((math.ceil(shape[0] / to.step[1]), math.ceil(shape[1] / to.step[0])), np.float32)
     (across, stride_x), (down, stride_y) = (kernels(grid, to, axis) for axis in (0, 1))
     if stride_y > 1 and len(across) == 1:  # OpenCV would filter the rows that are dropped too
-        filters = map(make_reducing_filter, (down[0], across[0]), (stride_y, stride_x), result.shape)
-        return apply_filters(plane, next(filters), next(filters), 1, None)
+        rows, columns = map(make_centred_filter, (down[0], across[0]), result.shape, (stride_y, stride_x))
+        return apply_filters(plane, rows, columns, 1, None)
     plane = plane.astype(np.float32, copy=False)  # OpenCV filters integers more slowly
     for row, vertical in enumerate(down):
         for column, horizontal in enumerate(across):
@@ -172,11 +172,6 @@ def resampled(plane: NDArray[Any], grid: Grid, to: Grid, shape: tuple[int, ...])
             phase = result[row :: len(down), column :: len(across)]
             phase[:] = filtered[::stride_y, ::stride_x][: phase.shape[0], : phase.shape[1]]
     return result
-
-
-def make_reducing_filter(weights: NDArray[np.float32], stride: int, samples: int) -> Filter:
-    starts = stride * np.arange(samples, dtype=np.int32) - len(weights) // 2
-    return Filter(starts, np.tile(np.pad(weights, (0, -len(weights) % 4)), (samples, 1)), is_shift=False)
 
 
 @lru_cache(64)

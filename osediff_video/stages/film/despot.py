@@ -14,7 +14,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from image_core.images import scaled_size
-from osediff_video.flow.warp import add_warped, resize_flow, resize_to_blocks, warp
+from osediff_video.flow.warp import add_warped, filter_median, resize_flow, resize_to_blocks, warp
 from osediff_video.planes.yuv import Floats, read_yuv, resize_plane
 from osediff_video.stage import Stage
 from osediff_video.stages.film.window import (
@@ -99,7 +99,7 @@ class Despot(Stage):
 def read_plate(held: list[Frame]) -> Plate:
     frame, (height, width) = held[0], held[0].size
     cells = scaled_size(height, width, min(1 / 6, (FLOW_CELLS / (height * width)) ** 0.5))
-    flow = cv2.merge([cv2.medianBlur(one, 5) for one in cv2.split(resize_flow(read_flow(frame), *cells))])
+    flow = filter_median(resize_flow(read_flow(frame), *cells), 5)
     planes = read_yuv(frame, frame.size)
     return Plate(planes, flow, measure_change(planes, read_yuv(held[-1], frame.size)) if held[1:] else None)
 
@@ -119,7 +119,7 @@ def align_plate(window: Window[Plate], offset: int) -> list[Floats]:
         else:
             backward = window.items[window.own + step + 1].flow
             flow -= warp(backward, flow - backward, cv2.INTER_LINEAR)
-    blocks = cache(partial(resize_to_blocks, cv2.merge([flow, find_inside(flow).astype(np.float32)])))
+    blocks = cache(partial(resize_to_blocks, cv2.merge([flow, find_inside(flow)])))
     differences = list(map(np.zeros_like, own.planes))
     for difference, plane, base in zip(differences, other.planes, own.planes, strict=True):
         add_warped(difference, plane, blocks(base.shape), base)

@@ -9,11 +9,10 @@ from dataclasses import dataclass, replace
 from itertools import chain
 from typing import Generic, TypeVar
 
-import cv2
 import numpy as np
 from numpy.typing import NDArray
 
-from osediff_video.flow.warp import get_positions
+from osediff_video.flow.warp import get_positions, mask_inside
 from osediff_video.media.writing.levels import replace_source
 from osediff_video.planes.yuv import Floats, add_changes
 from osediff_video.stages.motion import Movement, get_movement
@@ -97,7 +96,6 @@ def read_flow(frame: Frame) -> Floats:
     return np.zeros((height, width, 2), np.float32) if flow is None else np.stack(list(flow[:, :height, :width]), -1)
 
 
-def find_inside(flow: Floats) -> NDArray[np.bool_]:
-    """Return where a flow ends within the other picture."""
-    places = get_positions(*flow.shape[:2]) + flow + 0.5
-    return cv2.inRange(places, (0, 0), flow.shape[1::-1]) > 0
+def find_inside(flow: Floats) -> Floats:
+    """Return 1 where a flow ends within the other picture, else 0."""
+    return mask_inside(flow, get_positions(*flow.shape[:2]) + flow)

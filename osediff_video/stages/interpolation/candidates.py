@@ -5,6 +5,7 @@ from collections.abc import Sequence
 import cv2
 import numpy as np
 
+from osediff_video.flow.warp import mask_inside
 from osediff_video.stages.interpolation.flows import Flows, Pair, compare_cells
 from osediff_video.stages.interpolation.grids import (
     CELL_PX,
@@ -14,7 +15,6 @@ from osediff_video.stages.interpolation.grids import (
     displace_grid,
     double_image,
     halve_image,
-    mask_inside,
     sample_image,
 )
 

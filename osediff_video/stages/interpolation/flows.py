@@ -7,7 +7,7 @@ import numpy as np
 from numpy.lib.stride_tricks import sliding_window_view
 
 from osediff_video.flow.estimate import estimate_flow
-from osediff_video.flow.warp import get_positions
+from osediff_video.flow.warp import filter_median, get_positions
 from osediff_video.stages.interpolation.grids import CELL_PX, Array, displace_grid, halve_image, sample_image
 
 REACH_X, REACH_Y = 12, 8
@@ -72,10 +72,6 @@ def estimate_flows(own: Pyramid, other: Pyramid) -> Flows:
     matched = choose_vectors(own, other, [coarse, fine, background, search_blocks(own, other, background)])
     evidence = cv2.merge([matched, measure_cost(own, other, matched), measure_cost(own, other, background)])
     return Flows(fine, coarse, matched, background, evidence)
-
-
-def filter_median(flow: Array, side: int) -> Array:
-    return cv2.merge([cv2.medianBlur(part, side) for part in cv2.split(flow)])
 
 
 def estimate_background(flow: Array) -> Array:

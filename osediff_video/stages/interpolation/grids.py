@@ -31,12 +31,6 @@ def sample_image(image: Array, places: Array) -> Array:
     return cv2.remap(image, places, None, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)
 
 
-def mask_inside(image: Array, places: Array) -> Array:
-    """Return 1 where places lie in an image, else 0."""
-    (height, width), (x, y) = image.shape[:2], cv2.split(places)
-    return ((x >= -0.5) & (x <= width - 0.5) & (y >= -0.5) & (y <= height - 0.5)).astype(np.float32)
-
-
 def compute_l1_norm(vectors: Array) -> Array:
     return np.abs(vectors[..., 0]) + np.abs(vectors[..., 1])
 

@@ -50,8 +50,8 @@ class Entry:
     frame: Frame
     picture: list[Array]
     start_s: Fraction
-    change: Change = START
-    unexplained: float = np.inf
+    change: Change
+    unexplained: float
 
 
 Window = Mapping[int, Entry]
@@ -136,12 +136,9 @@ def make_entries(frames: Iterator[Frame], clock: Clock) -> Iterator[Entry]:
     last: Entry | None = None
     for frame in frames:
         picture, start_s = make_working_picture(frame), clock.start(frame, last.frame if last else None)
-        bare = strip_frame(frame)
-        entry = Entry(bare, picture, start_s)
-        if last:
-            entry = replace(entry, change=measure_change(last.picture, picture))
-            entry = replace(entry, unexplained=measure_unexplained(last.picture[0], picture[0]))
-        yield (last := entry)
+        change = measure_change(last.picture, picture) if last else START
+        unexplained = measure_unexplained(last.picture[0], picture[0]) if last else np.inf
+        yield (last := Entry(strip_frame(frame), picture, start_s, change, unexplained))
 
 
 def slide_window(items: Iterator[Entry], first: int, reach: int) -> Iterator[tuple[int, Window]]:
