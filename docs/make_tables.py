@@ -9,7 +9,7 @@ import statistics
 from pathlib import Path
 from typing import Any
 
-from image_core.community.catalogue import entries, relative_speed
+from image_core.community.catalogue import entries
 
 ROOT = Path(__file__).parent.parent
 RESULTS = ROOT / "benchmarks" / "results"
@@ -62,15 +62,51 @@ def medians(row: Row) -> str:
     return f"{row['luma']['median']:+.1f} dB, {row['lpips']['median']:+.0f} %"
 
 
+def choice_name(model: str, scale: int) -> str:
+    names = {"lite-x2-fast": "fast", "lite-x2": "standard", "lite": "standard"}
+    return f"{names.get(model, METHODS.get(model, model))}, x{scale}"
+
+
+def choice_scores() -> dict[tuple[str, str], str]:
+    return {
+        (choice_name(row["model"], row["scale"]), source): medians(scores)
+        for row in rows("choices")
+        for source, scores in row["gains"].items()
+    }
+
+
+def choice_costs() -> dict[str, tuple[float, float]]:
+    """Return the CPU seconds per frame and the peak GB of each choice, on one clip of 320x240."""
+    costs = {choice_name(r["model"], r["scale"]): (r["cpu_s"] / r["frames"], r["peak_gb"]) for r in rows("choices")}
+    x4 = {row["clip"]: row for row in rows("detail_speed")}["web_baseball"]
+    for model in ("lite", "best"):
+        costs.setdefault(choice_name(model, 4), (x4[f"{model}_s"] / x4["frames"], x4[f"{model}_mb"] / 1e3))
+    return costs
+
+
 def choices() -> str:
-    """Quality and time of the three choices and the peer."""
-    names = {"lite-x2-fast": "fast", "lite-x2": "standard", "realesr-general": "realesr-general alone"}
-    cells = {}
-    for row in rows("choices"):
-        name, ncnn = names.get(row["model"], row["model"]), row.get("ncnn_cpu_s")
-        cells |= {(name, source): medians(scores) for source, scores in row["gains"].items()}
-        cells[name, "CPU time"] = f"{row['cpu_s']:.0f} s" + (f" ({ncnn:.0f} s in ncnn)" if ncnn else "")
-    return grid("x2", cells)
+    """Quality of the three choices and the peer."""
+    return grid("model", choice_scores())
+
+
+def headlines() -> str:
+    """The README's summary: quality and time of the choices, and of the default command at x4."""
+    cells = choice_scores()
+    for row in rows("small_factors"):
+        if row["case"].startswith("x4"):
+            cells.setdefault((choice_name(row["method"], 4), "clean"), medians(row))
+    times = {name: f"{seconds:.2f}" for name, (seconds, _) in choice_costs().items()}
+    return grid("model", cells | {(name, "CPU s per frame"): times.get(name, "") for name, _ in cells})
+
+
+def film_time() -> str:
+    """Measured time and memory, and the time that they imply for 90 minutes at 24 fps."""
+    body = []
+    for name, (seconds, gigabytes) in choice_costs().items():
+        hours = seconds * 24 * 90 / 60
+        estimates = (f"{float(f'{hours * pixels / (320 * 240):.2g}'):.0f}" for pixels in (320 * 240, 720 * 480))
+        body.append([name, f"{seconds:.2f}", f"{gigabytes:.1f}", *estimates])
+    return table(["model", "s per frame", "GB", "core-hours from 320x240", "from 720x480"], body)
 
 
 def restoration() -> str:
@@ -140,17 +176,17 @@ def text() -> str:
 
 
 def speed() -> str:
-    """Time of whole runs, against release 0.6.0 and against a loop in ncnn."""
-    figures = {
-        row["clip"]: [row["lite_s"], row["before_s"] / row["lite_s"], row["lite_computed"], row["lite_mb"] / 1e3,
-                      row["best_s"], row["ncnn_s"] / row["best_s"], row["best_computed"]]
-        for row in rows("detail_speed")
-    }  # fmt: skip
-    columns = list(zip(*figures.values(), strict=True))
-    figures |= {summary.__name__: list(map(summary, columns)) for summary in (statistics.median, statistics.mean)}
-    forms = ".0f", ".2f", ".0%", ".1f", ".0f", ".2f", ".0%"
-    head = ["clip", "`lite`, s", "speedup", "computed", "GB", "`best`, s", "speedup", "computed"]
-    return table(head, [[clip, *map(format, values, forms)] for clip, values in figures.items()])
+    """Time of whole runs against release 0.6.0 and against a loop in ncnn, as mean (median)."""
+
+    def cell(values: list[float], form: str) -> str:
+        return f"{statistics.mean(values):{form}} ({statistics.median(values):{form}})"
+
+    body = []
+    for model, against, key in (("lite", "version 0.6.0", "before_s"), ("best", "plain loop", "ncnn_s")):
+        speedups = [row[key] / row[f"{model}_s"] for row in rows("detail_speed")]
+        shares = [row[f"{model}_computed"] for row in rows("detail_speed")]
+        body.append([title(model), against, cell(speedups, ".2f"), cell(shares, ".0%")])
+    return table(["model", "against", "speedup", "pixels computed"], body, 2)
 
 
 def models() -> str:
@@ -183,13 +219,10 @@ def encoders() -> str:
 def catalogue() -> str:
     """The models that can be downloaded."""
     body = [
-        [
-            f"`{name}`", f"[{one.title}]({one.page}), {one.author}", one.use, one.licence, f"x{one.scale}",
-            f"{one.download_bytes / 1e6:.0f}", f"{relative_speed(name):g}",
-        ]
+        [f"[`{name}`]({one.page}), {one.author}", one.use, one.licence, f"x{one.scale}"]
         for name, one in entries().items()
-    ]  # fmt: skip
-    return table(["name", "original", "use", "licence", "scale", "MB", "speed"], body, text_columns=4)
+    ]
+    return table(["model, author", "use", "licence", "scale"], body, text_columns=3)
 
 
 def community_flicker() -> str:
@@ -198,9 +231,9 @@ def community_flicker() -> str:
     def cell(scores: Row | None) -> str:
         return f"{scores['mean']:.3f} ({scores['median']:.3f})" if scores else ""
 
-    keys = ("flicker", "truth", "gradient", "lpips", "ghost")
+    keys = ("flicker", "gradient", "lpips", "ghost")
     body = [[row["model"], row["set"], *(cell(row.get(key)) for key in keys)] for row in rows("community_flicker")]
-    return table(["model", "clips", "flicker", "of ground truth", "sharpness", "LPIPS", "ghosting"], body, 2)
+    return table(["model", "clips", "flicker", "sharpness", "LPIPS", "ghosting"], body, 2)
 
 
 def community_speed() -> str:
@@ -208,12 +241,12 @@ def community_speed() -> str:
     body = [
         [
             row["model"], *(f"{seconds:.2f}" for seconds in row["network_s"].values()), str(row["frames"]),
-            f"{row['ours_s']:.0f}", f"{row['loop_s']:.0f}", f"{row['ratio']:.2f}", f"{row['ratio_after_first']:.2f}",
+            f"{row['ours_s']:.0f}", f"{row['loop_s']:.0f}",
         ]
         for row in rows("community_speed")
     ]  # fmt: skip
-    head = ["model", "one frame: kernel", "ncnn", "onnxruntime", "frames", "`upscale`", "plain loop", "ratio"]
-    return table([*head, "after the first frame"], body)
+    head = ["model", "one frame: kernel", "ncnn", "onnxruntime", "frames", "`upscale`", "plain loop"]
+    return table(head, body)
 
 
 def reuse() -> str:
@@ -240,6 +273,8 @@ TABLES = {
     "blind": blind,
     "neighbours": neighbours,
     "choices": choices,
+    "headlines": headlines,
+    "film_time": film_time,
     "images": images,
     "speed": speed,
     "text": text,

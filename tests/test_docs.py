@@ -17,6 +17,7 @@ from click.testing import CliRunner
 
 import osediff_video
 from cli.main import COMMANDS, cli
+from image_core.device.installation import WITH_TORCH
 from osediff_video.metrics.image import DEFINITIONS
 from osediff_video.metrics.table import PAPER
 from osediff_video.metrics.video import VIDEO_DEFINITIONS
@@ -38,6 +39,7 @@ FOREIGN_OPTIONS = {
     "--report",
     "--index-url",
     "--torch-backend",
+    "--reinstall",
     "--config_file",
     "--include-dashboard",
     "--data",
@@ -270,6 +272,10 @@ def test_every_page_is_in_the_index():
     listed = {page for tree in trees for page in tree.split()}
     pages = {str(path.relative_to(DOCS).with_suffix("")) for path in DOCS.rglob("*.md")}
     assert listed == pages - {"index"}
+
+
+def test_uv_leaves_out_what_the_small_installation_lacks():
+    assert {line for line in read(DOCS / "without-torch.txt").splitlines() if not line.startswith("#")} == WITH_TORCH
 
 
 def test_every_picture_is_shown_somewhere():

@@ -25,7 +25,7 @@ from tests.test_docs import PAGES, ROOT, blocks, commands_of, read
 
 SMALLER = {
     "1080p": "72p", "720p": "54p", "4k": "96p", "300x120+640+200": "16x16+4+4", "0-449": "0",
-    "450-899": "1", "22:00-07:00": "00:00-23:59", "704x472+8+0": "60x40+2+0",
+    "450-899": "1", "22:00-07:00": "00:00-23:59",
 }  # fmt: skip
 """Values that are replaced, so that a command takes seconds."""
 
@@ -61,6 +61,7 @@ def write_inputs(folder):
     video(folder / "in_x4.mp4", size=(96, 128))
     video(folder / "film.mkv", [40 * number for number in range(104)], (16, 16))  # two segments
     write_video(folder / "tape.avi", list(range(6)), time_base=Fraction(1, 25), codec="mpeg4", last_duration=1)
+    shutil.copy(folder / "in.mp4", folder / "in.3gp")
     names = ["in.png", "in.tif", "in_x4.png", "result.png", "good.png", "scans/a.png", "held-out/a.png"]
     names += [f"{name}/{number:06}.png" for name in ("frames", "in") for number in (1, 2)]
     for name in (*names, "RealSR/LR/a.png"):
