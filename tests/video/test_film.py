@@ -190,6 +190,18 @@ def test_bars_and_their_subtitles_stay_still():
     assert measure_jitter(result[:, 16:-24]) < 0.2 * measure_jitter(source[:, 16:-24])
 
 
+@pytest.mark.parametrize(("shake", "rests"), [(0.5, False), (2, False), (2, True)])
+def test_a_burnt_in_subtitle_stays_still_and_shows_once(shake, rests):
+    source = film(0, shake, 32)
+    source[24:] = source[24] if rests else source[24:]
+    letters = cv2.putText(np.zeros_like(source[0]), "JUL 4 1994", (40, 130), 0, 0.5, 255, 2) > 128
+    outline = cv2.dilate(letters.view(np.uint8), np.ones((3, 3))) > 0
+    source[7:, outline], source[7:, letters] = 16, 235
+    result = repair(source, *STABILIZE)
+    assert np.array_equal(result[7:, outline], source[7:, outline]) and result[:, ~outline].max() < 215
+    assert measure_jitter(result[:, :100]) < 0.2 * measure_jitter(source[:, :100])
+
+
 @pytest.mark.parametrize("black", [16, 26])
 def test_bars_stay_still_in_a_fade(black):
     source = (black + (film(1, 1.5) - black) * LIGHTS["fade"][:, None, None]).astype(np.uint8)

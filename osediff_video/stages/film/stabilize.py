@@ -15,6 +15,7 @@ from numpy.typing import NDArray
 from osediff_video.media.writing.levels import replace_source
 from osediff_video.planes.yuv import read_yuv, resize_plane
 from osediff_video.stage import Stage
+from osediff_video.stages.film.overlays import Luma, Overlay, find_overlays, mask_overlays, move_beneath, reduce_luma
 from osediff_video.stages.film.window import MARGIN, Window, group_pictures, map_windows, read_flow
 from osediff_video.types import Frame, Planes
 from osediff_video.types.frame import Samples
@@ -36,18 +37,25 @@ STILL_PX, STILL_SHARE, STEADY_PX = 0.12, 0.35, 0.15
 BRIGHTEST_BLACK, BLACK_NOISE, UNKNOWN = 16, 6, -1
 """Of a bar, in 8-bit code values. Its size is unknown where the picture beside it is dark."""
 
+OVERLAY_PICTURES = 4
+"""Overlays are sought every so many frames, in so many pictures on each side."""
+
 Box = tuple[int, ...]
 """The black bars at the top, bottom, left and right, in source pixels."""
 
 
 class View(NamedTuple):
-    """Show the point `turn * z + shift` at z, between the bars. size: the source's. aspect: of its pixels."""
+    """Show the point `turn * z + shift` at z, between the bars. size: the source's. aspect: of its pixels.
+
+    pinned: the mask of subtitles and date stamps, which do not move.
+    """
 
     turn: complex
     shift: complex
     bars: Box
     size: tuple[int, int]
     aspect: float
+    pinned: Luma | None = None
 
     @property
     def unit_px(self) -> float:
@@ -65,6 +73,14 @@ class View(NamedTuple):
         return max(0.0, float((1 - (corners - self.shift).view(float) / turned).max()))
 
 
+class Step(NamedTuple):
+    """Hold a picture's `measure_step` and `reduce_luma`. is_searched: for overlays."""
+
+    view: View
+    luma: Luma
+    is_searched: bool
+
+
 class TrackCamera(Stage):
     """Follow `Motion`, and attach a `View` to each frame that must move. aspect: of the source's pixels."""
 
@@ -75,9 +91,17 @@ class TrackCamera(Stage):
         self.aspect = aspect
 
     def run(self, frames: Iterator[Frame]) -> Iterator[Frame]:
-        steps = ((held, measure_step(held[0], self.aspect)) for held in group_pictures(frames))
-        for held, view in map_windows(map_windows(steps, smooth_path, REACH, REACH), add_zoom, ZOOM_OUT, ZOOM_IN):
+        steps = ((held, self.measure_picture(held)) for held in group_pictures(frames))
+        for held, (view, overlays) in map_windows(
+            map_windows(steps, plan_view, REACH, REACH), add_zoom, ZOOM_OUT, ZOOM_IN
+        ):
+            if overlays:
+                view = view._replace(pinned=mask_overlays(overlays, read_luma(held[0])))
             yield from (frame.with_side(view) if view.turn != 1 or view.shift else frame for frame in held)
+
+    def measure_picture(self, held: list[Frame]) -> Step:
+        is_searched = any(frame.index % OVERLAY_PICTURES == 0 for frame in held)
+        return Step(measure_step(held[0], self.aspect), read_luma(held[0]), is_searched)
 
 
 class Stabilize(Stage):
@@ -96,6 +120,10 @@ class Stabilize(Stage):
                 frame = replace(replace_source(frame, original), pixels=pixels, alpha=alpha)
                 frame = move_flow(frame, view, previous or view)
             yield frame
+
+
+def read_luma(frame: Frame) -> Luma:
+    return reduce_luma(frame.planes.y >> frame.planes.bit_depth - 8 if frame.planes else read_yuv(frame, frame.size)[0])
 
 
 def measure_step(frame: Frame, aspect: float = 1) -> View:
@@ -151,6 +179,21 @@ def fit_background(points: Any, moves: Any, tolerance_px: float) -> tuple[comple
     return complex(turn), complex(move - turn * centre)
 
 
+def plan_view(window: Window[Step]) -> tuple[View, float, list[Overlay]]:
+    view, overhang = smooth_path(Window([step.view for step in window.items], window.own, window.distances))
+    own, near = (
+        window.items[window.own],
+        window.items[max(0, window.own - OVERLAY_PICTURES) :][: 2 * OVERLAY_PICTURES + 1],
+    )
+    if not (own.is_searched and overhang and len(near) > OVERLAY_PICTURES):
+        return view, overhang, []
+    path = np.cumsum([(step.view.turn - 1, step.view.shift) for step in near], 0)
+    path -= path[min(window.own, OVERLAY_PICTURES)]
+    turn, shift = path[abs(path).sum(1).argmax()]
+    moved = move_plane(own.luma, view._replace(turn=1 + turn, shift=shift))
+    return view, overhang, find_overlays([step.luma for step in near], own.luma, moved)
+
+
 def smooth_path(window: Window[View]) -> tuple[View, float]:
     """Return the view from the smoothed path, not yet zoomed, with its overhang. The lens's own zoom is left alone."""
     steps = np.array([(step.shift.real, step.shift.imag, np.angle(step.turn)) for step in window.items])
@@ -171,10 +214,12 @@ def smooth_path(window: Window[View]) -> tuple[View, float]:
     return make_view(move), overhang
 
 
-def add_zoom(window: Window[tuple[View, float]]) -> View:
+def add_zoom(window: Window[tuple[View, float, list[Overlay]]]) -> tuple[View, list[Overlay]]:
+    """Return the final view, and all overlays of the window: while the camera rests, they look like the scene."""
     weights = np.where(np.greater(window.distances, 0), window.weigh(ZOOM_IN), window.weigh(ZOOM_OUT))
-    view, overhangs = window.items[window.own][0], [overhang for _, overhang in window.items]
-    return view._replace(turn=view.turn * (1 - float((weights * overhangs).max())))
+    view, overhangs = window.items[window.own][0], [overhang for _, overhang, _ in window.items]
+    overlays = [overlay for *_, found in window.items for overlay in found]
+    return view._replace(turn=view.turn * (1 - float((weights * overhangs).max()))), overlays
 
 
 def move_flow(frame: Frame, view: View, previous: View) -> Frame:
@@ -196,6 +241,8 @@ def move_samples(samples: Samples, view: View) -> Samples:
 
 def move_plane(plane: NDArray[Any], view: View) -> NDArray[Any]:
     """Resample the part between the bars of a plane or an image of any size."""
+    if view.pinned is not None:
+        return move_beneath(plane, view.pinned, lambda bare: move_plane(bare, view._replace(pinned=None)))
     down, across = np.divide(plane.shape[:2], view.size)
     top, bottom, left, right = np.multiply(view.bars, (down, down, across, across)).astype(int)
     inner, result = np.s_[top : len(plane) - bottom, left : plane.shape[1] - right], plane.copy()
