@@ -241,7 +241,8 @@ def rows(plan: "VideoPlan") -> dict[str, str]:
     timing = " (nominal; timestamps are preserved)"
     if plan.is_retimed:
         frames = plan.output_frames(info.frame_count_estimate)
-        timing = f", interpolated to {plan.encoder.rate} fps" + f" (about {frames} frames)" * bool(frames)
+        slowed = f", {plan.options.slow_motion} times as long" * (plan.options.slowdown > 1)
+        timing = f", interpolated to {plan.encoder.rate} fps{slowed}" + f" (about {frames} frames)" * bool(frames)
     matrix = MATRICES.get(color.matrix, color.matrix)
     primaries, transfer = PRIMARIES.get(color.primaries, color.primaries), TRANSFERS.get(color.transfer, color.transfer)
     return {

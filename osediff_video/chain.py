@@ -36,6 +36,7 @@ from osediff_video.stages.film.despot import Despot
 from osediff_video.stages.film.stabilize import Stabilize, TrackCamera
 from osediff_video.stages.grain import Grain
 from osediff_video.stages.guard.stage import Guard
+from osediff_video.stages.interpolation.timing import Timing
 from osediff_video.stages.motion import Motion
 from osediff_video.stages.pace import Pace
 from osediff_video.stages.per_scene import build_per_scene
@@ -46,7 +47,7 @@ from osediff_video.stages.restore.stage import Restore
 
 
 def list_stages(plan: VideoPlan, scenes: SceneOverrides, prompts: ScenePrompts | None = None) -> list[Stage]:
-    """Return `Deinterlace` and `Motion`, then those of the later stages that the model and the options need."""
+    """Return `Deinterlace`, `Timing` and `Motion`, then the later stages that the model and the options need."""
     model, options, source = scenes.usual.upscaler, plan.options, plan.source_format
     restore = build_restore(plan, scenes)
     has_fresh_texture = model.has_detail or bool(restore and not restore.is_recurrent)
@@ -74,6 +75,7 @@ def list_stages(plan: VideoPlan, scenes: SceneOverrides, prompts: ScenePrompts |
     motion = Motion(source, stages, estimator, is_recurrent, reuses, find_pace(stages), repairs_film=any(film))
     return [
         *build_deinterlace(plan, model),  # a network fills the missing lines of fields
+        *([Timing(options, plan.source)] if options.interpolates else []),  # which pictures move on, and when
         motion,  # flow, its confidence and duplicate frames, as far as the later stages need them
         *stages,
     ]
@@ -118,7 +120,7 @@ def build_pipeline(plan: VideoPlan, model: Upscaler, job: Job | None = None) -> 
     check_chain(options, model)
     if model.estimator and plan.upscaled_size == plan.source_format.size:  # --size counts as --scale 1 for auto
         model = model.with_options(replace(model.options, scale=1))
-    needs_cuts = bool(plan.stages or options.interpolate) or (model.estimator is not None and not options.realtime)
+    needs_cuts = bool(plan.stages or options.interpolates) or (model.estimator is not None and not options.realtime)
     scenes = Scenes(options, known, model.report, needs_cuts)
     overrides = SceneOverrides(scenes.shots, options, model)
     stages = list_stages(plan, overrides, prepare_prompts(plan, model, scenes, job))

@@ -35,6 +35,7 @@ from osediff_video.parsing import (
     parse_interpolation,
     parse_rate,
     parse_size,
+    parse_slowdown,
     parse_time,
 )
 
@@ -218,7 +219,22 @@ class VideoOptions:
         False, help="Remove camera shake and gate weave, and keep pans. Zooms in by up to 15% to hide the borders.",
         group=RESTORATION, rare=True, per_scene=True,
     )
+    slow_motion: str | None = option(
+        None, help="Make the video so many times as long, up to 16, at the same frame rate. Audio is stretched at its "
+        "pitch; subtitles and chapters follow. --start and --end are times of the source.", unset="off",
+        metavar="FACTOR", choices=("2", "4", "8", "none"), convert=parse_slowdown, group=SIZE, rare=True,
+    )
     # fmt: on
+
+    @property
+    def slowdown(self) -> Fraction:
+        """Return how many times as long as the source the result is."""
+        return Fraction(self.slow_motion or 1).limit_denominator(100)
+
+    @property
+    def interpolates(self) -> bool:
+        """Return whether `interpolate` or `slow_motion` asks for new frames."""
+        return bool(self.interpolate) or self.slowdown > 1
 
     @property
     def repairs_film(self) -> bool:
@@ -248,8 +264,8 @@ class VideoOptions:
             raise ValueError("latency_s does nothing without realtime; add that, or leave it out")
         if self.realtime and (self.temporal == "latent" or self.uncertainty):
             raise ValueError("realtime has no time for temporal latent or uncertainty; leave it or them out")
-        if self.realtime and self.interpolate:
-            raise ValueError("realtime cannot wait for the later frames that interpolate needs; leave one of them out")
+        if self.realtime and self.interpolates:
+            raise ValueError("realtime cannot wait for the later frames that interpolate and slow_motion need")
         if self.realtime and self.repairs_film:
             raise ValueError("realtime cannot wait for the later frames that deflicker, despot and stabilize need")
         if (self.start_s or 0) < 0:

@@ -159,6 +159,16 @@ def parse_interpolation(words: str) -> str:
     )
 
 
+def parse_slowdown(words: str) -> str:
+    """Return a factor of slow motion in one spelling: 2x is "2". Raises ValueError."""
+    with suppress(ValueError):
+        if 1 <= (factor := parse_number(words.strip().strip("xX×"))) <= MOST_FACTOR:
+            return f"{float(factor):g}"
+    raise ValueError(
+        f"slow_motion must be a factor from 1 to {MOST_FACTOR}, as 2 for half the speed, got {words[:40]!r}"
+    )
+
+
 def exact_rate(rate: Fraction) -> Fraction:
     """Return the rate that is meant: those of NTSC are a whole number by 1.001, and people write them short."""
     nominal = round(rate) * Fraction(1000, 1001)

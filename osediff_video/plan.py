@@ -12,6 +12,7 @@ from image_core.images import factor_between, scaled_size
 from image_core.options import MAX_SCALE, MIN_SCALE
 from osediff_video.encoding import Encoding
 from osediff_video.media.image_subtitles import MOVERS
+from osediff_video.media.slow_motion import plan_slowed
 from osediff_video.media.stream_plan import StreamPlan, plan_streams
 from osediff_video.media.writing.encoder import MOST_GIF_RATE, EncoderPlan
 from osediff_video.media.writing.encoder_check import choose_encoder, try_encoder
@@ -25,7 +26,8 @@ from osediff_video.sources.cropping import CroppedSource
 from osediff_video.sources.open import open_source
 from osediff_video.stage import Format, Stage, compute_output_format
 from osediff_video.stages.interpolation.retiming import retime_format
-from osediff_video.stages.interpolation.stage import PAUSE_S, Interpolation
+from osediff_video.stages.interpolation.stage import Interpolation
+from osediff_video.stages.interpolation.timing import PAUSE_S
 from osediff_video.suffixes import CONTAINERS, PIPE, ending, split_pattern
 from osediff_video.target import check_target
 from osediff_video.types import Remark, Source, VideoInfo
@@ -85,16 +87,18 @@ class VideoPlan:
     @property
     def is_retimed(self) -> bool:
         """Return whether a stage changes the frames' times."""
-        return self.encoder.rate != self.info.frame_rate or bool(self.options.interpolate)
+        return self.encoder.rate != self.info.frame_rate or self.options.interpolates
 
     @property
     def interpolation(self) -> Stage | None:
-        """Return the stage of `--interpolate`, if that is set."""
-        return Interpolation(self.options, self.source, self.segment_frames) if self.options.interpolate else None
+        """Return the stage of `--interpolate` and `--slow-motion`, if one is set."""
+        return (
+            Interpolation(self.options, self.source_format, self.segment_frames) if self.options.interpolates else None
+        )
 
     def output_frames(self, source_frames: int | None) -> int | None:
         """Return how many frames are made of a number of source frames; None for None."""
-        return source_frames and round(source_frames * self.encoder.rate / self.info.frame_rate)
+        return source_frames and round(source_frames * self.options.slowdown * self.encoder.rate / self.info.frame_rate)
 
     @property
     def source_frame_rate(self) -> Fraction:
@@ -134,26 +138,30 @@ def after_stages(info: VideoInfo, order: Order, height: int, width: int) -> tupl
     """Return what the encoder is planned for, once the stages have followed the model. Raises StageError."""
     upscaled = replace(get_format(info), height=height, width=width)
     output = compute_output_format(order.stages, upscaled)
-    if order.options.interpolate:
+    if order.options.interpolates:
         output = interpolate_format(info, order, output)
     if order.options.realtime and output.frame_rate != info.frame_rate:
         raise StageError("--realtime cannot keep its deadlines with a stage that raises the frame rate")
     rate, count = Fraction(output.frame_rate), info.frame_count_estimate
-    changes = {"frame_rate": rate, "frame_count_estimate": count and round(count * rate / info.frame_rate)}
-    return replace(info, bit_depth=output.bit_depth, time_base=output.time_base, **changes), *output.size  # type: ignore[arg-type]
+    info = replace(
+        info, bit_depth=output.bit_depth, frame_count_estimate=count and round(count * rate / info.frame_rate)
+    )
+    slowdown = order.options.slowdown  # the encoder takes the same timestamps in longer units
+    return replace(info, frame_rate=rate / slowdown, time_base=output.time_base * slowdown), *output.size
 
 
 def interpolate_format(info: VideoInfo, order: Order, before: Format) -> Format:
     """Return the format after `--interpolate`. Raises OutputError."""
-    asked = str(order.options.interpolate)
+    options = order.options
+    asked = f"--interpolate {options.interpolate}" if options.interpolate else f"--slow-motion {options.slow_motion}"
     try:
         if (before.frame_rate, before.time_base, before.is_retimed) != (info.frame_rate, info.time_base, False):
             raise ValueError("one of your stages changes the timing too; leave one of them out")
-        output = retime_format(before, asked)
-        if ending(order.target) == ".gif" and output.frame_rate > MOST_GIF_RATE:
-            raise ValueError(f"a GIF holds at most {MOST_GIF_RATE} fps, not {float(output.frame_rate):g}")
+        output = retime_format(before, options)
+        if ending(order.target) == ".gif" and (rate := output.frame_rate / options.slowdown) > MOST_GIF_RATE:
+            raise ValueError(f"a GIF holds at most {MOST_GIF_RATE} fps, not {float(rate):g}")
     except ValueError as error:
-        raise OutputError(f"{info.path}: --interpolate {asked}: {error}") from error
+        raise OutputError(f"{info.path}: {asked}: {error}") from error
     return output
 
 
@@ -194,8 +202,8 @@ def plan_opened(
     info, notes = opened.info, list(notes)
     size = video_size(info, order)
     suffix = ending(target)
-    if options.interpolate and 1 / info.frame_rate > PAUSE_S[1]:
-        notes.append(f"--interpolate repeats a frame that lasts over {PAUSE_S[1]:g} s, as a slide or a pause")
+    if options.interpolates and 1 / info.frame_rate > PAUSE_S[1]:
+        notes.append(f"interpolation repeats a frame that lasts over {PAUSE_S[1]:g} s, as a slide or a pause")
     if target == PIPE:
         return plan_pipe(opened, order, *size, notes)
     if options.realtime:
@@ -213,6 +221,7 @@ def plan_opened(
         elif is_video(source, opened):
             streams = [cut_timecode(stream, options) for stream in plan_streams(source, CONTAINERS[suffix])]
             streams = [with_window(stream, info) for stream in streams]
+            streams = [plan_slowed(stream, CONTAINERS[suffix], options.slowdown) for stream in streams]
             streams = rehearse(source, streams, CONTAINERS[suffix], info)
             notes += [str(stream) for stream in streams if (stream.kind, stream.action) == ("video", "copy")]
     elif is_video(source, opened):

@@ -120,7 +120,7 @@ RULES: tuple[Rule, ...] = (
     ("strength adaptive color_fix keep_tones temporal_strength reuse tile_px batch precision engine",
      lambda v: v.get("model") == "none", "--model none only resizes"),
     ("keep_grid", has_no_grid, "it is for best and community models"),
-    ("cuts", lambda v: not v.get("interpolate") and ignores_cuts(v), "--temporal is off"),
+    ("cuts", lambda v: not (v.get("interpolate") or v.get("slow_motion")) and ignores_cuts(v), "--temporal is off"),
     ("kind", lambda v: v.get("as_published") and v["kind"] != "png", "--as-published writes PNG"),
     ("kind", lambda v: names_file(v) and is_image(v["output"]), "the name given to --output decides"),
     ("naming", names_file, "the name given to --output decides"),

@@ -11,6 +11,7 @@ LABELS = {
 
 HELP = {
     "interpolate": "Makes motion smoother by computing new frames between those of the source.",
+    "slow_motion": "Makes the video longer, with new frames. Audio keeps its pitch.",
     "prefilter": "A model that removes noise and blocks before the main model runs.",
     "dehalo": "Removes the bright outlines that cameras and tape recorders add to edges.",
     "deblock": "Removes the squares and ripples of strong compression.",
@@ -36,6 +37,7 @@ CHOICES = {
         "x1": "1x (restore only)", "x2": "2x", "x3": "3x", "x4": "4x",
     },
     "interpolate": {"none": "Same as source", "50": "50 fps", "60": "60 fps"},
+    "slow_motion": {"none": "Off", **{str(factor): f"{factor} times as long" for factor in (2, 4, 8)}},
     "prefilter": {"": "None"},
     "color_fix": {"adain": "Whole picture", "wavelet": "Area by area", "none": "Off"},
     "detail_every": {
@@ -62,7 +64,7 @@ CHOICES = {
 
 EXAMPLES = {
     "size": "1920x1080 or 1.5x", "interpolate": "59.94 or 5x", "crop": "720x360+0+60", "aspect": "2.35 or 5:4",
-    "grain": "1.5", "bitrate": "800k or 6M", "preset": "veryslow", "pix_fmt": "yuv422p",
+    "grain": "1.5", "bitrate": "800k or 6M", "preset": "veryslow", "pix_fmt": "yuv422p", "slow_motion": "1.5",
 }  # fmt: skip
 """The lists of `CHOICES` that end with Custom, and what could be typed there."""
 

@@ -102,7 +102,11 @@ class Views:
             return {}
         finally:
             self.previews.pop(client, None)
-        pair = {"before": address(made.before), "after": address(made.after)}
+        pair = {
+            "before": address(made.before),
+            "after": address(made.after),
+            "slowdown": float(request.video_options().slowdown),
+        }
         pair["label"] = label_source(looked, made.after)
         return pair | {"video": not request.is_image, "begins": start, "estimate": estimate_of(made), "model": model}
 
@@ -171,7 +175,12 @@ class Views:
             pair["after"] = (
                 pair["after"] if target.suffix != ".tif" else f"picture?path={quote(os.fsencode(request.target))}&large"
             )
-        times = {"offset": offset, "begins": offset, "duration": duration}
+        times = {
+            "offset": offset,
+            "begins": offset,
+            "duration": duration,
+            "slowdown": float(request.video_options().slowdown),
+        }
         names = {"name": target.name, "summary": entry.summary, "download": f"result/{number}?download"}
         window = None if request.is_image else kept_part(Path(request.source), request.video_options(), self.folder)
         return pair | times | names | {"video": not request.is_image, "window": window}
@@ -179,9 +188,10 @@ class Views:
     def excerpt(self, entry: Entry, at_s: float) -> dict[str, str]:
         """Convert a few seconds of a finished job and its source for a browser that cannot play them."""
         request, start = entry.request, Fraction(seconds(at_s) or 0)
-        offset = start + Fraction(request.start or 0)
+        slowdown = request.video_options().slowdown
+        offset = start / slowdown + Fraction(request.start or 0)
         of_result = VideoOptions(start_s=start, end_s=start + EXCERPT_S, deinterlace="off")
-        of_source = replace(request.video_options(), start_s=offset, end_s=offset + EXCERPT_S, size=None)
+        of_source = replace(request.video_options(), start_s=offset, end_s=offset + EXCERPT_S / slowdown, size=None)
         with self.new_view() as folder:
             after = browser_clip(request.target, folder / "after.mp4", of_result)
             before = browser_clip(request.source, folder / "before.mp4", of_source)

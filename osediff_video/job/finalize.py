@@ -2,7 +2,6 @@
 
 import os
 from dataclasses import replace
-from fractions import Fraction
 from pathlib import Path
 
 from image_core.errors import OutputError
@@ -70,8 +69,8 @@ def cut_of(plan: VideoPlan, segments: list[Segment]) -> Cut:
     options, info = plan.options, plan.info
     end_s = None if options.end_s is None else options.end_s + info.begins_s
     if not options.start_s:  # --start 0 is the beginning, with its sound and time code
-        return Cut(None, end_s, info.zero_s)
-    return Cut(min(segments[0].order) * Fraction(plan.encoder.time_base), end_s)
+        return Cut(None, end_s, info.zero_s, options.slowdown)
+    return Cut(min(segments[0].order) * plan.encoder.time_base / options.slowdown, end_s, slowdown=options.slowdown)
 
 
 def export_images(plan: VideoPlan, folder: Path, segments: list[Segment], part: Path, made: str | None) -> None:
@@ -110,7 +109,7 @@ def verify_result(
 
     segments: of the job, with the source's times. Raises OutputError where images differ.
     """
-    shift = cut.shift(track.time_base)
+    shift = cut.shift_result(track.time_base)
     times = sorted(pts - shift for segment in track.segments for pts in segment.order)
     check = verify(plan.path, track.time_base, part, times, plan.streams, cut, payloads)
     if not check.same_images:
@@ -121,7 +120,7 @@ def verify_result(
     source, result = plan.source, probe(part)
     result = as_coded(result) if plan.options.keep_rotation else result
     differences = [*tag_differences(plan.info, result), *decoding_differences(part, track.segments, track.folder)]
-    finer = plan.info.time_base / plan.encoder.time_base
+    finer = plan.info.time_base * cut.slowdown / plan.encoder.time_base
     coarse = (
         [replace(one, order=tuple(round(pts / finer) for pts in one.order)) for one in segments]
         if finer != 1
@@ -131,7 +130,9 @@ def verify_result(
         differences += time_differences(source, coarse, faults.is_complete and cut.end_s is None, plan.is_retimed)
     if plan.path != PIPE and check.ok and not faults:  # a damaged source need not decode the same way twice
         moved_s = check.shift_s - shift * track.time_base - track.earlier_s
-        differences += level_differences(source, result, segments, plan.encoder, moved_s, plan.segment_frames)
+        differences += level_differences(
+            source, result, segments, plan.encoder, moved_s, plan.segment_frames, cut.slowdown
+        )
     return replace(check, differences=tuple(differences))
 
 

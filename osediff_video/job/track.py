@@ -59,7 +59,7 @@ def evenly_timed(plan: VideoPlan, segments: list[Segment], folder: Path) -> tupl
     deinterlacer = getattr(plan.source, "deinterlace", None)
     info = replace(plan.info, time_base=plan.encoder.time_base, frame_rate=plan.encoder.rate)
     times = sorted(pts for segment in segments for pts in segment.order)
-    tick_s = plan.info.time_base * (deinterlacer.finer if deinterlacer else 1)
+    tick_s = plan.info.time_base * plan.options.slowdown * (deinterlacer.finer if deinterlacer else 1)
     seconds = [(pts - times[0]) * float(info.time_base) for pts in times]
     rate = constant_rate(seconds, info.frame_rate, tick_s, info.codec in WITH_PULLDOWN)
     if rate is None:

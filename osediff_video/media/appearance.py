@@ -6,6 +6,7 @@ Both files are read anew, and the source without deinterlacing, so that a fault 
 import itertools
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
+from dataclasses import replace
 from fractions import Fraction
 
 import numpy as np
@@ -103,6 +104,7 @@ def level_differences(
     encoder: EncoderPlan,
     moved_s: Fraction,
     segment_frames: int,
+    slowdown: Fraction = Fraction(1),
 ) -> Iterator[str]:
     """Yield a phrase for the first place whose frames differ in luma or chroma.
 
@@ -110,7 +112,8 @@ def level_differences(
     """
     if sampling_of(encoder.pix_fmt) is None:  # grey of a coloured source has no right luma in another matrix
         return
-    count, base = len(segments), source.info.time_base
+    count, base = len(segments), source.info.time_base * slowdown
+    unslowed = replace(encoder, rate=encoder.rate * slowdown)
     for index in (0,) if count < MANY_SEGMENTS else (count // 4, count // 2, 3 * count // 4):
         segment, position = segments[index], index * segment_frames
         if segment.change is None:  # made by an earlier release
@@ -121,7 +124,7 @@ def level_differences(
             zip(times, VideoSource(result, start_s=start_s).frames(), strict=False),
             (number in SAMPLED for number in range(len(times))),
         )
-        if phrase := compare_cell_means(source, source_frames(source, position, times), list(shown), segment, encoder):
+        if phrase := compare_cell_means(source, source_frames(source, position, times), list(shown), segment, unslowed):
             yield f"{phrase} at {float(source.info.since_start(times[0])):.2f} s"
             return
 

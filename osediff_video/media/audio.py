@@ -143,8 +143,11 @@ class AudioTranscoder(StreamCopy):
             self.cut = replace(self.cut, start_s=None)  # a later frame is kept whole, even if its timestamp strays
             if part.pts is not None:
                 part.pts -= self.shifted
-            packets += self.encoder.encode(part)
+            packets += self.encode_samples(part)
         return packets
 
+    def encode_samples(self, frame: AudioFrame | None) -> list[Packet]:
+        return self.encoder.encode(frame)
+
     def flush(self) -> list[Packet]:
-        return self.decoded(None) + self.resampled(None) + self.encoder.encode(None)
+        return self.decoded(None) + self.resampled(None) + self.encode_samples(None)

@@ -26,6 +26,7 @@ def carried_chapters(container: InputContainer, cut: Cut, container_format: str)
             if end <= first or start >= last:
                 continue
             start, end = max(start, first) - cut.shift_s, min(end, last) - cut.shift_s
+        start, end = start * cut.slowdown, end * cut.slowdown
         chapters.append({**chapter, "start": round(start / base), "end": round(end / base), "time_base": base})
     if "mp4" in container.format.name and any(title_of(chapter) for chapter in chapters):
         chapters = [chapter for chapter in chapters if title_of(chapter)]

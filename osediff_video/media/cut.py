@@ -8,12 +8,13 @@ from fractions import Fraction
 class Cut:
     """Describe the selected part in seconds of the source's clock; with a start, everything moves to begin at zero.
 
-    zero_s: what becomes zero without a start, see `VideoInfo`.
+    zero_s: what becomes zero without a start, see `VideoInfo`. slowdown: the result's clock is so many times slower.
     """
 
     start_s: Fraction | None = None
     end_s: Fraction | None = None
     zero_s: Fraction = Fraction(0)
+    slowdown: Fraction = Fraction(1)
 
     def __bool__(self) -> bool:
         return self.is_part or bool(self.zero_s)
@@ -29,6 +30,10 @@ class Cut:
     def shift(self, time_base: Fraction) -> int:
         """Return what is subtracted from every time, in units of `time_base`."""
         return round(self.shift_s / time_base)
+
+    def shift_result(self, time_base: Fraction) -> int:
+        """Return the same for times on the result's clock."""
+        return self.shift(time_base / self.slowdown)
 
 
 WHOLE = Cut()

@@ -22,6 +22,7 @@ from osediff_video.media.payload import PayloadDigest, Payloads, is_content, num
 from osediff_video.media.reading.edits import Edits
 from osediff_video.media.reading.timeline import Timeline, frame_rate
 from osediff_video.media.remux import StreamCopy, SubtitleConverter, SubtitleMerger, SubtitleMover
+from osediff_video.media.slow_motion import AudioStretcher, slow_packet
 from osediff_video.media.stream_plan import StreamPlan, add_copy
 from osediff_video.types import Jump, number_of
 
@@ -61,7 +62,8 @@ class OtherStreams:
         for plan in plans:
             if plan.index >= 0:
                 self.add(plan, self.container.streams[plan.index])
-        self.packets: Iterator[Packet] = self.demux([self.container.streams[index] for index in self.remuxers])
+        packets = self.demux([self.container.streams[index] for index in self.remuxers])
+        self.packets = (slow_packet(packet, cut.slowdown) for packet in packets)
         output.metadata.update(carried_tags(self.container.metadata, output.format.name))
         output.set_chapters(carried_chapters(self.container, cut, output.format.name))
 
@@ -81,7 +83,8 @@ class OtherStreams:
                 self.remuxers[plan.index] = kind(stream, self.output, self.cut, plan.to)
             else:
                 assert isinstance(stream, AudioStream)
-                self.remuxers[plan.index] = AudioTranscoder(stream, self.output, self.cut, plan.to)
+                transcoder = AudioStretcher if self.cut.slowdown > 1 else AudioTranscoder
+                self.remuxers[plan.index] = transcoder(stream, self.output, self.cut, plan.to)
             added = self.remuxers[plan.index].stream
         elif plan.action == "attach":
             image = next((packet for packet in self.container.demux(stream) if packet.size), None)

@@ -111,7 +111,7 @@ def verify(
     error = max((abs(f - e - shift) for f, e in pairs), default=Fraction(0))
     audio = next((s for s in streams if s.kind == "audio" and s.action in ("copy", "convert")), None)
     audio_error = None
-    if audio is not None and found and expected:
+    if audio is not None and found and expected and cut.slowdown == 1:  # stretched audio has another waveform
         moved_s = found[0] - expected[0] - cut.shift(time_base) * time_base
         audio_error = audio_moved(source, target, audio, moved_s, cut)
         if audio_error is not None and abs(audio_error) <= tolerance:

@@ -15,6 +15,7 @@ from osediff_video.plan import VideoPlan
 from osediff_video.prefetch import QUEUE_BYTES, prefetch
 from osediff_video.runner.analysis import Analysis
 from osediff_video.sources.bookmarks import Bookmarks
+from osediff_video.sources.loop import close_loop, is_looping
 from osediff_video.stage import Format, Stage, compute_output_format
 from osediff_video.stages.pace import Pace
 from osediff_video.types import Frame
@@ -74,7 +75,8 @@ class Pipeline:
             for stage in self.stages:
                 stack.enter_context(stage.running())
             stack.enter_context(closing(marked))
-            needed = islice(marked, spans[0].end - first)
+            loops = plan.options.interpolates and is_looping(plan.source, plan.options)
+            needed = islice(close_loop(marked, plan.source) if loops else marked, spans[0].end - first)
             for frame in stack.enter_context(closing(self.connect(needed, spans[1:], for_encoder))):
                 yield frame.index // plan.segment_frames, frame
 

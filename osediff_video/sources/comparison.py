@@ -63,13 +63,16 @@ class Comparison:
     """Read two sources as one, paired frame by frame, with the times of the second. Ends with the shorter one.
 
     Where the second has more frames at a higher rate, each is paired with what the first shows at that time.
+    slowdown: of the second.
     """
 
-    def __init__(self, first: Source, second: Source, layout: Layout) -> None:
-        self.first, self.second, self.layout = first, second, layout
+    def __init__(self, first: Source, second: Source, layout: Layout, slowdown: Fraction = Fraction(1)) -> None:
+        self.first, self.second, self.layout, self.slowdown = first, second, layout, slowdown
         a, b = first.info, second.info
         counts = a.frame_count_estimate or 0, b.frame_count_estimate or math.inf  # an image sequence has any rate
-        self.is_interpolated = b.frame_rate > HIGHER_RATE * a.frame_rate and counts[1] > HIGHER_RATE * counts[0]
+        self.is_interpolated = (
+            b.frame_rate * slowdown > HIGHER_RATE * a.frame_rate and counts[1] > HIGHER_RATE * counts[0]
+        )
         height, width = common_size((a.height, a.width), (b.height, b.width), layout)
         self.info: VideoInfo = replace(
             b,
@@ -109,7 +112,7 @@ class Comparison:
             while shown is None or left_s <= MILLISECOND:
                 if (shown := next(firsts, None)) is None:
                     return
-                left_s += shown.duration * self.first.info.time_base
+                left_s += shown.duration * self.first.info.time_base * self.slowdown
             yield shown, frame
             left_s -= frame.duration * self.second.info.time_base
 
@@ -127,4 +130,4 @@ def open_comparison(first: Path, second: Path, layout: Layout, first_part: Video
         former = open_source(first, replace(part, deinterlace=FORMER_AUTO))[0]
         is_interpolated = part.interpolate or shown.info.frame_rate > HIGHER_RATE * former.info.frame_rate
         source = source if is_interpolated else former
-    return Comparison(source, shown, layout)
+    return Comparison(source, shown, layout, part.slowdown)

@@ -46,7 +46,7 @@ def preview_frame(plan: VideoPlan, model: Upscaler, at_s: Fraction) -> tuple[Ima
     `OseDiffError` for everything that `upscale` refuses.
     """
     # no later frame is upscaled, and both images show the same view
-    alone = replace(plan.options, interpolate=None, detail_every=1, uncertainty=None, stabilize=False)
+    alone = replace(plan.options, interpolate=None, slow_motion=None, detail_every=1, uncertainty=None, stabilize=False)
     model = choose_job_model(plan, model, before={})
     try:
         source, result = upscale_first_frame(plan, model, replace(alone, start_s=at_s, end_s=at_s + READ_S))

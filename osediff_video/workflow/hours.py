@@ -73,7 +73,7 @@ def time_left(orders: "Sequence[Order]", latest: "Order", state: "Progress") -> 
         frames = probe(latest.source).frame_count_estimate
         if not frames or not state.fps:
             return None
-        made = state.total if latest.options.interpolate and state.total else frames
+        made = state.total if latest.options.interpolates and state.total else frames
         pixel_s, done = made / state.fps / work_of(latest), state.frames * frames // made
         return pixel_s * sum(work_of(one, done if one.source == latest.source else 0) for one in orders)
     except OseDiffError:

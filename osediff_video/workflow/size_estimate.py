@@ -24,7 +24,10 @@ def whole_bytes(plan: VideoPlan, sample: Result, whole: VideoOptions, frames: in
 
     plan, sample: of the sample. whole: the options that select the whole; frames: its length in source frames.
     """
-    target, sampled = sample.target, max(1, round(sample.frames * plan.info.frame_rate / plan.encoder.rate))
+    target, sampled = (
+        sample.target,
+        max(1, round(sample.frames * plan.info.frame_rate / plan.encoder.rate / plan.options.slowdown)),
+    )
     size = sum(file.stat().st_size for file in (target.iterdir() if target.is_dir() else [target])) / sampled
     audio = min(size, audio_bytes_per_s(plan.path, plan.streams) / plan.info.frame_rate)
     if plan.encoder.bitrate:

@@ -37,6 +37,7 @@ class Summary:
     has_bars: black bars were found, and no crop was asked for.
     likely_aspect: for an SD source without an aspect ratio tag, the `aspect` that it most likely needs, such as "4:3".
     new_rate: the output's frames per second, where they are interpolated.
+    slow_motion: how many times as long the output is, where it is slowed down.
     """
 
     source: str
@@ -49,9 +50,11 @@ class Summary:
     has_bars: bool = False
     likely_aspect: str | None = None
     new_rate: Fraction | None = None
+    slow_motion: str | None = None
 
     def __str__(self) -> str:
         rate = f" at {float(self.new_rate):.5g} fps" if self.new_rate else ""
+        rate += f", {self.slow_motion} times as long" if self.slow_motion else ""
         return f"{self.source} -> {self.output}{rate}, {self.codec}"
 
 
@@ -74,6 +77,7 @@ def summarize(plan: VideoPlan) -> Summary:
         has_bars(plan),
         likely_aspect(plan),
         encoder.rate if plan.is_retimed else None,
+        plan.options.slow_motion if plan.options.slowdown > 1 else None,
     )
 
 

@@ -25,7 +25,9 @@ def test_torch_and_the_kernel_agree():
     batch = {
         "time": np.float32(0.25),
         "corner": np.zeros(2, int),
-        "halves": np.stack([pair.first.half, pair.second.half]),
+        "first": pair.first,
+        "second": pair.second,
+        "still": pair.still,
         "features": extract_candidate_features(pair, motions, 0.25).transpose(2, 0, 1),
         "motions": np.dstack(list(motions)).transpose(2, 0, 1),
         "units": measure_disagreement(motions)[None],

@@ -138,8 +138,7 @@ def test_nothing_morphs_across_a_cut(repeats, tmp_path):
 def test_compressed_duplicates_are_bridged(repeats, tmp_path):
     images = [image for image in pans(5, 2 * repeats) for _ in range(repeats)]
     frames = read(interpolated(clip(tmp_path / "in.mkv", images, 30, options={"crf": "16"}), "30"))
-    shifts = [min(range(30), key=lambda shift: error(frame.image, pan(shift))) for frame in frames]
-    assert shifts == [2 * min(number, 4 * repeats) for number in range(5 * repeats)]
+    assert find_shifts(frames, 30) == [2 * min(number, 4 * repeats) for number in range(5 * repeats)]
 
 
 def test_nothing_morphs_across_a_jump_cut(tmp_path):
@@ -198,6 +197,15 @@ def test_a_pause_and_a_slide_stay_still(tmp_path):
 def test_a_split_job_gives_the_bits_of_a_whole_run(words, tmp_path):
     images = [pan((number + 1) // 2 * 2, (24, 32), seed=number // 21) for number in range(30)]
     job = [clip(tmp_path / "in.mkv", images, 6), *words.split(), "--scale", 2, "--codec", "ffv1", "--grain", "auto"]
+    check_split(job, tmp_path)
+
+
+def test_a_split_loop_in_slow_motion_gives_the_bits_of_a_whole_run(tmp_path):
+    source = write_loop(tmp_path / "in.gif", [round(8 * np.sin(n * np.pi / 5 + 0.3)) for n in range(50)], loop=0)
+    check_split([source, "--model", "lite-x2", "--slow-motion", 1.5], tmp_path)
+
+
+def check_split(job, tmp_path):
     whole, split = tmp_path / "whole.mkv", tmp_path / "split.mkv"
     run("upscale", *job, "-o", whole)
     run("plan", *job, "-o", split)
@@ -239,3 +247,40 @@ def test_no_model_is_lanczos(tmp_path):
         assert error(after, np.asarray(Image.fromarray(before).resize((192, 144), Image.Resampling.LANCZOS))) < 0.3
     for words in (["--denoise", "0.5"], ["--prefilter", "lite-x2"]):
         assert words[0] in run("upscale", source, *PLAIN, *words, code=1)
+
+
+def find_shifts(frames, most):
+    return [min(range(most), key=lambda shift: error(frame.image, pan(shift))) for frame in frames]
+
+
+@pytest.mark.parametrize(("taken", "stored", "step"), [(24, 30, 5), (25, 30, 12), (24, 60, 5)])
+def test_a_cadence_of_duplicates_comes_out_at_an_even_speed(taken, stored, step, tmp_path):
+    images = [pan(step * ((number + 2) * taken // stored)) for number in range(28)]
+    frames = read(interpolated(clip(tmp_path / "in.mkv", images, stored), "60", cuts="off"))
+    shifts = np.array(find_shifts(frames, 25 * step)[2:-6])
+    assert np.ptp(shifts - np.arange(len(shifts)) * step * taken / 60) <= 1
+
+
+def test_acceleration_is_followed(tmp_path):
+    images = [pan(number**2 // 2, (96, 160)) for number in range(-6, 7)]
+    frames = read(interpolated(clip(tmp_path / "in.mkv", images[::3]), "3x", cuts="off"))
+    for number, straight in ((4, 3), (8, 3)):
+        assert error(frames[number].image, images[number]) < 0.6 * error(frames[number].image, pan(straight, (96, 160)))
+
+
+def write_loop(path, shifts, **tags):
+    first, *others = (Image.fromarray(np.roll(pan(0)[..., 1], shift, 1)) for shift in shifts)
+    first.save(path, save_all=True, append_images=others, duration=160, **tags)
+    return path
+
+
+@pytest.mark.parametrize(
+    ("name", "step", "tags", "loops"),
+    [("in.gif", 8, {"loop": 0}, True), ("in.png", 8, {"loop": 0}, True), ("in.webp", 8, {"loop": 0}, True),
+     ("in.gif", 8, {}, False), ("in.gif", 2, {"loop": 0}, False)],
+)  # fmt: skip
+def test_a_loop_moves_on_to_its_first_frame(name, step, tags, loops, tmp_path):
+    source = write_loop(tmp_path / name, range(0, 8 * step, step), **tags)
+    frames = read(interpolated(source, "2x"))
+    wanted = np.roll(frames[-2].image, loops * step // 2, 1)
+    assert len(frames) == 16 and error(frames[-1].image[:, 8:-8], wanted[:, 8:-8]) < 3

@@ -29,6 +29,7 @@ from osediff_video.stages.interpolation.candidates import (
     CANDIDATE_FEATURES,
     CANDIDATES,
     LAYER_FEATURES,
+    SELECTOR_FEATURES,
     extract_layer_features,
 )
 from osediff_video.stages.interpolation.grids import CELL_PX, Array
@@ -40,7 +41,7 @@ from train.small_networks.triplets import HEIGHT, WIDTH, decode_frames, sample
 
 BATCH, CROP_CELLS, LEARNING_RATE, CHECKPOINT_STEPS = 12, 24, 2e-3, 200
 NARROW, WIDE = 32, 48
-SELECTION_WEIGHT, EDGE_WEIGHT = 0.1, 0.25
+SELECTION_WEIGHT, EDGE_WEIGHT = 0.06, 0.2
 
 Batch = dict[str, Tensor]
 
@@ -71,19 +72,22 @@ class Networks(nn.Module):
 
     def __init__(self) -> None:
         super().__init__()
-        preferences = [1.0, 0, 0, 1, 0, 0, -2, -3, *[0] * BACKGROUND, 2, -1]
-        self.selector = UNet(CANDIDATES * CANDIDATE_FEATURES, preferences)
+        preferences = [1.0, 0, 1, 0, 0, 0, -2, -1, -3, *[0] * BACKGROUND, 2, 1, -1]
+        self.selector = UNet(SELECTOR_FEATURES, preferences)
         self.refiner = UNet(4 * LAYER_FEATURES, [0.0] * (4 * MOTIONS + 8) + [-0.7] * 8 + [-4.0] * 8)
 
     def forward(self, batch: Batch) -> tuple[Tensor, Tensor, Tensor]:
         """Return the offsets and weights of `Layers`, and the candidates' shares in the first motion."""
         time, (hidden, scores) = batch["time"], self.selector(batch["features"])
-        costs = batch["features"][:, None, ::CANDIDATE_FEATURES].contiguous()
+        costs = batch["features"][:, None, ::CANDIDATE_FEATURES][:, :, :CANDIDATES].contiguous()
         shares = (scores.unflatten(1, (MOTIONS, -1)) - COST_GAIN * costs).softmax(2)
         motions = (shares[:, :, :, None] * batch["motions"].contiguous().unflatten(1, (1, -1, 2))).sum(2)
         fields = motions.detach().movedim(2, -1).contiguous().numpy()
-        halves, corners = batch["halves"].numpy().swapaxes(0, 1), (2 * batch["corner"]).tolist()
-        features = np.stack(list(map(extract_layer_features, halves[0], halves[1], fields, time.tolist(), corners)))
+        pictures, corners = (
+            [batch[name].numpy() for name in ("first", "second", "still")],
+            (2 * batch["corner"]).tolist(),
+        )
+        features = np.stack(list(map(extract_layer_features, *pictures, fields, time.tolist(), corners)))
         outputs = self.refiner(torch.from_numpy(features).movedim(-1, 1), hidden)[1]
         corrections, logits = outputs.split([4 * MOTIONS, 4 * LAYERS], 1)
         corrected = motions.repeat_interleave(2, 1) + (corrections * batch["units"]).unflatten(1, (-1, 2))
@@ -93,9 +97,12 @@ class Networks(nn.Module):
 
 
 def measure_errors(batch: Batch, offsets: Tensor, weights: Tensor, rng: np.random.Generator) -> Tensor:
-    """Return the error in luma of one pixel in four, in 8-bit code values: the bicubic warp is slow."""
-    side, lumas = 2 * CROP_CELLS, batch["lumas"]
-    corners = CELL_PX * batch["corner"] + torch.from_numpy(rng.integers(2, size=(len(lumas), 2)))
+    """Return the error of one pixel in four, in 8-bit code values: the bicubic warp is slow."""
+    side, lumas = 2 * CROP_CELLS, batch["greys"]
+    corners = CELL_PX * batch["corner"] + torch.from_numpy(parity := rng.integers(2, size=2))
+    for axis, is_odd in zip((3, 2), parity.tolist(), strict=True):  # as a job enlarges the weights
+        parts = [weights.narrow(axis, is_odd, side - 1), weights.narrow(axis, -is_odd, 1)]
+        weights = weights.lerp(torch.cat(parts if is_odd else parts[::-1], axis), 0.25)
     crops = [one[:, y::2, x::2][:, :side, :side] for one, (x, y) in zip(lumas, corners.tolist(), strict=True)]
     still = torch.stack(crops).float()
     places = (2 * torch.from_numpy(get_positions(side, side)) + corners[:, None, None]).movedim(-1, 1).contiguous()
@@ -112,19 +119,20 @@ def compute_loss(networks: Networks, batch: Batch, rng: np.random.Generator) -> 
     errors = measure_errors(batch, offsets, weights, rng)
     edges = sum(errors.diff(dim=axis).abs().mean((1, 2)) for axis in (1, 2))  # ghosts and tears are false edges
     # a warp's gradient reaches a pixel or two; this term tells the selector of better candidates at any distance
-    selection = (shares * batch["errors"]).sum(1).mean((1, 2))
-    each = (errors.square() + 16).sqrt().mean((1, 2)) + EDGE_WEIGHT * edges + SELECTION_WEIGHT * selection
+    selection = (shares * batch["errors"] * batch["importance"]).sum(1).mean((1, 2))
+    pixels = ((errors.square() + 36).sqrt() - 6) * F.interpolate(batch["importance"], scale_factor=2)[:, 0]
+    each = 1 + pixels.mean((1, 2)) + EDGE_WEIGHT * edges + SELECTION_WEIGHT * selection
     return each.sqrt().mean()  # hopeless samples must not prevail
 
 
 def draw_batch(samples: Sequence[dict[str, Array]], rng: np.random.Generator) -> Batch:
-    """Crop random samples, more often where the candidates differ. The pictures stay whole, for the warp."""
+    """Crop random samples, more often where they are hard. The pictures stay whole, for the warp."""
     crops, most = [], np.array([WIDTH, HEIGHT]) // CELL_PX - CROP_CELLS
     for number in rng.integers(len(samples), size=BATCH):
         one, corners = samples[number], rng.integers(-3, most + 4, (rng.integers(1, 5), 2)).clip(0, most)
         parts = [np.s_[y : y + CROP_CELLS, x : x + CROP_CELLS] for x, y in corners]
-        best = int(np.argmax([one["units"][part][4:-4, 4:-4].sum() for part in parts]))
-        cells = {name: one[name][parts[best]] for name in ("features", "motions", "units", "errors")}
+        best = int(np.argmax([one["interest"][part][4:-4, 4:-4].sum() for part in parts]))
+        cells = {name: one[name][parts[best]] for name in ("features", "motions", "units", "errors", "importance")}
         crops.append(one | cells | {"corner": corners[best]})
     batch = {name: torch.from_numpy(np.stack([crop[name] for crop in crops])) for name in crops[0]}
     return batch | {name: batch[name].float().movedim(-1, 1) for name in cells}

@@ -1,4 +1,4 @@
-"""Make the samples for frame interpolation: three frames of a clip, with moving shapes and captions drawn over them.
+"""Make the samples for frame interpolation: three frames of a clip, with shapes, fences and overlays drawn on them.
 
 The training clips hold few people and little sport, so jointed shapes stand in for limbs and balls.
 """
@@ -21,9 +21,10 @@ from osediff_video.stages.interpolation.candidates import (
     list_candidates,
     measure_disagreement,
 )
-from osediff_video.stages.interpolation.flows import analyse_pair, compare_cells, estimate_background
+from osediff_video.stages.interpolation.flows import analyse_pair, estimate_background
 from osediff_video.stages.interpolation.grids import (
     Array,
+    compare_pixels,
     compute_l1_norm,
     displace_grid,
     double_image,
@@ -60,39 +61,59 @@ def decode_frames(video: Path, cache: Path) -> Array:
 
 
 def sample(clip: Array, clips: Sequence[Array], rng: Generator, is_busy: bool) -> dict[str, Array]:
-    """Return the networks' inputs and the true picture. errors: of each candidate, in 8-bit code values."""
-    frames, time = triplet(clip, clips, rng, is_busy)
+    """Return the networks' inputs and the true picture.
+
+    greys: luma with random shares of chroma, so that one plane teaches about all three. errors: of each candidate, in
+    8-bit code values. importance: of each cell in the loss; the eye misses a ball more than its area says.
+    """
+    frames, time, marks = triplet(clip, clips, rng, is_busy)
     first, truth, second = ([y, halve_image(u), halve_image(v)] for y, u, v in map(cv2.split, frames))
     pair, errors = analyse_pair(first, second), []
     motions, wanted = list_candidates(pair, time), cv2.merge([halve_image(truth[0]), truth[1], truth[2], truth[2]])
     for motion in motions:
-        moved = map(sample_image, (pair.first.half, pair.second.half), find_ends(double_image(motion), time, 2))
-        a, b = (halve_image(compare_cells(picture, wanted).astype(np.float32)) for picture in moved)
+        moved = map(sample_image, pair[:2], find_ends(double_image(motion), time, 2))
+        a, b = (halve_image(compare_pixels(picture, wanted).astype(np.float32)) for picture in moved)
         errors.append(0.15 * (a + b) + 0.7 * np.minimum(a, b))  # one side may be hidden
+    units, importance = measure_disagreement(motions), 1 + halve_image(halve_image(marks))
+    shares = rng.normal(0, 0.6, 2)
+    to_grey = np.array([[1, *shares, -128 * shares.sum()]])
     return {
         "time": np.array(time, np.float32),
-        "lumas": np.stack([first[0], second[0], truth[0]]),
-        "halves": np.stack([pair.first.half, pair.second.half]),
+        "greys": np.stack([cv2.transform(frames[number], to_grey) for number in (0, 2, 1)]),
+        "first": pair.first,
+        "second": pair.second,
+        "still": pair.still,
+        "importance": importance[..., None].astype(np.float16),
+        "interest": units + 6 * importance,
         "features": extract_candidate_features(pair, motions, time).astype(np.float16),
         "motions": np.dstack(list(motions)).astype(np.float16),
-        "units": measure_disagreement(motions)[..., None].astype(np.float16),
+        "units": units[..., None].astype(np.float16),
         "errors": np.dstack(errors).astype(np.float16),
     }
 
 
-def triplet(clip: Array, clips: Sequence[Array], rng: Generator, is_busy: bool) -> tuple[list[Array], float]:
-    """Return three pictures, and the time of the middle one from 0 to 1. is_busy: many small figures over a still."""
+def triplet(clip: Array, clips: Sequence[Array], rng: Generator, is_busy: bool) -> tuple[list[Array], float, Array]:
+    """Return three pictures, the time of the middle one from 0 to 1, and marks on its small objects and overlays.
+
+    is_busy: many small figures over a still.
+    """
     gap = int(rng.choice([2, 2, 2, 3, 4, 5, LONGEST_GAP]))
     start, step = int(rng.integers(len(clip) - gap)), int(rng.integers(1, gap))
     time = step / gap
     real = None if is_busy else remove_shake(film_frames([clip[start + i] for i in (0, step, gap)], time, rng), time)
-    frames = real or film_frames([clip[start]] * 3, time, rng)
-    for _ in range(rng.choice([0, 0, 1, 2, 3]) if real else rng.integers(2, 5) + 3 * is_busy):
+    frames = real or film_frames(
+        draw_fence(clip[start], time, rng) if rng.random() < 0.25 else [clip[start]] * 3, time, rng
+    )
+    for _ in range(rng.choice([0, 0, 0, 1, 2]) if real else rng.integers(1, 4) + 2 * is_busy):
         draw_figure(frames, time, clips, rng, (0.25, 0.7) if is_busy else (0.4, 1.2))
+    plain = frames[1].copy()
+    for _ in range(rng.choice([0, 0, 0, 1, 2, 5])):
+        draw_small_object(frames, time, clips, rng)
     if rng.random() < 0.2:
-        draw_caption(frames, rng)
+        draw_overlay(frames, rng)
+    marks = np.float32(2) * (cv2.absdiff(plain, frames[1]).max(2) > 8)
     frames = degrade_frames(frames, rng)
-    return (frames, time) if rng.random() < 0.5 else (frames[::-1], 1 - time)
+    return (frames, time, marks) if rng.random() < 0.5 else (frames[::-1], 1 - time, marks)
 
 
 def film_frames(frames: Sequence[Array], time: float, rng: Generator) -> list[Array]:
@@ -144,9 +165,47 @@ def draw_figure(
         joints.append((place + reach, velocity + change @ reach))
         image = sprite(clips, long, wide, shutter * axes.T @ (velocity + change @ reach / 2), rng)
         for frame, offset in zip(frames, (-time, 0, 1 - time), strict=True):
-            matrix = (np.eye(2) + offset * change) @ axes
-            affine = np.column_stack([matrix, place + offset * velocity - matrix @ pivot])
-            paste(frame, cv2.warpAffine(image, affine, (WIDTH, HEIGHT)))
+            paste_sprite(frame, image, (np.eye(2) + offset * change) @ axes, pivot, place + offset * velocity)
+
+
+def draw_small_object(frames: list[Array], time: float, clips: Sequence[Array], rng: Generator) -> None:
+    """Draw a ball, a bird or a stick that moves further than it is wide."""
+    wide, place = rng.uniform(1.5, 8), rng.uniform(20, (WIDTH - 20, HEIGHT - 20))
+    long, velocity = min(70, wide * rng.choice([1, 1, 1, 2.5, 15])), rng.normal(0, rng.choice([12, 28]), 2) * (1, 0.6)
+    angle, turn = rng.uniform(0, 360), rng.normal(0, 10)
+    axes = [cv2.getRotationMatrix2D((0, 0), angle + offset * turn, 1)[:, :2] for offset in (-time, 0, 1 - time)]
+    image = sprite(clips, long, wide, rng.choice([0, 0, 0.1, 0.25]) * axes[1].T @ velocity, rng)
+    for frame, matrix, offset in zip(frames, axes, (-time, 0, 1 - time), strict=True):
+        paste_sprite(frame, image, matrix, np.full(2, SPRITE_PX / 2), place + offset * velocity)
+
+
+def draw_fence(picture: Array, time: float, rng: Generator) -> list[Array]:
+    """Return a picture three times, with bars or a mesh that move with it or a little faster."""
+    period, duty, angle = (
+        rng.uniform(7, 36),
+        rng.uniform(-0.2, 0.8),
+        rng.choice([0, 0, 0, 0.8, 1.57]) + rng.normal(0, 0.03),
+    )
+    top, left = (int(rng.uniform(-0.3, 0.55) * side) for side in picture.shape[:2])
+    part = np.s_[max(0, top) :, max(0, left) :]
+    drift, is_mesh, colour = rng.choice([0, 0, 0.15]) * rng.normal(0, period), rng.random() < 0.3, pick_colour(rng)
+    (y, x), frames = np.indices(picture[part].shape[:2], np.float32, sparse=True), [np.array(picture) for _ in range(3)]
+    turns = np.array([angle, angle + np.pi / 2][: 1 + is_mesh], np.float32)
+    for frame, offset in zip(frames, (-time, 0, 1 - time), strict=True):
+        waves = [
+            np.sin(((x + float(offset * drift)) * np.cos(a) + y * np.sin(a)) * (2 * np.pi / period)) for a in turns
+        ]
+        alpha = cv2.convertScaleAbs(((np.max(waves, 0) - duty) * period / 8 + 0.5).clip(0, 1), alpha=255)
+        paste(frame[part], cv2.merge([*(np.full_like(alpha, value) for value in colour), alpha]))
+    return frames
+
+
+def pick_colour(rng: Generator) -> Array:
+    return np.array([rng.uniform(16, 235), *rng.normal(128, rng.choice([3, 12, 45]), 2).clip(16, 240)])
+
+
+def paste_sprite(frame: Array, image: Array, matrix: Array, pivot: Array, place: Array) -> None:
+    paste(frame, cv2.warpAffine(image, np.column_stack([matrix, place - matrix @ pivot]), (WIDTH, HEIGHT)))
 
 
 def sprite(clips: Sequence[Array], long: float, wide: float, blur: Array, rng: Generator) -> Array:
@@ -154,7 +213,7 @@ def sprite(clips: Sequence[Array], long: float, wide: float, blur: Array, rng: G
     picture = clips[int(rng.integers(len(clips)))][0]
     top, left = (rng.integers(side - SPRITE_PX) for side in picture.shape[:2])
     texture, contrast = picture[top : top + SPRITE_PX, left : left + SPRITE_PX], rng.choice([0.15, 0.4, 1])
-    colour = np.array([rng.uniform(20, 230), *rng.normal(128, 12, 2)]) - contrast * np.array(cv2.mean(texture)[:3])
+    colour = pick_colour(rng) - contrast * np.array(cv2.mean(texture)[:3])
     angles, alpha = np.linspace(0, 2 * np.pi, 16, endpoint=False), np.zeros(texture.shape[:2], np.uint8)
     outline = np.column_stack([long * np.cos(angles), wide * np.sin(angles)]) * rng.uniform(0.88, 1.12, (16, 1))
     cv2.fillPoly(alpha, [(outline + SPRITE_PX / 2).astype(np.int32)], (255,), cv2.LINE_AA)
@@ -170,17 +229,23 @@ def paste(frame: Array, layer: Array) -> None:
         frame[part] = cv2.blendLinear(cv2.cvtColor(layer[part], cv2.COLOR_BGRA2BGR), frame[part], alpha, 1 - alpha)
 
 
-def draw_caption(frames: list[Array], rng: Generator) -> None:
-    """Draw letters that stand still, with or without an outline, and sometimes a black bar."""
+def draw_overlay(frames: list[Array], rng: Generator) -> None:
+    """Draw letters and marks that stand still, with or without an outline, and sometimes a black bar."""
     letters = np.zeros((HEIGHT, WIDTH), np.uint8)
     for _ in range(2):
         words = "".join(rng.choice(list("  aeioutnrslhgkTAWM0127:"), rng.integers(3, 28)))
         place = int(rng.integers(WIDTH // 2)), int(rng.integers(16, HEIGHT))
         cv2.putText(letters, words, place, 0, rng.uniform(0.4, 1), (255,), int(rng.integers(1, 3)), cv2.LINE_AA)
-    outline, grey = int(rng.choice([1, 3, 3, 5])), np.full_like(letters, 128)
-    luma = cv2.convertScaleAbs(letters if outline > 1 else grey + 127, alpha=rng.uniform(0.7, 1))
-    layer = cv2.merge([luma, grey, grey, cv2.dilate(letters, np.ones((outline, outline)))])
-    if rng.random() < 0.3:
+    for _ in range(rng.integers(4)):
+        place = int(rng.integers(WIDTH)), int(rng.integers(HEIGHT))
+        cv2.drawMarker(letters, place, (255,), int(rng.integers(7)), int(rng.integers(8, 50)), int(rng.integers(1, 4)))
+    rgb = rng.choice([0, 140, 255, 255], 3) if rng.random() < 0.7 else np.full(3, 255)
+    colour = cv2.cvtColor(rgb.astype(np.uint8)[None, None], cv2.COLOR_RGB2YUV)[0, 0] * 0.87 + 16
+    outline, black = int(rng.choice([1, 1, 1, 3, 3, 5])), np.array([16, 128, 128])
+    ink = letters if outline > 1 else np.full_like(letters, 255)
+    alpha = cv2.convertScaleAbs(cv2.dilate(letters, np.ones((outline, outline))), alpha=rng.choice([1, 1, 1, 0.7]))
+    layer = cv2.merge([cv2.transform(ink, np.column_stack([(colour - black) / 255, black])), alpha])
+    if rng.random() < 0.2:
         (layer if rng.random() < 0.5 else layer.swapaxes(0, 1))[: rng.integers(4, 40)] = 0, 128, 128, 255
     for frame in frames:
         paste(frame, layer)
@@ -188,7 +253,7 @@ def draw_caption(frames: list[Array], rng: Generator) -> None:
 
 def degrade_frames(frames: list[Array], rng: Generator) -> list[Array]:
     """Vary contrast, saturation and sharpness; give the outer frames flicker, noise and compression."""
-    gain, saturation = rng.uniform(0.6, 1.2), rng.choice([0, 0.6, 1, 1, 1.4, -1])
+    gain, saturation = rng.uniform(0.6, 1.2), rng.choice([0, 0.6, 1, 1, 1, 1.4, -1, -1])
     blur, noise, flicker, quality = (rng.choice(x) for x in ([0, 0, 0.7], [0, 0, 1, 3], [0, 0, 0, 1], [0, 0, 60, 85]))
     result = []
     for side, frame in enumerate(frames, -1):

@@ -222,10 +222,10 @@ async function compare(number) {
     const at = Number($('excerpt-at').value), current = result;
     $('excerpt-time').value = clock(at);
     const made = await api(`queue/${number}/excerpt`, { at });
-    if (result === current) showResult({ ...job, ...made, offset: 0, window: null, begins: job.begins + at, excerpt: true, failed: unplayable });
+    if (result === current) showResult({ ...job, ...made, offset: 0, speed: 1, window: null, begins: job.begins + at / job.slowdown, excerpt: true, failed: unplayable });
   });
   Object.assign($('excerpt-at'), { max: Math.max(0, job.duration - 1), value: 0, onchange: excerpt });
-  showResult({ ...job, failed: job.video ? excerpt : unplayable });
+  showResult({ ...job, speed: 1 / job.slowdown, failed: job.video ? excerpt : unplayable });
 }
 
 /** Queue files with the settings that they have now. One that is refused does not stop the others. */

@@ -69,7 +69,7 @@ function addPanes(media) {
 const followers = () => [...view.querySelectorAll(':is(.before, .other) video[src]')];
 
 /** Return the time in the source of the frame that is shown. */
-export const position = () => (shown.begins ?? 0) + (shown.video ? lead.currentTime : 0);
+export const position = () => (shown.begins ?? 0) + (shown.video ? lead.currentTime / (shown.slowdown ?? 1) : 0);
 
 const natural = () => (shown.video ? [lead.videoWidth, lead.videoHeight] : [image.naturalWidth, image.naturalHeight]);
 
@@ -111,7 +111,7 @@ export function setZoom(value) {
   place();
 }
 
-const wanted = () => lead.currentTime + (shown?.offset ?? 0);
+const wanted = (time = lead.currentTime) => time * (shown?.speed ?? 1) + (shown?.offset ?? 0);
 
 function play() {
   playing = true;
@@ -131,7 +131,7 @@ function pause() {
 
 function seek(time) {
   lead.currentTime = time;
-  for (const video of followers()) video.currentTime = time + (shown?.offset ?? 0);
+  for (const video of followers()) video.currentTime = wanted(time);
 }
 
 /** The result leads. The others make up small differences by their speed, large ones by a jump, for which all wait. */
@@ -141,7 +141,8 @@ function keepInSync() {
   for (const video of followers()) {
     const behind = wanted() - video.currentTime;
     if (Math.abs(behind) > FAR_S && !video.seeking) video.currentTime = wanted();
-    video.playbackRate = waits && video.readyState >= video.HAVE_FUTURE_DATA ? 0 : Math.abs(behind) < NEAR_S ? 1 : behind > 0 ? 1.06 : 0.94;
+    const rate = (shown.speed ?? 1) * (Math.abs(behind) < NEAR_S ? 1 : behind > 0 ? 1.06 : 0.94);
+    video.playbackRate = waits && video.readyState >= video.HAVE_FUTURE_DATA ? 0 : Math.max(rate, 1 / 16);  // browsers refuse less
     if (video.paused && !video.ended) video.play().catch(() => {});
   }
   lead.playbackRate = waits ? 0 : 1;

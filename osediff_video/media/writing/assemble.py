@@ -186,7 +186,7 @@ def video_packets(assembly: Assembly) -> Iterator[Packet]:
     would begin before those of the first end. Decoding time i is the presentation time of frame i - delay, so that it
     grows and is never after the packet's own presentation.
     """
-    segments, shift = assembly.segments, assembly.cut.shift(assembly.time_base)
+    segments, shift = assembly.segments, assembly.cut.shift_result(assembly.time_base)
     delay = max(segment.delay for segment in segments)
     times = sorted(pts - shift for segment in segments for pts in segment.order)
     step = times[1] - times[0] if len(times) > 1 else 1

@@ -6,10 +6,12 @@ import cv2
 import numpy as np
 
 from osediff_video.flow.warp import mask_inside
-from osediff_video.stages.interpolation.flows import Flows, Pair, compare_cells
+from osediff_video.stages.interpolation.flows import Flows, Pair
+from osediff_video.stages.interpolation.foreground import Matches
 from osediff_video.stages.interpolation.grids import (
     CELL_PX,
     Array,
+    compare_pixels,
     compress_values,
     compute_l1_norm,
     displace_grid,
@@ -18,18 +20,30 @@ from osediff_video.stages.interpolation.grids import (
     sample_image,
 )
 
-CANDIDATES, BACKGROUND = 8, 6
-"""Three flows in two directions, then the background's motion, then none."""
+CANDIDATES, BACKGROUND = 9, 6
+"""Two sharp flows in two directions, the coarse flow and the matches; then background, camera and no motion."""
 
-CANDIDATE_FEATURES, LAYER_FEATURES = 10, 16
+CANDIDATE_FEATURES, SELECTOR_FEATURES, LAYER_FEATURES = 10, 96, 20
 INDEX_BITS = 20
 
 
 def list_candidates(pair: Pair, time: float) -> Array:
-    """Return motions from the first picture to the second that pass through each cell at `time`: (8, h, w, 2)."""
+    """Return motions from the first picture to the second that pass through each cell at `time`: (9, h, w, 2)."""
     forward, backward = project_flows(pair.forward, time), project_flows(pair.backward, 1 - time)
-    background = (1 - time) * forward[3] - time * backward[3]
-    return np.stack([*forward[:3], *(-flow for flow in backward[:3]), background, np.zeros_like(background)])
+    coarse, background = ((1 - time) * forward[number] - time * backward[number] for number in (2, 3))
+    matches, camera = splat_matches(pair.matches, time, background), follow_flow(pair.forward.camera, time)
+    sharp = *forward[:2], -backward[0], -backward[1]
+    return np.stack([*sharp, coarse, matches, background, camera, np.zeros_like(camera)])
+
+
+def splat_matches(matches: Matches, time: float, background: Array) -> Array:
+    """Give each cell the motion of the surest match that passes nearest to it."""
+    order, ranks = matches.scores.argsort(kind="stable"), np.zeros(background.shape[:2], np.uint16)
+    x, y = ((matches.starts + time * matches.motions)[order] // CELL_PX).astype(int).T
+    np.maximum.at(ranks, (y, x), np.arange(1, len(order) + 1, dtype=np.uint16))
+    near, far = (cv2.dilate(ranks, np.ones((side, side), np.uint8)) for side in (3, 5))
+    motions = np.pad(matches.motions[order], ((1, 0), (0, 0))).take(np.where(near, near, far), 0)
+    return cv2.copyTo(background, (far == 0).view(np.uint8), motions)
 
 
 def project_flows(flows: Flows, time: float) -> list[Array]:
@@ -66,25 +80,26 @@ def find_ends(motion: Array, time: float, sample_px: int) -> tuple[Array, Array]
 
 
 def extract_candidate_features(pair: Pair, motions: Array, time: float) -> Array:
-    """Return the selector's input, (h, w, 80)."""
+    """Return the selector's input, (h, w, 96): ten planes for each candidate, its cost first, and six for all."""
     planes, mean = [], motions[:BACKGROUND].mean(0)
     for motion in motions:
-        start, end = find_ends(double_image(motion), time, 2)
-        cost = compare_cells(sample_image(pair.first.half, start), sample_image(pair.second.half, end))
+        a, b = map(sample_image, pair[:2], find_ends(double_image(motion), time, 2))
         planes += [
-            compress_values(halve_image(cost.astype(np.float32)), 3),
+            compress_values(halve_image(compare_pixels(a, b).astype(np.float32)), 3),
+            halve_image(cv2.extractChannel(cv2.min(a, b), 3)) / np.float32(24),
             *cv2.split(compress_values(motion - mean, 1)),
         ]
-        start, end = find_ends(motion, time, CELL_PX)
         across, down = cv2.split(motion)
+        start, end = find_ends(motion, time, CELL_PX)
         for flows, places, sign in ((pair.forward, start, 1), (pair.backward, end, -1)):
             x, y, *costs = cv2.split(sample_image(flows.evidence, places))
             planes += [
                 compress_values(abs(sign * x - across) + abs(sign * y - down), 2),
                 *(compress_values(c, 5) for c in costs),
             ]
-        planes.append(mask_inside(motion, start) - mask_inside(motion, end))
-    planes[-1] += 4 * time - 2  # a free plane: no motion never leaves the picture
+    start, end = find_ends(motions[BACKGROUND], time, CELL_PX)
+    planes += [mask_inside(mean, start) - 1, mask_inside(mean, end) - 1, np.full_like(across, 4 * time - 2)]
+    planes += [halve_image(one) / np.float32(48) for one in (pair.still, pair.first[..., 3], pair.second[..., 3])]
     return interleave_planes(planes)
 
 
@@ -95,28 +110,30 @@ def measure_disagreement(motions: Array) -> Array:
 
 
 def extract_layer_features(
-    first: Array, second: Array, motions: Array, time: float, corner: Sequence[int] = (0, 0)
+    first: Array, second: Array, still: Array, motions: Array, time: float, corner: Sequence[int] = (0, 0)
 ) -> Array:
-    """Return the refiner's input, (h, w, 64): both pictures, moved by two motions and by none, and compared.
+    """Return the refiner's input, (h, w, 80): both pictures, moved by two motions and by none, and compared.
 
-    first, second: `Pyramid.half`. motions: (2, h, w, 2). corner: (x, y) in the pictures, of motions that cover a part.
+    first, second, still: of a `Pair`. motions: (2, h, w, 2). corner: (x, y) in the pictures, of motions for a part.
     """
-    moved, planes = [], []
+    layers, planes = [], []
     for motion in motions:
         start, end = (cv2.add(places, (*corner, 0, 0)) for places in find_ends(double_image(motion), time, 2))
-        a, b = (
-            [p.astype(np.float32) for p in cv2.split(x)]
-            for x in (sample_image(first, start), sample_image(second, end))
-        )
-        planes += [compress_values(abs(a[1] - b[1]) + abs(a[2] - b[2]), 3), (a[3] - b[3]) / 48]
-        planes.append(mask_inside(first, start) - mask_inside(second, end))
-        moved.append((a[0], b[0]))
+        layers.append((sample_image(first, start), sample_image(second, end)))
+        # an overlay hides the scene as the border does
+        hidden = cv2.subtract(sample_image(still, start), sample_image(still, end), dtype=cv2.CV_32F) / 96
+        planes.append(hidden + 2 * (mask_inside(second, end) - mask_inside(first, start)))
     part = np.s_[corner[1] : corner[1] + start.shape[0], corner[0] : corner[0] + start.shape[1]]
-    moved.append((first[part][..., 0].astype(np.float32), second[part][..., 0].astype(np.float32)))
-    main, *others = ((1 - time) * a + time * b for a, b in moved)
-    errors = [compress_values(a - b, 3) for a, b in moved]
-    planes += [errors[0], abs(errors[1]), abs(errors[2]), *(compress_values(other - main, 3) for other in others)]
-    planes += [abs(errors[0]), compress_values(main - cv2.blur(main, (7, 7)), 4), first[part][..., 3] / np.float32(48)]
+    errors, mixtures = [], []
+    for number, layer in enumerate([*layers, (first[part], second[part])]):
+        a, b = ([plane.astype(np.float32) for plane in cv2.split(picture)] for picture in layer)
+        planes += [compress_values(abs(a[1] - b[1]) + abs(a[2] - b[2]), 3), np.minimum(a[3], b[3]) / 32]
+        planes.append((a[3] - b[3]) / 48 if number < len(layers) else still[part] / np.float32(48))
+        errors.append(compress_values(a[0] - b[0], 3))
+        mixtures.append((1 - time) * a[0] + time * b[0])
+    main, *others = mixtures
+    planes += [errors[0], *map(abs, errors), *(compress_values(other - main, 3) for other in others)]
+    planes.append(compress_values(main - cv2.blur(main, (7, 7)), 4))
     # error times gradient points to a better match, as in the method of Lucas and Kanade
     planes += [errors[0] * compress_values(cv2.Sobel(main, -1, x, 1 - x, ksize=1), 8) for x in (1, 0)]
     height, width = motions.shape[1:3]

@@ -12,9 +12,11 @@ from osediff_video.stages.interpolation.grids import (
     compute_l1_norm,
     displace_grid,
     double_image,
+    halve_image,
     sample_image,
 )
 from osediff_video.stages.interpolation.network import Layers
+from osediff_video.stages.interpolation.objects import find_vanished
 
 MOST_COST, MOST_ERROR_PX, STRONG_EDGE = 4, 8, 24
 """A cell is lost if it matches worse than the first, and the flow back misses it by more than the second."""
@@ -33,7 +35,12 @@ class Lost(NamedTuple):
 def find_lost(pair: Pair) -> Lost:
     shares, regions = [], []
     for picture, own, other in ((pair.first, pair.forward, pair.backward), (pair.second, pair.backward, pair.forward)):
-        edges = np.minimum(cv2.morphologyEx(picture.cells[..., 0], cv2.MORPH_GRADIENT, np.ones((3, 3))), STRONG_EDGE)
+        edges = np.minimum(
+            cv2.morphologyEx(
+                halve_image(cv2.GaussianBlur(picture[..., 0], (3, 3), 0)), cv2.MORPH_GRADIENT, np.ones((3, 3))
+            ),
+            STRONG_EDGE,
+        )
         x, y, *_ = cv2.split(sample_image(other.evidence, displace_grid(own.matched, 1 / CELL_PX)))
         is_lost = (compute_l1_norm(own.matched + cv2.merge([x, y])) > MOST_ERROR_PX) & (
             own.evidence[..., 2] > MOST_COST
@@ -45,10 +52,11 @@ def find_lost(pair: Pair) -> Lost:
     return Lost(float(max(shares)), cv2.dilate(weight, np.ones((REGION_CELLS // 2 + 1,) * 2)))  # out to its edge
 
 
-def apply_fallback(layers: Layers, lost: Lost, time: float) -> Layers:
-    if not lost.regions.any():
-        return layers
-    share = double_image(lost.regions)
+def apply_fallback(layers: Layers, pair: Pair, lost: Lost, time: float) -> Layers:
+    """Take lost regions and vanished objects from the nearer picture."""
+    nearer, share = int(time > 0.5), double_image(lost.regions)
+    if (vanished := find_vanished(pair, layers, nearer)) is not None:
+        share = np.maximum(share, vanished)
     weights = layers.weights * (1 - share)
-    weights[-2 if time <= 0.5 else -1] += share
+    weights[nearer - 2] += share
     return Layers(layers.offsets, weights)

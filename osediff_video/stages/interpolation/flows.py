@@ -8,7 +8,23 @@ from numpy.lib.stride_tricks import sliding_window_view
 
 from osediff_video.flow.estimate import estimate_flow
 from osediff_video.flow.warp import filter_median, get_positions
-from osediff_video.stages.interpolation.grids import CELL_PX, Array, displace_grid, halve_image, sample_image
+from osediff_video.stages.interpolation.camera import add_camera, estimate_camera, undo_camera
+from osediff_video.stages.interpolation.foreground import (
+    Matches,
+    find_foreground,
+    find_still_edges,
+    match_foreground,
+    measure_contrast,
+)
+from osediff_video.stages.interpolation.grids import (
+    CELL_PX,
+    Array,
+    compare_pixels,
+    displace_grid,
+    double_image,
+    halve_image,
+    sample_image,
+)
 
 REACH_X, REACH_Y = 12, 8
 """How many cells block matching searches around the camera's motion."""
@@ -18,9 +34,8 @@ NEIGHBOURS = (3, 0), (0, 3), (-3, 0), (0, -3)
 
 
 class Pyramid(NamedTuple):
-    """Hold a picture in 8 bits. luma: at the working size. half, cells: Y, U, V and `find_still_edges`, reduced."""
+    """Hold a picture in 8 bits at half the working size, and in cells: Y, U, V and a fourth channel."""
 
-    luma: Array
     half: Array
     cells: Array
 
@@ -28,50 +43,71 @@ class Pyramid(NamedTuple):
 class Flows(NamedTuple):
     """Hold where each cell of one picture is in the other, (h, w, 2).
 
-    fine, coarse: dense inverse search at full and half size. matched: with block matching, which finds small, fast
-    objects. background: the motion of the surroundings. evidence: (h, w, 4), `matched`, its cost and the background's.
+    fine: dense inverse search. coarse: the same at half the size, starting from `camera`, the whole picture's motion.
+    matched: with block matching, which reaches further. background: the motion of the surroundings.
+    evidence: (h, w, 4), `matched`, its cost and the background's.
     """
 
     fine: Array
     coarse: Array
+    camera: Array
     matched: Array
     background: Array
     evidence: Array
 
 
 class Pair(NamedTuple):
-    """Hold what all frames between two pictures share."""
+    """Hold what all frames between two pictures share.
 
-    first: Pyramid
-    second: Pyramid
+    first, second: Y, U, V and `find_foreground`, at half the working size. still: `find_still_edges`.
+    matches: from the first picture to the second, found from either side.
+    """
+
+    first: Array
+    second: Array
+    still: Array
     forward: Flows
     backward: Flows
+    matches: Matches
 
 
 def analyse_pair(first: list[Array], second: list[Array]) -> Pair:
     """Estimate the flows between two pictures in 8-bit YUV 4:2:0, whose sides are multiples of 16."""
-    still = find_still_edges(first[0], second[0])
-    halves = [cv2.merge([halve_image(y), u, v, still]) for y, u, v in (first, second)]
-    cells = [halve_image(cv2.GaussianBlur(half, (3, 3), 0)) for half in halves]  # aliasing does not move with the scene
-    a, b = map(Pyramid, (first[0], second[0]), halves, cells)
-    return Pair(a, b, estimate_flows(a, b), estimate_flows(b, a))
+    a, b = make_pyramid(*first), make_pyramid(*second)
+    there, back = estimate_fine_flow(first[0], second[0]), estimate_fine_flow(second[0], first[0])
+    camera = estimate_camera(halve_image(first[0]), halve_image(second[0]), there)
+    forward, backward = (
+        estimate_flows(a, b, there, camera),
+        estimate_flows(b, a, back, cv2.invertAffineTransform(camera)),
+    )
+    one, other = a.half, b.half
+    one[..., 3], other[..., 3] = (
+        find_foreground(one, other, forward.background),
+        find_foreground(other, one, backward.background),
+    )
+    ends, motions, scores = match_foreground(other, one, backward.evidence[..., 2])
+    both = zip(match_foreground(one, other, forward.evidence[..., 2]), (ends + motions, -motions, scores), strict=True)
+    return Pair(one, other, find_still_edges(first, second), forward, backward, Matches(*map(np.concatenate, both)))
 
 
-def find_still_edges(first: Array, second: Array) -> Array:
-    """Return the strength of the edges that both lumas have in the same place, as subtitles and logos do."""
-    square = np.ones((3, 3), np.uint8)
-    shared = cv2.subtract(cv2.dilate(cv2.min(first, second), square), cv2.erode(cv2.max(first, second), square))
-    return halve_image(cv2.addWeighted(shared, 1, cv2.absdiff(first, second), -6, 0))
+def make_pyramid(y: Array, u: Array, v: Array) -> Pyramid:
+    half = cv2.merge([halve_image(y), u, v, v])
+    cells = halve_image(cv2.GaussianBlur(half, (3, 3), 0))  # aliasing does not move with the scene
+    half[..., 3] = measure_contrast(half, cells)
+    return Pyramid(half, cells)
 
 
-def estimate_flows(own: Pyramid, other: Pyramid) -> Flows:
-    lumas = [cv2.extractChannel(picture.half, 0) for picture in (own, other)]
-    fine = cv2.merge([halve_image(halve_image(part)) for part in estimate_flow(own.luma, other.luma)])
-    coarse = 2 * cv2.merge([halve_image(part) for part in estimate_flow(*lumas)])
+def estimate_fine_flow(own: Array, other: Array) -> Array:
+    return cv2.merge([halve_image(halve_image(part)) for part in estimate_flow(own, other)])
+
+
+def estimate_flows(own: Pyramid, other: Pyramid, fine: Array, camera: Array) -> Flows:
+    rest = estimate_flow(cv2.extractChannel(own.half, 0), undo_camera(cv2.extractChannel(other.half, 0), camera))
+    coarse = add_camera(2 * cv2.merge([halve_image(part) for part in rest]), camera)
     background = estimate_background(coarse)
     matched = choose_vectors(own, other, [coarse, fine, background, search_blocks(own, other, background)])
     evidence = cv2.merge([matched, measure_cost(own, other, matched), measure_cost(own, other, background)])
-    return Flows(fine, coarse, matched, background, evidence)
+    return Flows(fine, coarse, add_camera(np.zeros_like(fine), camera), matched, background, evidence)
 
 
 def estimate_background(flow: Array) -> Array:
@@ -80,20 +116,19 @@ def estimate_background(flow: Array) -> Array:
     return cv2.resize(small, flow.shape[1::-1])
 
 
-def compare_cells(first: Array, second: Array) -> Array:
-    """Return the matching cost of two pictures of a `Pyramid`, in 8 bits."""
-    y, u, v, _ = cv2.split(cv2.absdiff(first, second))
-    return cv2.addWeighted(y, 1, cv2.add(u, v), 1.5, 0)
-
-
 def measure_cost(own: Pyramid, other: Pyramid, flow: Array) -> Array:
     moved = sample_image(other.cells, displace_grid(flow, 1 / CELL_PX))
-    return cv2.GaussianBlur(compare_cells(own.cells, moved).astype(np.float32), (5, 5), 0)
+    return cv2.GaussianBlur(compare_pixels(own.cells, moved).astype(np.float32), (5, 5), 0)
 
 
 def choose_vectors(own: Pyramid, other: Pyramid, fields: list[Array]) -> Array:
     """Take for each cell the vector that matches best, of several flows and then of its neighbours."""
-    best, least = fields[0].copy(), measure_cost(own, other, fields[0])
+    best = fields[0].copy()
+    finer = compare_pixels(own.half, sample_image(other.half, displace_grid(double_image(best), 1 / 2)))
+    # cells are too coarse for a fine pattern, and would reject its true motion
+    least = np.minimum(
+        measure_cost(own, other, best), 0.7 * cv2.GaussianBlur(halve_image(finer).astype(np.float32), (5, 5), 0)
+    )
 
     def attempt(flow: Array) -> None:
         cost = measure_cost(own, other, flow)

@@ -38,3 +38,9 @@ def compute_l1_norm(vectors: Array) -> Array:
 def compress_values(values: Array, unit: float) -> Array:
     """Scale values for the network: linear up to `unit`, then as the square root."""
     return values / np.sqrt(np.abs(values) * (4 * unit) + 4 * unit**2)
+
+
+def compare_pixels(first: Array, second: Array) -> Array:
+    """Return the matching cost of two pictures with Y, U, V and a fourth channel, in 8 bits."""
+    y, u, v, _ = cv2.split(cv2.absdiff(first, second))
+    return cv2.addWeighted(y, 1, cv2.add(u, v), 1.5, 0)

@@ -55,11 +55,11 @@ class Network:
         found = list_candidates(pair, time)
         features, (height, width) = extract_candidate_features(pair, found, time), found.shape[1:3]
         hidden, scores = self.unet("selector", features)
-        costs = np.ascontiguousarray(features[..., ::CANDIDATE_FEATURES].transpose(2, 0, 1))
-        shares = softmax(scores.reshape(MOTIONS, CANDIDATES, height, width) - COST_GAIN * costs)
+        costs = np.ascontiguousarray(features[..., ::CANDIDATE_FEATURES].transpose(2, 0, 1)[:CANDIDATES])
+        shares = softmax(scores[: MOTIONS * CANDIDATES].reshape(MOTIONS, CANDIDATES, height, width) - COST_GAIN * costs)
         motions = np.stack([(shares * found[..., axis]).sum(1) for axis in (0, 1)], 1)
         fields = np.stack([cv2.merge(list(motion)) for motion in motions])
-        seen = extract_layer_features(pair.first.half, pair.second.half, fields, time)
+        seen = extract_layer_features(pair.first, pair.second, pair.still, fields, time)
         outputs, spread = self.unet("refiner", seen, hidden)[1], measure_disagreement(found)
         corrected = motions.repeat(2, 0) + outputs[: 4 * MOTIONS].reshape(-1, 2, height, width) * spread
         logits = np.empty((LAYERS, 2 * height, 2 * width), np.float32)

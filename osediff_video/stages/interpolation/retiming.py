@@ -1,12 +1,14 @@
-"""Decide the frame rate of `--interpolate`, and the time of each new frame."""
+"""Decide the frame rate of `--interpolate` and `--slow-motion`, and the time of each new frame."""
 
+import copy
 import math
 from dataclasses import dataclass, replace
 from fractions import Fraction
 
+from osediff_video.options import VideoOptions
 from osediff_video.parsing import MOST_RATE, exact_rate
 from osediff_video.stage import Format
-from osediff_video.types import Frame
+from osediff_video.types import Frame, Source
 
 ROUNDING_S = Fraction(11, 10_000)
 """Times that differ by less are the same: Matroska rounds to milliseconds, and files copied from it keep that."""
@@ -17,21 +19,27 @@ FINEST_TICK_S, ROUNDED_TICK_S = Fraction(1, 1_000_000), Fraction(1, 100_000)
 FIELD_S = Fraction(1001, 60_000)
 
 
-def parse_factor(asked: str) -> int | None:
-    """Return the 2 of "2x"; None for a rate, and for a factor such as 2.5x."""
-    return int(asked[:-1]) if asked.endswith("x") and asked[:-1].isdigit() else None
+def choose_rate(own: Fraction, options: VideoOptions) -> tuple[Fraction, int | None]:
+    """Return the new frames for each second of the source; and for each frame, if a whole factor is asked for.
 
-
-def retime_format(source: Format, asked: str) -> Format:
-    """Return the format after interpolation. asked: as `parse_interpolation` returns it. Raises ValueError."""
-    factor, own = parse_factor(asked), source.frame_rate
-    rate = Fraction(asked[:-1]) * own if asked.endswith("x") else Fraction(asked)
-    if asked.endswith("x") and rate.denominator > 10_000:  # of the average of a variable rate
+    Raises ValueError.
+    """
+    asked, slowdown = options.interpolate or "1x", options.slowdown
+    factor = Fraction(asked[:-1]) if asked.endswith("x") else None
+    rate = factor * own if factor else Fraction(asked)
+    if factor and rate.denominator > 10_000:  # of the average of a variable rate
         rate = max(own, exact_rate(rate).limit_denominator(1001))
-    if rate < own:
-        raise ValueError(f"{float(rate):g} fps is below the source's {float(own):g} fps; it only raises the frame rate")
+    if rate * slowdown < own:
+        least = f"the {'slowed ' * (slowdown > 1)}source's {float(own / slowdown):g} fps"
+        raise ValueError(f"{float(rate):g} fps is below {least}; it only raises the frame rate")
     if rate > MOST_RATE:
         raise ValueError(f"that makes {float(rate):g} fps of {float(own):g}; the limit is {MOST_RATE} fps")
+    return rate * slowdown, int(factor * slowdown) if factor and factor * slowdown % 1 == 0 else None
+
+
+def retime_format(source: Format, options: VideoOptions) -> Format:
+    """Return the format after interpolation, on the source's clock also in slow motion. Raises ValueError."""
+    rate, factor = choose_rate(source.frame_rate, options)
     finer = factor or (1 / (rate * source.time_base)).denominator
     if source.time_base / finer < FINEST_TICK_S:
         finer = math.ceil(source.time_base / ROUNDED_TICK_S)
@@ -81,3 +89,10 @@ class Clock:
 
     def fields(self, frame: Frame) -> int | None:
         return next((n for n in (2, 3) if abs(frame.duration * self.tick_s - n * FIELD_S) < ROUNDING_S), None)
+
+
+def make_clock(options: VideoOptions, source: Source, frame: Frame) -> Clock:
+    """Return the clock for a run that begins with this frame. A resumed one reads the video's first frame again."""
+    first, info = next(copy.copy(source).frames()) if frame.index else frame.source, source.info
+    rate, factor = choose_rate(info.frame_rate, options)
+    return Clock(factor, rate, info.time_base, first, info.codec == "mpeg2video" or round(info.frame_rate) == 24)

@@ -6,12 +6,14 @@ import numpy as np
 
 from image_core.images import get_white, with_depth
 from osediff_video.planes.yuv import get_units, read_yuv, resize_plane
+from osediff_video.stages.interpolation.curves import Curve, bend_layers
 from osediff_video.stages.interpolation.exposure import Exposure, fit_exposure
 from osediff_video.stages.interpolation.fallback import apply_fallback, find_lost
 from osediff_video.stages.interpolation.flows import analyse_pair
 from osediff_video.stages.interpolation.grids import Array
 from osediff_video.stages.interpolation.mixing import mix_planes
 from osediff_video.stages.interpolation.network import Layers, load_network
+from osediff_video.stages.interpolation.noise import keep_noise
 from osediff_video.types import Frame
 from osediff_video.types.frame import Samples
 from osediff_video.types.planes import weighted_sum
@@ -38,7 +40,10 @@ def make_working_picture(frame: Frame) -> list[Array]:
 class Transition:
     """Hold the motion between two frames. before, after: their `make_working_picture`."""
 
-    def __init__(self, first: Frame, second: Frame, before: list[Array], after: list[Array]) -> None:
+    def __init__(
+        self, first: Frame, second: Frame, before: list[Array], after: list[Array], curve: Curve | None = None
+    ) -> None:
+        self.curve = curve or Curve()
         self.first, self.second, self.exposure = first, second, fit_exposure(before[0], after[0])
         self.pair = analyse_pair(before, [quantize_plane(self.exposure.inverse().applied(after[0]), 8), *after[1:]])
         self.lost = find_lost(self.pair)
@@ -50,34 +55,39 @@ class Transition:
         nearer = first if time <= 0.5 else second
         if not self.is_followed:
             return nearer
-        layers = apply_fallback(load_network()(self.pair, time), self.lost, time)
+        layers = apply_fallback(
+            bend_layers(load_network()(self.pair, time), self.curve, time), self.pair, self.lost, time
+        )
         # both get the brightness of this time, or what only one of them shows would stand out
         exposures = self.exposure.partly(time), self.exposure.inverse().partly(1 - time)
-        result = replace(nearer, pixels=mix_pictures(layers, first, second, exposures))
+        result = replace(nearer, pixels=mix_pictures(layers, first, second, exposures, time))
         if result.planes is None and nearer.source.planes:  # the encoder takes from these what lies outside RGB
-            result = replace(result, original=mix_pictures(layers, first.source, second.source, exposures))
+            result = replace(result, original=mix_pictures(layers, first.source, second.source, exposures, time))
         if first.alpha is not None and second.alpha is not None:
             (alpha,) = mix_planes(layers, [convert_to_floats(first.alpha)], [convert_to_floats(second.alpha)])
             result = replace(result, alpha=quantize_plane(alpha, 8 * first.alpha.itemsize))
         return result
 
 
-def mix_pictures(layers: Layers, first: Frame, second: Frame, exposures: tuple[Exposure, Exposure]) -> Samples:
+def mix_pictures(
+    layers: Layers, first: Frame, second: Frame, exposures: tuple[Exposure, Exposure], time: float
+) -> Samples:
     """Mix planes as planes, at the larger of two bit depths: the guard deepens only the frames that it changes."""
     early, late = exposures
+
+    def mix(firsts: list[Array], seconds: list[Array], unit: float) -> list[Array]:
+        planes = zip(mix_planes(layers, firsts, seconds), firsts, seconds, strict=True)
+        return [keep_noise(mixed, (a, b), layers, int(time > 0.5), unit) for mixed, a, b in planes]
+
     if first.planes is None or second.planes is None:
         dtype = np.result_type(first.image, second.image)
         one, other, unit = with_depth(first.image, dtype), with_depth(second.image, dtype), np.iinfo(dtype).max / 255
-        return quantize_plane(
-            mix_planes(layers, [early.applied(one, unit)], [late.applied(other, unit)])[0], 8 * dtype.itemsize
-        )
+        return quantize_plane(mix([early.applied(one, unit)], [late.applied(other, unit)], unit)[0], 8 * dtype.itemsize)
     depth = max(first.planes.bit_depth, second.planes.bit_depth)
     a, b = (planes.converted(depth, first.planes.color, *first.planes.grid) for planes in (first.planes, second.planes))
     (unit, *_), (black, *_) = get_units(a)
-    (y,) = mix_planes(layers, [early.applied(a.y, unit, black)], [late.applied(b.y, unit, black)])
-    u, v = mix_planes(
-        layers, [convert_to_floats(a.u), convert_to_floats(a.v)], [convert_to_floats(b.u), convert_to_floats(b.v)]
-    )
+    (y,) = mix([early.applied(a.y, unit, black)], [late.applied(b.y, unit, black)], unit)
+    u, v = mix([convert_to_floats(a.u), convert_to_floats(a.v)], [convert_to_floats(b.u), convert_to_floats(b.v)], unit)
     return replace(a, y=quantize_plane(y, depth), u=quantize_plane(u, depth), v=quantize_plane(v, depth))
 
 
