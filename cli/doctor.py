@@ -38,10 +38,15 @@ def doctor() -> None:
     present = processor_features()
     features = " ".join(name for name in FEATURES if name in present)
     write(f"{'cpu':24} {cores()} cores, {features or platform.machine()}")
-    found = gpus() if may_have_gpu() else {}
+    found = {} if is_small() or problems else gpus()
     for name, facts in (found or {"gpu": "none that torch can use"}).items():
         write(f"{name:24} {facts}")
-    if may_have_gpu() and not any(name.startswith("cuda") for name in found) and (advice := unused_card()):
+    if (
+        not problems
+        and may_have_gpu()
+        and not any(name.startswith("cuda") for name in found)
+        and (advice := unused_card())
+    ):
         write(f"{'advice':24} {advice}")
     if card := find_gpu():
         write(f"{'vulkan':24} {card.name}, {card.kind}, {free_vram(card) / 1e9:.1f} GB free")
@@ -108,6 +113,8 @@ def gpus() -> dict[str, str]:
             facts[f"cuda:{number}"] += f"; {error}"
     if torch.backends.mps.is_available():
         facts["mps"] = f"{torch.mps.recommended_max_memory() / 1e9:.0f} GB of it for the GPU"
+    if torch.xpu.is_available():
+        facts["xpu"] = f"{torch.xpu.get_device_name()}; use it with --device xpu"
     return facts
 
 
@@ -139,9 +146,13 @@ def card_advice(drivers: Sequence[str], build: str | None, system: str) -> str:
         )
     usual = ", as pip installs it on Windows" if build is None and system == "win32" else ""
     made = f"for {build}" if build else "for CPUs alone"
+    index, hint = (
+        ("cu130", "GTX 10xx and V100 need cu126") if wanted == "CUDA" else ("rocmX.Y", "pytorch.org names X.Y")
+    )
     return (
         f"a driver of {maker} is here, but this torch is built {made}{usual}; install torch for {wanted} "
-        "(docs/install.md says how)"
+        f"({hint}; see docs/install.md):\n  pip uninstall -y torch torchvision\n"
+        f"  pip install torch torchvision --index-url https://download.pytorch.org/whl/{index}"
     )
 
 

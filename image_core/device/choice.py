@@ -61,10 +61,12 @@ def obstacle_of(error: BaseException) -> str:
 
 
 def may_have_gpu() -> bool:
-    """Return whether torch could find a GPU: on macOS, with a driver for CUDA or ROCm, or with ROCm's packages."""
+    """Return whether torch could find a GPU: on macOS, in WSL, with a driver for CUDA or ROCm, or ROCm's packages."""
     if is_small():
         return False
-    return sys.platform == "darwin" or bool(graphics_drivers() or importlib.util.find_spec("rocm_sdk"))
+    return sys.platform == "darwin" or bool(
+        graphics_drivers() or Path("/dev/dxg").exists() or importlib.util.find_spec("rocm_sdk")
+    )
 
 
 def graphics_drivers() -> list[str]:

@@ -1,7 +1,7 @@
 """Run a model with the VAE of Stable Diffusion, whose tone depends on all that it sees at once.
 
-An image that is too large goes through the VAE in strips and through the UNet whole, which changes nothing but
-rounding. Where not even that fits, tiles go through the whole model one by one, and each gets the tones of its input.
+An image that is too large goes through the VAE in strips, which changes nothing but rounding.
+Where not even that fits, tiles go through the whole model one by one, and each gets the tones of its input.
 """
 
 from collections.abc import Sequence
@@ -30,6 +30,7 @@ from image_core.device.strips import Step as Layer
 from image_core.device.transfer import download_images, upload, upload_images
 from image_core.engines.interface import Previous, Step
 from image_core.engines.torch_generator import DECODING, Span, TorchGenerator, report_share
+from image_core.engines.unet_tiles import predict_noise_in_tiles
 from image_core.generator import Generator, KLAutoencoder, dtype_of
 from image_core.images import LATENT_PX, Values, check_finite, pad_to_latent
 
@@ -108,6 +109,10 @@ class StableDiffusionGenerator(TorchGenerator):
 
         inputs = self.gather_inputs(upload_images(step.starts, self.device), step)
         return download_images(self.run_tiled(run_tile, inputs, LATENT_PX, step, (0.0, 1.0)))
+
+    def denoise_latent(self, step: Step, latent: Tensor) -> Tensor:
+        # the clean latent is linear in the noise, so blending either is the same
+        return predict_noise_in_tiles(partial(super().denoise_latent, step), latent.float())
 
     def decode(self, latent: Tensor, image: Tensor, step: Step) -> Tensor:
         if not is_tiled(step.workload):

@@ -66,12 +66,14 @@ class TorchGenerator:
         latent = generator.encode(image) if noise is None else generator.encode_draw(image, noise)
         if not step.options.runs_unet:
             return generator.as_clean(latent)
+        clean = self.denoise_latent(step, latent)
+        return clean if strength is None else torch.lerp(generator.as_clean(latent), clean, strength)
+
+    def denoise_latent(self, step: Step, latent: Tensor) -> Tensor:
         assert step.embedding is not None
         if step.negative is None:
-            clean = generator.denoise(latent, step.embedding)
-        else:
-            clean = generator.denoise_guided(latent, step.embedding, step.negative, step.options.guidance)
-        return clean if strength is None else torch.lerp(generator.as_clean(latent), clean, strength)
+            return self.generator.denoise(latent, step.embedding)
+        return self.generator.denoise_guided(latent, step.embedding, step.negative, step.options.guidance)
 
     def decode(self, latent: Tensor, image: Tensor, step: Step) -> Tensor:
         decode, inputs = self.select_generator(step, image, DECODING).decode, [(latent, 1), (image, LATENT_PX)]

@@ -66,7 +66,7 @@ TAGGER = (
     Download(
         folder="ram",
         sources=("xinyu1205/recognize_anything_model", SPACE + "xinyu1205/recognize-anything"),
-        files={"ram_swin_large_14m.pth": None},
+        files={"ram_swin_large_14m.pth": "15c729c793af28b9d107c69f85836a1356d76ea830d4714699fb62e55fcc08ed"},
         by_hand="get ram_swin_large_14m.pth, named in the README of https://github.com/xinyu1205/recognize-anything, "
         "put it into {folder} and run the same command again.",
     ),
@@ -86,7 +86,7 @@ TAGGER = (
     Download(
         folder="ram",
         sources=("CSWRY/SeeSR", "alexnasa/SEESR"),  # the authors' own first
-        files={"DAPE.pth": None},
+        files={"DAPE.pth": "a7028be2edcbe9ab0bd1c4ab6f2a2a86f4b44d32261a4faa50ae10fdd9b2feba"},
         by_hand="get DAPE.pth, named in the README of https://github.com/cswry/OSEDiff, put it into {folder} and run "
         "the same command again.",
     ),

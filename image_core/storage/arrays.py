@@ -19,7 +19,7 @@ from safetensors.numpy import load
 MOST_BYTES = 64 << 20
 """Of a file, and of all its arrays. The largest Compact models have 5 MB."""
 
-DTYPES = {"FloatStorage": "<f4", "HalfStorage": "<f2", "DoubleStorage": "<f8"}
+DTYPES = {"FloatStorage": "<f4", "HalfStorage": "<f2", "DoubleStorage": "<f8", "BFloat16Storage": "<u2"}
 LEGACY_MAGIC = 0x1950A86A20F9469CFC6C
 
 
@@ -69,6 +69,8 @@ class WeightsUnpickler(pickle.Unpickler):
             return type(name, (dict,), {})
         if (module, name) == ("torch._utils", "_rebuild_tensor_v2"):
             return lambda *arguments: View(*arguments[:4])
+        if (module, name) == ("torch._utils", "_rebuild_parameter"):
+            return lambda view, *_: view
         if module == "torch" and name in DTYPES:
             return name
         raise pickle.UnpicklingError(f"{module}.{name} is not allowed")
@@ -88,7 +90,8 @@ class WeightsUnpickler(pickle.Unpickler):
             if min(offset, *steps) < 0 or max(last + 1, math.prod(shape)) * dtype.itemsize > len(stored[key]):
                 raise ValueError(f"{name} reaches beyond its storage")
             size = dtype.itemsize
-            arrays[str(name)] = np.ndarray(shape, dtype, stored[key], offset * size, [step * size for step in steps])
+            array = np.ndarray(shape, dtype, stored[key], offset * size, [step * size for step in steps])
+            arrays[str(name)] = array if dtype.kind == "f" else (array.astype(np.uint32) << 16).view(np.float32)
         return arrays
 
 
@@ -96,6 +99,8 @@ def from_zip(data: bytes) -> dict[str, NDArray[Any]]:
     with zipfile.ZipFile(io.BytesIO(data)) as archive:
         if sum(member.file_size for member in archive.infolist()) > MOST_BYTES:
             raise ValueError("too large")
+        for member in (member for member in archive.infolist() if not member.CRC):
+            del member.CRC  # torch can leave it out
         members = {name.partition("/")[2]: archive.read(name) for name in archive.namelist()}
     if members.get("byteorder", b"little") != b"little":
         raise ValueError("big-endian")

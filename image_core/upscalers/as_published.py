@@ -2,8 +2,7 @@
 
 What differs from `Upscaler`, in order: an image with a side below 512 px / scale is upsampled to it and stays so large;
 sides are cut to multiples of 8 by a second resize; the latent is one draw from the encoder's distribution, here with a
-seed; the UNet sees large latents in tiles, with Gaussian weights on the noise it predicts; 8 bits are made by rounding
-down, before the colour fix and after it.
+seed; 8 bits are made by rounding down, before the colour fix and after it.
 
 The VAE takes the image whole, or in strips with the same result. Theirs tiles what is larger than 1088 px (its decoder:
 1968 px), which no image of the paper's sets is.
@@ -11,7 +10,6 @@ The VAE takes the image whole, or in strips with the same result. Theirs tiles w
 OSEDiff, https://arxiv.org/abs/2406.08177, and its published test_osediff.py.
 """
 
-from collections.abc import Callable
 from typing import cast
 
 import numpy as np
@@ -23,10 +21,10 @@ from torch import Tensor
 from image_core.autoencoder import LATENT_PX
 from image_core.color import fix_plane_colors
 from image_core.device.memory import Workload
-from image_core.device.tiling import starts
 from image_core.device.transfer import download_images
 from image_core.engines.interface import Step
 from image_core.engines.torch_generator import DECODING_BEGINS, TorchGenerator
+from image_core.engines.unet_tiles import predict_noise_in_tiles
 from image_core.errors import CheckpointError
 from image_core.generator import Unsure, predict_clean
 from image_core.images import ImageArray, Values, to_eight_bit, to_tensor
@@ -34,12 +32,6 @@ from image_core.options import AsPublished
 from image_core.prompts.prompter import Prompter
 from image_core.upscalers.interface import Upscaler
 from image_core.upscalers.restored import find_one_step
-
-TILE, OVERLAP = 96, 32
-"""Of the UNet, in latent positions."""
-
-VARIANCE = 0.01
-"""Of the weights within a tile, whose side is one."""
 
 
 def upscale_as_published(
@@ -109,38 +101,6 @@ def prepare(image: ImageArray, scale: int, process_px: int = AsPublished.process
     picture = picture.resize((picture.width * scale, picture.height * scale))
     width, height = (side - side % LATENT_PX for side in picture.size)
     return np.asarray(picture.resize((width, height), Image.Resampling.LANCZOS))
-
-
-def predict_noise_in_tiles(
-    predict: Callable[[Tensor], Tensor], latent: Tensor, progress: Callable[[float], None] = lambda _: None
-) -> Tensor:
-    """Predict the noise of a latent tile by tile, weighted by a Gaussian; at once where it has no more than TILE².
-
-    latent: (1, C, h, w). progress: called with the share that is done.
-    """
-    rows, columns = latent.shape[-2:]
-    if rows * columns <= TILE**2:
-        return predict(latent)
-    side = min(TILE, rows, columns)
-    overlap = min(OVERLAP, side // 2)  # theirs never ends on less than OVERLAP rows
-    weight = make_tile_weights(side).to(latent.device)
-    total, weights = torch.zeros_like(latent), torch.zeros_like(latent)
-    places = [(top, left) for left in starts(columns, side, overlap) for top in starts(rows, side, overlap)]
-    for done, (top, left) in enumerate(places, 1):
-        place = (..., slice(top, top + side), slice(left, left + side))
-        total[place] += predict(latent[place]) * weight
-        weights[place] += weight
-        progress(done / len(places))
-    return total / weights
-
-
-def make_tile_weights(side: int) -> Tensor:
-    """Return the weights of a tile, (side, side). Their middle lies half a row below that of the tile, as theirs."""
-    position = torch.arange(side, dtype=torch.float64)
-    row, column = (
-        torch.exp(-(((position - middle) / side) ** 2) / (2 * VARIANCE)) for middle in (side / 2, side / 2 - 0.5)
-    )
-    return (torch.outer(row, column) / (2 * torch.pi * VARIANCE)).float()
 
 
 def fix_colors_as_published(upsampled: ImageArray, result: ImageArray, fix: str) -> ImageArray:

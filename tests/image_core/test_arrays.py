@@ -7,6 +7,7 @@ import cv2
 import numpy as np
 import pytest
 import torch
+import torch.utils.serialization
 from safetensors.torch import load_file
 
 from image_core.kernel.choice import find_kernel
@@ -36,6 +37,14 @@ def test_any_layout_is_read_as_torch_wrote_it(tmp_path, is_zip, seed):
     assert arrays.keys() == state.keys() and all(
         np.array_equal(arrays[key], state[key].float().numpy()) for key in state
     )
+
+
+@formats
+def test_parameters_in_bfloat16_without_checksums_are_read(tmp_path, is_zip):
+    weight = torch.nn.Parameter(torch.randn(3, 4).bfloat16())
+    with torch.utils.serialization.config.patch({"save.compute_crc32": False}):
+        path = saved(tmp_path, {"weight": weight}, is_zip)
+    assert np.array_equal(read_float_arrays(path)["weight"], weight.detach().float().numpy())
 
 
 @formats

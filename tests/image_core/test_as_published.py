@@ -5,12 +5,10 @@ import pytest
 import torch
 from PIL import Image
 
+from image_core.engines.unet_tiles import OVERLAP, TILE, predict_noise_in_tiles
 from image_core.errors import CheckpointError
 from image_core.options import AsPublished, UpscaleOptions
 from image_core.upscalers.as_published import (
-    OVERLAP,
-    TILE,
-    predict_noise_in_tiles,
     prepare,
     round_down,
     upscale_as_published,
@@ -61,6 +59,14 @@ def test_the_noise_of_large_latents_is_put_together_as_published(rows, columns, 
             weights[place] += weights_as_published(side)
     assert set(seen) == {(side, side)} and len(seen) == count > 1
     assert np.allclose(result[0, 0].numpy(), latent[0, 0].numpy() * total / weights, rtol=1e-4, atol=1e-5)
+
+
+def test_an_ordinary_run_has_the_same_tiles(published, monkeypatch):
+    monkeypatch.setattr("image_core.engines.unet_tiles.TILE", 8)
+    seen = []
+    with published.generator.unet.register_forward_pre_hook(lambda _, given: seen.append(given[0].shape[2:])):
+        published([sample_image(0, 64, 128)])
+    assert seen == [(8, 8)] * 3
 
 
 def test_small_latents_are_predicted_at_once():

@@ -69,9 +69,11 @@ def published(hub, tmp_path, tiny_base, tiny_weights, tiny_ram, monkeypatch):
     plain = replace(weights, sources=(f"{hub.address}/osediff",),
                     files={"osediff.pkl": digest_like(weights.files["osediff.pkl"], tiny_weights)})  # fmt: skip
     monkeypatch.setattr(known, "OSEDIFF", {"osediff.pkl": plain})
-    weights, lists, dape = known.TAGGER
-    theirs = {name: digest_like(digest, tiny_ram / name) for name, digest in lists.files.items()}
-    lists = replace(lists, sources=(f"{hub.address}/lists",), files=theirs)
+    weights, lists, dape = (
+        replace(one, files={name: digest_like(digest, tiny_ram / name) for name, digest in one.files.items()})
+        for one in known.TAGGER
+    )
+    lists = replace(lists, sources=(f"{hub.address}/lists",))
     monkeypatch.setattr(known, "TAGGER", (weights, lists, dape))
     monkeypatch.setattr(known, "downloads_folder", lambda: tmp_path / "downloads")
     # pull checks for the real models' gigabytes, which the tiny ones do not need

@@ -11,15 +11,21 @@ Cells = tuple[slice, slice]
 
 
 def double_regions(
-    double: Callable[[FrameInput], Doubled], frame: FrameInput, regions: Sequence[ChangedRegion], last: Doubled
+    double: Callable[[FrameInput], Doubled],
+    frame: FrameInput,
+    regions: Sequence[ChangedRegion],
+    last: Doubled,
+    is_on_gpu: bool = False,
 ) -> Doubled:
+    """Compute each region alone; on a GPU, which compiles or tunes for each new shape, the whole frame once."""
     if not regions:
         return last
     result = last[0].copy(), last[1].copy()  # a later stage may still read the previous result
+    everything = double(frame) if is_on_gpu else None
     for outer, inner in regions:
         rows, columns = (slice(a.start - b.start, a.stop - b.start) for a, b in zip(inner, outer, strict=True))
-        for whole, part, side in zip(result, double(crop_input(frame, outer)), (4, 2), strict=True):
-            whole[index_cells(inner, side)] = part[index_cells((rows, columns), side)]
+        for whole, part, side in zip(result, everything or double(crop_input(frame, outer)), (4, 2), strict=True):
+            whole[index_cells(inner, side)] = part[index_cells(inner if is_on_gpu else (rows, columns), side)]
     return result
 
 

@@ -118,7 +118,11 @@ class Restore(Stage):
                 return State(double(frame), StillBlocks.start(movement.signature))
             settling = RESTORATION_SETTLING_FRAMES if model.restores else SETTLING_FRAMES
             regions = last.still.choose_regions(movement.signature, settling)
-            doubled = double(frame) if regions is None else double_regions(double, frame, regions, last.doubled)
+            doubled = (
+                double(frame)
+                if regions is None
+                else double_regions(double, frame, regions, last.doubled, model.device_type != "cpu")
+            )
             return State(doubled, last.still)
         except NotFiniteError as error:
             raise NotFiniteError(0, describe_place(current.frame, self.source)) from error
