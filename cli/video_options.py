@@ -1,5 +1,6 @@
 """Define the options that say how a video is read and encoded. Shared by every command that handles one."""
 
+import os
 from collections.abc import Callable
 from dataclasses import fields
 from pathlib import Path
@@ -9,7 +10,7 @@ import click
 from click.core import ParameterSource
 
 from cli.flags import flags
-from cli.help import FARM, LIBRARY, OUTPUT, option, together
+from cli.help import FARM, LIBRARY, LOADING, OUTPUT, option, together
 from cli.jobs.value_types import Segments
 from cli.model_options import model_options, size_options
 from cli.presets import preset_settings, without_flag
@@ -29,10 +30,22 @@ verbose_option: Any = option(
 )  # fmt: skip
 
 
+def limit_threads(_: click.Context, __: click.Parameter, count: int | None) -> None:
+    """Set the variables that the kernel, torch, NumPy and OpenCV read."""
+    if count:
+        os.environ.update(dict.fromkeys(("OMP_NUM_THREADS", "OPENCV_FOR_THREADS_NUM"), str(count)))
+
+
+threads_option: Any = option(
+    LOADING, "--threads", type=click.IntRange(1, 10000), metavar="N", expose_value=False, callback=limit_threads,
+    is_eager=True, help="Use about so many cores; decoding and encoding run beside them.  [default: all]",
+)  # fmt: skip
+
+
 def job_options(command: str) -> Any:
     """Return the decorator for all options of the model, the video and the encoder that a command has."""
     of_video = flags((spec for spec in specs_of(VideoOptions) if spec.name != "size"), command)
-    return together([verbose_option, size_options, model_options, writing_options, of_video])
+    return together([verbose_option, size_options, model_options, writing_options, of_video, threads_option])
 
 
 farm_options = together([

@@ -6,7 +6,6 @@ from contextlib import closing
 from dataclasses import dataclass, replace
 from pathlib import Path
 
-from image_core.device.memory import trim_heap
 from image_core.errors import OutputError
 from image_core.upscalers.interface import Upscaler
 from osediff_video.chain import build_pipeline
@@ -22,11 +21,12 @@ from osediff_video.job.manifest import Manifest, build_manifest
 from osediff_video.job.other_container import take_over
 from osediff_video.job.resume import choose_job_model, running_job
 from osediff_video.media.verify import Verification
-from osediff_video.media.writing.segment import SegmentWriter
 from osediff_video.media.writing.stdout import write_pipe
 from osediff_video.options import Order, VideoOptions
 from osediff_video.plan import VideoPlan
+from osediff_video.processes.pool import share_segments
 from osediff_video.runner.pipeline import Numbered
+from osediff_video.runner.segments import write_segments
 from osediff_video.sources.bookmarks import Bookmarks
 from osediff_video.stages.pace import InTime
 from osediff_video.suffixes import PIPE
@@ -218,17 +218,17 @@ def make_segments(plan: VideoPlan, upscaler: Upscaler, job: Job, report: Callabl
         upscaler.report(f"note: {upgrade}")
     length, first_pass, pipeline = plan.segment_frames, job.first_pass, build_pipeline(plan, upscaler, job)
     for _ in range(MOST_ATTEMPTS):
-        for first, after in job.gaps():
+        for first, after in () if share_segments(pipeline, upscaler, job, report) else job.gaps():
             begin, end = first * length, None if after is None else after * length
             if first_pass is None:
-                bookmark = job.segments[-1].bookmark if job.segments else None
+                bookmark = job.segments[first - 1].bookmark if first else None
             else:
                 bookmark = first_pass.bookmarks[first]
             bookmarks = Bookmarks(length, pipeline.lead_frames, bookmark)
             with closing(pipeline.frames(begin, end, bookmarks, for_encoder=True)) as results:
                 hints = could_use_hardware(plan, upscaler.device_type)
                 frames = with_encoder_hint(results, upscaler.report) if hints else results
-                write_segments(frames, job, plan, bookmarks, report)
+                write_segments(frames, job.folder, plan, bookmarks, report, job.add, job.begin)
         damaged = job.drop_damaged()
         if damaged is None:
             return
@@ -254,33 +254,3 @@ def run_pipe(plan: VideoPlan, upscaler: Upscaler, progress: Callable[[Progress],
             frames = write_pipe(reported(results), plan.encoder, plan.options.pipe_format, waited)
     elapsed_s, in_time = time.monotonic() - started, pace.report() if pace else None
     return Result(plan.target, frames, 0, elapsed_s, plan.notes, plan.source.faults, None, in_time=in_time)
-
-
-def write_segments(
-    results: Iterable[Numbered], job: Job, plan: VideoPlan, bookmarks: Bookmarks, report: Callable[[int], None]
-) -> None:
-    """Encode frames into segments, each of which joins the job when it is safely on the disk.
-
-    report: called with the number of frames encoded after those of finished segments.
-    """
-    writer: SegmentWriter | None = None
-
-    def finish(writer: SegmentWriter) -> None:
-        job.begin()
-        job.add(writer.finish(bookmarks.take((writer.index + 1) * plan.segment_frames)))
-
-    try:
-        for index, frame in results:
-            if writer is not None and writer.index != index:
-                finish(writer)
-                writer = None
-                trim_heap()  # or the holes that the encoder leaves add 100 MB at 1080p
-            writer = writer or SegmentWriter(job.folder, index, plan.encoder)
-            writer.write(frame)
-            report(writer.count)
-        if writer is not None:
-            finish(writer)
-            writer = None
-    finally:
-        if writer is not None:
-            writer.discard()

@@ -48,7 +48,7 @@ class Stage:
     files: its weights. A job resumes only with the same contents.
     uses_flow: True sets `Frame.flow`.
     uses_device: False promises that it does not compute on the model's GPU.
-        On an Apple GPU all other stages share one thread.
+        On an Apple GPU all other stages, and those between them, share one thread.
     own_thread: False lets a cheap stage share the thread of the previous one.
     restarts: False calls `run` once. It must then ignore what lies before its context or before a scene change.
     frame_bytes: the memory that it adds to a frame, beyond the picture. This limits the queues after it.

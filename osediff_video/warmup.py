@@ -3,7 +3,7 @@
 import sys
 import threading
 from collections import deque
-from collections.abc import Callable, Generator, Iterator, Sequence
+from collections.abc import Callable, Generator, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from fractions import Fraction
 
@@ -47,6 +47,7 @@ class Link:
 
     output: its format. is_retimed: a source frame may have several frames by now. keeps_context: the context of the
     next segment is kept until that begins; else a second run warms up beside the first, and no frames are kept.
+    keeps_side: a result gets the side data of its input, which a user's stage need not know of.
     """
 
     stage: Stage
@@ -54,6 +55,7 @@ class Link:
     output: Format
     is_retimed: bool = False
     keeps_context: bool = False
+    keeps_side: bool = False
 
     def error(self, problem: str) -> StageError:
         return StageError(f"the stage {self.stage.name} {problem}")
@@ -119,6 +121,7 @@ class Driver:
         self.index = max(0, self.span.start - self.stage.context)
         self.newest, self.next_start = self.index - 1, self.span.start
         self.runs: list[Run] = []
+        self.sides: dict[int, Mapping[type, object]] = {}
         self.reading = threading.Lock()  # a stage may read in a thread of its own
         self.upstream_error: Exception | None = None
 
@@ -126,7 +129,8 @@ class Driver:
         """Yield the stage's frames. Raises StageError, or the `OseDiffError` that a stage raises."""
         try:
             while self.index < self.span.end and self.has_frame():
-                yield from self.step()
+                side = self.sides.pop(self.index, None)
+                yield from (replace(one, side={**side, **one.side}) if side else one for one in self.step())
                 self.index += 1
             if self.index < self.span.end and any(run.next_index == self.index and run.peek() for run in self.runs):
                 raise self.link.error("yielded more frames than it was given")
@@ -176,6 +180,8 @@ class Driver:
                 return False
             if frame.index > self.newest:
                 self.start_runs(frame)
+                if self.link.keeps_side:
+                    self.sides[frame.index] = frame.side
             frame = replace(frame, boundary=self.span.is_boundary(frame.index))
             for run in tuple(self.runs):
                 run.waiting.append(frame)

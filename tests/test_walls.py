@@ -116,6 +116,7 @@ VIDEO_LAYERS = [
     "job",
     "runner",
     "chain",
+    "processes",
     "run",
     "api",
     "workflow farm",

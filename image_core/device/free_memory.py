@@ -5,6 +5,8 @@ from typing import TYPE_CHECKING
 
 import psutil
 
+from image_core.device.cgroups import list_groups, read_lines
+
 if TYPE_CHECKING:
     import torch
 
@@ -22,10 +24,11 @@ def free_bytes(device: "torch.device | str") -> int:
     import torch
 
     device = torch.device(device)
-    if device.type == "cuda":
-        free, _ = torch.cuda.mem_get_info(device)
+    if device.type in ("cuda", "xpu"):
+        backend = getattr(torch, device.type)
+        free, _ = backend.mem_get_info(device)
         # what torch keeps for later counts as taken there, but it is ours to use
-        return free + torch.cuda.memory_reserved(device) - torch.cuda.memory_allocated(device)
+        return int(free + backend.memory_reserved(device) - backend.memory_allocated(device))
     free = free_ram()
     if device.type == "mps":
         return min(free, torch.mps.recommended_max_memory() - torch.mps.current_allocated_memory())
@@ -41,39 +44,21 @@ def free_ram(root: Path = Path("/")) -> int:
 
 def group_limits(root: Path = Path("/")) -> list[int]:
     """Return what each control group around this process leaves, in either version; nothing where there is none."""
-    limits = []
-    for line in _lines(root / "proc/self/cgroup"):
-        number, kinds, path = [*line.split(":", 2), "", ""][:3]
-        if number == "0" and not kinds:
-            base, files = root / "sys/fs/cgroup", ("memory.max", "memory.current", "inactive_file")
-        elif "memory" in kinds.split(","):
-            base = root / "sys/fs/cgroup/memory"
-            files = ("memory.limit_in_bytes", "memory.usage_in_bytes", "total_inactive_file")
-        else:
-            continue
-        folder = base / path.strip("/")
-        # in a container the path may be that outside of it; then its own group is the root
-        for group in (folder, *folder.parents) if folder.is_dir() else (base,):
-            if group == base or base in group.parents:
-                limits += _left(group, *files)
-    return limits
+    versions = (
+        ("memory.max", "memory.current", "inactive_file"),
+        ("memory.limit_in_bytes", "memory.usage_in_bytes", "total_inactive_file"),
+    )
+    return [left for group in list_groups("memory", root) for files in versions for left in _left(group, *files)]
 
 
 def _left(group: Path, limit: str, usage: str, cached: str) -> list[int]:
-    limits, used = _lines(group / limit), _lines(group / usage)
+    limits, used = read_lines(group / limit), read_lines(group / usage)
     if not limits or not used or not limits[0].isdigit() or not used[0].isdigit() or int(limits[0]) >= UNLIMITED:
         return []
     # cached files are given up when memory is needed
-    facts = dict(line.split(" ", 1) for line in _lines(group / "memory.stat") if " " in line)
+    facts = dict(line.split(" ", 1) for line in read_lines(group / "memory.stat") if " " in line)
     spare = facts.get(cached, "0")
     return [int(limits[0]) - int(used[0]) + (int(spare) if spare.isdigit() else 0)]
-
-
-def _lines(path: Path) -> list[str]:
-    try:
-        return path.read_text(encoding="utf-8").splitlines()
-    except (OSError, ValueError):
-        return []
 
 
 def address_space_left() -> int | None:
@@ -90,6 +75,6 @@ def address_space_left() -> int | None:
 
 def reached_address_limit() -> bool:
     """Return whether this process has ever come near the limit of `ulimit -v`; known on Linux only."""
-    sizes = dict(line.split()[:2] for line in _lines(Path("/proc/self/status")) if line.startswith("Vm"))
+    sizes = dict(line.split()[:2] for line in read_lines(Path("/proc/self/status")) if line.startswith("Vm"))
     left = address_space_left()
     return bool(sizes) and left is not None and left - 1024 * (int(sizes["VmPeak:"]) - int(sizes["VmSize:"])) < NEAR

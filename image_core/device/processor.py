@@ -3,6 +3,8 @@
 import os
 from pathlib import Path
 
+from image_core.device.cgroups import read_cpu_quota
+
 VECTORS = {"fma": "FMA3", "avx2": "AVX2", "avx512": "AVX512F", "amx": "AVX512F"}
 """Prefixes of Linux's flags, and the NumPy feature that each needs."""
 
@@ -27,7 +29,8 @@ def processor_features() -> set[str]:
 
 def cores() -> int:
     """Return how many cores this process may use."""
-    return len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
+    present = len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
+    return min(present, read_cpu_quota() or present)
 
 
 def default_threads() -> int:

@@ -54,6 +54,17 @@ def load_upscaler(
     load_before = cache(partial(load_prefilter, given, report))  # once for both models of an automatic name
 
     def load_named(name: str, settings: UpscaleOptions | None) -> tuple[Upscaler, str]:
+        upscaler, announcement = load_parts(name, settings)
+        upscaler.loaded_as = {
+            "model": name,
+            "options": settings,
+            "device": device,
+            "precision": precision,
+            "engine": engine,
+        }
+        return upscaler, announcement
+
+    def load_parts(name: str, settings: UpscaleOptions | None) -> tuple[Upscaler, str]:
         choice = choose_model(name, device, precision, report, engine, given.fast)
         settings = settings or UpscaleOptions(choice.bundle.config.scale)
         if choice.bundle is NO_MODEL:

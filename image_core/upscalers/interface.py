@@ -137,6 +137,8 @@ class Upscaler:
     blend = BlendProfile()
     spec: LoadSpec | None = None
     """What a one-step model was loaded from."""
+    loaded_as: dict[str, Any] | None = None
+    """The arguments of `load_upscaler` that give this model in another process."""
     controls: tuple[str, ...] = ()
     """The restoration controls that its bundle offers."""
     defaults: dict[str, float] | None = None

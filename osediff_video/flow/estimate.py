@@ -8,7 +8,7 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
-from image_core.device.processor import cores
+from image_core.device.processor import default_threads
 from image_core.images import ImageArray, to_eight_bit
 from image_core.kernel.binding import Floats, allocate_aligned, pointer
 from image_core.kernel.resampling import Filter, apply_filters
@@ -65,7 +65,12 @@ def estimate_image_flow(source: ImageArray, target: ImageArray) -> Flow:
 def count_flow_threads(height: int, width: int) -> int:
     """Return how many frames of this size are matched or warped at once on this machine."""
     return max(
-        1, min(cores() // THREAD_CORES, MOST_FLOW_THREADS, THREADS_BYTES // (BYTES_PER_PIXEL * max(1, height * width)))
+        1,
+        min(
+            default_threads() // THREAD_CORES,
+            MOST_FLOW_THREADS,
+            THREADS_BYTES // (BYTES_PER_PIXEL * max(1, height * width)),
+        ),
     )
 
 

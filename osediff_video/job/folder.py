@@ -39,11 +39,7 @@ def unfinished_frames(target: str | os.PathLike[str]) -> int | None:
     folder = job_folder(Path(target))
     if not (folder / MANIFEST).is_file():
         return None
-    first_pass = read_first_pass(folder)
-    if first_pass is None:
-        return sum(len(segment.order) for segment in load_segments(folder))
-    segments = (load_segment(folder, index) for index in range(first_pass.count))
-    return sum(len(segment.order) for segment in segments if segment is not None)
+    return sum(len(segment.order) for segment in load_segments(folder))
 
 
 def discard_unfinished(target: str | os.PathLike[str]) -> None:
@@ -198,7 +194,7 @@ class Job:
         )
 
     def _load(self) -> list[Segment]:
-        """Return the finished segments: of a planned job any, else those from the first up to one that is missing."""
+        """Return the finished segments that are made here."""
         if self.first_pass is None:
             return load_segments(self.folder)
         segments = (load_segment(self.folder, index) for index in self._range(self.first_pass))
@@ -219,13 +215,12 @@ class Job:
 
         None is the end of a video that nobody has read yet.
         """
-        if self.first_pass is None:
-            return [(len(self.segments), None)]
         here = {segment.index for segment in self.segments}
-        missing = [index for index in self._range(self.first_pass) if index not in here]
+        known = self._range(self.first_pass) if self.first_pass else range(max(here, default=-1) + 1)
+        missing = [index for index in known if index not in here]
         runs = itertools.groupby(enumerate(missing), lambda pair: pair[1] - pair[0])
         ranges = [[index for _, index in run] for _, run in runs]
-        return [(run[0], run[-1] + 1) for run in ranges]
+        return [*((run[0], run[-1] + 1) for run in ranges), *([] if self.first_pass else [(len(known), None)])]
 
     def add(self, segment: Segment) -> None:
         """Count a segment that is safely on the disk among the finished ones. Raises OutputError or MediaError."""
@@ -251,7 +246,7 @@ class Job:
             )
 
     def drop_damaged(self) -> int | None:
-        """Drop the finished segments that are damaged, or all from there on; return the first one's number, or None."""
+        """Drop the finished segments that are damaged; return the first one's number, or None."""
         sound = self._load()
         lost = sorted({segment.index for segment in self.segments} - {segment.index for segment in sound})
         if not lost:

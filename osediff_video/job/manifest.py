@@ -91,6 +91,8 @@ class Manifest:
                 is_left = True  # releases up to 0.4.0 passed both
             if name in DERIVED:
                 is_left = name in now.usual
+            if name == "stages" and all(one and one[-1][0] == "Interpolation" for one in (old, new)):
+                is_left = old[:-1] == after[name][:-1]  # a release may replace its weights
             if name == "model":
                 is_same = extract_weights(str(old)) in (extract_weights(str(new)), extract_weights(now.former_model))
                 is_left = is_same or self.has_replaced_weights(now)

@@ -85,16 +85,21 @@ class Pipeline:
     ) -> Generator[Frame, None, None]:
         """Connect the stages, with a thread and a queue between two where the device and the frame's size allow."""
         source = current = self.plan.source_format
-        on_device = False
+        on_device = [number for number, stage in enumerate(self.stages) if stage.uses_device] or [0]
         for number, (stage, span) in enumerate(zip(self.stages, spans, strict=True)):
             before, after = (count_frame_bytes(self.stages[:count], source) for count in (number, number + 1))
             # two threads on an Apple GPU end the process, in torch 2.14
-            if number and stage.own_thread and not (on_device and self.upscaler.device_type == "mps"):
+            if (
+                number
+                and stage.own_thread
+                and not (on_device[0] < number <= on_device[-1] and self.upscaler.device_type == "mps")
+            ):
                 frames = self.enqueue(frames, before)
-            current, on_device = stage.output(current), on_device or stage.uses_device
+            current = stage.output(current)
             is_retimed = current.frame_rate != source.frame_rate
             keeps_context = stage.context * before <= MOST_KEPT * after
-            frames = Driver(Link(stage, span, current, is_retimed, keeps_context), frames).results()
+            is_users = any(stage is one for one in self.plan.stages)
+            frames = Driver(Link(stage, span, current, is_retimed, keeps_context, is_users), frames).results()
         bit_depth = max(current.bit_depth, depth_of(self.plan.encoder.pix_fmt))
         if for_encoder and bit_depth == 8 and planar_format(self.plan.encoder.pix_fmt):
             bit_depth = 16

@@ -7,7 +7,7 @@ from dataclasses import replace
 from fractions import Fraction
 from itertools import islice
 
-from image_core.device.processor import cores
+from image_core.device.processor import default_threads
 from image_core.errors import MediaError
 from osediff_video.media.reading.glimpse import glimpse
 from osediff_video.media.reading.reader import VideoSource
@@ -75,4 +75,4 @@ def read_samples(source: Source, frames: int) -> Iterator[list[Frame]]:
         return []
 
     # the first frame waits for this
-    yield from filter(None, parallel_map(range(count), read, min(cores(), PLACES[0])))
+    yield from filter(None, parallel_map(range(count), read, min(default_threads(), PLACES[0])))

@@ -41,6 +41,8 @@ JUDGED_PIXELS, JUDGED_FRAMES, EDGE, EVEN, BLACK = 80_000, 4, 40, 3, 6
 class Grain(Stage):
     """Add grain that is strongest in the midtones. Its pattern depends on the frame's number and timestamp alone."""
 
+    uses_device = False
+
     def __init__(self, options: VideoOptions) -> None:
         self.amount = None if options.grain == "auto" else options.grain
         self.context = JUDGED_FRAMES - 1 if self.amount is None else 0

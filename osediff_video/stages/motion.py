@@ -8,7 +8,7 @@ from itertools import chain, pairwise
 import numpy as np
 from numpy.typing import NDArray
 
-from image_core.device.processor import cores
+from image_core.device.processor import default_threads
 from osediff_video.flow.duplicates import HELD_AHEAD, Change, Signature, compare_signatures, is_held, make_signature
 from osediff_video.flow.estimate import MOST_FLOW_THREADS, Estimator, estimate_flow, halve_luma
 from osediff_video.flow.matching import Smoothed, match_frames, smooth_planes
@@ -76,7 +76,7 @@ class Motion(Stage):
         self.lookahead, self.uses_device = HELD_AHEAD if self.finds_holds else 0, estimate is not None
         self.frame_bytes = source.height * source.width * (FLOW_BYTES * self.is_dense + 3 * self.is_coarse)
         # RAFT has the device or all cores as it is; a live frame would wait for the others in flight
-        self.threads = 1 if estimate or pace else max(1, min(cores() // 2, MOST_FLOW_THREADS))
+        self.threads = 1 if estimate or pace else max(1, min(default_threads() // 2, MOST_FLOW_THREADS))
 
     def run(self, frames: Iterator[Frame]) -> Iterator[Frame]:
         compared = parallel_map(pairwise(chain([None], map(self.analyse, frames))), self.compare, self.threads)

@@ -46,10 +46,13 @@ class Hours:
 
     def checked(self, progress: "Callable[[Progress], None]") -> "Callable[[Progress], None]":
         """Return a `progress` that raises TimeIsUpError once a segment is finished after the end."""
+        kept = 0
 
         def told(state: "Progress") -> None:
+            nonlocal kept
             progress(state)
-            if state.resumed < state.kept == state.frames - 1 and not self.are_now():
+            before, kept = max(kept, state.resumed), state.kept
+            if kept > before and not self.are_now():
                 raise TimeIsUpError
 
         return told

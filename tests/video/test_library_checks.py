@@ -145,7 +145,7 @@ def test_a_video_under_adain_has_steady_tones(video, generator, fix, temporal, e
 
 def test_a_live_frame_does_not_wait_for_those_that_are_looked_at_beside_it(monkeypatch):
     """On a machine where several pairs of frames are looked at at once."""
-    monkeypatch.setattr("osediff_video.stages.motion.cores", lambda: 8)
+    monkeypatch.setattr("osediff_video.stages.motion.default_threads", lambda: 8)
 
     def read_before_the_first(pace):
         read, source = [], format_of(Frame(sample_image(0, 16, 24)))

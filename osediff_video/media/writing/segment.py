@@ -80,11 +80,9 @@ def adopt_segment(folder: Path, part: Path, values: dict[str, Any]) -> Segment |
 
 
 def load_segments(folder: Path) -> list[Segment]:
-    """Return the finished segments from the first up to one that is missing or not as it was written."""
-    segments: list[Segment] = []
-    while (segment := load_segment(folder, len(segments))) is not None:
-        segments.append(segment)
-    return segments
+    """Return the finished segments that are as they were written, in order. There may be gaps."""
+    indices = sorted({int(path.stem) for path in folder.glob("*.json") if path.stem.isdecimal()})
+    return [segment for index in indices if (segment := load_segment(folder, index))]
 
 
 def load_segment(folder: Path, index: int) -> Segment | None:

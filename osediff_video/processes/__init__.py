@@ -1,0 +1,1 @@
+"""Make the segments of one job in several processes on this machine."""
