@@ -1,4 +1,4 @@
-"""Measure fast, standard, best and the peer at x2, for the README's table: one JSON line a method.
+"""Measure fast, standard, best and the peer, for the README's table: one JSON line a method.
 
 Sources and scores are those of `benchmarks.restoration`, without grain. To save time, only the most detailed crop of
 each clip's first frames is upscaled, with the controls of the whole clip, and every method is scored on the same two
@@ -25,7 +25,7 @@ from osediff_video import Encoding, UpscaleOptions, Upscaler, VideoOptions, load
 from osediff_video.runner.damage import find_damage
 from osediff_video.sources.open import open_source
 
-METHODS = ["lite-x2-fast", "lite-x2", "best", "realesr-general"]
+METHODS = {2: ["lite-x2-fast", "lite-x2", "best", "realesr-general"], 4: ["lite", "best", "realesr-general"]}
 SIDE, FRAMES, SCORED = 208, 8, slice(5, 7)
 TIMED, TIMED_FRAMES = "video/real/web_baseball.avi", 16
 
@@ -38,12 +38,13 @@ def cropped(frames: Frames, top: int, left: int, side: int) -> Frames:
     return [av.VideoFrame.from_ndarray(crop(frame).reshape(-1, side), "yuv420p") for frame in frames]
 
 
-def results(models: dict[str, Upscaler], low: Path, top: int, left: int) -> dict[str, Frames]:
+def results(models: dict[str, Upscaler], low: Path, top: int, left: int, scale: int) -> dict[str, Frames]:
     """Return the scored frames of each method and of Lanczos. top, left: of the crop in the source."""
-    sources = cropped(decoded(low)[SCORED], top, left, SIDE // 2)
+    sources = cropped(decoded(low)[SCORED], top, left, SIDE // scale)
     made = {"Lanczos": scaled(sources, SIDE, SIDE, "lanczos")}
-    video = VideoOptions(deinterlace="off", grain=0, crop=f"{SIDE // 2}x{SIDE // 2}+{left}+{top}")
-    damage = find_damage(open_source(low, VideoOptions(deinterlace="off"))[0], models["lite-x2"].estimator)
+    video = VideoOptions(deinterlace="off", grain=0, crop=f"{SIDE // scale}x{SIDE // scale}+{left}+{top}")
+    estimator = models["best"].estimator
+    damage = find_damage(open_source(low, VideoOptions(deinterlace="off"))[0], estimator)
     for name, model in models.items():
         if model.estimator:
             target, encoding = low.with_name(f"{name}.mkv"), Encoding("ffv1", pix_fmt="yuv420p")
@@ -55,7 +56,7 @@ def results(models: dict[str, Upscaler], low: Path, top: int, left: int) -> dict
     return made
 
 
-def quality(clips: dict[str, Path], sources: list[str], models: dict[str, Upscaler]) -> dict[str, dict]:
+def quality(clips: dict[str, Path], sources: list[str], models: dict[str, Upscaler], scale: int) -> dict[str, dict]:
     """Return the gains over Lanczos, by method and source."""
     ratios: dict[tuple[str, str], dict] = defaultdict(dict)
     for clip, path in clips.items():
@@ -65,8 +66,11 @@ def quality(clips: dict[str, Path], sources: list[str], models: dict[str, Upscal
         truth = cropped(whole[SCORED], top, left, SIDE)
         for source in sources:
             with tempfile.TemporaryDirectory() as folder:
-                write_damaged(whole, *SOURCES[source], low := Path(folder, "low.mkv"))
-                found = {name: scores(one, truth, 1) for name, one in results(models, low, top // 2, left // 2).items()}
+                write_damaged(whole, *SOURCES[source], low := Path(folder, "low.mkv"), scale)
+                found = {
+                    name: scores(one, truth, 1)
+                    for name, one in results(models, low, top // scale, left // scale, scale).items()
+                }
             for name in models:
                 ratios[name, source][clip] = {key: value / found["Lanczos"][key] for key, value in found[name].items()}
     return {name: {source: summary(ratios[name, source]) for source in sources} for name in models}
@@ -76,11 +80,14 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--data", type=Path, required=True, help="see benchmarks/README.md")
     parser.add_argument("--sources", nargs="+", choices=SOURCES, default=["noisy", "tape", "clean"])
+    parser.add_argument("--scale", type=int, choices=METHODS, default=2)
     given = parser.parse_args()
     with peers_installed(given.data):
-        models = {name: load_upscaler(name, UpscaleOptions(2)) for name in METHODS}
-        gains = quality({clip: given.data / path for clip, path in CLIPS.items()}, given.sources, models)
-        *rows, ncnn = timed(given.data / TIMED, METHODS, 2, TIMED_FRAMES, given.data / f"peers/{PEER}.safetensors", 1)
+        models = {name: load_upscaler(name, UpscaleOptions(given.scale)) for name in METHODS[given.scale]}
+        gains = quality({clip: given.data / path for clip, path in CLIPS.items()}, given.sources, models, given.scale)
+        *rows, ncnn = timed(
+            given.data / TIMED, list(models), given.scale, TIMED_FRAMES, given.data / f"peers/{PEER}.safetensors", 1
+        )
     rows[-1]["ncnn_cpu_s"] = ncnn["cpu_s"]
     for row in rows:
         print(json.dumps(row | {"gains": gains[row["model"]]}))

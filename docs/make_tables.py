@@ -77,11 +77,7 @@ def choice_scores() -> dict[tuple[str, str], str]:
 
 def choice_costs() -> dict[str, tuple[float, float]]:
     """Return the CPU seconds per frame and the peak GB of each choice, on one clip of 320x240."""
-    costs = {choice_name(r["model"], r["scale"]): (r["cpu_s"] / r["frames"], r["peak_gb"]) for r in rows("choices")}
-    x4 = {row["clip"]: row for row in rows("detail_speed")}["web_baseball"]
-    for model in ("lite", "best"):
-        costs.setdefault(choice_name(model, 4), (x4[f"{model}_s"] / x4["frames"], x4[f"{model}_mb"] / 1e3))
-    return costs
+    return {choice_name(r["model"], r["scale"]): (r["cpu_s"] / r["frames"], r["peak_gb"]) for r in rows("choices")}
 
 
 def choices() -> str:
@@ -92,9 +88,6 @@ def choices() -> str:
 def headlines() -> str:
     """The README's summary: quality and time of the choices, and of the default command at x4."""
     cells = choice_scores()
-    for row in rows("small_factors"):
-        if row["case"].startswith("x4"):
-            cells.setdefault((choice_name(row["method"], 4), "clean"), medians(row))
     times = {name: f"{seconds:.2f}" for name, (seconds, _) in choice_costs().items()}
     return grid("model", cells | {(name, "CPU s per frame"): times.get(name, "") for name, _ in cells})
 

@@ -19,6 +19,7 @@ LAYOUTS = {
     "aac": ("mono", "stereo", "3.0", "4.0", "5.0", "5.1", "7.1"),
     "libopus": ("mono", "stereo", "3.0", "quad", "5.0", "5.1", "6.1", "7.1"),
     "flac": ("mono", "stereo", "3.0", "quad", "5.0", "5.1", "6.1", "7.1"),
+    "pcm_s24le": ("mono", "stereo", "3.0", "quad", "5.0", "5.1", "6.1", "7.1"),
 }
 """Channels that each codec has a number for, which every player knows (ISO 14496-3, table 1.19; RFC 7845, 5.1.1.2;
 RFC 9639, 9.1.3)."""
@@ -87,7 +88,7 @@ class AudioTranscoder(StreamCopy):
         self.stream = self.encoder = added
         if codec == "flac" and is_deep(self.decoder):
             added.codec_context.format = "s32"
-        if codec != "flac":
+        if codec in ("aac", "libopus"):
             added.codec_context.bit_rate = BITS_A_CHANNEL * AudioLayout(self.layout).nb_channels
         self.resampler: AudioResampler | None = None
         self.form: tuple[str, str, int] | None = None

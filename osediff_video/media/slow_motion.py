@@ -28,7 +28,9 @@ ASS_TIMES = {b"fad": slice(0, 2), b"fade": slice(3, 7), b"move": slice(4, 6), b"
 def plan_slowed(stream: StreamPlan, container_format: str, slowdown: Fraction) -> StreamPlan:
     if slowdown == 1 or stream.kind != "audio" or stream.action == "drop":
         return stream
-    return replace(stream, action="convert", to=SOUND[container_format], reason="it is slowed down", remedy="")
+    is_lossless = container_format == "mov" and stream.codec.startswith(("pcm_", "alac"))
+    codec = "pcm_s24le" if is_lossless else SOUND[container_format]
+    return replace(stream, action="convert", to=codec, reason="it is slowed down", remedy="")
 
 
 class Stretch:

@@ -15,7 +15,7 @@ class Return:
 
 
 def is_looping(source: Source, options: VideoOptions) -> bool:
-    is_whole = not options.start_s and options.end_s is None
+    is_whole = not options.start_s and options.end_s is None and source.info.path.is_file()
     return (
         is_whole and source.info.container in ("gif", "apng", "png", "webp") and gif_tags(source.info.path).loop != ONCE
     )

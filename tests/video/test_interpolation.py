@@ -10,7 +10,17 @@ import numpy as np
 import pytest
 from PIL import Image
 
-from osediff_video import Encoding, UpscaleOptions, VideoOptions, load_upscaler, preview, upscale, upscale_image
+from osediff_video import (
+    Encoding,
+    Frame,
+    Stage,
+    UpscaleOptions,
+    VideoOptions,
+    load_upscaler,
+    preview,
+    upscale,
+    upscale_image,
+)
 from osediff_video.chain import build_pipeline
 from osediff_video.media.probe import probe
 from osediff_video.options import Order
@@ -202,7 +212,7 @@ def test_a_split_job_gives_the_bits_of_a_whole_run(words, tmp_path):
 
 def test_a_split_loop_in_slow_motion_gives_the_bits_of_a_whole_run(tmp_path):
     source = write_loop(tmp_path / "in.gif", [round(8 * np.sin(n * np.pi / 5 + 0.3)) for n in range(50)], loop=0)
-    check_split([source, "--model", "lite-x2", "--slow-motion", 1.5], tmp_path)
+    check_split([source, "--model", "lite-x2", "--slow-motion", 1.5, "--codec", "ffv1"], tmp_path)
 
 
 def check_split(job, tmp_path):
@@ -284,3 +294,23 @@ def test_a_loop_moves_on_to_its_first_frame(name, step, tags, loops, tmp_path):
     frames = read(interpolated(source, "2x"))
     wanted = np.roll(frames[-2].image, loops * step // 2, 1)
     assert len(frames) == 16 and error(frames[-1].image[:, 8:-8], wanted[:, 8:-8]) < 3
+
+
+def test_a_users_stage_may_build_its_own_frames(tmp_path):
+    class Rebuild(Stage):
+        def run(self, frames):
+            return (Frame(one.image, one.pts, one.duration, index=one.index) for one in frames)
+
+    source, video = clip(tmp_path / "in.mkv", pans(3, 4)), VideoOptions(interpolate="2x")
+    result = upscale(source, model="none", scale=1, video=video, stages=[Rebuild()])
+    assert find_shifts(read(result.target), 12) == [0, 2, 4, 6, 8, 8]
+
+
+def test_a_job_outlasts_new_weights(tmp_path, monkeypatch):
+    source = clip(tmp_path / "in.mkv", pans(26, 0), 6)
+    job = [source, *PLAIN, "--interpolate", "2x", "-o", tmp_path / "out.mkv"]
+    with monkeypatch.context() as earlier:
+        earlier.setattr("osediff_video.plan.Interpolation.files", (source,))
+        run("plan", *job)
+        run("upscale", *job, "--segments", 0)
+    assert "48 from an earlier run" in run("upscale", *job)

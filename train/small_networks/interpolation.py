@@ -1,8 +1,8 @@
 """Train the networks of frame interpolation.
 
-python -P -m train.small_networks.interpolation CLIPS RUN [--samples 3500] [--steps 11000]
+python -P -m train.small_networks.interpolation CLIPS RUN [--samples 7000] [--steps 24000]
 
-Samples are made from the videos in the folder CLIPS and kept in the folder RUN, 1.1 MB each. The command resumes where
+Samples are made from the videos in the folder CLIPS and kept in the folder RUN, 1.3 MB each. The command resumes where
 it stopped, also with more samples or steps. RUN/network.safetensors is the result: it replaces the file of that name in
 osediff_video/stages/interpolation. Prints a JSON line at each checkpoint.
 """
@@ -31,17 +31,18 @@ from osediff_video.stages.interpolation.candidates import (
     LAYER_FEATURES,
     SELECTOR_FEATURES,
     extract_layer_features,
+    relate_features,
 )
 from osediff_video.stages.interpolation.grids import CELL_PX, Array
-from osediff_video.stages.interpolation.network import COST_GAIN, LAYERS, MOTIONS, WEIGHTS
+from osediff_video.stages.interpolation.network import COST_GAIN, LAYERS, LEAK, MOTIONS, WEIGHTS
 from train.data.shots.footage import draw_weights
 from train.muon import Muon
 from train.networks.on_kernel import on_kernel
 from train.small_networks.triplets import HEIGHT, WIDTH, decode_frames, sample
 
-BATCH, CROP_CELLS, LEARNING_RATE, CHECKPOINT_STEPS = 12, 24, 2e-3, 200
+BATCH, CROP_CELLS, LEARNING_RATE, CHECKPOINT_STEPS = 12, 24, 1e-3, 200
 NARROW, WIDE = 32, 48
-SELECTION_WEIGHT, EDGE_WEIGHT = 0.06, 0.2
+SELECTION_WEIGHT, ENTROPY_WEIGHT, EDGE_WEIGHT = 0.06, 0.3, 0.2
 
 Batch = dict[str, Tensor]
 
@@ -60,7 +61,7 @@ class UNet(nn.ModuleList):
         def block(number: int, image: Tensor) -> Tensor:
             return image + F.silu(self[number](image))
 
-        top = self[0](features).relu() + earlier
+        top = F.leaky_relu(self[0](features), LEAK) + earlier
         middle = block(2, self[1](F.avg_pool2d(top, 2)))
         middle = middle + F.interpolate(block(4, block(3, F.avg_pool2d(middle, 2))), scale_factor=2)
         hidden = block(7, top + F.interpolate(self[6](block(5, middle)), scale_factor=2))
@@ -78,7 +79,8 @@ class Networks(nn.Module):
 
     def forward(self, batch: Batch) -> tuple[Tensor, Tensor, Tensor]:
         """Return the offsets and weights of `Layers`, and the candidates' shares in the first motion."""
-        time, (hidden, scores) = batch["time"], self.selector(batch["features"])
+        related = torch.from_numpy(relate_features(batch["features"].movedim(1, -1).numpy())).movedim(-1, 1)
+        time, (hidden, scores) = batch["time"], self.selector(related)
         costs = batch["features"][:, None, ::CANDIDATE_FEATURES][:, :, :CANDIDATES].contiguous()
         shares = (scores.unflatten(1, (MOTIONS, -1)) - COST_GAIN * costs).softmax(2)
         motions = (shares[:, :, :, None] * batch["motions"].contiguous().unflatten(1, (1, -1, 2))).sum(2)
@@ -114,12 +116,22 @@ def measure_errors(batch: Batch, offsets: Tensor, weights: Tensor, rng: np.rando
     return (torch.cat([moved, still[:, :2]], 1) * weights).sum(1) - still[:, 2]
 
 
+def measure_selection(batch: Batch, shares: Tensor) -> Tensor:
+    """Return the candidates' expected error, and a cross-entropy without which rare ones would never recover."""
+    errors = batch["errors"]
+    smooth = F.avg_pool2d(errors, 3, 1, 1) + errors
+    least = smooth.amin(1, keepdim=True)
+    wanted, stake = (-smooth / (1 + 0.15 * least)).softmax(1), (smooth - least).mean(1, keepdim=True).sqrt()
+    surprise = wanted * ((wanted + 1e-6) / (shares + 1e-6)).log()
+    return ((shares * errors + ENTROPY_WEIGHT * stake * surprise) * batch["importance"]).sum(1).mean((1, 2))
+
+
 def compute_loss(networks: Networks, batch: Batch, rng: np.random.Generator) -> Tensor:
     offsets, weights, shares = networks(batch)
     errors = measure_errors(batch, offsets, weights, rng)
     edges = sum(errors.diff(dim=axis).abs().mean((1, 2)) for axis in (1, 2))  # ghosts and tears are false edges
     # a warp's gradient reaches a pixel or two; this term tells the selector of better candidates at any distance
-    selection = (shares * batch["errors"] * batch["importance"]).sum(1).mean((1, 2))
+    selection = measure_selection(batch, shares)
     pixels = ((errors.square() + 36).sqrt() - 6) * F.interpolate(batch["importance"], scale_factor=2)[:, 0]
     each = 1 + pixels.mean((1, 2)) + EDGE_WEIGHT * edges + SELECTION_WEIGHT * selection
     return each.sqrt().mean()  # hopeless samples must not prevail

@@ -103,6 +103,16 @@ def extract_candidate_features(pair: Pair, motions: Array, time: float) -> Array
     return interleave_planes(planes)
 
 
+def relate_features(features: Array) -> Array:
+    """Describe the later candidates by their differences from the first, from which the selector learns faster."""
+    matrix, later = (
+        np.eye(SELECTOR_FEATURES, dtype=np.float32),
+        np.arange(CANDIDATE_FEATURES, CANDIDATES * CANDIDATE_FEATURES),
+    )
+    matrix[later, later], matrix[later % CANDIDATE_FEATURES, later] = 2, -2
+    return (features.reshape(-1, SELECTOR_FEATURES) @ matrix).reshape(features.shape)
+
+
 def measure_disagreement(motions: Array) -> Array:
     """Return the unit of the refiner's corrections in pixels, (h, w): large where the flows differ."""
     own = motions[:BACKGROUND]

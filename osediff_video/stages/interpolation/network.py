@@ -21,6 +21,7 @@ from osediff_video.stages.interpolation.candidates import (
     extract_layer_features,
     list_candidates,
     measure_disagreement,
+    relate_features,
 )
 from osediff_video.stages.interpolation.flows import Pair
 from osediff_video.stages.interpolation.grids import Array
@@ -28,6 +29,7 @@ from osediff_video.stages.interpolation.grids import Array
 WEIGHTS = Path(__file__).with_name("network.safetensors")
 
 MOTIONS, LAYERS = 2, 6
+LEAK = 0.2  # of the first activation: with a plain ReLU most channels die in training
 COST_GAIN = 4.0
 """Before training, the selector prefers by so much the candidates that match well."""
 
@@ -54,7 +56,7 @@ class Network:
         """Return the layers of the picture at a time between 0 and 1."""
         found = list_candidates(pair, time)
         features, (height, width) = extract_candidate_features(pair, found, time), found.shape[1:3]
-        hidden, scores = self.unet("selector", features)
+        hidden, scores = self.unet("selector", relate_features(features))
         costs = np.ascontiguousarray(features[..., ::CANDIDATE_FEATURES].transpose(2, 0, 1)[:CANDIDATES])
         shares = softmax(scores[: MOTIONS * CANDIDATES].reshape(MOTIONS, CANDIDATES, height, width) - COST_GAIN * costs)
         motions = np.stack([(shares * found[..., axis]).sum(1) for axis in (0, 1)], 1)
@@ -77,7 +79,7 @@ class Network:
             return np.add(result, image, out=result) if residual else result
 
         top = layer(0, features, False)
-        np.maximum(top, 0, out=top)
+        np.maximum(top, LEAK * top, out=top)
         if earlier is not None:
             top += earlier
         middle = layer(2, layer(1, pool_image(top), False))

@@ -35,7 +35,7 @@ class Entry:
 class Interpolation(Stage):
     """Follow `Timing`, and put out the frames of the new rate that begin during each source frame."""
 
-    restarts = False
+    restarts = uses_device = False
     files = (WEIGHTS,)
 
     def __init__(self, options: VideoOptions, source: Format, segment_frames: int) -> None:
