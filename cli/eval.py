@@ -70,7 +70,10 @@ def eval(
     table_file: Path | None,
     overwrite: bool,
 ) -> None:
-    """Score RESULT against REFERENCE: two videos, two images, or two folders of images with equal names."""
+    """Score RESULT against REFERENCE: two videos, two images, or two folders of images.
+
+    Images are paired by name, ignoring extensions and suffixes like _x4.
+    """
     if table_file is not None:
         check_table(table_file, overwrite)
 

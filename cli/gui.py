@@ -28,7 +28,7 @@ SERVER = "Address"
     type=click.IntRange(0, 65535),
     default=7860,
     show_default=True,
-    help="Port; 0 is any free one, and so is 7860 where another program has it.",
+    help="Port to listen on; 0 picks a free one. If 7860 is in use, a free one is picked too.",
 )
 @option(SERVER, "--open", "open_browser", is_flag=True, help="Open the web UI in the browser.")
 @option(SERVER, "--shortcut", is_flag=True, help="Put an icon on the desktop that opens the web UI, and exit.")

@@ -163,11 +163,16 @@ def pull_entry(entry: "Entry", target: Path, offline: bool) -> "Bundle":
 
 @command("import", former=FORMER)
 @click.argument("file", required=False, metavar="")
-@option(PARTS, "--base", type=HERE, help="Stable Diffusion 2.1-base: diffusers folder or single file.")
+@option(PARTS, "--base", type=HERE, help="Stable Diffusion base model: diffusers folder or single file.")
 @option(PARTS, "--weights", type=HERE, help="The published osediff.pkl or osediff_face.pkl.")
 @option(PARTS, "--vae", type=HERE, help="Another autoencoder: a folder or file.  [default: the base's]")
 @option(PARTS, "--tokenizer", type=HERE, help="Folder of the tokenizer, which a base in a single file lacks.")
-@option(PARTS, "--tagger", type=HERE, help="Weights of RAM, ram_swin_large_14m.pth, beside its two lists.")
+@option(
+    PARTS,
+    "--tagger",
+    type=HERE,
+    help="Weights of RAM, ram_swin_large_14m.pth, in a folder with ram_tag_list.txt and ram_tag_list_threshold.txt.",
+)
 @option(PARTS, "--dape", type=HERE, help="Weights of DAPE, DAPE.pth, which fit the tagger to degraded images.")
 @option(PARTS, "--tiny-decoder", type=HERE, help="Folder of an AutoencoderTiny (such as TAESD) to decode with.")
 @option(PARTS, "--half", is_flag=True, help="Store half precision: half the size.")
@@ -186,7 +191,10 @@ def import_model(
     merge: bool,
     prompts: tuple[str, ...],
 ) -> None:
-    """Make a bundle from the published OSEDiff weights and a Stable Diffusion 2.1-base that you have."""
+    """Make a bundle from local OSEDiff weights and their base model.
+
+    The base is the Stable Diffusion 1.x or 2.x that the weights were trained on: 2.1-base for the published ones.
+    """
     if file:
         raise click.UsageError(f"a model in one file needs no import: name it where you use it, --model {file}")
     if base is None or weights is None:

@@ -32,7 +32,8 @@ def plan(
     """Split the job for each SOURCE into segments that several processes or machines can work on.
 
     The plan is stored beside the output, in a folder ending in .osediff. Run `upscale --segments A-B` with the same
-    options on any machine that sees the folder, then `assemble`. To see what a job would do, use `probe`.
+    options on any machine that shares the folder or has a copy of it, then `assemble` once all segments are in one
+    folder. To see what a job would do, use `probe`.
     """
     images, options, how = image_options(values), video_options(values), encoding(values)
     pairs = jobs(sources, output, options.size or f"x{images.scale:g}", options)

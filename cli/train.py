@@ -64,8 +64,8 @@ def train(
 ) -> None:
     """Train a model as RECIPES say, one after the other: TOML files, or names such as lite-one-stage.
 
-    Run it again to resume. What a recipe starts from, `runs/NAME`, is looked for beside its own run folder first:
-    recipes of one command find each other under any --output. On several GPUs or machines:
+    Run it again to resume. A recipe that starts from `runs/NAME` first looks for NAME beside its own run folder, so
+    it finds the earlier recipes of the same command under any --output. On several GPUs or machines:
     accelerate launch -m osediff_video train RECIPES.
     """
     import math

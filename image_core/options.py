@@ -87,7 +87,8 @@ class UpscaleOptions:
         group=LOADING, rare=True, web=False, recorded=False,
     )
     tile_px: int | None = option(
-        None, help="Tile size in output pixels, a multiple of 8; smaller tiles need less RAM or VRAM.",
+        None, help="Tile size in output pixels, a multiple of 8; smaller tiles need less RAM or VRAM. With sd21, a "
+        "larger frame is computed in strips where memory allows.",
         unset="no tiling if the frame fits", flag="--tile", group=LOADING, rare=True, web=False,
     )
     tile_overlap_px: int = option(
@@ -113,7 +114,10 @@ class UpscaleOptions:
         "the image (extra ocr), fixed is --prompt alone, auto is tags if the model has a tagger.",
         group=MODEL, rare=True, web=False, diffusion=True, ignored_if=NO_STRENGTH,
     )
-    denoise: Control = control("Noise to remove; 0 keeps film grain, auto estimates the amount from the source.")
+    denoise: Control = control(
+        "Noise to remove; 0 keeps film grain, auto estimates the amount from the source. "
+        "With fast and the faithful models, auto is 0."
+    )
     deblur: Control = control("Blur to remove.")
     dehalo: Control = control("Sharpening halos to remove.")
     deblock: Control = control("Blocks and ringing to remove.")

@@ -60,16 +60,17 @@ class Encoding:
     # fmt: off
     codec: str | None = option(
         None, help="Video encoder: x264, x265, av1, vp9, prores, ffv1 or hardware. hardware is the first of nvenc, "
-        "qsv, amf and videotoolbox that opens; these and FFmpeg's names work too.",
+        "qsv, amf and videotoolbox that opens; these and FFmpeg's names work too. WebM defaults to vp9, or to av1 "
+        "for HDR and above 8 bits.",
         unset="x264; x265 for 10 bit; one with alpha if needed",
         group=ENCODING, short_help=True,
     )
     crf: float | None = option(
-        None, help="Constant quality; lower is better and larger.", unset="visually lossless",
+        None, help="Constant quality; lower is better and larger.", unset="x264, x265 16; av1 20",
         label="Quality (CRF)", group=ENCODING, short_help=True,
     )
     preset: str | None = option(
-        None, help="Encoder speed preset, such as slow.", unset="x264 faster, av1 8",
+        None, help="Encoder speed preset, such as slow.", unset="x264 faster, x265 medium, av1 8",
         label="Encoder speed", group=ENCODING, rare=True,
     )
     pix_fmt: str | None = option(

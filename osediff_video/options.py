@@ -61,14 +61,16 @@ WRITE_MAPS = ("upscale", "plan")
 class VideoOptions:
     """Hold the input and temporal settings of a video. Raises ValueError for a value out of range.
 
-    from_preset: name of the bundled preset that these settings are based on; its jobs outlast changes to it.
+    from_preset: name of the bundled preset that these settings are based on. An unfinished job still resumes if an
+        upgrade changes that preset.
     """
 
     # New fields go last: programs may pass these by position.
     # fmt: off
     size: str | None = option(
         None, help="Output resolution, instead of --scale: auto (SD and 720p to 1080p, 1080p to 4K), 1080p, 4k, "
-        "WIDTHxHEIGHT, or the short side in pixels.",
+        "WIDTHxHEIGHT, or the short side in pixels. With auto, sources below 240 lines become 720p, and those below "
+        "160 are upscaled x4.",
         metavar="SIZE", choices=("auto",), group=SIZE, short_help=True, images=True,
     )
     start_s: Fraction | None = option(
@@ -135,17 +137,18 @@ class VideoOptions:
         group=OUTPUT, rare=True, web=False, commands=("upscale",), in_presets=False, recorded=False,
     )
     strict: bool = option(
-        False, help="Fail up front if anything would be lost.",
+        False, help="Fail if anything would be lost; before the work, where possible.",
         group=OUTPUT, commands=(*WRITE_FILES, "probe"), recorded=False,
     )
     allow_damaged: bool = option(
-        False, help="Exit with 0 even if the input is truncated; repeat frames over unreadable ones.",
+        False, help="Exit with 0 even if the input is truncated. In an image sequence, replace an unreadable frame "
+        "with the previous one, as is always done in a video.",
         group=READING, rare=True, web=False, in_presets=False, recorded=False,
     )
     fuse: bool | None = option(
         None, help="Multi-frame super-resolution: the restoration network also reads neighbouring frames. With "
         "sd21, it puts that network first. Needs --temporal.",
-        unset="with the lite models and best", group=TEMPORAL, web=False, before=False,
+        unset="on with the lite models and best", group=TEMPORAL, web=False, before=False,
     )
     record: bool = option(
         True, help="Write provenance metadata into the output: version, model and scale.",
@@ -183,12 +186,13 @@ class VideoOptions:
         unset="auto with best, else 0", range=(0, 10), rare=True, per_scene=True, before=0.0,
     )
     detection: int = option(
-        2, help="1 in the jobs of releases up to 0.5.0, which keep the picture area that --crop auto gave them.",
+        2, help="Internal: version of the black bar detection. Jobs begun with 0.5.0 or earlier resume with 1, so "
+        "that their crop stays the same.",
         commands=(), web=False, in_presets=False, before=1,
     )
     guard: bool | None = option(
         None, help="Fidelity guard: put back what the model erased and noise cannot explain, such as rain and stars, "
-        "and remove ghosts of moving objects.", unset="with the lite models, best and --prefilter lite-x2",
+        "and remove ghosts of moving objects.", unset="on with the lite models, best and --prefilter lite-x2",
         label="Fidelity guard", group=RESTORATION, per_scene=True, before=False,
     )
     detail_every: int | Literal["auto"] | None = option(
@@ -212,7 +216,7 @@ class VideoOptions:
         group=RESTORATION, rare=True, per_scene=True,
     )
     despot: bool = option(
-        False, help="Remove dust, blotches, hairs and tape dropouts that last one frame.",
+        False, help="Remove dust, blotches, hairs and tape dropouts that appear on one frame and its duplicates.",
         group=RESTORATION, rare=True, per_scene=True,
     )
     stabilize: bool = option(
@@ -220,8 +224,8 @@ class VideoOptions:
         group=RESTORATION, rare=True, per_scene=True,
     )
     slow_motion: str | None = option(
-        None, help="Make the video so many times as long, up to 16, at the same frame rate. Audio is stretched at its "
-        "pitch; subtitles and chapters follow. --start and --end are times of the source.", unset="off",
+        None, help="Make the video this many times as long, up to 16, at the same frame rate. Audio is time-stretched "
+        "without changing pitch; subtitles and chapters are retimed.", unset="off",
         metavar="FACTOR", choices=("2", "4", "8", "none"), convert=parse_slowdown, group=SIZE, rare=True,
     )
     # fmt: on

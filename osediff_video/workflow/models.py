@@ -72,8 +72,8 @@ def pull_model(name: str, progress: Callable[[int, int], None] = lambda *_: None
     name: one that `list_models` gives as not installed; read its licence there first.
     progress: called with the bytes so far and in all. What it raises stops the download, and the next call resumes.
 
-    A model that is installed already is only checked. Raises ModelNotFoundError for another name or without torch,
-    OutputError for a damaged installed one, DownloadError or CheckpointError.
+    A model that is installed already is only checked. Raises ModelNotFoundError for an unknown name or if the model
+    needs torch and it is missing, OutputError for a damaged installed model, DownloadError or CheckpointError.
     """
     if name not in entries():
         raise ModelNotFoundError(f"no model {name!r} is in the catalogue: expected one of {', '.join(entries())}")

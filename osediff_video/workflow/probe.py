@@ -127,8 +127,8 @@ def read_frame(source: AnyPath, at_s: float = 0.0) -> ImageArray:
     source: a video, an image sequence or an image.
     at_s: seconds from the first frame.
 
-    Returns (H, W, 3) RGB of uint8; a frame has square pixels, and HDR is tone-mapped. Within the last frame that is
-    the last one. Raises ImageError or MediaError, also for a time after the end.
+    Returns (H, W, 3) RGB of uint8; a frame has square pixels, and HDR is tone-mapped. A time during the last frame
+    returns that frame. Raises ImageError or MediaError, also for a time after the end.
     """
     path = as_path(source, "source")
     if is_single_image(path):
