@@ -44,7 +44,8 @@ def share_segments(pipeline: Pipeline, model: Upscaler, job: Job, report: Callab
             workers = [start_worker(-(-default_threads() // count), stack) for _ in range(count)]
             setup = pickle.dumps(Setup(
                 plan, job.folder, model.loaded_as or {}, model.options, (model.identity, model.kernel),
-                model.scheduler.workload_for(*plan.upscaled_size), free_ram() // count, tracker and tracker.usual,
+                model.scheduler.workload_for(*plan.upscaled_size), free_ram() // count,
+                tracker.usual if tracker else None,
             ))  # fmt: skip
         except (OSError, TypeError, pickle.PicklingError) as error:
             problem = str(error)

@@ -78,6 +78,10 @@ PRINTED = {"--json", "--estimate", "--verbose"}
 """Changes what is said, not what is done; tested with what is said."""
 
 
+OF_CORES = {"--threads"}
+"""Limits the whole process; tests/video/test_processes.py."""
+
+
 OF_RESULTS = {"--on-done"}
 """Begins when the work has ended; tests/video/test_watch.py."""
 
@@ -133,7 +137,7 @@ def record(monkeypatch, *words):
 @pytest.mark.usefixtures("here")
 def test_every_shared_option_reaches_the_library(command, monkeypatch):
     before = record(monkeypatch, command, "in.mkv", "--scale", "2")
-    missing = OPTIONS[command] - set(SHARED) - PRINTED - OF_FILES - OF_A_FARM - OF_RESULTS - OF_LIBRARIES
+    missing = OPTIONS[command] - set(SHARED) - PRINTED - OF_CORES - OF_FILES - OF_A_FARM - OF_RESULTS - OF_LIBRARIES
     assert not missing, f"{command}: no row for {missing}"
     for option in sorted(OPTIONS[command] & set(SHARED)):
         row = SHARED[option]
@@ -265,7 +269,10 @@ def test_every_option_of_watch_reaches_the_library(monkeypatch):
     Path("IN").mkdir()
     before = call()
     assert before["files.folder"] == Path("IN") and before["run.target"] == Path("OUT/in_x2.mkv")
-    assert OPTIONS["watch"] - set(SHARED) == {"--settle", "--once", "--verbose"} | OF_FILES | OF_RESULTS | OF_LIBRARIES
+    assert (
+        OPTIONS["watch"] - set(SHARED) - OF_CORES
+        == {"--settle", "--once", "--verbose"} | OF_FILES | OF_RESULTS | OF_LIBRARIES
+    )
     for option in sorted(OPTIONS["watch"] & set(SHARED) - {"--output"}):
         changed = difference(before, call(*SHARED[option].words))
         if option in ("--scale", "--size"):  # part of the name

@@ -149,7 +149,7 @@ def test_pairs_looked_at_at_once_give_the_same_motion_in_the_same_order(monkeypa
     images = frames(pan(5, 9, noise=4)[0])
     images[4] = replace(images[4], cut=True)
     alone = with_motion(images)
-    monkeypatch.setattr("osediff_video.stages.motion.cores", lambda: 8)
+    monkeypatch.setattr("osediff_video.stages.motion.default_threads", lambda: 8)
     for one, other in zip(alone, with_motion(images), strict=True):
         assert (one.flow is None) == (other.flow is None) == (other.index in (0, 4))
         assert np.array_equal(one.flow, other.flow) and np.array_equal(one.flow_confidence, other.flow_confidence)
@@ -160,7 +160,7 @@ def test_what_stops_the_frames_is_raised_after_the_pairs_before_it(monkeypatch):
         yield from frames(pan(6, 4)[0])
         raise MediaError("the end")
 
-    monkeypatch.setattr("osediff_video.stages.motion.cores", lambda: 8)
+    monkeypatch.setattr("osediff_video.stages.motion.default_threads", lambda: 8)
     related = Motion(format_of(Frame(pan(6, 1)[0][0])), ()).run(broken())
     assert [next(related).pts for _ in range(4)] == [0, 1, 2, 3]
     with pytest.raises(MediaError, match="the end"):
@@ -169,7 +169,7 @@ def test_what_stops_the_frames_is_raised_after_the_pairs_before_it(monkeypatch):
 
 def test_as_many_pairs_are_looked_at_at_once_as_cores_and_memory_bear(monkeypatch):
     for cores, small, large in ((1, 1, 1), (4, 1, 1), (16, 4, 1), (128, 8, 1)):
-        monkeypatch.setattr(flow_module, "cores", lambda cores=cores: cores)
+        monkeypatch.setattr(flow_module, "default_threads", lambda cores=cores: cores)
         assert flow_module.count_flow_threads(180, 320) == small
         assert flow_module.count_flow_threads(2160, 3840) == large
 

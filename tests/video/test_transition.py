@@ -101,3 +101,34 @@ def test_without_the_kernel_the_picture_is_the_same(monkeypatch):
         monkeypatch.setattr(module, "shared_binding", lambda: None)
     monkeypatch.setattr(transition, "load_network", lambda: network.Network(network.WEIGHTS))
     assert error(between(pan(0), pan(5)).image, expected) < 0.2
+
+
+def count_yellow(image):
+    return (image[..., 0].astype(int) - image[..., 2] > 130).sum()
+
+
+@pytest.mark.parametrize("time", [0.25, 0.5, 0.75])
+@pytest.mark.parametrize(("radius", "distance"), [(3, 16), (5, 40), (5, 120)])
+def test_a_small_ball_shows_once_while_the_background_moves(radius, distance, time):
+    first, second = (cv2.circle(pan(4 * n, SIZE), (20 + n * distance, 48), radius, (250, 230, 20), -1) for n in (0, 1))
+    made = between(first, second, time).image
+    assert 0.5 < count_yellow(made) / count_yellow(first) < 1.4
+    assert error(made[:36], pan(round(4 * time), SIZE)[:36]) < 1
+
+
+@pytest.mark.parametrize("colour", [(0, 200, 0), (255, 60, 200)])
+def test_text_as_bright_as_its_background_stays(colour):
+    first, truth, second = (cv2.putText(pan(x, SIZE), "LAP 3/12", (30, 50), 0, 0.6, colour, 2) for x in (0, 7, 14))
+    wrong = np.abs(between(first, second).image.astype(int) - truth).max(2) > 50
+    assert wrong[(truth == colour).all(2)].mean() < 0.05
+
+
+@pytest.mark.parametrize("time", [0.2, 0.5])
+@pytest.mark.parametrize("shift", [0, 3])
+def test_grain_keeps_its_strength(shift, time):
+    rng = np.random.default_rng(0)
+    first, second = ((90 + pan(x, SIZE) / 4 + rng.normal(0, 4, (*SIZE, 1))).astype(np.uint8) for x in (0, shift))
+    before, after = (
+        np.diff(np.diff(one / 1, axis=0), axis=1).std() for one in (first, between(first, second, time).image)
+    )
+    assert after == pytest.approx(before, 0.15)

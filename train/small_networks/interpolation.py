@@ -1,6 +1,6 @@
 """Train the networks of frame interpolation.
 
-python -P -m train.small_networks.interpolation CLIPS RUN [--samples 7000] [--steps 24000]
+python -P -m train.small_networks.interpolation CLIPS RUN [--samples 7000] [--steps 22000]
 
 Samples are made from the videos in the folder CLIPS and kept in the folder RUN, 1.3 MB each. The command resumes where
 it stopped, also with more samples or steps. RUN/network.safetensors is the result: it replaces the file of that name in
@@ -41,6 +41,7 @@ from train.networks.on_kernel import on_kernel
 from train.small_networks.triplets import HEIGHT, WIDTH, decode_frames, sample
 
 BATCH, CROP_CELLS, LEARNING_RATE, CHECKPOINT_STEPS = 12, 24, 1e-3, 200
+FAST_STEPS = 4400  # then the noise of small batches limits the loss
 NARROW, WIDE = 32, 48
 SELECTION_WEIGHT, ENTROPY_WEIGHT, EDGE_WEIGHT = 0.06, 0.3, 0.2
 
@@ -176,8 +177,10 @@ def train(samples: Sequence[dict[str, Array]], run: Path, steps: int) -> None:
         networks.load_state_dict(states[0])
         optimizer.load_state_dict(states[1])
     for step in range(done + 1, steps + 1):
-        for group in optimizer.param_groups:  # constant for the first half, so that a run can be extended
-            group["lr"] = LEARNING_RATE * min(step / 50, 1, 2 * (steps + 1 - step) / steps)
+        for group in optimizer.param_groups:  # the first half does not depend on `steps`, so a run can be extended
+            group["lr"] = (
+                LEARNING_RATE * min(step / 50, 1, (FAST_STEPS / step) ** 1.5) * min(1, 2 * (steps + 1 - step) / steps)
+            )
         rng = np.random.default_rng([1, step])
         optimizer.zero_grad()
         (loss := compute_loss(networks, draw_batch(samples, rng), rng)).backward()
@@ -197,8 +200,8 @@ def main(words: Sequence[str] | None = None) -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     for name in ("clips", "run"):
         parser.add_argument(name, type=Path)
-    parser.add_argument("--samples", type=int, default=3500)
-    parser.add_argument("--steps", type=int, default=11000)
+    parser.add_argument("--samples", type=int, default=7000)
+    parser.add_argument("--steps", type=int, default=22000)
     arguments = parser.parse_args(words)
     if min(arguments.samples, arguments.steps) < 1:
         parser.error("--samples and --steps must be 1 or more")

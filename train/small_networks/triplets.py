@@ -189,7 +189,10 @@ def draw_fence(picture: Array, time: float, rng: Generator) -> list[Array]:
     top, left = (int(rng.uniform(-0.3, 0.55) * side) for side in picture.shape[:2])
     part = np.s_[max(0, top) :, max(0, left) :]
     drift, is_mesh, colour = rng.choice([0, 0, 0.15]) * rng.normal(0, period), rng.random() < 0.3, pick_colour(rng)
-    (y, x), frames = np.indices(picture[part].shape[:2], np.float32, sparse=True), [np.array(picture) for _ in range(3)]
+    (y, x), frames = (
+        list(np.indices(picture[part].shape[:2], np.float32, sparse=True)),
+        [np.array(picture) for _ in range(3)],
+    )
     turns = np.array([angle, angle + np.pi / 2][: 1 + is_mesh], np.float32)
     for frame, offset in zip(frames, (-time, 0, 1 - time), strict=True):
         waves = [

@@ -16,10 +16,10 @@ from osediff_video.stages.interpolation.grids import (
 from osediff_video.stages.interpolation.network import Layers
 from osediff_video.stages.interpolation.steps import Match
 
-TRUSTED_ERROR, SMOOTHING_CELLS, DOUBT = 6, 1.5, 0.05
+TRUSTED_ERROR, SMOOTHING_CELLS, DOUBT = 6, 2.5, 0.05
 """Flows count half where they match to so many code values. Where nothing matches, the doubt prevails."""
 
-GAIN, MOST_BEND = 1.25, 2
+GAIN, MOST_BEND = 1.1, 2
 """Three pictures understate a shake. The speed changes by at most so many times its mean: what stands still stays."""
 
 
@@ -33,7 +33,7 @@ class Curve(NamedTuple):
 
 def estimate_acceleration(back: Match, ahead: Match, before_s: float, after_s: float) -> Array:
     """Return the acceleration of each cell of a picture in working pixels and seconds, from its neighbours."""
-    acceleration = halve_image(cv2.addWeighted(back.flow, 1 / before_s, ahead.flow, 1 / after_s, 0)) * (
+    acceleration: Array = halve_image(cv2.addWeighted(back.flow, 1 / before_s, ahead.flow, 1 / after_s, 0)) * (
         4 / (before_s + after_s)
     )
     error = cv2.blur(halve_image(np.maximum(back.difference, ahead.difference)), (3, 3))
@@ -50,10 +50,10 @@ def bend_layers(layers: Layers, curve: Curve, time: float) -> Layers:
         return layers
     offsets = [cv2.merge(list(offset)) for offset in layers.offsets]
     ends = zip((curve.first, curve.second), offsets, (1 - time, time), strict=False)
-    bend = sum(
+    mean = sum(
         share * sample_image(one, displace_grid(offset, 1 / CELL_PX)) for one, offset, share in ends if one is not None
     )
-    bend = GAIN * curve.span_s**2 / 2 * bend
+    bend = GAIN * curve.span_s**2 / 2 * np.asarray(mean)
     length, result = cv2.magnitude(*cv2.split(bend)) + 1e-6, []
     for start, end in zip(offsets[::2], offsets[1::2], strict=True):
         limit = np.minimum(1, MOST_BEND * cv2.magnitude(*cv2.split(end - start)) / length)

@@ -29,6 +29,9 @@ from osediff_video.stages.interpolation.grids import (
 REACH_X, REACH_Y = 12, 8
 """How many cells block matching searches around the camera's motion."""
 
+AGREEING_PX, USUAL_COST = 5, 6
+"""Any match may be so far from the flow; further with its score, and the flow's cost in this unit."""
+
 NEIGHBOURS = (3, 0), (0, 3), (-3, 0), (0, -3)
 """Cells whose vectors a cell tries."""
 
@@ -88,6 +91,19 @@ def analyse_pair(first: list[Array], second: list[Array]) -> Pair:
     ends, motions, scores = match_foreground(other, one, backward.evidence[..., 2])
     both = zip(match_foreground(one, other, forward.evidence[..., 2]), (ends + motions, -motions, scores), strict=True)
     return Pair(one, other, find_still_edges(first, second), forward, backward, Matches(*map(np.concatenate, both)))
+
+
+def drop_doubtful_matches(pair: Pair) -> Pair:
+    """Keep a match that contradicts the flow only if it is sure, and the flow fits at neither end.
+
+    The gaps between limbs look like small objects, and like each other. Training keeps all, as examples to reject.
+    """
+    starts, motions, scores = pair.matches
+    cells = ((points // CELL_PX).astype(int).T for points in (starts, starts + motions))
+    there, back = (flows.evidence[y, x] for flows, (x, y) in zip((pair.forward, pair.backward), cells, strict=True))
+    distances = np.minimum(np.hypot(*(motions - there[:, :2]).T), np.hypot(*(motions + back[:, :2]).T))
+    kept = distances < AGREEING_PX + scores * np.square(np.minimum(there[:, 2], back[:, 2]) / USUAL_COST)
+    return pair._replace(matches=Matches(starts[kept], motions[kept], scores[kept]))
 
 
 def make_pyramid(y: Array, u: Array, v: Array) -> Pyramid:

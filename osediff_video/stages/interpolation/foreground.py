@@ -63,13 +63,16 @@ def match_foreground(own: Array, other: Array, cost: Array) -> Matches:
     a, b = cut_patches(own, starts), cut_patches(other, ends)
     weights = np.rint(a[..., 3:] / a[..., 3:].max(1, keepdims=True) * (6, 12, 12, 0) + (0, 0, 0, 1))
     weights, a, b = (one.reshape(len(one), -1) for one in (weights, a, b))
-    squares = (weights * a * a).sum(1)[:, None] + np.hstack([weights, -2 * weights * a]) @ np.hstack([b * b, b]).T
-    distances = 2 * cv2.magnitude(*((ends[:, axis] - starts[:, axis, None]).astype(np.float32) for axis in (0, 1)))
-    errors = (np.sqrt(squares * (4 / weights.sum(1))[:, None]) + 4) * (1 + distances / REACH_PX)
-    best = np.where(distances > REACH_PX, np.inf, errors).argmin(1)
-    rows = np.arange(len(best))
-    scores = strength[starts[:, 1], starts[:, 0]] / errors[rows, best]
-    kept = (scores > 0.5) & (distances[rows, best] <= REACH_PX)
+    errors = np.hstack([weights, -2 * weights * a]) @ np.hstack([b * b, b]).T
+    errors += (weights * a * a).sum(1)[:, None]
+    errors *= (4 / weights.sum(1))[:, None]
+    distances = cv2.magnitude(*map(np.subtract.outer, *(2 * one.T.astype(np.float32) for one in (starts, ends))))
+    np.sqrt(errors, out=errors)
+    errors += 4
+    errors *= 1 + distances / REACH_PX + cv2.threshold(distances, REACH_PX, 1e6, cv2.THRESH_BINARY)[1]
+    best = errors.argmin(1)
+    scores = strength[starts[:, 1], starts[:, 0]] / errors[np.arange(len(best)), best]
+    kept = scores > 0.5
     return Matches(
         (2 * starts[kept] + 1).astype(np.float32), 2 * (ends[best] - starts)[kept].astype(np.float32), scores[kept]
     )

@@ -13,6 +13,7 @@ import numpy as np
 from safetensors.numpy import load_file
 
 from image_core.kernel.array_layers import ArrayConv
+from image_core.kernel.choice import has_int16
 from image_core.kernel.usable import shared_binding
 from osediff_video.stages.interpolation.candidates import (
     CANDIDATE_FEATURES,
@@ -50,7 +51,9 @@ class Network:
     def __init__(self, path: Path) -> None:
         tensors = {name: tensor.astype(np.float32) for name, tensor in load_file(path).items()}
         names = {name.rpartition(".")[0] for name in tensors}
-        self.convs = {n: ArrayConv(shared_binding(), tensors[f"{n}.weight"], tensors[f"{n}.bias"]) for n in names}
+        binding = shared_binding()
+        binding = binding.with_int16() if binding and has_int16() else binding
+        self.convs = {n: ArrayConv(binding, tensors[f"{n}.weight"], tensors[f"{n}.bias"]) for n in names}
 
     def __call__(self, pair: Pair, time: float) -> Layers:
         """Return the layers of the picture at a time between 0 and 1."""

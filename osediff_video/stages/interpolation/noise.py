@@ -7,7 +7,7 @@ from numpy.lib.stride_tricks import sliding_window_view
 from osediff_video.stages.interpolation.grids import CELL_PX, Array, displace_grid
 from osediff_video.stages.interpolation.network import Layers
 
-PATCH_PX, PATCHES = 12, 14
+PATCH_PX, PATCHES = 12, 11
 """Grain is measured in a grid of so many patches a side, in the flattest third of them."""
 
 VISIBLE, CHANGING = (0.6, 1.0), (0.55, 0.8)
@@ -37,10 +37,11 @@ def measure_noise(ends: tuple[Array, Array], offsets: Array, unit: float) -> flo
         windows = sliding_window_view(plane if plane.ndim == 2 else plane[..., 1], (PATCH_PX, PATCH_PX))
         last = np.subtract(windows.shape[:2], 1)
         y, x = np.rint(np.rint(shares * last) + offset[::-1, cells[0], cells[1]].T).clip(0, last).astype(int).T
-        patches = windows[y, x] / unit
-        patches -= patches.mean(1, keepdims=True)
-        fine.append(patches - patches.mean(2, keepdims=True))
-    contrast, change = np.std(fine, (0, 2, 3)), np.std(fine[0] - fine[1], (1, 2)) / 2**0.5
+        patches = np.ascontiguousarray(windows[y, x].T)  # NumPy is slow along short axes
+        patches -= patches.mean(0)
+        fine.append(patches - patches.mean(1, keepdims=True))
+    first, second, difference = (np.square(one).mean((0, 1)) / unit**2 for one in (*fine, fine[0] - fine[1]))
+    contrast, change = np.sqrt((first + second) / 2), np.sqrt(difference / 2)
     lit = np.flatnonzero(contrast > 0.1)  # not bars or clipped highlights
     if len(lit) < len(contrast) / 3:
         return 0

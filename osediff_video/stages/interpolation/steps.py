@@ -38,7 +38,7 @@ class Step(NamedTuple):
     luma: Array
     start_s: Fraction
     is_cut: bool
-    settings_index: int
+    settings_index: int | None
     is_return: bool
     change: Change = START
     match: Match | None = None

@@ -9,7 +9,7 @@ from osediff_video.planes.yuv import get_units, read_yuv, resize_plane
 from osediff_video.stages.interpolation.curves import Curve, bend_layers
 from osediff_video.stages.interpolation.exposure import Exposure, fit_exposure
 from osediff_video.stages.interpolation.fallback import apply_fallback, find_lost
-from osediff_video.stages.interpolation.flows import analyse_pair
+from osediff_video.stages.interpolation.flows import analyse_pair, drop_doubtful_matches
 from osediff_video.stages.interpolation.grids import Array
 from osediff_video.stages.interpolation.mixing import mix_planes
 from osediff_video.stages.interpolation.network import Layers, load_network
@@ -45,8 +45,8 @@ class Transition:
     ) -> None:
         self.curve = curve or Curve()
         self.first, self.second, self.exposure = first, second, fit_exposure(before[0], after[0])
-        self.pair = analyse_pair(before, [quantize_plane(self.exposure.inverse().applied(after[0]), 8), *after[1:]])
-        self.lost = find_lost(self.pair)
+        pair = analyse_pair(before, [quantize_plane(self.exposure.inverse().applied(after[0]), 8), *after[1:]])
+        self.pair, self.lost = drop_doubtful_matches(pair), find_lost(pair)
         self.is_followed = 1 / MOST_GAIN < self.exposure.gain < MOST_GAIN and self.lost.share < MOST_LOST
 
     def at(self, time: float) -> Frame:
