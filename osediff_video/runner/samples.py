@@ -48,7 +48,7 @@ class PairRepair:
         frames = relate_frames(sample) if stages else iter(sample)
         for stage in stages:
             frames = stage.run(frames)
-        return list(frames)[:2]
+        return list(islice(frames, 2))
 
 
 def relate_frames(sample: Sequence[Frame]) -> Iterator[Frame]:

@@ -9,6 +9,7 @@ from cli.web_ui.form import form
 from osediff_video import estimate_damage, probe
 from tests.support.browser import (
     LONG_MS,
+    MARKUP,
     button,
     command_has,
     control,
@@ -138,3 +139,18 @@ def test_a_new_option_field_gets_a_control(chromium, films, tmp_path, monkeypatc
         unfold(page, "restoration")
         control(page, "Flicker reduction").fill("0")
         shown_in(page.locator("[id='reason-options.glitter']"), "No effect while Flicker reduction is 0.")
+
+
+def test_the_source_follows_a_result_in_slow_motion(page):
+    open_source(page, MARKUP)
+    unfold(page, "upscaling")
+    control(page, "Slow motion").select_option("4")
+    command_has(page, "--slow-motion 4")
+    button(page, "Upscale").click()
+    page.locator("#queue").get_by_role("button", name="Compare").last.click(timeout=LONG_MS)
+    videos = "[...document.querySelectorAll('video')].filter((one) => one.duration)"
+    until(page, f"{videos}.length === 2")
+    button(page, "Pause").click()
+    page.locator("#seek").fill("0.5")
+    until(page, f"{videos}.every((one) => Math.abs(one.currentTime / one.duration - 0.5) < 0.05)")
+    assert sorted(page.evaluate(f"{videos}.map((one) => one.duration)")) == pytest.approx([0.48, 1.92], abs=0.02)

@@ -115,7 +115,7 @@ class Stabilize(Stage):
             previous, view = view, frame.side.get(View)
             if view:
                 pixels = move_samples(frame.samples, view)
-                original = pixels if frame.original is frame.pixels else move_samples(frame.original, view)
+                original = pixels if frame.original is frame.pixels else move_source(frame.original, view)
                 alpha = None if frame.alpha is None else move_plane(frame.alpha, view)
                 frame = replace(replace_source(frame, original), pixels=pixels, alpha=alpha)
                 frame = move_flow(frame, view, previous or view)
@@ -171,10 +171,11 @@ def fit_background(points: Any, moves: Any, tolerance_px: float) -> tuple[comple
     trials = np.abs(moves - moves[first, None] - turns[:, None] * (points - points[first, None]))
     errors = trials[(trust / (1 + np.square(trials / tolerance_px))).sum(1).argmax()]
     for _ in range(5):
-        weights = trust / (1 + np.square(errors / (8 * np.quantile(errors, 0.3) + 0.05))) ** 2
-        centre, move = (np.average(one, weights=weights) for one in (points, moves))
-        turn = np.average((moves - move) * (points - centre).conj(), weights=weights)
-        turn /= np.average(np.abs(points - centre) ** 2, weights=weights) + 1e-3
+        weights = trust / (1 + np.square(errors / (8 * np.sort(errors)[len(errors) * 3 // 10] + 0.05))) ** 2
+        weights /= weights.sum()
+        centre, move = (weights * points).sum(), (weights * moves).sum()
+        levers = weights * (points - centre).conj()
+        turn = (levers * (moves - move)).sum() / ((levers * (points - centre)).real.sum() + 1e-3)
         errors = np.abs(moves - move - turn * (points - centre))
     return complex(turn), complex(move - turn * centre)
 
@@ -190,7 +191,7 @@ def plan_view(window: Window[Step]) -> tuple[View, float, list[Overlay]]:
     path = np.cumsum([(step.view.turn - 1, step.view.shift) for step in near], 0)
     path -= path[min(window.own, OVERLAY_PICTURES)]
     turn, shift = path[abs(path).sum(1).argmax()]
-    moved = move_plane(own.luma, view._replace(turn=1 + turn, shift=shift))
+    moved = move_plane(own.luma, view._replace(turn=1 + turn, shift=shift), cv2.INTER_LINEAR)
     return view, overhang, find_overlays([step.luma for step in near], own.luma, moved)
 
 
@@ -236,13 +237,25 @@ def move_samples(samples: Samples, view: View) -> Samples:
     if not isinstance(samples, Planes):
         return move_plane(samples, view)
     deep = samples.converted(16, samples.color, *samples.grid)
-    return replace(deep, y=move_plane(deep.y, view), u=move_plane(deep.u, view), v=move_plane(deep.v, view))
+    for_chroma = cv2.INTER_LINEAR if len(deep.y) >= 2 * view.size[0] else cv2.INTER_CUBIC  # upscaled, it is smooth
+    u, v = (move_plane(plane, view, for_chroma) for plane in (deep.u, deep.v))
+    return replace(deep, y=move_plane(deep.y, view), u=u, v=v)
 
 
-def move_plane(plane: NDArray[Any], view: View) -> NDArray[Any]:
+def move_source(samples: Samples, view: View) -> Samples:
+    """Do the same faster and softer, for what is only measured."""
+    if not isinstance(samples, Planes):
+        return move_plane(samples, view, cv2.INTER_LINEAR)
+    y, u, v = (move_plane(plane, view, cv2.INTER_LINEAR) for plane in (samples.y, samples.u, samples.v))
+    return replace(samples, y=y, u=u, v=v)
+
+
+def move_plane(plane: NDArray[Any], view: View, interpolation: int = cv2.INTER_CUBIC) -> NDArray[Any]:
     """Resample the part between the bars of a plane or an image of any size."""
     if view.pinned is not None:
-        return move_beneath(plane, view.pinned, lambda bare: move_plane(bare, view._replace(pinned=None)))
+        return move_beneath(
+            plane, view.pinned, lambda bare: move_plane(bare, view._replace(pinned=None), interpolation)
+        )
     down, across = np.divide(plane.shape[:2], view.size)
     top, bottom, left, right = np.multiply(view.bars, (down, down, across, across)).astype(int)
     inner, result = np.s_[top : len(plane) - bottom, left : plane.shape[1] - right], plane.copy()
@@ -252,6 +265,6 @@ def move_plane(plane: NDArray[Any], view: View) -> NDArray[Any]:
         [turn.real, -turn.imag * ratio, shift.real * down * ratio],
         [turn.imag / ratio, turn.real, shift.imag * down],
     ]
-    flags, size = cv2.INTER_CUBIC | cv2.WARP_INVERSE_MAP, plane[inner].shape[1::-1]
+    flags, size = interpolation | cv2.WARP_INVERSE_MAP, plane[inner].shape[1::-1]
     result[inner] = cv2.warpAffine(plane[inner], np.array(matrix), size, None, flags, cv2.BORDER_REPLICATE)
     return result
