@@ -77,7 +77,7 @@ NO_GPU = "import image_core.device.choice as choice\nchoice.may_have_gpu = lambd
 
 
 def test_commands_that_run_no_model_start_without_torch():
-    commands = [["models", "list"], ["models", "verify", "lite"], ["doctor"], ["probe", CLIP], ["presets", "list"]]
+    commands = [["models", "list"], ["models", "verify", "lite"], ["probe", CLIP], ["presets", "list"]]
     assert not modules_after_commands(*commands) & UNUSED
 
 

@@ -101,7 +101,7 @@ def test_large_images_go_through_the_unet_in_tiles(published, monkeypatch):
     )
     image = sample_image(0, 64, 120)
     whole = upscale_as_published(published, image, AsPublished(process_px=64))
-    monkeypatch.setattr("image_core.upscalers.as_published.TILE", 8)
+    monkeypatch.setattr("image_core.engines.unet_tiles.TILE", 8)
     tiled = upscale_as_published(published, image, AsPublished(process_px=64))
     assert sizes == [(8, 15), (8, 8), (8, 8), (8, 8)] and not np.array_equal(whole, tiled)
 
