@@ -25,8 +25,12 @@ REGION_CELLS, REGION_SHARES = 17, (0.65, 0.85)
 """Between these shares of lost cells a region fades to the nearer picture."""
 
 
+OVERLAY = 14, 28
+"""Between these strengths an overlay takes over. The network alone lets thin lettering double."""
+
+
 class Lost(NamedTuple):
-    """Hold the share of all edges that are lost, and for each cell the weight of the nearer picture."""
+    """Hold the share of all edges that are lost, and the weight of the nearer picture at half the working size."""
 
     share: float
     regions: Array
@@ -49,12 +53,21 @@ def find_lost(pair: Pair) -> Lost:
         regions.append(cv2.blur(is_lost.astype(np.float32), (REGION_CELLS, REGION_CELLS)))
     in_both = np.minimum(regions[0], regions[1])  # what only one picture loses is an occlusion
     weight = np.interp(in_both, REGION_SHARES, (0, 1)).astype(np.float32)
-    return Lost(float(max(shares)), cv2.dilate(weight, np.ones((REGION_CELLS // 2 + 1,) * 2)))  # out to its edge
+    weight = cv2.dilate(weight, np.ones((REGION_CELLS // 2 + 1,) * 2))  # out to its edge
+    return Lost(float(max(shares)), np.maximum(double_image(weight), find_overlays(pair)))
+
+
+def find_overlays(pair: Pair) -> Array:
+    """Return the weight of edges that stand still in front of a moving background."""
+    in_front = cv2.dilate(cv2.blur(np.minimum(pair.first[..., 3], pair.second[..., 3]), (3, 3)), np.ones((7, 9)))
+    in_front = cv2.morphologyEx(in_front, cv2.MORPH_CLOSE, np.ones((1, 25)))  # letters that move onto others hide it
+    strength = np.minimum(cv2.dilate(pair.still, np.ones((3, 3))), in_front).astype(np.float32)
+    return ((strength - OVERLAY[0]) / (OVERLAY[1] - OVERLAY[0])).clip(0, 1)
 
 
 def apply_fallback(layers: Layers, pair: Pair, lost: Lost, time: float) -> Layers:
-    """Take lost regions and vanished objects from the nearer picture."""
-    nearer, share = int(time > 0.5), double_image(lost.regions)
+    """Take lost regions, overlays and vanished objects from the nearer picture."""
+    nearer, share = int(time > 0.5), lost.regions
     if (vanished := find_vanished(pair, layers, nearer)) is not None:
         share = np.maximum(share, vanished)
     weights = layers.weights * (1 - share)
