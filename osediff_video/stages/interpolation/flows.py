@@ -29,7 +29,7 @@ from osediff_video.stages.interpolation.grids import (
 REACH_X, REACH_Y = 12, 8
 """How many cells block matching searches around the camera's motion."""
 
-AGREEING_PX, USUAL_COST = 5, 6
+AGREEING_PX, USUAL_COST = 5, 4.5
 """Any match may be so far from the flow; further with its score, and the flow's cost in this unit."""
 
 NEIGHBOURS = (3, 0), (0, 3), (-3, 0), (0, -3)
@@ -99,11 +99,16 @@ def drop_doubtful_matches(pair: Pair) -> Pair:
     The gaps between limbs look like small objects, and like each other. Training keeps all, as examples to reject.
     """
     starts, motions, scores = pair.matches
-    cells = ((points // CELL_PX).astype(int).T for points in (starts, starts + motions))
-    there, back = (flows.evidence[y, x] for flows, (x, y) in zip((pair.forward, pair.backward), cells, strict=True))
-    distances = np.minimum(np.hypot(*(motions - there[:, :2]).T), np.hypot(*(motions + back[:, :2]).T))
-    kept = distances < AGREEING_PX + scores * np.square(np.minimum(there[:, 2], back[:, 2]) / USUAL_COST)
+    start, end = (tuple((points // CELL_PX).astype(int).T[::-1]) for points in (starts, starts + motions))
+    errors = motions - pair.forward.matched[start], motions + pair.backward.matched[end]
+    cost = np.minimum(measure_isolated_cost(pair.forward)[start], measure_isolated_cost(pair.backward)[end])
+    kept = np.linalg.norm(errors, axis=2).min(0) < AGREEING_PX + scores * np.square(cost / USUAL_COST)
     return pair._replace(matches=Matches(starts[kept], motions[kept], scores[kept]))
+
+
+def measure_isolated_cost(flows: Flows) -> Array:
+    """Return how badly the flow fits each cell, where the background fits around it: at a ball, not along a body."""
+    return np.maximum(flows.evidence[..., 2] - 2 * cv2.blur(flows.evidence[..., 3], (13, 13)), 0)
 
 
 def make_pyramid(y: Array, u: Array, v: Array) -> Pyramid:

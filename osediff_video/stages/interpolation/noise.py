@@ -10,7 +10,7 @@ from osediff_video.stages.interpolation.network import Layers
 PATCH_PX, PATCHES = 12, 11
 """Grain is measured in a grid of so many patches a side, in the flattest third of them."""
 
-VISIBLE, CHANGING = (0.6, 1.0), (0.55, 0.8)
+VISIBLE, CHANGING = (0.6, 1.0), (0.7, 0.9)
 """It counts from these deviations in 8-bit code values, and from these shares of all fine contrast."""
 
 DEVIATIONS, LARGEST_PX = 2.5, 7

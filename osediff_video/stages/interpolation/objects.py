@@ -5,11 +5,11 @@ from typing import NamedTuple
 import cv2
 import numpy as np
 
-from osediff_video.stages.interpolation.flows import Pair
+from osediff_video.stages.interpolation.flows import Pair, measure_isolated_cost
 from osediff_video.stages.interpolation.grids import Array, compare_pixels, displace_grid, double_image, sample_image
 from osediff_video.stages.interpolation.network import Layers
 
-OUTLINE, LEAST_COST, LEAST_AREA = 20, 32, 5
+OUTLINE, LEAST_COST, LEAST_AREA = 20, 16, 5
 """Of an object: its foreground and the cost of its flow, in code values; its pixels at half the working size."""
 
 LEAST_SHOWN, REACH = 0.55, 80
@@ -29,7 +29,7 @@ class Objects(NamedTuple):
 def find_vanished(pair: Pair, layers: Layers, nearer: int) -> Array | None:
     """Return their mask in the nearer picture. What only one picture shows is occluded, or dirt."""
     pictures = pair.first, pair.second
-    costs = [double_image(flows.evidence[..., 2]) for flows in (pair.forward, pair.backward)]
+    costs = [double_image(measure_isolated_cost(flows)) for flows in (pair.forward, pair.backward)]
     if min(cost.max() for cost in costs) < LEAST_COST:
         return None
     places = [displace_grid(double_image(cv2.merge(list(offset))), 1 / 2) for offset in layers.offsets]
