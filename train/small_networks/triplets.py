@@ -15,6 +15,7 @@ from numpy.random import Generator
 from image_core.errors import RecipeError
 from image_core.storage.files import replacing
 from osediff_video.flow.estimate import estimate_flow
+from osediff_video.flow.warp import get_positions
 from osediff_video.stages.interpolation.candidates import (
     extract_candidate_features,
     find_ends,
@@ -189,10 +190,8 @@ def draw_fence(picture: Array, time: float, rng: Generator) -> list[Array]:
     top, left = (int(rng.uniform(-0.3, 0.55) * side) for side in picture.shape[:2])
     part = np.s_[max(0, top) :, max(0, left) :]
     drift, is_mesh, colour = rng.choice([0, 0, 0.15]) * rng.normal(0, period), rng.random() < 0.3, pick_colour(rng)
-    (y, x), frames = (
-        list(np.indices(picture[part].shape[:2], np.float32, sparse=True)),
-        [np.array(picture) for _ in range(3)],
-    )
+    x, y = cv2.split(get_positions(*picture[part].shape[:2]))
+    frames = [np.array(picture) for _ in range(3)]
     turns = np.array([angle, angle + np.pi / 2][: 1 + is_mesh], np.float32)
     for frame, offset in zip(frames, (-time, 0, 1 - time), strict=True):
         waves = [
