@@ -38,15 +38,10 @@ def doctor() -> None:
     present = processor_features()
     features = " ".join(name for name in FEATURES if name in present)
     write(f"{'cpu':24} {cores()} cores, {features or platform.machine()}")
-    found = {} if is_small() or problems else gpus()
+    found = gpus() if may_have_gpu() or not (is_small() or problems) else {}
     for name, facts in (found or {"gpu": "none that torch can use"}).items():
         write(f"{name:24} {facts}")
-    if (
-        not problems
-        and may_have_gpu()
-        and not any(name.startswith("cuda") for name in found)
-        and (advice := unused_card())
-    ):
+    if may_have_gpu() and not any(name.startswith("cuda") for name in found) and (advice := unused_card()):
         write(f"{'advice':24} {advice}")
     if card := find_gpu():
         write(f"{'vulkan':24} {card.name}, {card.kind}, {free_vram(card) / 1e9:.1f} GB free")
