@@ -16,7 +16,7 @@ from osediff_video.media.audio import AudioTranscoder
 from osediff_video.media.dvd_subtitles import END, commands
 from osediff_video.media.image_subtitles import DvbMover, segments
 from osediff_video.media.remux import with_data
-from osediff_video.media.stream_plan import SOUND, StreamPlan, codec_name
+from osediff_video.media.stream_plan import AUDIO_CODECS, StreamPlan, codec_name
 
 GAP_S, TAIL_S = 0.02, 0.25
 """A larger step in the audio's timestamps is kept. So much silence pushes the last samples through the filter."""
@@ -29,7 +29,7 @@ def plan_slowed(stream: StreamPlan, container_format: str, slowdown: Fraction) -
     if slowdown == 1 or stream.kind != "audio" or stream.action == "drop":
         return stream
     is_lossless = container_format == "mov" and stream.codec.startswith(("pcm_", "alac"))
-    codec = "pcm_s24le" if is_lossless else SOUND[container_format]
+    codec = "pcm_s24le" if is_lossless else AUDIO_CODECS[container_format]
     return replace(stream, action="convert", to=codec, reason="it is slowed down", remedy="")
 
 
@@ -41,11 +41,8 @@ class Stretch:
 
     def __init__(self, first: AudioFrame, slowdown: Fraction) -> None:
         self.graph, self.fifo, self.slowdown = av.filter.Graph(), AudioFifo(), slowdown
-        self.form, self.rate, passes = (
-            (first.format.name, first.layout.name),
-            first.rate,
-            math.ceil(math.log2(slowdown)),
-        )
+        self.form, self.rate = (first.format.name, first.layout.name), first.rate
+        passes = math.ceil(math.log2(slowdown))
         self.graph.link_nodes(
             self.graph.add_abuffer(
                 sample_rate=self.rate, format=self.form[0], layout=self.form[1], time_base=Fraction(1, self.rate)

@@ -21,7 +21,7 @@ from osediff_video.types import Window
 TEXT_SUBTITLE = {"mp4": "mov_text", "mov": "mov_text", "matroska": "srt", "webm": "webvtt"}
 """The text format that each container takes."""
 
-SOUND = {"mp4": "aac", "mov": "aac", "mpegts": "aac", "webm": "libopus", "matroska": "flac"}
+AUDIO_CODECS = {"mp4": "aac", "mov": "aac", "mpegts": "aac", "webm": "libopus", "matroska": "flac"}
 """What sound is re-encoded to where it cannot be copied."""
 
 TRANSPORT_STREAM = {
@@ -142,9 +142,9 @@ def plan_stream(stream: Stream, target: str, has_chapters: bool) -> StreamPlan:
         return planned("convert", TEXT_SUBTITLE[target], f"{target} does not hold {codec}; styles may be lost", remedy)
     if kind == "audio" and not has_parameters(stream):
         return planned("drop", reason="its sample rate or channels cannot be known; is it damaged?")
-    if kind == "audio" and target in SOUND:
+    if kind == "audio" and target in AUDIO_CODECS:
         remedy = remedy and f"for an archive rather than a TV, {remedy}"
-        return planned("convert", SOUND[target], f"{target} does not hold {codec}", remedy)
+        return planned("convert", AUDIO_CODECS[target], f"{target} does not hold {codec}", remedy)
     if stream.codec_context is None and kind in ("audio", "video", "subtitle"):
         return planned("drop", reason="FFmpeg does not know what it is")
     return planned("drop", reason=f"{target} does not hold it", remedy=remedy)

@@ -77,11 +77,8 @@ class Pool:
 
     def __init__(self, pipeline: Pipeline, job: Job, workers: list[subprocess.Popen[bytes]]) -> None:
         self.pipeline, self.job, self.workers = pipeline, job, workers
-        self.events, self.is_over, self.reading = (
-            queue.Queue[tuple[int, int | Segment | str]](1),
-            False,
-            threading.Lock(),
-        )
+        self.events = queue.Queue[tuple[int, int | Segment | str]](1)
+        self.is_over, self.reading = False, threading.Lock()
         self.tasks = prefetch(self.list_tasks({one.index: one for one in job.segments}, job.gaps()[0][0]), len(workers))
 
     def run(self, setup: bytes, report: Callable[[int], None]) -> str:

@@ -1,6 +1,7 @@
 """Project the flows to a time between two pictures, and describe for the network how well each fits there."""
 
 from collections.abc import Sequence
+from functools import cache
 
 import cv2
 import numpy as np
@@ -105,12 +106,15 @@ def extract_candidate_features(pair: Pair, motions: Array, time: float) -> Array
 
 def relate_features(features: Array) -> Array:
     """Describe the later candidates by their differences from the first, from which the selector learns faster."""
-    matrix, later = (
-        np.eye(SELECTOR_FEATURES, dtype=np.float32),
-        np.arange(CANDIDATE_FEATURES, CANDIDATES * CANDIDATE_FEATURES),
-    )
+    return (features.reshape(-1, SELECTOR_FEATURES) @ make_difference_matrix()).reshape(features.shape)
+
+
+@cache
+def make_difference_matrix() -> Array:
+    matrix = np.eye(SELECTOR_FEATURES, dtype=np.float32)
+    later = np.arange(CANDIDATE_FEATURES, CANDIDATES * CANDIDATE_FEATURES)
     matrix[later, later], matrix[later % CANDIDATE_FEATURES, later] = 2, -2
-    return (features.reshape(-1, SELECTOR_FEATURES) @ matrix).reshape(features.shape)
+    return matrix
 
 
 def measure_disagreement(motions: Array) -> Array:

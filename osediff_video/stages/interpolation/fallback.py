@@ -71,6 +71,8 @@ def apply_fallback(layers: Layers, pair: Pair, lost: Lost, time: float) -> Layer
     nearer, share = int(time > 0.5), lost.regions
     if (vanished := find_vanished(pair, layers, nearer)) is not None:
         share = np.maximum(share, vanished)
+    if not share.any():
+        return layers
     weights = layers.weights * (1 - share)
     weights[nearer - 2] += share
     return Layers(layers.offsets, weights)

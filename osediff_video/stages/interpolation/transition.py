@@ -55,9 +55,8 @@ class Transition:
         nearer = first if time <= 0.5 else second
         if not self.is_followed:
             return nearer
-        layers = apply_fallback(
-            bend_layers(load_network()(self.pair, time), self.curve, time), self.pair, self.lost, time
-        )
+        layers = bend_layers(load_network()(self.pair, time), self.curve, time)
+        layers = apply_fallback(layers, self.pair, self.lost, time)
         # both get the brightness of this time, or what only one of them shows would stand out
         exposures = self.exposure.partly(time), self.exposure.inverse().partly(1 - time)
         result = replace(nearer, pixels=mix_pictures(layers, first, second, exposures, time))
