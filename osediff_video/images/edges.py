@@ -7,6 +7,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from osediff_video.types import ImageArray, Plane
+from osediff_video.types.frame import Frame, Samples
 
 
 def extend_colors(image: ImageArray, alpha: Plane | None) -> ImageArray:
@@ -41,3 +42,8 @@ def unpremultiplied(color: NDArray[Any], alpha: NDArray[Any]) -> NDArray[Any]:
     white = np.iinfo(color.dtype).max
     share = np.maximum(alpha, 1)[..., None].astype(np.float64) / white
     return np.rint(np.minimum(color / share, white)).astype(color.dtype)
+
+
+def fill_transparent(frame: Frame) -> Samples:
+    """Return the samples of a decoded frame, with `extend_colors` if it has alpha."""
+    return frame.samples if frame.alpha is None else extend_colors(frame.image, frame.alpha)

@@ -7,7 +7,7 @@ from dataclasses import dataclass, replace
 from functools import partial
 from itertools import islice
 
-from osediff_video.images.edges import extend_colors
+from osediff_video.images.edges import fill_transparent
 from osediff_video.plan import VideoPlan
 from osediff_video.prefetch import QUEUE_BYTES, StageHangsError, prefetch
 from osediff_video.runner.damage import DamageTracker
@@ -64,7 +64,7 @@ def prepare_frames(frames: Generator[Frame, None, None], begin: int) -> Iterator
     """Number the frames, and fill transparent pixels with the nearest visible colours, so that no others bleed in."""
     with closing(frames):
         for index, frame in enumerate(frames, begin):
-            pixels = frame.pixels if frame.alpha is None else extend_colors(frame.image, frame.alpha)
+            pixels = fill_transparent(frame)
             yield replace(frame, pixels=pixels, index=index)
 
 

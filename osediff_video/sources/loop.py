@@ -4,7 +4,7 @@ import copy
 from collections.abc import Iterator
 from dataclasses import replace
 
-from osediff_video.images.edges import extend_colors
+from osediff_video.images.edges import fill_transparent
 from osediff_video.media.gif_tags import ONCE, gif_tags
 from osediff_video.options import VideoOptions
 from osediff_video.types import Frame, Source
@@ -27,6 +27,6 @@ def close_loop(frames: Iterator[Frame], source: Source) -> Iterator[Frame]:
         yield last
     if last and last.duration:
         first = next(copy.copy(source).frames())
-        pixels = first.pixels if first.alpha is None else extend_colors(first.image, first.alpha)
+        pixels = fill_transparent(first)
         again = replace(last, pixels=pixels, original=first.original, alpha=first.alpha, cut=True)
         yield replace(again, pts=last.pts + last.duration, index=last.index + 1).with_side(Return())

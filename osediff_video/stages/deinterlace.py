@@ -6,7 +6,7 @@ from functools import cached_property
 
 from image_core.engines.interface import Engine
 from osediff_video.fields.network import FieldNetworks
-from osediff_video.images.edges import extend_colors
+from osediff_video.images.edges import fill_transparent
 from osediff_video.media.interlace.refinement import Interpolated
 from osediff_video.prefetch import parallel_map
 from osediff_video.stage import Stage
@@ -33,5 +33,5 @@ class Deinterlace(Stage):
         if Interpolated not in frame.side:
             return frame
         new = frame.side[Interpolated].refine(self.networks)
-        pixels = new.pixels if new.alpha is None else extend_colors(new.image, new.alpha)
+        pixels = fill_transparent(new)
         return replace(frame, pixels=pixels, original=new.original, alpha=new.alpha, side={})
