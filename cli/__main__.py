@@ -12,6 +12,7 @@ def run(name: str | None = None) -> None:
 
     name: of the program, for help; None is that of the script.
     """
+    os.environ.setdefault("OPENBLAS_THREAD_TIMEOUT", "16")  # or NumPy's threads spin for 0.1 s after every product
     try:
         from cli.jobs.wildcards import windows_arguments
         from cli.main import cli

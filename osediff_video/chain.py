@@ -106,7 +106,7 @@ def build_detail(plan: VideoPlan, scenes: SceneOverrides, prompts: ScenePrompts 
     source, size, encoder = plan.source_format, plan.upscaled_size, plan.encoder
     anchors = Anchors(scenes, source, size, None if sampling_of(encoder.pix_fmt) == (1, 1) else encoder.siting)
     detail = (LiveDetail if plan.options.realtime else Detail)(scenes, source, size, anchors.interval, prompts)
-    return [anchors, detail, Carry(anchors.interval, size)]
+    return [anchors, detail, *([Carry(anchors.interval, size)] if anchors.interval > 1 else [])]
 
 
 def list_image_stages(model: Upscaler) -> list[Stage]:

@@ -1,15 +1,18 @@
-"""Estimate the damage of a frame with a small network that looks at patches. NumPy alone, whatever runs the model."""
+"""Estimate the damage of a frame with a small network that looks at patches. On the CPU, whatever runs the model."""
 
 from collections.abc import Mapping, Sequence
+from functools import cached_property
 from itertools import product
 
 import numpy as np
-from numpy.lib.stride_tricks import sliding_window_view
 
 from image_core.compact.doubler import Floats
 from image_core.compact.shape import BLACK, TO_YUV
 from image_core.controls import Controls, round_controls
 from image_core.images import ImageArray
+from image_core.kernel.array_layers import ArrayConv
+from image_core.kernel.binding import CHANNELS
+from image_core.kernel.usable import shared_binding
 
 PATCH_PX, SEARCH_PX = 48, 12
 GRID = 5, 6
@@ -46,6 +49,15 @@ class DamageEstimator:
     def __init__(self, arrays: Mapping[str, Floats]) -> None:
         self.arrays = arrays
 
+    @cached_property
+    def convolutions(self) -> list[ArrayConv]:
+        """Return them on the kernel: the threads of NumPy's BLAS would spin after every call."""
+        binding, layers = (shared := shared_binding()) and shared.with_threads(lambda: 1), []
+        for number, (inputs, _, _, stride) in enumerate(CONVOLUTIONS):
+            weight = np.pad(self.arrays[f"conv{number}.weight"], [(0, 0), (0, -inputs % CHANNELS), (0, 0), (0, 0)])
+            layers.append(ArrayConv(binding, weight, self.arrays[f"conv{number}.bias"], stride))
+        return layers
+
     def __call__(
         self, luma: Floats, chroma: Floats, following: Floats | None = None, grid: tuple[int, int] = GRID
     ) -> Controls | None:
@@ -69,10 +81,11 @@ class DamageEstimator:
 
     def amounts(self, patches: Floats) -> Floats:
         """Return the four amounts for patches of one frame, (N, 24, 24, 18)."""
-        means = []
-        for number, (_, _, side, stride) in enumerate(CONVOLUTIONS):
-            windows = sliding_window_view(patches, (side, side), (1, 2))[:, ::stride, ::stride]
-            patches = np.maximum(self.layer(f"conv{number}", windows.reshape(*windows.shape[:3], -1)), 0)
+        means, patches = [], np.pad(patches, [*3 * [(0, 0)], (0, -FEATURES % CHANNELS)])
+        for convolution in self.convolutions:
+            column, edge = convolution(patches.reshape(-1, *patches.shape[2:])), (convolution.side - 1) // 2
+            inner = slice(edge, column.shape[1] - edge)  # what has seen no padding and no other patch
+            patches = np.maximum(column.reshape(len(patches), -1, *column.shape[1:])[:, inner, inner], 0)
             means.append(patches.mean((1, 2)))
         embeddings = np.maximum(self.layer("patch", np.log(np.hstack(means) + FLOOR) + 2), 0)
         scores = self.layer("attention", embeddings)  # blur shows in the sharpest patches, noise in the flattest
@@ -81,9 +94,7 @@ class DamageEstimator:
         return self.layer("amounts", np.maximum(self.layer("hidden", pooled.ravel()), 0))
 
     def layer(self, name: str, values: Floats) -> Floats:
-        weight, bias = self.arrays[f"{name}.weight"], self.arrays[f"{name}.bias"]
-        products = values.reshape(-1, values.shape[-1]) @ weight.reshape(len(bias), -1).T
-        return products.reshape(*values.shape[:-1], -1) + bias
+        return np.einsum("...i,oi->...o", values, self.arrays[f"{name}.weight"]) + self.arrays[f"{name}.bias"]
 
 
 def discount_texture(found: Controls, patches: Floats) -> Controls:
@@ -97,8 +108,8 @@ def discount_texture(found: Controls, patches: Floats) -> Controls:
 
 def between_bars(luma: Floats) -> slice:
     """Return the rows between dark bars, on the grid of a codec's blocks. A bar may hold subtitles or a logo."""
-    samples = luma[:, ::4]
-    low, middle = np.percentile(samples, (10, 50), axis=1)
+    samples = np.sort(luma[:, ::4])
+    low, middle = (samples[:, samples.shape[1] // part] for part in (10, 2))
     picture = np.flatnonzero((middle > BAR_LEVEL) | (middle - low > BAR_SPREAD))
     if not picture.size:
         return slice(0, len(luma))

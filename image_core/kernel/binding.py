@@ -18,7 +18,7 @@ from image_core.kernel.choice import Kernel
 
 Floats = NDArray[np.float32]
 
-VERSION = 4
+VERSION = 5
 """Counts up with every change of a bit of the results."""
 
 CHANNELS = 16
@@ -43,6 +43,8 @@ WEIGHTS_TO_PRODUCTS = np.array(
 
 ALL_TO_PRODUCTS = np.kron(WEIGHTS_TO_PRODUCTS, WEIGHTS_TO_PRODUCTS)
 """G on both sides of 3x3 weights, as one matrix for all nine."""
+
+THREAD_SAMPLES = 1 << 20
 
 LARGEST_INPUT = 16383
 """Of fixed_point.h."""
@@ -83,12 +85,12 @@ class Binding:
         """Return the name of the function for the 3x3 weights from `pack_weights`."""
         return "convolve_fixed" if self.int16 else "convolve"
 
-    def in_parts(self, work: Callable[[int, int, int], None], images: int, count: int) -> None:
-        """Do `work(number, first, last)` for each image on what it has, `count`, spread over the threads.
+    def in_parts(self, work: Callable[[int, int, int], None], images: int, count: int, most: int | None = None) -> None:
+        """Do `work(number, first, last)` for each image on what it has, `count`, spread over at `most` so many threads.
 
         A thread takes the next part when it is free: cores differ in speed, and the encoder takes some of them.
         """
-        threads = max(1, min(self.threads(), count))
+        threads = 1 if most == 1 else max(1, min(self.threads(), count, most or count))
         if threads == 1 and images == 1:
             work(0, 0, count)
             return
@@ -108,15 +110,19 @@ class Binding:
         for other in others:
             other.result()
 
-    def by_rows(self, name: str, rows: int, scratch: int, *arguments: Any) -> None:
-        """Call a function whose last arguments are a thread's own floats, its first row and the one after its last."""
+    def by_rows(self, name: str, rows: int, scratch: int, *arguments: Any, samples: int = 0, alive: Any = ()) -> None:
+        """Call a function whose last arguments are a thread's own floats, its first row and the one after its last.
+
+        samples: that a light function computes; few do not repay waking a thread. alive: what the arguments point to.
+        """
         function = getattr(self.functions, name)
+        values = [pointer(value) if isinstance(value, np.ndarray) else value for value in arguments]
 
-        def part(_: int, first: int, last: int) -> None:
-            values = *arguments, allocate_aligned(scratch), first, last  # alive in this thread, also after Ctrl-C
-            function(*(pointer(value) if isinstance(value, np.ndarray) else value for value in values))
+        def part(_: int, first: int, last: int, _alive: object = (arguments, alive)) -> None:  # also after Ctrl-C
+            room = np.empty(scratch + CHANNELS, np.float32)
+            function(*values, ctypes.c_void_p((room.ctypes.data + 63) & -64), first, last)
 
-        self.in_parts(part, 1, rows)
+        self.in_parts(part, 1, rows, -(-samples // THREAD_SAMPLES))
 
     def packed(self, weights: Floats) -> Floats:
         """Lay out matrices, (outputs, inputs, rows, columns), as product.h reads them, one for each row and column."""
@@ -185,7 +191,7 @@ def fixed_point(panels: Floats) -> Floats:
 
 def part_ends(count: int, threads: int) -> list[int]:
     """Return where parts of `count` rows begin and end: large ones first, so that the threads finish together."""
-    ends, least = [0], -(-count // (8 * threads))
+    ends, least = [0], -(-count // (4 * threads))
     while (left := count - ends[-1]) > 0:
         ends.append(ends[-1] + (left if threads == 1 else min(left, max(least, left // (2 * threads)))))
     return ends

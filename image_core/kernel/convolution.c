@@ -117,16 +117,17 @@ INLINE void finish(const float *sums, int outputs, const float *bias, int activa
         }
 }
 
-// As `finish`, for a tile of an image. Whole tiles of Compact and SPAN get code without branches.
+// As `finish`, for a tile of an image. Whole tiles get code without branches.
 INLINE void finish_tile(const float *sums, int height, int width, int outputs, const float *bias, int activation,
                         const float *added, float *output, int spacing, tile at) {
     int rows = height - at.top < RESULTS ? height - at.top : RESULTS;
     int columns = width - at.left < RESULTS ? width - at.left : RESULTS;
     ptrdiff_t row = (ptrdiff_t)spacing * width * outputs, place = (at.origin + at.left) * outputs + at.top * row;
-    int is_usual = rows == RESULTS && columns == RESULTS && (outputs <= 32 || outputs == 48 || outputs == 64);
+    int is_usual = rows == RESULTS && columns == RESULTS && outputs <= 128;
 #define WHOLE(activation, added) finish(sums, outputs, bias, activation, added, output + place, row, RESULTS, RESULTS)
     if (is_usual && activation == PRELU && !added) WHOLE(PRELU, 0);
     else if (is_usual && activation == SILU && !added) WHOLE(SILU, 0);
+    else if (is_usual && activation == SILU) WHOLE(SILU, added + place);
     else if (is_usual && activation == GATE && added) WHOLE(GATE, added + place);
     else if (is_usual && activation == LINEAR && added) WHOLE(LINEAR, added + place);
     else finish(sums, outputs, bias, activation, added ? added + place : 0, output + place, row, rows, columns);
@@ -207,6 +208,7 @@ void convolve_fixed(const float *image, int height, int width, int inputs, int o
     else if (inputs == 48 && outputs == 32) FIXED(48, 32);
     else if (inputs == 80 && outputs == 48) FIXED(80, 48);
     else if (inputs == 48 && outputs == 64) FIXED(48, 64);
+    else if (inputs == 64 && outputs == 48) FIXED(64, 48);
     else if (inputs == 80 && outputs == 16) FIXED(80, 16);
     else FIXED(inputs, outputs);
 }

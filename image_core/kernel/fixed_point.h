@@ -69,10 +69,12 @@ INLINE void multiply_fixed_vectors(const float *rows, const float *units, steps 
             if (v * LANES % 16 == 0) __builtin_prefetch(weights + AHEAD + v * LANES);
             factors[v] = as_whole(load(weights + v * LANES));
         }
+#pragma unroll  // or three vectors of totals stay in memory, at half the speed
         for (int i = 0; i < ROWS; i++)
             for (int v = 0; v < vectors; v++)
                 totals[i][v] = add_products(totals[i][v], *(const pair *)(rows + i * apart.rows + c), factors[v]);
     }
+#pragma unroll
     for (int i = 0; i < ROWS; i++)
         for (int v = 0; v < vectors; v++) {
             lanes total = __builtin_convertvector(totals[i][v], lanes);

@@ -1,92 +1,53 @@
-"""Resample a plane onto another grid, with the kernel or, with the same weights, with NumPy."""
+"""Make the filters that resample a plane onto another grid."""
 
 import math
-from ctypes import Structure, byref, c_float, c_int, c_void_p
+from collections.abc import Sequence
 from functools import lru_cache
-from typing import Any, NamedTuple
+from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
 
-from image_core.kernel.binding import Floats, pointer
-from image_core.kernel.usable import shared_binding
+from image_core.kernel.binding import Floats
+from image_core.kernel.expression import Expression, Filter, read_plane
 
 
-class Filter(NamedTuple):
-    """Make sample i of an axis from the samples from `starts[i]` on, weighted by `weights[i]`.
-
-    is_shift: all have the same weights, and each starts one after the other. Otherwise they come in fours.
-    """
-
-    starts: NDArray[np.int32]
-    weights: Floats
-    is_shift: bool
+def stretch(mask: NDArray[Any], shape: Sequence[int]) -> Expression:
+    """Resize a plane bilinearly."""
+    return read_plane(mask, *map(make_linear_filter, mask.shape, shape))
 
 
-class FilterPointers(Structure):
-    _fields_ = (("starts", c_void_p), ("weights", c_void_p), ("count_taps_shift", c_int * 3))
-
-
-class PlanePointers(Structure):
-    _fields_ = (("samples", c_void_p), ("height_width_stride_size", c_int * 4))
-
-
-def apply_filters(
-    plane: NDArray[Any], down: Filter, across: Filter, gain: float, bit_depth: int | None
-) -> NDArray[Any]:
-    """Return a plane of uint8, uint16 or float32, filtered and times `gain`. Past its edges it repeats.
-
-    bit_depth: of the result, which is rounded and clipped; None for float32.
-    """
-    if len(down.starts) >= 2 * len(plane) and not across.is_shift:  # the slower pass gets the fewer rows
-        plane = apply_filters(plane, make_identity_filter(len(plane)), across, 1, None)
-        across = make_identity_filter(plane.shape[1])
-    dtype = np.float32 if bit_depth is None else np.uint8 if bit_depth == 8 else np.uint16
-    peak = (1 << (bit_depth or 0)) - 1
-    if (binding := shared_binding()) is None:
-        values = gain * filter_rows(filter_rows(plane, down).T, across).T
-        return np.ascontiguousarray(values if bit_depth is None else values.clip(0, peak) + 0.5, dtype)
-    plane = plane if plane.strides[1] == plane.itemsize else np.ascontiguousarray(plane)
-    result = np.empty((len(down.starts), len(across.starts)), dtype)
-    margin = int(max(0, -across.starts[0], across.starts[-1] + across.weights.shape[1] - plane.shape[1]))
-    planes = [PlanePointers(p.ctypes.data, (*p.shape, p.strides[0] // p.itemsize, p.itemsize)) for p in (plane, result)]
-    filters = [
-        FilterPointers(pointer(axis.starts, np.int32), pointer(axis.weights), (*axis.weights.shape, axis.is_shift))
-        for axis in (down, across)
-    ]
-    arguments = *map(byref, (*planes, *filters)), margin, c_float(gain), c_float(peak)
-    binding.by_rows("resample", len(result), plane.shape[1] + 2 * margin + result.shape[1], *arguments)
-    return result
-
-
-def filter_rows(plane: NDArray[Any], axis: Filter) -> Floats:
-    result = np.zeros((len(axis.starts), plane.shape[1]), np.float32)
-    for tap, weights in enumerate(axis.weights.T):
-        result += weights[:, None] * plane.take(axis.starts + tap, axis=0, mode="clip")
-    return result
-
-
-def stretch_mask(mask: Floats, shape: tuple[int, ...]) -> Floats:
-    """Resize a mask bilinearly, several times as fast as Pillow."""
-    down, across = map(make_linear_filter, mask.shape, shape)
-    return apply_filters(mask, down, across, 1, None)
+def stretch_mask(mask: Floats, shape: Sequence[int]) -> Floats:
+    return stretch(mask, shape).compute()
 
 
 @lru_cache(16)
+def make_repeating_filter(samples: int, times: int) -> Filter:
+    """Return the filter that makes so many samples by repeating each."""
+    weights = np.tile(np.array([1, 0, 0, 0], np.float32), (samples, 1))
+    return Filter(np.arange(samples, dtype=np.int32) // times, weights, is_shift=False)
+
+
+@lru_cache(64)
 def make_linear_filter(old: int, new: int) -> Filter:
     starts, shares = np.divmod((np.arange(new) + 0.5) * old / new - 0.5, 1)
     weights = np.maximum(1 - np.abs(np.arange(4) - shares[:, None]), 0)
     return Filter(starts.astype(np.int32), weights.astype(np.float32), is_shift=False)
 
 
+def read_bicubic(image: NDArray[Any], size: Sequence[int]) -> Expression:
+    """Resize (H, W) with Pillow's bicubic filter, or (H, W, C) as a plane in which the channels alternate."""
+    (height, width), rows = image.shape[:2], image.reshape(len(image), -1)
+    if (height, width) == tuple(size):
+        return read_plane(rows)
+    return read_plane(
+        rows, make_bicubic_filter(height, size[0], 1), make_bicubic_filter(width, size[1], image[0, 0].size)
+    )
+
+
 def resample_bicubic(image: NDArray[Any], size: tuple[int, int], gain: float = 1) -> Floats:
     """Resize (H, W) or (H, W, C) with Pillow's bicubic filter, without rounding or clipping."""
-    if image.shape[:2] == size:
-        return np.multiply(image, gain, dtype=np.float32)
-    channels = image[0, 0].size
-    down, across = make_bicubic_filter(len(image), size[0], 1), make_bicubic_filter(image.shape[1], size[1], channels)
-    rows = image.reshape(len(image), -1)
-    return apply_filters(rows, down, across, gain, None).reshape(*size, *image.shape[2:])
+    return (read_bicubic(image, size) * gain).compute().reshape(*size, *image.shape[2:])
 
 
 def make_centred_filter(taps: Floats, samples: int, stride: int = 1) -> Filter:
@@ -96,26 +57,43 @@ def make_centred_filter(taps: Floats, samples: int, stride: int = 1) -> Filter:
     return Filter(starts, np.tile(weights, (samples, 1)), is_shift=stride == 1)
 
 
-@lru_cache(16)
-def make_identity_filter(samples: int) -> Filter:
-    return make_centred_filter(np.ones(1, np.float32), samples)
-
-
-@lru_cache(16)
-def make_bicubic_filter(old: int, new: int, channels: int) -> Filter:
-    """Return the weights for an axis along which the samples of so many channels alternate."""
+@lru_cache(64)
+def make_bicubic_filter(old: int, new: int, channels: int, a: float = -0.5) -> Filter:
+    """Return the weights for an axis along which the samples of so many channels alternate. a: see `evaluate_cubic`."""
     width, centres = max(1, old / new), (np.arange(new)[:, None] + 0.5) * old / new - 0.5
     places = np.floor(centres - 2 * width) + 1 + np.arange(4 * math.ceil(width))
-    taps = evaluate_cubic((places - centres) / width) * (places >= 0) * (places < old)
+    taps = evaluate_cubic((places - centres) / width, a) * (places >= 0) * (places < old)
     weights = np.zeros((new, channels * taps.shape[1]), np.float32)
     weights[:, ::channels] = taps / taps.sum(1, keepdims=True)
     starts = (channels * places[:, :1] + np.arange(channels)).ravel()
     return Filter(starts.astype(np.int32), weights.repeat(channels, 0), is_shift=False)
 
 
-def evaluate_cubic(distance: NDArray[np.float64]) -> NDArray[np.float64]:
-    """Return Pillow's bicubic filter, with a = -0.5."""
-    x, a = np.abs(distance), -0.5
+def evaluate_cubic(distance: NDArray[np.float64], a: float = -0.5) -> NDArray[np.float64]:
+    """Return the bicubic filter. a: -0.5 is Pillow's, -0.75 OpenCV's."""
+    x = np.abs(distance)
     near = ((a + 2) * x - (a + 3)) * x * x + 1
     far = (((x - 5) * x + 8) * x - 4) * a
     return np.where(x < 1, near, np.where(x < 2, far, 0.0))
+
+
+def blur(plane: NDArray[Any], sigma_down: float, sigma_across: float) -> Expression:
+    return read_plane(plane, *map(make_gaussian, plane.shape, (sigma_down, sigma_across)))
+
+
+@lru_cache(64)
+def make_gaussian(samples: int, sigma: float) -> Filter:
+    reach = math.ceil(2.5 * sigma)
+    taps = np.exp(-np.square(np.arange(-reach, reach + 1) / sigma) / 2).astype(np.float32)
+    return make_centred_filter(taps / taps.sum(), samples)
+
+
+def read_box_mean(plane: NDArray[Any], side: int) -> Expression:
+    return read_plane(plane, *(make_mean_filter(samples, side) for samples in plane.shape))
+
+
+@lru_cache(64)
+def make_mean_filter(samples: int, period: int) -> Filter:
+    """Return the centred mean over one period."""
+    taps = np.convolve(np.ones(period), [1] if period % 2 else [0.5, 0.5]).astype(np.float32) / np.float32(period)
+    return make_centred_filter(taps, samples)

@@ -3,9 +3,7 @@
 result = restored + weight * highpass(model(guide) - restored)
 """
 
-import math
 from collections.abc import Sequence
-from functools import lru_cache
 from typing import Any, NamedTuple
 
 import numpy as np
@@ -14,7 +12,14 @@ from numpy.typing import NDArray
 from image_core.controls import Controls, given_controls
 from image_core.device.memory import Size
 from image_core.images import ImageArray, Region, Values, compute_luma, factor_between, peak, scale_region, with_depth
-from image_core.kernel.resampling import Filter, apply_filters, make_centred_filter, resample_bicubic, stretch_mask
+from image_core.kernel.expression import Expression, read_plane
+from image_core.kernel.resampling import (
+    blur,
+    read_bicubic,
+    resample_bicubic,
+    stretch,
+    stretch_mask,
+)
 from image_core.local_strength.degradation import measure_degradation
 from image_core.local_strength.detectors import CELL_PX, find_faces, find_text
 from image_core.options import UpscaleOptions
@@ -69,8 +74,8 @@ def weigh_detail(
     luma, weight = compute_luma(source) * (255 / peak(source)), options.strength * (1 - np.maximum(text, faces))
     if options.adaptive:
         weight *= measure_degradation(luma)
-    once = blur(luma, 0.7, 0.7)
-    fine, coarse = np.abs(luma - once), np.abs(once - blur(once, 1.4, 1.4))
+    once = blur(luma, 0.7, 0.7).compute()
+    fine, coarse = np.abs(luma - once), np.abs(once - blur(once, 1.4, 1.4).compute())
     sharpness, damage = (fine.mean() + 1e-3) / (coarse.mean() + 1e-3), min(1, sum(controls) / DAMAGED)
     need = max(damage, ramp(np.interp(factor_between(source.shape, size), FACTORS, SHARP) - sharpness, (0, SOFTER)))
     weight *= np.float32(np.interp(need, (0, 1), SHARES))
@@ -93,27 +98,23 @@ def add_detail(
         part = scale_region(region, size, restored.shape[:2])
         target, start = result[place], restored[part]
         shape = target.shape[0], target.shape[1]
-        weight = stretch_mask(weights.weight[region], shape)
+        weight = stretch(weights.weight[region], shape)
         sigmas = [weights.sigma_px * large / small for large, small in zip(shape, source[region].shape, strict=False)]
-        plain = stretch_mask(weights.plain[region], shape) if weights.plain[region].any() else None
-        texture = 0 if weights.texture is None else resample_bicubic(weights.texture[part], shape, 257)
+        plain = stretch(weights.plain[region], shape) if weights.plain[region].any() else None
+        texture = 0 if weights.texture is None else read_bicubic(weights.texture[part], shape) * 257
         for channel in range(3):  # one by one: each worker holds these floats beside the model's buffers
             base = upsample_channel(start, channel, shape)
-            detail = with_depth(drawn[place][..., channel], np.uint16) - base
-            detail -= blur(detail, *sigmas)
-            detail += texture
-            detail *= weight
-            detail += base
+            detail = (upsample_channel(drawn[place], channel, shape) - base).compute()
+            mixed = (read_plane(detail) - blur(detail, *sigmas) + texture) * weight + base
             if plain is not None:
-                base -= upsample_channel(source[region], channel, shape)
-                detail -= np.multiply(base, plain, out=base)
-            target[..., channel] = round_to_16_bits(detail)
+                mixed += (upsample_channel(source[region], channel, shape) - base) * plain
+            target[..., channel] = mixed.compute(16)
     return result
 
 
-def upsample_channel(image: ImageArray, channel: int, size: Size) -> Values:
+def upsample_channel(image: ImageArray, channel: int, size: Size) -> Expression:
     """Return one channel in 16-bit code values."""
-    return resample_bicubic(image[..., channel], size, 65535 / peak(image))
+    return read_bicubic(image[..., channel], size) * (65535 / peak(image))
 
 
 def round_to_16_bits(values: NDArray[Any]) -> NDArray[np.uint16]:
@@ -123,15 +124,3 @@ def round_to_16_bits(values: NDArray[Any]) -> NDArray[np.uint16]:
 
 def ramp(value: Any, ends: tuple[float, float]) -> Any:
     return np.clip((value - ends[0]) / (ends[1] - ends[0]), 0, 1)
-
-
-def blur(plane: Values, sigma_down: float, sigma_across: float) -> Values:
-    down, across = map(make_gaussian, plane.shape, (sigma_down, sigma_across))
-    return apply_filters(plane, down, across, 1, None)
-
-
-@lru_cache(16)
-def make_gaussian(samples: int, sigma: float) -> Filter:
-    reach = math.ceil(2.5 * sigma)
-    taps = np.exp(-np.square(np.arange(-reach, reach + 1) / sigma) / 2).astype(np.float32)
-    return make_centred_filter(taps / taps.sum(), samples)

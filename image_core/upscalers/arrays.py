@@ -1,24 +1,27 @@
 """Prepare and finish the images of every model, whatever its engine: (H, W, 3) of float32 in [-1, 1]."""
 
-from typing import cast
+from typing import Any
 
 import numpy as np
+from numpy.typing import NDArray
 
 from image_core.color import ColorStats, fix_plane_colors
 from image_core.device.memory import Size
-from image_core.images import ImageArray, Values, peak, resize_bicubic, strips
-from image_core.kernel.resampling import resample_bicubic
+from image_core.images import LUMA, ImageArray, Values, peak, resize_bicubic, strips
+from image_core.kernel.expression import Expression, list_channels, read_plane, sum_weighted
+from image_core.kernel.resampling import (
+    read_bicubic,
+)
 
 
 def upsample(image: ImageArray, size: Size) -> Values:
     """Resize with Pillow's bicubic filter, which rounds an image of 8 bits."""
-    if peak(image) == 255:
-        values = np.multiply(resize_bicubic(image, *size), 2 / 255, dtype=np.float32)
-    else:
-        values = resample_bicubic(image, size, 2 / 65535)
-    for rows in strips(*size):
-        np.clip(values[rows] - 1, -1, 1, out=values[rows])
-    return values
+    values = read_bicubic(resize_bicubic(image, *size) if peak(image) == 255 else image, size)
+    return (values * (2 / peak(image)) - 1).clip(-1, 1).compute().reshape(*size, -1)
+
+
+def read_luma(image: NDArray[Any]) -> Expression:
+    return sum_weighted(list_channels(image), LUMA)
 
 
 def pull_back(result: Values, reference: Values, share: Values | float) -> None:
@@ -41,13 +44,8 @@ def fix_colors(result: Values, reference: Values, fix: str, keeps_tones: bool, s
 
 
 def quantize(values: Values, white: int) -> ImageArray:
-    result = np.empty(values.shape, np.uint8 if white == 255 else np.uint16)
-    for rows in strips(*values.shape[:2]):
-        part = values[rows].clip(-1, 1)
-        part += 1
-        part *= white / 2
-        result[rows] = np.rint(part, out=part)
-    return cast(ImageArray, result)
+    scaled = (read_plane(values.reshape(len(values), -1)) + 1) * (white / 2)
+    return scaled.compute(white.bit_length()).reshape(values.shape)
 
 
 def restore_tones(result: ImageArray, source: ImageArray) -> ImageArray:

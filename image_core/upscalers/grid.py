@@ -4,12 +4,11 @@ Each phase of the shuffle has its own small bias. That pattern repeats with ever
 source can, so fabric, halftones and screens keep theirs.
 """
 
-from functools import lru_cache
-
 import numpy as np
 
 from image_core.images import Values
-from image_core.kernel.resampling import Filter, apply_filters, make_centred_filter
+from image_core.kernel.expression import Filter, read_plane
+from image_core.kernel.resampling import read_box_mean
 
 BLOCK = 4
 """Source pixels. The bias is the mean over three by three such blocks."""
@@ -25,19 +24,18 @@ def remove_grid(image: Values, scale: int) -> None:
         fine = extract_fine(image[..., channel], scale)
         weights = weigh_pixels(fine, image.shape) if weights is None else weights
         biases[channel] = estimate_bias(fine, weights)
-    for row, bias in enumerate(np.stack([biases[channel] for channel in range(3)], -1)):
-        strip, pattern = image[side * row : side * (row + 1)], bias.repeat(BLOCK, 1).reshape(scale, -1, 3)
-        strip -= np.tile(pattern[:, : image.shape[1]], (len(strip) // scale, 1, 1))
-        strip.clip(-1, 1, out=strip)
+    rows, numbers = image.reshape(len(image), -1), np.arange(len(image), dtype=np.int32)
+    blocks = np.stack([biases[channel] for channel in range(3)], -1).repeat(BLOCK, 2)
+    pattern = blocks.reshape(scale * len(blocks), -1)[:, : rows.shape[1]]
+    phases = Filter(numbers // side * scale + numbers % scale, np.ones((len(rows), 1), np.float32), is_shift=False)
+    (read_plane(rows) - read_plane(pattern, phases)).clip(-1, 1).compute(out=rows)
 
 
 def extract_fine(plane: Values, scale: int) -> Values:
     """Return a plane less its mean over a period, padded to whole blocks: (rows, BLOCK, scale, W)."""
     padded = np.zeros([side + -side % (BLOCK * scale) for side in plane.shape], np.float32)
-    padded[: len(plane), : plane.shape[1]] = plane
-    down, across = (make_mean_filter(side, scale) for side in padded.shape)
-    padded -= apply_filters(padded, down, across, 1, None)
-    return padded.reshape(-1, BLOCK, scale, padded.shape[1])
+    read_plane(plane).compute(out=padded[: len(plane), : plane.shape[1]])
+    return (read_plane(padded) - read_box_mean(padded, scale)).compute().reshape(-1, BLOCK, scale, padded.shape[1])
 
 
 def weigh_pixels(fine: Values, size: tuple[int, ...]) -> Values:
@@ -60,10 +58,3 @@ def estimate_bias(fine: Values, weights: Values) -> Values:
     near = near[:, :, :-2] + near[:, :, 1:-1] + near[:, :, 2:] + whole / (whole[-1] + np.float32(1e-12))
     bias = near[:-1] / (near[-1] + np.float32(1e-12))
     return (bias - bias.mean((0, 1))).transpose(2, 0, 3, 1)
-
-
-@lru_cache(16)
-def make_mean_filter(samples: int, period: int) -> Filter:
-    """Return the centred mean over one period."""
-    taps = np.convolve(np.ones(period), [1] if period % 2 else [0.5, 0.5]).astype(np.float32) / np.float32(period)
-    return make_centred_filter(taps, samples)

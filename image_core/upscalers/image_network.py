@@ -9,7 +9,7 @@ import numpy as np
 from image_core.device.memory import SMALLEST_TILE_PX
 from image_core.engines.interface import ImageNetwork
 from image_core.errors import NotFiniteError
-from image_core.images import ImageArray, Values, scale_region
+from image_core.images import ImageArray, Region, Values, scale_region
 from image_core.kernel.resampling import resample_bicubic
 from image_core.local_strength.degradation import map_strength
 from image_core.upscalers.arrays import fix_colors, pull_back, quantize, upsample
@@ -55,12 +55,29 @@ def upscale_whole(upscaler: Upscaler, batch: Batch, network: ImageNetwork, reque
 
 def upscale_regions(upscaler: Upscaler, batch: Batch, network: ImageNetwork, request: Request) -> ImageArray:
     """Compute the request's regions alone; the rest is black."""
-    result = np.zeros((*batch.size, 3), np.uint16 if request.deep else request.image.dtype)
+    result, size = (
+        np.zeros((*batch.size, 3), np.uint16 if request.deep else request.image.dtype),
+        request.image.shape[:2],
+    )
     for region in request.regions:
-        place = result[scale_region(region, request.image.shape[:2], batch.size)]
-        crop = Request(request.image[region].copy(), deep=request.deep)
-        place[...] = upscale_whole(upscaler, Batch([crop], place.shape[:2], batch.workload), network, crop)
+        window = region if upscaler.device_type == "cpu" else widen_region(region, size)
+        inner, outer = (scale_region(one, size, batch.size) for one in (region, window))
+        crop = Request(request.image[window].copy(), deep=request.deep)
+        made = upscale_whole(upscaler, Batch([crop], result[outer].shape[:2], batch.workload), network, crop)
+        result[inner] = made[
+            tuple(slice(a.start - b.start, a.stop - b.start) for a, b in zip(inner, outer, strict=True))
+        ]
     return result
+
+
+def widen_region(region: Region, size: Size) -> Region:
+    """Grow each side to a multiple of a quarter of the image's: a GPU compiles or tunes for every new shape."""
+    parts = []
+    for part, side in zip(region, size, strict=True):
+        quarter = 4 * -(-side // 16)
+        length = min(side, -((part.start - part.stop) // quarter) * quarter)
+        parts.append(slice(start := min(part.start, side - length), start + length))
+    return parts[0], parts[1]
 
 
 def run_network(upscaler: Upscaler, batch: Batch, network: ImageNetwork, image: ImageArray, size: Size) -> Values:

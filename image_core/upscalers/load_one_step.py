@@ -25,7 +25,9 @@ def load(spec: LoadSpec) -> Upscaler:
     model = load_one_step(spec)
     if not spec.bundle.is_cascade:
         return model
-    compact = CompactUpscaler(replace(spec, dtype="float32"))  # it computes in code values
+    compact = CompactUpscaler(
+        spec if spec.dtype == "float16" else replace(spec, dtype="float32")
+    )  # bfloat16 is too coarse
     model.kernel = compact.kernel if spec.int16 else model.kernel
     return RestoredUpscaler(compact, model, spec.options, is_cascade=True)
 

@@ -148,7 +148,8 @@ class OneStepUpscaler(Upscaler):
     def finish(self, request: Request, start: Values, decoded: Values) -> Values:
         """Crop a decoded image, protect small text and faces, and fix its colours. Overwrites `decoded`."""
         image, size, options = request.image, (len(start), start.shape[1]), self.options
-        result, is_fixed = decoded[: size[0], : size[1]], self.color_fix != "none" or options.keep_tones
+        result = np.ascontiguousarray(decoded[: size[0], : size[1]])
+        is_fixed = self.color_fix != "none" or options.keep_tones
         if request.mix:
             request.mix(result, start)
         if request.share < 1:

@@ -3,13 +3,12 @@
 from collections.abc import Sequence
 from typing import NamedTuple
 
-import cv2
 import numpy as np
 from numpy.typing import NDArray
 
 from image_core.kernel.binding import Floats
 from osediff_video.flow.estimate import estimate_flow
-from osediff_video.flow.warp import add_warped, resize_to_blocks
+from osediff_video.flow.warp import correct_phase, resize_to_blocks, warp_blocks
 
 MULTIPLE_PX = 4, 8
 """The network takes planes whose height and width are multiples of these."""
@@ -37,7 +36,7 @@ def list_neighbours(field: int, available: range) -> list[int]:
 
 def estimate_motion(guide: NDArray[np.uint8], neighbour: NDArray[np.uint8]) -> Floats:
     """Return the flow between two results of `halve_luma`, as `resize_to_blocks` takes it."""
-    return np.asarray(cv2.merge([*estimate_flow(guide, neighbour), np.ones(guide.shape, np.float32)]), np.float32)
+    return np.stack([*estimate_flow(guide, neighbour), np.ones(guide.shape, np.float32)])
 
 
 def align_fields(own: Floats, neighbours: Sequence[Floats], motions: Sequence[Floats], is_bottom: bool) -> Aligned:
@@ -48,7 +47,7 @@ def align_fields(own: Floats, neighbours: Sequence[Floats], motions: Sequence[Fl
         for parity, source in ((is_bottom, neighbours[2 + side]), (not is_bottom, neighbours[side])):
             planes[1 + side, parity::2] = source[parity::2]
     for warped, neighbour, motion in zip(planes[3:], neighbours, motions, strict=True):
-        add_warped(warped, neighbour, blocks := resize_to_blocks(motion, own.shape))
-        shifts.append(blocks[..., 1])
+        warp_blocks(neighbour, blocks := resize_to_blocks(list(motion), own.shape), into=warped)
+        shifts.append(correct_phase(blocks[1]))
     way = -1 if is_bottom else 1
     return Aligned(planes[:, ::way], way * np.stack(shifts)[:, ::way])

@@ -11,7 +11,7 @@ from numpy.typing import NDArray
 from image_core.device.processor import default_threads
 from image_core.images import ImageArray, to_eight_bit
 from image_core.kernel.binding import Floats, allocate_aligned, pointer
-from image_core.kernel.resampling import Filter, apply_filters
+from image_core.kernel.expression import Filter, read_plane
 from image_core.kernel.usable import shared_binding
 from osediff_video.flow.warp import Flow
 
@@ -28,7 +28,7 @@ MIN_SIDE = 48  # OpenCV changes its settings for smaller images, and crashes on 
 def halve_luma(luma: NDArray[Any]) -> NDArray[np.uint8]:
     """Smooth and halve a plane of 8-bit code values with even sides: the grid of the compact network."""
     down, across = map(make_halving_filter, luma.shape)
-    return apply_filters(luma, down, across, 1.0, 8)
+    return read_plane(luma, down, across).compute(8)
 
 
 @lru_cache(8)

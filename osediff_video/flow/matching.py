@@ -8,8 +8,13 @@ import numpy as np
 from numpy.typing import NDArray
 
 from image_core.images import ImageArray, Values, to_eight_bit
+from image_core.kernel.expression import read_plane
+from image_core.kernel.resampling import (
+    blur,
+    read_box_mean,
+)
 from osediff_video.flow.estimate import estimate_flow
-from osediff_video.flow.warp import Flow, get_positions, warp
+from osediff_video.flow.warp import Flow, get_positions
 
 AGREES, DIFFERS = 4.0, 10.0
 """In 8-bit code values: confidence falls from 1 to 0 over this range of the error that remains after the warp."""
@@ -22,6 +27,8 @@ CHROMA_WEIGHT, EDGE_CONTRAST = 2, 40
 
 RIGID, TORN = 0.3, 0.6
 """Confidence also falls over this range of the flow within 3 x 3 pixels, where the warp's blocks would show."""
+
+SQUARE = np.ones((3, 3), np.uint8)
 
 
 class Match(NamedTuple):
@@ -43,7 +50,7 @@ def smooth_planes(yuv: Sequence[NDArray], is_neighbour: bool = False) -> Smoothe
 
     is_neighbour: it is matched with the next frame. Such a short flow is more exact on a sharper luma.
     """
-    y, u, v = (cv2.convertScaleAbs(cv2.GaussianBlur(plane, (5, 5), 0.8).clip(0, None)) for plane in yuv)
+    y, u, v = (blur(plane, 0.8, 0.8).compute(8) for plane in yuv)
     luma = cv2.convertScaleAbs(cv2.GaussianBlur(yuv[0], (3, 3), 0.45)) if is_neighbour else y
     return Smoothed(cv2.merge([y, u, v, cv2.morphologyEx(y, cv2.MORPH_GRADIENT, np.ones((5, 5)))]), luma)
 
@@ -54,19 +61,23 @@ def match_frames(own: Smoothed, other: Smoothed, flow: Flow | None = None, is_no
     flow: if it is known already. is_noisy: the frames are not restored, so the tolerance follows their noise.
     """
     if flow is None:
-        flow = cv2.blur(cv2.merge(list(estimate_flow(own.luma, other.luma))), (5, 5))
-    warped = warp(other.planes, flow, cv2.INTER_LINEAR)
+        flow = cv2.merge([read_box_mean(part, 5).compute() for part in estimate_flow(own.luma, other.luma)])
+    places = get_positions(*own.luma.shape) + flow
+    warped = cv2.remap(other.planes, places, None, cv2.INTER_LINEAR, None, cv2.BORDER_REPLICATE)
     light = np.subtract(cv2.mean(own.planes), cv2.mean(warped)).round().clip(-AGREES, AGREES)  # old film flickers
-    y, u, v, _ = cv2.split(cv2.absdiff(cv2.add(warped, tuple(light)), own.planes))
+    y, u, v, _ = cv2.split(cv2.absdiff(cv2.add(warped, tuple(light)) if light.any() else warped, own.planes))
     largest = np.maximum(y, cv2.convertScaleAbs(np.maximum(u, v), alpha=CHROMA_WEIGHT))
-    error = cv2.boxFilter(cv2.dilate(largest, np.ones((3, 3))), cv2.CV_32F, (3, 3))
-    error /= 1 + np.minimum(warped, own.planes)[..., 3] / np.float32(EDGE_CONTRAST)
+    contrast = read_plane(cv2.extractChannel(np.minimum(warped, own.planes), 3)) * (1 / EDGE_CONTRAST) + 1
+    error = read_box_mean(cv2.dilate(largest, SQUARE), 3) / contrast
     if is_noisy and abs(light[0]) < AGREES:  # in a fade or a flash, the error is not noise
-        error /= np.clip(np.median(error[::4, ::4]) / QUIET_ERROR, 1, MOST_TOLERANCE)
-    is_inside = cv2.inRange(get_positions(*own.luma.shape) + flow, (-1, -1), own.luma.shape[::-1]) > 0
-    strain = np.maximum(*cv2.split(cv2.morphologyEx(flow, cv2.MORPH_GRADIENT, np.ones((3, 3)))))
-    confidence = np.minimum((DIFFERS - error) / (DIFFERS - AGREES), (TORN - strain) / (TORN - RIGID))
-    return Match(flow, confidence.clip(0, 1) * is_inside)
+        error /= np.clip(np.median(error.compute()[::4, ::4]) / QUIET_ERROR, 1, MOST_TOLERANCE)
+    is_inside = np.minimum(
+        *(cv2.inRange(one, -1, side) for one, side in zip(cv2.split(places), own.luma.shape[::-1], strict=True))
+    )
+    right, down = cv2.split(cv2.morphologyEx(flow, cv2.MORPH_GRADIENT, SQUARE))
+    rigidity = (read_plane(right).apply(np.maximum, down) - TORN) * (1 / (RIGID - TORN))
+    agreement = (error - DIFFERS) * (1 / (AGREES - DIFFERS))
+    return Match(flow, agreement.clip(0, rigidity.clip(0, 1)).apply(np.minimum, is_inside).compute())
 
 
 def match_images(own: ImageArray, other: ImageArray, is_noisy: bool = True) -> Match:

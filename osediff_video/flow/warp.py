@@ -1,6 +1,8 @@
 """Warp images by optical flow: exactly, or several times as fast with one vector for each block of 4 x 4 pixels."""
 
 import functools
+from collections.abc import Sequence
+from ctypes import c_float
 
 import cv2
 import numpy as np
@@ -47,24 +49,28 @@ def resize_flow(flow: Flow, height: int, width: int) -> Flow:
     return cv2.resize(flow * scales, (width, height))
 
 
-def resize_to_blocks(motion: Values, shape: tuple[int, ...]) -> Values:
-    """Bring flow and share, (h, w, 3) in pixels of their own grid, to the blocks of a plane."""
-    blocks = cv2.resize(motion, [-(-side // BLOCK_PX) for side in shape[::-1]])
-    scales = np.diag([shape[1] / motion.shape[1], shape[0] / motion.shape[0], 1])
-    blocks = np.asarray(cv2.transform(blocks, scales), np.float32)
-    fraction = blocks - np.floor(blocks)  # NumPy is slow with two of three channels
-    fraction[..., 2] = 0
-    blocks -= PHASE_ERROR * fraction * (1 - fraction) * (1 - 2 * fraction)
+def resize_to_blocks(motion: Sequence[Values], shape: tuple[int, ...]) -> Values:
+    """Bring three planes to the blocks of another: flow right and down, in pixels of their own grid, and share."""
+    blocks, (rows, columns) = np.empty((3, *(-(-side // BLOCK_PX) for side in shape)), np.float32), motion[0].shape
+    for plane, scale, result in zip(motion, (shape[1] / columns, shape[0] / rows, 1), blocks, strict=True):
+        np.multiply(plane if plane.shape == result.shape else cv2.resize(plane, result.shape[::-1]), scale, out=result)
     return blocks
 
 
-def add_warped(result: Values, plane: Values, blocks: Values, base: Values | None = None) -> None:
-    """Add share * (the warped plane - base) to `result`. blocks: from `resize_to_blocks`."""
-    height, width = result.shape
-    assert plane.shape == result.shape and blocks.shape == (-(-height // BLOCK_PX), -(-width // BLOCK_PX), 3)
+def correct_phase(shifts: Values) -> Values:
+    """Return the shifts that `warp_blocks` interpolates with."""
+    fraction = shifts - np.floor(shifts)
+    return shifts - PHASE_ERROR * fraction * (1 - fraction) * (1 - 2 * fraction)
+
+
+def warp_blocks(plane: Values, blocks: Values, base: Values | None = None, into: Values | None = None) -> Values:
+    """Return share * (the warped plane - base). blocks: from `resize_to_blocks`. into: a plane that it is added to."""
+    (height, width), result = plane.shape, np.empty_like(plane) if into is None else into
+    assert plane.shape == result.shape and blocks.shape == (3, -(-height // BLOCK_PX), -(-width // BLOCK_PX))
     if binding := shared_binding():
-        binding.by_rows("add_warped", len(blocks), 0, plane, base, height, width, blocks, result)
-        return
-    motion = blocks.repeat(BLOCK_PX, 0).repeat(BLOCK_PX, 1)[:height, :width]
-    warped = warp(plane, motion[..., :2])
-    result += motion[..., 2] * (warped if base is None else warped - base)
+        arguments = plane, base, into, height, width, blocks, c_float(PHASE_ERROR), result
+        binding.by_rows("warp_blocks", blocks.shape[1], 0, *arguments, samples=2 * plane.size)
+        return result
+    *flow, share = blocks.repeat(BLOCK_PX, 1).repeat(BLOCK_PX, 2)[:, :height, :width]
+    warped = warp(plane, correct_phase(np.dstack(flow)))
+    return np.add(share * (warped if base is None else warped - base), 0 if into is None else into, out=result)

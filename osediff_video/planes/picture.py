@@ -11,14 +11,15 @@ from image_core.color import fix_plane_colors, resize_bilinear
 from image_core.compact.doubler import Doubled, Floats
 from image_core.controls import LEAST_DENOISE, Controls, given_controls
 from image_core.images import ImageArray, to_eight_bit
+from image_core.kernel.expression import sum_weighted
 from image_core.local_strength.degradation import measure_degradation
 from osediff_video.media.writing.samples import planes_of
-from osediff_video.planes.resampling import Layout, make_layout, resample
-from osediff_video.planes.yuv import resize_plane
+from osediff_video.planes.resampling import Layout, make_layout, read_resampled, resample
+from osediff_video.planes.yuv import read_resized, resize_plane
 from osediff_video.types import ColorTags, Frame, Planes
-from osediff_video.types.color import BT709, FULL_RGB
-from osediff_video.types.frame import Compare, Samples, Unrounded, scale_samples
-from osediff_video.types.planes import CENTER, TOP_LEFT, weighted_sum
+from osediff_video.types.color import BT709, FULL_RGB, get_conversion
+from osediff_video.types.frame import Compare, Samples, Unrounded
+from osediff_video.types.planes import CENTER, TOP_LEFT
 
 if TYPE_CHECKING:
     from image_core.upscalers.interface import Upscaler
@@ -114,19 +115,19 @@ class Picture(Unrounded):
         planes, full, restored = self.planes, self.grid.layouts[0], self.list_restored()
         yuv = [resample(*own, full) for own in restored]
         yuv += [resample_source(planes, index, full) for index in range(len(restored), 3)]
-        return scale_samples(cv2.transform(cv2.merge(yuv), self.rgb_matrix), 1, cv2.CV_16U)
+        return cv2.merge([sum_weighted(yuv, row[:3], row[3]).compute(16) for row in self.rgb_matrix])
 
     @property
     def rgb_matrix(self) -> NDArray[np.float64]:
         """Return the affine map (3, 4) from the network's planes to RGB in 16-bit code values."""
         planes = self.planes
-        matrix = FULL_RGB.coding(16) @ np.linalg.inv(planes.color.coding(planes.bit_depth))
+        matrix = get_conversion(planes.color, planes.bit_depth, FULL_RGB, 16)
         return matrix[:3] * [*3 * [get_unit(planes)], 1]
 
     def get_coding(self, index: int, bit_depth: int) -> tuple[float, float]:
         """Return gain and offset from the network's Y, U or V to code values of at least the source's depth."""
         color, own = self.planes.color, self.planes.bit_depth
-        row = (color.coding(max(bit_depth, own)) @ np.linalg.inv(color.coding(own))).round(9)[index]
+        row = get_conversion(color, own, color, max(bit_depth, own))[index]
         return float(row[index] * get_unit(self.planes)), float(row[3])
 
     def correct(self, compare: Compare) -> "Picture":
@@ -135,8 +136,9 @@ class Picture(Unrounded):
         luma, chroma = convert_for_network(self.planes)
         made, source = [self.doubled[0], *self.doubled[1]], [luma, *chroma]
         changes = compare(source, [resize_plane(a, b.shape) for a, b in zip(made, source, strict=True)])
-        y, u, v = (a if b is None else a + resize_plane(b, a.shape) for a, b in zip(made, changes, strict=True))
-        return replace(self, doubled=(y, np.stack([u, v])))
+        pairs = zip(made, changes, strict=True)
+        y, u, v = (a if b is None else (read_resized(b, a.shape) + a).compute() for a, b in pairs)
+        return replace(self, doubled=(y, self.doubled[1] if u is made[1] and v is made[2] else np.stack([u, v])))
 
     def read_source_rgb(self) -> ImageArray:
         return self.planes.rgb
@@ -186,9 +188,7 @@ class Picture(Unrounded):
         """Resample Y, U or V to the output and round it. unit: the plane's code values for one of 8 bits."""
         (gain, offset), target = self.get_coding(index, bit_depth), self.grid.layouts[index]
         depth = max(bit_depth, self.planes.bit_depth)
-        if offset:  # chroma of full range in another depth
-            return weighted_sum([resample(plane, own, target, gain / unit)], np.ones(1), offset, depth)
-        return resample(plane, own, target, gain / unit, depth)
+        return (read_resampled(plane, own, target) * (gain / unit) + offset).compute(depth)
 
     def complete(self, finished: list[NDArray[Any]], bit_depth: int) -> Samples:
         """Return the picture. finished: its first planes; the others are resampled from the source's."""

@@ -8,7 +8,7 @@ from typing import Any, NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
-from image_core.kernel.resampling import Filter, apply_filters
+from image_core.kernel.expression import Expression, Filter, read_plane
 
 SOFTER_ABOVE = 1.6
 """A larger reduction takes two lobes, not three, which would leave the network's result sharper than its source."""
@@ -44,8 +44,11 @@ def resample(
     plane: NDArray[Any], source: Layout, target: Layout, gain: float = 1.0, bit_depth: int | None = None
 ) -> NDArray[Any]:
     """Return a plane on another grid, times `gain`: float32, or rounded to a bit depth. Past its edges it repeats."""
-    down, across = map(make_lanczos_filter, source, target)
-    return apply_filters(plane, down, across, gain, bit_depth)
+    return (read_resampled(plane, source, target) * gain).compute(bit_depth)
+
+
+def read_resampled(plane: NDArray[Any], source: Layout, target: Layout) -> Expression:
+    return read_plane(plane, *map(make_lanczos_filter, source, target))
 
 
 @lru_cache(64)

@@ -8,8 +8,10 @@ import numpy as np
 from numpy.typing import NDArray
 
 from image_core.images import get_white
+from image_core.kernel.expression import Expression, read_plane
+from image_core.kernel.resampling import make_bicubic_filter
 from osediff_video.types import ColorTags, Frame, Planes
-from osediff_video.types.color import BT709
+from osediff_video.types.color import BT709, get_conversion
 
 Floats = NDArray[np.float32]
 
@@ -26,7 +28,7 @@ def read_yuv(frame: Frame, size: tuple[int, int]) -> list[Floats]:
         return [np.asarray(y, np.float32), resize_plane(u, half), resize_plane(v, half)]
     gains, zeros = get_units(planes)
     parts = zip((planes.y, planes.u, planes.v), (size, half, half), gains, zeros, strict=True)
-    return [(resize_plane(plane, shape) - np.float32(zero)) / np.float32(gain) for plane, shape, gain, zero in parts]
+    return [((read_resized(plane, shape) - zero) * (1 / gain)).compute() for plane, shape, gain, zero in parts]
 
 
 def add_changes(frame: Frame, changes: Sequence[Floats]) -> Frame:
@@ -35,19 +37,19 @@ def add_changes(frame: Frame, changes: Sequence[Floats]) -> Frame:
         size = changes[0].shape[0], changes[0].shape[1]
         yuv = cv2.merge([resize_plane(change, size) for change in changes])
         rgb = resize_plane(cv2.transform(yuv, np.linalg.inv(CODING)[:, : len(changes)]), frame.size)
-        return replace(frame, image=add_to_samples(frame.image, 65535 / get_white(frame.image), rgb, 65535))
+        image = cv2.addWeighted(frame.image, 65535 / get_white(frame.image), rgb, 65535, 0, dtype=cv2.CV_16U)
+        return replace(frame, image=image)
     deep = planes.converted(16, planes.color, planes.subsampling, planes.siting)
     result = [deep.y, deep.u, deep.v]
     for index, (change, gain) in enumerate(zip(changes, get_units(deep)[0], strict=False)):
-        result[index] = add_to_samples(result[index], 1, resize_plane(change, result[index].shape), gain)
+        result[index] = (read_resized(change, result[index].shape) * gain + result[index]).compute(16)
     return replace(frame, planes=replace(deep, y=result[0], u=result[1], v=result[2]))
 
 
 def get_units(planes: Planes) -> tuple[list[float], list[float]]:
     """Return for each plane the code values of one unit of `read_yuv`, and that of its 0."""
-    coding = planes.color.coding(planes.bit_depth)
-    gains = np.diag(coding @ np.linalg.inv(replace(planes.color, full_range=True).coding(8)))
-    return gains[:3].tolist(), coding[:3, 3].tolist()
+    matrix = get_conversion(replace(planes.color, full_range=True), 8, planes.color, planes.bit_depth)
+    return matrix.diagonal()[:3].tolist(), (matrix[:3] @ (0, 128, 128, 1)).round().tolist()
 
 
 def resize_plane(plane: NDArray, size: Sequence[int]) -> NDArray:
@@ -59,5 +61,8 @@ def resize_plane(plane: NDArray, size: Sequence[int]) -> NDArray:
     return cv2.resize(plane, (size[1], size[0]), interpolation=method)
 
 
-def add_to_samples(samples: NDArray, own_gain: float, change: Floats, gain: float) -> NDArray[np.uint16]:
-    return np.asarray(cv2.addWeighted(samples, own_gain, change, gain, 0, dtype=cv2.CV_16U), np.uint16)
+def read_resized(plane: NDArray, size: Sequence[int]) -> Expression:
+    """Do as `resize_plane`; an enlarged plane is not stored."""
+    if len(plane) >= size[0]:
+        return read_plane(resize_plane(plane, size))
+    return read_plane(plane, *(make_bicubic_filter(*sides, 1, -0.75) for sides in zip(plane.shape, size, strict=True)))

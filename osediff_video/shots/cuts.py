@@ -58,12 +58,12 @@ def thumbnail(frame: Frame) -> np.ndarray:
     height, width = (frame.planes.y if frame.planes else frame.image).shape[:2]
     factor = min(1.0, SMALL_PX / max(height, width))
     size = max(1, round(width * factor)), max(1, round(height * factor))
-    if (planes := frame.planes) is None or factor > 0.5:
+    if (planes := frame.planes) is None or factor == 1:
         image = cv2.resize(to_eight_bit(frame.image), size, interpolation=cv2.INTER_AREA)
     else:
         y, u, v = (reduced(plane, size) for plane in (planes.y, planes.u, planes.v))
         image = to_eight_bit(replace(planes, y=y, u=u, v=v, subsampling=(1, 1), siting=(0.0, 0.0)).rgb)
-    return np.ascontiguousarray(image[..., ::-1])
+    return cv2.cvtColor(image, cv2.COLOR_RGB2BGR)
 
 
 def reduced(plane: np.ndarray, size: tuple[int, int]) -> np.ndarray:

@@ -8,11 +8,13 @@ import cv2
 import numpy as np
 
 from image_core.engines.interface import Previous
-from image_core.images import strips, with_depth
+from image_core.images import with_depth
+from image_core.kernel.expression import read_plane
+from image_core.kernel.resampling import stretch
 from image_core.upscalers.arrays import restore_tones, upsample
 from image_core.upscalers.interface import BlendProfile, Prediction
 from osediff_video.flow.matching import Match
-from osediff_video.flow.warp import add_warped, resize_flow, resize_to_blocks, warp
+from osediff_video.flow.warp import resize_flow, resize_to_blocks, warp, warp_blocks
 from osediff_video.options import VideoOptions
 from osediff_video.planes.picture import Picture
 from osediff_video.planes.yuv import Floats, resize_plane
@@ -20,7 +22,6 @@ from osediff_video.shots.overrides import SceneOverrides
 from osediff_video.stage import Stage
 from osediff_video.stages.motion import get_movement
 from osediff_video.types import Frame, Planes
-from osediff_video.types.frame import scale_samples
 
 BANDS_SIGMA_PX = 1.5
 """Of the Gaussian that divides coarse from fine."""
@@ -81,7 +82,9 @@ class Blend(Stage):
             decoded = deferred.decode(describe_previous(last, match, strength) if last and match else None)
             frame, features = replace(frame, pixels=decoded.image), decoded.features
         planes, source = picture.convert_result(frame), picture.read_source_luma()
-        blended = [plane.astype(np.float32) for plane in (planes.y, planes.u, planes.v)[: 3 if profile.chroma else 1]]
+        blended = [
+            read_plane(plane).compute() for plane in (planes.y, planes.u, planes.v)[: 3 if profile.chroma else 1]
+        ]
         if last is None or match is None:
             return State(planes, blended, source + UNSETTLED * (frame.cut or frame.index == 0), features)
         weight = np.float32(1 - (1 - strength) ** profile.coarse_gain)
@@ -92,7 +95,7 @@ class Blend(Stage):
             match = Match(match.flow, weight * match.confidence)
         fine = (1 - (1 - strength) ** profile.fine_gain) / weight if profile.fine_gain != profile.coarse_gain else 1
         blended = [blend_plane(*pair, match, fine, profile) for pair in zip(blended, last.blended, strict=True)]
-        rounded: Any = dict(zip("yuv", (scale_samples(plane, 1, cv2.CV_16U) for plane in blended), strict=False))
+        rounded: Any = dict(zip("yuv", (read_plane(plane).compute(16) for plane in blended), strict=False))
         return State(replace(planes, **rounded), blended, source, features)
 
 
@@ -121,7 +124,7 @@ def hold_still(match: Match, difference: Floats, strength: float) -> Match:
     flow, change = match.flow, cv2.GaussianBlur(difference, (0, 0), STILL_SIGMA_PX)
     still = np.exp(-np.square(change / STILL_CHANGE) - np.square(cv2.magnitude(*cv2.split(flow)) / STILL_FLOW_PX))
     kept = min(1, strength / VideoOptions.temporal_strength)
-    return Match(flow * (1 - still[..., None]), still * kept + (1 - still) * strength * match.confidence)
+    return Match(flow * cv2.merge(2 * [1 - still]), still * kept + (1 - still) * strength * match.confidence)
 
 
 def limit_lag(lag: Floats) -> Floats:
@@ -135,22 +138,17 @@ def blend_plane(own: Floats, previous: Floats, match: Match, fine_share: float, 
 
     match: its confidence is the weight. fine_share: of that weight, for high frequencies.
     """
-    change, size = np.zeros_like(own), own.shape[::-1]
     weight = cv2.blur(match.confidence, (3, 3))
-    add_warped(change, previous, resize_to_blocks(cv2.merge([match.flow, np.ones_like(weight)]), own.shape), own)
+    change = warp_blocks(previous, resize_to_blocks([*cv2.split(match.flow), np.ones_like(weight)], own.shape), own)
     if fine_share != 1:
         coarse = cv2.GaussianBlur(change, (0, 0), BANDS_SIGMA_PX)
         change = cv2.addWeighted(change, fine_share, coarse, 1 - fine_share, 0)
     cells = [-(-side // LIGHT_PX) for side in weight.shape]
     lag = cv2.resize(change, weight.shape[::-1])
     light = resize_plane(weight * lag, cells) / (resize_plane(weight, cells) + 1e-3)
-    excess = cv2.resize(light - light.clip(-LIGHT_LIMIT, LIGHT_LIMIT), size)
+    excess = stretch(light - light.clip(-LIGHT_LIMIT, LIGHT_LIMIT), own.shape)
     if profile.holds_still:
         weight = np.minimum(weight, limit_lag(lag))
-    weight = cv2.resize(np.minimum(weight, match.confidence), size)  # a weight for each block would show as a grid
-    for rows in strips(*own.shape):  # which stay in the cache
-        part = change[rows]
-        part -= excess[rows]
-        part *= weight[rows]
-        np.add(own[rows], part.clip(-256 * profile.limit, 256 * profile.limit, out=part), out=part)
-    return change
+    # a weight for each block would show as a grid
+    kept = (read_plane(change) - excess) * stretch(np.minimum(weight, match.confidence), own.shape)
+    return (kept.clip(-256 * profile.limit, 256 * profile.limit) + own).compute(out=change)

@@ -8,6 +8,8 @@ import cv2
 import numpy as np
 
 from image_core.images import scaled_size
+from image_core.kernel.expression import Expression, read_plane
+from image_core.kernel.resampling import make_centred_filter, stretch
 from image_core.upscalers.added_detail import ramp
 from osediff_video.options import VideoOptions
 from osediff_video.planes.yuv import Floats, add_changes, read_yuv
@@ -61,7 +63,7 @@ class Grain(Stage):
             if amount:
                 draw = np.random.default_rng([frame.index, frame.pts % 2**63])
                 grain = pattern(draw, height, width, SIZE_PX + SIZE_PER_SCALE * factor)
-                frame = add_changes(frame, [grain * cv2.resize(amount * weight, (width, height))])
+                frame = add_changes(frame, [(grain * stretch(amount * weight, frame.size)).compute()])
             yield frame
 
 
@@ -96,9 +98,9 @@ def find_graphics(luma: Floats) -> Floats:
     return cv2.dilate(shares.astype(np.float32).take(labels), np.ones((WINDOW_PX + 2,) * 2, np.uint8))
 
 
-def pattern(draw: np.random.Generator, height: int, width: int, size_px: float) -> Floats:
+def pattern(draw: np.random.Generator, height: int, width: int, size_px: float) -> Expression:
     """Return blurred noise with a deviation of 1."""
     taps = cv2.getGaussianKernel(7, size_px, cv2.CV_32F)
     taps /= np.linalg.norm(taps)
     noise = cv2.LUT(np.frombuffer(draw.bytes(height * width), np.uint8).reshape(height, width), NORMAL)
-    return np.asarray(cv2.sepFilter2D(noise, -1, taps, taps), np.float32)
+    return read_plane(noise, *(make_centred_filter(taps.ravel(), side) for side in noise.shape))

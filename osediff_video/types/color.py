@@ -1,6 +1,7 @@
 """Describe what the code values of a video mean, by the numbers of ITU-T H.273."""
 
 from dataclasses import dataclass
+from functools import lru_cache
 
 import numpy as np
 from numpy.typing import NDArray
@@ -55,3 +56,11 @@ class ColorTags:
 
 
 FULL_RGB = ColorTags(RGB, UNSAID, UNSAID, True)
+
+
+@lru_cache(64)
+def get_conversion(old: ColorTags, old_depth: int, new: ColorTags, new_depth: int) -> NDArray[np.float64]:
+    """Return the affine map (4, 4) between two kinds of code values; read-only."""
+    matrix = (new.coding(new_depth) @ np.linalg.inv(old.coding(old_depth))).round(10)
+    matrix.flags.writeable = False
+    return matrix

@@ -3,7 +3,7 @@
 import math
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
-from functools import lru_cache
+from functools import cache, lru_cache
 from typing import Any, NamedTuple, cast
 
 import cv2
@@ -11,8 +11,11 @@ import numpy as np
 from numpy.typing import NDArray
 
 from image_core.images import ImageArray
-from image_core.kernel.resampling import apply_filters, make_centred_filter
-from osediff_video.types.color import FULL_RGB, ColorTags
+from image_core.kernel.expression import Expression, Filter, read_plane, sum_weighted
+from image_core.kernel.resampling import (
+    evaluate_cubic,
+)
+from osediff_video.types.color import FULL_RGB, ColorTags, get_conversion
 from osediff_video.types.geometry import UNCROPPED, Crop, Orientation
 
 Plane = NDArray[np.uint8] | NDArray[np.uint16]
@@ -62,10 +65,7 @@ class Planes:
         siting: tuple[float, float] = LEFT,
     ) -> "Planes":
         """Convert RGB (H, W, 3), uint8 or uint16, to planes of this description."""
-        matrix = color.coding(bit_depth) @ np.linalg.inv(FULL_RGB.coding(8 * image.itemsize))
-        if bit_depth == 8 * image.itemsize:  # twice as fast
-            y, u, v = cast(Sequence[Plane], cv2.split(cv2.transform(image, matrix[:3])))
-            return cls(y, u, v, bit_depth, color, *FULL).converted(bit_depth, color, subsampling, siting)
+        matrix = get_conversion(FULL_RGB, 8 * image.itemsize, color, bit_depth)
         y, u, v = transform(cv2.split(image), FULL, matrix, Grid(subsampling, siting), bit_depth)
         return cls(y, u, v, bit_depth, color, subsampling, siting)
 
@@ -78,7 +78,7 @@ class Planes:
         """Return the picture as RGB (H, W, 3), clipped; uint16 for more than 8 bits. Computed once."""
         if "_rgb" not in vars(self):  # not `cached_property`, which locks all instances at once before Python 3.12
             depth = 8 * self.y.itemsize
-            matrix = FULL_RGB.coding(depth) @ np.linalg.inv(self.color.coding(self.bit_depth))
+            matrix = get_conversion(self.color, self.bit_depth, FULL_RGB, depth)
             vars(self)["_rgb"] = cv2.merge(transform((self.y, self.u, self.v), self.grid, matrix, FULL, depth))
         return cast(ImageArray, vars(self)["_rgb"])
 
@@ -91,7 +91,7 @@ class Planes:
         self, bit_depth: int, color: ColorTags, subsampling: tuple[int, int], siting: tuple[float, float]
     ) -> "Planes":
         """Return the picture in another depth, matrix, range or chroma grid; planes that need no change are shared."""
-        matrix = color.coding(bit_depth) @ np.linalg.inv(self.color.coding(self.bit_depth))
+        matrix = get_conversion(self.color, self.bit_depth, color, bit_depth)
         y, u, v = transform((self.y, self.u, self.v), self.grid, matrix, Grid(subsampling, siting), bit_depth)
         return Planes(y, u, v, bit_depth, color, subsampling, siting)
 
@@ -131,59 +131,36 @@ def transform(
     The first channel has full size, the others lie on `grid` before and on `to` afterwards.
     """
     shape, matrix = channels[0].shape, matrix.round(12)
-    moved: dict[tuple[int, Grid], NDArray[Any]] = {}
+
+    @cache
+    def read(index: int, target: Grid) -> Expression | NDArray[Any]:
+        moved = read_on_grid(channels[index], grid if index else FULL, target, shape)
+        return moved.compute() if moved.shape < channels[index].shape else moved  # U and V may both need it
+
     results = []
-    for row, target in zip(matrix, (FULL, to, to), strict=False):
+    for own, (row, target) in enumerate(zip(matrix, (FULL, to, to), strict=False)):
         used = np.flatnonzero(row[:3]).tolist()
-        for index in used:
-            if (index, target) not in moved:
-                moved[index, target] = resampled(channels[index], grid if index else FULL, target, shape)
-        results.append(weighted_sum([moved[index, target] for index in used], row[used], row[3], bit_depth))
+        if (used, row[own], row[3]) == ([own], 1, 0) and (grid == to or not own):
+            results.append(channels[own])
+        else:
+            results.append(sum_weighted([read(index, target) for index in used], row[used], row[3]).compute(bit_depth))
     return results
 
 
-def weighted_sum(
-    planes: Sequence[NDArray[Any]], weights: NDArray[np.float64], offset: float, bit_depth: int | None
-) -> NDArray[Any]:
-    """Return the sum of one to three weighted planes and an offset: rounded and clipped, or float32 without a depth."""
-    dtype, depth = {None: (np.float32, cv2.CV_32F), 8: (np.uint8, cv2.CV_8U)}.get(bit_depth, (np.uint16, cv2.CV_16U))
-    first, weight = planes[0], weights[0]
-    if len(planes) == 1 and (first.dtype, weight, offset) == (dtype, 1, 0):
-        return first
-    if len(planes) == 3:
-        first, weight = cv2.addWeighted(first, weight, planes[1], weights[1], 0, dtype=cv2.CV_32F), 1.0
-    total = cv2.addWeighted(first, weight, planes[-1], weights[-1] if len(planes) > 1 else 0, offset, dtype=depth)
-    return total if bit_depth is None or bit_depth in (8, 16) else np.minimum(total, (1 << bit_depth) - 1, out=total)
-
-
-def resampled(plane: NDArray[Any], grid: Grid, to: Grid, shape: tuple[int, ...]) -> NDArray[Any]:
-    """Return a plane on another grid: bicubic, as float32, or itself where the grid is the same. shape: of luma."""
-    if grid == to:
-        return plane
-    result = np.empty((math.ceil(shape[0] / to.step[1]), math.ceil(shape[1] / to.step[0])), np.float32)
-    (across, stride_x), (down, stride_y) = (kernels(grid, to, axis) for axis in (0, 1))
-    if stride_y > 1 and len(across) == 1:  # OpenCV would filter the rows that are dropped too
-        rows, columns = map(make_centred_filter, (down[0], across[0]), result.shape, (stride_y, stride_x))
-        return apply_filters(plane, rows, columns, 1, None)
-    plane = plane.astype(np.float32, copy=False)  # OpenCV filters integers more slowly
-    for row, vertical in enumerate(down):
-        for column, horizontal in enumerate(across):
-            filtered = cv2.sepFilter2D(plane, cv2.CV_32F, horizontal, vertical, borderType=cv2.BORDER_REPLICATE)
-            phase = result[row :: len(down), column :: len(across)]
-            phase[:] = filtered[::stride_y, ::stride_x][: phase.shape[0], : phase.shape[1]]
-    return result
+def read_on_grid(plane: NDArray[Any], grid: Grid, to: Grid, shape: tuple[int, ...]) -> Expression:
+    """Resample a plane bicubically. shape: of luma."""
+    return read_plane(plane, make_grid_filter(grid, to, 1, shape[0]), make_grid_filter(grid, to, 0, shape[1]))
 
 
 @lru_cache(64)
-def kernels(grid: Grid, to: Grid, axis: int) -> tuple[list[NDArray[np.float32]], int]:
-    """Return a centred filter for each phase of the new samples along an axis, and the stride over the old ones."""
-    step, new_step = grid.step[axis], to.step[axis]
-    stride, found = max(1, new_step // step), []
-    for phase in range(max(1, step // new_step)):
-        shift = (to.first[axis] + phase * new_step - grid.first[axis]) / step
-        reach = math.ceil(abs(shift)) + 2 * stride - 1
-        x = np.abs(np.arange(-reach, reach + 1) - shift) / stride
-        near, far = ((CUBIC + 2) * x - CUBIC - 3) * x * x + 1, CUBIC * (((x - 5) * x + 8) * x - 4)
-        weights = np.select([x < 1, x < 2], [near, far])
-        found.append((weights / weights.sum()).astype(np.float32))
-    return found, stride
+def make_grid_filter(grid: Grid, to: Grid, axis: int, pixels: int) -> Filter | None:
+    """Return the filter along x, 0, or y, 1; None where the grids coincide."""
+    step, shift = to.step[axis] / grid.step[axis], (to.first[axis] - grid.first[axis]) / grid.step[axis]
+    if (step, shift) == (1, 0):
+        return None
+    width, centres = math.ceil(step), shift + step * np.arange(math.ceil(pixels / to.step[axis]))[:, None]
+    places = np.floor(centres) + np.arange(1 - 2 * width, 1 + 2 * width)
+    weights = evaluate_cubic((places - centres) / width, CUBIC)
+    return Filter(
+        places[:, 0].astype(np.int32), (weights / weights.sum(1, keepdims=True)).astype(np.float32), step == 1
+    )

@@ -56,7 +56,7 @@ class Stream:
 
         def carry_out() -> None:
             assert self is MAIN or self in getattr(source, "used_by", ()), "may be overwritten before it is copied"
-            with torch._C.DisableTorchFunction():
+            with torch._C.DisableTorchFunction(), torch.inference_mode():
                 done()
 
         self.copies.append(carry_out)
@@ -321,7 +321,6 @@ def install(kind: str) -> Pretended:
     torch.mps.recommended_max_memory = lambda: Memory.total
     torch.mps.current_allocated_memory = lambda: Memory.total - Memory.free
     torch.mps.empty_cache = lambda: None
-    torch.inference_mode = lambda mode=True: torch.no_grad() if mode else torch.enable_grad()
     real_autocast = torch.autocast
 
     def autocast(_: str, *args: Any, **kwargs: Any) -> contextlib.AbstractContextManager[Any]:

@@ -6,7 +6,7 @@ import pytest
 
 from image_core.device.memory import Planner
 from image_core.engines.interface import ImageNetwork
-from image_core.upscalers.image_network import upscale_batch
+from image_core.upscalers.image_network import upscale_batch, widen_region
 from image_core.upscalers.interface import Upscaler
 from image_core.upscalers.restored import RestoredUpscaler
 from osediff_video import UpscaleOptions, VideoOptions, load_upscaler, upscale_frames
@@ -131,15 +131,16 @@ def test_lite_keeps_its_detail_with_fewer_calls_by_default(monkeypatch):
         assert choose_detail_every(VideoOptions(**given), lite) == 1
 
 
-@pytest.mark.parametrize("shape", [(1, 1), (7, 3), (33, 50)])
+@pytest.mark.parametrize("shape", [(1, 1), (7, 3), (33, 50), (64, 131)])
 def test_the_kernel_warps_as_opencv_does(shape, monkeypatch):
     draw = np.random.default_rng(0)
     plane, base, ours = draw.random((3, *shape), np.float32)
-    blocks = np.float32(draw.integers(-400, 400, (-(-shape[0] // 4), -(-shape[1] // 4), 3)) / [32, 32, 400])
+    blocks = np.float32(draw.integers(-400, 400, (3, -(-shape[0] // 4), -(-shape[1] // 4))) / [[[32]], [[32]], [[400]]])
+    monkeypatch.setattr(warp, "PHASE_ERROR", 0)  # OpenCV rounds places to 1/32
     expected = ours.copy()
-    warp.add_warped(ours, plane, blocks, base)
+    warp.warp_blocks(plane, blocks, base, ours)
     monkeypatch.setattr(warp, "shared_binding", lambda: None)
-    warp.add_warped(expected, plane, blocks, base)
+    warp.warp_blocks(plane, blocks, base, expected)
     assert np.allclose(ours, expected, atol=1e-4)
 
 
@@ -147,3 +148,13 @@ def test_the_kernel_warps_as_opencv_does(shape, monkeypatch):
 def test_what_cannot_work_is_refused(given):
     with pytest.raises(ValueError, match="detail_every"):
         VideoOptions(**{"detail_every": 2} | given)
+
+
+def test_a_gpu_gets_regions_in_few_shapes():
+    rng, size, shapes = np.random.default_rng(0), (270, 482), set()
+    for _ in range(500):
+        region = tuple(slice(*sorted(rng.choice(side + 1, 2, replace=False))) for side in size)
+        wide = widen_region(region, size)
+        assert all(0 <= b.start <= a.start < a.stop <= b.stop <= n for a, b, n in zip(region, wide, size, strict=True))
+        shapes.add(tuple(part.stop - part.start for part in wide))
+    assert len(shapes) <= 16

@@ -10,7 +10,7 @@ import pytest
 from PIL import Image
 
 from image_core.images import with_depth
-from image_core.kernel import resampling
+from image_core.kernel import expression
 from osediff_video import Encoding, UpscaleOptions, VideoOptions, load_upscaler, upscale
 from osediff_video.options import Order
 from osediff_video.plan import plan_video
@@ -195,7 +195,7 @@ def test_resampling_is_pillows_lanczos_with_and_without_the_kernel(seed, monkeyp
     arguments = plane, make_layout(old, old), make_layout(new, new), 1, depth
     expected = np.array(Image.fromarray(plane.astype(np.float32)).resize(tuple(new[::-1]), Image.Resampling.LANCZOS))
     made = resample(*arguments)
-    monkeypatch.setattr(resampling, "shared_binding", lambda: None)
+    monkeypatch.setattr(expression, "shared_binding", lambda: None)
     assert made.dtype == plane.dtype and np.abs(made.astype(float) - resample(*arguments)).max() <= (
         1 if depth else 1e-3
     )

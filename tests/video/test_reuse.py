@@ -7,9 +7,11 @@ import cv2
 import numpy as np
 import pytest
 
+from image_core.compact.doubler import FrameInput
 from image_core.compact.upscaler import CompactUpscaler
 from osediff_video import Encoding, UpscaleOptions, VideoOptions, load_upscaler, upscale
 from osediff_video.flow.duplicates import BLOCK, enclose_blocks
+from osediff_video.stages.restore.regions import double_regions
 from tests.support.media_files import write_video
 from tests.video.test_coarse_flow import moved, texture
 from tests.video.test_job import StopAt
@@ -119,3 +121,15 @@ def test_regions_cover_every_active_block_and_stay_in_the_frame(seed):
         assert all(0 <= a.start <= b.start < b.stop <= a.stop <= n for a, b, n in zip(outer, inner, cells, strict=True))
     assert covered[::BLOCK, ::BLOCK][active].all()
     assert enclose_blocks(np.ones_like(active), cells) is None
+
+
+def test_a_gpu_computes_the_whole_frame_once_for_all_regions():
+    frame, shapes = FrameInput(np.zeros((16, 16)), np.zeros((2, 8, 8))), []
+
+    def double(one):
+        shapes.append(one.luma.shape)
+        return np.ones((32, 32)), np.ones((2, 16, 16))
+
+    regions = [(np.s_[0:3, 0:3], np.s_[0:2, 0:2]), (np.s_[4:8, 5:8], np.s_[5:8, 6:8])]
+    luma, _ = double_regions(double, frame, regions, (np.zeros((32, 32)), np.zeros((2, 16, 16))), is_on_gpu=True)
+    assert shapes == [(16, 16)] and luma.sum() == 160 and luma[:8, :8].all() and luma[20:, 24:].all()

@@ -6,10 +6,11 @@ import cv2
 import numpy as np
 
 from image_core.images import with_depth
+from image_core.kernel.expression import sum_weighted
+from image_core.kernel.resampling import stretch
 from osediff_video.images.grey import keep_grey
 from osediff_video.media.writing.dither import dithered
 from osediff_video.types import ColorTags, Frame, ImageArray, Planes
-from osediff_video.types.planes import weighted_sum
 
 ROUNDING = 2 / 255
 """Colours inside the RGB cube leave it by up to this when they are rounded to 8-bit YUV."""
@@ -50,6 +51,6 @@ def with_excess(planes: Planes, original: Planes) -> Planes:
         return planes
     restored = []
     for plane, row in zip((planes.y, planes.u, planes.v), planes.color.coding(planes.bit_depth), strict=False):
-        added = cv2.resize(weighted_sum(excess, row[:3], 0, None), plane.shape[::-1], interpolation=cv2.INTER_LINEAR)
-        restored.append(weighted_sum([plane, added], np.ones(2), 0, planes.bit_depth))
+        added = stretch(sum_weighted(excess, row[:3]).compute(), plane.shape)
+        restored.append((added + plane).compute(planes.bit_depth))
     return replace(planes, y=restored[0], u=restored[1], v=restored[2])

@@ -11,17 +11,22 @@ from typing import NamedTuple
 import cv2
 import numpy as np
 
+from image_core.kernel.expression import Expression, read_plane
+from image_core.kernel.resampling import (
+    blur,
+    read_box_mean,
+    stretch,
+)
 from osediff_video.flow.estimate import count_flow_threads
-from osediff_video.flow.warp import add_warped, resize_to_blocks
+from osediff_video.flow.warp import resize_to_blocks, warp_blocks
 from osediff_video.planes.picture import Picture
-from osediff_video.planes.resampling import resample
+from osediff_video.planes.resampling import read_resampled
 from osediff_video.planes.yuv import Floats, resize_plane
 from osediff_video.prefetch import parallel_map
 from osediff_video.stage import Stage
 from osediff_video.stages.detail.anchors import Between
 from osediff_video.stages.detail.coverage import weigh_regions
 from osediff_video.types import Frame, Planes
-from osediff_video.types.planes import weighted_sum
 
 NOISE, RESTORED_NOISE = 6.0, 1.0
 """Fine structure up to this contrast counts as detail, not as content: it holds the noise that the model removes."""
@@ -45,11 +50,9 @@ class Carry(Stage):
 
     def __init__(self, interval: int, size: tuple[int, int]) -> None:
         self.context = self.lookahead = interval - 1
-        self.threads = count_flow_threads(size[0] // 2, size[1] // 2) if interval > 1 else 1
+        self.threads = count_flow_threads(size[0] // 2, size[1] // 2)
 
     def run(self, frames: Iterator[Frame]) -> Iterator[Frame]:
-        if not self.context:
-            return frames
         return parallel_map(self.pair_with_anchors(frames), lambda work: finish_frame(*work), self.threads)
 
     def pair_with_anchors(self, frames: Iterator[Frame]) -> Iterator[tuple[Frame, Sequence[Anchor]]]:
@@ -78,7 +81,7 @@ def extract_detail(frame: Frame) -> Anchor:
     planes = result.y, result.u, result.v
     for index, (plane, content) in enumerate(zip(planes, upsample_content(picture), strict=True)):
         gain, offset = picture.get_coding(index, 16)
-        details.append(weighted_sum([plane, content], np.array([1 / gain, -1]), -offset / gain, None))
+        details.append(((read_plane(plane) - offset) * (1 / gain) - content).compute())
     return Anchor(result, details, measure_energy(details[0], picture.planes.y.shape))
 
 
@@ -87,36 +90,38 @@ def carry_detail(picture: Picture, anchors: Sequence[Anchor], between: Between) 
     blocks = cache(lambda shape: [resize_to_blocks(motion, shape) for motion in motions])
 
     def warp_and_sum(sources: Sequence[Floats]) -> Floats:
-        result = np.zeros_like(sources[0])
-        for source, motion in zip(sources, blocks(result.shape), strict=True):
-            add_warped(result, source, motion)
+        first, *others = zip(sources, blocks(sources[0].shape), strict=True)
+        result = warp_blocks(*first)
+        for source, motion in others:
+            warp_blocks(source, motion, into=result)
         return result
 
-    for index, content in enumerate(upsample_content(picture, np.add.reduce([motion[..., 2] for motion in motions]))):
-        detail = warp_and_sum([anchor.detail[index] for anchor in anchors])
+    for index, content in enumerate(upsample_content(picture, np.add.reduce([share for _, _, share in motions]))):
+        detail = read_plane(mixed := warp_and_sum([anchor.detail[index] for anchor in anchors]))
         if index == 0:
             wanted = warp_and_sum([anchor.energy for anchor in anchors])
-            lost = (wanted + FAINT) / (measure_energy(detail, wanted.shape) + FAINT)
-            detail *= cv2.resize(lost.clip(1 / MOST_GAIN, MOST_GAIN), detail.shape[::-1])
+            lost = (wanted + FAINT) / (measure_energy(mixed, wanted.shape) + FAINT)
+            detail *= stretch(lost.clip(1 / MOST_GAIN, MOST_GAIN), detail.shape)
         gain, offset = picture.get_coding(index, 16)
-        planes.append(weighted_sum([content, detail], np.array([gain, gain]), offset, 16))
+        planes.append(((detail + content) * gain + offset).compute(16))
     return replace(anchors[0].result, y=planes[0], u=planes[1], v=planes[2])
 
 
-def upsample_content(picture: Picture, share: Floats | None = None) -> Iterator[Floats]:
+def upsample_content(picture: Picture, share: Floats | None = None) -> Iterator[Expression]:
     """Yield Y, U and V on the output's grid, without their fine noise. share: how much of that is removed."""
     limit, sigma_px = (NOISE, 1) if picture.doubled is None else (RESTORED_NOISE, 1.5)
     for (plane, place), target in zip(picture.list_layers(), picture.grid.layouts, strict=True):
-        fine = (plane - cv2.GaussianBlur(plane, (7, 7), sigma_px)).clip(-limit, limit)
-        yield resample(plane - (fine if share is None else fine * cv2.resize(share, fine.shape[::-1])), place, target)
+        fine = (blur(plane, sigma_px, sigma_px) - plane).clip(-limit, limit)
+        smooth = fine * (1 if share is None else stretch(share, plane.shape)) + plane
+        yield read_resampled(smooth.compute(), place, target)
 
 
 def measure_energy(detail: Floats, size: Sequence[int]) -> Floats:
-    return np.asarray(cv2.blur(resize_plane(np.abs(detail), size), (WINDOW_PX, WINDOW_PX)), np.float32)
+    return read_box_mean(resize_plane(np.abs(detail), size), WINDOW_PX).compute()
 
 
-def cross_fade(between: Between) -> list[Floats]:
-    """Return flow and share, (h, w, 3), of each anchor, and of the frame itself if it has regions."""
+def cross_fade(between: Between) -> list[list[Floats]]:
+    """Return flow right, flow down and share of each anchor, and of the frame itself if it has regions."""
     (before, after), way = between.matches, between.way
     found = np.minimum(before.confidence + after.confidence, 1)
     later = found * way * after.confidence / (way * after.confidence + (1 - way) * before.confidence + 1e-6)
@@ -124,4 +129,4 @@ def cross_fade(between: Between) -> list[Floats]:
     if between.regions:
         own = weigh_regions(between.regions, found.shape)
         shares = [*((flow, share * (1 - own)) for flow, share in shares), (np.zeros_like(before.flow), own)]
-    return [np.asarray(cv2.merge(pair), np.float32) for pair in shares]
+    return [[*cv2.split(flow), share] for flow, share in shares]

@@ -14,7 +14,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from image_core.images import scaled_size
-from osediff_video.flow.warp import add_warped, filter_median, resize_flow, resize_to_blocks, warp
+from osediff_video.flow.warp import filter_median, resize_flow, resize_to_blocks, warp, warp_blocks
 from osediff_video.planes.yuv import Floats, read_yuv, resize_plane
 from osediff_video.stage import Stage
 from osediff_video.stages.film.window import (
@@ -119,10 +119,9 @@ def align_plate(window: Window[Plate], offset: int) -> list[Floats]:
         else:
             backward = window.items[window.own + step + 1].flow
             flow -= warp(backward, flow - backward, cv2.INTER_LINEAR)
-    blocks = cache(partial(resize_to_blocks, cv2.merge([flow, find_inside(flow)])))
-    differences = list(map(np.zeros_like, own.planes))
-    for difference, plane, base in zip(differences, other.planes, own.planes, strict=True):
-        add_warped(difference, plane, blocks(base.shape), base)
+    blocks = cache(partial(resize_to_blocks, [*cv2.split(flow), find_inside(flow)]))
+    pairs = zip(other.planes, own.planes, strict=True)
+    differences = [warp_blocks(plane, blocks(base.shape), base) for plane, base in pairs]
     level = np.maximum(own.planes[0], 0) + 16
     change, cells = (cv2.resize(one, flow.shape[1::-1]) for one in (differences[0], level))
     ratios = cv2.medianBlur(cv2.convertScaleAbs(128 + 48 * np.log2(np.maximum(1 + change / cells, 0.2))), 25)

@@ -5,12 +5,18 @@ result, and the others stay within a tolerance. What remains is content, such as
 Faint points show only in the mean over time. Planes are in 8-bit code values.
 """
 
-from functools import lru_cache
+from functools import lru_cache, reduce
+from itertools import product
 
 import cv2
 import numpy as np
 from numpy.typing import NDArray
 
+from image_core.kernel.expression import Expression, Filter, read_plane, sum_weighted
+from image_core.kernel.resampling import (
+    make_centred_filter,
+    stretch,
+)
 from osediff_video.planes.yuv import Floats
 
 FOUND, FOUND_ALONE, FOLLOWED = 3.3, 5.6, 1.1
@@ -57,8 +63,9 @@ class Residual:
 
     def deviations(self, plane: Floats, noise: Floats) -> Floats:
         """Return at half size how far a smoothed difference stands out."""
-        peaks = cv2.dilate(np.abs(plane), np.ones((2, 2), np.uint8), anchor=(0, 0))[::2, ::2]
-        return (peaks - self.ringing) / noise
+        picks = product(*(make_pickers(side) for side in plane.shape))
+        peaks = reduce(lambda a, b: a.apply(np.maximum, b), (abs(read_plane(plane, *pair)) for pair in picks))
+        return ((peaks - self.ringing) / noise).compute()
 
     def content(self, streaks: bool = False) -> Floats | None:
         """Return the difference where it stands out, or None. streaks: also look for rain, which has no colour."""
@@ -67,7 +74,9 @@ class Residual:
             long = cv2.GaussianBlur(self.difference, (3, 11), 0.7, sigmaY=2.5, borderType=cv2.BORDER_CONSTANT)
             deviations = np.maximum(deviations, self.deviations(long, self.noise_of(long)))
         share = compute_share(deviations, self.difference, may_swarm=streaks)
-        return None if share is None else share * limit_difference(self.difference, self.smoothed)
+        return (
+            None if share is None else (limit_difference(read_plane(self.difference), self.smoothed) * share).compute()
+        )
 
     def subtract(self, points: Floats) -> None:
         self.difference -= points
@@ -89,14 +98,19 @@ class FaintPoints:
             return None
         if (shift := estimate_drift(self.mean, residual.smoothed)).any():
             self.mean = shift_plane(self.mean, shift)
-        step = (residual.smoothed - self.mean).clip(-limit, limit)
-        self.mean = cv2.scaleAdd(step, 1 / min(self.count, MEAN_FRAMES), self.mean)
+        step = (read_plane(residual.smoothed) - self.mean).clip(-limit, limit)
+        (step * (1 / min(self.count, MEAN_FRAMES)) + self.mean).compute(out=self.mean)
         share = compute_share(residual.deviations(self.mean, residual.noise_of(self.mean)), self.mean, 3)
         if share is None:
             return None
-        return share * limit_difference(
-            cv2.addWeighted(self.mean, 4, smooth_plane(self.mean), -3, 0), self.mean
-        )  # sharp again
+        sharp = sum_weighted([self.mean, smooth_plane(self.mean)], (4, -3))
+        return (limit_difference(sharp, self.mean) * share).compute()
+
+
+@lru_cache(4)
+def make_pickers(samples: int) -> list[Filter]:
+    """Return the filters that take the even samples, and the odd ones."""
+    return [make_centred_filter(taps, (samples + 1) // 2, 2) for taps in np.eye(3, dtype=np.float32)[1:]]
 
 
 def estimate_drift(mean: Floats, current: Floats) -> NDArray[np.float64]:
@@ -121,7 +135,7 @@ def shift_plane(plane: Floats, shift: NDArray[np.float64]) -> Floats:
     return cv2.sepFilter2D(plane, -1, across / across.sum(), down / down.sum(), borderType=cv2.BORDER_CONSTANT)
 
 
-def compute_share(deviations: Floats, like: Floats, reach: int = 5, may_swarm: bool = True) -> Floats | None:
+def compute_share(deviations: Floats, like: Floats, reach: int = 5, may_swarm: bool = True) -> Expression | None:
     """Return how much of a difference to put back. It fades in with its peak, so that nothing blinks.
 
     may_swarm: many faint peaks are content. In chroma they are what a codec has left of the noise.
@@ -131,14 +145,14 @@ def compute_share(deviations: Floats, like: Floats, reach: int = 5, may_swarm: b
     if deviations.max() <= least:
         return None
     peaks = cv2.dilate(deviations, np.ones((reach, reach), np.uint8))
-    return cv2.resize((peaks - least).clip(0, 1) * (deviations - FOLLOWED).clip(0, 1), like.shape[::-1])
+    share = (read_plane(peaks) - least).clip(0, 1) * (read_plane(deviations) - FOLLOWED).clip(0, 1)
+    return stretch(share.compute(), like.shape)
 
 
-def limit_difference(sharp: Floats, smooth: Floats) -> Floats:
+def limit_difference(sharp: Expression, smooth: Floats) -> Expression:
     """Keep a difference between 0 and 2.5 times its smoothed value, which removes most of the noise around content."""
-    middle = 1.25 * smooth
-    radius = np.abs(middle)
-    return np.minimum(np.maximum(sharp, middle - radius), middle + radius)
+    bound = read_plane(smooth) * 2.5
+    return sharp.clip(bound.apply(np.minimum, 0), bound.apply(np.maximum, 0))
 
 
 def remove_explained(source: Floats, result: Floats) -> Floats:

@@ -5,6 +5,7 @@ from dataclasses import replace
 import numpy as np
 
 from image_core.images import get_white, with_depth
+from image_core.kernel.expression import read_plane
 from osediff_video.planes.yuv import get_units, read_yuv, resize_plane
 from osediff_video.stages.interpolation.curves import Curve, bend_layers
 from osediff_video.stages.interpolation.exposure import Exposure, fit_exposure
@@ -16,7 +17,6 @@ from osediff_video.stages.interpolation.network import Layers, load_network
 from osediff_video.stages.interpolation.noise import keep_noise
 from osediff_video.types import Frame
 from osediff_video.types.frame import Samples
-from osediff_video.types.planes import weighted_sum
 
 MOST_PIXELS, LEAST_SIDE, MULTIPLE = 640 * 360, 48, 16
 """Of the working size. In a larger picture fast motion would be out of the search's reach."""
@@ -95,4 +95,4 @@ def convert_to_floats(plane: Array) -> Array:
 
 
 def quantize_plane(plane: Array, bit_depth: int, offset: float = 0) -> Array:
-    return weighted_sum([plane], np.ones(1), offset, bit_depth)
+    return (read_plane(plane.reshape(len(plane), -1)) + offset).compute(bit_depth).reshape(plane.shape)
