@@ -2,53 +2,94 @@
 
 import math
 import sys
+from dataclasses import dataclass
 from pathlib import Path
 
-from image_core.device.free_memory import free_ram
+from image_core.device.free_memory import free_bytes, free_ram
 from image_core.device.processor import default_threads
 from image_core.upscalers.interface import Upscaler
 from osediff_video.media.reading.reader import VideoSource
 from osediff_video.plan import VideoPlan
-from osediff_video.runner.pipeline import Pipeline
 from osediff_video.sources.folder import FolderSource
 from osediff_video.suffixes import PIPE
 
-THREAD_SCALING, START_SHARE = 0.7, 0.15
-"""The speed of one process is taken as this power of its cores. Starting one costs this share of a segment."""
+SERIAL, SERIAL_WITH_DETAIL, SERIAL_WITH_GPU = 0.2, 0.12, 0.3
+"""The share of its work that one process cannot spread over cores; see `benchmarks.ceiling`."""
 
-LEAST_PIXELS = 40e6
+START_SEGMENTS, CONTEXT_COST, MOST_SEGMENTS = 0.15, 0.5, 8
+"""The cost of starting a process, and that of a frame around a task relative to one within it. The longest task."""
+
+LEAST_PIXELS, LEAST_GPU_PIXELS = 40e6, 1e9
 """Of output for each process, or its start would take longer than it saves."""
 
 BASE_BYTES, OUTPUT_BYTES, SOURCE_BYTES, SHARE_OF_FREE = 250e6, 500, 8, 0.7
 """The memory of a process: in any case, for each output pixel, and for each source pixel that it looks ahead."""
 
+TORCH_BYTES, CONTEXT_BYTES, MOST_ON_GPU = 2e9, 0.8e9, 3
+"""Estimates of what CUDA takes of RAM and of the GPU in each process. Older drivers allow three hardware encoders."""
 
-def can_share(pipeline: Pipeline, model: Upscaler) -> bool:
-    """Return whether another process can rebuild the job, and needs nothing that a machine has only once."""
-    plan = pipeline.plan
+
+@dataclass(frozen=True)
+class Costs:
+    """Predict the time of a job, in segments on one core. of_task: for its context and lookahead."""
+
+    serial: float
+    of_task: float = 0
+
+    def estimate_time(self, segments: int, cores: int, count: int) -> float:
+        each = math.ceil(segments / count)
+        extra = START_SEGMENTS + self.of_task * (math.log2(min(each, MOST_SEGMENTS)) + max(1, each / MOST_SEGMENTS))
+        return (each + extra * (count > 1)) * (self.serial + (1 - self.serial) * count / cores)
+
+    def choose_count(self, segments: int, cores: int, most: int) -> int:
+        counts = range(1, min(segments, cores, most) + 1)
+        return min(counts, key=lambda count: self.estimate_time(segments, cores, count), default=1)
+
+
+def can_share(plan: VideoPlan, model: Upscaler) -> bool:
+    """Return whether another process can rebuild the job quickly, and gets the same bits."""
     is_seekable = plan.path != PIPE and isinstance(plan.source, VideoSource | FolderSource)
-    is_light = not (model.uses_torch or plan.options.needs_torch or model.provider or model.planner.most_bytes)
-    is_software = plan.encoder.codec.startswith("lib") or plan.encoder.codec in ("ffv1", "prores_ks", "png", "qtrle")
-    is_known = model.loaded_as is not None and not plan.stages and not pipeline.analysis.scenes.needs_whole_video
+    is_heavy = model.generative or model.options.compile or plan.options.needs_torch
+    has_other_device = model.provider or model.planner.most_bytes or (model.uses_torch and model.device_type != "cuda")
+    is_known = model.loaded_as is not None and not plan.stages
     is_python = Path(sys.executable or "").name.lower().startswith("python")  # not a program that embeds it
-    return is_python and is_seekable and is_light and is_software and is_known
+    return is_python and is_seekable and is_known and not (is_heavy or has_other_device)
 
 
 def estimate_segments(plan: VideoPlan) -> int:
     return math.ceil((plan.info.frame_count_estimate or 0) / plan.segment_frames)
 
 
-def count_processes(pipeline: Pipeline, segments: int) -> int:
+def get_serial_share(model: Upscaler) -> float:
+    return SERIAL_WITH_GPU if model.device_type != "cpu" else SERIAL_WITH_DETAIL if model.has_detail else SERIAL
+
+
+def count_processes(plan: VideoPlan, model: Upscaler, segments: int, context: int = 0, lookahead: int = 0) -> int:
     """Return how many should make so many segments, within the cores and the free memory."""
-    plan, ahead = pipeline.plan, sum(stage.lookahead for stage in pipeline.stages)
-    pixels = plan.height * plan.width
-    each = BASE_BYTES + OUTPUT_BYTES * pixels + SOURCE_BYTES * ahead * plan.info.height * plan.info.width
+    pixels, is_on_gpu = plan.height * plan.width, model.device_type != "cpu"
+    each = BASE_BYTES + OUTPUT_BYTES * pixels + SOURCE_BYTES * lookahead * plan.info.height * plan.info.width
     work = (plan.output_frames(segments * plan.segment_frames) or 0) * pixels
-    return choose_count(segments, default_threads(), int(min(SHARE_OF_FREE * free_ram() / each, work / LEAST_PIXELS)))
+    limits = [SHARE_OF_FREE * free_ram() / (each + TORCH_BYTES * is_on_gpu), work / LEAST_PIXELS]
+    if not (plan.encoder.codec.startswith("lib") or plan.encoder.codec in ("ffv1", "prores_ks", "png", "qtrle")):
+        limits.append(MOST_ON_GPU)
+    if is_on_gpu:
+        workload, planner = model.scheduler.workload_for(*plan.upscaled_size), model.planner
+        batch = workload.batch if model.has_latent else 1  # the others compute one frame at a time
+        needed = CONTEXT_BYTES + planner.bytes_per_pixel * batch * workload.pixels(*plan.upscaled_size) / workload.batch
+        limits += [MOST_ON_GPU, work / LEAST_GPU_PIXELS, free_bytes(planner.device) / needed]
+    costs = Costs(get_serial_share(model), CONTEXT_COST * (context + lookahead) / plan.segment_frames)
+    return costs.choose_count(segments, default_threads(), int(min(limits)))
 
 
-def choose_count(segments: int, cores: int, most: int) -> int:
-    def estimate_time(count: int) -> float:
-        return (math.ceil(segments / count) + START_SHARE * (count > 1)) / (cores / count) ** THREAD_SCALING
+def estimate_speedup(plan: VideoPlan, model: Upscaler, frames: int) -> float:
+    """Return how much faster so many frames go than a sample in one process. A GPU may be busy with one already."""
+    if model.device_type != "cpu" or not can_share(plan, model):
+        return 1.0
+    costs, segments, cores = Costs(get_serial_share(model)), math.ceil(frames / plan.segment_frames), default_threads()
+    alone, shared = (costs.estimate_time(segments, cores, one) for one in (1, count_processes(plan, model, segments)))
+    return alone / shared
 
-    return min(range(1, min(segments, cores, most) + 1), key=estimate_time, default=1)
+
+def choose_task_size(done: int, left: int, workers: int) -> int:
+    """Return the segments of the next task: few at first and last, so that no worker waits."""
+    return max(1, min(MOST_SEGMENTS, 1 + (2 + 2 * done) // workers, math.ceil(left / (1.5 * workers))))

@@ -1,4 +1,4 @@
-"""Hand the segments of a job to worker processes, while this one reads ahead for where each can begin."""
+"""Hand the segments of a job to worker processes, while this one reads ahead for scenes and damage."""
 
 import os
 import pickle
@@ -6,23 +6,25 @@ import queue
 import subprocess
 import sys
 import threading
+from collections import deque
 from collections.abc import Callable, Generator
 from contextlib import ExitStack, closing, suppress
 
-from image_core.device.free_memory import free_ram
+from image_core.device.free_memory import free_bytes
 from image_core.device.processor import default_threads
 from image_core.remarks import Remark
 from image_core.upscalers.interface import Upscaler
 from osediff_video.job.folder import Job
 from osediff_video.media.writing.segment import Segment
 from osediff_video.prefetch import prefetch
-from osediff_video.processes.layout import can_share, count_processes, estimate_segments
-from osediff_video.processes.worker import Setup, Task, send_message
+from osediff_video.processes.layout import can_share, choose_task_size, count_processes, estimate_segments
+from osediff_video.processes.worker import Note, Setup, Task, send_message
+from osediff_video.runner.analysis import Marks
 from osediff_video.runner.pipeline import Pipeline
 from osediff_video.sources.bookmarks import Bookmarks
 
-MOST_SEGMENTS = 8
-"""Of a task, which computes its context anew."""
+Event = tuple[int, int | Segment | Note | str]
+"""A worker's number with its frames, its segment, a note, or why it has ended: "" if all is done."""
 
 # multiprocessing would run the caller's own script again
 PROGRAM = "import sys; sys.path[:] = sys.argv[1:]; from osediff_video.processes.worker import serve; serve()"
@@ -33,10 +35,11 @@ def share_segments(pipeline: Pipeline, model: Upscaler, job: Job, report: Callab
 
     After any failure the caller goes on alone: it needs less memory, and raises what is wrong with the job itself.
     """
-    plan, tracker = pipeline.plan, pipeline.analysis.damage
-    if job.first_pass or not can_share(pipeline, model):
+    plan = pipeline.plan
+    if job.first_pass or pipeline.analysis.scenes.needs_whole_video or not can_share(plan, model):
         return False
-    if (count := count_processes(pipeline, estimate_segments(plan) - len(job.segments))) == 1:
+    missing = estimate_segments(plan) - len(job.segments)
+    if (count := count_processes(plan, model, missing, pipeline.context_frames, pipeline.lookahead_frames)) == 1:
         return False
     model.report(Remark(f"{count} processes share the segments"))
     with ExitStack() as stack:
@@ -44,8 +47,7 @@ def share_segments(pipeline: Pipeline, model: Upscaler, job: Job, report: Callab
             workers = [start_worker(-(-default_threads() // count), stack) for _ in range(count)]
             setup = pickle.dumps(Setup(
                 plan, job.folder, model.loaded_as or {}, model.options, (model.identity, model.kernel),
-                model.scheduler.workload_for(*plan.upscaled_size), free_ram() // count,
-                tracker.usual if tracker else None,
+                model.scheduler.workload_for(*plan.upscaled_size), free_bytes(model.planner.device) // count,
             ))  # fmt: skip
         except (OSError, TypeError, pickle.PicklingError) as error:
             problem = str(error)
@@ -70,14 +72,11 @@ def start_worker(threads: int, stack: ExitStack) -> subprocess.Popen[bytes]:
 
 
 class Pool:
-    """Talk to each worker in a thread. Only the caller's thread reports progress and changes the job.
-
-    events: a worker's number with its frames, its segment, or why it has ended: "" if all is done.
-    """
+    """Talk to each worker in a thread. Only the caller's thread reports progress and changes the job."""
 
     def __init__(self, pipeline: Pipeline, job: Job, workers: list[subprocess.Popen[bytes]]) -> None:
         self.pipeline, self.job, self.workers = pipeline, job, workers
-        self.events = queue.Queue[tuple[int, int | Segment | str]](1)
+        self.events = queue.Queue[Event](1)
         self.is_over, self.reading = False, threading.Lock()
         self.tasks = prefetch(self.list_tasks({one.index: one for one in job.segments}, job.gaps()[0][0]), len(workers))
 
@@ -94,6 +93,8 @@ class Pool:
                         del open_frames[number]
                     case _, str(problem):
                         return problem
+                    case _, Note(text):
+                        self.pipeline.upscaler.scheduler.report_once(text)
                     case number, Segment() as segment:
                         self.job.add(segment)
                         open_frames[number] = 0
@@ -109,7 +110,7 @@ class Pool:
                 self.wait_for_event()
             self.tasks.close()
 
-    def wait_for_event(self) -> tuple[int, int | Segment | str] | None:
+    def wait_for_event(self) -> Event | None:
         with suppress(queue.Empty):
             return self.events.get(timeout=0.1)  # without one, Windows ignores Ctrl-C
         return None
@@ -131,21 +132,26 @@ class Pool:
         self.events.put((number, "" if has_ended else "it was killed, or the source cannot be read"))
 
     def list_tasks(self, finished: dict[int, Segment], first: int) -> Generator[Task, None, None]:
-        """Read the video from a segment to its end. Tasks are short at first and last, so that no worker waits."""
+        """Read the video from a segment to its end, and yield each task once all that it needs is marked."""
         pipeline, length, count = self.pipeline, self.pipeline.plan.segment_frames, len(self.workers)
         known = finished[first - 1].bookmark if first else None
         bookmarks, after = Bookmarks(length, pipeline.lead_frames, known), first
-        damage, total = {index: one.damage for index, one in finished.items()}, estimate_segments(pipeline.plan)
-        with closing(pipeline.analysis.frames(first * length, first * length, bookmarks)) as frames:
+        context, total, tasks = pipeline.context_frames, estimate_segments(pipeline.plan), deque[Task]()
+        recent = deque[tuple[int, Marks]](maxlen=context)
+        with closing(pipeline.analysis.frames(max(0, first * length - context), first * length, bookmarks)) as frames:
             for frame in frames:
                 if self.is_over:
                     return
-                index = frame.index // length
+                index, marks = frame.index // length, Marks(frame.cut, frame.settings_index, frame.damage)
                 if index >= after and index not in finished:
-                    bookmark = bookmarks.take(frame.index)
-                    size = max(1, min(MOST_SEGMENTS, 1 + (index - first) // count, (total - index) // (2 * count)))
+                    bookmark, size = bookmarks.take(frame.index), choose_task_size(index - first, total - index, count)
                     if bookmark is None and pipeline.plan.source.faults:  # each task decodes all that comes before
                         size = max(size, (total - first) // (2 * count))
                     after = min([index + size, *(one for one in finished if one > index)])
-                    yield Task(range(index, after), bookmark or known, dict(damage))
-                damage[index] = frame.damage
+                    tasks.append(Task(range(index, after), bookmark or known, dict(recent)))
+                recent.append((frame.index, marks))
+                for task in tasks:
+                    task.marks[frame.index] = marks
+                if tasks and frame.index >= tasks[0].segments.stop * length + pipeline.lookahead_frames:
+                    yield tasks.popleft()
+        yield from tasks

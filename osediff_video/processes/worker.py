@@ -8,27 +8,30 @@ import signal
 import threading
 from collections.abc import Callable
 from contextlib import closing
+from dataclasses import replace
 from pathlib import Path
 from typing import IO, Any, NamedTuple
 
 import cv2
 
-from image_core.controls import Controls
 from image_core.device.memory import Workload
 from image_core.device.own_process import keep_memory, take_long_turns
 from image_core.device.processor import default_threads
 from image_core.errors import CheckpointError, MediaError
 from image_core.options import UpscaleOptions
+from image_core.remarks import Remark
 from image_core.upscalers.by_name import load_upscaler
 from osediff_video.chain import build_pipeline
+from osediff_video.job.encoder_pace import could_use_hardware, with_encoder_hint
 from osediff_video.plan import VideoPlan
+from osediff_video.runner.analysis import Marks
 from osediff_video.runner.segments import write_segments
 from osediff_video.sources.bookmarks import Bookmarks
 from osediff_video.types import Bookmark
 
 
 class Setup(NamedTuple):
-    """Hold what a worker is told first. identity: the model's, and its kernel. damage: of the whole video."""
+    """Hold what a worker is told first. identity: the model's, and its kernel."""
 
     plan: VideoPlan
     folder: Path
@@ -37,15 +40,18 @@ class Setup(NamedTuple):
     identity: tuple[str, str]
     workload: Workload
     most_bytes: int
-    damage: Controls | None
 
 
 class Task(NamedTuple):
-    """Hold consecutive segments, and the damage at the end of those before them."""
+    """Hold consecutive segments, and the marks of all frames that they need."""
 
     segments: range
     bookmark: Bookmark | None
-    damage: dict[int, Controls | None]
+    marks: dict[int, Marks]
+
+
+class Note(NamedTuple):
+    text: str
 
 
 def send_message(pipe: IO[bytes], message: object) -> None:
@@ -62,7 +68,7 @@ def read_messages(pipe: IO[bytes], inbox: "queue.Queue[Any]") -> None:
 
 
 def serve() -> None:
-    """Send the frames of the open segment after each, a finished `Segment`, None after a task, or why it fails.
+    """Send the frames of the open segment after each, a `Note`, a `Segment`, None after a task, or why it fails.
 
     Each message is answered, so that a parent that pauses stops its workers. The answer to None is the next task.
     """
@@ -89,11 +95,19 @@ def serve() -> None:
 
 
 def run_tasks(setup: Setup, ask: Callable[[object], Any]) -> None:
-    model = load_upscaler(**setup.loaded_as).for_factor(math.inf)  # an automatic name stands for its one-step model
+    notes = list[str]()
+    # an automatic name stands for its one-step model
+    model = load_upscaler(**setup.loaded_as, report=notes.append).for_factor(math.inf)
     if (model.identity, model.kernel) != setup.identity:
         raise CheckpointError("it loaded another model")
     model.planner.most_bytes, model = setup.most_bytes, model.with_options(setup.options)
-    plan, length, damage = setup.plan, setup.plan.segment_frames, dict[int, Controls | None]()
+    plan, length = setup.plan, setup.plan.segment_frames
+
+    def report(frames: int) -> None:
+        while notes:
+            if not isinstance(note := notes.pop(0), Remark):
+                ask(Note(note))
+        ask(frames)
 
     def check_source() -> None:
         if not plan.source.faults.is_complete:  # it may be whole for the others
@@ -102,12 +116,14 @@ def run_tasks(setup: Setup, ask: Callable[[object], Any]) -> None:
     with model.scheduler.running(*plan.upscaled_size):
         model.scheduler.use_workload(*plan.upscaled_size, setup.workload)
         pipeline = build_pipeline(plan, model)
-        if tracker := pipeline.analysis.damage:
-            tracker.usual, tracker.carried = setup.damage, lambda start: damage.get(start // length - 1)
+        notes.clear()  # the parent has said these
         while task := ask(None):
-            damage |= task.damage
+            pipeline = replace(pipeline, analysis=replace(pipeline.analysis, known=task.marks))
             bookmarks = Bookmarks(length, pipeline.lead_frames, task.bookmark)
             span = task.segments.start * length, task.segments.stop * length
-            with closing(pipeline.frames(*span, bookmarks, for_encoder=True)) as frames:
-                write_segments(frames, setup.folder, plan, bookmarks, ask, ask, check_source)
+            with closing(pipeline.frames(*span, bookmarks, for_encoder=True)) as results:
+                frames = (
+                    with_encoder_hint(results, notes.append) if could_use_hardware(plan, model.device_type) else results
+                )
+                write_segments(frames, setup.folder, plan, bookmarks, report, ask, check_source)
             check_source()

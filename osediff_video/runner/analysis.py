@@ -1,12 +1,14 @@
 """Decode a video and mark its frames with their scene and its damage, in one way for every kind of run."""
 
 import time
-from collections.abc import Callable, Generator, Iterable, Iterator
+from collections.abc import Callable, Generator, Iterable, Iterator, Mapping
 from contextlib import closing
 from dataclasses import dataclass, replace
 from functools import partial
 from itertools import islice
+from typing import NamedTuple
 
+from image_core.controls import Controls
 from osediff_video.images.edges import fill_transparent
 from osediff_video.plan import VideoPlan
 from osediff_video.prefetch import QUEUE_BYTES, StageHangsError, prefetch
@@ -20,13 +22,22 @@ DECODER_PATIENCE_S = 120.0
 MOST_DECODED = 4
 
 
+class Marks(NamedTuple):
+    """Hold what the analysis sets in a frame."""
+
+    cut: bool
+    settings_index: int | None
+    damage: Controls | None
+
+
 @dataclass(frozen=True)
 class Analysis:
-    """Give the chain its input. damage: None without automatic controls."""
+    """Give the chain its input. damage: None without automatic controls. known: by frame, from another process."""
 
     plan: VideoPlan
     scenes: Scenes
     damage: DamageTracker | None = None
+    known: Mapping[int, Marks] | None = None
 
     @property
     def context_frames(self) -> int:
@@ -53,6 +64,10 @@ class Analysis:
         decoded = bookmarks.frames(plan.source, begin, bookmark)
         decoded = clock.arriving(decoded, plan.info.time_base) if clock else decoded
         with closing(prefetch_frames(prepare_frames(decoded, begin), plan)) as frames:
+            if self.known is not None:
+                for frame in islice(frames, first - begin, None):
+                    yield replace(frame, **self.known[frame.index]._asdict())
+                return
             marked = scenes.marked(frames, plan.info, begin, on_cut)
             if self.damage:  # it is stored for segment boundaries only, and may change within the context
                 boundary = first - first % plan.segment_frames

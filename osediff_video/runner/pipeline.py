@@ -52,6 +52,10 @@ class Pipeline:
         return sum(stage.context for stage in self.stages)
 
     @property
+    def lookahead_frames(self) -> int:
+        return sum(stage.lookahead for stage in self.stages)
+
+    @property
     def lead_frames(self) -> int:
         """Return how many frames before a segment are read for it."""
         return self.context_frames + self.analysis.context_frames

@@ -6,6 +6,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, replace
 from fractions import Fraction
 from pathlib import Path
+from typing import NamedTuple
 
 from image_core.errors import MediaError
 from image_core.images import resize_bicubic
@@ -16,8 +17,10 @@ from osediff_video.api import AnyPath, as_path, load_upscaler
 from osediff_video.encoding import Encoding
 from osediff_video.images.grey import keep_grey
 from osediff_video.images.image_file import ImageFile, read_image, write_image
+from osediff_video.job.resume import choose_job_model
 from osediff_video.options import Order, VideoOptions
 from osediff_video.plan import VideoPlan, output_size
+from osediff_video.processes.layout import estimate_speedup
 from osediff_video.run import Progress, Result, upscale_video
 from osediff_video.sources.open import open_source
 from osediff_video.suffixes import ending
@@ -31,6 +34,7 @@ VIEW = Encoding("x264", crf=14, preset="veryfast", pix_fmt="yuv420p")
 
 AS_IT_IS = VideoOptions(temporal="off", cuts="off", deinterlace="off")
 LARGEST_CROP_PX = 384
+LEAST_SAMPLE_FRAMES, SAMPLE_SHARE = 8, 0.1
 STEADY_S, LONGEST_SAMPLE_S = 5.0, 30.0
 """A sample that takes less than the first is mostly start-up time."""
 
@@ -43,12 +47,14 @@ class Sample:
     part: settings of the video with the sample's start and end.
     whole_frames: estimated frames of all that is selected; None when the container does not say.
     whole_bytes: estimated size of the whole result; None when its length is unknown.
+    speedup: expected of the several processes that share a long job.
     """
 
     result: Result
     part: VideoOptions
     whole_frames: int | None
     whole_bytes: int | None = None
+    speedup: float = 1.0
 
     @property
     def frame_s(self) -> float:
@@ -58,7 +64,7 @@ class Sample:
     @property
     def whole_s(self) -> float | None:
         """Return the seconds that the whole would take here."""
-        return None if self.whole_frames is None else self.frame_s * self.whole_frames
+        return None if self.whole_frames is None else self.frame_s * self.whole_frames / self.speedup
 
 
 def make_sample(
@@ -87,7 +93,10 @@ def make_sample(
     frames = info.frame_count_estimate
     if not (frames and plans):
         return Sample(result, part, frames)
-    return Sample(result, part, plans[0].output_frames(frames), whole_bytes(plans[0], result, options, frames))
+    plan = plans[0]
+    model, sampled = choose_job_model(plan, upscaler), plan.info.frame_count_estimate or 1
+    speedup = estimate_speedup(plan, model, frames) / estimate_speedup(plan, model, sampled)
+    return Sample(result, part, plan.output_frames(frames), whole_bytes(plan, result, options, frames), speedup)
 
 
 def select_part(source: Path, options: VideoOptions, start_s: Fraction, seconds: Fraction) -> VideoOptions:
@@ -185,20 +194,34 @@ def preview(
     return Preview(before, after, sample.result.frames, sample.result.elapsed_s, sample.whole_s, size)
 
 
-def quick_sample(order: Order, upscaler: Upscaler) -> Preview:
-    """Measure a job on a sample of one second, or more on a fast machine; its files are gone. Raises OseDiffError."""
+class Estimate(NamedTuple):
+    """Hold the frames of a sample, and the time and size of the whole as in `Preview`."""
 
-    def measured(seconds: float) -> Preview:
-        with tempfile.TemporaryDirectory(prefix="osediff-sample-") as folder:
-            return preview(
-                order.source, folder, model=upscaler, seconds=seconds, suffix=ending(order.target),
-                video=order.options, encoding=order.encoding,
-            )  # fmt: skip
+    frames: int
+    whole_s: float | None
+    whole_bytes: int | None
 
-    first = measured(1.0)
-    if first.elapsed_s > STEADY_S or (first.whole_s or 0) < STEADY_S or is_single_image(order.source):
-        return first
-    return measured(round(min(2 * STEADY_S / first.elapsed_s, LONGEST_SAMPLE_S), 1))
+
+def quick_sample(order: Order, upscaler: Upscaler) -> Estimate:
+    """Measure a job on up to a second of it, or more on a fast machine. Raises OseDiffError."""
+    suffix = ending(order.target)
+    with tempfile.TemporaryDirectory(prefix="osediff-sample-") as folder:
+        if is_single_image(order.source):
+            image = preview_image(order.source, Path(folder), upscaler, order.options.size, suffix)
+            return Estimate(1, image.whole_s, image.whole_bytes)
+        info, is_video = open_source(order.source, order.options)[0].info, suffix not in ("", ".gif")
+
+        def measure(name: str, seconds: float) -> Sample:
+            target, length = Path(folder, name + (suffix if is_video else ".mkv")), Fraction(f"{seconds:.3f}")
+            return make_sample(order.source, target, upscaler, order.encoding, order.options, None, length)
+
+        seconds = min(
+            1.0, max(LEAST_SAMPLE_FRAMES, SAMPLE_SHARE * (info.frame_count_estimate or 0)) / float(info.frame_rate)
+        )
+        sample = measure("first", seconds)
+        if sample.result.elapsed_s < STEADY_S < (sample.whole_s or 0):
+            sample = measure("second", min(2 * STEADY_S * seconds / sample.result.elapsed_s, LONGEST_SAMPLE_S))
+    return Estimate(sample.result.frames, sample.whole_s, sample.whole_bytes if is_video else None)
 
 
 def browser_clip(source: AnyPath, target: AnyPath, video: VideoOptions | None = None) -> Path:

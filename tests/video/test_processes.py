@@ -13,12 +13,12 @@ import pytest
 from image_core.device.cgroups import read_cpu_quota
 from image_core.device.processor import default_threads
 from osediff_video import Encoding, VideoOptions, api, load_upscaler, probe, unfinished_frames
-from osediff_video.chain import build_pipeline
 from osediff_video.processes import layout, pool
 from osediff_video.suffixes import job_folder
 from tests.commands.test_cli import run
 from tests.support.media_files import packets
 from tests.support.motion import pan
+from tests.support.train_recipes import ENVIRONMENT
 from tests.video.test_interpolation import clip
 
 integration = pytest.mark.integration
@@ -45,11 +45,11 @@ def list_workers(parent=None):
 
 @pytest.mark.parametrize(
     ("segments", "cores", "most", "count"),
-    [(1, 16, 99, 1), (0, 8, 8, 1), (3, 2, 9, 1), (4, 2, 9, 2), (900, 16, 99, 16), (900, 128, 5, 5),
+    [(1, 16, 99, 1), (0, 8, 8, 1), (3, 2, 9, 1), (4, 2, 9, 2), (896, 16, 99, 16), (900, 128, 5, 5),
      (900, 8, 0, 1), (5, 128, 99, 5)],
 )  # fmt: skip
 def test_the_number_of_processes(segments, cores, most, count):
-    assert layout.choose_count(segments, cores, most) == count
+    assert layout.Costs(layout.SERIAL).choose_count(segments, cores, most) == count
 
 
 @pytest.mark.parametrize(
@@ -67,13 +67,13 @@ def test_the_quota_of_a_container_counts(group, files, quota, tmp_path):
 
 @integration
 def test_memory_and_the_user_limit_the_processes(source, monkeypatch):
-    pipeline = build_pipeline(probe(source), load_upscaler("none"))
+    job = probe(source), load_upscaler("none")
     monkeypatch.setattr("image_core.device.processor.cores", lambda: 128)
     monkeypatch.setattr(os, "environ", dict(os.environ, OMP_NUM_THREADS=""))
     monkeypatch.setattr(layout, "free_ram", lambda: 2e9)
-    assert [layout.count_processes(pipeline, segments) for segments in (6, 9000)] == [1, 5]
+    assert [layout.count_processes(*job, segments) for segments in (6, 9000)] == [1, 5]
     run("probe", source, "--threads", 3)
-    assert default_threads() == layout.count_processes(pipeline, 9000) == 3
+    assert default_threads() == layout.count_processes(*job, 9000) == 3
 
 
 @integration
@@ -87,6 +87,43 @@ def test_the_bits_are_those_of_one_process(scale, video, source, tmp_path, monke
     assert [line for line in said if " process" in line] == ["2 processes share the segments"]
     assert result.verification.ok and packets(result.target, "video") == packets(whole.target, "video")
     assert [state.frames for state in states] == list(range(1, whole.frames + 1)) and not list_workers()
+
+
+ON_GPU = """
+import sys
+MOCK = "from tests.support import pretended; pretended.install('cuda'); "
+exec(MOCK)
+from osediff_video import Encoding, upscale
+from osediff_video.processes import pool
+pool.PROGRAM = pool.PROGRAM.replace("from osediff", MOCK + "from osediff")
+for count in (1, 2):
+    pool.count_processes = lambda *_: count
+    options = {"device": "cuda", "precision": "fp32", "encoding": Encoding("ffv1"), "report": print}
+    upscale(sys.argv[1], f"{sys.argv[1]}.{count}.mkv", **options)
+"""
+
+
+@integration
+def test_processes_share_a_gpu_with_the_same_bits(source):
+    said = subprocess.check_output([sys.executable, "-c", ON_GPU, source], env=ENVIRONMENT, text=True)
+    assert "2 processes share" in said and "worker stopped" not in said
+    assert packets(f"{source}.1.mkv", "video") == packets(f"{source}.2.mkv", "video")
+
+
+@pytest.mark.parametrize(("free", "count"), [(0.5e9, 1), (2e9, 2), (24e9, 3)])
+def test_the_memory_of_a_gpu_limits_the_processes(free, count, source, monkeypatch):
+    model = load_upscaler("lite-x2")
+    model.planner.device_type = "cuda"
+    for name, value in {"free_ram": 64e9, "free_bytes": free, "default_threads": 16}.items():
+        monkeypatch.setattr(layout, name, lambda *_, value=value: value)
+    assert layout.count_processes(probe(source), model, 90000) == count
+
+
+def test_an_estimate_counts_the_processes_of_a_long_job(source, monkeypatch):
+    monkeypatch.setattr(layout, "default_threads", lambda: 8)
+    monkeypatch.setattr(layout, "free_ram", lambda: 64e9)
+    short, long = (layout.estimate_speedup(probe(source), load_upscaler("lite-x2"), one) for one in (20, 10**6))
+    assert short == 1 and 2 < long < 8
 
 
 @integration
