@@ -69,7 +69,7 @@ class Calibration(NamedTuple):
 
 CALIBRATIONS = {
     "x1": Calibration(Controls(0.2, 0.45, math.inf, 0.57), Controls(1.1, 2, 0, 1), Controls(-0.12, -0.55, 0, -0.1)),
-    "x2": Calibration(Controls(0.1, 0.3, 0.2, 0.47), Controls(0.9, 1.65, 1.1, 1), Controls(0, -0.225, -0.04, -0.1)),
+    "x2": Calibration(Controls(0.1, 0.3, 0.2, 0.58), Controls(0.9, 1.65, 1.1, 1), Controls(0, -0.225, -0.04, -0.1)),
     "x4": Calibration(Controls(0.1, 0.2, 0.2, 0.32), Controls(1, 1.5, 1, 1), Controls(-0.05, -0.04, -0.15, -0.1)),
     "faithful": Calibration(
         Controls(0.16, 0.3, 0.46, 0.62), Controls(1, 1.5, 1.1, 1), Controls(-0.05, -0.1, -0.05, -0.1)
@@ -79,6 +79,7 @@ CALIBRATIONS = {
 
 Two fitted offsets are replaced by gains: at x2 slight noise stayed, and at x4 a source without blur was sharpened.
 The offset of dehalo at x2 trades PSNR on tape against LPIPS, and that of deblur spares a camera's own softness.
+Its limit of compression is from `benchmarks.network_choice`: below it, twice the time gains about 0.1 dB.
 x1 is set by hand: without upscaling only clear damage is worth a change, and a camera's halos do not grow.
 """
 
