@@ -1,6 +1,6 @@
 """Train the networks of frame interpolation.
 
-python -P -m train.small_networks.interpolation CLIPS RUN [--samples 7000] [--steps 22000]
+python -P -m train.small_networks.interpolation CLIPS RUN [--samples 7000] [--steps 22000] [--start WEIGHTS]
 
 Samples are made from the videos in the folder CLIPS and kept in the folder RUN, 1.3 MB each. The command resumes where
 it stopped, also with more samples or steps. RUN/network.safetensors is the result: it replaces the file of that name in
@@ -17,6 +17,7 @@ from time import process_time
 import cv2
 import numpy as np
 import torch
+from safetensors import SafetensorError
 from safetensors.numpy import load_file, save_file
 from torch import Tensor, nn
 from torch.nn import functional as F
@@ -41,6 +42,7 @@ from train.networks.on_kernel import on_kernel
 from train.small_networks.triplets import HEIGHT, WIDTH, decode_frames, sample
 
 BATCH, CROP_CELLS, LEARNING_RATE, CHECKPOINT_STEPS = 12, 24, 1e-3, 200
+CONTINUED_RATE = 4e-4
 FAST_STEPS = 4400  # then the noise of small batches limits the loss
 NARROW, WIDE = 32, 48
 SELECTION_WEIGHT, ENTROPY_WEIGHT, EDGE_WEIGHT = 0.06, 0.3, 0.2
@@ -167,9 +169,12 @@ def load_samples(folder: Path, run: Path, count: int) -> list[dict[str, Array]]:
     return [load_file(path) for path in paths]
 
 
-def train(samples: Sequence[dict[str, Array]], run: Path, steps: int) -> None:
+def train(samples: Sequence[dict[str, Array]], run: Path, steps: int, start: Path | None = None) -> None:
     torch.manual_seed(0)
     networks, done, losses = Networks(), 0, []
+    if start:
+        networks.load_state_dict({name: torch.from_numpy(one).float() for name, one in load_file(start).items()})
+    rate = CONTINUED_RATE if start else LEARNING_RATE
     on_kernel(networks)
     optimizer = Muon(networks.parameters(), LEARNING_RATE, 0.03)
     if (checkpoint := run / "state.pt").is_file():
@@ -178,9 +183,7 @@ def train(samples: Sequence[dict[str, Array]], run: Path, steps: int) -> None:
         optimizer.load_state_dict(states[1])
     for step in range(done + 1, steps + 1):
         for group in optimizer.param_groups:  # the first half does not depend on `steps`, so a run can be extended
-            group["lr"] = (
-                LEARNING_RATE * min(step / 50, 1, (FAST_STEPS / step) ** 1.5) * min(1, 2 * (steps + 1 - step) / steps)
-            )
+            group["lr"] = rate * min(step / 50, 1, (FAST_STEPS / step) ** 1.5) * min(1, 2 * (steps + 1 - step) / steps)
         rng = np.random.default_rng([1, step])
         optimizer.zero_grad()
         (loss := compute_loss(networks, draw_batch(samples, rng), rng)).backward()
@@ -202,12 +205,18 @@ def main(words: Sequence[str] | None = None) -> None:
         parser.add_argument(name, type=Path)
     parser.add_argument("--samples", type=int, default=7000)
     parser.add_argument("--steps", type=int, default=22000)
+    parser.add_argument("--start", type=Path, metavar="WEIGHTS", help="to continue, at a lower learning rate")
     arguments = parser.parse_args(words)
     if min(arguments.samples, arguments.steps) < 1:
         parser.error("--samples and --steps must be 1 or more")
     try:
-        train(load_samples(arguments.clips, arguments.run, arguments.samples), arguments.run, arguments.steps)
-    except (OseDiffError, OSError) as error:
+        train(
+            load_samples(arguments.clips, arguments.run, arguments.samples),
+            arguments.run,
+            arguments.steps,
+            arguments.start,
+        )
+    except (OseDiffError, OSError, SafetensorError) as error:
         sys.exit(str(error))
 
 

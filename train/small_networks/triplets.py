@@ -76,7 +76,7 @@ def sample(clip: Array, clips: Sequence[Array], rng: Generator, is_busy: bool) -
         a, b = (halve_image(compare_pixels(picture, wanted).astype(np.float32)) for picture in moved)
         errors.append(0.15 * (a + b) + 0.7 * np.minimum(a, b))  # one side may be hidden
     units, importance = measure_disagreement(motions), 1 + halve_image(halve_image(marks))
-    shares = rng.normal(0, 0.6, 2)
+    shares = rng.normal(0, 0.8, 2)
     to_grey = np.array([[1, *shares, -128 * shares.sum()]])
     return {
         "time": np.array(time, np.float32),
@@ -107,6 +107,8 @@ def triplet(clip: Array, clips: Sequence[Array], rng: Generator, is_busy: bool) 
     )
     for _ in range(rng.choice([0, 0, 0, 1, 2]) if real else rng.integers(1, 4) + 2 * is_busy):
         draw_figure(frames, time, clips, rng, (0.25, 0.7) if is_busy else (0.4, 1.2))
+    if rng.random() < (0.15 if real else 0.4):
+        draw_hand(frames, time, clips, rng)
     plain = frames[1].copy()
     for _ in range(rng.choice([0, 0, 0, 1, 2, 5])):
         draw_small_object(frames, time, clips, rng)
@@ -150,9 +152,9 @@ def draw_figure(
     frames: list[Array], time: float, clips: Sequence[Array], rng: Generator, sizes: tuple[float, float]
 ) -> None:
     """Draw a body with limbs that swing from it or from each other, and sometimes a ball."""
-    speed, size = rng.choice([3, 7, 12, 18]), rng.uniform(*sizes)
+    speed, size = rng.choice([3, 7, 12, 20]), rng.uniform(*sizes)
     joints = [(rng.uniform((0, 0), (WIDTH, HEIGHT)), rng.normal(0, speed, 2) * (1, 0.6))]
-    shutter = rng.choice([0, 0.1, 0.25])
+    shutter, colour = rng.choice([0, 0.1, 0.25]), pick_colour(rng) if rng.random() < 0.5 else None
     for part in range(rng.integers(1, 7)):
         (place, velocity), angle = joints[rng.integers(len(joints))], rng.uniform(0, 2 * np.pi)
         long, wide = size * rng.uniform(20, 55), size * (rng.uniform(3, 14) if part else rng.uniform(12, 45))
@@ -164,15 +166,33 @@ def draw_figure(
         change = np.array([[0, -turn], [turn, 0]]) + rng.normal(0, speed / 200, (2, 2))
         reach, pivot = axes[:, 0] * 1.6 * long, np.array([SPRITE_PX / 2 - 0.8 * long, SPRITE_PX / 2])
         joints.append((place + reach, velocity + change @ reach))
-        image = sprite(clips, long, wide, shutter * axes.T @ (velocity + change @ reach / 2), rng)
+        image = sprite(clips, long, wide, shutter * axes.T @ (velocity + change @ reach / 2), rng, colour)
         for frame, offset in zip(frames, (-time, 0, 1 - time), strict=True):
             paste_sprite(frame, image, (np.eye(2) + offset * change) @ axes, pivot, place + offset * velocity)
 
 
+def draw_hand(frames: list[Array], time: float, clips: Sequence[Array], rng: Generator) -> None:
+    """Draw a palm with equal fingers, or a body with legs. Their gaps look like objects that move the other way."""
+    place, velocity = rng.uniform((0, 0), (WIDTH, HEIGHT)), rng.normal(0, rng.choice([5, 12, 20]), 2)
+    wide, count, angle, colour = rng.uniform(4, 14), int(rng.integers(2, 6)), rng.uniform(0, 360), pick_colour(rng)
+    long, turn, shutter = min(68, wide * rng.uniform(4, 7)), rng.normal(0, 6), rng.choice([0, 0.15, 0.3])
+    blur = shutter * cv2.getRotationMatrix2D((0, 0), -angle, 1)[:, :2] @ velocity
+    finger, spread = sprite(clips, long, wide, blur, rng, colour), rng.uniform(0, 12)
+    sides = np.arange(count) - (count - 1) / 2
+    parts = [(finger, (long, 2.2 * wide * side), -spread * side, rng.normal(turn, 4)) for side in sides]
+    for image, centre, tilt, own in [
+        *parts,
+        (sprite(clips, long, min(68, wide * count), blur, rng, colour), (0, 0), 0, turn),
+    ]:
+        for frame, offset in zip(frames, (-time, 0, 1 - time), strict=True):
+            matrix = cv2.getRotationMatrix2D((0, 0), angle + tilt + offset * own, 1)[:, :2]
+            paste_sprite(frame, image, matrix, SPRITE_PX / 2 - np.array(centre), place + offset * velocity)
+
+
 def draw_small_object(frames: list[Array], time: float, clips: Sequence[Array], rng: Generator) -> None:
     """Draw a ball, a bird or a stick that moves further than it is wide."""
-    wide, place = rng.uniform(1.5, 8), rng.uniform(20, (WIDTH - 20, HEIGHT - 20))
-    long, velocity = min(70, wide * rng.choice([1, 1, 1, 2.5, 15])), rng.normal(0, rng.choice([12, 28]), 2) * (1, 0.6)
+    wide, place = rng.uniform(1.5, rng.choice([8, 8, 22])), rng.uniform(20, (WIDTH - 20, HEIGHT - 20))
+    long, velocity = min(70, wide * rng.choice([1, 1, 1, 2.5, 15])), rng.normal(0, rng.choice([12, 28]), 2) * (1, 0.8)
     angle, turn = rng.uniform(0, 360), rng.normal(0, 10)
     axes = [cv2.getRotationMatrix2D((0, 0), angle + offset * turn, 1)[:, :2] for offset in (-time, 0, 1 - time)]
     image = sprite(clips, long, wide, rng.choice([0, 0, 0.1, 0.25]) * axes[1].T @ velocity, rng)
@@ -210,12 +230,14 @@ def paste_sprite(frame: Array, image: Array, matrix: Array, pivot: Array, place:
     paste(frame, cv2.warpAffine(image, np.column_stack([matrix, place - matrix @ pivot]), (WIDTH, HEIGHT)))
 
 
-def sprite(clips: Sequence[Array], long: float, wide: float, blur: Array, rng: Generator) -> Array:
+def sprite(
+    clips: Sequence[Array], long: float, wide: float, blur: Array, rng: Generator, colour: Array | None = None
+) -> Array:
     """Return an uneven ellipse with the texture of some clip and with motion blur, as YUV and alpha."""
     picture = clips[int(rng.integers(len(clips)))][0]
     top, left = (rng.integers(side - SPRITE_PX) for side in picture.shape[:2])
     texture, contrast = picture[top : top + SPRITE_PX, left : left + SPRITE_PX], rng.choice([0.15, 0.4, 1])
-    colour = pick_colour(rng) - contrast * np.array(cv2.mean(texture)[:3])
+    colour = (pick_colour(rng) if colour is None else colour) - contrast * np.array(cv2.mean(texture)[:3])
     angles, alpha = np.linspace(0, 2 * np.pi, 16, endpoint=False), np.zeros(texture.shape[:2], np.uint8)
     outline = np.column_stack([long * np.cos(angles), wide * np.sin(angles)]) * rng.uniform(0.88, 1.12, (16, 1))
     cv2.fillPoly(alpha, [(outline + SPRITE_PX / 2).astype(np.int32)], (255,), cv2.LINE_AA)

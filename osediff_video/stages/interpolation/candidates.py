@@ -6,7 +6,7 @@ from functools import cache
 import cv2
 import numpy as np
 
-from osediff_video.flow.warp import mask_inside
+from osediff_video.flow.warp import filter_median, mask_inside
 from osediff_video.stages.interpolation.flows import Flows, Pair
 from osediff_video.stages.interpolation.foreground import Matches
 from osediff_video.stages.interpolation.grids import (
@@ -49,10 +49,8 @@ def splat_matches(matches: Matches, time: float, background: Array) -> Array:
 
 def project_flows(flows: Flows, time: float) -> list[Array]:
     background = follow_flow(flows.background, time)
-    # what matches, and does not move with its surroundings, is taken to be in front
-    depth = flows.evidence[..., 3] - 1.5 * flows.evidence[..., 2]
-    sharp = [splat_flow(flow, time, depth, background) for flow in (flows.matched, flows.fine)]
-    return [*sharp, follow_flow(flows.coarse, time), background]
+    matched, fine = (splat_flow(flow, time, flows.nearness, background) for flow in (flows.matched, flows.fine))
+    return [filter_median(matched, 3), fine, follow_flow(flows.coarse, time), background]
 
 
 def follow_flow(flow: Array, time: float) -> Array:

@@ -4,10 +4,9 @@ from typing import NamedTuple
 
 import cv2
 import numpy as np
-from numpy.lib.stride_tricks import sliding_window_view
 
 from osediff_video.flow.estimate import estimate_flow
-from osediff_video.flow.warp import filter_median, get_positions
+from osediff_video.flow.warp import filter_median
 from osediff_video.stages.interpolation.camera import add_camera, estimate_camera, undo_camera
 from osediff_video.stages.interpolation.foreground import (
     Matches,
@@ -20,20 +19,16 @@ from osediff_video.stages.interpolation.grids import (
     CELL_PX,
     Array,
     compare_pixels,
+    compute_l1_norm,
     displace_grid,
     double_image,
     halve_image,
     sample_image,
 )
-
-REACH_X, REACH_Y = 12, 8
-"""How many cells block matching searches around the camera's motion."""
+from osediff_video.stages.interpolation.search import search_motion
 
 AGREEING_PX, USUAL_COST = 5, 4.5
 """Any match may be so far from the flow; further with its score, and the flow's cost in this unit."""
-
-NEIGHBOURS = (3, 0), (0, 3), (-3, 0), (0, -3)
-"""Cells whose vectors a cell tries."""
 
 
 class Pyramid(NamedTuple):
@@ -47,8 +42,8 @@ class Flows(NamedTuple):
     """Hold where each cell of one picture is in the other, (h, w, 2).
 
     fine: dense inverse search. coarse: the same at half the size, starting from `camera`, the whole picture's motion.
-    matched: with block matching, which reaches further. background: the motion of the surroundings.
-    evidence: (h, w, 4), `matched`, its cost and the background's.
+    matched: with `search_motion`, which reaches further. background: the motion of the surroundings.
+    evidence: (h, w, 4), `matched`, its cost and the background's. nearness: (h, w), larger in front.
     """
 
     fine: Array
@@ -57,6 +52,7 @@ class Flows(NamedTuple):
     matched: Array
     background: Array
     evidence: Array
+    nearness: Array
 
 
 class Pair(NamedTuple):
@@ -123,12 +119,15 @@ def estimate_fine_flow(own: Array, other: Array) -> Array:
 
 
 def estimate_flows(own: Pyramid, other: Pyramid, fine: Array, camera: Array) -> Flows:
-    rest = estimate_flow(cv2.extractChannel(own.half, 0), undo_camera(cv2.extractChannel(other.half, 0), camera))
-    coarse = add_camera(2 * cv2.merge([halve_image(part) for part in rest]), camera)
+    coarse = add_camera(estimate_half_flow(own, undo_camera(cv2.extractChannel(other.half, 0), camera)), camera)
     background = estimate_background(coarse)
-    matched = choose_vectors(own, other, [coarse, fine, background, search_blocks(own, other, background)])
-    evidence = cv2.merge([matched, measure_cost(own, other, matched), measure_cost(own, other, background)])
-    return Flows(fine, coarse, add_camera(np.zeros_like(fine), camera), matched, background, evidence)
+    matched = match_cells(own, other, coarse, background)
+    cost, misfit = measure_cost(own, other, matched), measure_cost(own, other, background)
+    # what matches, stands out from its surroundings and does not move with them, is taken to be in front
+    around = double_image(cv2.medianBlur(cv2.medianBlur(halve_image(own.cells), 5), 5))
+    nearness = misfit + 1.5 * (np.minimum(cv2.blur(compare_pixels(own.cells, around), (3, 3)), 2 * misfit) - cost)
+    evidence = cv2.merge([matched, cost, misfit])
+    return Flows(fine, coarse, add_camera(np.zeros_like(fine), camera), matched, background, evidence, nearness)
 
 
 def estimate_background(flow: Array) -> Array:
@@ -142,49 +141,21 @@ def measure_cost(own: Pyramid, other: Pyramid, flow: Array) -> Array:
     return cv2.GaussianBlur(compare_pixels(own.cells, moved).astype(np.float32), (5, 5), 0)
 
 
-def choose_vectors(own: Pyramid, other: Pyramid, fields: list[Array]) -> Array:
-    """Take for each cell the vector that matches best, of several flows and then of its neighbours."""
-    best = fields[0].copy()
-    finer = compare_pixels(own.half, sample_image(other.half, displace_grid(double_image(best), 1 / 2)))
+def match_cells(own: Pyramid, other: Pyramid, coarse: Array, background: Array) -> Array:
+    """Return the coarse flow where it fits, else the search's, and refine both."""
+    found = filter_median(search_motion(own.cells, other.cells, background), 3)
     # cells are too coarse for a fine pattern, and would reject its true motion
-    least = np.minimum(
-        measure_cost(own, other, best), 0.7 * cv2.GaussianBlur(halve_image(finer).astype(np.float32), (5, 5), 0)
-    )
-
-    def attempt(flow: Array) -> None:
-        cost = measure_cost(own, other, flow)
-        is_better = (1.15 * cost + 0.5 < least).view(np.uint8)  # a fence matches as well one bar further on
-        cv2.copyTo(flow, is_better, best)
-        cv2.copyTo(cost, is_better, least)
-
-    for flow in fields[1:]:
-        attempt(flow)
-    for step in NEIGHBOURS:
-        attempt(np.roll(best, step, (1, 0)))
-    return filter_median(best, 3)
+    costs = [
+        cv2.blur(halve_image(compare_pixels(own.half, warp_half(other.half, one))), (5, 5)) for one in (coarse, found)
+    ]
+    cv2.copyTo(coarse, ((compute_l1_norm(found - coarse) <= CELL_PX) | (costs[0] < costs[1])).view(np.uint8), found)
+    rest = estimate_half_flow(own, warp_half(cv2.extractChannel(other.half, 0), found))
+    return filter_median(found + rest.clip(-CELL_PX, CELL_PX), 3)
 
 
-def search_blocks(own: Pyramid, other: Pyramid, background: Array) -> Array:
-    """Match blocks of 6 x 6 cells exhaustively. A search from coarse to fine loses what moves further than its size."""
-    (height, width), columns = own.cells.shape[:2], 2 * REACH_X + 1
-    corner = np.rint(np.median(background[::4, ::4], (0, 1)) / CELL_PX) - np.array([REACH_X, REACH_Y], np.float32)
-    area = sample_image(other.cells, get_positions(height + 2 * REACH_Y, width + 2 * REACH_X) + corner)
-    # rows of the picture, then horizontal shifts: one call of OpenCV serves a whole row of vectors
-    shifted = [sliding_window_view(plane, width, 1).reshape(len(area), -1) for plane in split_luma_and_hue(area)]
-    repeated = [np.tile(plane, columns) for plane in split_luma_and_hue(own.cells)]
-    best = np.full((height // 2, columns * width // 2), 65535, np.uint16)
-    for row in range(2 * REACH_Y + 1):
-        luma, hue = (cv2.absdiff(a, b[row : row + height]) for a, b in zip(repeated, shifted, strict=True))
-        capped = cv2.threshold(halve_image(cv2.add(luma, hue, luma)), 48, 0, cv2.THRESH_TRUNC)[1]
-        keys = cv2.GaussianBlur(capped * 5, (3, 3), 1.2).astype(np.uint16)
-        keys *= 64  # the low bits carry the vector through the minimum
-        keys += 32 * abs(row - REACH_Y) + row
-        np.minimum(best, keys, out=best)
-    across = np.arange(columns, dtype=np.int32)[:, None]
-    found = ((best.reshape(len(best), columns, -1) + 32 * abs(across - REACH_X)) * 32 + across).min(1)
-    return (CELL_PX * (np.dstack([found & 31, found >> 5 & 31]).astype(np.float32) + corner)).repeat(2, 0).repeat(2, 1)
+def warp_half(picture: Array, flow: Array) -> Array:
+    return sample_image(picture, displace_grid(double_image(flow), 1 / 2))
 
 
-def split_luma_and_hue(picture: Array) -> tuple[Array, Array]:
-    y, u, v, _ = cv2.split(picture)
-    return y, cv2.addWeighted(u, -1.5, v, 1.5, 128)
+def estimate_half_flow(own: Pyramid, luma: Array) -> Array:
+    return 2 * cv2.merge([halve_image(part) for part in estimate_flow(cv2.extractChannel(own.half, 0), luma)])

@@ -21,8 +21,8 @@ from osediff_video.stages.interpolation.candidates import (
     extract_candidate_features,
     extract_layer_features,
     list_candidates,
+    make_difference_matrix,
     measure_disagreement,
-    relate_features,
 )
 from osediff_video.stages.interpolation.flows import Pair
 from osediff_video.stages.interpolation.grids import Array
@@ -50,6 +50,8 @@ class Network:
 
     def __init__(self, path: Path) -> None:
         tensors = {name: tensor.astype(np.float32) for name, tensor in load_file(path).items()}
+        first = tensors["selector.0.weight"]  # takes the place of `relate_features`
+        tensors["selector.0.weight"] = np.einsum("ij,ojyx->oiyx", make_difference_matrix(), first)
         names = {name.rpartition(".")[0] for name in tensors}
         binding = shared_binding()
         binding = binding.with_int16() if binding and has_int16() else binding
@@ -59,7 +61,7 @@ class Network:
         """Return the layers of the picture at a time between 0 and 1."""
         found = list_candidates(pair, time)
         features, (height, width) = extract_candidate_features(pair, found, time), found.shape[1:3]
-        hidden, scores = self.unet("selector", relate_features(features))
+        hidden, scores = self.unet("selector", features)
         costs = np.ascontiguousarray(features[..., ::CANDIDATE_FEATURES].transpose(2, 0, 1)[:CANDIDATES])
         shares = softmax(scores[: MOTIONS * CANDIDATES].reshape(MOTIONS, CANDIDATES, height, width) - COST_GAIN * costs)
         motions = np.stack([(shares * found[..., axis]).sum(1) for axis in (0, 1)], 1)

@@ -1,15 +1,19 @@
 """Raise the frame rate: put out each new frame from the two pictures that it lies between."""
 
+import threading
 from collections import deque
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from fractions import Fraction
-from functools import lru_cache
+from functools import cache, lru_cache, partial
 from itertools import pairwise
+from operator import call
 
+from osediff_video.flow.estimate import count_flow_threads
 from osediff_video.media.writing.captions import spread_captions
 from osediff_video.media.writing.levels import strip_frame
 from osediff_video.options import VideoOptions
+from osediff_video.prefetch import parallel_map
 from osediff_video.sources.loop import Return
 from osediff_video.stage import Format, Stage
 from osediff_video.stages.film.stabilize import View
@@ -32,6 +36,22 @@ class Entry:
     is_return: bool
 
 
+class Interval:
+    """Hold two pictures. The first thread that needs their motion estimates it."""
+
+    def __init__(self, early: Entry, late: Entry) -> None:
+        self.early, self.lock, self.estimate = early, threading.Lock(), cache(partial(make_transition, early, late))
+
+    def draw(self, frame: Frame, share: float) -> Frame:
+        """Give a frame the picture from a share of the way."""
+        shown = self.early.frame
+        if share:
+            with self.lock:
+                transition = self.estimate()
+            shown = transition.at(share)
+        return replace(frame, pixels=shown.pixels, original=shown.original, alpha=shown.alpha)
+
+
 class Interpolation(Stage):
     """Follow `Timing`, and put out the frames of the new rate that begin during each source frame."""
 
@@ -46,7 +66,12 @@ class Interpolation(Stage):
         return retime_format(source, self.video)
 
     def run(self, frames: Iterator[Frame]) -> Iterator[Frame]:
-        tick_s, is_empty, transition = self.output(self.source).time_base, False, lru_cache(1)(make_transition)
+        threads = 1 if self.video.realtime else count_flow_threads(*(2 * side for side in self.source.size))
+        return parallel_map(self.plan_frames(frames), call, threads)
+
+    def plan_frames(self, frames: Iterator[Frame]) -> Iterator[Callable[[], Frame]]:
+        """Yield what computes each new frame."""
+        tick_s, is_empty, get_interval = self.output(self.source).time_base, False, lru_cache(1)(Interval)
         captions = deque[bytes](maxlen=self.context)  # of frames that a variable rate crowds out, and the present one
         for near in slide_window(map(make_entry, frames), self.context):
             if near[0].is_return:
@@ -59,10 +84,9 @@ class Interpolation(Stage):
             spans = [(start, end) for start, end in pairwise(times) if round(end / tick_s) > round(start / tick_s)]
             for (time_s, end_s), part in zip(spans, spread_captions(b"".join(captions), len(spans)), strict=True):
                 early, late, share = find_pictures(near, time_s)
-                shown = transition(early, late).at(share) if share else early.frame
                 pts, end = round(time_s / tick_s), round(end_s / tick_s)
-                frame = replace(own, pixels=shown.pixels, original=shown.original, alpha=shown.alpha)
-                yield replace(frame, pts=pts, duration=end - pts, cut=is_cut, captions=part)
+                frame = replace(own, pts=pts, duration=end - pts, cut=is_cut, captions=part)
+                yield partial(get_interval(early, late).draw, frame, share)
                 captions.clear()
                 is_cut = False
 
