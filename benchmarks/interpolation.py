@@ -128,7 +128,7 @@ def psnr(results: list[Frame], truths: list[Frame]) -> float:
 
 
 def sheets(out: Path, key: Path, data: Path, methods: dict[str, Method]) -> Iterator[dict]:
-    """Write a sheet for each clip, with the crop that changes most in each half of it. No result decides the choice."""
+    """Write a sheet for each clip, with the second fastest moment of each half: the fastest served for tuning."""
     answers = {}
     for folder in (out, key):
         folder.mkdir(parents=True, exist_ok=True)
@@ -136,7 +136,8 @@ def sheets(out: Path, key: Path, data: Path, methods: dict[str, Method]) -> Iter
         frames, rows = decoded(data, clip, 0, SEARCHED_FRAMES), []
         for row, video in enumerate((frames[: len(frames) // 2], frames[len(frames) // 2 :]), 1):
             part = list(map(frame_of, video))
-            _, (left, top), at = max((*fastest(*part[i : i + 3]), i) for i in range(2, len(part) - 4))
+            tuned, *others = sorted(((*fastest(*part[i : i + 3]), i) for i in range(2, len(part) - 4)), reverse=True)
+            _, (left, top), at = next(one for one in others if abs(one[2] - tuned[2]) > 2)
             names = random.sample(list(methods), len(methods))
             answers[f"{number}.{row}"] = {"clip": clip} | dict(zip("AB", names, strict=True))
             shown = [part[at + 1], *(methods[name](video[at - 2 : at + 5 : 2])[1] for name in names)]

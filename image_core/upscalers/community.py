@@ -2,6 +2,8 @@
 
 from functools import lru_cache
 
+import numpy as np
+
 from image_core.community.catalogue import WEAK_DENOISE
 from image_core.controls import USUAL_DENOISE, given_controls
 from image_core.device.memory import TilePlanner
@@ -58,7 +60,8 @@ class CommunityUpscaler(Upscaler):
         return upscale_batch(self, batch, self.network if is_raw else self.network._replace(run=self.run_without_grid))
 
     def run_without_grid(self, image: Values, tile_px: int, overlap_px: int, progress: Progress) -> Values:
-        remove_grid(result := self.network.run(image, tile_px, overlap_px, progress), self.network.scale)
+        result = np.ascontiguousarray(self.network.run(image, tile_px, overlap_px, progress))
+        remove_grid(result, self.network.scale)
         return result
 
 

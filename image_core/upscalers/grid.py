@@ -19,6 +19,7 @@ SMOOTH = 4 / 127.5
 
 def remove_grid(image: Values, scale: int) -> None:
     """Subtract the local mean of each phase from a network's result, (H, W, 3) in [-1, 1], in place."""
+    assert image.flags.c_contiguous
     side, weights, biases = BLOCK * scale, None, {}
     for channel in (1, 0, 2):  # green decides where the image is smooth
         fine = extract_fine(image[..., channel], scale)

@@ -314,3 +314,13 @@ def test_a_job_outlasts_new_weights(tmp_path, monkeypatch):
         run("plan", *job)
         run("upscale", *job, "--segments", 0)
     assert "48 from an earlier run" in run("upscale", *job)
+
+
+@pytest.mark.integration
+def test_the_frames_do_not_depend_on_the_threads(tmp_path, monkeypatch):
+    source, results = clip(tmp_path / "in.mkv", [pan(n, (48, 64)) for n in range(8)], 12), []
+    for count in (1, 3):
+        monkeypatch.setattr("osediff_video.stages.interpolation.stage.count_flow_threads", lambda *_, n=count: n)
+        options = {"video": VideoOptions(interpolate="4x"), "encoding": Encoding("ffv1")}
+        results.append(packets(upscale(source, tmp_path / f"{count}.mkv", model="none", **options).target, "video"))
+    assert results[0] == results[1]

@@ -5,6 +5,8 @@ python -P -m train.small_networks.interpolation CLIPS RUN [--samples 7000] [--st
 Samples are made from the videos in the folder CLIPS and kept in the folder RUN, 1.3 MB each. The command resumes where
 it stopped, also with more samples or steps. RUN/network.safetensors is the result: it replaces the file of that name in
 osediff_video/stages/interpolation. Prints a JSON line at each checkpoint.
+
+The bundled weights are those of commit b1a522f0, which had the defaults, continued with --samples 5000 --steps 10000.
 """
 
 import argparse
@@ -169,11 +171,21 @@ def load_samples(folder: Path, run: Path, count: int) -> list[dict[str, Array]]:
     return [load_file(path) for path in paths]
 
 
-def train(samples: Sequence[dict[str, Array]], run: Path, steps: int, start: Path | None = None) -> None:
+def read_start(path: Path) -> Batch:
+    """Raises RecipeError for the weights of another network."""
+    weights = {name: torch.from_numpy(one).float() for name, one in load_file(path).items()}
+    if {name: one.shape for name, one in weights.items()} != {
+        n: one.shape for n, one in Networks().state_dict().items()
+    }:
+        raise RecipeError(f"{path}: expected weights like those of {WEIGHTS}")
+    return weights
+
+
+def train(samples: Sequence[dict[str, Array]], run: Path, steps: int, start: Batch | None = None) -> None:
     torch.manual_seed(0)
     networks, done, losses = Networks(), 0, []
     if start:
-        networks.load_state_dict({name: torch.from_numpy(one).float() for name, one in load_file(start).items()})
+        networks.load_state_dict(start)
     rate = CONTINUED_RATE if start else LEARNING_RATE
     on_kernel(networks)
     optimizer = Muon(networks.parameters(), LEARNING_RATE, 0.03)
@@ -205,16 +217,19 @@ def main(words: Sequence[str] | None = None) -> None:
         parser.add_argument(name, type=Path)
     parser.add_argument("--samples", type=int, default=7000)
     parser.add_argument("--steps", type=int, default=22000)
-    parser.add_argument("--start", type=Path, metavar="WEIGHTS", help="to continue, at a lower learning rate")
+    parser.add_argument(
+        "--start", type=Path, metavar="WEIGHTS", help="to continue, at a lower rate; give it to resume too"
+    )
     arguments = parser.parse_args(words)
     if min(arguments.samples, arguments.steps) < 1:
         parser.error("--samples and --steps must be 1 or more")
     try:
+        start = arguments.start and read_start(arguments.start)
         train(
             load_samples(arguments.clips, arguments.run, arguments.samples),
             arguments.run,
             arguments.steps,
-            arguments.start,
+            start,
         )
     except (OseDiffError, OSError, SafetensorError) as error:
         sys.exit(str(error))

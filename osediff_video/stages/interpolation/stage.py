@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from fractions import Fraction
 from functools import cache, lru_cache, partial
-from itertools import pairwise
+from itertools import chain, pairwise
 from operator import call
 
 from osediff_video.flow.estimate import count_flow_threads
@@ -66,8 +66,8 @@ class Interpolation(Stage):
         return retime_format(source, self.video)
 
     def run(self, frames: Iterator[Frame]) -> Iterator[Frame]:
-        threads = 1 if self.video.realtime else count_flow_threads(*(2 * side for side in self.source.size))
-        return parallel_map(self.plan_frames(frames), call, threads)
+        if (first := next(frames, None)) is not None:
+            yield from parallel_map(self.plan_frames(chain([first], frames)), call, count_flow_threads(*first.size))
 
     def plan_frames(self, frames: Iterator[Frame]) -> Iterator[Callable[[], Frame]]:
         """Yield what computes each new frame."""
