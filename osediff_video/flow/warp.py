@@ -60,7 +60,7 @@ def resize_to_blocks(motion: Sequence[Values], shape: tuple[int, ...]) -> Values
 def correct_phase(shifts: Values) -> Values:
     """Return the shifts that `warp_blocks` interpolates with."""
     fraction = shifts - np.floor(shifts)
-    return shifts - PHASE_ERROR * fraction * (1 - fraction) * (1 - 2 * fraction)
+    return np.asarray(shifts - PHASE_ERROR * fraction * (1 - fraction) * (1 - 2 * fraction), np.float32)
 
 
 def warp_blocks(plane: Values, blocks: Values, base: Values | None = None, into: Values | None = None) -> Values:

@@ -14,7 +14,7 @@ from osediff_video.sources.folder import FolderSource
 from osediff_video.suffixes import PIPE
 
 SERIAL, SERIAL_WITH_DETAIL, SERIAL_WITH_GPU = 0.2, 0.12, 0.3
-"""The share of its work that one process cannot spread over cores; see `benchmarks.ceiling`."""
+"""Estimates of the share of its work that one process cannot spread over cores; see `benchmarks.ceiling`."""
 
 START_SEGMENTS, CONTEXT_COST, MOST_SEGMENTS = 0.15, 0.5, 8
 """The cost of starting a process, and that of a frame around a task relative to one within it. The longest task."""

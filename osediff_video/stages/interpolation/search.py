@@ -37,7 +37,7 @@ def match_blocks(own: Array, other: Array, prior: Array, jumps: Array) -> Array:
     if (binding := shared_binding()) is None:
         return match_with_numpy(own, other, prior, jumps)
     found = np.empty(jumps.shape[1:], np.int32)
-    scratch = np.empty(3 * SIDE**2 * found.size + SIDE * (SIDE + 2) * (found.shape[1] + 1), np.uint8)
+    scratch = np.empty(3 * SIDE**2 * found.size + SIDE * (SIDE + 2) * (jumps.shape[2] + 1), np.uint8)
     a, b, costs, penalties, room = (pointer(one, np.uint8) for one in (own, other, prior, jumps, scratch))
     binding.functions.search_motion(a, b, *own.shape[1:], costs, LIMIT, STEP, penalties, pointer(found, np.int32), room)
     return found
