@@ -46,7 +46,8 @@ def list_workers(parent=None):
 @pytest.mark.parametrize(
     ("segments", "cores", "most", "count"),
     [(1, 16, 99, 1), (0, 8, 8, 1), (3, 2, 9, 1), (4, 2, 9, 2), (896, 16, 99, 16), (900, 128, 5, 5),
-     (900, 8, 0, 1), (5, 128, 99, 5)],
+     (900, 8, 0, 1), (5, 128, 99, 5),
+     pytest.param(900, 16, 99, 16, marks=pytest.mark.xfail(strict=True, reason="15 divide the segments evenly"))],
 )  # fmt: skip
 def test_the_number_of_processes(segments, cores, most, count):
     assert layout.Costs(layout.SERIAL).choose_count(segments, cores, most) == count
