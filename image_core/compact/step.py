@@ -16,6 +16,9 @@ from image_core.compact.shape import FEATURES
 LUMA_GAIN, CHROMA_GAIN = 8, 4
 """Code values for one unit of the network's output."""
 
+FAINT_CONTRAST, FLAT_SPREAD = 0.5, 13
+"""In code values: so much is always carried, and one more where 4 x 4 source pixels span this range."""
+
 Network = Callable[[Tensor], Tensor]
 
 
@@ -39,7 +42,7 @@ def double(
     if previous is None:
         mismatch = F.pixel_unshuffle(torch.zeros_like(base), 4)
     else:
-        carried = to_bands(previous - base)
+        carried = drop_vanished(to_bands(previous - base), luma)
         mismatch = torch.cat([F.pixel_unshuffle(F.avg_pool2d(previous, 2) - luma, 2), carried[:, 4:]], 1)
     ahead = F.pixel_unshuffle(torch.zeros_like(luma) if following is None else following - luma, 2)
     own = own_features(luma, chroma)
@@ -61,6 +64,17 @@ def double(
     if carried_chroma is not None:
         change = gated(change, carried_chroma, more[:, :2], temporal_bias)
     return luma, chroma_base + F.pixel_shuffle(change, 2)
+
+
+def drop_vanished(carried: Tensor, luma: Tensor) -> Tensor:
+    """Drop the carried bands of cells where they have contrast, and the frame is flat around them.
+
+    The gates alone keep a part of a thin line or a speck that has left the source.
+    """
+    means, slopes = carried.detach().float().split([4, 12], 1)
+    contrast = torch.cat([means - means.mean(1, keepdim=True), slopes], 1).abs().mean(1, keepdim=True)
+    spread = F.max_pool2d(luma, 4, 2, 1) + F.max_pool2d(-luma, 4, 2, 1)
+    return carried * (2 - contrast / (FAINT_CONTRAST + (spread / FLAT_SPREAD) ** 2)).clamp(0, 1).to(carried.dtype)
 
 
 def bounded(carried: Tensor) -> Tensor:

@@ -18,7 +18,7 @@ from image_core.kernel.choice import Kernel
 
 Floats = NDArray[np.float32]
 
-VERSION = 5
+VERSION = 6
 """Counts up with every change of a bit of the results."""
 
 CHANNELS = 16

@@ -5,6 +5,8 @@
 
 #define FEATURES 32
 #define CHROMA_FEATURES 16  // more of a restoration network
+#define FAINT_CONTRAST 0.5f
+#define FLAT_SPREAD 13
 
 // The planes of a frame, and those of its neighbours with the optical flow to them; a neighbour may be NULL.
 // channels: of the network's input and output. With more than FEATURES, the neighbours bring their chroma.
@@ -36,6 +38,15 @@ INLINE void to_bands(const sixteen *pixels, sixteen *bands) {
     halves.lo = left + right, halves.hi = left - right;
     eight top = halves.s012389ab, bottom = halves.s4567cdef;
     bands->lo = top + bottom, bands->hi = top - bottom;
+}
+
+// As in `drop_vanished` of step.py.
+INLINE float measure_contrast(const sixteen *bands) {
+    sixteen x = *bands;
+    x.s0123 -= total(x.s0123) / 4;
+    x = __builtin_elementwise_abs(x);
+    eight halves = x.lo + x.hi;
+    return total(halves.lo + halves.hi) / 16;
 }
 
 INLINE void from_bands(four *bands, four *rows) {
@@ -138,12 +149,32 @@ void warp(const float *plane, const float *flow, int rows, int columns, int side
         }
 }
 
+// Write how much contrast each cell of a row may carry. highs, lows: room for a row of luma and two floats more.
+static void write_tolerances(const frame *in, int row, float *restrict tolerances, float *restrict highs, float *restrict lows) {
+#define HIGHER(a, b) ((a) > (b) ? (a) : (b))
+#define LOWER(a, b) ((a) < (b) ? (a) : (b))
+    ptrdiff_t width = 2 * in->columns;
+    const float *lines[4];
+    for (int i = 0; i < 4; i++) lines[i] = in->luma + within(2 * row - 1 + i, 2 * in->rows) * width;
+    for (ptrdiff_t x = 0; x < width; x++) {
+        highs[x + 1] = HIGHER(HIGHER(lines[0][x], lines[1][x]), HIGHER(lines[2][x], lines[3][x]));
+        lows[x + 1] = LOWER(LOWER(lines[0][x], lines[1][x]), LOWER(lines[2][x], lines[3][x]));
+    }
+    highs[0] = highs[1], lows[0] = lows[1], highs[width + 1] = highs[width], lows[width + 1] = lows[width];
+    for (ptrdiff_t column = 0; column < width / 2; column++, highs += 2, lows += 2) {
+        float spread = HIGHER(HIGHER(highs[0], highs[1]), HIGHER(highs[2], highs[3])) - LOWER(LOWER(lows[0], lows[1]), LOWER(lows[2], lows[3]));
+        tolerances[column] = FAINT_CONTRAST + spread * spread * (1.0f / (FLAT_SPREAD * FLAT_SPREAD));
+    }
+}
+
 // Write the features of a row that depend on one cell alone, and in `summary` what the others are local means of: luma,
 // U, V, and how much the previous output and the next frame differ. carried: gets the bands of the warped previous output
-// less bicubic.
+// less bicubic, after `drop_vanished` of step.py.
 static void cell_features(const frame *in, int row, float *features, float *carried, float *summary, float *base) {
     int rows = in->rows, columns = in->columns;
     if (in->previous) bicubic(in->luma, 2 * rows, 2 * columns, base, 4 * row, 4 * row + 4, base + 16 * columns);
+    float *tolerances = base + 16 * columns;
+    if (in->previous) write_tolerances(in, row, tolerances, tolerances + columns, tolerances + 4 * columns);
     displacements to_previous, to_following;
     for (int column = 0; column < columns; column++, features += in->channels, summary += 8) {
         ptrdiff_t cell = (ptrdiff_t)row * columns + column;
@@ -157,6 +188,8 @@ static void cell_features(const frame *in, int row, float *features, float *carr
             plain.s89ab = load_four(corner + 8 * columns), plain.scdef = load_four(corner + 12 * columns);
             warped -= plain;
             to_bands(&warped, &mismatch);
+            float share = 2 - measure_contrast(&mismatch) / tolerances[column];
+            if (share < 1) mismatch *= share < 0 ? 0 : share;
             store_rows(carried + 4 * column, 4 * columns, &mismatch);
             mismatch.s0123 = sampled.s0123 - own;
             mismatch = SQUASHED(mismatch);

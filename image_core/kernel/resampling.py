@@ -21,6 +21,11 @@ def stretch_mask(mask: Floats, shape: Sequence[int]) -> Floats:
     return stretch(mask, shape).compute()
 
 
+def pick_rows(plane: NDArray[Any], rows: NDArray[np.integer]) -> Expression:
+    """Read `plane[rows]` without a copy."""
+    return read_plane(plane, Filter(rows.astype(np.int32), np.ones((len(rows), 1), np.float32), is_shift=False))
+
+
 @lru_cache(16)
 def make_repeating_filter(samples: int, times: int) -> Filter:
     """Return the filter that makes so many samples by repeating each."""

@@ -1,4 +1,4 @@
-"""Remove the dot grid that a pixel shuffle draws on smooth areas.
+"""Remove the dot grid that a pixel shuffle draws.
 
 Each phase of the shuffle has its own small bias. That pattern repeats with every source pixel, which nothing in the
 source can, so fabric, halftones and screens keep theirs.
@@ -7,8 +7,8 @@ source can, so fabric, halftones and screens keep theirs.
 import numpy as np
 
 from image_core.images import Values
-from image_core.kernel.expression import Filter, read_plane
-from image_core.kernel.resampling import read_box_mean
+from image_core.kernel.expression import read_plane
+from image_core.kernel.resampling import pick_rows, read_box_mean
 
 BLOCK = 4
 """Source pixels. The bias is the mean over three by three such blocks."""
@@ -16,20 +16,22 @@ BLOCK = 4
 SMOOTH = 4 / 127.5
 """A source pixel counts less if the fine contrast within it exceeds this: edges would echo in the flat beside them."""
 
+FEW, MOST_EXCESS = 0.03, 2 / 127.5
+"""With this share of busy pixels, half of their excess is removed. More than that limit is taken for content."""
+
 
 def remove_grid(image: Values, scale: int) -> None:
     """Subtract the local mean of each phase from a network's result, (H, W, 3) in [-1, 1], in place."""
     assert image.flags.c_contiguous
-    side, weights, biases = BLOCK * scale, None, {}
-    for channel in (1, 0, 2):  # green decides where the image is smooth
-        fine = extract_fine(image[..., channel], scale)
-        weights = weigh_pixels(fine, image.shape) if weights is None else weights
-        biases[channel] = estimate_bias(fine, weights)
-    rows, numbers = image.reshape(len(image), -1), np.arange(len(image), dtype=np.int32)
-    blocks = np.stack([biases[channel] for channel in range(3)], -1).repeat(BLOCK, 2)
-    pattern = blocks.reshape(scale * len(blocks), -1)[:, : rows.shape[1]]
-    phases = Filter(numbers // side * scale + numbers % scale, np.ones((len(rows), 1), np.float32), is_shift=False)
-    (read_plane(rows) - read_plane(pattern, phases)).clip(-1, 1).compute(out=rows)
+    rows, numbers = image.reshape(len(image), -1), np.arange(len(image))
+    green = extract_fine(image[..., 1], scale)
+    smooth, busy = weigh_pixels(green, image.shape)
+    biases = [estimate_bias(green if one == 1 else extract_fine(image[..., one], scale), smooth) for one in range(3)]
+    blocks = np.stack(biases, -1).repeat(BLOCK, 2).reshape(scale * len(green), -1)[:, : rows.shape[1]]
+    local = pick_rows(blocks, numbers // (BLOCK * scale) * scale + numbers % scale)
+    excess = np.tile(estimate_excess(green, busy, biases[1]).repeat(3, 1), image.shape[1] // scale)
+    share = pick_rows(busy.reshape(-1, busy.shape[2])[:, : image.shape[1]].repeat(3, 1), numbers // scale)
+    (read_plane(rows) - local - share * pick_rows(excess, numbers % scale)).clip(-1, 1).compute(out=rows)
 
 
 def extract_fine(plane: Values, scale: int) -> Values:
@@ -40,12 +42,21 @@ def extract_fine(plane: Values, scale: int) -> Values:
 
 
 def weigh_pixels(fine: Values, size: tuple[int, ...]) -> Values:
-    """Return how much each source pixel counts, (rows, BLOCK, W). None at the borders, where the mean is wrong."""
+    """Return how smooth and how busy each source pixel is, (2, rows, BLOCK, W). At the borders `fine` is wrong: 0."""
     scale, squares = fine.shape[2], np.einsum("rbsx,rbsx->rbx", fine, fine).reshape(-1, fine.shape[3])
     energy = np.sum([squares[:, phase::scale] for phase in range(scale)], 0)
-    weights, inner = np.zeros_like(energy), np.s_[1 : size[0] // scale - 1, 1 : size[1] // scale - 1]
-    weights[inner] = np.square(1 / (1 + energy[inner] / np.float32(scale * SMOOTH) ** 2))
-    return weights.repeat(scale, 1).reshape(len(fine), BLOCK, -1)
+    weights, inner = np.zeros((2, *energy.shape), np.float32), np.s_[1 : size[0] // scale - 1, 1 : size[1] // scale - 1]
+    smoothness = 1 / (1 + energy[inner] / np.float32(scale * SMOOTH) ** 2)
+    weights[0][inner], weights[1][inner] = np.square(smoothness), np.square(np.square(1 - smoothness))
+    return weights.repeat(scale, 2).reshape(2, len(fine), BLOCK, -1)
+
+
+def estimate_excess(fine: Values, busy: Values, bias: Values) -> Values:
+    """Return the further bias of each phase in busy pixels, (scale, scale). Locally, edges would pass for it."""
+    scale = fine.shape[2]
+    sums = np.einsum("rbsx,rbx->sx", fine, busy).reshape(scale, -1, scale).sum(1)
+    excess = sums - sums.mean() - bias.mean((0, 2)) * (busy.sum() / scale)
+    return (excess * scale / (np.square(busy).sum() + FEW * busy.size)).clip(-MOST_EXCESS, MOST_EXCESS)
 
 
 def estimate_bias(fine: Values, weights: Values) -> Values:

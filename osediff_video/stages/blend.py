@@ -13,7 +13,7 @@ from image_core.kernel.expression import read_plane
 from image_core.kernel.resampling import stretch
 from image_core.upscalers.arrays import restore_tones, upsample
 from image_core.upscalers.interface import BlendProfile, Prediction
-from osediff_video.flow.matching import Match
+from osediff_video.flow.matching import SQUARE, Match
 from osediff_video.flow.warp import resize_flow, resize_to_blocks, warp, warp_blocks
 from osediff_video.options import VideoOptions
 from osediff_video.planes.picture import Picture
@@ -38,6 +38,9 @@ LIGHT_PX, LIGHT_LIMIT = 8, 128
 LEAST_LAG, LAG_PER_FLICKER = 64, 4
 """A held result differs from the new one by at most this in 16-bit code values, and so many times the frame's median
 difference. What stands out more is no flicker but content that has left, such as the end of a fade."""
+
+FAINT_CONTRAST = 256
+"""Flicker has at most the local contrast of the result, and so much more in 16-bit code values."""
 
 
 @dataclass(frozen=True)
@@ -133,6 +136,12 @@ def limit_lag(lag: Floats) -> Floats:
     return (LEAST_LAG + LAG_PER_FLICKER * float(np.median(sizes[::4, ::4]))) / (sizes + 1)
 
 
+def drop_vanished(weight: Floats, lag: Floats, own: Floats) -> Floats:
+    """Lower the weight where the lag has more contrast than the result: a thin line has left, hidden by noise."""
+    old, new = (read_plane(cv2.morphologyEx(plane, cv2.MORPH_GRADIENT, SQUARE)) for plane in (lag, own))
+    return ((old * -1 / (new + FAINT_CONTRAST) + 2).clip(0, 1) * weight).compute()
+
+
 def blend_plane(own: Floats, previous: Floats, match: Match, fine_share: float, profile: BlendProfile) -> Floats:
     """Mix the warped previous plane into `own`, both in 16-bit code values.
 
@@ -147,6 +156,7 @@ def blend_plane(own: Floats, previous: Floats, match: Match, fine_share: float, 
     lag = cv2.resize(change, weight.shape[::-1])
     light = resize_plane(weight * lag, cells) / (resize_plane(weight, cells) + 1e-3)
     excess = stretch(light - light.clip(-LIGHT_LIMIT, LIGHT_LIMIT), own.shape)
+    weight = drop_vanished(weight, lag, cv2.resize(own, weight.shape[::-1]))
     if profile.holds_still:
         weight = np.minimum(weight, limit_lag(lag))
     # a weight for each block would show as a grid

@@ -95,12 +95,13 @@ def test_an_untrained_network_is_bicubic():
     assert torch.equal(made[0], step.bicubic(luma)) and torch.equal(made[1], step.bicubic(chroma))
 
 
-def test_the_gates_can_renew_the_samples_and_keep_the_detail_between_them():
+def test_the_gates_can_renew_the_samples_and_keep_the_detail_between_them(monkeypatch):
     def network(features):
         outputs = torch.zeros_like(features)
         outputs[:, 24], outputs[:, 25:28] = -1e9, 1e9
         return outputs
 
+    monkeypatch.setattr(step, "drop_vanished", lambda carried, _: carried)  # the planes are unrelated
     luma, chroma, previous, _ = planes()
     made = step.to_bands(step.double(network, luma, chroma, previous)[0])
     assert torch.allclose(made[:, :4], step.to_bands(step.bicubic(luma))[:, :4], atol=1e-3)

@@ -31,3 +31,12 @@ def test_only_the_grid_goes(source, scale):
 def test_black_stays_black_at_any_size(side):
     remove_grid(image := np.full((4 * side, 4 * side, 3), -1, np.float32), 4)
     assert (image == -1).all()
+
+
+def test_a_grid_that_is_stronger_in_texture_goes_there_and_does_not_echo_in_the_sky():
+    rng, is_textured = np.random.default_rng(0), np.arange(400)[:, None, None] >= 200
+    clean = cv2.resize(rng.normal(0, 0.25, (100, 100, 3)), (400, 400), interpolation=cv2.INTER_LANCZOS4) * is_textured
+    bias = np.tile(np.float32([1, 1, -1, -1]) / 127.5, 100)[:, None]
+    remove_grid(image := np.float32(clean + bias * is_textured).clip(-1, 1), 4)
+    left = (image - clean.clip(-1, 1)) / bias
+    assert abs(left[208:].mean()) < 0.3 and np.abs(left[:160]).max() < 0.05

@@ -6,8 +6,8 @@ from functools import lru_cache
 import cv2
 import numpy as np
 
-from image_core.kernel.expression import Expression, Filter, read_plane
-from image_core.kernel.resampling import make_repeating_filter
+from image_core.kernel.expression import Expression, read_plane
+from image_core.kernel.resampling import make_repeating_filter, pick_rows
 from osediff_video.types import Plane, Planes
 from osediff_video.types.color import get_conversion
 
@@ -44,5 +44,4 @@ def pattern(height: int, width: int) -> Expression:
     two = np.array([[0, 2], [3, 1]])
     four = 4 * np.tile(two, (2, 2)) + two.repeat(2, 0).repeat(2, 1)
     block = ((four - 7.5) * UNIT / 16).astype(np.float32).repeat(2, 0).repeat(2, 1)
-    rows = Filter(np.arange(height, dtype=np.int32) % BLOCK_PX, np.ones((height, 1), np.float32), is_shift=False)
-    return read_plane(np.tile(block, -(-width // BLOCK_PX))[:, :width], rows)
+    return pick_rows(np.tile(block, -(-width // BLOCK_PX))[:, :width], np.arange(height) % BLOCK_PX)
