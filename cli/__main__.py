@@ -13,6 +13,8 @@ def run(name: str | None = None) -> None:
     name: of the program, for help; None is that of the script.
     """
     os.environ.setdefault("OPENBLAS_THREAD_TIMEOUT", "16")  # or NumPy's threads spin for 0.1 s after every product
+    for thread in ("WORKER", "MAIN"):  # and OpenCV's after every call, which takes a twentieth of a job
+        os.environ.setdefault(f"OPENCV_THREAD_POOL_ACTIVE_WAIT_{thread}", "0")
     try:
         from cli.jobs.wildcards import windows_arguments
         from cli.main import cli

@@ -11,7 +11,8 @@ from image_core.compact.shape import CompactShape
 from image_core.compact.weights import CompactWeights
 from image_core.errors import NotFiniteError
 from image_core.kernel.array_layers import reuse_buffer
-from image_core.kernel.binding import CHANNELS, Binding, pointer
+from image_core.kernel.binding import CHANNELS, RESULTS, Binding, pointer
+from image_core.kernel.waves import Pass, run_passes
 
 
 class FramePointers(Structure):
@@ -68,22 +69,28 @@ class KernelDoubler:
         buffers, image = {} if buffers is None else buffers, channels_last(features)
         fine, names, width = image, ["even", "odd"], self.shape.width
         int16, scratch = self.binding.int16, self.binding.functions.blocks_scratch
-        for kind, weights, bias in self.layers:
+        bind, passes, height = self.binding.bind_rows, [], len(image)
+        for kind, weights, bias in self.layers[:-1]:
             rows, columns, inputs = image.shape
             if kind == "down":
                 fine, fine_names, names = image, names, ["coarse even", "coarse odd"]
                 image = reuse_buffer(buffers, names[1], rows // 2, columns // 2, len(bias))
                 arguments = fine, columns // 2, width, len(bias), weights, bias, int16, image
-                self.binding.by_rows("project_blocks", rows // 2, scratch(4 * width, len(bias)), *arguments)
+                passes.append(Pass(bind("project_blocks", scratch(4 * width, len(bias)), *arguments), 2))
             elif kind == "up":
                 arguments = image, columns, inputs, width, weights, bias, int16, fine
-                self.binding.by_rows("add_to_blocks", rows, scratch(inputs, 4 * width), *arguments)
+                passes.append(Pass(bind("add_to_blocks", scratch(inputs, 4 * width), *arguments), 2))
                 image, names = fine, fine_names
             else:
                 output = reuse_buffer(buffers, names[0], rows, columns, len(bias))
-                self.binding.convolve_array(image, weights, bias, output, residual=kind == "conv")
+                convolve = self.binding.bind_convolution(image, weights, bias, output, residual=kind == "conv")
+                passes.append(Pass(convolve, RESULTS * (height // rows)))
                 image, names = output, names[::-1]
-        return image.transpose(2, 0, 1)[None]
+        run_passes(passes, height, self.binding.threads())
+        _, weights, bias = self.layers[-1]  # with its own width, its bands lie elsewhere in the buffer
+        output = reuse_buffer(buffers, names[0], *image.shape[:2], len(bias))
+        self.binding.convolve_array(image, weights, bias, output, residual=False)
+        return output.transpose(2, 0, 1)[None]
 
 
 def channels_last(features: Floats) -> Floats:

@@ -101,28 +101,26 @@ class Binding:
             for part in parts:
                 work(*part)
 
-        others = [_pool().submit(take) for _ in range(threads - 1)]
-        try:
-            take()
-        finally:
-            others = [other for other in others if not other.cancel()]
-            wait(others)  # they write into arrays that the caller may free or use again
-        for other in others:
-            other.result()
+        run_in_threads(take, threads)
 
     def by_rows(self, name: str, rows: int, scratch: int, *arguments: Any, samples: int = 0, alive: Any = ()) -> None:
         """Call a function whose last arguments are a thread's own floats, its first row and the one after its last.
 
         samples: that a light function computes; few do not repay waking a thread. alive: what the arguments point to.
         """
+        part = self.bind_rows(name, scratch, *arguments, alive=alive)
+        self.in_parts(lambda _, first, last: part(first, last), 1, rows, -(-samples // THREAD_SAMPLES))
+
+    def bind_rows(self, name: str, scratch: int, *arguments: Any, alive: Any = ()) -> Callable[[int, int], None]:
+        """Return what `by_rows` calls for each range of rows."""
         function = getattr(self.functions, name)
         values = [pointer(value) if isinstance(value, np.ndarray) else value for value in arguments]
 
-        def part(_: int, first: int, last: int, _alive: object = (arguments, alive)) -> None:  # also after Ctrl-C
+        def part(first: int, last: int, _alive: object = (arguments, alive)) -> None:  # also after Ctrl-C
             room = np.empty(scratch + CHANNELS, np.float32)
-            function(*values, ctypes.c_void_p((room.ctypes.data + 63) & -64), first, last)
+            function(*values, ctypes.c_void_p((get_address(room) + 63) & -64), first, last)
 
-        self.in_parts(part, 1, rows, -(-samples // THREAD_SAMPLES))
+        return part
 
     def packed(self, weights: Floats) -> Floats:
         """Lay out matrices, (outputs, inputs, rows, columns), as product.h reads them, one for each row and column."""
@@ -143,9 +141,15 @@ class Binding:
 
     def convolve_array(self, image: Floats, weights: Floats, bias: Floats, output: Floats, residual: bool) -> None:
         """Write a 3x3 convolution of (H, W, C) to `output`; with `residual` its SiLU plus the image."""
+        part = self.bind_convolution(image, weights, bias, output, residual)
+        self.in_parts(lambda _, first, last: part(first, last), 1, -(-len(image) // RESULTS))
+
+    def bind_convolution(
+        self, image: Floats, weights: Floats, bias: Floats, output: Floats, residual: bool
+    ) -> Callable[[int, int], None]:
         (height, width, inputs), outputs = image.shape, len(bias)
         arguments = image, height, width, inputs, outputs, weights, bias, residual, image if residual else None, output
-        self.by_rows(self.convolution, -(-height // RESULTS), self.scratch(inputs, outputs), *arguments)
+        return self.bind_rows(self.convolution, self.scratch(inputs, outputs), *arguments)
 
     def carry(
         self,
@@ -179,13 +183,27 @@ class Binding:
                 raise ArithmeticError("it computes wrong results")
 
 
+def run_in_threads(take: Callable[[], None], threads: int) -> None:
+    """Call a function that takes work from a common list, here and in further threads."""
+    others = [_pool().submit(take) for _ in range(threads - 1)]
+    try:
+        take()
+    finally:
+        others = [other for other in others if not other.cancel()]
+        wait(others)  # they write into arrays that the caller may free or use again
+    for other in others:
+        other.result()
+
+
 def fixed_point(panels: Floats) -> Floats:
     """Round panels of weights, (count, inputs, outputs), for fixed_point.h; the result only has the type of floats."""
     count, inputs, outputs = panels.shape
-    sizes, most = np.abs(panels).astype(np.float64), (2**31 - 1) // LARGEST_INPUT - inputs  # rounding may add to it
-    units = np.maximum(np.maximum(sizes.max(1) / 32766, sizes.sum(1) / most), 1e-15).astype(np.float32)[:, None]
+    sizes, most = np.abs(panels), (2**31 - 1) // LARGEST_INPUT - inputs  # rounding may add to it
+    units = np.maximum(np.maximum(sizes.max(1) / 32766, sizes.sum(1, np.float64) / most), 1e-15).astype(np.float32)[
+        :, None
+    ]
     integers = np.rint(panels / units).astype(np.int16).reshape(count, -1, 2, CHANNELS // 2, outputs)
-    pairs = np.ascontiguousarray(np.moveaxis(integers, 2, -1)).view(np.int32).reshape(count, -1, outputs)
+    pairs = np.stack([integers[:, :, 0], integers[:, :, 1]], -1).view(np.int32).reshape(count, -1, outputs)
     return np.concatenate([pairs, units.view(np.int32)], 1).view(np.float32)
 
 
@@ -208,14 +226,20 @@ def allocate_aligned(count: int) -> NDArray[np.float32]:
 
 def aligned_part(room: NDArray[np.float32]) -> NDArray[np.float32]:
     """Return all but `CHANNELS` floats of an array, from the first line of the cache on."""
-    first = -room.ctypes.data // room.itemsize % CHANNELS
+    first = -get_address(room) // room.itemsize % CHANNELS
     return room[first : first + len(room) - CHANNELS]
 
 
 def pointer(array: NDArray[Any], kind: type = np.float32) -> ctypes.c_void_p:
     """Return where the numbers of an array begin, which must follow each other."""
     assert array.flags.c_contiguous and array.dtype == kind
-    return ctypes.c_void_p(array.ctypes.data)
+    return ctypes.c_void_p(get_address(array))
+
+
+def get_address(array: NDArray[Any]) -> int:
+    if array.flags.carray and array.size:  # several times as fast as NumPy's way
+        return ctypes.addressof(ctypes.c_char.from_buffer(array))
+    return array.ctypes.data
 
 
 @cache

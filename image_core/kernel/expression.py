@@ -16,7 +16,7 @@ from typing import Any, NamedTuple, TypeAlias
 import numpy as np
 from numpy.typing import NDArray
 
-from image_core.kernel.binding import CHANNELS, Floats
+from image_core.kernel.binding import CHANNELS, Floats, get_address
 from image_core.kernel.usable import shared_binding
 
 Operand: TypeAlias = "Expression | NDArray[Any] | float | np.floating"
@@ -150,7 +150,7 @@ def list_channels(image: NDArray[Any]) -> list[NDArray[Any]]:
 
 def pack_plane(plane: NDArray[Any]) -> bytes:
     size = plane.itemsize
-    return PLANE.pack(plane.ctypes.data, *plane.shape, plane.strides[0], plane.strides[1] // size, size)
+    return PLANE.pack(get_address(plane), *plane.shape, plane.strides[0], plane.strides[1] // size, size)
 
 
 def evaluate_with_numpy(steps: Sequence[Read | Operation]) -> Floats:
