@@ -32,7 +32,7 @@ from osediff_video.runner.damage import find_damage
 from osediff_video.sources.open import open_source
 from osediff_video.stages.deinterlace import Deinterlace
 
-WIDTH, HEIGHT, MARGIN, FRAME, LATE_FRAME, ZOOM = 200, 160, 16, 20, 34, 3
+WIDTH, HEIGHT, MARGIN, FRAME, LATE_FRAME, ZOOM = 200, 160, 16, 20, 27, 3
 CORNERS = {
     "cartoon_monkey_king.mp4": (112, 16),
     "cctv_corridor.mp4": (112, 160),

@@ -15,6 +15,7 @@ import tempfile
 import time
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
+from itertools import cycle
 from pathlib import Path
 
 from benchmarks.against_checkout import HERE, measure_run
@@ -35,17 +36,17 @@ def time_lanczos(clip: Path) -> float:
     return time.perf_counter() - began
 
 
-def measure_turn(clip: Path, options: list[str], rivals: list[str]) -> dict[str, float]:
-    job, cores = partial(time_job, [str(clip.resolve()), *options]), os.sched_getaffinity(0)
-    row = dict(zip(("cpu", "one job", "peak_mb"), job(cores), strict=True))
-    for rival in rivals:
-        if rival == "separate":
+def measure_turn(clip: Path, options: list[str], names: list[str]) -> dict[str, float]:
+    job, cores, row = partial(time_job, [str(clip.resolve()), *options]), os.sched_getaffinity(0), {}
+    for name in names:
+        if name == "one job":
+            row["cpu"], row[name], row["peak_mb"] = job(cores)
+        elif name == "separate":
             with ThreadPoolExecutor(len(cores)) as pool:
-                row[rival] = statistics.mean(run[1] for run in pool.map(job, ({core} for core in cores)))
-            row["throughput"] = row[rival] / len(cores) / row["one job"]
+                row[name] = statistics.mean(run[1] for run in pool.map(job, ({core} for core in cores)))
         else:
-            row[rival] = time_lanczos(clip) if rival == "lanczos" else job(cores, Path(rival).resolve())[1]
-    return row
+            row[name] = time_lanczos(clip) if name == "lanczos" else job(cores, Path(name).resolve())[1]
+    return row | ({"throughput": row["separate"] / len(cores) / row["one job"]} if "separate" in row else {})
 
 
 def main() -> None:
@@ -55,8 +56,10 @@ def main() -> None:
     parser.add_argument("--turns", type=int, default=3)
     split = sys.argv.index("--") if "--" in sys.argv else len(sys.argv)
     given = parser.parse_args(sys.argv[1:split])
+    names = ["one job", *given.against]
+    orders = cycle([names, names[::-1]])  # a shared machine's speed drifts
     for clip in given.clips:
-        turns = [measure_turn(clip, sys.argv[split + 1 :], given.against) for _ in range(given.turns)]
+        turns = [measure_turn(clip, sys.argv[split + 1 :], next(orders)) for _ in range(given.turns)]
         row = {name: round(statistics.median(turn[name] for turn in turns), 2) for name in turns[0]}
         print(json.dumps({"clip": clip.name} | row), flush=True)
 

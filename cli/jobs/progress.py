@@ -2,6 +2,7 @@
 
 import json
 import time
+from contextlib import suppress
 from dataclasses import asdict
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -102,11 +103,17 @@ class Teller:
         total = f" of {expected} ({progress.frames / expected:.0%})" if expected else ""
         eta = f", {clock(progress.eta_s)} left" if progress.eta_s is not None else ""
         size = f", file ~{size_of(progress.estimated_bytes)}" if progress.estimated_bytes else ""
-        rate = f"{progress.fps:.2f} fps{eta}{size}, RAM {size_of(self.process.memory_info().rss)}"
+        rate = f"{progress.fps:.2f} fps{eta}{size}, RAM {size_of(round(self.memory_mb() * 2**20))}"
         return f"{printable(self.source.name)}: frame {progress.frames}{total}, {rate}"
 
     def memory_mb(self) -> float:
-        return self.process.memory_info().rss / 2**20
+        """Return the RAM of this process and its workers."""
+        import psutil
+
+        total = self.process.memory_info().rss
+        with suppress(psutil.Error):  # a worker has just ended
+            total += sum(worker.memory_info().rss for worker in self.process.children(recursive=True))
+        return total / 2**20
 
     def done(self, result: "Result") -> None:
         self.end()

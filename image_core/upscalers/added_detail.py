@@ -13,13 +13,7 @@ from image_core.controls import Controls, given_controls
 from image_core.device.memory import Size
 from image_core.images import ImageArray, Region, Values, compute_luma, factor_between, peak, scale_region, with_depth
 from image_core.kernel.expression import Expression, read_plane
-from image_core.kernel.resampling import (
-    blur,
-    read_bicubic,
-    resample_bicubic,
-    stretch,
-    stretch_mask,
-)
+from image_core.kernel.resampling import blur, read_bicubic, resample_bicubic, stretch, stretch_mask
 from image_core.local_strength.degradation import measure_degradation
 from image_core.local_strength.detectors import CELL_PX, find_faces, find_text
 from image_core.options import UpscaleOptions

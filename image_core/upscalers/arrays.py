@@ -9,9 +9,7 @@ from image_core.color import ColorStats, fix_plane_colors
 from image_core.device.memory import Size
 from image_core.images import LUMA, ImageArray, Values, peak, resize_bicubic, strips
 from image_core.kernel.expression import Expression, list_channels, read_plane, sum_weighted
-from image_core.kernel.resampling import (
-    read_bicubic,
-)
+from image_core.kernel.resampling import read_bicubic
 
 
 def upsample(image: ImageArray, size: Size) -> Values:

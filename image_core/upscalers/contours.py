@@ -8,13 +8,7 @@ import numpy as np
 
 from image_core.images import ImageArray, Values, peak
 from image_core.kernel.expression import Expression, read_plane
-from image_core.kernel.resampling import (
-    blur,
-    make_repeating_filter,
-    read_bicubic,
-    resample_bicubic,
-    stretch,
-)
+from image_core.kernel.resampling import blur, make_repeating_filter, read_bicubic, resample_bicubic, stretch
 from image_core.upscalers.added_detail import ramp
 from image_core.upscalers.arrays import read_luma
 

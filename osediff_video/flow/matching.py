@@ -9,10 +9,7 @@ from numpy.typing import NDArray
 
 from image_core.images import ImageArray, Values, to_eight_bit
 from image_core.kernel.expression import read_plane
-from image_core.kernel.resampling import (
-    blur,
-    read_box_mean,
-)
+from image_core.kernel.resampling import blur, read_box_mean
 from osediff_video.flow.estimate import estimate_flow
 from osediff_video.flow.warp import Flow, get_positions
 
@@ -70,7 +67,8 @@ def match_frames(own: Smoothed, other: Smoothed, flow: Flow | None = None, is_no
     contrast = read_plane(cv2.extractChannel(np.minimum(warped, own.planes), 3)) * (1 / EDGE_CONTRAST) + 1
     error = read_box_mean(cv2.dilate(largest, SQUARE), 3) / contrast
     if is_noisy and abs(light[0]) < AGREES:  # in a fade or a flash, the error is not noise
-        error /= np.clip(np.median(error.compute()[::4, ::4]) / QUIET_ERROR, 1, MOST_TOLERANCE)
+        errors = error.compute()
+        error = read_plane(errors) / np.clip(np.median(errors[::4, ::4]) / QUIET_ERROR, 1, MOST_TOLERANCE)
     is_inside = np.minimum(
         *(cv2.inRange(one, -1, side) for one, side in zip(cv2.split(places), own.luma.shape[::-1], strict=True))
     )

@@ -10,6 +10,7 @@ from image_core.device.processor import default_threads
 from image_core.upscalers.interface import Upscaler
 from osediff_video.media.reading.reader import VideoSource
 from osediff_video.plan import VideoPlan
+from osediff_video.shots.scenes import Scenes
 from osediff_video.sources.folder import FolderSource
 from osediff_video.suffixes import PIPE
 
@@ -37,7 +38,10 @@ class Costs:
     of_task: float = 0
 
     def estimate_time(self, segments: int, cores: int, count: int) -> float:
-        each = math.ceil(segments / count)
+        # over many rounds the workers drift apart, and the last ends half a segment after the mean
+        each = (
+            math.ceil(segments / count) if segments <= MOST_SEGMENTS * count else (segments + (count - 1) / 2) / count
+        )
         extra = START_SEGMENTS + self.of_task * (math.log2(min(each, MOST_SEGMENTS)) + max(1, each / MOST_SEGMENTS))
         return (each + extra * (count > 1)) * (self.serial + (1 - self.serial) * count / cores)
 
@@ -53,7 +57,8 @@ def can_share(plan: VideoPlan, model: Upscaler) -> bool:
     has_other_device = model.provider or model.planner.most_bytes or (model.uses_torch and model.device_type != "cuda")
     is_known = model.loaded_as is not None and not plan.stages
     is_python = Path(sys.executable or "").name.lower().startswith("python")  # not a program that embeds it
-    return is_python and is_seekable and is_known and not (is_heavy or has_other_device)
+    is_fit = is_python and is_seekable and is_known and not (is_heavy or has_other_device)
+    return is_fit and not Scenes(plan.options).needs_whole_video
 
 
 def estimate_segments(plan: VideoPlan) -> int:
@@ -79,6 +84,11 @@ def count_processes(plan: VideoPlan, model: Upscaler, segments: int, context: in
         limits += [MOST_ON_GPU, work / LEAST_GPU_PIXELS, free_bytes(planner.device) / needed]
     costs = Costs(get_serial_share(model), CONTEXT_COST * (context + lookahead) / plan.segment_frames)
     return costs.choose_count(segments, default_threads(), int(min(limits)))
+
+
+def divide_memory(model: Upscaler, count: int) -> int:
+    """Return the bytes of the device that each of so many workers may plan with."""
+    return max(1, int(free_bytes(model.planner.device) / count - CONTEXT_BYTES * (model.device_type != "cpu")))
 
 
 def estimate_speedup(plan: VideoPlan, model: Upscaler, frames: int) -> float:

@@ -10,14 +10,19 @@ from collections import deque
 from collections.abc import Callable, Generator
 from contextlib import ExitStack, closing, suppress
 
-from image_core.device.free_memory import free_bytes
 from image_core.device.processor import default_threads
 from image_core.remarks import Remark
 from image_core.upscalers.interface import Upscaler
 from osediff_video.job.folder import Job
 from osediff_video.media.writing.segment import Segment
 from osediff_video.prefetch import prefetch
-from osediff_video.processes.layout import can_share, choose_task_size, count_processes, estimate_segments
+from osediff_video.processes.layout import (
+    can_share,
+    choose_task_size,
+    count_processes,
+    divide_memory,
+    estimate_segments,
+)
 from osediff_video.processes.worker import Note, Setup, Task, send_message
 from osediff_video.runner.analysis import Marks
 from osediff_video.runner.pipeline import Pipeline
@@ -36,7 +41,7 @@ def share_segments(pipeline: Pipeline, model: Upscaler, job: Job, report: Callab
     After any failure the caller goes on alone: it needs less memory, and raises what is wrong with the job itself.
     """
     plan = pipeline.plan
-    if job.first_pass or pipeline.analysis.scenes.needs_whole_video or not can_share(plan, model):
+    if job.first_pass or not can_share(plan, model):
         return False
     missing = estimate_segments(plan) - len(job.segments)
     if (count := count_processes(plan, model, missing, pipeline.context_frames, pipeline.lookahead_frames)) == 1:
@@ -47,7 +52,7 @@ def share_segments(pipeline: Pipeline, model: Upscaler, job: Job, report: Callab
             workers = [start_worker(-(-default_threads() // count), stack) for _ in range(count)]
             setup = pickle.dumps(Setup(
                 plan, job.folder, model.loaded_as or {}, model.options, (model.identity, model.kernel),
-                model.scheduler.workload_for(*plan.upscaled_size), free_bytes(model.planner.device) // count,
+                model.scheduler.workload_for(*plan.upscaled_size), divide_memory(model, count),
             ))  # fmt: skip
         except (OSError, TypeError, pickle.PicklingError) as error:
             problem = str(error)

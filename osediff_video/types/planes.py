@@ -12,9 +12,7 @@ from numpy.typing import NDArray
 
 from image_core.images import ImageArray
 from image_core.kernel.expression import Expression, Filter, read_plane, sum_weighted
-from image_core.kernel.resampling import (
-    evaluate_cubic,
-)
+from image_core.kernel.resampling import evaluate_cubic
 from osediff_video.types.color import FULL_RGB, ColorTags, get_conversion
 from osediff_video.types.geometry import UNCROPPED, Crop, Orientation
 

@@ -46,8 +46,7 @@ def list_workers(parent=None):
 @pytest.mark.parametrize(
     ("segments", "cores", "most", "count"),
     [(1, 16, 99, 1), (0, 8, 8, 1), (3, 2, 9, 1), (4, 2, 9, 2), (896, 16, 99, 16), (900, 128, 5, 5),
-     (900, 8, 0, 1), (5, 128, 99, 5),
-     pytest.param(900, 16, 99, 16, marks=pytest.mark.xfail(strict=True, reason="15 divide the segments evenly"))],
+     (900, 8, 0, 1), (5, 128, 99, 5), (900, 16, 99, 16)],
 )  # fmt: skip
 def test_the_number_of_processes(segments, cores, most, count):
     assert layout.Costs(layout.SERIAL).choose_count(segments, cores, most) == count
@@ -118,6 +117,7 @@ def test_the_memory_of_a_gpu_limits_the_processes(free, count, source, monkeypat
     for name, value in {"free_ram": 64e9, "free_bytes": free, "default_threads": 16}.items():
         monkeypatch.setattr(layout, name, lambda *_, value=value: value)
     assert layout.count_processes(probe(source), model, 90000) == count
+    assert count == 1 or count * (layout.divide_memory(model, count) + layout.CONTEXT_BYTES) <= free
 
 
 def test_an_estimate_counts_the_processes_of_a_long_job(source, monkeypatch):
@@ -138,6 +138,17 @@ def test_the_job_survives_a_killed_worker(source, tmp_path, monkeypatch):
     share(monkeypatch)
     result = upscale(source, tmp_path / "out.mkv", model="none", progress=kill, report=said.append)
     assert "one process" in said[-1] and packets(result.target, "video") == packets(whole.target, "video")
+
+
+@integration
+def test_a_slow_disk_loses_no_segment(source, tmp_path, monkeypatch):
+    whole, said, sync = upscale(source, model="none"), [], os.fsync
+    slow = "import os, time; sync = os.fsync; os.fsync = lambda file: time.sleep(0.5) or sync(file); "
+    share(monkeypatch)
+    monkeypatch.setattr(pool, "PROGRAM", slow + pool.PROGRAM)
+    monkeypatch.setattr(os, "fsync", lambda file: time.sleep(0.2) or sync(file))
+    result = upscale(source, tmp_path / "out.mkv", model="none", report=said.append)
+    assert "worker stopped" not in str(said) and packets(result.target, "video") == packets(whole.target, "video")
 
 
 @integration

@@ -109,7 +109,8 @@ class Anchors(Stage):
         for place in sorted(range(1, last), key=lambda place: abs(2 * place - last)):
             own = smoothed[place]
             matches = match_frames(own, smoothed[0]), match_frames(own, smoothed[last])
-            if (regions := choose_regions(own, matches, self.allows_regions) if self.adapts else ()) is None:
+            regions = choose_regions(own, matches, self.allows_regions, self.model.is_cascade) if self.adapts else ()
+            if regions is None:
                 halves = slice(place + 1), slice(place, None)
                 return [frame for half in halves for frame in self.divide(drawings[half], smoothed[half])]
             found[place] = Between(place / last, matches, regions)

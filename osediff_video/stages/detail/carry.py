@@ -12,11 +12,7 @@ import cv2
 import numpy as np
 
 from image_core.kernel.expression import Expression, read_plane
-from image_core.kernel.resampling import (
-    blur,
-    read_box_mean,
-    stretch,
-)
+from image_core.kernel.resampling import blur, read_box_mean, stretch
 from osediff_video.flow.estimate import count_flow_threads
 from osediff_video.flow.warp import resize_to_blocks, warp_blocks
 from osediff_video.planes.picture import Picture

@@ -11,14 +11,17 @@ from osediff_video.flow.matching import Match, Smoothed
 CELL_PX, MARGIN_PX, CLEAR_EDGE, MOST_IN_CELLS = 4, 8, 30, 0.3
 """A region covers the cells around which more of the edges are unmatched, and a margin that the model only reads."""
 
-MOST_UNMATCHED, MOST_IN_REGION, REGION_PX = 0.1, 0.6, 32
-"""So much of a frame's edges, and of any region, may be found in neither anchor."""
+LIMITS, CASCADE_LIMITS, REGION_PX = (0.1, 0.6), (0.2, 0.8), 32
+"""So much of a frame's edges, and of any region, may be found in neither anchor. A cascade shows its first stage
+there, which is nearly as sharp."""
 
 MOST_AREA = 0.4
 """A frame whose regions cover more becomes an anchor, which helps its neighbours too."""
 
 
-def choose_regions(own: Smoothed, matches: Sequence[Match], allows_regions: bool) -> tuple[Region, ...] | None:
+def choose_regions(
+    own: Smoothed, matches: Sequence[Match], allows_regions: bool, is_cascade: bool = False
+) -> tuple[Region, ...] | None:
     """Return what the model has to compute of a frame that is matched with both anchors; None is all of it."""
     edges = np.minimum(own.planes[..., 3] / np.float32(CLEAR_EDGE), 1)
     missing = (1 - matches[0].confidence - matches[1].confidence).clip(0, 1) * edges
@@ -26,7 +29,8 @@ def choose_regions(own: Smoothed, matches: Sequence[Match], allows_regions: bool
         regions = enclose_missing(missing)
         return regions if sum(missing[region].size for region in regions) <= MOST_AREA * missing.size else None
     in_region = cv2.blur(missing, (REGION_PX, REGION_PX), borderType=cv2.BORDER_CONSTANT).max()
-    return () if missing.sum() <= MOST_UNMATCHED * edges.sum() and in_region <= MOST_IN_REGION else None
+    most_unmatched, most_in_region = CASCADE_LIMITS if is_cascade else LIMITS
+    return () if missing.sum() <= most_unmatched * edges.sum() and in_region <= most_in_region else None
 
 
 def enclose_missing(missing: Values) -> tuple[Region, ...]:
