@@ -111,8 +111,9 @@ class Teller:
         import psutil
 
         total = self.process.memory_info().rss
-        with suppress(psutil.Error):  # a worker has just ended
-            total += sum(worker.memory_info().rss for worker in self.process.children(recursive=True))
+        for worker in self.process.children(recursive=True):
+            with suppress(psutil.Error):  # it has just ended
+                total += worker.memory_info().rss
         return total / 2**20
 
     def done(self, result: "Result") -> None:

@@ -16,8 +16,8 @@ BLOCK = 4
 SMOOTH = 4 / 127.5
 """A source pixel counts less if the fine contrast within it exceeds this: edges would echo in the flat beside them."""
 
-FEW, MOST_EXCESS = 0.03, 2 / 127.5
-"""With this share of busy pixels, half of their excess is removed. More than that limit is taken for content."""
+FEW, MOST_EXCESS = 0.03, 3 / 127.5
+"""With this share of busy pixels, half of their excess is removed. A larger RMS is content, such as a table."""
 
 
 def remove_grid(image: Values, scale: int) -> None:
@@ -56,7 +56,8 @@ def estimate_excess(fine: Values, busy: Values, bias: Values) -> Values:
     scale = fine.shape[2]
     sums = np.einsum("rbsx,rbx->sx", fine, busy).reshape(scale, -1, scale).sum(1)
     excess = sums - sums.mean() - bias.mean((0, 2)) * (busy.sum() / scale)
-    return (excess * scale / (np.square(busy).sum() + FEW * busy.size)).clip(-MOST_EXCESS, MOST_EXCESS)
+    excess *= scale / (np.square(busy).sum() + FEW * busy.size)
+    return excess * np.clip(3 - 2 * excess.std() / MOST_EXCESS, 0, 1)
 
 
 def estimate_bias(fine: Values, weights: Values) -> Values:

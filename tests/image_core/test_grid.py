@@ -40,3 +40,12 @@ def test_a_grid_that_is_stronger_in_texture_goes_there_and_does_not_echo_in_the_
     remove_grid(image := np.float32(clean + bias * is_textured).clip(-1, 1), 4)
     left = (image - clean.clip(-1, 1)) / bias
     assert abs(left[208:].mean()) < 0.3 and np.abs(left[:160]).max() < 0.05
+
+
+@pytest.mark.parametrize("is_dark", [np.arange(256) < 130, (np.arange(256) + 15) % 16 < 2], ids=["edge", "table"])
+def test_straight_lines_get_no_excess(is_dark, monkeypatch):
+    clean = np.tile(np.float32(0.8 - 1.6 * is_dark)[:, None], (256, 1, 3))
+    remove_grid(image := clean.copy(), 4)
+    monkeypatch.setattr("image_core.upscalers.grid.estimate_excess", lambda *_: np.zeros((4, 4), np.float32))
+    remove_grid(clean, 4)
+    assert np.array_equal(image, clean)
