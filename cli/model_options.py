@@ -4,6 +4,7 @@ Shared by every command that runs one.
 """
 
 from dataclasses import fields
+from functools import cache
 from typing import TYPE_CHECKING, Any
 
 import click
@@ -78,11 +79,12 @@ def build_upscaler(
     device: str,
     precision: Any,
     engine: Any,
+    repeats_notes: bool = True,
 ) -> "Upscaler":
     """Load the model so that it reports on standard error. Raises OseDiffError."""
     from image_core.device.own_process import setting_up
 
-    report = create_reporter()
+    report = create_reporter() if repeats_notes else cache(create_reporter())
     with setting_up():
         from osediff_video.api import load_upscaler
 

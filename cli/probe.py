@@ -184,7 +184,7 @@ def measure(order: Order, settings: ProbeSettings) -> dict[str, Any]:
 
     from osediff_video.workflow.preview import quick_sample
 
-    made = quick_sample(order, build_upscaler(settings.images, **settings.loading))
+    made = quick_sample(order, build_upscaler(settings.images, repeats_notes=False, **settings.loading))
     return {"estimate": {"seconds": made.whole_s, "bytes": made.whole_bytes, "sample_frames": made.frames}}
 
 
