@@ -3,8 +3,8 @@
 Shared by every command that runs one.
 """
 
+from collections.abc import Callable
 from dataclasses import fields
-from functools import cache
 from typing import TYPE_CHECKING, Any
 
 import click
@@ -73,18 +73,18 @@ def own_scale(model: str) -> float:
 def build_upscaler(
     options: UpscaleOptions,
     size: str | None = None,
+    report: Callable[[str], None] | None = None,
     /,
     *,
     model: str,
     device: str,
     precision: Any,
     engine: Any,
-    repeats_notes: bool = True,
 ) -> "Upscaler":
     """Load the model so that it reports on standard error. Raises OseDiffError."""
     from image_core.device.own_process import setting_up
 
-    report = create_reporter() if repeats_notes else cache(create_reporter())
+    report = report or create_reporter()
     with setting_up():
         from osediff_video.api import load_upscaler
 

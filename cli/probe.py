@@ -4,6 +4,7 @@ import json
 import math
 from collections.abc import Callable
 from dataclasses import asdict, dataclass, replace
+from functools import cache
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -16,6 +17,7 @@ from cli.jobs.sources import is_video_folder, jobs, video_target
 from cli.jobs.typed import names_folder
 from cli.model_options import build_upscaler, image_options
 from cli.printing import named_as_given, say, write
+from cli.verbosity import create_reporter
 from cli.video_options import check_named_files, encoding, job_options, video_options
 from image_core.controls import KINDS, USING
 from image_core.errors import OseDiffError
@@ -184,7 +186,8 @@ def measure(order: Order, settings: ProbeSettings) -> dict[str, Any]:
 
     from osediff_video.workflow.preview import quick_sample
 
-    made = quick_sample(order, build_upscaler(settings.images, repeats_notes=False, **settings.loading))
+    report_once = cache(create_reporter())  # there may be two samples
+    made = quick_sample(order, build_upscaler(settings.images, None, report_once, **settings.loading))
     return {"estimate": {"seconds": made.whole_s, "bytes": made.whole_bytes, "sample_frames": made.frames}}
 
 

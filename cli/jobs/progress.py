@@ -53,6 +53,7 @@ class Teller:
         import psutil
 
         self.source, self.process, self.last = source, psutil.Process(), 0.0
+        self.workers, self.listed = list[psutil.Process](), 0.0
         self.reported: tuple[str, ...] = ()
         self.output, self.has_warned = "", False
         self.report = create_reporter()
@@ -110,8 +111,10 @@ class Teller:
         """Return the RAM of this process and its workers."""
         import psutil
 
+        if (now := time.monotonic()) - self.listed > 5:  # it reads every process of the system
+            self.workers, self.listed = self.process.children(recursive=True), now
         total = self.process.memory_info().rss
-        for worker in self.process.children(recursive=True):
+        for worker in self.workers:
             with suppress(psutil.Error):  # it has just ended
                 total += worker.memory_info().rss
         return total / 2**20

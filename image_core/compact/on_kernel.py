@@ -73,6 +73,7 @@ class KernelDoubler:
         for kind, weights, bias in self.layers[:-1]:
             rows, columns, inputs = image.shape
             if kind == "down":
+                assert rows % 2 == 0
                 fine, fine_names, names = image, names, ["coarse even", "coarse odd"]
                 image = reuse_buffer(buffers, names[1], rows // 2, columns // 2, len(bias))
                 arguments = fine, columns // 2, width, len(bias), weights, bias, int16, image

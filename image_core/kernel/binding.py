@@ -199,9 +199,8 @@ def fixed_point(panels: Floats) -> Floats:
     """Round panels of weights, (count, inputs, outputs), for fixed_point.h; the result only has the type of floats."""
     count, inputs, outputs = panels.shape
     sizes, most = np.abs(panels), (2**31 - 1) // LARGEST_INPUT - inputs  # rounding may add to it
-    units = np.maximum(np.maximum(sizes.max(1) / 32766, sizes.sum(1, np.float64) / most), 1e-15).astype(np.float32)[
-        :, None
-    ]
+    least = np.maximum(sizes.max(1) / 32766, sizes.sum(1, np.float64) / most)
+    units = np.maximum(least, 1e-15).astype(np.float32)[:, None]
     integers = np.rint(panels / units).astype(np.int16).reshape(count, -1, 2, CHANNELS // 2, outputs)
     pairs = np.stack([integers[:, :, 0], integers[:, :, 1]], -1).view(np.int32).reshape(count, -1, outputs)
     return np.concatenate([pairs, units.view(np.int32)], 1).view(np.float32)
@@ -237,8 +236,8 @@ def pointer(array: NDArray[Any], kind: type = np.float32) -> ctypes.c_void_p:
 
 
 def get_address(array: NDArray[Any]) -> int:
-    if array.flags.carray and array.size:  # several times as fast as NumPy's way
-        return ctypes.addressof(ctypes.c_char.from_buffer(array))
+    if array.flags.carray and array.size:  # faster than NumPy's way
+        return ctypes.addressof(ctypes.c_char.from_buffer(array.data))
     return array.ctypes.data
 
 
