@@ -24,5 +24,7 @@ def test_a_scratch_in_grain_leaves_no_ghost(tmp_path, model, scale, fuse, contra
     video = VideoOptions(grain=0, fuse=fuse, deinterlace="off")
     with av.open(upscale(source, model=upscaler, video=video, encoding=Encoding("ffv1")).target) as container:
         results = [np.rot90(one.to_ndarray(format="gray"), -turns) / 1 for one in container.decode(video=0)]
-    lines = [np.abs(one - cv2.blur(one, (2 * scale + 1, 1)))[:, 27 * scale : 36 * scale].max(1).mean() for one in results]
+    lines = [
+        np.abs(one - cv2.blur(one, (2 * scale + 1, 1)))[:, 27 * scale : 36 * scale].max(1).mean() for one in results
+    ]
     assert lines[5] > 0.4 * abs(contrast) and max(lines[6:]) - lines[2] < 0.05 * lines[5]
