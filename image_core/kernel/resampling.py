@@ -68,7 +68,12 @@ def make_bicubic_filter(old: int, new: int, channels: int, a: float = -0.5) -> F
     width, centres = max(1, old / new), (np.arange(new)[:, None] + 0.5) * old / new - 0.5
     places = np.floor(centres - 2 * width) + 1 + np.arange(4 * math.ceil(width))
     taps = evaluate_cubic((places - centres) / width, a) * (places >= 0) * (places < old)
-    weights = np.zeros((new, channels * taps.shape[1]), np.float32)
+    return interleave_taps(places, taps, channels)
+
+
+def interleave_taps(places: NDArray[Any], taps: NDArray[Any], channels: int) -> Filter:
+    """Return the filter with these taps, normalized, for each of the alternating channels."""
+    weights = np.zeros((len(taps), channels * taps.shape[1]), np.float32)
     weights[:, ::channels] = taps / taps.sum(1, keepdims=True)
     starts = (channels * places[:, :1] + np.arange(channels)).ravel()
     return Filter(starts.astype(np.int32), weights.repeat(channels, 0), is_shift=False)
@@ -102,3 +107,19 @@ def make_mean_filter(samples: int, period: int) -> Filter:
     """Return the centred mean over one period."""
     taps = np.convolve(np.ones(period), [1] if period % 2 else [0.5, 0.5]).astype(np.float32) / np.float32(period)
     return make_centred_filter(taps, samples)
+
+
+def read_area_mean(image: NDArray[Any], size: Sequence[int]) -> Expression:
+    """Do as `read_bicubic`, by averaging. OpenCV is fast at that only where it halves both sides."""
+    across = make_area_filter(image.shape[1], size[1], image[0, 0].size)
+    return read_plane(image.reshape(len(image), -1), make_area_filter(len(image), size[0], 1), across)
+
+
+@lru_cache(64)
+def make_area_filter(old: int, new: int, channels: int) -> Filter:
+    edges = np.arange(new + 1)[:, None] * old / new
+    begins, ends = edges[:-1], edges[1:]
+    taps = int((np.ceil(ends) - np.floor(begins)).max())
+    places = np.floor(begins) + np.arange(taps + -taps % 4)
+    overlaps = (np.minimum(places + 1, ends) - np.maximum(places, begins)).clip(0)
+    return interleave_taps(places, overlaps, channels)

@@ -9,7 +9,7 @@ from numpy.typing import NDArray
 
 from image_core.images import get_white
 from image_core.kernel.expression import Expression, read_plane
-from image_core.kernel.resampling import make_bicubic_filter
+from image_core.kernel.resampling import make_bicubic_filter, read_area_mean
 from osediff_video.types import ColorTags, Frame, Planes
 from osediff_video.types.color import BT709, get_conversion
 
@@ -31,18 +31,22 @@ def read_yuv(frame: Frame, size: tuple[int, int]) -> list[Floats]:
     return [((read_resized(plane, shape) - zero) * (1 / gain)).compute() for plane, shape, gain, zero in parts]
 
 
-def add_changes(frame: Frame, changes: Sequence[Floats]) -> Frame:
-    """Add planes of any size, in the units of `read_yuv`, to luma and chroma. The result has 16 bits."""
+def add_changes(frame: Frame, changes: Sequence[Floats | Expression]) -> Frame:
+    """Add planes of any size, in the units of `read_yuv`, to luma and chroma. The result has 16 bits.
+
+    An expression must have the size of its plane.
+    """
     if (planes := frame.planes) is None:
         size = changes[0].shape[0], changes[0].shape[1]
-        yuv = cv2.merge([resize_plane(change, size) for change in changes])
+        yuv = cv2.merge([resize_plane(one, size) if isinstance(one, np.ndarray) else one.compute() for one in changes])
         rgb = resize_plane(cv2.transform(yuv, np.linalg.inv(CODING)[:, : len(changes)]), frame.size)
         image = cv2.addWeighted(frame.image, 65535 / get_white(frame.image), rgb, 65535, 0, dtype=cv2.CV_16U)
         return replace(frame, image=image)
     deep = planes.converted(16, planes.color, planes.subsampling, planes.siting)
     result = [deep.y, deep.u, deep.v]
     for index, (change, gain) in enumerate(zip(changes, get_units(deep)[0], strict=False)):
-        result[index] = (read_resized(change, result[index].shape) * gain + result[index]).compute(16)
+        added = read_resized(change, result[index].shape) if isinstance(change, np.ndarray) else change
+        result[index] = (added * gain + result[index]).compute(16)
     return replace(frame, planes=replace(deep, y=result[0], u=result[1], v=result[2]))
 
 
@@ -55,8 +59,9 @@ def get_units(planes: Planes) -> tuple[list[float], list[float]]:
 def resize_plane(plane: NDArray, size: Sequence[int]) -> NDArray:
     if plane.shape[:2] == tuple(size):
         return plane
-    while plane.shape[:2] in [(factor * size[0], factor * size[1]) for factor in (4, 8)]:
-        plane = cv2.resize(plane, None, fx=0.5, fy=0.5, interpolation=cv2.INTER_AREA)  # OpenCV's fast case
+    if len(plane) > size[0] and plane.shape[:2] != (2 * size[0], 2 * size[1]):
+        depth = None if plane.dtype.kind == "f" else 8 * plane.itemsize
+        return read_area_mean(plane, size).compute(depth).reshape(*size, *plane.shape[2:])
     method = cv2.INTER_AREA if plane.shape[0] > size[0] else cv2.INTER_CUBIC
     return cv2.resize(plane, (size[1], size[0]), interpolation=method)
 

@@ -12,7 +12,7 @@ from image_core.kernel.expression import Expression, read_plane
 from image_core.kernel.resampling import make_centred_filter, stretch
 from image_core.upscalers.added_detail import ramp
 from osediff_video.options import VideoOptions
-from osediff_video.planes.yuv import Floats, add_changes, read_yuv
+from osediff_video.planes.yuv import Floats, add_changes, read_yuv, resize_plane
 from osediff_video.stage import Stage
 from osediff_video.types import Frame
 
@@ -63,14 +63,14 @@ class Grain(Stage):
             if amount:
                 draw = np.random.default_rng([frame.index, frame.pts % 2**63])
                 grain = pattern(draw, height, width, SIZE_PX + SIZE_PER_SCALE * factor)
-                frame = add_changes(frame, [(grain * stretch(amount * weight, frame.size)).compute()])
+                frame = add_changes(frame, [grain * stretch(amount * weight, frame.size)])
             yield frame
 
 
 def flatness(luma: Floats) -> float:
     """Return the share of even pixels beside strong edges: drawings are flat up to their outlines, objects shaded."""
     size = scaled_size(luma.shape[0], luma.shape[1], min(1, (JUDGED_PIXELS / luma.size) ** 0.5))
-    small, square = cv2.convertScaleAbs(cv2.resize(luma, size[::-1], interpolation=cv2.INTER_AREA)), np.ones((3, 3))
+    small, square = cv2.convertScaleAbs(resize_plane(luma, size)), np.ones((3, 3))
     small = small[len(small) // 6 : len(small) * 7 // 10 + 1]  # subtitles would count as drawing
     edges = cv2.morphologyEx(small, cv2.MORPH_GRADIENT, square) > EDGE
     beside = (cv2.dilate(edges.view(np.uint8), square, iterations=3) > 0) & ~edges & (small > BLACK)  # not in bars
@@ -102,5 +102,6 @@ def pattern(draw: np.random.Generator, height: int, width: int, size_px: float) 
     """Return blurred noise with a deviation of 1."""
     taps = cv2.getGaussianKernel(7, size_px, cv2.CV_32F)
     taps /= np.linalg.norm(taps)
-    noise = cv2.LUT(np.frombuffer(draw.bytes(height * width), np.uint8).reshape(height, width), NORMAL)
+    uniform = draw.bit_generator.random_raw(height * width // 8 + 1).view(np.uint8)[: height * width]
+    noise = cv2.LUT(uniform.reshape(height, width), NORMAL)
     return read_plane(noise, *(make_centred_filter(taps.ravel(), side) for side in noise.shape))

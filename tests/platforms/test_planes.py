@@ -6,7 +6,7 @@ import pytest
 from image_core.kernel import binding, expression
 from image_core.kernel.binding import Binding
 from image_core.kernel.expression import read_plane
-from image_core.kernel.resampling import blur, read_bicubic, stretch
+from image_core.kernel.resampling import blur, read_area_mean, read_bicubic, stretch
 from osediff_video.flow import warp
 from osediff_video.stages.interpolation import search
 from tests.support.kernels import HERE
@@ -62,3 +62,14 @@ def test_the_search_finds_an_object_that_moves_further_than_its_size(monkeypatch
     still = np.zeros((28, 36, 2), np.float32)
     made, expected = compute_with_each(search, lambda: search.search_motion(first, second, still), monkeypatch)
     assert np.array_equal(made, expected) and (made[2:8, 20:26] == (-44, 52)).all() and not made[24:].any()
+
+
+@pytest.mark.parametrize("seed", range(24))
+def test_an_area_mean_weighs_each_sample_by_its_overlap(seed, monkeypatch):
+    rng = np.random.default_rng(seed)
+    (height, width), (rows, columns) = rng.integers(1, 70, 2), rng.integers(1, 40, 2)
+    image = rng.uniform(0, 255, (height, width, 1 + seed % 4)).astype((np.uint8, np.uint16, np.float32)[seed % 3])
+    expected = image.repeat(rows, 0).reshape(rows, height, width, -1).mean(1)
+    expected = expected.repeat(columns, 1).reshape(rows, columns, width, -1).mean(2).reshape(rows, -1)
+    for made in compute_with_each(expression, lambda: read_area_mean(image, (rows, columns)).compute(), monkeypatch):
+        assert abs(made - expected).max() < 0.01

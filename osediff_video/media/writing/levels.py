@@ -3,10 +3,10 @@
 from dataclasses import dataclass, replace
 from typing import cast
 
-import cv2
 import numpy as np
 from numpy.typing import NDArray
 
+from image_core.kernel.resampling import read_area_mean
 from osediff_video.types import ColorTags, Frame
 from osediff_video.types.color import BT709, FULL_RGB
 from osediff_video.types.frame import Samples
@@ -31,7 +31,7 @@ def levels(frame: Frame, cells: tuple[int, int], rows: slice = slice(None)) -> N
         channels, coding = list(np.moveaxis(frame.image, 2, 0)), FULL_RGB.coding(8 * frame.image.itemsize)
     else:
         channels, coding = [planes.y, planes.u, planes.v], planes.color.coding(planes.bit_depth)
-    means = [cv2.resize(channel[rows].astype(np.float32), cells, interpolation=cv2.INTER_AREA) for channel in channels]
+    means = [read_area_mean(channel[rows], cells[::-1]).compute() for channel in channels]
     values = np.stack([*means, np.ones_like(means[0])], axis=-1).reshape(-1, 4)
     return cast(NDArray[np.float64], values @ (MEASURE @ np.linalg.inv(coding))[:3].T)
 

@@ -14,7 +14,7 @@ from numpy.typing import NDArray
 
 from image_core.kernel.expression import Expression, Filter, read_plane, sum_weighted
 from image_core.kernel.resampling import make_centred_filter, stretch
-from osediff_video.planes.yuv import Floats
+from osediff_video.planes.yuv import Floats, resize_plane
 
 FOUND, FOUND_ALONE, FOLLOWED = 3.3, 5.6, 1.1
 """In deviations of the noise: the least peak of content among much more of it, and alone; and where its slope ends."""
@@ -208,4 +208,4 @@ def get_half_size(plane: Floats) -> tuple[int, int]:
 
 
 def halve_plane(plane: Floats) -> Floats:
-    return cv2.resize(plane, get_half_size(plane), interpolation=cv2.INTER_AREA)
+    return resize_plane(plane, get_half_size(plane)[::-1])

@@ -10,6 +10,7 @@ import cv2
 import numpy as np
 
 from image_core.compact.doubler import Doubled, FrameInput
+from osediff_video.planes.yuv import resize_plane
 
 TILE_PX = 4
 """Of the source. Slopes are averaged over three tiles each way."""
@@ -25,7 +26,7 @@ RIPPLE = 0.04
 
 
 def remove_patterns(source: FrameInput, doubled: Doubled, deblur: float) -> Doubled:
-    """Fade a result to bicubic where it is too busy along its rows or its columns. Changes no plane in place."""
+    """Fade a result to bicubic, in place, where it is too busy along its rows or its columns."""
     luma, made = source.luma, doubled[0]
     tiles, gain = (len(luma) // TILE_PX, luma.shape[1] // TILE_PX), GAIN * (1 + 2 * deblur)
     # a checkerboard cancels in a pair of lines, and so justifies nothing
@@ -36,7 +37,7 @@ def remove_patterns(source: FrameInput, doubled: Doubled, deblur: float) -> Doub
     share = (across.clip(1, None) + down.clip(1, None) - 2).clip(0, 1)
     if not (share > 0).any():
         return doubled
-    doubled = made.copy(), doubled[1].copy()  # an engine knows its last result by its arrays
+    doubled = made.view(), doubled[1].view()  # an engine would take the same arrays for unchanged
     for window in enclose_tiles(share > 0):
         for result, plane in zip((doubled[0], *doubled[1]), (luma, *source.chroma), strict=True):
             part, own = (one[scale_window(window, len(one) // tiles[0])] for one in (result, plane))
@@ -47,12 +48,11 @@ def remove_patterns(source: FrameInput, doubled: Doubled, deblur: float) -> Doub
 
 def measure_steps(lines: Any, axis: int, tiles: tuple[int, int]) -> Any:
     """Return the mean absolute difference of neighbouring samples around each tile."""
-    padded = cv2.copyMakeBorder(lines, 0, 1 - axis, 0, axis, cv2.BORDER_REPLICATE)
-    steps = cv2.absdiff(padded[1 - axis :, axis:], padded[: len(lines), : lines.shape[1]])
-    halved = cv2.resize(steps, None, fx=0.5, fy=0.5, interpolation=cv2.INTER_AREA)  # OpenCV's fast case first
-    return cv2.blur(
-        cv2.resize(halved, tiles[::-1], interpolation=cv2.INTER_AREA), (3, 3), borderType=cv2.BORDER_REPLICATE
-    )
+    lines, steps = lines if axis else np.ascontiguousarray(lines), np.empty(lines.shape, np.float32)
+    steps[-1] = steps[:, -1] = 0
+    earlier, later = (np.s_[:, :-1], np.s_[:, 1:]) if axis else (np.s_[:-1], np.s_[1:])
+    cv2.absdiff(lines[earlier], lines[later], steps[earlier])
+    return cv2.blur(resize_plane(steps, tiles), (3, 3), borderType=cv2.BORDER_REPLICATE)
 
 
 def enclose_tiles(marked: Any, margin: int = 2) -> list[tuple[slice, slice]]:
