@@ -15,6 +15,7 @@ from image_core.images import to_eight_bit
 from image_core.storage.text import read_text
 from osediff_video.options import parse_time
 from osediff_video.types import Frame, VideoInfo
+from osediff_video.types.color import FULL_RGB, get_conversion
 
 LOOKAHEAD = 2
 """A frame is compared with so many on either side."""
@@ -61,8 +62,9 @@ def thumbnail(frame: Frame) -> np.ndarray:
     if (planes := frame.planes) is None or factor == 1:
         image = cv2.resize(to_eight_bit(frame.image), size, interpolation=cv2.INTER_AREA)
     else:
-        y, u, v = (reduced(plane, size) for plane in (planes.y, planes.u, planes.v))
-        image = to_eight_bit(replace(planes, y=y, u=u, v=v, subsampling=(1, 1), siting=(0.0, 0.0)).rgb)
+        yuv = cv2.merge([reduced(plane, size) for plane in (planes.y, planes.u, planes.v)])
+        matrix = get_conversion(planes.color, planes.bit_depth, FULL_RGB, 8 * yuv.itemsize)
+        image = to_eight_bit(cv2.transform(yuv, matrix[:3]))
     return cv2.cvtColor(image, cv2.COLOR_RGB2BGR)
 
 

@@ -17,17 +17,19 @@ from av.video.reformatter import VideoReformatter
 from numpy.typing import NDArray
 
 from osediff_video.media.interlace.evidence import Evidence, remembered
+from osediff_video.media.interlace.frames import woven
 from osediff_video.media.interlace.measures import (
     BLOCK,
     COMB_ENERGY,
     COMB_RATIO,
-    NEXT_BUT_ONE,
     Luma,
     Mask,
     block_means,
+    difference_within_fields,
     second_difference,
     weave,
 )
+from osediff_video.media.reading.luma import read_gray
 
 LOW_PASS = np.array([[0.25], [0.5], [0.25]], np.float32)
 MOST_TEETH = 16
@@ -58,7 +60,7 @@ class Correlation(NamedTuple):
 
 def comb_correlation(before: Luma, luma: Luma, after: Luma) -> Correlation:
     """Measure a frame between its neighbours, all at full width: averaging columns would hide a checkerboard."""
-    near, far = second_difference(luma), filtered(luma, NEXT_BUT_ONE)
+    near, far = second_difference(luma), difference_within_fields(luma)
     teeth, detail, coherent = (block_means(np.square(one)) for one in (near, far, filtered(near, LOW_PASS.T)))
     earlier, now, later = (filtered(one, LOW_PASS) for one in (before, luma, after))
     change = np.maximum(block_means(np.square(now - earlier)), block_means(np.square(later - now)))
@@ -112,7 +114,8 @@ class StrictEvidence(Evidence):
         self.frames.pop(number, None)
 
     def gray(self, number: int) -> Luma:
-        return cast(Luma, self.reformatter.reformat(self.frames[number], format="gray", threads=1).to_ndarray())
+        frame = self.frames[number]  # another thread may be reading its tags
+        return read_gray(self.reformatter, frame if frame.format.has_palette else woven(frame, frame))
 
     @remembered
     def correlation(self, number: int) -> Correlation:

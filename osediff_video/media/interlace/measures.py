@@ -7,13 +7,15 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
+from image_core.kernel.expression import read_plane
+from image_core.kernel.resampling import read_area_mean
+
 Luma = NDArray[np.uint8]
 Blocks = NDArray[np.float32]
 """One value for each block of `BLOCK` samples of a `Luma`."""
 Mask = NDArray[np.bool_]
 
 BLOCK = (8, 16)
-NEXT_BUT_ONE = np.array([[1], [0], [-2], [0], [1]], np.float32)
 COMB_RATIO, PLAIN_RATIO = 1.6, 3.5
 """How much worse rows fit their neighbours than the next but one. Noise has 1, the smallest text up to about 3."""
 COMB_ENERGY = 30
@@ -47,10 +49,7 @@ def weave(top: Luma, bottom: Luma) -> Luma:
 
 def block_means(values: NDArray[np.float32], rows: int = BLOCK[0]) -> Blocks:
     """Return the means of blocks, (H / rows, W / 16)."""
-    size = max(1, values.shape[1] // BLOCK[1]), max(1, values.shape[0] // rows)
-    if values.shape[1] % BLOCK[1] == 0:  # the same means; OpenCV is slow where a factor is not a whole number
-        values = cast(Blocks, cv2.reduce(values.reshape(-1, BLOCK[1]), 1, cv2.REDUCE_AVG).reshape(len(values), -1))
-    return cast(Blocks, cv2.resize(values, size, interpolation=cv2.INTER_AREA))
+    return read_area_mean(values, (max(1, len(values) // rows), max(1, values.shape[1] // BLOCK[1]))).compute()
 
 
 def second_difference(luma: Luma) -> NDArray[np.float32]:
@@ -61,6 +60,12 @@ def second_difference(luma: Luma) -> NDArray[np.float32]:
     return second
 
 
+def difference_within_fields(luma: Luma) -> NDArray[np.float32]:
+    """Return the second difference over every other row."""
+    padded = cv2.copyMakeBorder(luma, 2, 2, 0, 0, cv2.BORDER_REFLECT_101)
+    return (read_plane(luma) * -2 + padded[:-4] + padded[4:]).compute()
+
+
 def misfit(luma: Luma) -> Blocks:
     """Return the energy of the second difference over the rows: detail, noise and motion between fields add up."""
     return block_means(np.square(second_difference(luma)))
@@ -68,14 +73,14 @@ def misfit(luma: Luma) -> Blocks:
 
 def may_be_combed(luma: Luma) -> bool:
     """Return whether `combing` could find anything; this is all that most progressive frames cost."""
-    near, far = second_difference(luma), cast(NDArray[np.float32], cv2.filter2D(luma, cv2.CV_32F, NEXT_BUT_ONE))
+    near, far = second_difference(luma), difference_within_fields(luma)
     teeth, detail = block_means(np.square(near, out=near)), block_means(np.square(far, out=far))
     return touch((teeth - detail > COMB_ENERGY) | (teeth - TEXT_RATIO * detail > TEXT_ENERGY))
 
 
 def combing(luma: Luma, moved: Luma) -> Combs:
     """Measure the combs of a weave. moved: by how much each sample changes between frames; no comb is stronger."""
-    near, far = second_difference(luma), cast(NDArray[np.float32], cv2.filter2D(luma, cv2.CV_32F, NEXT_BUT_ONE))
+    near, far = second_difference(luma), difference_within_fields(luma)
     moved = cast(Luma, cv2.dilate(moved, np.ones((3, 1), np.uint8)))
     is_moving = (moved > MOVED_LEVELS) & (np.abs(near) <= 4 * moved.astype(np.float32))
     near, far = near * is_moving, far * is_moving

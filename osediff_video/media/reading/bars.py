@@ -17,6 +17,7 @@ from av.video.reformatter import VideoReformatter
 from numpy.typing import NDArray
 
 from osediff_video.media.container import UnreadableError, open_container, readable_packets, video_stream
+from osediff_video.media.reading.luma import read_gray
 from osediff_video.types import Crop, VideoInfo
 
 Luma = NDArray[np.uint8]
@@ -136,7 +137,7 @@ def sample_frames(info: VideoInfo, quick: bool) -> Iterator[Luma]:
     """
     reformatter = VideoReformatter()
     for frame in decode_frames(info, quick):
-        gray = reformatter.reformat(frame, format="gray", dst_color_range=2, threads=1).to_ndarray()
+        gray = read_gray(reformatter, frame, dst_color_range=2)
         yield info.orientation(info.crop(gray.astype(np.uint8, copy=False)))
 
 

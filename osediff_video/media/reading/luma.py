@@ -1,6 +1,6 @@
 """Give comparisons what they need of frames: every row, and a quarter of the columns."""
 
-from typing import cast
+from typing import Any, cast
 
 import numpy as np
 from av.video.frame import VideoFrame
@@ -20,5 +20,11 @@ class LumaReader:
 
     def __call__(self, frame: VideoFrame) -> NDArray[np.uint8]:
         width = max(8, frame.width // (2 if self.fine and frame.width <= WIDEST_SD else SQUEEZED))
-        gray = self.reformatter.reformat(frame, width, frame.height, "gray", interpolation="AREA", threads=1)
-        return cast(NDArray[np.uint8], gray.to_ndarray())
+        return read_gray(self.reformatter, frame, width=width, interpolation="AREA")
+
+
+def read_gray(reformatter: VideoReformatter, frame: VideoFrame, **options: Any) -> NDArray[np.uint8]:
+    """Return luma from 0 to 255. During the call, PyAV changes the frame's tags."""
+    # with another matrix, FFmpeg would go through RGB, in three times the time, or refuse
+    options |= {"src_colorspace": "ITU601", "dst_colorspace": "ITU601"}
+    return cast(NDArray[np.uint8], reformatter.reformat(frame, format="gray", threads=1, **options).to_ndarray())
