@@ -10,7 +10,7 @@ from image_core.compact import step
 from image_core.compact.doubler import Doubled, Floats, FrameInput, Neighbour, in_tiles
 from image_core.compact.network import CompactNetwork
 from image_core.compact.weights import CompactWeights
-from image_core.device.transfer import upload
+from image_core.device.transfer import upload_flat
 from image_core.images import check_finite
 
 
@@ -56,8 +56,8 @@ class TorchDoubler:
         there = {id(array): tensor for array, tensor in frame.buffers.get("state", ())}
         planes = frame.luma, frame.chroma, *(frame.previous or ()), *(frame.following or ())
         missing = [plane for plane in planes if plane is not None and id(plane) not in there]
-        packed = upload([np.concatenate([plane.ravel() for plane in missing])], next(self.network.parameters()).device)
-        for plane, part in zip(missing, packed[0].split([plane.size for plane in missing]), strict=True):
+        packed = upload_flat(missing, next(self.network.parameters()).device)
+        for plane, part in zip(missing, packed.split([plane.size for plane in missing]), strict=True):
             there[id(plane)] = part.reshape(1, -1, *plane.shape[-2:])
         return there
 
