@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 
+from cli.doctor import gpus
 from image_core.device import choice
 from image_core.errors import ModelNotFoundError
 from osediff_video.media.probe import probe
@@ -136,3 +137,19 @@ def test_a_source_that_cannot_be_read_is_refused_before_the_model_is_loaded(tmp_
     words = ["upscale", str(tmp_path / "cut.mp4"), "-o", str(tmp_path / "out.mp4"), "--model", "lite"]
     run = f"from cli.main import cli\ntry:\n    cli({words!r})\nexcept SystemExit as end:\n    assert end.code == 1"
     assert not modules_after(f"{NO_GPU}\n{run}") & {"torch"}
+
+
+@pytest.mark.parametrize("devices", [(), ("/dev/dxg",)])
+def test_wsl_may_have_a_gpu_without_a_linux_driver(monkeypatch, devices):
+    with monkeypatch.context() as patch:
+        patch.setattr(choice, "graphics_drivers", list)
+        patch.setattr(choice.sys, "platform", "linux")
+        patch.setattr(choice.Path, "exists", lambda path: path.as_posix() in devices)
+        patch.setitem(sys.modules, "rocm_sdk", None)
+        assert choice.may_have_gpu() == bool(devices)
+
+
+def test_doctor_says_how_to_use_an_intel_gpu(monkeypatch):
+    monkeypatch.setattr("torch.xpu.is_available", lambda: True)
+    monkeypatch.setattr("torch.xpu.get_device_name", lambda: "Arc")
+    assert gpus()["xpu"] == "Arc; use it with --device xpu"

@@ -104,11 +104,11 @@ class Teller:
         total = f" of {expected} ({progress.frames / expected:.0%})" if expected else ""
         eta = f", {clock(progress.eta_s)} left" if progress.eta_s is not None else ""
         size = f", file ~{size_of(progress.estimated_bytes)}" if progress.estimated_bytes else ""
-        rate = f"{progress.fps:.2f} fps{eta}{size}, RAM {size_of(round(self.memory_mb() * 2**20))}"
+        rate = f"{progress.fps:.2f} fps{eta}{size}, RAM {size_of(self.measure_memory())}"
         return f"{printable(self.source.name)}: frame {progress.frames}{total}, {rate}"
 
-    def memory_mb(self) -> float:
-        """Return the RAM of this process and its workers."""
+    def measure_memory(self) -> int:
+        """Return the bytes of RAM of this process and its workers."""
         import psutil
 
         if (now := time.monotonic()) - self.listed > 5:  # it reads every process of the system
@@ -117,7 +117,7 @@ class Teller:
         for worker in self.workers:
             with suppress(psutil.Error):  # it has just ended
                 total += worker.memory_info().rss
-        return total / 2**20
+        return total
 
     def done(self, result: "Result") -> None:
         self.end()
@@ -187,7 +187,7 @@ class JsonTeller(Teller):
             resumed=progress.resumed,
             fps=round(progress.fps, 3),
             eta_s=None if progress.eta_s is None else round(progress.eta_s, 1),
-            memory_mb=round(self.memory_mb(), 1),
+            memory_mb=round(self.measure_memory() / 2**20, 1),
             estimated_bytes=progress.estimated_bytes,
             final_pass=progress.final_pass,
             encoded=progress.encoded,

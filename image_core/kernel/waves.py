@@ -20,8 +20,12 @@ class Pass(NamedTuple):
 
 def run_passes(passes: Sequence[Pass], rows: int, threads: int) -> None:
     """Run passes that write their own band, and read at most the bands beside it."""
+    if threads == 1:
+        for compute, step in passes:
+            compute(0, -(-rows // step))
+        return
     units = -(-rows // BAND_ROWS)
-    bands = min(units, 3 * threads - 1) if threads > 1 else 1
+    bands = min(units, 3 * threads - 1)
     ends = [min(rows, band * units // bands * BAND_ROWS) for band in range(bands + 1)]
     done = {task: threading.Event() for task in product(range(len(passes)), range(bands))}
     tasks = iter(done)

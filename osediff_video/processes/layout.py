@@ -50,7 +50,7 @@ class Costs:
         return min(counts, key=lambda count: self.estimate_time(segments, cores, count), default=1)
 
 
-def can_share(plan: VideoPlan, model: Upscaler) -> bool:
+def can_share(plan: VideoPlan, model: Upscaler, scenes: Scenes) -> bool:
     """Return whether another process can rebuild the job quickly, and gets the same bits."""
     is_seekable = plan.path != PIPE and isinstance(plan.source, VideoSource | FolderSource)
     is_heavy = model.generative or model.options.compile or plan.options.needs_torch
@@ -58,7 +58,7 @@ def can_share(plan: VideoPlan, model: Upscaler) -> bool:
     is_known = model.loaded_as is not None and not plan.stages
     is_python = Path(sys.executable or "").name.lower().startswith("python")  # not a program that embeds it
     is_fit = is_python and is_seekable and is_known and not (is_heavy or has_other_device)
-    return is_fit and not Scenes(plan.options).needs_whole_video
+    return is_fit and not scenes.needs_whole_video
 
 
 def estimate_segments(plan: VideoPlan) -> int:
@@ -93,7 +93,7 @@ def divide_memory(model: Upscaler, count: int) -> int:
 
 def estimate_speedup(plan: VideoPlan, model: Upscaler, frames: int) -> float:
     """Return how much faster so many frames go than a sample in one process. A GPU may be busy with one already."""
-    if model.device_type != "cpu" or not can_share(plan, model):
+    if model.device_type != "cpu" or not can_share(plan, model, Scenes(plan.options)):
         return 1.0
     costs, segments, cores = Costs(get_serial_share(model)), math.ceil(frames / plan.segment_frames), default_threads()
     alone, shared = (costs.estimate_time(segments, cores, one) for one in (1, count_processes(plan, model, segments)))

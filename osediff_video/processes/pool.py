@@ -41,7 +41,7 @@ def share_segments(pipeline: Pipeline, model: Upscaler, job: Job, report: Callab
     After any failure the caller goes on alone: it needs less memory, and raises what is wrong with the job itself.
     """
     plan = pipeline.plan
-    if job.first_pass or not can_share(plan, model):
+    if job.first_pass or not can_share(plan, model, pipeline.analysis.scenes):
         return False
     missing = estimate_segments(plan) - len(job.segments)
     if (count := count_processes(plan, model, missing, pipeline.context_frames, pipeline.lookahead_frames)) == 1:
