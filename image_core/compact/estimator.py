@@ -27,8 +27,8 @@ BAR_LEVEL, BAR_SPREAD = 22, 1.5
 FALSE_HALOS, MISSED_HALOS = ((5, 9, 13), (0, 0.15, 0.22)), ((2, 5), (0.13, 0))
 """The network's bias by the density of texture: the fine contrast that three quarters of a frame have."""
 
-MASKING_NOISE = 0.15, 0.35
-"""Over this range of noise the false halos vanish: it raises that density, and hides the texture from the network."""
+NOISE_DENSITY = 11.5
+"""What noise of amount 1 has of that density. It does not pass for halos."""
 
 DOUBTFUL_HALOS = 0.18
 """Clean grass cannot be told from sharpened grass. This amount harms neither."""
@@ -103,8 +103,8 @@ class DamageEstimator:
 def discount_texture(found: Controls, patches: Floats) -> Controls:
     """Take the scene's own share out of the amounts: grass and leaves look sharpened, and a soft scene hides it."""
     density = np.quantile(16 * np.abs(patches[..., 4:8]).reshape(-1, 6, 4, 6, 16).mean((2, 4)), 0.25)
-    false_halos = np.interp(density, *FALSE_HALOS) * np.interp(found.denoise, MASKING_NOISE, (1, 0))
-    halos = max(found.dehalo - float(false_halos), min(found.dehalo, DOUBTFUL_HALOS))
+    texture = np.sqrt(max(0, density**2 - (NOISE_DENSITY * found.denoise) ** 2))
+    halos = max(found.dehalo - float(np.interp(texture, *FALSE_HALOS)), min(found.dehalo, DOUBTFUL_HALOS))
     halos += np.interp(density, *MISSED_HALOS) * np.interp(halos, (DOUBTFUL_HALOS, 0.3), (0, 1))
     scrolls = patches[:, 0, 0, -1] * ~patches[..., 8:12].any((1, 2, 3))  # what moves unchanged is no noise
     return found._replace(denoise=0 if scrolls.mean() > 0.5 else found.denoise, dehalo=float(halos))

@@ -57,11 +57,11 @@ def test_pixel_art_has_no_damage_to_remove(seed, zoom):
     assert max(chosen_controls(UpscaleOptions(), found([image[:, :-8], image[:, 2:-6]]))[:3]) <= 0.05
 
 
-def test_dense_texture_passes_for_halos_only_without_noise():
-    luma = np.random.default_rng(0).normal(128, 14, (48, 48))
+def test_noise_is_not_taken_for_texture_that_explains_halos():
+    luma = np.random.default_rng(0).normal(128, 12, (48, 48))
     patches = patch_features(luma, np.zeros((2, 24, 24)), None, 0, 0)[None]
-    grass, tape = (discount_texture(Controls(noise, dehalo=0.35), patches).dehalo for noise in (0.1, 0.4))
-    assert grass < 0.2 and tape == 0.35
+    grass, tape = (discount_texture(Controls(noise, dehalo=0.35), patches).dehalo for noise in (0, 0.7))
+    assert grass < 0.25 and tape == 0.35
 
 
 def test_noise_on_a_gradient_has_no_halos():
