@@ -124,6 +124,14 @@ def test_a_checkerboard_grows_no_stripes_or_colours(tmp_path, controls, speed):
     assert max(np.abs(cv2.blur(one, (2, 2))).mean() for one in error) < 2
 
 
+def test_a_noisy_checkerboard_does_not_turn_into_diagonal_hatching(tmp_path):
+    board = flat(90, 90, 90) + 70 * (np.indices((HEIGHT, WIDTH)).sum(0) % 2)[..., None]
+    restored(tmp_path, noisy([board] * FRAMES, 2))
+    last = 255 * list(read(tmp_path / "out.mkv"))[-1].values[8:-8, 8:-8, 1]
+    falling, rising = np.abs(last[1:, 1:] - last[:-1, :-1]), np.abs(last[1:, :-1] - last[:-1, 1:])
+    assert np.abs(cv2.blur(falling - rising, (8, 8))).mean() < 1
+
+
 def test_the_guard_does_not_undo_a_stage_of_the_user(tmp_path):
     class Mask(Stage):
         def run(self, frames):
