@@ -138,7 +138,7 @@ def sample_frames(info: VideoInfo, quick: bool) -> Iterator[Luma]:
     reformatter = VideoReformatter()
     for frame in decode_frames(info, quick):
         gray = read_gray(reformatter, frame, dst_color_range=2)
-        yield info.orientation(info.crop(gray.astype(np.uint8, copy=False)))
+        yield info.orientation(info.crop(gray))
 
 
 def decode_frames(info: VideoInfo, quick: bool) -> Iterator[av.VideoFrame]:

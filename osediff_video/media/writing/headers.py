@@ -8,9 +8,11 @@ from pathlib import Path
 import av
 from av.packet import Packet
 from av.video.codeccontext import VideoCodecContext
+from av.video.reformatter import VideoReformatter
 from av.video.stream import VideoStream
 
 from osediff_video.media.container import open_container, video_stream
+from osediff_video.media.reading.luma import read_gray
 from osediff_video.media.writing.segment import Segment
 
 HEVC_ARRAYS_AT, HEVC_PARAMETER_SETS = 22, (32, 33, 34)
@@ -70,4 +72,5 @@ def checksums(stream: VideoStream, packets: Iterable[Packet]) -> list[int] | Non
         frames = [frame for packet in (*packets, None) for frame in decoder.decode(packet)]
     except av.FFmpegError:
         return None
-    return [zlib.crc32(frame.reformat(format="gray", threads=1).to_ndarray().tobytes()) for frame in frames]
+    reformatter = VideoReformatter()
+    return [zlib.crc32(read_gray(reformatter, frame).tobytes()) for frame in frames]
