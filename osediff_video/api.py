@@ -1,6 +1,7 @@
 """Upscale a video, an image, or frames in memory: the public functions, which commands and programs call."""
 
-from collections.abc import Callable, Iterable, Iterator, Sequence
+import warnings
+from collections.abc import Callable, Generator, Iterable, Sequence
 from contextlib import closing
 from dataclasses import replace
 from fractions import Fraction
@@ -55,6 +56,7 @@ def upscale(
     planned: Callable[[VideoPlan], None] | None = None,
     report: Callable[[str], None] | None = None,
     stages: Sequence[Stage] = (),
+    size: str | None = None,
 ) -> Result:
     """Upscale a video or an image sequence and keep every frame, timestamp and stream.
 
@@ -63,8 +65,8 @@ def upscale(
     model: a name, a bundle folder, a community weights file, or a loaded `Upscaler` with its options.
     scale: output size / input size, 1 to 8; None is that of `options`, or the model's: 4 for auto, 2 for lite-x2.
     overwrite: replace an existing target.
-    progress: called after every frame.
-    options: settings for each image.
+    progress: called after every frame. An exception that it raises cancels the job and keeps the finished segments.
+    options: settings for each image. Their scale is 4 unless set, whatever the model.
     video: input and temporal settings.
     encoding: settings of the encoder.
     device: "auto", "cpu", "cuda", "cuda:1" or "mps".
@@ -76,12 +78,14 @@ def upscale(
     planned: called with the plan (size, encoder, streams, notes) before the work begins.
     report: called with messages about the model and memory fallbacks.
     stages: filters of your own, which follow the model in this order.
+    size: "auto", "1080p", "4k", a short side in pixels, or WIDTHxHEIGHT, in place of the scale.
 
     Returns what was written and how it compares with the source. Interrupted at any moment, the same call resumes.
     Raises TypeError or ValueError for a wrong argument, and an `OseDiffError` for everything that the command refuses.
     """
     video, encoding = checked(video, VideoOptions, "video"), checked(encoding, Encoding, "encoding")
     video = video if scale is None else replace(video, auto_size=False)
+    video = video if size is None else replace(video, size=size)
     settings = _settings(model, scale, options)
     origin = as_path(source, "source")
     label = video.size or f"x{settings.scale:g}"
@@ -231,26 +235,34 @@ def upscale_frames(
     engine: Engine = "auto",
     report: Callable[[str], None] | None = None,
     stages: Sequence[Stage] = (),
-) -> Iterator[ImageArray]:
+    size: str | None = None,
+) -> Generator[ImageArray, None, None]:
     """Upscale frames as they arrive, with temporal consistency; memory does not depend on their number.
 
-    frames: (H, W, 3) RGB of uint8 or uint16, all of one size and type.
+    frames: (H, W, 3) RGB of uint8 or uint16, all of one size and type. Each is copied, so a buffer may be reused.
+        All but the first are read in another thread, so that a source that waits does not hold up finished frames;
+        open SQLite with `check_same_thread=False`.
     model: as in `upscale`.
     scale: as in `upscale`.
     fps: frame rate, for settings in seconds.
-    options: settings for each image.
-    video: temporal settings. A ratio in `aspect` stretches the frames to it.
+    options: as in `upscale`.
+    video: temporal settings. A ratio in `aspect` stretches the frames to it. Frames are not deinterlaced.
     device: as in `upscale`.
     precision: as in `upscale`.
     engine: as in `upscale`.
     report: as in `upscale`.
     stages: as in `upscale`.
+    size: as in `upscale`.
 
-    Yields one array for each frame, in order, (H * scale, W * scale, 3), of the same type.
+    Yields one array for each frame, in order, (H * scale, W * scale, 3), of the same type. About 25 frames are read
+    before the first result, and more for film repair or interpolation. `close()` stops the work.
     Raises TypeError or ValueError for a wrong argument, MediaError for a frame that is not like the first.
     """
     video = checked(video, VideoOptions, "video")
+    video = video if size is None else replace(video, size=size)
     settings = _settings(model, scale, options)
+    if video.deinterlace not in ("auto", "off"):
+        warnings.warn("deinterlace has no effect on frames in memory; pass the file to upscale", stacklevel=2)
     if not 0 < fps <= MAX_FPS:
         raise ValueError(f"fps: expected a number above 0, up to {MAX_FPS}, got {fps}")
     if video.realtime:
@@ -271,7 +283,7 @@ def upscale_frames(
     upscaler = choose_job_model(plan, upscaler)
     pipeline = build_pipeline(plan, upscaler)
 
-    def results() -> Iterator[ImageArray]:
+    def results() -> Generator[ImageArray, None, None]:
         workers = upscaler.scheduler.running(height, width)
         with workers, closing(pipeline.frames()) as numbered:
             for _, frame in numbered:

@@ -53,7 +53,7 @@ class ArraySource:
 
 
 def checked(array: object, number: int, like: ImageArray | None) -> ImageArray:
-    """Return `array` if it is an image like the others. Raises MediaError naming the frame."""
+    """Return a copy of `array` if it is an image like the others. Raises MediaError naming the frame."""
     if not isinstance(array, np.ndarray):
         raise MediaError(f"frame {number}: is a {type(array).__name__}; expected a numpy array (H, W, 3)")
     if array.ndim != 3 or array.shape[2] != 3 or array.dtype not in (np.uint8, np.uint16) or not array.size:
@@ -65,4 +65,4 @@ def checked(array: object, number: int, like: ImageArray | None) -> ImageArray:
             f"frame {number}: is {array.shape[1]} x {array.shape[0]} of {array.dtype}, but the first is "
             f"{like.shape[1]} x {like.shape[0]} of {like.dtype}; expected one size and type"
         )
-    return np.ascontiguousarray(array)
+    return np.array(array, order="C")  # the caller may fill the same buffer with its next frame
