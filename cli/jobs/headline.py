@@ -53,13 +53,27 @@ def preset_advice(summary: "Summary") -> list[str]:
     return [advice]
 
 
+def is_batch(ctx: click.Context, plan: "VideoPlan") -> bool:
+    """Return whether the running command's options also apply to other videos than this one."""
+    named = ctx.params.get("sources") or [ctx.params.get("source")]
+    return any(source != plan.path for source in named)
+
+
 def hints(plan: "VideoPlan", summary: "Summary") -> list[str]:
     """Return advice on the preset, the aspect ratio and black bars, as far as the running command has the options."""
     ctx = click.get_current_context(silent=True)
-    found = preset_advice(summary) + explain_name(plan)
+    found = preset_advice(summary)
+    if found and ctx is not None and is_batch(ctx, plan):
+        found = [f"this looks like {summary.detected}; osediff-video restore chooses a preset for each file"]
+    found += explain_name(plan)
     if ctx is None or "crop" not in ctx.params:
         return found
-    if aspect := summary.likely_aspect:
+    if summary.likely_aspect and is_batch(ctx, plan):
+        found.append(
+            "the source has no aspect ratio tag, so its pixels are taken as square; --aspect auto corrects tapes and "
+            "DVDs, and leaves the other videos alone"
+        )
+    elif aspect := summary.likely_aspect:
         wide = "16:9" if aspect == "4:3" else "9:16"
         found.append(
             f"the source has no aspect ratio tag, so its pixels are taken as square; a tape or DVD needs --aspect "

@@ -284,6 +284,10 @@ uploads.start(setup, {
   added: (path) => open(path, first || !file).then(() => { first = false; }, (error) => complain(error.message)),
   failed: complain,
 });
+summary.onHint((name, value) => {
+  file.settings ??= shared;  // a hint is about one file
+  settings.set(name, value);
+});
 timeline.onPick(inspect);
 queue.onCompare(compare);
 live.onChange(render);

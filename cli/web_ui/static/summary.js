@@ -2,6 +2,11 @@
 import { $, element } from './common.js';
 import * as settings from './settings.js';
 
+let applyHint = () => {};
+
+/** callback: called with the name and the value of a control when the user accepts a hint. */
+export function onHint(callback) { applyHint = callback; }
+
 /**
  * plan: the server's answer for the current file, or null. estimate: of an up-to-date preview.
  * planning: the settings have changed since that answer.
@@ -23,14 +28,14 @@ export function show(plan, estimate, planning) {
   $('streams').replaceChildren(...plan.streams.flatMap(([name, text]) => [element('dt', name), element('dd', text)]));
   $('command').value = plan.command;
   $('suggestion').firstElementChild.textContent = plan.suggestion?.text ?? '';
-  $('suggestion').lastElementChild.onclick = () => settings.set('preset', plan.suggestion.preset);
+  $('suggestion').lastElementChild.onclick = () => applyHint('preset', plan.suggestion.preset);
   $('shape').firstElementChild.textContent = `The shape is probably ${plan.likely_aspect}.`;
   Object.assign($('shape').lastElementChild, {
-    textContent: `Use ${plan.likely_aspect}`, onclick: () => settings.set('options.aspect', plan.likely_aspect),
+    textContent: `Use ${plan.likely_aspect}`, onclick: () => applyHint('options.aspect', plan.likely_aspect),
   });
 }
 
-$('bars').lastElementChild.onclick = () => settings.set('crop', 'auto');
+$('bars').lastElementChild.onclick = () => applyHint('crop', 'auto');
 
 $('copy').onclick = async () => {
   $('command').select();
