@@ -6,7 +6,7 @@ import click
 from click.core import ParameterSource
 
 from cli.help import PRESET, Group, command, option
-from cli.printing import write
+from cli.printing import say, write
 from image_core.option_spec import specs_of
 
 
@@ -18,6 +18,8 @@ def take_defaults(ctx: click.Context, _: click.Parameter, name: str | None) -> N
     from osediff_video.workflow.presets import read_preset
 
     preset = read_preset(name)
+    if not preset.given:
+        say(f"note: {name}: this preset is empty, so the defaults apply")
     given: dict[str, Any] = dict(preset.given) | {"from_preset": preset.video.from_preset}
     pairs = given.pop("options", {})
     if pairs:

@@ -28,7 +28,7 @@ from cli.video_options import (
 from image_core.device.own_process import setting_up
 from image_core.errors import OseDiffError, OutputError
 from osediff_video.options import Order, VideoOptions
-from osediff_video.suffixes import PIPE
+from osediff_video.suffixes import CONTAINERS, PIPE
 
 if TYPE_CHECKING:
     from cli.jobs.progress import Teller
@@ -53,6 +53,14 @@ EXAMPLES = {
     help="File or folder to write, - for standard output. An image sequence stays one unless this names a video.  "
     "[default: beside SOURCE]",
 )
+@option(
+    OUTPUT,
+    "--format",
+    "container",
+    type=click.Choice([suffix[1:] for suffix in CONTAINERS]),
+    metavar="TYPE",
+    help="File type, such as mp4 or mkv. Also mov, m4v, webm, ts or gif.  [default: the source's, or mkv]",
+)
 @overwrite_option
 @option(OUTPUT, "--restart", is_flag=True, help="Discard unfinished work and start over.")
 @option(OUTPUT, "--json", "as_json", is_flag=True, help="Report progress as JSON events on standard output.")
@@ -63,6 +71,7 @@ EXAMPLES = {
 def upscale(
     sources: tuple[Path, ...],
     output: Path | None,
+    container: str | None,
     overwrite: bool,
     restart: bool,
     as_json: bool,
@@ -76,7 +85,7 @@ def upscale(
     """
     library = pop_library(values)
     images, options, how = image_options(values), video_options(values), encoding(values)
-    pairs = jobs(sources, output, options.size or f"x{images.scale:g}", options)
+    pairs = jobs(sources, output, options.size or f"x{images.scale:g}", options, container)
     several = len(pairs) > 1
     if as_json and any(target == PIPE for _, target in pairs):
         raise click.UsageError("--json and --output - would both write to standard output; leave one of them out")

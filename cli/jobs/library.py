@@ -81,9 +81,11 @@ class Library:
                     continue
                 if self.naming == "media-server" and info and target != output:
                     place = source if output is None else target
-                    target = version_in(place.parent, source, info, scale, options)
+                    suffix = target.suffix
+                    target = version_in(place.parent, source, info, scale, options).with_suffix(suffix)
                     if target in taken:
                         target = version_in(place.parent, source, info, scale, options, is_taken=True)
+                        target = target.with_suffix(suffix)
                     if target.exists() and not is_made(target):  # an original, which --overwrite is not meant for
                         self.skipped["there in that size"] += 1
                         continue

@@ -14,17 +14,24 @@ from osediff_video.disc import disc_advice, refuse_disc
 from osediff_video.options import VideoOptions
 from osediff_video.sources.kinds import folders_below, kind_of, left_out
 from osediff_video.sources.names import resolved_label
-from osediff_video.suffixes import CONTAINERS, PIPE, is_image, is_pattern
+from osediff_video.suffixes import CONTAINERS, PIPE, is_image, is_pattern, is_photo, split_pattern
 from osediff_video.target import default_target, result_name
+
+FOR_PHOTOS = "for photographs, use osediff-video image or osediff-video restore"
 
 
 def jobs(
-    named: tuple[Path, ...], output: Path | None, scale: str, options: VideoOptions | None = None
+    named: tuple[Path, ...],
+    output: Path | None,
+    scale: str,
+    options: VideoOptions | None = None,
+    container: str | None = None,
 ) -> list[tuple[Path, Path]]:
     """Return (source, target) for every video below what was named. Raises UsageError.
 
     A folder is a sequence if it holds images, otherwise a tree of videos and sequences that is mirrored under the
     output. scale: what the names of results say of their size. options: they decide what "auto" is.
+    container: such as "mp4", for the results that the output does not name.
     """
     sources = [path for name in named for path in expanded(name)]
     trees = {path for path in sources if path.is_dir() and not holds_images(path)}
@@ -32,7 +39,7 @@ def jobs(
     if several and output is not None and is_pattern(output):
         raise click.UsageError(f"several sources need a folder as output, got the pattern {output}")
     if several and output is not None and output.suffix.lower() in CONTAINERS and not names_folder(output):
-        raise click.UsageError(f"several sources need a folder as output, got {output}")
+        raise click.UsageError(f"several sources need a folder as output, got {output}; --format sets their type")
     pairs = []
     for source in sources:
         if source in trees:
@@ -42,7 +49,37 @@ def jobs(
             pairs += [(path, root / path.relative_to(source).parent / name) for path, name in names.items()]
         else:
             pairs.append((source, video_target(source, output, scale, several, options)))
+    for source, _ in pairs:
+        note_album(source)
+    if container:
+        pairs = [(source, apply_container(source, target, output, container)) for source, target in pairs]
     return without_results(told_apart(pairs, "sources"))
+
+
+def note_album(source: Path) -> None:
+    """Name the commands for photographs where a folder of them is about to be read as a video."""
+    if not source.is_dir():
+        return
+
+    from osediff_video.sources.albums import is_album
+
+    if is_album(source):
+        say(f"warning: {source}: looks like an album, but is read as the frames of one video; {FOR_PHOTOS}")
+
+
+def apply_container(source: Path, target: Path, output: Path | None, container: str) -> Path:
+    """Return the target as a file of this type. Raises UsageError where the output names another."""
+    suffix = f".{container}"
+    if target != output:
+        is_sequence = source.is_dir() or is_pattern(source)
+        return target.with_name(target.name + suffix) if is_sequence else target.with_suffix(suffix)
+    if target == PIPE:
+        raise click.UsageError("--format is for files; for standard output, use --pipe-format")
+    if names_folder(target):
+        return target / (split_pattern(source)[0].resolve().name + suffix)
+    if target.suffix.lower() != suffix:
+        raise click.UsageError(f"--format {container} contradicts --output {target}; a folder needs a / at its end")
+    return target
 
 
 def without_results(pairs: list[tuple[Path, Path]]) -> list[tuple[Path, Path]]:
@@ -175,6 +212,8 @@ def sources_below(folder: Path, root: Path) -> list[Path]:
         raise click.UsageError(f"{folder}: holds neither images nor videos{note and f', but {note}'}")
     if note:
         say(f"note: {folder}: {len(found)} to make; left out: {note}")
+    if any(map(is_photo, others)):
+        say(f"hint: {FOR_PHOTOS}")
     return sorted(found)
 
 

@@ -14,6 +14,8 @@ crf = 18
 """
 
 import difflib
+import re
+import unicodedata
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from pathlib import Path
@@ -91,7 +93,7 @@ def read_preset(name: str | Path) -> Preset:
     try:
         values = parse_toml(text)
     except ValueError as error:
-        raise PresetError(f"{path}: not readable as TOML: {error}") from error
+        raise PresetError(f"{path}: not readable as TOML: {error}{explain_pasted_character(text, error)}") from error
     preset, given = Preset(str(name)), dict[str, Any]()
     for key, value in values.items():
         if key in OUTSIDE_TABLES:
@@ -115,6 +117,19 @@ def read_preset(name: str | Path) -> Preset:
         preset = replace(preset, video=replace(preset.video, from_preset=path.stem))
     model = {"model": preset.model} if "model" in values else {}
     return replace(preset, given=model | given)
+
+
+def explain_pasted_character(text: str, error: ValueError) -> str:
+    """Return a clause that names the character at which parsing failed, unless it is ASCII."""
+    place = re.search(r"at line (\d+), column (\d+)", str(error))
+    if place is None:
+        return ""
+    line = text.split("\n")[int(place[1]) - 1]
+    character = line[int(place[2]) - 1 :][:1]
+    if character.isascii():
+        return ""
+    name = unicodedata.name(character, "control character").lower()
+    return f"; there is a {name} (U+{ord(character):04X}), as in pasted text: retype it"
 
 
 def read_table(table: Mapping[str, Any], specs: Mapping[str, OptionSpec], folder: Path) -> dict[str, Any]:

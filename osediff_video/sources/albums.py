@@ -1,0 +1,48 @@
+"""Tell a folder of unrelated photographs from a folder of video frames."""
+
+from collections.abc import Sequence
+from pathlib import Path
+
+import numpy as np
+from numpy.typing import NDArray
+from PIL import Image
+
+from osediff_video.sources.folder import is_visible_image, natural_order
+
+PAIRS = 5
+THUMBNAIL_SIZE = 16, 16
+LEAST_CORRELATION = 0.7
+MOST_DIFFERENCE = 8  # in 8-bit code values; flat frames have no correlation to go by
+
+
+def is_album(folder: str | Path) -> bool:
+    """Return whether the images in a folder are unrelated pictures rather than the frames of a video.
+
+    folder: a few pairs of neighbouring images in it are compared.
+    """
+    paths = sorted(filter(is_visible_image, Path(folder).iterdir()), key=natural_order)
+    starts = range(0, len(paths) - 1, max(1, len(paths) // PAIRS))
+    unrelated = sum(are_unrelated(paths[start : start + 2]) for start in starts)
+    return 2 * unrelated > len(starts)
+
+
+def are_unrelated(pair: Sequence[Path]) -> bool:
+    try:
+        first_size, first = read_thumbnail(pair[0])
+        second_size, second = read_thumbnail(pair[1])
+    except Exception:  # decoders of malformed files raise anything; the job names the file
+        return False
+    if first_size != second_size:
+        return True
+    if np.abs(first - second).mean() <= MOST_DIFFERENCE:
+        return False
+    covariance = np.mean((first - first.mean()) * (second - second.mean()))
+    return bool(covariance < LEAST_CORRELATION * first.std() * second.std())
+
+
+def read_thumbnail(path: Path) -> tuple[tuple[int, int], NDArray[np.float32]]:
+    """Return the size of an image, and a tiny grey copy."""
+    with Image.open(path) as image:
+        size = image.size
+        image.draft("L", THUMBNAIL_SIZE)
+        return size, np.asarray(image.convert("F").resize(THUMBNAIL_SIZE, Image.Resampling.BOX))
