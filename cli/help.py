@@ -71,6 +71,7 @@ class GroupedCommand(ShortHelp):
     """Define a command whose help shows options under the headings of their groups.
 
     former: options of earlier releases, see `renamed`. examples: what each does, and its arguments.
+    common: the options that --help shows.
     """
 
     def __init__(
@@ -78,10 +79,12 @@ class GroupedCommand(ShortHelp):
         *names: Any,
         former: Mapping[str, str | None] | None = None,
         examples: Mapping[str, str] | None = None,
+        common: frozenset[str] = COMMON,
         **settings: Any,
     ) -> None:
         super().__init__(*names, **settings)
         self.former, self.examples = former or {}, examples or {}
+        self.common = common
 
     def get_params(self, ctx: click.Context) -> list[click.Parameter]:
         """Return the parameters, with --help-all where --help leaves some out."""
@@ -117,7 +120,7 @@ class GroupedCommand(ShortHelp):
         if HELP_ALL in options:
             options.sort(key=place_in_help)
         if HELP_ALL in options and not ctx.meta.get("help_all"):
-            records = [one.get_help_record(ctx) for one in options if COMMON.intersection(one.opts)]
+            records = [one.get_help_record(ctx) for one in options if self.common.intersection(one.opts)]
             brief = [(names, shorten_help(text)) for names, text in filter(None, records)]
             with formatter.section("Common options"):
                 formatter.write_dl(brief, col_max=BRIEF_NAMES_WIDTH)
@@ -181,10 +184,13 @@ def option(group: str, *names: str, **settings: Any) -> Callable[[Decorated], De
 
 
 def command(
-    name: str | None = None, former: Mapping[str, str | None] | None = None, examples: Mapping[str, str] | None = None
+    name: str | None = None,
+    former: Mapping[str, str | None] | None = None,
+    examples: Mapping[str, str] | None = None,
+    common: frozenset[str] = COMMON,
 ) -> Callable[[Callable[..., Any]], click.Command]:
     """Return click's decorator of a command with grouped help; see `GroupedCommand`."""
-    return click.command(name, cls=GroupedCommand, former=former, examples=examples)
+    return click.command(name, cls=GroupedCommand, former=former, examples=examples, common=common)
 
 
 def together(options: Sequence[Callable[[Decorated], Decorated]]) -> Callable[[Decorated], Decorated]:

@@ -21,6 +21,7 @@ from osediff_video.suffixes import is_photo, is_video
 
 SECTIONS = {
     "Everyday commands": {
+        "restore": "Restore a folder of videos and photographs, with settings for each.",
         "upscale": "Upscale videos or image sequences.",
         "image": "Upscale images.",
         "gui": "Open the web UI to preview, upscale and queue files.",

@@ -31,6 +31,7 @@ if TYPE_CHECKING:
     from osediff_video.options import VideoOptions, option_specs
     from osediff_video.plan import VideoPlan
     from osediff_video.run import Progress, Result
+    from osediff_video.sources.albums import is_album
     from osediff_video.sources.kinds import list_videos
     from osediff_video.sources.names import output_name
     from osediff_video.stage import Format, Stage
@@ -42,6 +43,10 @@ if TYPE_CHECKING:
     from osediff_video.workflow.presets import Preset, preset_names, read_preset
     from osediff_video.workflow.preview import Preview, browser_clip, preview
     from osediff_video.workflow.probe import ImagePlan, model_names, probe, read_frame
+    from osediff_video.workflow.restore.batch import restore
+    from osediff_video.workflow.restore.files import find_sources
+    from osediff_video.workflow.restore.item import RestoreItem, RestoreResult
+    from osediff_video.workflow.restore.restorer import Restorer
     from osediff_video.workflow.still import Still, still
     from osediff_video.workflow.summary import Summary, summarize
 
@@ -69,6 +74,9 @@ __all__ = [
     "PresetError",
     "Preview",
     "Progress",
+    "RestoreItem",
+    "RestoreResult",
+    "Restorer",
     "Result",
     "Stage",
     "StageError",
@@ -83,6 +91,8 @@ __all__ = [
     "chosen_model",
     "discard_unfinished",
     "estimate_damage",
+    "find_sources",
+    "is_album",
     "list_models",
     "list_videos",
     "load_upscaler",
@@ -96,6 +106,7 @@ __all__ = [
     "pull_model",
     "read_frame",
     "read_preset",
+    "restore",
     "still",
     "summarize",
     "unfinished_frames",
@@ -117,6 +128,9 @@ _MODULES = {
     "Preset": "osediff_video.workflow.presets",
     "Preview": "osediff_video.workflow.preview",
     "Progress": "osediff_video.run",
+    "RestoreItem": "osediff_video.workflow.restore.item",
+    "RestoreResult": "osediff_video.workflow.restore.item",
+    "Restorer": "osediff_video.workflow.restore.restorer",
     "Result": "osediff_video.run",
     "Stage": "osediff_video.stage",
     "Still": "osediff_video.workflow.still",
@@ -129,6 +143,8 @@ _MODULES = {
     "chosen_model": "osediff_video.workflow.chosen_model",
     "discard_unfinished": "osediff_video.job.folder",
     "estimate_damage": "osediff_video.workflow.damage",
+    "find_sources": "osediff_video.workflow.restore.files",
+    "is_album": "osediff_video.sources.albums",
     "list_models": "osediff_video.workflow.models",
     "list_videos": "osediff_video.sources.kinds",
     "load_upscaler": "osediff_video.api",
@@ -142,6 +158,7 @@ _MODULES = {
     "pull_model": "osediff_video.workflow.models",
     "read_frame": "osediff_video.workflow.probe",
     "read_preset": "osediff_video.workflow.presets",
+    "restore": "osediff_video.workflow.restore.batch",
     "still": "osediff_video.workflow.still",
     "summarize": "osediff_video.workflow.summary",
     "unfinished_frames": "osediff_video.job.folder",

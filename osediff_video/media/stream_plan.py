@@ -2,7 +2,7 @@
 
 import io
 import re
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 
 import av
@@ -11,6 +11,7 @@ from av.container import InputContainer, OutputContainer
 from av.stream import Disposition, Stream
 from av.video.stream import VideoStream
 
+from image_core.errors import OutputError
 from image_core.storage.text import AS_WINDOWS
 from osediff_video.images.record import CREDENTIALS, CREDENTIALS_NAME
 from osediff_video.media.container import FILE, open_container, video_stream
@@ -97,6 +98,15 @@ def plan_streams(path: Path, container_format: str) -> list[StreamPlan]:
             else plan_stream(stream, container_format, titles)
             for stream in container.streams
         ]
+
+
+def plan_audio(plan: StreamPlan, audio: str, container_format: str) -> StreamPlan:
+    """Return the plan of a stream under `VideoOptions.audio`. Raises OutputError."""
+    if audio == "copy" or plan.kind != "audio" or plan.action == "drop" or plan.codec == audio:
+        return plan
+    if container_format == "webm":
+        raise OutputError(f"--audio {audio}: WebM does not hold it; write to .mp4 or .mkv")
+    return replace(plan, action="convert", to=audio, reason="every player decodes that", remedy="")
 
 
 def plan_file(container: InputContainer, target: str) -> list[StreamPlan]:

@@ -15,6 +15,7 @@ from osediff_video.images import png, profiles
 from osediff_video.images.decode import ORIENTATIONS, first_line
 from osediff_video.images.jpeg_end import END, with_end
 from osediff_video.images.metadata import ORIENTATION
+from osediff_video.images.record import find_record
 from osediff_video.types import UPRIGHT
 
 TAIL_BYTES = 1 << 16
@@ -27,6 +28,7 @@ class FrameHeader:
 
     size: width and height. deep: more than 8 bits per sample. alpha: has transparency. in_srgb: no profile, or sRGB.
     problem: why the file cannot be read, or None; the rest then says nothing.
+    is_result: it has this program's provenance metadata.
     """
 
     path: Path
@@ -35,6 +37,7 @@ class FrameHeader:
     alpha: bool = False
     in_srgb: bool = True
     problem: str | None = None
+    is_result: bool = False
 
 
 def read_header(path: Path) -> FrameHeader:
@@ -75,7 +78,8 @@ def parse_header(path: Path, opened: Image.Image, head: bytes, file: BinaryIO) -
                 raise ValueError("the JPEG is cut off")
     if ORIENTATIONS.get(orientation, UPRIGHT).transpose:
         width, height = height, width
-    return FrameHeader(path, (width, height), deep, alpha, in_srgb)
+    is_result = find_record(str(opened.info.get("xmp", ""))) is not None
+    return FrameHeader(path, (width, height), deep, alpha, in_srgb, is_result=is_result)
 
 
 def is_deep(opened: Image.Image, head: bytes) -> bool:

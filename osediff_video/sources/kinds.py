@@ -66,7 +66,7 @@ def folders_below(folder: Path, leave: Path | None = None) -> Iterator[tuple[Pat
     """
     paths = sorted(path for path in folder.iterdir() if not path.name.startswith(".") and path.suffix != ".osediff")
     inner = [path for path in paths if path.is_dir()]
-    yield folder, [path for path in paths if path not in set(inner) and path.is_file()]
+    yield folder, [path for path in paths if path.is_file()]
     for path in inner:
         if not path.is_symlink() and (leave is None or path.resolve() != leave):
             yield from folders_below(path, leave)

@@ -1,41 +1,41 @@
-"""Suggest `--deflicker` and `--stabilize` where samples of a video clearly flicker or shake."""
-
-from collections.abc import Sequence
-
-import numpy as np
+"""Decide from the evidence which of `--deflicker`, `--despot` and `--stabilize` would help a video."""
 
 from osediff_video.plan import VideoPlan
-from osediff_video.runner.samples import read_samples, relate_frames
-from osediff_video.stages.film import deflicker, stabilize
-from osediff_video.stages.film.window import group_pictures
-from osediff_video.types import Frame
+from osediff_video.workflow.film_evidence import Evidence, measure_samples, sample_source
 
-FRAMES = 8
+CLEAR_FLICKER = 0.8
+CLEAR_SHAKE = 0.4
+CLEAR_DARK_SPOTS = 2
+SHARE_FOR_FILM = 0.3
+"""Where a source is film, so much of the clear flicker or shake is enough."""
 
-CLEAR_FLICKER, CLEAR_SHAKE = 1.5, 0.0015
-"""The median change from one step to the next: of brightness in 8-bit code values, of the view in half diagonals."""
+ADVICE = {
+    "deflicker": "the brightness flickers: try --deflicker, or --preset-file old-film",
+    "despot": "the film has dirt: try --despot",
+    "stabilize": "the picture shakes: try --stabilize",
+}
+
+
+def is_film(evidence: Evidence) -> bool:
+    """Return whether a source is a transfer of film. Bright spots alone may be snow, and flicker alone a lamp."""
+    if evidence.dark_spots >= CLEAR_DARK_SPOTS:
+        return True
+    return evidence.flicker > CLEAR_FLICKER and (evidence.spots > 0 or evidence.is_grey)
+
+
+def choose_repairs(evidence: Evidence) -> dict[str, bool]:
+    """Return whether each repair would help, by the name of its option."""
+    share = SHARE_FOR_FILM if is_film(evidence) else 1
+    return {
+        "deflicker": evidence.flicker > share * CLEAR_FLICKER,
+        "despot": is_film(evidence),
+        "stabilize": evidence.shake > share * CLEAR_SHAKE,
+    }
 
 
 def advise_repairs(plan: VideoPlan) -> list[str]:
     """Return a sentence for each repair that would help and is off."""
-    samples = list(map(measure_unrest, read_samples(plan.source, FRAMES)))
-    changes = ([change for sample in samples for change in sample[kind]] for kind in (0, 1))
-    flicker, shake = (np.median(one) if len(one) >= FRAMES // 2 else 0 for one in changes)
-    advice = {
-        "the brightness flickers: try --deflicker, or --preset-file old-film": (
-            flicker > CLEAR_FLICKER and not plan.options.deflicker
-        ),
-        "the picture shakes: try --stabilize": shake > CLEAR_SHAKE and not plan.options.stabilize,
-    }
-    return [sentence for sentence, applies in advice.items() if applies]
-
-
-def measure_unrest(sample: Sequence[Frame]) -> list[list[float]]:
-    """Return the changes from step to step, of the brightness and of the view."""
-    frames = list(relate_frames(sample))
-    lights = [
-        step[0] @ deflicker.list_terms(exposure.small, 0).mean(1)
-        for _, (exposure, step) in deflicker.measure_steps(frames)
-    ]
-    shifts = [stabilize.measure_step(held[0]).shift for held in group_pictures(frames)]
-    return [np.abs(np.diff(steps[1:])).tolist() for steps in (lights, shifts)]
+    evidence = measure_samples(sample_source(plan.source))
+    repairs = choose_repairs(evidence)
+    repairs["despot"] &= evidence.spots > 0  # the advice on flicker names the preset for film already
+    return [ADVICE[name] for name, helps in repairs.items() if helps and not getattr(plan.options, name)]

@@ -1,0 +1,118 @@
+"""Define the command `osediff-video restore`."""
+
+from pathlib import Path
+from typing import Any
+
+import click
+from click.core import ParameterSource
+
+from cli.flags import SPECS, flag, flags
+from cli.help import OUTPUT, command, option
+from cli.jobs.sources import expanded
+from cli.model_options import image_options, model_options, size_options
+from cli.printing import say
+from cli.verbosity import create_reporter
+from cli.video_options import (
+    check_named_files,
+    encoding,
+    threads_option,
+    verbose_option,
+    video_options,
+    writing_options,
+)
+from image_core.device.own_process import setting_up
+from image_core.option_spec import specs_of
+from osediff_video.options import VideoOptions
+
+EXAMPLES = {
+    "Restore a folder into Family_restored": "Family",
+    "See the plan and the equivalent commands": "Family -o TV --dry-run",
+    "Also correct faded colour, but keep the camera's shake": "Family --restore-color --no-stabilize",
+}
+BRIEF_HELP = frozenset({
+    "--output", "--dry-run", "--overwrite", "--model", "--size", "--restore-color", "--faces", "--help", "--help-all",
+})  # fmt: skip
+OWN_OR_ABSENT = ("size", "audio", "keep_date", "fps", "shots")
+
+
+@command(examples=EXAMPLES, common=BRIEF_HELP)
+@click.argument(
+    "sources", nargs=-1, required=True, type=click.Path(path_type=Path, readable=False), metavar="SOURCE..."
+)
+@option(
+    OUTPUT,
+    "-o",
+    "--output",
+    type=click.Path(path_type=Path),
+    metavar="FOLDER",
+    help="Folder of the results.  [default: SOURCE_restored; for files or several sources, restored]",
+)
+@option(OUTPUT, "--dry-run", is_flag=True, help="Only print the plan and the equivalent commands.")
+@option(OUTPUT, "--overwrite", is_flag=True, help="Replace earlier results.")
+@option(OUTPUT, "--restart", is_flag=True, help="Discard unfinished work and start over.")
+@option(OUTPUT, "--json", "as_json", is_flag=True, help="Report progress as JSON events on standard output.")
+@verbose_option
+@size_options
+@model_options
+@writing_options
+@flag("audio", default="aac")
+@flag("keep_date", default=True, show_default=True)
+@flags((spec for spec in specs_of(VideoOptions) if spec.name not in OWN_OR_ABSENT), "watch")  # it takes folders too
+@threads_option
+def restore(
+    sources: tuple[Path, ...],
+    output: Path | None,
+    dry_run: bool,
+    overwrite: bool,
+    restart: bool,
+    as_json: bool,
+    **values: Any,
+) -> None:
+    """Restore the videos and photographs in each SOURCE, a file or a folder with its subfolders.
+
+    The preset, aspect ratio, size and repairs are chosen for each file; options that you pass override them. Videos
+    become MP4 files for a TV. An HTML page shows the results. After an interruption, the same command resumes.
+    """
+    given = collect_given(values)
+    paths = [path for source in sources for path in expanded(source)]
+    with setting_up():
+        from cli.jobs.restore_output import JsonPrinter, Printer
+        from osediff_video.workflow.restore import batch
+
+    printer = (JsonPrinter if as_json else Printer)(dry_run)
+    try:
+        result = batch.restore(
+            paths,
+            output,
+            dry_run=dry_run,
+            overwrite=overwrite,
+            restart=restart,
+            updated=printer.show_item,
+            planned=printer.show_plan,
+            progress=printer.show_progress,
+            report=create_reporter(),
+            **given,
+        )
+    except KeyboardInterrupt:
+        say("stopped; finished work is kept. Run the same command again to resume.")
+        raise SystemExit(1) from None
+    if not dry_run:
+        printer.show_result(result)
+    if any(item.state == "failed" for item in result.items):
+        raise SystemExit(1)
+
+
+def collect_given(values: dict[str, Any]) -> dict[str, Any]:
+    """Return what was typed, as arguments of the library's `restore`. Raises UsageError."""
+    ctx = click.get_current_context()
+    typed = [name for name in values if ctx.get_parameter_source(name) == ParameterSource.COMMANDLINE]
+    images = image_options(values)
+    video = video_options(values)
+    check_named_files(video)
+    checked = vars(images) | vars(video) | vars(encoding(values))
+    settings = {name: checked[name] for name in typed if name in SPECS}
+    if "encoder_options" in typed:
+        settings["options"] = checked["options"]
+    loading = {name: value for name, value in values.items() if name in typed}  # the model and where it runs
+    preset = ctx.meta["preset"][0] if "preset" in ctx.meta else None
+    return {"settings": settings, "preset": preset, **loading}

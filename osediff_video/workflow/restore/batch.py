@@ -1,0 +1,136 @@
+"""Restore files and folders: plan everything, work through it, and write the report."""
+
+import os
+import shutil
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import replace
+from functools import partial
+from pathlib import Path
+from typing import Any
+
+from image_core.errors import MediaError, OutputError
+from image_core.options import Engine, Precision
+from osediff_video.api import AnyPath
+from osediff_video.run import Progress
+from osediff_video.suffixes import is_photo, is_video
+from osediff_video.workflow.restore.files import choose_output, find_sources, list_paths
+from osediff_video.workflow.restore.item import RestoreItem, RestoreResult
+from osediff_video.workflow.restore.restorer import Restorer
+
+MOST_DECODED_PHOTOS = 50  # with more, the plan reads only headers
+LEAST_FREE_BYTES = 16 << 20
+
+
+def restore(
+    sources: AnyPath | Iterable[AnyPath],
+    output: AnyPath | None = None,
+    *,
+    settings: Mapping[str, Any] | None = None,
+    preset: AnyPath | None = None,
+    model: str | None = None,
+    dry_run: bool = False,
+    overwrite: bool = False,
+    restart: bool = False,
+    device: str = "auto",
+    precision: Precision = "auto",
+    engine: Engine = "auto",
+    updated: Callable[[RestoreItem], None] | None = None,
+    planned: Callable[[RestoreResult], None] | None = None,
+    progress: Callable[[RestoreItem, Progress], None] | None = None,
+    report: Callable[[str], None] | None = None,
+) -> RestoreResult:
+    """Restore videos and photographs with settings chosen for each, and write an HTML report.
+
+    sources: files and folders, with their subfolders; never changed.
+    output: folder of the results; None is NAME_restored beside a single folder, else `restored` beside the first
+        source.
+    settings: options by the names of `option_specs`, such as `{"stabilize": False}`; they override the choices.
+    preset, model: for all files, in place of the chosen ones.
+    dry_run: only plan.
+    overwrite: replace earlier results; other files are never replaced.
+    restart, device, precision, engine, report: as in `upscale`.
+    updated: called for each file when it is planned, and again after its work.
+    planned: called with the whole plan before the work.
+    progress: called with the file in work, otherwise as in `upscale`.
+
+    Returns every file with its state; one that fails does not stop the others. The same call resumes.
+    Raises TypeError or ValueError for a wrong argument, and an `OseDiffError` if there is no source, or the model or
+    the output folder cannot be used.
+    """
+    paths = list_paths(sources)
+    folder = choose_output(paths, output)
+    updated = updated or (lambda _: None)
+    restorer = Restorer(
+        folder,
+        settings=settings,
+        preset=preset,
+        model=model,
+        overwrite=overwrite,
+        restart=restart,
+        device=device,
+        precision=precision,
+        engine=engine,
+        report=report,
+    )
+    check_output(folder, paths)
+    items = find_sources(paths, folder)
+    check_found(items, paths)
+    restorer.load_model(restorer.asked.model_name)  # a wrong name is reported once, not for each file
+    quick = sum(item.kind == "photo" for item in items) > MOST_DECODED_PHOTOS
+    for index, item in enumerate(items):
+        items[index] = restorer.plan(item, quick=quick)
+        updated(items[index])
+    plan = RestoreResult(folder, tuple(items), measure_free_bytes(folder))
+    if planned:
+        planned(plan)
+    if dry_run:
+        return plan
+    try:
+        for index, item in enumerate(plan.items):
+            if item.state == "planned":
+                check_disk(folder)
+            if item.state in ("planned", "finished"):
+                items[index] = restorer.run(item, partial(progress, item) if progress else None)
+                updated(items[index])
+    except BaseException:
+        with suppress(OutputError):  # the first error is the one to read
+            restorer.write_page(items)
+        raise
+    return replace(plan, items=tuple(items), page=restorer.write_page(items))
+
+
+def find_existing(folder: Path) -> Path:
+    return next(path for path in (folder, *folder.parents) if os.path.lexists(path))
+
+
+def measure_free_bytes(folder: Path) -> int:
+    return shutil.disk_usage(find_existing(folder)).free
+
+
+def check_disk(folder: Path) -> None:
+    """Raise OutputError for a full disk, on which every further file would fail."""
+    if measure_free_bytes(folder) < LEAST_FREE_BYTES:
+        raise OutputError(f"{folder}: the disk is full; make room, then run the same command again")
+
+
+def check_output(folder: Path, sources: Sequence[Path]) -> None:
+    """Raise OutputError for a folder that cannot or must not take the results."""
+    existing = find_existing(folder)
+    if not existing.is_dir():
+        raise OutputError(f"{existing}: exists and is not a folder; choose another with --output")
+    if not os.access(existing, os.W_OK):
+        raise OutputError(f"{existing}: is read-only; choose a folder for the results with --output")
+    if existing != folder and (is_video(folder) or is_photo(folder)):
+        raise OutputError(f"{folder}: expected a folder, since results keep their names; upscale and image take a file")
+    if existing == folder and len(sources) == 1 and sources[0].is_dir() and folder.samefile(sources[0]):
+        raise OutputError(f"{folder}: is the source itself, which is never touched; choose another with --output")
+
+
+def check_found(items: Sequence[RestoreItem], sources: Sequence[Path]) -> None:
+    """Raise MediaError if nothing is left to plan."""
+    if not items:
+        raise MediaError(f"{sources[0]}: holds no videos or photographs")
+    if all(item.state != "found" for item in items):
+        more = f" ({len(items) - 1} more are left out too)" if len(items) > 1 else ""
+        raise MediaError(f"nothing to restore: {items[0].source}: {items[0].summary}{more}")

@@ -1,0 +1,68 @@
+"""Describe the files of a restoration, from their discovery to their result."""
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field, replace
+from pathlib import Path
+from typing import Any, Literal
+
+Kind = Literal["video", "photo", "other"]
+State = Literal["found", "planned", "done", "finished", "skipped", "failed"]
+
+
+@dataclass(frozen=True)
+class RestoreItem:
+    """Hold one source of `restore`, and what is done with it.
+
+    source: its absolute path.
+    name: its path below the folder that was named.
+    kind: "video", "photo" or "other".
+    target: path of the result; None where there is none to make.
+    state: "found", "planned", "done", "finished" (by an earlier run), "skipped" or "failed".
+    summary: what is done, or why not, in one line.
+    findings: what the source is and which repairs it gets, a few words each.
+    preset, model, settings: as chosen; settings are by the names of `option_specs`, and override the preset.
+    command: the words of the equivalent `upscale` or `image` command.
+    suggestions: options that may help and are off, each with the reason.
+    notes: sentences on what the result lacks.
+    seconds, bytes: rough estimates; once it is done, the actual time and size.
+    """
+
+    source: Path
+    name: str
+    kind: Kind = "other"
+    target: Path | None = None
+    state: State = "found"
+    summary: str = ""
+    findings: tuple[str, ...] = ()
+    preset: str | None = None
+    model: str = ""
+    settings: Mapping[str, Any] = field(default_factory=dict)
+    command: tuple[str, ...] = ()
+    suggestions: tuple[tuple[str, str], ...] = ()
+    notes: tuple[str, ...] = ()
+    seconds: float = 0.0
+    bytes: int = 0
+
+
+@dataclass(frozen=True)
+class RestoreResult:
+    """Hold the plan or the outcome of `restore`.
+
+    output: the folder of the results.
+    items: every file, also those that were skipped or failed.
+    free_bytes: on the output's disk before the work.
+    page: the HTML report; None before the work, or if there is no result.
+    """
+
+    output: Path
+    items: tuple[RestoreItem, ...]
+    free_bytes: int
+    page: Path | None = None
+
+
+def mark_failed(item: RestoreItem, error: Exception) -> RestoreItem:
+    """Return the item with the cause of its failure, which does not repeat its path."""
+    reason = str(error).removeprefix(f"{item.source}: ") or "not enough memory"
+    if isinstance(error, OSError) and error.strerror:
+        reason = f"{error.filename or item.target}: {error.strerror}".removeprefix(f"{item.source}: ")
+    return replace(item, state="failed", summary=reason)

@@ -1,0 +1,213 @@
+"""Plan and restore one file at a time, through the jobs of `upscale` and `upscale_image`."""
+
+import time
+from collections.abc import Callable, Iterable, Mapping
+from dataclasses import replace
+from functools import cache, lru_cache, partial
+from pathlib import Path
+from typing import Any
+
+from av import FFmpegError
+
+from image_core.errors import MediaError, OseDiffError, OutputError
+from image_core.options import Engine, Precision
+from image_core.remarks import Remark
+from osediff_video.api import AnyPath, load_upscaler, upscale, upscale_image
+from osediff_video.job.finalize import copy_date
+from osediff_video.job.finished import is_made_of
+from osediff_video.run import Progress
+from osediff_video.target import check_name, check_replaceable, keep_sources
+from osediff_video.workflow.library import copy_subtitles
+from osediff_video.workflow.look_advice import suggest_look_options
+from osediff_video.workflow.made_images import Made, settings_of
+from osediff_video.workflow.presets import read_preset
+from osediff_video.workflow.probe import read_frame
+from osediff_video.workflow.restore import page, records
+from osediff_video.workflow.restore.choice import Choice, drop_decided
+from osediff_video.workflow.restore.estimate import Estimator, estimate_bytes
+from osediff_video.workflow.restore.files import is_result, make_absolute
+from osediff_video.workflow.restore.item import RestoreItem, mark_failed
+from osediff_video.workflow.restore.photos import choose_for_photo
+from osediff_video.workflow.restore.settings import NO_PRESET, Settings
+from osediff_video.workflow.restore.videos import choose_for_video
+
+FILE_ERRORS = OseDiffError, OSError, MemoryError, FFmpegError
+"""What one file can cause, without consequence for the others."""
+
+
+class Restorer:
+    """Carry out the steps of `restore` one file at a time, for a program with its own queue.
+
+    output, settings, preset, model, overwrite, restart, device, precision, engine, report: as in `restore`.
+    """
+
+    def __init__(
+        self,
+        output: AnyPath,
+        *,
+        settings: Mapping[str, Any] | None = None,
+        preset: AnyPath | None = None,
+        model: str | None = None,
+        overwrite: bool = False,
+        restart: bool = False,
+        device: str = "auto",
+        precision: Precision = "auto",
+        engine: Engine = "auto",
+        report: Callable[[str], None] | None = None,
+    ) -> None:
+        self.output = make_absolute(output)
+        self.asked = Settings(NO_PRESET if preset is None else read_preset(str(preset)), model, dict(settings or {}))
+        self.asked.check()
+        self.overwrite = overwrite
+        self.restart = restart
+        self.backend: dict[str, Any] = {"device": device, "precision": precision, "engine": engine}
+        self.report = report
+        self.estimator = Estimator()
+        self.load_model = cache(partial(load_upscaler, options=self.asked.image, any_factor=True, **self.backend))
+        self.read_journal = lru_cache(1)(lambda folder: Made([folder]))
+
+    def plan(self, item: RestoreItem, *, estimate: bool = True, quick: bool = False) -> RestoreItem:
+        """Return an item of `find_sources` with its settings, or as finished, skipped or failed. Nothing is written.
+
+        estimate: load the model to predict the time.
+        quick: do not decode a photograph, whose suggestions then come with its result.
+        """
+        if item.state != "found" or item.target is None:
+            return item
+        try:
+            is_finished = self._check_target(item, item.target)
+            choice: Choice | None
+            if item.kind == "video":
+                choice = choose_for_video(item.source, item.target, self.asked)
+            else:
+                choice = choose_for_photo(item.source, self.asked)
+            if choice is None:
+                return replace(item, state="skipped", summary="already 4K; --scale 1 restores it at that size")
+            planned = self._describe(item, choice)
+            if is_finished:
+                return replace(planned, state="finished")
+            if item.kind == "photo" and not quick:
+                planned = self._suggest_for_photo(planned)
+            if estimate:
+                seconds = self.estimator.estimate_seconds(choice, self.load_model(planned.model))
+                planned = replace(planned, seconds=seconds, bytes=estimate_bytes(choice, item.target))
+        except FILE_ERRORS as error:
+            return mark_failed(item, error)
+        return planned
+
+    def run(self, item: RestoreItem, progress: Callable[[Progress], None] | None = None) -> RestoreItem:
+        """Restore a planned item, and return it as done, finished or failed.
+
+        progress: as in `upscale`; a photograph counts as 100 frames.
+        """
+        if item.state not in ("planned", "finished") or item.target is None:
+            return item
+        started = time.monotonic()
+        settings = Settings(read_preset(item.preset) if item.preset else NO_PRESET, item.model, item.settings)
+        work = self._restore_video if item.kind == "video" else self._restore_photo
+        try:
+            item.target.parent.mkdir(parents=True, exist_ok=True)
+            made = work(item, item.target, settings, progress or (lambda _: None))
+            if made.state == "done" or not records.has_record(self.output, item.target):
+                made = self._suggest_for_photo(made) if item.kind == "photo" else made
+                records.write_record(self.output, made, item.target, settings.video)
+            return replace(made, seconds=time.monotonic() - started, bytes=item.target.stat().st_size)
+        except FILE_ERRORS as error:
+            return mark_failed(item, error)
+
+    def write_page(self, items: Iterable[RestoreItem] = ()) -> Path | None:
+        """Write the HTML page of all results in the output folder, and return its path; None if there are none.
+
+        items: those among them that have no result are listed with the reason.
+        """
+        return page.write_page(self.output, [item for item in items if item.state not in ("done", "finished")])
+
+    def _check_target(self, item: RestoreItem, target: Path) -> bool:
+        """Return whether an earlier run finished the result. Raises OutputError where it must not be written."""
+        check_name(target)
+        keep_sources([item.source], target)
+        if not target.exists():
+            return False
+        is_video = item.kind == "video"
+        is_finished = is_made_of(target, item.source) if is_video else self.read_journal(target.parent).holds(target)
+        # results have the names of originals, so even --overwrite must tell them apart
+        if not (is_finished or is_result(target, item.kind)):
+            raise OutputError(f"{target}: exists and is no result of this program; choose another output folder")
+        check_replaceable(target, self.overwrite or is_finished)
+        return is_finished and not self.overwrite
+
+    def _describe(self, item: RestoreItem, choice: Choice) -> RestoreItem:
+        settings = choice.settings
+        is_photo = item.kind == "photo"
+        command = ["osediff-video", "image" if is_photo else "upscale", str(item.source), "-o", str(item.target)]
+        command += settings.list_arguments(is_photo)
+        command += [f"--{name}={value}" for name, value in self.backend.items() if value != "auto"]
+        if self.overwrite:
+            command.append("--overwrite")
+        return replace(
+            item,
+            state="planned",
+            summary=choice.describe(),
+            findings=(choice.kind, *choice.list_steps()),
+            preset=settings.preset.name or None,
+            model=settings.model_name,
+            settings=settings.values,
+            command=tuple(command),
+            suggestions=drop_decided(choice.suggestions, self.asked),
+            notes=choice.notes,
+        )
+
+    def _suggest_for_photo(self, item: RestoreItem) -> RestoreItem:
+        return replace(item, suggestions=drop_decided(suggest_look_options([read_frame(item.source)]), self.asked))
+
+    def _restore_video(
+        self, item: RestoreItem, target: Path, settings: Settings, progress: Callable[[Progress], None]
+    ) -> RestoreItem:
+        result = upscale(
+            item.source,
+            target,
+            model=item.model,
+            options=settings.image,
+            video=settings.video,
+            encoding=settings.encoding,
+            overwrite=self.overwrite,
+            restart=self.restart,
+            progress=progress,
+            report=self.report,
+            **self.backend,
+        )
+        if result.already_finished:
+            return replace(item, state="finished")
+        if result.verification and not result.verification.ok:
+            raise MediaError(f"{target}: {result.verification}")
+        if not (result.complete or settings.video.allow_damaged):
+            raise MediaError(f"damaged: {result.faults}; what could be read is in {target}")
+        notes = [*item.notes, *(note for note in result.notes if not isinstance(note, Remark))]
+        if result.faults:
+            notes.append(f"the source is damaged: {result.faults}")
+        if settings.video.slowdown == 1 and not settings.video.start_s:  # else their times would be wrong
+            copy_subtitles(item.source, target)
+        return replace(item, state="done", notes=tuple(dict.fromkeys(notes)))
+
+    def _restore_photo(
+        self, item: RestoreItem, target: Path, settings: Settings, progress: Callable[[Progress], None]
+    ) -> RestoreItem:
+        upscaler = self.load_model(item.model).with_options(settings.image)
+        size = settings.video.size
+        record = settings.video.record
+        journal = self.read_journal(target.parent)
+        fingerprints = settings_of(upscaler, size, record)
+        if item.state == "finished":
+            journal.check(target, item.source, fingerprints)
+            return item
+        started = time.monotonic()
+        notes: list[str] = []
+        upscaler.progress = lambda share: progress(Progress(round(100 * share), 100, time.monotonic() - started))
+        upscale_image(
+            item.source, target, model=upscaler, size=size, record=record, overwrite=self.overwrite, report=notes.append
+        )
+        if settings.complete({"keep_date": True}).video.keep_date:
+            notes += copy_date(item.source, target)
+        journal.add(target, item.source, fingerprints)
+        losses = (note.removeprefix(f"{item.source}: ") for note in notes if not isinstance(note, Remark))
+        return replace(item, state="done", notes=tuple(losses))

@@ -1,0 +1,85 @@
+"""Combine a preset, automatic choices and the user's options, as a job's options and as a command."""
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field, replace
+from functools import cache
+from typing import Any, TypeVar
+
+from image_core.options import UpscaleOptions
+from osediff_video.encoding import Encoding
+from osediff_video.options import VideoOptions, option_specs
+from osediff_video.workflow.presets import Preset, read_preset
+
+Options = TypeVar("Options", UpscaleOptions, VideoOptions, Encoding)
+
+SPECS = {spec.name: spec for spec in option_specs()}
+DEFAULT_MODEL = "auto-crisp"  # unlike auto, it never takes a diffusion model that may change a likeness
+NO_PRESET = Preset("")
+
+read_bundled_preset = cache(read_preset)
+
+
+@dataclass(frozen=True)
+class Settings:
+    """Hold the settings of one file. values: by the names of options; they override the preset."""
+
+    preset: Preset = NO_PRESET
+    model: str | None = None
+    values: Mapping[str, Any] = field(default_factory=dict)
+
+    def check(self) -> None:
+        """Raise ValueError for an unknown option or a wrong value."""
+        if unknown := sorted(self.values.keys() - SPECS.keys()):
+            raise ValueError(f"settings: unknown option {unknown[0]!r}; option_specs() lists them")
+        self.apply_to(self.preset.image)
+        self.apply_to(self.preset.video)
+        self.apply_to(self.preset.encoding)
+
+    def names(self, option: str) -> bool:
+        return option in self.values or option in self.preset.given
+
+    def complete(self, automatic: Mapping[str, Any], preset: str | None = None) -> "Settings":
+        """Return the settings with automatic choices for whatever they leave open."""
+        values = {name: value for name, value in automatic.items() if not self.names(name)} | dict(self.values)
+        if preset and not self.preset.name:
+            return replace(self, values=values, preset=read_bundled_preset(preset))
+        return replace(self, values=values)
+
+    def apply_to(self, base: Options) -> Options:
+        own = {name: value for name, value in self.values.items() if SPECS[name].owner is type(base)}
+        return replace(base, **own)
+
+    @property
+    def model_name(self) -> str:
+        return self.model or self.preset.given.get("model", DEFAULT_MODEL)
+
+    @property
+    def image(self) -> UpscaleOptions:
+        return self.apply_to(self.preset.image)
+
+    @property
+    def video(self) -> VideoOptions:
+        if self.values.keys() & {"scale", "size"}:
+            return self.apply_to(replace(self.preset.video, size=None, auto_size=False))
+        return self.apply_to(self.preset.video)
+
+    @property
+    def encoding(self) -> Encoding:
+        if "crf" in self.values:
+            return self.apply_to(replace(self.preset.encoding, bitrate=None))
+        return self.apply_to(self.preset.encoding)
+
+    def list_arguments(self, is_photo: bool) -> list[str]:
+        """Return the options of the command that has these settings."""
+        words = ["--preset-file", self.preset.name] if self.preset.name else []
+        if self.model_name != self.preset.model:
+            words += ["--model", self.model_name]
+        for name, value in self.values.items():
+            spec = SPECS[name]
+            if is_photo and not spec.images:
+                continue
+            if name == "options":
+                words += [f"{spec.flag}={key}={setting}" for key, setting in value.items()]
+            elif name == "scale" or value != self.preset.given.get(name, spec.default):
+                words += spec.words(value)
+        return words

@@ -1,0 +1,126 @@
+"""Choose the size, the preset and the repairs of one video."""
+
+import math
+from dataclasses import replace
+from pathlib import Path
+from typing import Any
+
+from osediff_video.images.hdr_stills import to_srgb
+from osediff_video.media.probe import probe
+from osediff_video.options import Order
+from osediff_video.parsing import AUTO_ASPECT, MOST_AUTO_SCALE, parse_size, standard_size
+from osediff_video.plan import VideoPlan, plan_opened, square_size
+from osediff_video.sources.animation import AnimationSource, is_animation
+from osediff_video.sources.aspect import sd_aspects
+from osediff_video.sources.open import open_source
+from osediff_video.types import VideoInfo
+from osediff_video.workflow.film_advice import choose_repairs, is_film
+from osediff_video.workflow.film_evidence import Evidence, measure_samples, sample_source
+from osediff_video.workflow.look_advice import suggest_look_options
+from osediff_video.workflow.restore.choice import Choice
+from osediff_video.workflow.restore.settings import Settings
+from osediff_video.workflow.summary import TALLEST_SD, fitting_preset
+
+UHD_SIDE_PX = 3840
+HD_SIDE_PX = 1280
+HDR_TRANSFERS = (16, 18)  # PQ and HLG
+KINDS = {
+    "old-film": "old film", "vhs": "tape", "dvd": "DVD or broadcast", "phone": "phone video", "web": "small video",
+    None: "video",
+}  # fmt: skip
+REPAIRS = {"deflicker": "remove flicker", "despot": "remove dirt", "stabilize": "stabilize"}
+SYMPTOMS = {"deflicker": "the brightness flickers", "stabilize": "the camera shakes"}
+
+
+def choose_for_video(source: Path, target: Path, asked: Settings) -> Choice | None:
+    """Look at a video and choose what the user left open; None for one that is 4K already. Raises OseDiffError."""
+    stored = AnimationSource(source).info if is_animation(source) else probe(source)
+    if max(stored.width, stored.height) >= UHD_SIDE_PX and not asked.values.keys() & {"scale", "size"}:
+        return None
+    settings = asked.complete(choose_format(stored, asked))
+    # detecting the fields of HD takes seconds, so the plan goes by the file's flag; the job detects them
+    trusts_flag = stored.height > TALLEST_SD and settings.video.deinterlace != "off"
+    reading = replace(settings.video, deinterlace="off") if trusts_flag else settings.video
+    opened, notes = open_source(source, reading)
+    settings = choose_size(opened.info, settings)
+    plan = plan_opened(
+        opened, Order(source, target, settings.image.scale, settings.encoding, settings.video), notes, room=False
+    )
+
+    samples = sample_source(opened)
+    evidence = measure_samples(samples)
+    preset = choose_preset(plan, evidence)
+    repairs = choose_repairs(evidence)
+    suggestions = suggest_look_options([to_srgb(sample.still, stored.color) for sample in samples])
+    if is_hd(stored) and not is_film(evidence):  # changing light and a moving camera are then part of the shot
+        suggestions += [(f"--{name}", reason) for name, reason in SYMPTOMS.items() if repairs[name]]
+        repairs = {}
+    settings = settings.complete(repairs | {"deinterlace": "auto"}, preset)
+
+    has_unread_fields = trusts_flag and stored.interlaced
+    steps = [words for name, words in REPAIRS.items() if getattr(settings.video, name)]
+    if has_unread_fields or is_deinterlaced(plan):
+        steps.insert(0, "deinterlace")
+    if settings.video.aspect == AUTO_ASPECT and (usual := sd_aspects(stored)) and not stored.has_aspect_tag:
+        steps.insert(0, f"show as {usual[0]}")
+        suggestions.append((f"--aspect {usual[1]}", "the file does not say whether it is widescreen"))
+    return Choice(
+        settings,
+        KINDS[preset],
+        source_size=(plan.info.height, plan.info.width),
+        size=(plan.height, plan.width),
+        steps=tuple(steps),
+        suggestions=tuple(suggestions),
+        notes=list_losses(plan),
+        plan=plan,
+        frames=(plan.info.frame_count_estimate or 0) * (2 if has_unread_fields else 1),
+    )
+
+
+def choose_format(info: VideoInfo, asked: Settings) -> dict[str, Any]:
+    """Return the settings with which a TV plays the result, in the right shape."""
+    values: dict[str, Any] = {"audio": "aac", "keep_date": True}
+    if sd_aspects(info):
+        values["aspect"] = AUTO_ASPECT
+    if info.bit_depth > 8 and info.color.transfer not in HDR_TRANSFERS and not asked.names("codec"):
+        values["pix_fmt"] = "yuv420p"
+    return values
+
+
+def choose_size(info: VideoInfo, settings: Settings) -> Settings:
+    """Return the settings with a size: 1080p, less for tiny sources, and never less than the source's."""
+    size = settings.video.effective_size
+    if size is None and settings.names("scale"):
+        return settings
+    shape = info.height, info.width, info.sample_aspect_ratio
+    if size is None:
+        is_tiny = parse_size("1080p", *shape)[0] > MOST_AUTO_SCALE * info.height
+        size = standard_size(*shape) if is_tiny else "1080p"
+    if parse_size(size, *shape)[0] < info.height:
+        height, width = (2 * math.ceil(side / 2) for side in square_size(*shape))
+        size = f"{width}x{height}"
+    return replace(settings, values={**settings.values, "size": size})
+
+
+def choose_preset(plan: VideoPlan, evidence: Evidence) -> str | None:
+    if is_film(evidence):
+        return "old-film"
+    if preset := fitting_preset(plan)[0]:
+        return preset
+    if is_hd(plan.info):
+        return None
+    return "vhs" if is_deinterlaced(plan) else "web"
+
+
+def is_hd(info: VideoInfo) -> bool:
+    return max(info.width, info.height) >= HD_SIDE_PX
+
+
+def is_deinterlaced(plan: VideoPlan) -> bool:
+    return getattr(plan.source, "deinterlace", None) is not None
+
+
+def list_losses(plan: VideoPlan) -> tuple[str, ...]:
+    """Return the warnings of a plan, and the streams that MP4 cannot hold. The conversion of audio is routine."""
+    lost = [stream for stream in plan.streams if stream.lossy and (stream.kind, stream.action) != ("audio", "convert")]
+    return *plan.warnings, *(str(stream).replace("write to .mkv", "upscale to .mkv") for stream in lost)
