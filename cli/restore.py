@@ -48,7 +48,9 @@ OWN_OR_ABSENT = ("size", "audio", "keep_date", "fps", "shots")
     help="Folder of the results.  [default: SOURCE_restored; for files or several sources, restored]",
 )
 @option(OUTPUT, "--dry-run", is_flag=True, help="Only print the plan and the equivalent commands.")
-@option(OUTPUT, "--overwrite", is_flag=True, help="Replace earlier results.")
+@option(
+    OUTPUT, "--overwrite", is_flag=True, help="Replace results that were made with other options. With --restart, all."
+)
 @option(OUTPUT, "--restart", is_flag=True, help="Discard unfinished work and start over.")
 @option(OUTPUT, "--json", "as_json", is_flag=True, help="Report progress as JSON events on standard output.")
 @verbose_option

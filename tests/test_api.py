@@ -147,3 +147,26 @@ def test_a_loaded_model_and_upscale_image_agree_on_a_grey_image(grey):
     image = np.dstack([grey] * 3)
     result = upscaler([image])[0]
     assert np.array_equal(result, osediff_video.upscale_image(image, model=upscaler)) and not np.ptp(result, 2).any()
+
+
+@pytest.mark.integration
+def test_frames_from_a_reused_buffer_stay_apart():
+    def refill():
+        buffer = np.empty((16, 24, 3), np.uint8)
+        for value in range(0, 240, 20):
+            buffer[:] = value
+            yield buffer
+
+    results = osediff_video.upscale_frames(refill(), model="none")
+    assert [frame[0, 0, 0] for frame in results] == list(range(0, 240, 20))
+
+
+@pytest.mark.integration
+def test_videos_and_frames_take_a_size_and_frames_warn_of_deinterlacing(tmp_path):
+    source = write_video(tmp_path / "in.mp4", [0, 512], size=(16, 24))
+    result = osediff_video.upscale(source, model="none", size="72x48")
+    assert osediff_video.read_frame(result.target).shape == (48, 72, 3)
+    video = osediff_video.VideoOptions(deinterlace="fields")
+    with pytest.warns(UserWarning, match="deinterlace"):
+        (frame,) = osediff_video.upscale_frames([np.zeros((16, 24, 3), np.uint8)], model="none", video=video, size="48")
+    assert frame.shape == (48, 72, 3)

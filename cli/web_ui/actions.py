@@ -116,6 +116,8 @@ class Actions:
         crf, options = controls.crf.strip(), dict(controls.options)
         if controls.codec == "av1" and (speed := AV1_SPEEDS.get(str(options.get("preset")))):
             options["preset"] = speed
+        if isinstance(faces := options.get("faces"), str) and faces not in offered_options()["faces"].choices:
+            options["faces"] = self.folders.model(faces)  # a file must lie in the served folders
         return Request(
             source=source,
             target="",

@@ -1,22 +1,46 @@
 """List the served folders, and find the sources that a path stands for."""
 
+import mimetypes
 from pathlib import Path
 from typing import Any
 
 from cli.web_ui.folders import Folders
-from osediff_video import MediaError, list_videos, read_frame
+from osediff_video import MediaError, RestoreItem, find_sources, is_album, list_videos, read_frame
 
 
 def open_path(folders: Folders, words: str) -> dict[str, Any]:
-    """Return a source or the videos of a folder as `files`; the other keys repeat the first. Raises OseDiffError."""
+    """Return a source or those below a folder as `files`; `source` and `label` repeat the first.
+
+    Raises OseDiffError.
+    """
     path = folders.readable(words)
-    videos = list_served_videos(folders, path) if path.is_dir() else []  # each is read when it is selected
-    if path.is_dir() and not any(one.is_file() and not one.name.startswith(".") for one in path.iterdir()):
-        raise MediaError(f"{path}: has no videos or images; subfolders are not searched")
-    if not videos:
+    skipped: list[str] = []
+    if path.is_dir():
+        items = find_sources(path)
+        sources = list_sources(folders, path, items)  # each is read when it comes into view
+        skipped = [f"{item.name}: {item.summary}" for item in items if item.kind == "other"]
+    else:
         read_frame(path)
-    files = [{"source": str(one), "label": one.name} for one in videos or [path]]
-    return {**files[0], "files": files}
+        sources = {path: path.name}
+    if not sources:
+        raise MediaError(skipped[0] if skipped else f"{path}: has no videos or images, apart from earlier results")
+    files = [{"source": str(source), "label": label} for source, label in sources.items()]
+    return {**files[0], "files": files, "skipped": skipped}
+
+
+def list_sources(folders: Folders, top: Path, items: list[RestoreItem]) -> dict[Path, str]:
+    """Return the label of each source by its resolved path. A folder of frames is one source."""
+    by_folder: dict[Path, list[RestoreItem]] = {}
+    for item in items:
+        if item.state == "found" and folders.serves(item.source.resolve()):
+            by_folder.setdefault(item.source.parent, []).append(item)
+    sources: dict[Path, str] = {}
+    for folder, inner in sorted(by_folder.items()):
+        if len(inner) > 1 and all(item.kind == "photo" for item in inner) and not is_album(folder):
+            sources[folder] = top.name if folder == top else folder.relative_to(top).as_posix()
+        else:
+            sources |= {item.source.resolve(): item.name for item in inner}
+    return sources
 
 
 def list_served_videos(folders: Folders, folder: Path) -> list[Path]:
@@ -25,7 +49,7 @@ def list_served_videos(folders: Folders, folder: Path) -> list[Path]:
 
 
 def describe_folder(folders: Folders, words: str) -> dict[str, Any]:
-    """Return the path of a folder, its number of videos, and the folders to go to next. Raises OseDiffError."""
+    """Return the path of a folder, its counts of files, and the folders to go to next. Raises OseDiffError."""
     path = folders.readable(words)
     inner = [one for one in sorted(path.iterdir()) if not one.name.startswith(".") and one.suffix != ".osediff"]
     links = [(one.name, one) for one in inner if one.is_dir() and folders.serves(one.resolve())]
@@ -38,4 +62,5 @@ def describe_folder(folders: Folders, words: str) -> dict[str, Any]:
         "parent": str(path.parent) if has_parent else None,
         "folders": [(label, str(one)) for label, one in links],
         "videos": len(list_served_videos(folders, path)),
+        "images": sum(str(mimetypes.guess_type(one)[0]).startswith("image/") for one in inner),
     }

@@ -25,6 +25,7 @@ from osediff_video import (
     summarize,
 )
 
+REPORT = "restore-report.html"
 RESIZE_ONLY = ("Resize only (none)", "none")
 BROWSER_VIDEOS = (".mp4", ".m4v", ".mov", ".mkv", ".webm")
 """Containers that a browser may play, depending on the codec."""
@@ -175,6 +176,7 @@ def entry_facts(entry: Entry, folders: Folders, is_local: bool, is_next: bool = 
         "place": str(target),
         "state": entry.state,
         "share": share,
+        "report": f"report/{entry.number}/{REPORT}" if entry.request.restore_into and entry.state == "done" else None,
         "detail": shortened(detail_of(entry), folders),
         "lines": [shortened(line, folders) for line in entry.lines],
         "actions": [*(actions or ["pause"]), "remove"] + ["next"] * (entry.state == "waiting" and not is_next),

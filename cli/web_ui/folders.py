@@ -11,7 +11,7 @@ from osediff_video import MediaError, OutputError, model_names
 MODEL_FILES = (".safetensors", ".pth", ".onnx")
 """Endings of models that others trained."""
 
-AUTOMATIC = {"Auto": "auto", "Auto, crisp": "auto-crisp", "Auto, keeps grain": "auto-faithful"}
+AUTOMATIC = {"Auto": "auto", "Standard, crisp": "auto-crisp", "Standard, keeps grain": "auto-faithful"}
 """Labels and names that choose a model by the upscale factor."""
 
 MOST_NAMES = 500

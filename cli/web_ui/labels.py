@@ -6,7 +6,7 @@ LABELS = {
     "adaptive": "Spare sharp areas", "keep_tones": "Exact colours", "reuse": "Skip still areas", "grain": "Film grain",
     "pix_fmt": "Colour depth", "strict": "Stop on any loss", "keep_date": "Keep file date",
     "detail_every": "Detail refresh", "deflicker": "Steady brightness", "despot": "Remove dirt",
-    "stabilize": "Steady camera",
+    "stabilize": "Steady camera", "restore_color": "Restore colour", "chroma_shift": "Align colour",
 }  # fmt: skip
 
 HELP = {
@@ -17,6 +17,11 @@ HELP = {
     "deblock": "Removes the squares and ripples of strong compression.",
     "guard": "Puts back small things that the model took for noise, such as rain and stars.",
     "stabilize": "Removes camera shake and keeps pans. Zooms in by up to 15%. Only a video preview shows it.",
+    "restore_color": "Corrects faded colour, a colour cast and grey blacks. 0 is off.",
+    "faces": "Redraws blurred faces, which can change a likeness. Needs a download.",
+    "chroma_shift": "Moves the colour of a tape back onto its outlines.",
+    "dedot": "Removes the crawling dots and rainbows of tapes. Only a video preview shows it.",
+    "audio": "Browsers and some TVs do not play the audio of DVDs and broadcasts unless it is converted.",
     "detail_every": "How often fine detail is computed; the frames between reuse it. Less often is faster.",
     "color_fix": "Matches the colours of the result to those of the source.",
     "crop": "Part of the frame to keep. A custom one is width x height + left + top.",
@@ -39,6 +44,9 @@ CHOICES = {
     "interpolate": {"none": "Same as source", "50": "50 fps", "60": "60 fps"},
     "slow_motion": {"none": "Off", **{str(factor): f"{factor} times as long" for factor in (2, 4, 8)}},
     "prefilter": {"": "None"},
+    "faces": {"auto": "On (RestoreFormer)", "sd21-face": "sd21-face (GPU)"},
+    "chroma_shift": {"auto": "Auto"},
+    "audio": {"copy": "Same as source", "aac": "AAC (plays anywhere)"},
     "color_fix": {"adain": "Whole picture", "wavelet": "Area by area", "none": "Off"},
     "detail_every": {
         "": "Model's default", "auto": "Follow the motion", "1": "Every frame (slowest)",
@@ -65,6 +73,7 @@ CHOICES = {
 EXAMPLES = {
     "size": "1920x1080 or 1.5x", "interpolate": "59.94 or 5x", "crop": "720x360+0+60", "aspect": "2.35 or 5:4",
     "grain": "1.5", "bitrate": "800k or 6M", "preset": "veryslow", "pix_fmt": "yuv422p", "slow_motion": "1.5",
+    "chroma_shift": "-2,0",
 }  # fmt: skip
 """The lists of `CHOICES` that end with Custom, and what could be typed there."""
 

@@ -30,6 +30,8 @@ class Request:
     prefilter: as in `UpscaleOptions`.
     restoration: the restoration controls that are not at auto, by name.
     options: any other option that the web UI offers, by the name of its field; one left out is the preset's.
+    restore_into: for a job of Restore, its output folder.
+    chosen: for such a job, the options that the user has set; the others are automatic.
     """
 
     source: str
@@ -49,6 +51,8 @@ class Request:
     prefilter: str | None = None
     restoration: dict[str, float] = field(default_factory=dict)
     options: dict[str, Any] = field(default_factory=dict)
+    restore_into: str = ""
+    chosen: list[str] = field(default_factory=list)
 
     @property
     def base(self) -> Preset:

@@ -19,9 +19,10 @@ from starlette.staticfiles import StaticFiles
 from cli.web_ui import uploads
 from cli.web_ui.actions import STATIC, Actions, controls_from
 from cli.web_ui.browsing import describe_folder, open_path
-from cli.web_ui.facts import BROWSER_VIDEOS, setup_facts, shortened
+from cli.web_ui.facts import BROWSER_VIDEOS, REPORT, setup_facts, shortened
 from cli.web_ui.models import Models, list_prefilter_files
-from cli.web_ui.views import Views, picture_of
+from cli.web_ui.restoring import Restoring
+from cli.web_ui.views import Views, picture_of, read_poster
 from osediff_video import OseDiffError
 
 LOCAL_HOSTS = re.compile(rb"(127\.0\.0\.1|localhost|\[::1\])(:\d+)?", re.IGNORECASE)
@@ -30,6 +31,7 @@ HEADERS = [
     (b"x-content-type-options", b"nosniff"),
     (b"cache-control", b"no-cache"),  # after an upgrade, old scripts must not meet a new server
 ]
+REPORT_PARTS = (".css", ".mp4", ".jpg", ".jpeg", ".png", ".webp", ".avif", ".bmp", ".tif", ".tiff")
 Body = dict[str, Any]
 
 
@@ -65,6 +67,7 @@ def post(path: str, action: Callable[[Body], Any]) -> Route:
 def api_routes(actions: Actions, views: Views, is_local: bool) -> list[BaseRoute]:
     """Return the routes that answer in JSON. is_local: the browser runs on this machine."""
     models = Models()
+    restoring = Restoring(actions)
 
     def jobs() -> Body:
         return {"jobs": actions.listed(is_local)}
@@ -107,6 +110,8 @@ def api_routes(actions: Actions, views: Views, is_local: bool) -> list[BaseRoute
         post("inspect", lambda body: actions.inspect(body["source"], controls_from(body["controls"]))),
         post("settings", lambda body: actions.check(controls_from(body["controls"]))),
         *list_view_routes(actions, views),
+        post("findings", restoring.describe),
+        post("restore", lambda body: {"errors": restoring.add(body["files"])} | jobs()),
         post("queue", add),
         post("queue/{number:int}/{action}", act),
     ]
@@ -149,6 +154,8 @@ def file_routes(actions: Actions, views: Views) -> list[BaseRoute]:
     def picture(request: Request) -> Response:
         query = read_query(request)
         path = actions.folders.readable(query.get("path", ""))
+        if "poster" in query:
+            return Response(read_poster(path), media_type="image/jpeg")
         data = picture_of(path, path.stat().st_mtime_ns, float(query.get("at", 0)), "large" in query)
         return Response(data, media_type="image/jpeg")
 
@@ -164,7 +171,18 @@ def file_routes(actions: Actions, views: Views) -> list[BaseRoute]:
     def source(request: Request) -> Response:
         return send(actions.folders.readable(actions.finished(request.path_params["number"]).request.source))
 
+    def report(request: Request) -> Response:
+        folder = actions.finished(request.path_params["number"]).request.restore_into
+        path = actions.folders.readable(str(Path(folder, request.path_params["name"])))
+        is_part = path.name == REPORT or path.suffix.lower() in REPORT_PARTS
+        return (
+            send(path)
+            if folder and is_part and path.is_relative_to(Path(folder).resolve())
+            else Response(status_code=404)
+        )
+
     return [
+        Route("/report/{number:int}/{name:path}", report),
         Route("/", lambda _: send(STATIC / "index.html")),
         Route("/picture", picture),
         Route("/video", video),

@@ -6,7 +6,7 @@ import secrets
 import shutil
 import threading
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field, replace
 from fractions import Fraction
 from functools import lru_cache
@@ -22,6 +22,7 @@ from cli.web_ui.folders import Folders
 from cli.web_ui.geometry import kept_part
 from cli.web_ui.queue import Entry, Queue, StoppedError
 from osediff_video import (
+    OseDiffError,
     Progress,
     VideoOptions,
     VideoPlan,
@@ -37,6 +38,7 @@ MOST_VIEWS = 12
 LONGEST_PREVIEW_S = 10.0
 EXCERPT_S = 3
 THUMBNAIL_PX = 160
+POSTER_S = 2.0  # many videos begin in black
 
 
 @dataclass
@@ -209,6 +211,16 @@ def label_source(looked: Looked, result: Path) -> str:
         return "Source"
     with Image.open(result) as image:
         return "Source" if image.size == (looked.plan.width, looked.plan.height) else "Source, centre crop"
+
+
+def read_poster(path: Path) -> bytes:
+    """Return the thumbnail of a file in the list; a black one if it cannot be read."""
+    for at_s in (POSTER_S, 0.0):
+        with suppress(OseDiffError):
+            return picture_of(path, path.stat().st_mtime_ns, at_s, False)
+    data = io.BytesIO()
+    Image.new("RGB", (4, 3)).save(data, "JPEG")
+    return data.getvalue()
 
 
 @lru_cache(maxsize=64)

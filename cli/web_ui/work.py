@@ -6,9 +6,21 @@ from collections.abc import Callable
 from dataclasses import dataclass, replace
 from pathlib import Path
 
-from cli.web_ui.request import Request
+from cli.web_ui.request import NO_PRESET, Request
 from cli.web_ui.units import clock, size_of
-from osediff_video import Progress, Result, Upscaler, VideoPlan, load_upscaler, probe, summarize, upscale, upscale_image
+from osediff_video import (
+    Progress,
+    RestoreItem,
+    Restorer,
+    Result,
+    Upscaler,
+    VideoPlan,
+    load_upscaler,
+    probe,
+    summarize,
+    upscale,
+    upscale_image,
+)
 
 
 @dataclass(frozen=True)
@@ -33,6 +45,8 @@ def carry_out(request: Request, progress: Callable[[Progress], None], model: str
 
     model: in place of the request's own.
     """
+    if request.restore_into:
+        return carry_out_restore(request, progress)
     told: list[str] = []
     model = model or request.model
     if request.is_image:
@@ -59,6 +73,31 @@ def carry_out(request: Request, progress: Callable[[Progress], None], model: str
     rate = plans[0].info.frame_rate
     first = math.ceil((plans[0].options.start_s or 0) * rate)
     return replace(outcome, summary=words, span_s=(float(first / rate), float(result.frames / plans[0].encoder.rate)))
+
+
+def create_restorer(request: Request) -> Restorer:
+    """Return a restorer with the settings that the user has chosen. Raises ValueError."""
+    return Restorer(
+        request.restore_into,
+        settings={name: value for name, value in request.values().items() if name in request.chosen},
+        preset=None if request.preset == NO_PRESET else request.preset,
+        model=None if request.model == "auto" else request.model,
+    )
+
+
+def carry_out_restore(request: Request, progress: Callable[[Progress], None]) -> Outcome:
+    """Plan and restore one file, and bring the report up to date. Raises OseDiffError."""
+    restorer = create_restorer(request)
+    source = Path(request.source)
+    found = RestoreItem(source, source.name, "photo" if request.is_image else "video", Path(request.target))
+    item = restorer.run(restorer.plan(found, estimate=False, quick=True), progress)
+    if item.state not in ("done", "finished"):
+        reason = item.summary.replace("add --overwrite to replace it", "delete it, or change the output folder")
+        return Outcome(False, (reason,), reason)
+    restorer.write_page()
+    took = f"took {clock(item.seconds)}" if item.state == "done" else "finished earlier"
+    span_s = float(request.start or 0), item.duration_s
+    return Outcome(True, (item.summary, *item.notes), f"{size_of(item.bytes)}, {took}", span_s)
 
 
 def carry_out_image(

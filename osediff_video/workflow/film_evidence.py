@@ -56,7 +56,7 @@ class Evidence(NamedTuple):
 
 
 class Sample(NamedTuple):
-    """Hold the luma of consecutive frames, and the last of them in RGB; all are reduced in size."""
+    """Hold small copies of the luma of consecutive frames, and the last frame in RGB."""
 
     frames: list[Luma]
     still: ImageArray
@@ -75,7 +75,7 @@ class Change(NamedTuple):
 def sample_source(source: Source) -> list[Sample]:
     """Read a few places of a video or an image sequence."""
     return [
-        Sample([shrink_image(get_luma(frame)) for frame in run], shrink_image(to_eight_bit(run[-1].image)))
+        Sample([shrink_image(get_luma(frame)) for frame in run], to_eight_bit(run[-1].image))
         for run in read_runs(source)
         if run
     ]
@@ -126,7 +126,8 @@ def measure_samples(samples: Sequence[Sample]) -> Evidence:
         return Evidence()
     typical = Change(*np.median(np.abs(changes), axis=0).tolist())
     flicker = max(typical.step, typical.jump)  # the one sees a slow pulse, the other single dark frames
-    is_grey = all(sample.still.std(axis=2).mean() < MOST_GREY_SATURATION * sample.still.mean() for sample in samples)
+    stills = (shrink_image(sample.still) for sample in samples)
+    is_grey = all(still.std(axis=2).mean() < MOST_GREY_SATURATION * still.mean() for still in stills)
     return Evidence(flicker, typical.shake, typical.spots, typical.dark_spots, is_grey)
 
 

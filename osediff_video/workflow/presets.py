@@ -120,13 +120,14 @@ def read_preset(name: str | Path) -> Preset:
 
 
 def explain_pasted_character(text: str, error: ValueError) -> str:
-    """Return a clause that names the character at which parsing failed, unless it is ASCII."""
+    """Return a clause that names a character outside ASCII in the word at which parsing failed."""
     place = re.search(r"at line (\d+), column (\d+)", str(error))
     if place is None:
         return ""
     line = text.split("\n")[int(place[1]) - 1]
-    character = line[int(place[2]) - 1 :][:1]
-    if character.isascii():
+    word = line[int(place[2]) - 1 :].partition(" ")[0]
+    character = next((one for one in word if not one.isascii()), None)
+    if character is None:
         return ""
     name = unicodedata.name(character, "control character").lower()
     return f"; there is a {name} (U+{ord(character):04X}), as in pasted text: retype it"

@@ -65,7 +65,7 @@ def test_a_model_is_downloaded_compared_and_chosen(chromium, tmp_path, monkeypat
             shown_in(page.locator("#model-about"), "What tiny is for.")
             assert page.locator("#stale").is_hidden()
             assert page.locator("[name=model] option:checked").inner_text() == "What tiny is for (tiny)"
-            page.locator("[name=model]").select_option(label="Best (best)")
+            page.locator("[name=model]").select_option(label="Best")
             shown_in(page.locator("#model-about"), "The chain.")
 
 

@@ -45,11 +45,14 @@ def test_a_folder_opens_as_its_videos_or_as_an_image_sequence(actions, root, tmp
     with pytest.raises(OseDiffError, match="tapes: has no videos"):
         open_path(actions.folders, "tapes")
     Image.new("RGB", (24, 16)).save(folder / "cover.png")
+    assert open_path(actions.folders, "tapes")["label"] == "cover.png"
+    os.link(folder / "cover.png", folder / "cover2.png")
     assert open_path(actions.folders, "tapes")["source"] == str(folder)
+    (folder / "cover2.png").unlink()
     for name in ("b.dv", "a.AVI", ".hidden.mp4", "notes.txt", "../../outside/other.mp4"):
         (folder / name).touch()
     (folder / "other.mp4").symlink_to(tmp_path / "outside" / "other.mp4")
-    assert [one["label"] for one in open_path(actions.folders, "tapes")["files"]] == ["a.AVI", "b.dv"]
+    assert [one["label"] for one in open_path(actions.folders, "tapes")["files"]] == ["a.AVI", "b.dv", "cover.png"]
     top, inner = describe_folder(actions.folders, "."), describe_folder(actions.folders, "tapes")
     assert top["parent"] is None and top["folders"] == [("tapes", str(folder))]
     assert inner["parent"] == str(root) and inner["videos"] == 2

@@ -1,6 +1,7 @@
 // The open files and what the buttons do with them. The server owns the queue; this tab remembers files and settings.
 import { $, Offline, api, clock, element, say } from './common.js';
 import * as crop from './crop.js';
+import * as fileList from './files.js';
 import * as folders from './folders.js';
 import * as live from './live.js';
 import * as models from './models.js';
@@ -14,7 +15,7 @@ import * as viewer from './viewer.js';
 
 const POLL_MS = 1000, client = String(Math.random()).slice(2);
 const saved = JSON.parse(sessionStorage.getItem('workspace') ?? '{}');
-const files = saved.files ?? [];  // each {source, label, name, start, end, trim, preview, settings}; without settings, it has the shared ones
+const files = saved.files ?? [];  // each {source, label, name, start, end, trim, preview, settings, fixed}; without settings, it has the shared ones
 let file = files[saved.current], plan = null, result = null, busy = false, inspections = 0, shownKey = null, finished = null, step = '';
 let drawing = false, general = null;  // the crop is being drawn; what the server says of the settings while no file is open
 let planning = false, playback = null;  // the plan is of earlier settings; the source as a video, while it is played
@@ -25,7 +26,7 @@ const getSettings = (one) => one.settings ?? shared;
 const controlsOf = (one) => ({
   ...getSettings(one), folder: output, name: one.name ?? '', only_stretch: Boolean(one.trim), start: one.start, end: one.end,
 });
-const requestOf = (one) => ({ source: one.source, controls: controlsOf(one), client });
+const requestOf = (one) => ({ source: one.source, controls: controlsOf(one), fixed: one.fixed, client });
 /** A preview of another part or shape of the frame gives way to the source, on which the crop is drawn. */
 const framingOf = () => JSON.stringify([getSettings(file).crop, getSettings(file)['options.aspect']]);
 /** Everything that a preview and its estimate depend on. A comparison of models does not depend on the chosen one. */
@@ -54,10 +55,38 @@ function render() {
   $('upscale').disabled = !valid || Boolean(queueing);
   $('upscale-all').hidden = Math.max(files.length, queueing?.total ?? 0) < 2;
   $('upscale-all').textContent = queueing?.total > 1 ? `Stop adding (${queueing.done})` : `Upscale ${files.length} files`;
-  $('several').hidden = files.length < 2 && !file?.settings;
+  renderFiles();
   $('own-settings').checked = Boolean(file?.settings);
   $('output-folder').textContent = `Output folder: ${output || setup.output}`;
   renderViewer(stale);
+}
+
+function renderFiles() {
+  const count = files.length === 1 ? '1 file' : `${files.length} files`;
+  $('file-count').textContent = count;
+  $('restore').textContent = `Restore ${count}`;
+  $('restore').disabled = !files.length || Boolean(queueing);
+  $('upscale').classList.toggle('primary', files.length < 2);
+  $('restore').classList.toggle('primary', files.length > 1);
+  fileList.show(files, file);
+  renderFindings();
+}
+
+function renderFindings() {
+  const found = fileList.getFindings(file);
+  $('plan').hidden = !file || Boolean(result);
+  $('plan-text').textContent = found?.summary ?? 'analyzing…';
+  $('adopt').disabled = !found?.controls;
+  summary.showHints(found?.hints ?? []);
+}
+
+/** Make the plan the file's own settings. From then on they all count, so that a repair can be turned off. */
+function adoptPlan() {
+  const { controls } = fileList.getFindings(file);
+  settings.write(controls);
+  file.settings = settings.read();
+  file.fixed = Object.keys(controls);
+  inspect();
 }
 
 /** Show the first that exists: a result, the playing source, a current preview, an outdated one, a frame of the source. */
@@ -90,26 +119,11 @@ function sourceOf(one) {
   return { after: timeline.pictureOf(one.source, begins) + '&large', begins, size: plan?.display_size };
 }
 
-function renderTabs() {
-  for (const tab of $('files').querySelectorAll('li:not(.uploading)')) tab.remove();
-  $('files').prepend(...files.map((one) => {
-    const tab = document.createElement('li'), name = element('button', one.label), close = element('button', '×');
-    name.ariaCurrent = one === file;
-    name.onclick = () => select(one);
-    close.ariaLabel = 'Close ' + one.label;
-    close.onclick = () => { files.splice(files.indexOf(one), 1); select(one === file ? files[0] : file); };
-    tab.append(name, close);
-    return tab;
-  }));
-  $('files').querySelector('[aria-current=true]')?.parentElement.scrollIntoView({ block: 'nearest', inline: 'nearest' });
-}
-
 function select(one) {
   if (one !== file) { [plan, drawing] = [null, false]; viewer.setZoom(0); }
   if (one?.settings || file?.settings) settings.write(one?.settings ?? shared);
   [file, result] = [one, null];
   settings.controls.name.write(file?.name ?? '');
-  renderTabs();
   return inspect();
 }
 
@@ -134,7 +148,8 @@ async function inspect(changed = true) {
 async function open(path, show = true) {
   const opened = await api('open', { source: path }), known = new Set(files.map((one) => one.source));
   files.push(...opened.files.filter((one) => !known.has(one.source)));
-  if (show) select(files.find((one) => one.source === opened.source)); else { renderTabs(); render(); }
+  complain(opened.skipped.join('\n'));
+  if (show) select(files.find((one) => one.source === opened.source)); else render();
 }
 
 async function openNamed(path) {
@@ -250,6 +265,19 @@ async function upscale(list) {
   say('answer', errors.join('\n'));
 }
 
+async function restoreAll() {
+  say('notice');
+  queueing = { done: 0, total: 1 };
+  render();
+  try {
+    const { jobs, errors } = await api('restore', { files: files.map(requestOf) });
+    queue.show(jobs);
+    say('notice', errors.join('\n'));
+  } catch (error) { complain(error.message); }
+  queueing = null;
+  render();
+}
+
 async function poll() {
   try {
     const status = await api('status?client=' + client), done = status.jobs.filter((job) => job.state === 'done').length;
@@ -268,6 +296,17 @@ async function poll() {
   setTimeout(poll, POLL_MS);
 }
 
+fileList.start({
+  select,
+  close(one) {
+    files.splice(files.indexOf(one), 1);
+    select(one === file ? files[0] : file);
+  },
+  requestOf,
+  keyOf,
+  isBusy: () => planning || busy,
+  found: renderFindings,
+});
 const setup = await api('setup');
 $('path').placeholder = `or enter a file or folder in ${setup.folder}`;
 $('known-files').append(...setup.files.map((name) => new Option(name)));
@@ -294,7 +333,7 @@ live.onChange(render);
 crop.onAdjust(() => { drawing = true; render(); });  // or the live frame would replace the source under the pointer
 $('open-folder').onclick = () => folders.choose({
   title: 'Open a folder', action: 'Open this folder', from: setup.folder,
-  hint: 'Opens all videos in it. A folder of images opens as one image sequence.',
+  hint: 'Opens its videos and photographs, with all subfolders. The frames of a video open as one image sequence.',
   accept: (path) => { say('notice'); return open(path); },
 });
 $('output-change').onclick = () => folders.choose({
@@ -305,9 +344,12 @@ $('output-change').onclick = () => folders.choose({
 $('close-all').onclick = () => { files.length = 0; select(undefined); };
 $('own-settings').onchange = (event) => {
   file.settings = event.target.checked ? shared : undefined;
+  file.fixed = undefined;
   settings.write(shared);
   inspect();
 };
+$('adopt').onclick = adoptPlan;
+$('restore').onclick = restoreAll;
 $('play-source').onclick = playSource;
 $('open').onsubmit = (event) => { event.preventDefault(); openNamed($('path').value); };
 $('sample').onclick = () => openNamed(api('sample', {}).then((answer) => answer.source));

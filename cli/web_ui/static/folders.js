@@ -2,6 +2,7 @@
 import { $, api, element, say } from './common.js';
 
 const dialog = $('folders');
+const count = (number, noun) => `${number} ${noun}${number === 1 ? '' : 's'}`;
 let turn = 0;
 
 /** accept: called with the path; the dialog stays open with the message if it throws. */
@@ -25,7 +26,7 @@ async function listFolder(path) {
   say('folders-error', folder.error);
   Object.assign($('folders-up'), { disabled: !folder.parent, onclick: () => listFolder(folder.parent) });
   if (folder.error) return;
-  $('folders-count').textContent = `${folder.videos || 'No'} video${folder.videos === 1 ? '' : 's'} in this folder`;
+  $('folders-count').textContent = `${count(folder.videos, 'video')} and ${count(folder.images, 'image')} at this level`;
   $('folders-list').append(...folder.folders.map(([label, inner]) => (
     Object.assign(element('button', label), { type: 'button', onclick: () => listFolder(inner) }))));
 }

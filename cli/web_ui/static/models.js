@@ -23,14 +23,23 @@ export async function start(setup, compare, closed) {
   $('models-compare').onclick = () => { dialog.close(); compare(ticked()); };
 }
 
-/** Put the main choices first. One that is not installed leads to its Download button. */
+/** Show the three main choices, and the others on request. One that is not installed leads to its Download button. */
 function groupChoices() {
-  const select = settings.controls.model.field, others = Object.assign(element('optgroup'), { label: 'Other models' });
+  const select = settings.controls.model.field, others = Object.assign(element('optgroup'), { label: 'Other models', hidden: true });
+  const more = new Option('More models…', '');
   chosen = select.value;
   others.append(...select.options);
-  select.append(...Object.keys(CHOICES).flatMap((name) => others.querySelector(`[value="${name}"]`) ?? []), others);
+  select.append(...Object.keys(CHOICES).flatMap((name) => others.querySelector(`[value="${name}"]`) ?? []), more, others);
   select.value = chosen;
   select.addEventListener('change', (event) => {
+    if (more.selected) {
+      event.stopImmediatePropagation();
+      more.remove();
+      others.hidden = false;
+      select.value = chosen;
+      if (navigator.userActivation?.isActive) select.showPicker?.();
+      return;
+    }
     const row = rows.get(select.value);
     if (row?.dataset.state !== 'absent') return;
     event.stopImmediatePropagation();
@@ -110,7 +119,8 @@ function render() {
       const option = [...list.options].find((one) => one.value === model.name)
         ?? (list.querySelector('optgroup') ?? list).appendChild(new Option('', model.name));
       const use = choice ?? useOf(model).use, text = use ? `${use} (${offered ? `download ${model.size}` : model.name})` : model.name;
-      if (option.textContent !== text) option.textContent = text;
+      const shown = choice && !offered ? choice : text;
+      if (option.textContent !== shown) option.textContent = shown;
     }
   }
   showButtons();

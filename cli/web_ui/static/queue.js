@@ -8,6 +8,10 @@ let compare = () => {};
 export function onCompare(callback) { compare = callback; }
 
 export function show(jobs) {
+  const report = jobs.findLast((job) => job.report)?.report;
+  Object.assign($('report'), { hidden: !report, href: report ?? '' });
+  const done = jobs.filter((job) => job.state === 'done').length;
+  $('queue-count').textContent = jobs.length > 1 ? `${done} of ${jobs.length} done` : '';
   const numbers = new Set(jobs.map((job) => job.number));
   for (const [number, row] of rows) {
     if (!numbers.has(number)) { row.remove(); rows.delete(number); }

@@ -3,6 +3,7 @@ import { $, element } from './common.js';
 import * as settings from './settings.js';
 
 let applyHint = () => {};
+let shownHints = '';
 
 /** callback: called with the name and the value of a control when the user accepts a hint. */
 export function onHint(callback) { applyHint = callback; }
@@ -33,6 +34,19 @@ export function show(plan, estimate, planning) {
   Object.assign($('shape').lastElementChild, {
     textContent: `Use ${plan.likely_aspect}`, onclick: () => applyHint('options.aspect', plan.likely_aspect),
   });
+}
+
+/** hints: what may help the current file, each {text, action, control, value}. */
+export function showHints(hints) {
+  const key = JSON.stringify(hints);
+  if (key === shownHints) return;  // keeps the keyboard focus
+  shownHints = key;
+  $('hints').replaceChildren(...hints.map((hint) => {
+    const row = element('li', hint.text);
+    const button = row.appendChild(element('button', hint.action));
+    button.onclick = () => applyHint(hint.control, hint.value);
+    return row;
+  }));
 }
 
 $('bars').lastElementChild.onclick = () => applyHint('crop', 'auto');

@@ -48,7 +48,7 @@ def restore(
     settings: options by the names of `option_specs`, such as `{"stabilize": False}`; they override the choices.
     preset, model: for all files, in place of the chosen ones.
     dry_run: only plan.
-    overwrite: replace earlier results; other files are never replaced.
+    overwrite: replace results that were made with other options; with `restart`, all. Other files are never replaced.
     restart, device, precision, engine, report: as in `upscale`.
     updated: called for each file when it is planned, and again after its work.
     planned: called with the whole plan before the work.

@@ -84,7 +84,7 @@ def walk_path(path: Path, base: Path, output: Path, is_named: bool = False) -> I
             if is_named:
                 yield replace(item, state="skipped", summary="neither a video nor a photograph")
         elif not is_named and is_result(path, kind):
-            yield replace(item, state="skipped", summary=OWN_RESULT)
+            yield replace(item, kind=kind, state="skipped", summary=OWN_RESULT)
         else:
             yield replace(item, kind=kind)
     except OSError as error:
@@ -143,7 +143,7 @@ def name_result(path: Path, kind: Kind) -> str:
     suffix = path.suffix.lower()
     if kind == "video":
         return path.name if suffix == ".mp4" else f"{path.stem}.mp4"
-    if kind == "other" or suffix in WRITABLE_IMAGES:
+    if kind == "other" or (suffix in WRITABLE_IMAGES and suffix != ".bmp"):  # BMP holds no provenance metadata
         return path.name
     return path.stem + (".jpg" if suffix in LOSSY_PHOTOS else ".png")
 

@@ -25,6 +25,7 @@ class RestoreItem:
     suggestions: options that may help and are off, each with the reason.
     notes: sentences on what the result lacks.
     seconds, bytes: rough estimates; once it is done, the actual time and size.
+    duration_s: length of a restored video.
     """
 
     source: Path
@@ -42,6 +43,7 @@ class RestoreItem:
     notes: tuple[str, ...] = ()
     seconds: float = 0.0
     bytes: int = 0
+    duration_s: float = 0.0
 
 
 @dataclass(frozen=True)

@@ -1,4 +1,7 @@
-"""Keep the pictures and words of each result for the report, so that it covers earlier runs too."""
+"""Keep a record and two pictures of each result, for resuming and for the report.
+
+They lie in the output folder, so they stay valid when its drive is mounted elsewhere.
+"""
 
 import hashlib
 import json
@@ -11,7 +14,6 @@ from typing import NamedTuple
 from PIL import Image
 
 from image_core.errors import OseDiffError
-from osediff_video.media.probe import probe
 from osediff_video.options import VideoOptions
 from osediff_video.workflow.probe import read_frame
 from osediff_video.workflow.restore.item import RestoreItem
@@ -21,12 +23,19 @@ PICTURE_SIZE = 1120, 840
 
 
 class Record(NamedTuple):
-    """Describe one result as its `RestoreItem` does. target: relative to the output folder."""
+    """Describe one result as its `RestoreItem` does.
+
+    target: relative to the output folder. fingerprint: of the options that the user gave.
+    """
 
     target: str
     summary: str
     suggestions: tuple[tuple[str, str], ...]
     notes: tuple[str, ...]
+    duration_s: float
+    source_stamp: str
+    bytes: int
+    fingerprint: str
 
 
 def locate_part(output: Path, target: Path, part: str) -> Path:
@@ -35,20 +44,38 @@ def locate_part(output: Path, target: Path, part: str) -> Path:
     return output / FOLDER / f"{key}-{part}"
 
 
-def has_record(output: Path, target: Path) -> bool:
-    return locate_part(output, target, "record.json").is_file()
+def stamp_source(source: Path) -> str:
+    status = source.stat()
+    return f"{status.st_size} {int(status.st_mtime)}"
 
 
-def write_record(output: Path, item: RestoreItem, target: Path, options: VideoOptions) -> None:
-    """Store the words, and the same moment of the source and the result. Raises OSError."""
+def write_record(output: Path, item: RestoreItem, target: Path, fingerprint: str) -> None:
+    """Record a finished result. Raises OSError."""
     (output / FOLDER).mkdir(exist_ok=True)
-    with suppress(OseDiffError):  # a damaged source may not be readable there; its result still counts
-        result_s = (probe(target).duration_s or 0) / 3 if item.kind == "video" else 0
-        source_s = float(result_s / options.slowdown + (options.start_s or 0))
-        write_picture(item.source, source_s, locate_part(output, target, "before.jpg"))
-        write_picture(target, result_s, locate_part(output, target, "after.jpg"))
-    record = Record(target.relative_to(output).as_posix(), item.summary, item.suggestions, item.notes)
+    record = Record(
+        target.relative_to(output).as_posix(),
+        item.summary,
+        item.suggestions,
+        item.notes,
+        item.duration_s,
+        stamp_source(item.source),
+        target.stat().st_size,
+        fingerprint,
+    )
+    locate_part(output, target, "after.jpg").unlink(missing_ok=True)  # of a result that was replaced
     locate_part(output, target, "record.json").write_text(json.dumps(record._asdict()), encoding="utf-8")
+
+
+def write_pictures(output: Path, item: RestoreItem, target: Path, options: VideoOptions) -> None:
+    """Store the same moment of the source and the result, unless that is done. Raises OSError."""
+    after = locate_part(output, target, "after.jpg")
+    if after.is_file():
+        return
+    result_s = item.duration_s / 3
+    source_s = float(result_s / options.slowdown + (options.start_s or 0))
+    with suppress(OseDiffError):  # a damaged source may not be readable there; its result still counts
+        write_picture(item.source, source_s, locate_part(output, target, "before.jpg"))
+        write_picture(target, result_s, after)
 
 
 def write_picture(source: Path, at_s: float, path: Path) -> None:
@@ -57,10 +84,18 @@ def write_picture(source: Path, at_s: float, path: Path) -> None:
     image.save(path, quality=90)
 
 
+def find_record(output: Path, target: Path) -> Record | None:
+    return read_record(output, locate_part(output, target, "record.json"))
+
+
 def read_records(output: Path) -> Iterator[Record]:
-    """Yield the records whose results are still there."""
-    for path in (output / FOLDER).glob("*-record.json"):
-        with suppress(OSError, ValueError, TypeError):  # cut off by a full disk
-            record = Record(**json.loads(path.read_text(encoding="utf-8")))
-            if (output / record.target).is_file():
-                yield record
+    return filter(None, (read_record(output, path) for path in (output / FOLDER).glob("*-record.json")))
+
+
+def read_record(output: Path, path: Path) -> Record | None:
+    """Return a record if it is whole and its result is still there."""
+    with suppress(OSError, ValueError, TypeError):
+        record = Record(**json.loads(path.read_text(encoding="utf-8")))
+        if (output / record.target).stat().st_size == record.bytes:
+            return record
+    return None

@@ -3,7 +3,7 @@
 import time
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
-from functools import cache, lru_cache, partial
+from functools import cache, partial
 from pathlib import Path
 from typing import Any
 
@@ -15,11 +15,11 @@ from image_core.remarks import Remark
 from osediff_video.api import AnyPath, load_upscaler, upscale, upscale_image
 from osediff_video.job.finalize import copy_date
 from osediff_video.job.finished import is_made_of
+from osediff_video.media.probe import probe
 from osediff_video.run import Progress
 from osediff_video.target import check_name, check_replaceable, keep_sources
 from osediff_video.workflow.library import copy_subtitles
 from osediff_video.workflow.look_advice import suggest_look_options
-from osediff_video.workflow.made_images import Made, settings_of
 from osediff_video.workflow.presets import read_preset
 from osediff_video.workflow.probe import read_frame
 from osediff_video.workflow.restore import page, records
@@ -64,7 +64,6 @@ class Restorer:
         self.report = report
         self.estimator = Estimator()
         self.load_model = cache(partial(load_upscaler, options=self.asked.image, any_factor=True, **self.backend))
-        self.read_journal = lru_cache(1)(lambda folder: Made([folder]))
 
     def plan(self, item: RestoreItem, *, estimate: bool = True, quick: bool = False) -> RestoreItem:
         """Return an item of `find_sources` with its settings, or as finished, skipped or failed. Nothing is written.
@@ -75,7 +74,8 @@ class Restorer:
         if item.state != "found" or item.target is None:
             return item
         try:
-            is_finished = self._check_target(item, item.target)
+            if earlier := self._find_earlier(item, item.target):
+                return earlier
             choice: Choice | None
             if item.kind == "video":
                 choice = choose_for_video(item.source, item.target, self.asked)
@@ -84,8 +84,6 @@ class Restorer:
             if choice is None:
                 return replace(item, state="skipped", summary="already 4K; --scale 1 restores it at that size")
             planned = self._describe(item, choice)
-            if is_finished:
-                return replace(planned, state="finished")
             if item.kind == "photo" and not quick:
                 planned = self._suggest_for_photo(planned)
             if estimate:
@@ -100,18 +98,19 @@ class Restorer:
 
         progress: as in `upscale`; a photograph counts as 100 frames.
         """
-        if item.state not in ("planned", "finished") or item.target is None:
+        target = item.target
+        if item.state not in ("planned", "finished") or target is None:
             return item
         started = time.monotonic()
         settings = Settings(read_preset(item.preset) if item.preset else NO_PRESET, item.model, item.settings)
         work = self._restore_video if item.kind == "video" else self._restore_photo
         try:
-            item.target.parent.mkdir(parents=True, exist_ok=True)
-            made = work(item, item.target, settings, progress or (lambda _: None))
-            if made.state == "done" or not records.has_record(self.output, item.target):
-                made = self._suggest_for_photo(made) if item.kind == "photo" else made
-                records.write_record(self.output, made, item.target, settings.video)
-            return replace(made, seconds=time.monotonic() - started, bytes=item.target.stat().st_size)
+            if item.state == "planned":
+                target.parent.mkdir(parents=True, exist_ok=True)
+                item = work(item, target, settings, progress or (lambda _: None))
+                records.write_record(self.output, item, target, self.asked.compute_fingerprint(item.kind == "photo"))
+            records.write_pictures(self.output, item, target, self.asked.video)
+            return replace(item, seconds=time.monotonic() - started, bytes=target.stat().st_size)
         except FILE_ERRORS as error:
             return mark_failed(item, error)
 
@@ -120,21 +119,35 @@ class Restorer:
 
         items: those among them that have no result are listed with the reason.
         """
-        return page.write_page(self.output, [item for item in items if item.state not in ("done", "finished")])
+        return page.write_page(self.output, [item for item in items if not self._has_result(item)])
 
-    def _check_target(self, item: RestoreItem, target: Path) -> bool:
-        """Return whether an earlier run finished the result. Raises OutputError where it must not be written."""
+    def _has_result(self, item: RestoreItem) -> bool:
+        if item.state == "skipped" and item.target:
+            return records.find_record(self.output, item.target) is not None
+        return item.state in ("done", "finished")
+
+    def _find_earlier(self, item: RestoreItem, target: Path) -> RestoreItem | None:
+        """Return the item as an earlier run left it; None if it is to be made. Raises OutputError if it must not be."""
         check_name(target)
         keep_sources([item.source], target)
         if not target.exists():
-            return False
-        is_video = item.kind == "video"
-        is_finished = is_made_of(target, item.source) if is_video else self.read_journal(target.parent).holds(target)
+            return None
+        record = records.find_record(self.output, target)
         # results have the names of originals, so even --overwrite must tell them apart
-        if not (is_finished or is_result(target, item.kind)):
+        if record is None and not is_result(target, item.kind):
             raise OutputError(f"{target}: exists and is no result of this program; choose another output folder")
-        check_replaceable(target, self.overwrite or is_finished)
-        return is_finished and not self.overwrite
+        if record is None or record.source_stamp != records.stamp_source(item.source):
+            check_replaceable(target, self.overwrite or is_made_of(target, item.source))
+            return None
+        if self.overwrite and self.restart:
+            return None
+        if record.fingerprint == self.asked.compute_fingerprint(item.kind == "photo"):
+            return replace(item, state="finished", summary=record.summary, duration_s=record.duration_s)
+        if self.overwrite:
+            return None
+        return replace(
+            item, state="skipped", summary="restored earlier with other options; add --overwrite to replace it"
+        )
 
     def _describe(self, item: RestoreItem, choice: Choice) -> RestoreItem:
         settings = choice.settings
@@ -176,8 +189,7 @@ class Restorer:
             report=self.report,
             **self.backend,
         )
-        if result.already_finished:
-            return replace(item, state="finished")
+        item = replace(item, duration_s=probe(target).duration_s or 0.0)
         if result.verification and not result.verification.ok:
             raise MediaError(f"{target}: {result.verification}")
         if not (result.complete or settings.video.allow_damaged):
@@ -195,11 +207,7 @@ class Restorer:
         upscaler = self.load_model(item.model).with_options(settings.image)
         size = settings.video.size
         record = settings.video.record
-        journal = self.read_journal(target.parent)
-        fingerprints = settings_of(upscaler, size, record)
-        if item.state == "finished":
-            journal.check(target, item.source, fingerprints)
-            return item
+        item = self._suggest_for_photo(item)
         started = time.monotonic()
         notes: list[str] = []
         upscaler.progress = lambda share: progress(Progress(round(100 * share), 100, time.monotonic() - started))
@@ -208,6 +216,5 @@ class Restorer:
         )
         if settings.complete({"keep_date": True}).video.keep_date:
             notes += copy_date(item.source, target)
-        journal.add(target, item.source, fingerprints)
         losses = (note.removeprefix(f"{item.source}: ") for note in notes if not isinstance(note, Remark))
         return replace(item, state="done", notes=tuple(losses))

@@ -1,5 +1,7 @@
 """Combine a preset, automatic choices and the user's options, as a job's options and as a command."""
 
+import hashlib
+import json
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from functools import cache
@@ -68,6 +70,13 @@ class Settings:
         if "crf" in self.values:
             return self.apply_to(replace(self.preset.encoding, bitrate=None))
         return self.apply_to(self.preset.encoding)
+
+    def compute_fingerprint(self, is_photo: bool) -> str:
+        """Return a hash of what was given for this kind of file."""
+        given = {**self.preset.given, **self.values}
+        values = {name: given[name] for name, spec in SPECS.items() if name in given and (spec.images or not is_photo)}
+        text = json.dumps([self.model_name, values], sort_keys=True, default=str)
+        return hashlib.sha256(text.encode()).hexdigest()[:16]
 
     def list_arguments(self, is_photo: bool) -> list[str]:
         """Return the options of the command that has these settings."""

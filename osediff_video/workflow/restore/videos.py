@@ -2,18 +2,20 @@
 
 import math
 from dataclasses import replace
+from functools import lru_cache
 from pathlib import Path
 from typing import Any
 
-from osediff_video.images.hdr_stills import to_srgb
+from osediff_video.job.identity import stamp_of
 from osediff_video.media.probe import probe
-from osediff_video.options import Order
+from osediff_video.options import Deinterlace, Order, VideoOptions
 from osediff_video.parsing import AUTO_ASPECT, MOST_AUTO_SCALE, parse_size, standard_size
 from osediff_video.plan import VideoPlan, plan_opened, square_size
 from osediff_video.sources.animation import AnimationSource, is_animation
 from osediff_video.sources.aspect import sd_aspects
 from osediff_video.sources.open import open_source
 from osediff_video.types import VideoInfo
+from osediff_video.types.color import HLG, PQ
 from osediff_video.workflow.film_advice import choose_repairs, is_film
 from osediff_video.workflow.film_evidence import Evidence, measure_samples, sample_source
 from osediff_video.workflow.look_advice import suggest_look_options
@@ -23,7 +25,6 @@ from osediff_video.workflow.summary import TALLEST_SD, fitting_preset
 
 UHD_SIDE_PX = 3840
 HD_SIDE_PX = 1280
-HDR_TRANSFERS = (16, 18)  # PQ and HLG
 KINDS = {
     "old-film": "old film", "vhs": "tape", "dvd": "DVD or broadcast", "phone": "phone video", "web": "small video",
     None: "video",
@@ -47,11 +48,10 @@ def choose_for_video(source: Path, target: Path, asked: Settings) -> Choice | No
         opened, Order(source, target, settings.image.scale, settings.encoding, settings.video), notes, room=False
     )
 
-    samples = sample_source(opened)
-    evidence = measure_samples(samples)
+    evidence, looks = inspect_pictures(source, stamp_of([source]), reading.deinterlace, reading.crop)
     preset = choose_preset(plan, evidence)
     repairs = choose_repairs(evidence)
-    suggestions = suggest_look_options([to_srgb(sample.still, stored.color) for sample in samples])
+    suggestions = list(looks)
     if is_hd(stored) and not is_film(evidence):  # changing light and a moving camera are then part of the shot
         suggestions += [(f"--{name}", reason) for name, reason in SYMPTOMS.items() if repairs[name]]
         repairs = {}
@@ -77,12 +77,26 @@ def choose_for_video(source: Path, target: Path, asked: Settings) -> Choice | No
     )
 
 
+@lru_cache(256)  # the web UI plans again after each change
+def inspect_pictures(
+    source: Path,
+    stamp: str,  # noqa: ARG001 - part of the key
+    deinterlace: Deinterlace,
+    crop: str | None,
+) -> tuple[Evidence, tuple[tuple[str, str], ...]]:
+    """Return the evidence for repairs, and the suggestions that change the look. Raises MediaError."""
+    opened = open_source(source, VideoOptions(deinterlace=deinterlace, crop=crop))[0]
+    samples = sample_source(opened)
+    stills = [] if opened.info.color.transfer in (PQ, HLG) else [sample.still for sample in samples]
+    return measure_samples(samples), tuple(suggest_look_options(stills))
+
+
 def choose_format(info: VideoInfo, asked: Settings) -> dict[str, Any]:
     """Return the settings with which a TV plays the result, in the right shape."""
     values: dict[str, Any] = {"audio": "aac", "keep_date": True}
     if sd_aspects(info):
         values["aspect"] = AUTO_ASPECT
-    if info.bit_depth > 8 and info.color.transfer not in HDR_TRANSFERS and not asked.names("codec"):
+    if info.bit_depth > 8 and info.color.transfer not in (PQ, HLG) and not asked.names("codec"):
         values["pix_fmt"] = "yuv420p"
     return values
 

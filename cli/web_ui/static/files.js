@@ -1,0 +1,124 @@
+// The list of open files, each with a thumbnail and what Restore would do with it.
+// Only rows in view are looked at, one at a time, so that thousands of files open at once.
+import { $, Offline, api } from './common.js';
+import { pictureOf } from './timeline.js';
+
+const rows = new Map();  // by file
+const findings = new WeakMap();  // by file: the server's answer, and the key of its request
+const inView = new Set();
+let app = null;
+let selected = null;
+let fetching = false;
+
+const observer = new IntersectionObserver((entries) => {
+  for (const { target, isIntersecting } of entries) {
+    if (isIntersecting) inView.add(target); else inView.delete(target);
+  }
+  fetchMissing();
+});
+
+/** callbacks: select(file), close(file), requestOf(file), keyOf(file), isBusy() and found(). */
+export function start(callbacks) { app = callbacks; }
+
+/** Return the findings on a file under its present settings, or null. */
+export function getFindings(file) {
+  const found = findings.get(file);
+  return found && found.key === app.keyOf(file) ? found : null;
+}
+
+export function show(files, current) {
+  const open = new Set(files);
+  for (const file of rows.keys()) {
+    if (!open.has(file)) removeRow(file);
+  }
+  const firstUpload = $('files').querySelector('.uploading');
+  for (const file of files) {
+    if (!rows.has(file)) $('files').insertBefore(createRow(file), firstUpload);
+  }
+  const previous = selected;
+  selected = current;
+  for (const file of [previous, ...listWanted()]) fillRow(file);
+  if (current !== previous) rows.get(current)?.scrollIntoView({ block: 'nearest' });
+  fetchMissing();
+}
+
+function createRow(file) {
+  const row = $('file-row').content.firstElementChild.cloneNode(true);
+  const [name, ...folders] = file.label.split('/').reverse();
+  row.querySelector('.file-name').textContent = name;
+  row.querySelector('.file-folder').textContent = folders.reverse().join('/');
+  row.querySelector('.file').onclick = () => app.select(file);
+  Object.assign(row.querySelector('.close'), { ariaLabel: `Close ${file.label}`, onclick: () => app.close(file) });
+  rows.set(file, row);
+  observer.observe(row);
+  return row;
+}
+
+function removeRow(file) {
+  const row = rows.get(file);
+  observer.unobserve(row);
+  inView.delete(row);
+  rows.delete(file);
+  row.remove();
+}
+
+function fillRow(file) {
+  const row = rows.get(file);
+  if (!row) return;
+  const found = findings.get(file);
+  row.dataset.state = getFindings(file)?.state ?? 'waiting';
+  Object.assign(row.querySelector('.file'), { ariaCurrent: file === selected, title: `${file.label}\n${found?.summary ?? ''}` });
+  row.querySelector('.findings').textContent = found?.findings?.join(' · ') ?? found?.summary ?? 'Analyzing…';
+  row.querySelector('.tip').textContent = (found?.hints ?? []).map((hint) => `${hint.action}?`).join(' ');
+  row.querySelector('.own').hidden = !file.settings;
+}
+
+/** Return the selected file, then those in view. */
+function listWanted() {
+  const visible = [...rows.keys()].filter((file) => inView.has(rows.get(file)));
+  return selected ? [selected, ...visible] : visible;
+}
+
+async function fetchMissing() {
+  if (fetching) return;
+  const wanted = listWanted();
+  const blank = wanted.find((file) => !rows.get(file).querySelector('img').src);
+  const unknown = !app.isBusy() && wanted.find((file) => !getFindings(file));
+  if (!blank && !unknown) return;
+  fetching = true;
+  try {
+    await (blank ? loadThumbnail(blank) : loadFindings(unknown));
+  } catch (error) {
+    if (error instanceof Offline) return;  // `show` is called when the server is back
+    throw error;
+  } finally { fetching = false; }
+  fetchMissing();
+}
+
+async function loadThumbnail(file) {
+  const image = rows.get(file).querySelector('img');
+  image.src = `${pictureOf(file.source, 0)}&poster`;
+  await image.decode().catch(() => {});
+}
+
+async function loadFindings(file) {
+  const key = app.keyOf(file);
+  fillRow(file);
+  const answer = await api('findings', app.requestOf(file)).catch((error) => {
+    if (error instanceof Offline) throw error;
+    return { state: 'skipped', summary: error.message };
+  });
+  findings.set(file, { ...answer, key });
+  fillRow(file);
+  if (file === selected) app.found();
+}
+
+$('files').onkeydown = (event) => {
+  const row = event.target.closest('li');
+  const neighbours = { ArrowUp: row?.previousElementSibling, ArrowDown: row?.nextElementSibling };
+  const button = neighbours[event.key]?.querySelector('.file');
+  if (!button) return;
+  event.preventDefault();
+  button.focus();
+  button.click();
+};
