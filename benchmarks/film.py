@@ -27,6 +27,7 @@ from osediff_video.stages.film.deflicker import Deflicker
 from osediff_video.stages.film.despot import Despot
 from osediff_video.stages.film.stabilize import Stabilize, TrackCamera
 from osediff_video.stages.motion import Motion
+from osediff_video.stages.pictures import Pictures
 from osediff_video.types import Frame, Planes
 
 TUNING = [
@@ -64,7 +65,8 @@ def read_luma(path: Path, count: int, width: int = 480) -> np.ndarray:
 def run_stages(luma: np.ndarray, *stages: Stage) -> np.ndarray:
     (_, height, width), grey = luma.shape, np.full_like(luma[0, ::2, ::2], 128)
     frames: Iterator[Frame] = (Frame(planes=Planes(y, grey, grey, 8, FOR_RGB), index=n) for n, y in enumerate(luma))
-    for stage in (Motion(Format(height, width, 8, Fraction(25), Fraction(1)), (), repairs_film=True), *stages):
+    source = Format(height, width, 8, Fraction(25), Fraction(1))
+    for stage in (Pictures(source.frame_rate), Motion(source, (), repairs_film=True), *stages):
         frames = stage.run(frames)
     return np.stack([one.planes.converted(8, FOR_RGB, *one.planes.grid).y for one in frames if one.planes])
 

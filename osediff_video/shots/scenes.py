@@ -26,6 +26,7 @@ class Scenes:
         wanted: bool = False,
     ) -> None:
         self.known, self.report = known, report
+        self.is_live = options.realtime
         self.times = (
             None if options.cuts == "auto" else [] if options.cuts == "off" else read_cut_list(Path(options.cuts))
         )
@@ -67,7 +68,7 @@ class Scenes:
         if self.known is not None:
             cuts = set(self.known)
             return (replace(frame, cut=position in cuts) for position, frame in enumerate(frames, begin))
-        return mark_cuts(frames) if self.times is None else mark_listed_cuts(frames, self.times, info)
+        return mark_cuts(frames, self.is_live) if self.times is None else mark_listed_cuts(frames, self.times, info)
 
     def with_settings(self, frames: Iterable[Frame], info: VideoInfo, scenes_before: int = 0) -> Iterator[Frame]:
         """Yield the frames with their entry in the list of shots. A change of entry is a scene change."""

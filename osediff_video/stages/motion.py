@@ -30,14 +30,12 @@ class Movement:
 
     is_identical: the source's samples are. is_repeated: the picture is, but for codec noise; it then has no flow.
     coarse_flow: (2, h, w) on the compact network's grid of 2 x 2 pixels. signature: set where regions are reused.
-    is_held: as is_repeated, but also where results are not reused.
     """
 
     is_identical: bool = False
     is_repeated: bool = False
     coarse_flow: NDArray[np.float32] | None = None
     signature: Signature | None = None
-    is_held: bool = False
 
 
 @dataclass(frozen=True)
@@ -55,7 +53,7 @@ class Motion(Stage):
 
     estimate: RAFT; None is DIS. is_coarse: the recurrence needs the flow on its grid. reuses: held drawings count as
     repeated too. pace: of live video, which needs no flow while its frames are only resized.
-    repairs_film: those stages need the coarse flow and the held frames.
+    repairs_film: those stages need the coarse flow.
     """
 
     context, restarts = 1, False
@@ -71,9 +69,9 @@ class Motion(Stage):
         repairs_film: bool = False,
     ) -> None:
         self.estimate, self.reuses, self.pace = estimate, reuses, pace
-        self.is_coarse, self.finds_holds = is_coarse or repairs_film, reuses or repairs_film
+        self.is_coarse = is_coarse or repairs_film
         self.is_dense = any(stage.uses_flow for stage in stages)
-        self.lookahead, self.uses_device = HELD_AHEAD if self.finds_holds else 0, estimate is not None
+        self.lookahead, self.uses_device = HELD_AHEAD if self.reuses else 0, estimate is not None
         self.frame_bytes = source.height * source.width * (FLOW_BYTES * self.is_dense + 3 * self.is_coarse)
         # RAFT has the device or all cores as it is; a live frame would wait for the others in flight
         self.threads = 1 if estimate or pace else max(1, min(default_threads() // 2, MOST_FLOW_THREADS))
@@ -86,8 +84,8 @@ class Motion(Stage):
     def mark_holds(self, compared: Iterator[tuple[Frame, Change | None]]) -> Iterator[Frame]:
         for (frame, change), later in look_ahead(compared, self.lookahead):
             movement: Movement = frame.side[Movement]
-            if movement.is_identical or is_held(change, movement.coarse_flow, [one for _, one in later]):
-                movement = replace(movement, is_held=True, is_repeated=self.reuses or movement.is_repeated)
+            if is_held(change, movement.coarse_flow, [one for _, one in later]):
+                movement = replace(movement, is_repeated=True)
             yield replace(frame, flow=frame.flow if self.is_dense and not movement.is_repeated else None).with_side(
                 movement
             )
@@ -106,14 +104,14 @@ class Motion(Stage):
         if self.is_coarse:
             luma, chroma = convert_for_network(planes)
             halved = halve_luma(luma)
-            signature = make_signature(halved, chroma) if self.finds_holds else None
+            signature = make_signature(halved, chroma) if self.reuses else None
         return Analysed(frame, planes, halved, signature)
 
     def compare(self, pair: tuple[Analysed | None, Analysed | None]) -> tuple[Frame, Change | None]:
         """Relate the second of two frames to the first."""
         previous, current = pair
         assert current is not None
-        frame, movement, change = current.frame, Movement(signature=current.signature if self.reuses else None), None
+        frame, movement, change = current.frame, Movement(signature=current.signature), None
         if previous is None or frame.cut:
             return frame.with_side(movement), None
         if current.signature is not None and previous.signature is not None:

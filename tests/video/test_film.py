@@ -20,7 +20,9 @@ from osediff_video.runner.samples import PairRepair
 from osediff_video.stages.film.deflicker import Deflicker
 from osediff_video.stages.film.despot import Despot
 from osediff_video.stages.film.stabilize import MOST_ZOOM, Stabilize, TrackCamera, View
+from osediff_video.stages.film.window import USUAL_RATE
 from osediff_video.stages.motion import Motion
+from osediff_video.stages.pictures import Pictures
 from osediff_video.types import Frame, Planes
 from osediff_video.workflow.film_advice import advise_repairs
 from tests.support.media_files import read
@@ -59,7 +61,7 @@ def make_frames(luma, cut=0):
 
 
 def run_stages(frames, *stages):
-    for stage in (Motion(format_of(frames[0]), (), repairs_film=True), *stages):
+    for stage in (Pictures(USUAL_RATE), Motion(format_of(frames[0]), (), repairs_film=True), *stages):
         frames = through(stage, frames)
     return frames
 

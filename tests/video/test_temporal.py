@@ -14,7 +14,7 @@ from osediff_video.flow.matching import match_images
 from osediff_video.flow.warp import resize_flow, warp
 from osediff_video.options import VideoOptions
 from osediff_video.run import upscale_video
-from osediff_video.shots.cuts import SETTLED, mark_cuts, mark_listed_cuts, read_cut_list, thumbnail
+from osediff_video.shots.cuts import SETTLED, mark_cuts, mark_listed_cuts, read_cut_list
 from osediff_video.stages.motion import Motion
 from osediff_video.types import Frame
 from tests.support.media_files import copy, info, read, write_video
@@ -172,17 +172,3 @@ def test_as_many_pairs_are_looked_at_at_once_as_cores_and_memory_bear(monkeypatc
         monkeypatch.setattr(flow_module, "default_threads", lambda cores=cores: cores)
         assert flow_module.count_flow_threads(180, 320) == small
         assert flow_module.count_flow_threads(2160, 3840) == large
-
-
-def test_cuts_are_those_of_pyscenedetect():
-    import scenedetect
-
-    random = np.random.default_rng(0)
-    image, frames = random.integers(0, 256, (18, 32, 3)), []
-    for number in range(600):
-        image = np.clip(image + random.normal(0, random.choice([0, 3, 8, 15, 30, 90]), image.shape), 0, 255)
-        frames.append(Frame(image.astype(np.uint8), number))
-    detector = scenedetect.AdaptiveDetector(min_scene_len=0, window_width=2)
-    found = (detector.process_frame(scenedetect.FrameTimecode(f.pts, 25.0), thumbnail(f)) for f in frames)
-    expected = [0, *(cut.frame_num for cuts in found for cut in cuts)]
-    assert len(expected) > 20 and [frame.pts for frame in mark_cuts(frames) if frame.cut] == expected

@@ -5,7 +5,8 @@ and by a tone curve. The sum of these steps is the exposure, of which only the s
 """
 
 from collections.abc import Iterable, Iterator, Sequence
-from functools import lru_cache, reduce
+from fractions import Fraction
+from functools import lru_cache, partial, reduce
 from typing import NamedTuple
 
 import cv2
@@ -17,19 +18,24 @@ from osediff_video.flow.warp import resize_flow, warp
 from osediff_video.planes.yuv import Floats, read_yuv, resize_plane
 from osediff_video.stage import Stage
 from osediff_video.stages.film.window import (
-    LONGEST_HOLD,
-    MARGIN,
+    USUAL_RATE,
     Window,
     change_sources,
+    count_frames,
     find_inside,
     group_pictures,
     map_windows,
     read_flow,
 )
+from osediff_video.stages.pictures import count_longest_hold
 from osediff_video.types import Frame
 
-REACH, NEAR = 15, 4
-"""Frames on each side over which the exposure is smoothed; pictures in which a pixel must change to be corrected."""
+REACH_S = 0.75
+"""The exposure is smoothed over so long on each side."""
+
+LASTING = 0.4
+NEAR = 0.25
+"""Shares of that time: light that lasts for the first is real; a pixel must change in the second to be corrected."""
 
 SAMPLES, DEGREE, GAIN_GRID = 1500, 4, (48, 64)
 """Of a fit; of the gain's polynomial; where that is evaluated."""
@@ -37,9 +43,10 @@ SAMPLES, DEGREE, GAIN_GRID = 1500, 4, (48, 64)
 ROUNDS, OUTLIER, RIDGE = 4, 8, 2e-4
 """Of the robust fit. A sample counts little beyond so many times the median error."""
 
-TOLERANCE, FLASH = 8.0, 30.0
-"""A difference in exposure of so many times the usual flicker is real, as when a lamp is switched on. In a single
-picture it must also exceed so many 8-bit code values."""
+TOLERANCE = 4.5
+FLASH = 30.0
+"""A difference in exposure of so many times the usual flicker is real, as when a lamp is switched on. A brief
+one must also exceed so many 8-bit code values."""
 
 Terms = NDArray[np.float64]
 """(3, N): for Y, U and V, the coefficients of `list_terms`."""
@@ -56,16 +63,20 @@ class Exposure(NamedTuple):
 class Deflicker(Stage):
     """Follow `Motion`."""
 
-    context = lookahead = REACH + MARGIN
     restarts = uses_device = False
 
+    def __init__(self, rate: Fraction = USUAL_RATE) -> None:
+        self.reach = count_frames(REACH_S, rate)
+        self.context = self.lookahead = self.reach + 2 * count_longest_hold(rate)
+
     def run(self, frames: Iterator[Frame]) -> Iterator[Frame]:
-        return change_sources(map_windows(measure_steps(frames), compute_changes, REACH, REACH))
+        correct = partial(compute_changes, reach=self.reach)
+        return change_sources(map_windows(measure_steps(frames), correct, self.reach, self.reach))
 
 
 def measure_steps(frames: Iterable[Frame]) -> Iterator[tuple[list[Frame], tuple[Exposure, Terms]]]:
-    pictures = group_pictures(frames, is_exact=True)  # slight flicker in a still shot looks like a hold
-    return map_windows(((held, read_exposure(held[0])) for held in pictures), measure_step, LONGEST_HOLD, 0)
+    pictures = group_pictures(frames, is_exact=True)  # the light may also change within a picture
+    return map_windows(((held, read_exposure(held[0])) for held in pictures), measure_step, 1, 0, in_pictures=True)
 
 
 def read_exposure(frame: Frame) -> Exposure:
@@ -123,34 +134,44 @@ def fit_terms(terms: Floats, changes: Floats, weights: Floats) -> NDArray[np.flo
     )
 
 
-def find_correction(window: Window[tuple[Exposure, Terms]]) -> Terms:
+def find_correction(window: Window[tuple[Exposure, Terms]], reach: int) -> Terms:
     """Return the smoothed exposure less the present one."""
     own, steps = window.own, np.stack([step for _, step in window.items])
     steps[0] = 0
     levels, small = steps.cumsum(0), window.items[own][0].small
     levels -= levels[own]
     # what each exposure would do to some samples of this picture
-    effects = np.hstack([np.einsum("ti,in->tn", levels[:, one], list_terms(small, one)[:, ::23]) for one in range(3)])
+    effects = np.hstack([np.einsum("ti,in->tn", levels[:, one], list_terms(small, one)[:, ::67]) for one in range(3)])
 
     def measure(differences: NDArray[np.float64]) -> NDArray[np.float64]:
         return np.sqrt(3 * np.square(differences).mean(-1))
 
-    tolerance = TOLERANCE * np.median(measure(np.diff(effects, 3, axis=0))) / 3.5 + 0.01
-    side = min(2, own, len(levels) - 1 - own)
-    distances = measure(effects - np.median(effects[own - side : own + side + 1], axis=0))
-    if distances[own] > max(FLASH, tolerance):
+    lasting = filter_running_median(effects, window.count_pictures(LASTING * reach))
+    flicker = measure(effects - lasting)
+    # flicker recurs, so it shows in both halves of the window
+    usual = min(np.sqrt(np.square(half).mean()) for half in np.array_split(flicker, 2))
+    tolerance = TOLERANCE * usual + 0.01
+    if flicker[own] > max(FLASH, tolerance):
         return levels[own]
-    weights = window.weigh(REACH) / (1 + (distances / tolerance) ** 6)
+    distances = np.maximum(measure(lasting - lasting[own]), flicker)
+    weights = window.weigh(reach) / (1 + (distances / tolerance) ** 8)
     return window.fit_line(levels.reshape(len(levels), -1), weights).reshape(3, -1)
 
 
-def compute_changes(window: Window[tuple[Exposure, Terms]]) -> list[Floats]:
+def filter_running_median(series: NDArray[np.float64], side: int) -> NDArray[np.float64]:
+    """Filter (T, N) along time. Steps and fades pass unchanged; pulses and dips do not."""
+    padded = np.pad(series.T, ((0, 0), (side, side)), "edge")
+    windows = np.lib.stride_tricks.sliding_window_view(padded, 2 * side + 1, axis=1)
+    return np.sort(windows)[..., side].T
+
+
+def compute_changes(window: Window[tuple[Exposure, Terms]], reach: int) -> list[Floats]:
     if len(window.items) < 4:
         return []
     own, changes = window.own, list[Floats]()
     pictures = [exposure.planes for exposure, _ in window.items]
     luma = pictures[own][0] * np.float32(1 / 128)
-    for plane, (offset, tone, *gains) in enumerate(find_correction(window).tolist()):
+    for plane, (offset, tone, *gains) in enumerate(find_correction(window, reach).tolist()):
         series = [planes[plane] for planes in pictures]
         gain = np.einsum("i,iyx->yx", np.array(gains, np.float32), list_polynomials(*GAIN_GRID))
         gain, luma = cv2.resize(gain, series[own].shape[::-1]), resize_plane(luma, series[own].shape)
@@ -159,12 +180,12 @@ def compute_changes(window: Window[tuple[Exposure, Terms]]) -> list[Floats]:
         else:  # steps were fitted to the mean of two pictures
             luma += ((gain - tone + tone * luma) * luma + offset) / 256
             change = (gain - tone + tone * luma) * luma + offset
-        limit = measure_range(series, own) * np.float32(3)
+        limit = measure_range(series, own, max(4, window.count_pictures(NEAR * reach))) * np.float32(3)
         changes.append(np.maximum(np.minimum(change, limit), -limit))
     return changes
 
 
-def measure_range(series: Sequence[NDArray[np.uint8]], own: int) -> NDArray[np.uint8]:
+def measure_range(series: Sequence[NDArray[np.uint8]], own: int, near: int) -> NDArray[np.uint8]:
     """Return how much each sample varies on its steadier side. Bars, subtitles and clipped highlights never flicker."""
-    sides = [side for side in (series[max(0, own - NEAR) : own + 1], series[own : own + NEAR + 1]) if len(side) > NEAR]
+    sides = [side for side in (series[max(0, own - near) : own + 1], series[own : own + near + 1]) if len(side) > near]
     return reduce(np.minimum, (reduce(np.maximum, side) - reduce(np.minimum, side) for side in sides or [series]))

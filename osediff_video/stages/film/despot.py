@@ -6,6 +6,7 @@ Planes are in 8-bit code values.
 """
 
 from collections.abc import Iterator
+from fractions import Fraction
 from functools import cache, partial
 from typing import Any, NamedTuple
 
@@ -18,7 +19,7 @@ from osediff_video.flow.warp import filter_median, resize_flow, resize_to_blocks
 from osediff_video.planes.yuv import Floats, read_yuv, resize_plane
 from osediff_video.stage import Stage
 from osediff_video.stages.film.window import (
-    MARGIN,
+    USUAL_RATE,
     Window,
     change_sources,
     find_inside,
@@ -26,10 +27,11 @@ from osediff_video.stages.film.window import (
     map_windows,
     read_flow,
 )
+from osediff_video.stages.pictures import count_longest_hold
 from osediff_video.types import Frame
 
-REACH = 4
-"""Frames on each side that are read: two pictures on twos."""
+REACH = 2
+"""Pictures on each side that are read."""
 
 FLOW_CELLS = 2500
 """The flow is the median of 5 x 5 of so many cells, which dirt does not steer."""
@@ -87,13 +89,15 @@ class Spots(NamedTuple):
 class Despot(Stage):
     """Follow `Motion`. A scene of one or two pictures stays as it is."""
 
-    context = lookahead = 2 * REACH + MARGIN
     restarts = uses_device = False
+
+    def __init__(self, rate: Fraction = USUAL_RATE) -> None:
+        self.context = self.lookahead = (2 * REACH + 1) * count_longest_hold(rate)
 
     def run(self, frames: Iterator[Frame]) -> Iterator[Frame]:
         plates = ((held, read_plate(held)) for held in group_pictures(frames))
-        spots = map_windows(plates, find_spots, REACH, REACH)
-        return change_sources(map_windows(spots, compute_changes, REACH, REACH))
+        spots = map_windows(plates, find_spots, REACH, REACH, in_pictures=True)
+        return change_sources(map_windows(spots, compute_changes, REACH, REACH, in_pictures=True))
 
 
 def read_plate(held: list[Frame]) -> Plate:

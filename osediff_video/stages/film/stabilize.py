@@ -1,11 +1,12 @@
 """Remove gate weave and hand shake: `--stabilize`.
 
 `TrackCamera` plans a view of each frame before the model, where its long window costs little. `Stabilize` resamples the
-result once. Points are complex numbers, x + iy, from the frame's centre, in half diagonals of the displayed picture.
+result once.
 """
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from dataclasses import replace
+from fractions import Fraction
 from typing import Any, NamedTuple
 
 import cv2
@@ -13,95 +14,128 @@ import numpy as np
 from numpy.typing import NDArray
 
 from osediff_video.media.writing.levels import replace_source
-from osediff_video.planes.yuv import read_yuv, resize_plane
+from osediff_video.planes.yuv import read_yuv
 from osediff_video.stage import Stage
+from osediff_video.stages.film.bars import choose_bars, measure_bars
 from osediff_video.stages.film.overlays import Luma, Overlay, find_overlays, mask_overlays, move_beneath, reduce_luma
-from osediff_video.stages.film.window import MARGIN, Window, group_pictures, map_windows, read_flow
+from osediff_video.stages.film.tracking import Texture, Track, read_texture, track_camera
+from osediff_video.stages.film.view import View
+from osediff_video.stages.film.window import USUAL_RATE, Window, count_frames, group_pictures, map_windows
+from osediff_video.stages.pictures import count_longest_hold
 from osediff_video.types import Frame, Planes
 from osediff_video.types.frame import Samples
 
 MOST_ZOOM = 1.15
 
-REACH, SHORT_REACH = 10, 4
-"""Frames on each side over which the path is smoothed; the second where the first would need too much zoom."""
+REACH_S = 0.5
+SHORT_REACH = 0.35
+"""The path is smoothed over so long on each side; over this share of it where that would need too much zoom."""
 
-ZOOM_IN, ZOOM_OUT = 36, 90
-"""Frames that the zoom takes to rise before it is needed, and to fall afterwards."""
+ZOOM_IN_S = 1.2
+ZOOM_OUT_S = 3.6
+"""The time that the zoom takes to rise before it is needed, and to fall afterwards."""
 
-CELLS, LEAST_TEXTURE, LEAST_CELLS, TRIALS = 600, 1.0, 0.04, 48
-"""The flow is read in so many cells; those with this gradient both ways count, if they are this share of all."""
+STEADY_PX = 0.15
+STEADY_S = 0.04
+"""A path gets no correction if its steps of this duration differ by less."""
 
-STILL_PX, STILL_SHARE, STEADY_PX = 0.12, 0.35, 0.15
-"""The camera stands still if this share of the cells moves less. A path that needs no larger correction gets none."""
-
-BRIGHTEST_BLACK, BLACK_NOISE, UNKNOWN = 16, 6, -1
-"""Of a bar, in 8-bit code values. Its size is unknown where the picture beside it is dark."""
-
-OVERLAY_PICTURES = 4
-"""Overlays are sought every so many frames, in so many pictures on each side."""
-
-Box = tuple[int, ...]
-"""The black bars at the top, bottom, left and right, in source pixels."""
-
-
-class View(NamedTuple):
-    """Show the point `turn * z + shift` at z, between the bars. size: the source's. aspect: of its pixels.
-
-    pinned: the mask of subtitles and date stamps, which do not move.
-    """
-
-    turn: complex
-    shift: complex
-    bars: Box
-    size: tuple[int, int]
-    aspect: float
-    pinned: Luma | None = None
-
-    @property
-    def unit_px(self) -> float:
-        return float(np.hypot(self.size[0], self.size[1] * self.aspect)) / 2
-
-    def locate(self, rows: Any, columns: Any) -> Any:
-        """Return points. rows, columns: in source pixels from the top left corner."""
-        return ((columns - self.size[1] / 2) * self.aspect + 1j * (rows - self.size[0] / 2)) / self.unit_px
-
-    def measure_overhang(self) -> float:
-        """Return the share by which the view must shrink to show no border."""
-        (top, bottom, left, right), (height, width) = self.bars, self.size
-        corners = self.locate(np.array([[top], [height - bottom]]), np.array([left, width - right])).ravel()
-        turned = (corners * self.turn).view(float)
-        return max(0.0, float((1 - (corners - self.shift).view(float) / turned).max()))
+OVERLAY_S = 0.16
+"""Overlays are sought at this interval, and over so long on each side."""
 
 
 class Step(NamedTuple):
-    """Hold a picture's `measure_step` and `reduce_luma`. is_searched: for overlays."""
+    """Describe a picture.
+
+    view: unmoved, with the bars of this picture. luma: from `reduce_luma`. is_searched: for overlays.
+    track: None at both ends of a scene, and where the camera's motion is unsure.
+    """
 
     view: View
     luma: Luma
     is_searched: bool
+    track: Track | None = None
+
+
+class Framing(NamedTuple):
+    """Hold a view that is not zoomed yet, its overhang, and the overlays that were found in its picture."""
+
+    view: View
+    overhang: float
+    overlays: list[Overlay]
 
 
 class TrackCamera(Stage):
     """Follow `Motion`, and attach a `View` to each frame that must move. aspect: of the source's pixels."""
 
-    context, lookahead = REACH + ZOOM_OUT + MARGIN, REACH + ZOOM_IN + MARGIN
     restarts = uses_device = False
 
-    def __init__(self, aspect: float = 1) -> None:
+    def __init__(self, aspect: float = 1, rate: Fraction = USUAL_RATE) -> None:
         self.aspect = aspect
+        self.rate = rate
+        self.reach = count_frames(REACH_S, rate)
+        self.zoom_in = count_frames(ZOOM_IN_S, rate)
+        self.zoom_out = count_frames(ZOOM_OUT_S, rate)
+        self.overlay_reach = count_frames(OVERLAY_S, rate)
+        margin = 2 * count_longest_hold(rate)
+        self.context = self.reach + self.zoom_out + margin
+        self.lookahead = self.reach + self.zoom_in + margin
 
     def run(self, frames: Iterator[Frame]) -> Iterator[Frame]:
-        steps = ((held, self.measure_picture(held)) for held in group_pictures(frames))
-        for held, (view, overlays) in map_windows(
-            map_windows(steps, plan_view, REACH, REACH), add_zoom, ZOOM_OUT, ZOOM_IN
-        ):
+        pictures = ((held, self.measure_picture(held)) for held in group_pictures(frames))
+        steps = map_windows(pictures, add_track, 1, 1, in_pictures=True)
+        framings = map_windows(steps, self.plan_framing, self.reach, self.reach)
+        for held, (view, overlays) in map_windows(framings, self.add_zoom, self.zoom_out, self.zoom_in):
             if overlays:
                 view = view._replace(pinned=mask_overlays(overlays, read_luma(held[0])))
             yield from (frame.with_side(view) if view.turn != 1 or view.shift else frame for frame in held)
 
-    def measure_picture(self, held: list[Frame]) -> Step:
-        is_searched = any(frame.index % OVERLAY_PICTURES == 0 for frame in held)
-        return Step(measure_step(held[0], self.aspect), read_luma(held[0]), is_searched)
+    def measure_picture(self, held: list[Frame]) -> tuple[Step, Texture]:
+        frame = held[0]
+        view = View(1, 0, measure_bars(read_yuv(frame, frame.size)[0]), frame.size, self.aspect)
+        is_searched = any(one.index % self.overlay_reach == 0 for one in held)
+        return Step(view, read_luma(frame), is_searched), read_texture(frame)
+
+    def plan_framing(self, window: Window[Step]) -> Framing:
+        own = window.items[window.own]
+        path_px = trace_path(window)[:, :2] * own.view.unit_px / (self.aspect, 1)
+        view = own.view._replace(bars=choose_bars([step.view.bars for step in window.items], path_px))
+        view, overhang = self.smooth_path(keep_tracked(window), view)
+        return Framing(view, overhang, self.search_overlays(window, view) if own.is_searched and overhang else [])
+
+    def smooth_path(self, window: Window[Step], still: View) -> tuple[View, float]:
+        """Return the view from the smoothed path with its overhang. The lens's own zoom is left alone."""
+        if len(window.items) < 3:
+            return still, 0
+        path = trace_path(window)
+        short, long = (window.fit_line(path, window.weigh(share * self.reach)) for share in (SHORT_REACH, 1))
+        most = 1 - 1 / MOST_ZOOM
+        strain = move_view(still, long - short).measure_overhang() / (0.65 * most)
+        move = short + (long - short) / (1 + strain**4) ** 0.25
+        interval_s = np.diff(window.distances).mean() / float(self.rate)
+        unrest_px = still.unit_px * np.abs(np.diff(path, 2, axis=0)).max() * max(1, STEADY_S / interval_s)
+        move *= np.clip(unrest_px / STEADY_PX - 1, 0, 1)
+        while (overhang := move_view(still, move).measure_overhang()) > most:
+            move *= 0.99 * most / overhang
+        return move_view(still, move), overhang
+
+    def search_overlays(self, window: Window[Step], view: View) -> list[Overlay]:
+        places = np.flatnonzero(np.abs(window.distances) <= self.overlay_reach)
+        side = max(4, len(places) // 2)
+        near = window.narrow(max(0, window.own - side), window.own + side)
+        if len(near.items) <= side:
+            return []
+        path = trace_path(near)
+        own = window.items[window.own].luma
+        moved = move_plane(own, move_view(view, path[abs(path).sum(1).argmax()]), cv2.INTER_LINEAR)
+        return find_overlays([step.luma for step in near.items], own, moved)
+
+    def add_zoom(self, window: Window[Framing]) -> tuple[View, list[Overlay]]:
+        """Return the final view, and all overlays of the window: while the camera rests, they look like the scene."""
+        weights = np.where(np.greater(window.distances, 0), window.weigh(self.zoom_in), window.weigh(self.zoom_out))
+        overhang = float((weights * [framing.overhang for framing in window.items]).max())
+        view = window.items[window.own].view
+        overlays = [overlay for framing in window.items for overlay in framing.overlays]
+        return view._replace(turn=view.turn * (1 - overhang)), overlays
 
 
 class Stabilize(Stage):
@@ -126,101 +160,37 @@ def read_luma(frame: Frame) -> Luma:
     return reduce_luma(frame.planes.y >> frame.planes.bit_depth - 8 if frame.planes else read_yuv(frame, frame.size)[0])
 
 
-def measure_step(frame: Frame, aspect: float = 1) -> View:
-    """Return where the background of a frame was in the previous one."""
-    flow, luma = read_flow(frame), read_yuv(frame, frame.size)[0]
-    is_lit = luma > np.clip(np.quantile(luma[::4, ::4], 0.02), 0, BRIGHTEST_BLACK) + BLACK_NOISE
-    rows, columns = is_lit[:, ::4].mean(1), is_lit[::4].mean(0)
-    bars = measure_bar(rows), measure_bar(rows[::-1]), measure_bar(columns), measure_bar(columns[::-1])
-    still, side = View(1, 0, bars, frame.size, aspect), max(2, round((flow.size / 2 / CELLS) ** 0.5))
-    texture = cv2.cornerMinEigenVal(cv2.GaussianBlur(resize_plane(luma, flow.shape[:2]), (5, 5), 1), 7)
-    top, bottom, left, right = np.array(bars) // 2 + 4
-    x, y = np.meshgrid(np.arange(left, flow.shape[1] - right, side), np.arange(top, len(flow) - bottom, side))
-    is_textured = texture[y, x] > 4 * LEAST_TEXTURE**2
-    if is_textured.sum() < max(8, LEAST_CELLS * y.size):
-        return still
-    y, x = y[is_textured], x[is_textured]
-    points, (across, down) = still.locate(2 * y + 1, 2 * x + 1), 2 * flow[y, x].T.astype(float)
-    turn, shift = fit_background(points, across * aspect + 1j * down, still.unit_px / 400)
-    return still._replace(turn=1 + turn / still.unit_px, shift=shift / still.unit_px)
+def add_track(window: Window[tuple[Step, Texture]]) -> Step:
+    step = window.items[window.own][0]
+    if len(window.items) < 3:
+        return step
+    previous, own, following = (texture for _, texture in window.items)
+    return step._replace(track=track_camera(previous, own, following, step.view))
 
 
-def measure_bar(lit: NDArray[np.float64]) -> int:
-    """Return the lines of a bar, with any subtitle in it, or `UNKNOWN`. lit: the share of each line, inwards."""
-    black = np.flatnonzero(lit[: len(lit) * 2 // 5] < 0.02)
-    if not len(black) or black[0] > 2:
-        return 0
-    return int(black[-1]) + 1 if lit[black[-1] :][:5].max() > 0.3 else UNKNOWN
+def keep_tracked(window: Window[Step]) -> Window[Step]:
+    """Return the pictures that tracks connect with the present one. It is not moved if there are none."""
+    gaps = [place for place, step in enumerate(window.items) if step.track is None]
+    first = max((place for place in gaps if place < window.own), default=0)
+    last = min((place for place in gaps if place > window.own), default=len(window.items) - 1)
+    if window.own not in gaps:
+        return window.narrow(first, last)
+    return max(window.narrow(first, window.own), window.narrow(window.own, last), key=lambda side: len(side.items))
 
 
-def choose_bar(found: Sequence[int]) -> int:
-    """Return the bar on which a window agrees. The edge of a night sky moves with the picture, and is none."""
-    known = np.sort([lines for lines in found if lines != UNKNOWN] or [0])
-    usual = int(known[len(known) // 2])
-    return usual if np.mean(np.abs(known - usual) <= 1) > 0.8 else 0
+def trace_path(window: Window[Step]) -> NDArray[np.float64]:
+    """Return the camera's position and angle at each picture against the present one, (N, 3)."""
+    tracks = np.array([step.track or np.zeros((2, 3)) for step in window.items])
+    arrivals, departures = tracks.swapaxes(0, 1)
+    speeds = (departures - arrivals).cumsum(0)
+    speeds += np.median(departures - speeds, axis=0)
+    path = speeds.cumsum(0) - speeds
+    return path - path[window.own]
 
 
-def fit_background(points: Any, moves: Any, tolerance_px: float) -> tuple[complex, complex]:
-    """Return the a and b for which most moves, in pixels, are a * point + b. Subjects are mostly in the middle."""
-    trust = 0.3 + np.abs(points)
-    if np.average(np.abs(moves) < STILL_PX, weights=trust) > STILL_SHARE:
-        return 0, 0
-    first = np.arange(TRIALS) * len(points) // TRIALS
-    second = (first + len(points) * 2 // 5) % len(points)
-    turns = (moves[first] - moves[second]) / (points[first] - points[second])
-    trials = np.abs(moves - moves[first, None] - turns[:, None] * (points - points[first, None]))
-    errors = trials[(trust / (1 + np.square(trials / tolerance_px))).sum(1).argmax()]
-    for _ in range(5):
-        weights = trust / (1 + np.square(errors / (8 * np.sort(errors)[len(errors) * 3 // 10] + 0.05))) ** 2
-        weights /= weights.sum()
-        centre, move = (weights * points).sum(), (weights * moves).sum()
-        levers = weights * (points - centre).conj()
-        turn = (levers * (moves - move)).sum() / ((levers * (points - centre)).real.sum() + 1e-3)
-        errors = np.abs(moves - move - turn * (points - centre))
-    return complex(turn), complex(move - turn * centre)
-
-
-def plan_view(window: Window[Step]) -> tuple[View, float, list[Overlay]]:
-    view, overhang = smooth_path(Window([step.view for step in window.items], window.own, window.distances))
-    own, near = (
-        window.items[window.own],
-        window.items[max(0, window.own - OVERLAY_PICTURES) :][: 2 * OVERLAY_PICTURES + 1],
-    )
-    if not (own.is_searched and overhang and len(near) > OVERLAY_PICTURES):
-        return view, overhang, []
-    path = np.cumsum([(step.view.turn - 1, step.view.shift) for step in near], 0)
-    path -= path[min(window.own, OVERLAY_PICTURES)]
-    turn, shift = path[abs(path).sum(1).argmax()]
-    moved = move_plane(own.luma, view._replace(turn=1 + turn, shift=shift), cv2.INTER_LINEAR)
-    return view, overhang, find_overlays([step.luma for step in near], own.luma, moved)
-
-
-def smooth_path(window: Window[View]) -> tuple[View, float]:
-    """Return the view from the smoothed path, not yet zoomed, with its overhang. The lens's own zoom is left alone."""
-    steps = np.array([(step.shift.real, step.shift.imag, np.angle(step.turn)) for step in window.items])
-    steps[0] = 0
-    path, own = steps.cumsum(0), window.items[window.own]
-    own = own._replace(bars=tuple(map(choose_bar, zip(*(step.bars for step in window.items), strict=True))))
-    short, long = (window.fit_line(path - path[window.own], window.weigh(one)) for one in (SHORT_REACH, REACH))
-
-    def make_view(move: NDArray[np.float64]) -> View:
-        return own._replace(turn=complex(np.exp(1j * move[2])), shift=complex(move[0], move[1]))
-
-    most = 1 - 1 / MOST_ZOOM
-    move = short + (long - short) / (1 + (make_view(long - short).measure_overhang() / (0.65 * most)) ** 4) ** 0.25
-    unrest_px = own.unit_px * np.abs(np.diff(steps[1:], axis=0)).max(initial=0)
-    move *= np.clip(unrest_px / STEADY_PX - 1, 0, 1)
-    while (overhang := make_view(move).measure_overhang()) > most:
-        move *= 0.99 * most / overhang
-    return make_view(move), overhang
-
-
-def add_zoom(window: Window[tuple[View, float, list[Overlay]]]) -> tuple[View, list[Overlay]]:
-    """Return the final view, and all overlays of the window: while the camera rests, they look like the scene."""
-    weights = np.where(np.greater(window.distances, 0), window.weigh(ZOOM_IN), window.weigh(ZOOM_OUT))
-    view, overhangs = window.items[window.own][0], [overhang for _, overhang, _ in window.items]
-    overlays = [overlay for *_, found in window.items for overlay in found]
-    return view._replace(turn=view.turn * (1 - float((weights * overhangs).max()))), overlays
+def move_view(view: View, move: NDArray[np.float64]) -> View:
+    right, down, angle = move
+    return view._replace(turn=complex(np.exp(1j * angle)), shift=complex(right, down))
 
 
 def move_flow(frame: Frame, view: View, previous: View) -> Frame:

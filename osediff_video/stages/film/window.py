@@ -6,7 +6,7 @@ All windows are finite, so a repair needs no restart at a segment's boundary, an
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
-from itertools import chain
+from fractions import Fraction
 from typing import Generic, TypeVar
 
 import numpy as np
@@ -15,22 +15,27 @@ from numpy.typing import NDArray
 from osediff_video.flow.warp import get_positions, mask_inside
 from osediff_video.media.writing.levels import replace_source
 from osediff_video.planes.yuv import Floats, add_changes
-from osediff_video.stages.motion import Movement, get_movement
+from osediff_video.stages.motion import get_movement
+from osediff_video.stages.pictures import get_showing
 from osediff_video.types import Frame
 
 S = TypeVar("S")
 T = TypeVar("T")
 
-LONGEST_HOLD = 4
-"""Frames. A longer hold is no pulldown but a standstill, in which each frame is a picture."""
+USUAL_RATE = Fraction(25)
 
-MARGIN = 2 * LONGEST_HOLD
-"""The context and lookahead that a repair needs beyond its windows, to know where their pictures begin."""
+FASTEST_RATE = 120
+"""Windows do not grow beyond this frame rate: a file may state any."""
+
+
+def count_frames(seconds: float, rate: Fraction) -> int:
+    """Return the frames of a window's side. A time lapse gets enough to smooth over."""
+    return max(4, round(seconds * min(rate, FASTEST_RATE)))
 
 
 @dataclass(frozen=True)
 class Window(Generic[T]):
-    """Hold what is known of consecutive pictures of a scene. own: the present one's place. distances: in frames."""
+    """Hold what is known of consecutive pictures of a scene. own: the present one's place. distances: from it."""
 
     items: list[T]
     own: int
@@ -38,6 +43,14 @@ class Window(Generic[T]):
 
     def get(self, offset: int) -> T | None:
         return self.items[self.own + offset] if 0 <= self.own + offset < len(self.items) else None
+
+    def narrow(self, first: int, last: int) -> "Window[T]":
+        """Return the pictures from one place to another, which include the present one."""
+        return Window(self.items[first : last + 1], self.own - first, self.distances[first : last + 1])
+
+    def count_pictures(self, frames: float) -> int:
+        """Return how many pictures there are in so many frames, on average."""
+        return round(frames * (len(self.items) - 1) / (self.distances[-1] - self.distances[0]))
 
     def weigh(self, reach: float) -> NDArray[np.float64]:
         """Return a Hann window."""
@@ -52,34 +65,51 @@ class Window(Generic[T]):
 
 
 def group_pictures(frames: Iterable[Frame], is_exact: bool = False) -> Iterator[list[Frame]]:
-    """Yield the frames of each picture. is_exact: only identical frames repeat one."""
-    held, count = list[Frame](), 0
-    for frame in chain(frames, [None]):
-        movement = get_movement(frame) if frame else Movement()
-        count = count + 1 if (movement.is_identical if is_exact else movement.is_held) else 1
-        if held and not 1 < count <= LONGEST_HOLD:
-            yield from [held] if count == 1 else [[one] for one in held]
+    """Yield the frames of each picture that `Pictures` has found. is_exact: only identical frames repeat one."""
+    held: list[Frame] = []
+    for frame in frames:
+        is_repeat = get_showing(frame).start < 0 and (get_movement(frame).is_identical or not is_exact)
+        if held and (frame.cut or not is_repeat):
+            yield held
             held = []
-        held += [frame] if frame else []
+        held.append(frame)
+    if held:
+        yield held
 
 
 def map_windows(
-    pictures: Iterable[tuple[list[Frame], S]], work: Callable[[Window[S]], T], before: int, after: int
+    pictures: Iterable[tuple[list[Frame], S]],
+    work: Callable[[Window[S]], T],
+    before: int,
+    after: int,
+    in_pictures: bool = False,
 ) -> Iterator[tuple[list[Frame], T]]:
-    """Apply `work` to each picture with those of its scene that begin up to so many frames before and after it."""
-    waiting, known = deque[list[Frame]](), deque[tuple[int, S]]()
-    for picture in chain(pictures, [None]):
-        first = picture[0][0] if picture else None
-        while waiting and (first is None or first.cut or first.index > waiting[0][0].index + after):
-            while known[0][0] < waiting[0][0].index - before:
-                known.popleft()
-            distances = [index - waiting[0][0].index for index, _ in known]
-            yield waiting.popleft(), work(Window([item for _, item in known], distances.index(0), distances))
-        if picture and first:
-            if first.cut:
-                known.clear()
-            waiting.append(picture[0])
-            known.append((first.index, picture[1]))
+    """Apply `work` to each picture with those of its scene that begin up to so many frames before and after it.
+
+    in_pictures: distances count pictures instead of frames.
+    """
+    waiting = deque[tuple[int, list[Frame]]]()
+    known = deque[tuple[int, S]]()
+
+    def finish_oldest() -> tuple[list[Frame], T]:
+        own, frames = waiting.popleft()
+        while known[0][0] < own - before:
+            known.popleft()
+        near = {place - own: item for place, item in known if place <= own + after}
+        return frames, work(Window(list(near.values()), list(near).index(0), list(near)))
+
+    for number, (frames, item) in enumerate(pictures):
+        if frames[0].cut:
+            while waiting:
+                yield finish_oldest()
+            known.clear()
+        place = number if in_pictures else frames[0].index
+        waiting.append((place, frames))
+        known.append((place, item))
+        while waiting and place >= waiting[0][0] + after:
+            yield finish_oldest()
+    while waiting:
+        yield finish_oldest()
 
 
 def change_sources(pictures: Iterable[tuple[list[Frame], Sequence[Floats]]]) -> Iterator[Frame]:

@@ -16,7 +16,7 @@ from osediff_video.options import VideoOptions
 from osediff_video.prefetch import parallel_map
 from osediff_video.sources.loop import Return
 from osediff_video.stage import Format, Stage
-from osediff_video.stages.film.stabilize import View
+from osediff_video.stages.film.view import View
 from osediff_video.stages.interpolation.curves import Curve
 from osediff_video.stages.interpolation.grids import Array
 from osediff_video.stages.interpolation.network import WEIGHTS

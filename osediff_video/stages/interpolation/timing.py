@@ -13,21 +13,15 @@ import cv2
 import numpy as np
 
 from osediff_video.options import VideoOptions
+from osediff_video.shots.edits import REACH, Edit, find_edits
 from osediff_video.sources.loop import Return
 from osediff_video.stage import Stage
 from osediff_video.stages.interpolation.curves import estimate_acceleration
 from osediff_video.stages.interpolation.grids import Array, halve_image
 from osediff_video.stages.interpolation.retiming import Clock, make_clock
-from osediff_video.stages.interpolation.steps import (
-    Step,
-    Window,
-    find_duplicates_around,
-    is_moving,
-    match_lumas,
-    measure_change,
-    measure_unexplained,
-)
+from osediff_video.stages.interpolation.steps import Step, Window, is_moving, match_lumas
 from osediff_video.stages.interpolation.transition import make_working_picture
+from osediff_video.stages.pictures import get_showing
 from osediff_video.types import Frame, Source
 
 T = TypeVar("T")
@@ -66,43 +60,50 @@ def count_bridged_frames(rate: Fraction) -> int:
 
 
 class Timing(Stage):
-    """Attach a `Moment` to each frame."""
+    """Follow `Pictures`, and attach a `Moment` to each frame."""
 
     restarts = uses_device = False
 
     def __init__(self, options: VideoOptions, source: Source) -> None:
         self.video, self.source, rate = options, source, source.info.frame_rate
         self.most, self.pause_s = count_bridged_frames(rate), float(np.clip(PAUSE_FRAMES / rate, *PAUSE_S))
-        self.context = self.lookahead = 2 * self.most + LONGEST_CADENCE + 1
+        self.context = self.lookahead = 2 * self.most + LONGEST_CADENCE + REACH + 1
 
     def run(self, frames: Iterator[Frame]) -> Iterator[Frame]:
         if (first := next(frames, None)) is None:
             return
         clock, waiting = make_clock(self.video, self.source, first), deque[Frame]()
-        steps = measure_steps(chain([first], frames), clock, waiting.append)
+        steps = measure_steps(chain([first], frames), clock, waiting.append, self.video.cuts == "auto")
         placed = ((near[0], self.place_frame(near, clock)) for near in slide_window(steps, self.most))
         for near in slide_window(map(even_out_cadence, slide_window(placed, LONGEST_CADENCE)), self.most):
             yield waiting.popleft().with_side(add_acceleration(near))
 
     def place_frame(self, near: Window, clock: Clock) -> Moment:
-        (start, end), start_s = find_duplicates_around(near, self.most), near[0].start_s
+        start_s = near[0].start_s
+        start, end, _ = near[0].showing
+        if end - start > self.most or start not in near:  # in a pause each frame stands alone
+            start, end = 0, 1
         is_soon = end in near and near[end].start_s - near[start].start_s <= self.pause_s
-        moves = is_soon and is_moving(near, start, end, self.video.cuts == "auto")
+        moves = is_soon and is_moving(near, start, end)
         return Moment(clock, start_s, start_s, moves and start < 0, end if moves and start == 0 else 0)
 
 
-def measure_steps(frames: Iterator[Frame], clock: Clock, keep: Callable[[Frame], None]) -> Iterator[Step]:
-    last: tuple[Frame, list[Array], Array] | None = None
-    for frame in frames:
+def measure_steps(
+    frames: Iterator[Frame], clock: Clock, keep: Callable[[Frame], None], detects_cuts: bool
+) -> Iterator[Step]:
+    previous = None
+    previous_luma = None
+    for frame, edit in find_edits(frames):  # `Frame.cut` leaves out jump cuts, at which other stages go on
         keep(frame)
-        picture, start_s = make_working_picture(frame), clock.start(frame, last[0] if last else None)
-        luma = cv2.GaussianBlur(halve_image(picture[0]), (3, 3), 0)
-        step = Step(luma, start_s, frame.cut, frame.settings_index, Return in frame.side)
-        if last:
-            change, match = measure_change(last[1], picture), match_lumas(luma, last[2])
-            step = step._replace(change=change, match=match, unexplained=measure_unexplained(match))
-        last = frame, picture, luma
-        yield step
+        luma = cv2.GaussianBlur(halve_image(make_working_picture(frame)[0]), (3, 3), 0)
+        match = None if previous_luma is None else match_lumas(luma, previous_luma)
+        is_return = Return in frame.side
+        is_edit = edit is not Edit.NONE
+        if not is_return:  # which is always marked as a new scene
+            is_edit = frame.cut or (is_edit and detects_cuts)
+        yield Step(luma, clock.start(frame, previous), is_edit, is_return, get_showing(frame), match)
+        previous = frame
+        previous_luma = luma
 
 
 def slide_window(items: Iterator[T], reach: int) -> Iterator[Mapping[int, T]]:

@@ -1,0 +1,20 @@
+"""Build the film repairs that the options ask for."""
+
+from osediff_video.shots.overrides import SceneOverrides
+from osediff_video.stage import Stage
+from osediff_video.stages.film.deflicker import Deflicker
+from osediff_video.stages.film.despot import Despot
+from osediff_video.stages.film.stabilize import TrackCamera
+from osediff_video.stages.per_scene import build_per_scene
+from osediff_video.types import VideoInfo
+
+
+def build_film_repairs(scenes: SceneOverrides, info: VideoInfo) -> list[Stage]:
+    """Return the stages between `Motion` and the model. They need `Pictures` before them."""
+    rate = info.frame_rate
+    stages = [
+        build_per_scene(scenes, "stabilize", lambda _: TrackCamera(float(info.sample_aspect_ratio), rate)),
+        build_per_scene(scenes, "deflicker", lambda _: Deflicker(rate)),
+        build_per_scene(scenes, "despot", lambda _: Despot(rate)),
+    ]
+    return [stage for stage in stages if stage]

@@ -1,0 +1,113 @@
+"""Find which frames show the same picture, for the film repairs and for interpolation.
+
+After compression or deinterlacing no repeat is exact. A picture is a short run of frames that differ far less from each
+other than from the frames on both sides. Steady motion has no such runs, however slow it is.
+"""
+
+from collections.abc import Iterator, Mapping
+from fractions import Fraction
+from typing import NamedTuple
+
+import cv2
+import numpy as np
+
+from image_core.images import get_white, scaled_size
+from osediff_video.flow.duplicates import HELD_PEAK, HELD_SHARE, Change
+from osediff_video.flow.windows import slide_frames
+from osediff_video.planes.yuv import Floats, read_yuv, resize_plane
+from osediff_video.stage import Stage
+from osediff_video.types import Frame
+
+LONGEST_HOLD_S = 0.17
+LONGEST_HOLD_FRAMES = 8
+"""A longer run is a standstill, in which each frame is a picture."""
+
+COMPARED_PIXELS = 320 * 180
+CODEC_NOISE = 1.5
+
+REFINED = Change(energy=0.02, peak=0.15)
+"""A codec goes on refining a picture in its repeats, by up to these shares of the change that led to it."""
+
+UNRELATED = Change(np.inf, 255)
+"""The change at both ends of a video."""
+
+
+class Showing(NamedTuple):
+    """Place a frame in its picture.
+
+    start, end: the distances in frames to the picture's first frame and to the next picture.
+    change: from the previous frame.
+    """
+
+    start: int = 0
+    end: int = 1
+    change: Change = UNRELATED
+
+
+def count_longest_hold(rate: Fraction) -> int:
+    """Return for how many frames a picture may be shown."""
+    return int(np.clip(LONGEST_HOLD_S * rate, 2, LONGEST_HOLD_FRAMES))
+
+
+def get_showing(frame: Frame) -> Showing:
+    return frame.side.get(Showing) or Showing()
+
+
+class Pictures(Stage):
+    """Attach a `Showing` to each frame."""
+
+    restarts = uses_device = False
+
+    def __init__(self, rate: Fraction) -> None:
+        self.longest = count_longest_hold(rate)
+        self.context = self.lookahead = self.longest
+
+    def run(self, frames: Iterator[Frame]) -> Iterator[Frame]:
+        for frame, changes in slide_frames(measure_changes(frames), self.longest - 1, self.longest):
+            yield frame.with_side(find_picture(changes, self.longest))
+
+
+def measure_changes(frames: Iterator[Frame]) -> Iterator[tuple[Frame, Change]]:
+    previous = None
+    for frame in frames:
+        planes = read_smoothed(frame)
+        yield frame, UNRELATED if previous is None else measure_change(previous, planes)
+        previous = planes
+
+
+def read_smoothed(frame: Frame) -> list[Floats]:
+    height, width = frame.size
+    size = scaled_size(height, width, min(0.5, (COMPARED_PIXELS / (height * width)) ** 0.5))
+    planes = read_yuv(frame, size)
+    if frame.alpha is not None:
+        planes.append(resize_plane(frame.alpha, size) * np.float32(255 / get_white(frame.alpha)))
+    return [cv2.blur(plane, (3, 3)) for plane in planes]
+
+
+def measure_change(before: list[Floats], after: list[Floats]) -> Change:
+    """Compare two frames at the same exposure: a projector's light also varies within a picture."""
+    gain = np.clip((after[0].mean() + 1) / (abs(before[0].mean()) + 1), 0.7, 1.4)
+    pairs = zip([before[0] * gain, *before[1:]], after, strict=True)
+    differences = np.concatenate([cv2.absdiff(*pair).ravel() for pair in pairs])
+    energy = np.square(differences * (differences > CODEC_NOISE)).sum()
+    return Change(float(energy), float(differences.max()))
+
+
+def is_duplicate(change: Change, motion: Change) -> bool:
+    """Return whether a change is only noise beside that of a neighbour."""
+    if change.peak <= HELD_PEAK:
+        return change.energy < HELD_SHARE * motion.energy
+    return change.peak < REFINED.peak * motion.peak and change.energy < REFINED.energy * motion.energy
+
+
+def find_picture(changes: Mapping[int, Change], longest: int) -> Showing:
+    """Return the longest run of repeats that frame 0 lies in. changes: by their frame's distance from it."""
+    for length in range(longest, 1, -1):
+        for start in range(1 - length, 1):
+            end = start + length
+            if start not in changes or end - 1 not in changes:
+                continue
+            motion = min(changes[start], changes.get(end, UNRELATED))
+            if motion != UNRELATED and all(is_duplicate(changes[one], motion) for one in range(start + 1, end)):
+                return Showing(start, end, changes[0])
+    return Showing(change=changes[0])
