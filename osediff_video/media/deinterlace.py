@@ -11,6 +11,7 @@ from osediff_video.media.interlace.evidence import REACH
 from osediff_video.media.interlace.frames import buffer_arguments, woven
 from osediff_video.media.interlace.pulldown import CYCLE
 from osediff_video.media.interlace.refinement import Progressive
+from osediff_video.media.interlace.slow_film import pair_film_fields
 from osediff_video.media.interlace.stretch import Stretch, Timed, TimedProgressive
 from osediff_video.media.side_data import captions_of
 from osediff_video.types import VideoInfo
@@ -83,6 +84,8 @@ class Deinterlacer:
         evidence = stretch.evidence
         if self.kind == "film":
             return stretch.bobbed(number) if evidence.is_video(number) else [stretch.matched(number)]
+        if self.kind == "fields" and self.adapts and (pairs := pair_film_fields(evidence, number)):
+            return [stretch.weave_fields(number, place, *pair) for place, pair in enumerate(pairs)]
         if self.kind == "fields" and self.adapts and ((vote := evidence.video_vote(number)) < -1 or not vote):
             return [stretch.matched(number, place) for place in (0, 1)]
         return stretch.bobbed(number)[: int(self.rate)]

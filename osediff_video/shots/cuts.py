@@ -9,19 +9,16 @@ from pathlib import Path
 from image_core.errors import MediaError
 from image_core.storage.text import read_text
 from osediff_video.options import parse_time
-from osediff_video.shots.edits import REACH, Edit, find_edits
+from osediff_video.shots.edits import MOST_REACH, Edit, find_edits
 from osediff_video.types import Frame, VideoInfo
 
-SETTLED = REACH + 2
+SETTLED = MOST_REACH + 2
 """Frames after which detection no longer depends on where decoding began."""
 
-LIVE_LOOKAHEAD = 2
-"""Frames that live video waits for the detector."""
 
-
-def mark_cuts(frames: Iterable[Frame], is_live: bool = False) -> Iterator[Frame]:
+def mark_cuts(frames: Iterable[Frame], rate: Fraction = Fraction(25), is_live: bool = False) -> Iterator[Frame]:
     """Yield the frames with `cut` set on those that begin a scene; runs a few frames behind its input."""
-    for frame, edit in find_edits(frames, LIVE_LOOKAHEAD if is_live else REACH):
+    for frame, edit in find_edits(frames, rate, is_live):
         yield replace(frame, cut=edit is Edit.CUT)
 
 

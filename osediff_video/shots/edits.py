@@ -2,6 +2,7 @@
 
 from collections.abc import Iterable, Iterator
 from enum import Enum, auto
+from fractions import Fraction
 from typing import NamedTuple
 
 import cv2
@@ -17,8 +18,13 @@ from osediff_video.types import Frame
 THUMBNAIL_PIXELS = 128 * 72
 BRIGHTEST_BORDER = 60
 
-REACH = 4
-"""A step is compared with so many on each side: the next picture of 16 fps film in 60 fps video is that far."""
+REACH_S = 0.1
+LEAST_REACH = 4
+MOST_REACH = 6
+"""A step is compared with those of this time on each side, in so many frames: repeats lie between the real steps."""
+
+LIVE_LOOKAHEAD = 2
+"""Live video waits for no more frames."""
 
 CUT_NOVELTY = 0.3
 CUT_EXCESS = 0.2
@@ -45,7 +51,7 @@ class Difference(NamedTuple):
     """Compare two pictures along their optical flow.
 
     novelty: one less the correlation of their structures.
-    replaced: the share of the area in which they are unrelated.
+    replaced: roughly the share of the area in which they are unrelated.
     speed: the median flow, in diagonals.
     """
 
@@ -61,17 +67,19 @@ class Sample(NamedTuple):
     step: Difference | None
 
 
-def find_edits(frames: Iterable[Frame], lookahead: int = REACH) -> Iterator[tuple[Frame, Edit]]:
-    """Yield each frame with the edit that leads to it. Only `REACH` + 1 earlier frames have a say."""
-    for frame, near in slide_frames(sample_frames(frames), REACH, lookahead):
+def find_edits(frames: Iterable[Frame], rate: Fraction, is_live: bool = False) -> Iterator[tuple[Frame, Edit]]:
+    """Yield each frame with the edit that leads to it. At most `MOST_REACH` + 1 earlier frames have a say."""
+    reach = min(max(round(REACH_S * rate), LEAST_REACH), MOST_REACH)
+    for frame, near in slide_frames(sample_frames(frames), reach, LIVE_LOOKAHEAD if is_live else reach):
         yield frame, classify_step(near)
 
 
 def sample_frames(frames: Iterable[Frame]) -> Iterator[tuple[Frame, Sample]]:
-    previous = None
+    previous = np.empty(0, np.float32)
     for frame in frames:
         thumbnail = read_small_luma(frame, THUMBNAIL_PIXELS)
-        yield frame, Sample(thumbnail, None if previous is None else compare_thumbnails(previous, thumbnail))
+        is_comparable = previous.shape == thumbnail.shape
+        yield frame, Sample(thumbnail, compare_thumbnails(previous, thumbnail) if is_comparable else None)
         previous = thumbnail
 
 
@@ -83,22 +91,38 @@ def find_lit_lines(means: NDArray[np.float32]) -> slice:
     return slice(first, len(means) - last)
 
 
+def find_shared_lines(count: int, shift: float) -> slice:
+    """Return the lines into which a pan brings no new content."""
+    margin = min(3 + round(abs(shift)), count // 4)
+    return slice(margin, count - margin)
+
+
 def compare_thumbnails(early: NDArray[np.float32], late: NDArray[np.float32]) -> Difference:
     both = (early + late) / 2
     lit = find_lit_lines(both.mean(1)), find_lit_lines(both.mean(0))
     before = extract_structure(early[lit])
     after = extract_structure(late[lit])
+    difference = compare_structures(before, after, (0, 0))
+    if difference.replaced < JUMP_AREA or min(after.shape) < 8:
+        return difference
+    # optical flow loses a fast pan
+    (right, down), _ = cv2.phaseCorrelate(after - np.float32(128), before - np.float32(128))
+    return min(difference, compare_structures(before, after, (round(right), round(down))))
+
+
+def compare_structures(before: NDArray[np.uint8], after: NDArray[np.uint8], pan: tuple[int, int]) -> Difference:
+    """Compare along the optical flow. pan: a first guess of it, right and down."""
+    before = np.roll(before, np.negative(pan), (1, 0))
     flow = estimate_flow(after, before)
     warped = warp(before, cv2.merge(list(flow)), cv2.INTER_LINEAR)
-    height, width = after.shape
-    margin = min(height, width) // 16  # a pan brings in new content
-    inner = np.s_[margin : height - margin, margin : width - margin]
+    right, down = np.median(flow[:, ::6, ::6], axis=(1, 2)) + pan
+    inner = find_shared_lines(after.shape[0], down), find_shared_lines(after.shape[1], right)
     first, second = ((one[inner] - np.float32(128)) / STRUCTURE_GAIN for one in (warped, after))
     error = np.square(first - second)
     energy = first * first + second * second
     novelty = error.mean() / (energy.mean() + 0.05)
     replaced = np.maximum(cv2.blur(error, (5, 5)) - 0.25, 0).mean()
-    speed = np.median(np.hypot(*flow[:, ::6, ::6])) / np.hypot(*late.shape)
+    speed = np.hypot(right, down) / np.hypot(*after.shape)
     return Difference(float(novelty), float(replaced), float(speed))
 
 

@@ -68,7 +68,9 @@ class Scenes:
         if self.known is not None:
             cuts = set(self.known)
             return (replace(frame, cut=position in cuts) for position, frame in enumerate(frames, begin))
-        return mark_cuts(frames, self.is_live) if self.times is None else mark_listed_cuts(frames, self.times, info)
+        if self.times is None:
+            return mark_cuts(frames, info.frame_rate, self.is_live)
+        return mark_listed_cuts(frames, self.times, info)
 
     def with_settings(self, frames: Iterable[Frame], info: VideoInfo, scenes_before: int = 0) -> Iterator[Frame]:
         """Yield the frames with their entry in the list of shots. A change of entry is a scene change."""

@@ -96,7 +96,7 @@ def measure_change(before: list[Floats], after: list[Floats]) -> Change:
 def is_duplicate(change: Change, motion: Change) -> bool:
     """Return whether a change is only noise beside that of a neighbour."""
     if change.peak <= HELD_PEAK:
-        return change.energy < HELD_SHARE * motion.energy
+        return change.energy < HELD_SHARE * motion.energy and change.peak < 0.7 * motion.peak
     return change.peak < REFINED.peak * motion.peak and change.energy < REFINED.energy * motion.energy
 
 

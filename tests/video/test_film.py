@@ -52,7 +52,7 @@ def film(speed=0.0, shake=0.0, count=COUNT, wall=None):
         view = cv2.getRotationMatrix2D((WIDTH / 2, HEIGHT / 2), rng.normal(0, shake / 5), 1)
         view[:, 2] += rng.normal((20 + left, 20), shake)
         frames.append(cv2.warpAffine(draw_wall() if wall is None else wall, view, (WIDTH, HEIGHT), None, flags))
-    return rng.normal(frames, 1).round().astype(np.uint8)
+    return rng.normal(frames, 1).round().clip(0, 255).astype(np.uint8)
 
 
 def make_frames(luma, cut=0):

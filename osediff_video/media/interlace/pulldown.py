@@ -4,10 +4,8 @@ A top and a bottom field repeat in turn, two and three frames apart. Noise and a
 of a frame alike, so only the difference between the two counts.
 """
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from typing import NamedTuple
-
-import numpy as np
 
 CYCLE = 5
 """Telecine makes five frames of four."""
@@ -16,11 +14,6 @@ RUNS = ((0, 2, 5, 7), (2, 5, 7, 10))
 SPAN = 8
 """The frames of a run lie no further apart."""
 LEAST_BIAS = 0.1
-
-SLOW_FILM = (0.255, 0.38)
-"""Pictures for each field: from 16 fps in 60i to 18 fps in 50i. 3:2 pulldown has 0.4, and 0.2 on twos."""
-LEAST_RHYTHM = 0.35
-"""The share of the changes' variance that the rhythm of such film has."""
 
 
 class Pulldown(NamedTuple):
@@ -45,17 +38,3 @@ def find_pulldown(number: int, bias: Callable[[int], float]) -> Pulldown | None:
             if (clarity := abs(sum(signed)) / len(run) - 2 * sum(between) / len(between)) > best:
                 best, found = clarity, Pulldown("tff" if signed[0] > 0 else "bff", (number - start) % CYCLE)
     return found
-
-
-def is_slow_film(changes: Sequence[float]) -> bool:
-    """Return whether a new picture comes about every third field. At 18 fps that repeats in five frames, as 3:2 does.
-
-    changes: the energy by which each field, in the order of display, differs from the last one of its parity.
-    """
-    levels = np.log1p(changes)
-    levels -= levels.mean()
-    powers = np.square(np.abs(np.fft.rfft(levels, 512)))
-    rates = np.fft.rfftfreq(512)
-    powers[rates < 0.1] = 0  # motion that comes and goes
-    share = 2 * powers.max() / len(levels) / (np.square(levels).sum() + 0.1)
-    return bool(share > LEAST_RHYTHM and SLOW_FILM[0] < rates[powers.argmax()] < SLOW_FILM[1])

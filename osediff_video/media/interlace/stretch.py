@@ -67,13 +67,18 @@ class Stretch:
 
         A progressive frame is returned itself for its first field.
         """
-        evidence, frames = self.evidence, self.frames
+        evidence = self.evidence
         partner = evidence.partner(number, place)
         top, bottom = (number, partner) if place == (evidence.first(number) == "bff") else (partner, number)
-        region = evidence.combed_region(number, top, bottom)
+        return self.weave_fields(number, place, top, bottom)
+
+    def weave_fields(self, number: int, place: int, top: int, bottom: int) -> Progressive:
+        """Do as `matched` with the top field of one frame and the bottom field of another."""
+        frames = self.frames
+        region = self.evidence.combed_region(number, top, bottom)
         if region.mean() > MOST_PATCHED or frames[number].format.has_palette:
             return self.bobbed(number)[place]
-        if partner == number and not place and not region.any():
+        if top == bottom and not place and not region.any():
             return Progressive(frames[number])
         pair = frames[top], frames[bottom]
         if not region.any():

@@ -21,9 +21,9 @@ from numpy.typing import NDArray
 
 from osediff_video.media.container import UnreadableError, open_container, readable_packets, video_stream
 from osediff_video.media.interlace.confirmation import StrictEvidence
-from osediff_video.media.interlace.evidence import ORDERED, Evidence
+from osediff_video.media.interlace.evidence import Evidence
 from osediff_video.media.interlace.measures import is_scrolled
-from osediff_video.media.interlace.pulldown import is_slow_film
+from osediff_video.media.interlace.slow_film import find_slow_film
 from osediff_video.media.reading.luma import LumaReader
 from osediff_video.types import VideoInfo
 
@@ -104,11 +104,8 @@ def judged_closely(images: list[NDArray[np.uint8]], is_flagged: bool) -> Place |
     def share(has: Callable[[int], object]) -> float:
         return sum(bool(has(number)) for number in numbers) / len(numbers)
 
-    order = float(np.mean([evidence.order_vote(number) for number in numbers]))
-    if abs(order) > ORDERED:
-        parities = (0, 1) if order > 0 else (1, 0)
-        if is_slow_film([float(evidence.change(number, one).mean()) for number in numbers for one in parities]):
-            return Place("video", np.sign(order))  # only the rate of the fields keeps the timing of its pictures
+    if first := find_slow_film(evidence, numbers):  # only the rate of the fields keeps the timing of its pictures
+        return Place("video", 1 if first == "tff" else -1)
     kind: Kind
     if share(evidence.pulldown) > 0.5:
         kind = "film"

@@ -30,7 +30,8 @@ def average_runs(lines: Floats) -> Floats:
     length = lines.shape[1]
     margin = int(RAGGED * length)
     run = max(1, length // 40)
-    return cv2.blur(lines, (run, 1))[:, margin : length - margin : run]
+    count = (length - 2 * margin) // run
+    return cv2.resize(lines[:, margin : margin + count * run], (count, len(lines)), interpolation=cv2.INTER_AREA)
 
 
 def measure_bar(lines: Floats) -> int:

@@ -148,8 +148,10 @@ def find_correction(window: Window[tuple[Exposure, Terms]], reach: int) -> Terms
 
     lasting = filter_running_median(effects, window.count_pictures(LASTING * reach))
     flicker = measure(effects - lasting)
+    brighter = np.split(effects - lasting, 3, axis=1)[0].mean(1)
+    is_flash = brighter > max(FLASH, TOLERANCE * float(np.median(flicker)))
     # flicker recurs, so it shows in both halves of the window
-    usual = min(np.sqrt(np.square(half).mean()) for half in np.array_split(flicker, 2))
+    usual = min(np.sqrt(np.square(half).mean()) for half in np.array_split(flicker * ~is_flash, 2))
     tolerance = TOLERANCE * usual + 0.01
     if flicker[own] > max(FLASH, tolerance):
         return levels[own]

@@ -15,6 +15,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from image_core.images import scaled_size
+from osediff_video.flow.duplicates import HELD_PEAK
 from osediff_video.flow.warp import filter_median, resize_flow, resize_to_blocks, warp, warp_blocks
 from osediff_video.planes.yuv import Floats, read_yuv, resize_plane
 from osediff_video.stage import Stage
@@ -27,7 +28,7 @@ from osediff_video.stages.film.window import (
     map_windows,
     read_flow,
 )
-from osediff_video.stages.pictures import count_longest_hold
+from osediff_video.stages.pictures import count_longest_hold, get_showing
 from osediff_video.types import Frame
 
 REACH = 2
@@ -48,13 +49,16 @@ UNREST_PX, MOST_SPOTS = 13, 400
 MOST_AREA, MOST_AREA_AT_END = 0.05, 0.0015
 """The share of a picture that dirt may cover. At the end of a scene, both neighbours are on one side and tell less."""
 
+SLACK_AT_END = 0.015
+"""There, what the neighbours show within this share of the picture may have moved into a spot."""
+
 FASTEST, STRAY, MANY = 0.25, 0.2, 4
 """An object moves by up to this share of the picture's diagonal, and leaves a straight path by this share of that."""
 
 CROWD_RADIUS, CROWD = 0.15, 3
 """So many like spots within this share of the diagonal, in most near pictures, are rain, sparks or glitter."""
 
-SQUARE, FEATHER = np.ones((3, 3), np.uint8), np.array([0.45, 1, 0.45], np.float32)
+FEATHER = np.array([0.45, 1, 0.45], np.float32)
 
 Bytes = NDArray[np.uint8]
 
@@ -63,11 +67,13 @@ class Plate(NamedTuple):
     """Hold Y, U and V of a picture, and its smoothed flow to the previous one.
 
     held_change: `measure_change` within a picture of several frames.
+    is_distinct: it differs from the previous one by more than noise.
     """
 
     planes: list[Floats]
     flow: Floats
     held_change: float | None
+    is_distinct: bool
 
 
 class Spots(NamedTuple):
@@ -105,7 +111,8 @@ def read_plate(held: list[Frame]) -> Plate:
     cells = scaled_size(height, width, min(1 / 6, (FLOW_CELLS / (height * width)) ** 0.5))
     flow = filter_median(resize_flow(read_flow(frame), *cells), 5)
     planes = read_yuv(frame, frame.size)
-    return Plate(planes, flow, measure_change(planes, read_yuv(held[-1], frame.size)) if held[1:] else None)
+    held_change = measure_change(planes, read_yuv(held[-1], frame.size)) if held[1:] else None
+    return Plate(planes, flow, held_change, get_showing(frame).change.peak > HELD_PEAK)
 
 
 def measure_change(first: list[Floats], second: list[Floats]) -> float:
@@ -134,23 +141,32 @@ def align_plate(window: Window[Plate], offset: int) -> list[Floats]:
     return differences
 
 
+def is_blink(window: Window[Plate]) -> bool:
+    """Return whether repeated frames are no frame of a film, but a moment of a still shot in which a lamp is on."""
+    own = window.items[window.own]
+    others = filter(None, map(window.get, (-2, -1, 2)))  # the next one is distinct in both cases
+    if own.held_change is None or any(plate.held_change is not None and plate.is_distinct for plate in others):
+        return False
+    return max(measure_change(own.planes, plate.planes) for plate in window.items) < 1.5 * own.held_change + 0.2
+
+
 def find_spots(window: Window[Plate]) -> Spots | None:
     own, offsets = window.items[window.own], [offset for offset in (-1, 1, -2, 2) if window.get(offset)]
-    if len(offsets) < 2:
+    if len(offsets) < 2 or is_blink(window):
         return None
-    if (
-        own.held_change is not None
-        and measure_change(own.planes, window.items[window.own + offsets[0]].planes) < 1.5 * own.held_change + 0.2
-    ):
-        return None  # no held frame, but a still shot in which something blinks
     before, after = (align_plate(window, offset) for offset in offsets[:2])
     fills = [cv2.addWeighted(first, 0.5, second, 0.5, 0) for first, second in zip(before, after, strict=True)]
     luma, first, second = (cv2.add(own.planes[0], one, dtype=cv2.CV_8U) for one in (0, before[0], after[0]))
-    return describe_spots(luma, first, second, fills, MOST_AREA if offsets[:2] == [-1, 1] else MOST_AREA_AT_END)
+    unwarped = [cv2.absdiff(own.planes[0], window.items[window.own + offset].planes[0]) for offset in offsets[:2]]
+    return describe_spots(luma, first, second, fills, cv2.max(*unwarped), is_at_end=offsets[:2] != [-1, 1])
 
 
-def describe_spots(luma: Bytes, first: Bytes, second: Bytes, fills: list[Floats], most_area: float) -> Spots:
-    """Find where luma lies outside the range of its two neighbours."""
+def describe_spots(
+    luma: Bytes, first: Bytes, second: Bytes, fills: list[Floats], unwarped: Floats, is_at_end: bool
+) -> Spots:
+    """Find where luma lies outside the range of its two neighbours. unwarped: how it differs from them in place."""
+    slack_px = 2 * round(SLACK_AT_END * max(luma.shape)) + 3 if is_at_end else 3
+    most_area = MOST_AREA_AT_END if is_at_end else MOST_AREA
     low, high, around = np.minimum(first, second), np.maximum(first, second), (UNREST_PX, UNREST_PX)
     darker, brighter, unrest = cv2.subtract(low, luma), cv2.subtract(luma, high), cv2.blur(high - low, around)
     excess, noise = darker + brighter, np.median(unrest[::8, ::8])
@@ -168,7 +184,7 @@ def describe_spots(luma: Bytes, first: Bytes, second: Bytes, fills: list[Floats]
         values = values.take(pixels) if values.ndim == 2 else values
         return np.bincount(owners, weights * values, count)[numbers] / energies[numbers]
 
-    peaks, energies = find_peaks(measure_outside(luma, low, high)), np.bincount(owners, weights, count)
+    peaks, energies = find_peaks(measure_outside(luma, low, high, slack_px)), np.bincount(owners, weights, count)
     numbers = np.flatnonzero(peaks > LEAST_PEAK + noise)
     numbers = numbers[np.argsort(-energies[numbers], kind="stable")[:MOST_SPOTS]]
     contrasts, rows, columns = map(average, (excess, *np.divmod(pixels, luma.shape[1])))
@@ -182,15 +198,19 @@ def describe_spots(luma: Bytes, first: Bytes, second: Bytes, fills: list[Floats]
     ]
     is_limb = (joints > JOINT * contrasts) | (np.minimum(*traces) > TRACE * energies[numbers])
     is_clear = ((peaks[numbers] + contrasts) / 2 > doubts) & ~is_limb & (areas < most_area * luma.size)
+    is_clear &= average(unwarped) > contrasts / 3  # else it is a caption over a pan
+    if is_at_end:
+        is_clear &= peaks[numbers] > contrasts / 3
     margins = np.min([rows, columns, len(luma) - 1 - rows, luma.shape[1] - 1 - columns], 0)
     sizes = np.where(2 * margins > np.sqrt(areas), np.log(areas + 2) / 0.7, np.nan)  # unknown where the frame cuts it
     looks = np.stack([sizes, signs * np.log(contrasts) / 0.5, average(luma) / 25], 1)
     return Spots(labels, fills, numbers, (columns + 1j * rows) / np.hypot(*luma.shape), looks, is_clear)
 
 
-def measure_outside(plane: Bytes, low: Bytes, high: Bytes) -> Bytes:
-    """Return how far a plane lies outside a range. An edge that is misplaced by a pixel does not."""
-    return cv2.subtract(cv2.erode(low, SQUARE), plane) + cv2.subtract(plane, cv2.dilate(high, SQUARE))
+def measure_outside(plane: Bytes, low: Bytes, high: Bytes, side: int = 3) -> Bytes:
+    """Return how far a plane lies outside a range. An edge that is misplaced within a square does not."""
+    square = np.ones((side, side), np.uint8)
+    return cv2.subtract(cv2.erode(low, square), plane) + cv2.subtract(plane, cv2.dilate(high, square))
 
 
 def sum_squares(plane: Bytes, rows: NDArray[Any], columns: NDArray[Any], radii: NDArray[Any]) -> NDArray[np.float64]:
@@ -223,6 +243,8 @@ def is_moving(own: Spots, spot: int, others: dict[int, Spots]) -> bool:
         )
     if not crowds or np.median(crowds) >= (CROWD if {-1, 1} <= others.keys() else 1):
         return True
+    if any((np.abs(speeds.get(offset, [])) < 0.001).any() for offset in (-2, 2)):
+        return True  # it blinks
     tried = np.concatenate([speeds.get(offset, []) for offset in (-1, 1)])[:, None]
     strays = STRAY * np.minimum(np.abs(tried), 0.08) + 0.003
     found = np.sum([(np.abs((one - tried) * offset) < strays).any(1) for offset, one in speeds.items()], 0)

@@ -20,9 +20,10 @@ from osediff_video.types import Frame
 Points = NDArray[np.complex128]
 
 TRACKED_PIXELS = 480 * 360
-PATCH_PX = 15
+PATCH_PX = 16
+CONVERGED = (cv2.TERM_CRITERIA_COUNT | cv2.TERM_CRITERIA_EPS, 8, 0.03)
 
-CELLS = 300
+CELLS = 240
 """Each of so many cells gives one point, so that a region counts by its area and not by its contrast."""
 
 MOST_MISMATCH = 0.6
@@ -71,20 +72,21 @@ def track_camera(previous: Texture, own: Texture, following: Texture, view: View
     points, earlier, later = view.locate(places[..., 1], places[..., 0])
     if len(points) < LEAST_POINTS:
         return None
-    return fit_background(points, np.stack([earlier - points, points - later]), 1 / view.unit_px)
+    pixel = max(1, scale[0] / 2) / view.unit_px  # tracks in a reduced picture are less exact
+    return fit_background(points, np.stack([earlier - points, points - later]), pixel)
 
 
 def choose_corners(structure: NDArray[np.uint8], bars: NDArray[np.float64]) -> Floats:
     """Return column and row of the best corner in each cell that has one."""
-    top, bottom, left, right = bars.astype(int) + PATCH_PX // 2 + 2
-    strength = cv2.cornerMinEigenVal(structure, 7)[top:-bottom, left:-right]
+    top, bottom, left, right = (bars.astype(int) + PATCH_PX // 2) // 2 + 1
+    strength = cv2.cornerMinEigenVal(structure[::2, ::2], 5)[top:-bottom, left:-right]
     side = max(4, round((strength.size / CELLS) ** 0.5))
     rows, columns = (length // side for length in strength.shape)
     cells = strength[: rows * side, : columns * side].reshape(rows, side, columns, side)
     cells = cells.swapaxes(1, 2).reshape(rows, columns, side * side)
     row, column = np.nonzero(cells.max(2) > 1e-3)
     down, across = np.divmod(cells[row, column].argmax(1), side)
-    return np.column_stack([left + column * side + across, top + row * side + down]).astype(np.float32)
+    return 2 * np.column_stack([left + column * side + across, top + row * side + down]).astype(np.float32)
 
 
 def follow_corners(own: Texture, other: Texture, corners: Floats, guess: Floats) -> tuple[Floats, NDArray[np.bool_]]:
@@ -92,7 +94,7 @@ def follow_corners(own: Texture, other: Texture, corners: Floats, guess: Floats)
     patch = PATCH_PX, PATCH_PX
     start = (corners + guess).astype(np.float32)
     places, found, errors = cv2.calcOpticalFlowPyrLK(
-        own.structure, other.structure, corners, start, winSize=patch, maxLevel=1, flags=cv2.OPTFLOW_USE_INITIAL_FLOW
+        own.structure, other.structure, corners, start, None, None, patch, 1, CONVERGED, cv2.OPTFLOW_USE_INITIAL_FLOW
     )
     columns, rows = corners.astype(int).T
     contrast = cv2.blur(cv2.convertScaleAbs(own.structure, beta=-128), patch)[rows, columns]

@@ -24,13 +24,12 @@ T = TypeVar("T")
 
 USUAL_RATE = Fraction(25)
 
-FASTEST_RATE = 120
-"""Windows do not grow beyond this frame rate: a file may state any."""
+RATE_LIMITS = (16, 120)
+"""Windows follow the frame rate between these: a time lapse needs enough frames too, and a file may state any rate."""
 
 
 def count_frames(seconds: float, rate: Fraction) -> int:
-    """Return the frames of a window's side. A time lapse gets enough to smooth over."""
-    return max(4, round(seconds * min(rate, FASTEST_RATE)))
+    return round(seconds * np.clip(float(rate), *RATE_LIMITS))
 
 
 @dataclass(frozen=True)

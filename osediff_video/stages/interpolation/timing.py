@@ -13,7 +13,7 @@ import cv2
 import numpy as np
 
 from osediff_video.options import VideoOptions
-from osediff_video.shots.edits import REACH, Edit, find_edits
+from osediff_video.shots.edits import MOST_REACH, Edit, find_edits
 from osediff_video.sources.loop import Return
 from osediff_video.stage import Stage
 from osediff_video.stages.interpolation.curves import estimate_acceleration
@@ -67,13 +67,14 @@ class Timing(Stage):
     def __init__(self, options: VideoOptions, source: Source) -> None:
         self.video, self.source, rate = options, source, source.info.frame_rate
         self.most, self.pause_s = count_bridged_frames(rate), float(np.clip(PAUSE_FRAMES / rate, *PAUSE_S))
-        self.context = self.lookahead = 2 * self.most + LONGEST_CADENCE + REACH + 1
+        self.context = self.lookahead = 2 * self.most + LONGEST_CADENCE + MOST_REACH + 1
 
     def run(self, frames: Iterator[Frame]) -> Iterator[Frame]:
         if (first := next(frames, None)) is None:
             return
         clock, waiting = make_clock(self.video, self.source, first), deque[Frame]()
-        steps = measure_steps(chain([first], frames), clock, waiting.append, self.video.cuts == "auto")
+        edits = find_edits(chain([first], frames), self.source.info.frame_rate)  # `Frame.cut` leaves out jump cuts
+        steps = measure_steps(edits, clock, waiting.append, self.video.cuts == "auto")
         placed = ((near[0], self.place_frame(near, clock)) for near in slide_window(steps, self.most))
         for near in slide_window(map(even_out_cadence, slide_window(placed, LONGEST_CADENCE)), self.most):
             yield waiting.popleft().with_side(add_acceleration(near))
@@ -89,11 +90,11 @@ class Timing(Stage):
 
 
 def measure_steps(
-    frames: Iterator[Frame], clock: Clock, keep: Callable[[Frame], None], detects_cuts: bool
+    edits: Iterator[tuple[Frame, Edit]], clock: Clock, keep: Callable[[Frame], None], detects_cuts: bool
 ) -> Iterator[Step]:
     previous = None
     previous_luma = None
-    for frame, edit in find_edits(frames):  # `Frame.cut` leaves out jump cuts, at which other stages go on
+    for frame, edit in edits:
         keep(frame)
         luma = cv2.GaussianBlur(halve_image(make_working_picture(frame)[0]), (3, 3), 0)
         match = None if previous_luma is None else match_lumas(luma, previous_luma)
