@@ -178,7 +178,7 @@ def upscale_image(
     # not at the top: videos do not need the image formats
     from osediff_video.images.grey import keep_grey
     from osediff_video.images.image_file import read_image, write_image
-    from osediff_video.images.restore import check_size_fits, restore_file
+    from osediff_video.images.restore import check_size_fits, restore_color, restore_file
 
     settings = _settings(model, scale, options)
     stages = checked_stages(stages)
@@ -199,6 +199,9 @@ def upscale_image(
             return upscale_as_published(upscaler, image, as_published)
         shape = output_size(image.shape[0], image.shape[1], settings.scale, size)
         upscaler = _upscaler(model, settings, device, precision, report, engine, size)
+        image, notes = restore_color(image, settings.restore_color)
+        for note in notes:
+            upscaler.report(f"note: {note}")
         return keep_grey(
             image, filter_image(image, upscaler([image], shape)[0], [*list_image_stages(upscaler), *stages])
         )

@@ -22,7 +22,7 @@ def disabled_controls(request: Request, model: ChosenModel, plan: VideoPlan | Im
     """Return the reason for each control that has no effect, by its name. Raises ValueError."""
     values, specs = request.values(), offered_options()
     reasons = {
-        name: reworded(f"No effect while {specs[other].flag} is {value}.")
+        name: reworded(f"No effect while {specs[other].flag} is {'off' if value is None else value}.")
         for name, spec in specs.items()
         for other, value in spec.ignored_if.items()
         if other in values and values[other] == value and control_name(other) != control_name(name)

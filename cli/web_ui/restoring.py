@@ -40,7 +40,9 @@ class Restoring:
             "summary": item.summary,
             "findings": item.findings,
             "controls": list_controls(item),
-            "hints": [describe_hint(*suggestion) for suggestion in item.suggestions],
+            "fixed": list(map(control_name, item.settings)),
+            # the aspect ratio has a hint of its own
+            "hints": [describe_hint(flag, why) for flag, why in item.suggestions if not flag.startswith("--aspect")],
         }
 
     def add(self, files: Sequence[OpenFile]) -> list[str]:
@@ -121,14 +123,13 @@ def list_controls(item: RestoreItem) -> dict[str, Any]:
     return settings_of(planned) | {"preset": preset.name, "model": item.model, "size": size, "container": ".mp4"}
 
 
-def describe_hint(option: str, reason: str) -> dict[str, Any]:
+def describe_hint(flag: str, reason: str) -> dict[str, Any]:
     """Return a suggestion with the control and the value that follow it."""
-    flag, _, word = option.partition(" ")
     spec = next(spec for spec in offered_options().values() if spec.flag == flag)
     control = form()[control_name(spec.name)]
     return {
         "text": f"{reason[0].upper()}{reason[1:]}.",
-        "action": f"Use {word}" if word else control.label,
+        "action": control.label,
         "control": control.name,
-        "value": word or spec.bare or True,
+        "value": spec.bare or True,
     }

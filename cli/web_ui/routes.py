@@ -80,6 +80,12 @@ def api_routes(actions: Actions, views: Views, is_local: bool) -> list[BaseRoute
         actions.act(body["number"], body["action"], is_local)
         return jobs()
 
+    def cancel_waiting(_: Body) -> Body:
+        for entry in reversed(actions.queue.listed()):
+            if entry.state == "waiting":
+                actions.queue.remove(entry.number)
+        return jobs()
+
     def status(request: Request) -> Response:
         previewing = views.progress(request.query_params.get("client", ""))
         return answer(jobs() | {"preview": previewing, "downloads": models.progress()})
@@ -113,6 +119,7 @@ def api_routes(actions: Actions, views: Views, is_local: bool) -> list[BaseRoute
         post("findings", restoring.describe),
         post("restore", lambda body: {"errors": restoring.add(body["files"])} | jobs()),
         post("queue", add),
+        post("queue/cancel", cancel_waiting),
         post("queue/{number:int}/{action}", act),
     ]
 

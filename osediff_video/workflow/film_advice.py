@@ -1,10 +1,11 @@
 """Decide from the evidence which of `--deflicker`, `--despot` and `--stabilize` would help a video."""
 
 from osediff_video.plan import VideoPlan
-from osediff_video.workflow.film_evidence import Evidence, measure_samples, sample_source
+from osediff_video.workflow.film_evidence import Evidence, measure_samples
+from osediff_video.workflow.film_samples import sample_source
 
-CLEAR_FLICKER = 0.8
-CLEAR_SHAKE = 0.4
+CLEAR_FLICKER = 0.9
+CLEAR_SHAKE = 0.3
 CLEAR_DARK_SPOTS = 2
 SHARE_FOR_FILM = 0.3
 """Where a source is film, so much of the clear flicker or shake is enough."""

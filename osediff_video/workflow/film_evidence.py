@@ -1,8 +1,6 @@
-"""Measure flicker, dirt and shake on small copies of a few runs of frames, at a cost independent of the length."""
+"""Measure flicker, dirt and shake in samples of a video."""
 
-from collections.abc import Iterator, Sequence
-from contextlib import suppress
-from fractions import Fraction
+from collections.abc import Sequence
 from statistics import median
 from typing import Any, NamedTuple
 
@@ -10,34 +8,18 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
-from image_core.errors import MediaError
-from image_core.images import ImageArray, to_eight_bit
 from osediff_video.flow.estimate import estimate_flow
 from osediff_video.flow.warp import warp
-from osediff_video.media.reading.glimpse import glimpse
-from osediff_video.media.reading.reader import VideoSource
-from osediff_video.runner.samples import read_samples
-from osediff_video.suffixes import PIPE
-from osediff_video.types import Frame, Source
+from osediff_video.workflow.film_samples import Luma, Sample, shrink_image
 
-Luma = NDArray[Any]
-
-PLACES = 5
-HD_PLACES = 3
-HD_PIXELS = 800_000
-SAMPLE_S = 0.6
-LEAST_FRAMES = 12
-MOST_FRAMES = 30
-MOST_PICTURES = 14
+MOST_PICTURES = 12
 LEAST_TRIPLES = 4
-LONG_SIDE_PX = 384
-SHORTEST_SIDE_PX = 32
 CELLS = 8, 6
 
 REPEAT_SHARE = 0.3
 """A frame that changes by less than this share of a sample's larger changes repeats the picture before it."""
 LEAST_TEXTURE = 1.5  # in 8-bit code values, as the next
-SPOT_CONTRAST = 10
+SPOT_CONTRAST = 12
 MOST_GREY_SATURATION = 0.02
 BORDER_PX = 12
 
@@ -55,13 +37,6 @@ class Evidence(NamedTuple):
     is_grey: bool = False
 
 
-class Sample(NamedTuple):
-    """Hold small copies of the luma of consecutive frames, and the last frame in RGB."""
-
-    frames: list[Luma]
-    still: ImageArray
-
-
 class Change(NamedTuple):
     """Describe one picture. step: of the brightness from the one before. jump: from the mean of both neighbours."""
 
@@ -70,48 +45,6 @@ class Change(NamedTuple):
     shake: float
     spots: int
     dark_spots: int
-
-
-def sample_source(source: Source) -> list[Sample]:
-    """Read a few places of a video or an image sequence."""
-    return [
-        Sample([shrink_image(get_luma(frame)) for frame in run], to_eight_bit(run[-1].image))
-        for run in read_runs(source)
-        if run
-    ]
-
-
-def read_runs(source: Source) -> Iterator[list[Frame]]:
-    info = source.info
-    frames = min(max(LEAST_FRAMES, round(SAMPLE_S * info.frame_rate)), MOST_FRAMES)
-    if not isinstance(source, VideoSource):
-        yield from read_samples(source, frames)
-        return
-    if info.path == PIPE:
-        return
-    most = HD_PLACES if info.width * info.height > HD_PIXELS else PLACES
-    places = min(max(1, (info.frame_count_estimate or 0) // frames), most)
-    last_start_s = max(Fraction(0), Fraction(info.duration_s or 0) - frames / info.frame_rate)
-    for place in range(places):
-        time_s = info.begins_s + last_start_s * Fraction(2 * place + 1, 2 * places)
-        with suppress(MediaError):  # the job reports it when it gets there
-            yield glimpse(source, time_s, frames)
-
-
-def get_luma(frame: Frame) -> Luma:
-    if frame.planes is None:
-        return to_eight_bit(frame.image)[..., 1]
-    if frame.planes.bit_depth == 8:
-        return frame.planes.y
-    return (frame.planes.y >> (frame.planes.bit_depth - 8)).astype(np.uint8)
-
-
-def shrink_image(image: NDArray[Any]) -> NDArray[Any]:
-    while max(image.shape) >= 2 * LONG_SIDE_PX and min(image.shape[:2]) > 1:  # halving is several times faster
-        image = cv2.resize(image, None, fx=0.5, fy=0.5, interpolation=cv2.INTER_AREA)
-    factor = min(1.0, LONG_SIDE_PX / max(image.shape))
-    height, width = (max(SHORTEST_SIDE_PX, round(side * factor)) for side in image.shape[:2])
-    return cv2.resize(image, (width, height), interpolation=cv2.INTER_AREA)
 
 
 def measure_samples(samples: Sequence[Sample]) -> Evidence:
@@ -138,7 +71,7 @@ def drop_repeats(frames: Sequence[Luma]) -> list[Luma]:
     smooth = np.array([cv2.blur(frame.astype(np.float32), (5, 5)) for frame in frames])
     changes = np.abs(np.diff(smooth, axis=0)).mean((1, 2))
     is_new = changes >= REPEAT_SHARE * np.quantile(changes, 0.8)
-    return [frames[0], *(frames[index + 1] for index in np.flatnonzero(is_new))]
+    return [frames[0], *(frames[index + 1] for index in np.flatnonzero(is_new).tolist())]
 
 
 def measure_picture(before: Luma, picture: Luma, after: Luma) -> Change | None:

@@ -85,10 +85,11 @@ def test_commands_that_share_options_share_their_definition():
                 facts = (one.help, repr(one.default), one.type.name, one.group)
                 shared.setdefault(one.opts[-1], {})[context.info_name] = facts
     of_upscale = {name for name, where in shared.items() if "upscale" in where}
-    own = {"--output", "--json", "--uncertainty", "--seed"}  # what they write or draw differs
+    own = {"--output", "--format", "--json", "--uncertainty", "--seed"}  # what they write or draw differs
     for name in of_upscale - own:
         assert len(set(shared[name].values())) == 1, name
     job = {"--restart", "--overwrite", "--json", "--on-done", "--only-below", "--between", "--background", "--name"}
+    job.add("--format")  # the others take the type from --output
     job |= {spec.flag for spec in option_specs() if spec.commands}
     several_machines = {"--segments", "--allow-mixed", "--workers", "--cluster", "--worker-cores"}
     several_machines |= {"--ship-input", "--allow-public"}

@@ -6,7 +6,8 @@ import pytest
 
 from benchmarks.film_damage import draw_flicker
 from osediff_video.workflow.film_advice import choose_repairs
-from osediff_video.workflow.film_evidence import Sample, measure_samples
+from osediff_video.workflow.film_evidence import measure_samples
+from osediff_video.workflow.film_samples import Sample
 
 COUNT = 14
 COLOUR = np.full((32, 32, 3), (200, 100, 50), np.uint8)

@@ -80,12 +80,12 @@ function renderFindings() {
   summary.showHints(found?.hints ?? []);
 }
 
-/** Make the plan the file's own settings. From then on they all count, so that a repair can be turned off. */
+/** Make the plan the file's own settings. Its choices become the user's, so that a repair can be turned off. */
 function adoptPlan() {
-  const { controls } = fileList.getFindings(file);
+  const { controls, fixed } = fileList.getFindings(file);
   settings.write(controls);
   file.settings = settings.read();
-  file.fixed = Object.keys(controls);
+  file.fixed = fixed;
   inspect();
 }
 

@@ -68,7 +68,7 @@ function fillRow(file) {
   const found = findings.get(file);
   row.dataset.state = getFindings(file)?.state ?? 'waiting';
   Object.assign(row.querySelector('.file'), { ariaCurrent: file === selected, title: `${file.label}\n${found?.summary ?? ''}` });
-  row.querySelector('.findings').textContent = found?.findings?.join(' · ') ?? found?.summary ?? 'Analyzing…';
+  row.querySelector('.findings').textContent = found?.findings?.join(', ') ?? found?.summary ?? 'Analyzing…';
   row.querySelector('.tip').textContent = (found?.hints ?? []).map((hint) => `${hint.action}?`).join(' ');
   row.querySelector('.own').hidden = !file.settings;
 }

@@ -12,6 +12,7 @@ export function show(jobs) {
   Object.assign($('report'), { hidden: !report, href: report ?? '' });
   const done = jobs.filter((job) => job.state === 'done').length;
   $('queue-count').textContent = jobs.length > 1 ? `${done} of ${jobs.length} done` : '';
+  $('cancel-waiting').hidden = jobs.filter((job) => job.state === 'waiting').length < 2;
   const numbers = new Set(jobs.map((job) => job.number));
   for (const [number, row] of rows) {
     if (!numbers.has(number)) { row.remove(); rows.delete(number); }
@@ -44,6 +45,12 @@ function fill(row, job) {
     if (button.value) button.onclick = () => act(job, button, part('.log'));
   }
 }
+
+$('cancel-waiting').onclick = async () => {
+  if (!confirm('Cancel all waiting jobs and discard their finished frames?')) return;
+  say('queue-error');
+  try { show((await api('queue/cancel', {})).jobs); } catch (error) { say('queue-error', error.message); }
+};
 
 async function act(job, button, log) {
   const action = button.value;

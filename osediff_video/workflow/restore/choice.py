@@ -28,7 +28,7 @@ class Choice:
 
     def list_steps(self) -> list[str]:
         """Return the repairs, with those that only the user turns on."""
-        values = {**self.settings.preset.given, **self.settings.values}
+        values = self.settings.values
         asked = [name for name in LOOK_STEPS if values.get(name) and (self.plan or SPECS[name].images)]
         return [*self.steps, *(LOOK_STEPS[name] for name in asked)]
 

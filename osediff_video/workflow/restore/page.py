@@ -45,7 +45,8 @@ HEAD = """\
 <header>
 <h1>{title}</h1>
 <p>{count} restored. Click a name to open the result; the sources are unchanged.</p>
-<p>To try a suggestion, restore that file into another folder with the option, and compare.</p>
+<p>To try an option, restore a file into another folder with it. After a download, <code>--model best</code> adds
+more detail, and <code>--faces</code> redraws blurred faces, which can change a likeness.</p>
 </header>
 """
 

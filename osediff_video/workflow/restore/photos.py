@@ -20,12 +20,12 @@ MOST_SCALE = 4
 def choose_for_photo(source: Path, asked: Settings) -> Choice:
     """Choose the largest whole factor that stays within the pixels of 4K. Raises OseDiffError."""
     width, height = read_size(source)
-    settings = asked
+    settings = asked.complete({"keep_date": True})
     if asked.video.size is None:
         scale = math.isqrt(MOST_PIXELS // (width * height))
-        settings = asked.complete({"scale": float(min(max(1, scale), MOST_SCALE))})
+        settings = settings.complete({"scale": float(min(max(1, scale), MOST_SCALE))})
     elif parse_size(asked.video.size, height, width)[0] < height:  # a size for the videos shrinks no photograph
-        settings = replace(asked, values={**asked.values, "size": None, "scale": 1.0})
+        settings = replace(settings, values={**settings.values, "size": None, "scale": 1.0})
     size = output_size(height, width, settings.image.scale, settings.video.size)
     return Choice(settings, "photograph", (height, width), size)
 

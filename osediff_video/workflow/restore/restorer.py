@@ -29,7 +29,7 @@ from osediff_video.workflow.restore.files import is_result, make_absolute
 from osediff_video.workflow.restore.item import RestoreItem, mark_failed
 from osediff_video.workflow.restore.photos import choose_for_photo
 from osediff_video.workflow.restore.settings import NO_PRESET, Settings
-from osediff_video.workflow.restore.videos import choose_for_video
+from osediff_video.workflow.restore.videos import choose_for_video, list_losses
 
 FILE_ERRORS = OseDiffError, OSError, MemoryError, FFmpegError
 """What one file can cause, without consequence for the others."""
@@ -176,6 +176,7 @@ class Restorer:
     def _restore_video(
         self, item: RestoreItem, target: Path, settings: Settings, progress: Callable[[Progress], None]
     ) -> RestoreItem:
+        notes = list(item.notes)
         result = upscale(
             item.source,
             target,
@@ -186,6 +187,7 @@ class Restorer:
             overwrite=self.overwrite,
             restart=self.restart,
             progress=progress,
+            planned=lambda plan: notes.extend(list_losses(plan)),
             report=self.report,
             **self.backend,
         )
@@ -194,7 +196,7 @@ class Restorer:
             raise MediaError(f"{target}: {result.verification}")
         if not (result.complete or settings.video.allow_damaged):
             raise MediaError(f"damaged: {result.faults}; what could be read is in {target}")
-        notes = [*item.notes, *(note for note in result.notes if not isinstance(note, Remark))]
+        notes += [note for note in result.notes if not isinstance(note, Remark)]
         if result.faults:
             notes.append(f"the source is damaged: {result.faults}")
         if settings.video.slowdown == 1 and not settings.video.start_s:  # else their times would be wrong
@@ -214,7 +216,7 @@ class Restorer:
         upscale_image(
             item.source, target, model=upscaler, size=size, record=record, overwrite=self.overwrite, report=notes.append
         )
-        if settings.complete({"keep_date": True}).video.keep_date:
+        if settings.video.keep_date:
             notes += copy_date(item.source, target)
         losses = (note.removeprefix(f"{item.source}: ") for note in notes if not isinstance(note, Remark))
         return replace(item, state="done", notes=tuple(losses))

@@ -1,30 +1,38 @@
 """Choose the size, the preset and the repairs of one video."""
 
 import math
+from collections import Counter
 from dataclasses import replace
 from functools import lru_cache
 from pathlib import Path
 from typing import Any
 
 from osediff_video.job.identity import stamp_of
+from osediff_video.media.deinterlace import Deinterlacer
 from osediff_video.media.probe import probe
-from osediff_video.options import Deinterlace, Order, VideoOptions
+from osediff_video.media.reading.fields import Fields
+from osediff_video.options import Order, VideoOptions
 from osediff_video.parsing import AUTO_ASPECT, MOST_AUTO_SCALE, parse_size, standard_size
-from osediff_video.plan import VideoPlan, plan_opened, square_size
+from osediff_video.plan import VideoPlan, square_size
 from osediff_video.sources.animation import AnimationSource, is_animation
-from osediff_video.sources.aspect import sd_aspects
-from osediff_video.sources.open import open_source
+from osediff_video.sources.aspect import aspect_notes, sd_aspects, with_aspect
+from osediff_video.sources.cropping import choose_window, cropped_info
+from osediff_video.sources.interlacing import as_found, deinterlaced_info, may_be_interlaced
+from osediff_video.sources.open import frames_within
 from osediff_video.types import VideoInfo
 from osediff_video.types.color import HLG, PQ
 from osediff_video.workflow.film_advice import choose_repairs, is_film
-from osediff_video.workflow.film_evidence import Evidence, measure_samples, sample_source
+from osediff_video.workflow.film_evidence import Evidence, measure_samples
+from osediff_video.workflow.film_samples import sample_video
 from osediff_video.workflow.look_advice import suggest_look_options
 from osediff_video.workflow.restore.choice import Choice
+from osediff_video.workflow.restore.outline import outline_plan
 from osediff_video.workflow.restore.settings import Settings
-from osediff_video.workflow.summary import TALLEST_SD, fitting_preset
+from osediff_video.workflow.summary import fitting_preset
 
 UHD_SIDE_PX = 3840
 HD_SIDE_PX = 1280
+HD_LINES = 720
 KINDS = {
     "old-film": "old film", "vhs": "tape", "dvd": "DVD or broadcast", "phone": "phone video", "web": "small video",
     None: "video",
@@ -39,17 +47,17 @@ def choose_for_video(source: Path, target: Path, asked: Settings) -> Choice | No
     if max(stored.width, stored.height) >= UHD_SIDE_PX and not asked.values.keys() & {"scale", "size"}:
         return None
     settings = asked.complete(choose_format(stored, asked))
-    # detecting the fields of HD takes seconds, so the plan goes by the file's flag; the job detects them
-    trusts_flag = stored.height > TALLEST_SD and settings.video.deinterlace != "off"
-    reading = replace(settings.video, deinterlace="off") if trusts_flag else settings.video
-    opened, notes = open_source(source, reading)
-    settings = choose_size(opened.info, settings)
-    plan = plan_opened(
-        opened, Order(source, target, settings.image.scale, settings.encoding, settings.video), notes, room=False
-    )
+    video = settings.video
+    evidence, fields, looks = inspect_pictures(stored, stamp_of([source]))
+    deinterlacer = predict_deinterlacer(stored, fields, video)
+    info = cropped_info(with_aspect(stored, video.aspect), choose_window(stored, video.crop))
+    if deinterlacer:
+        info = deinterlaced_info(info, deinterlacer)
+    settings = choose_size(info, settings)
+    order = Order(source, target, settings.image.scale, settings.encoding, settings.video)
+    plan = outline_plan(info, order, aspect_notes(stored, video.aspect))
 
-    evidence, looks = inspect_pictures(source, stamp_of([source]), reading.deinterlace, reading.crop)
-    preset = choose_preset(plan, evidence)
+    preset = choose_preset(plan, evidence, is_interlaced=deinterlacer is not None)
     repairs = choose_repairs(evidence)
     suggestions = list(looks)
     if is_hd(stored) and not is_film(evidence):  # changing light and a moving camera are then part of the shot
@@ -57,13 +65,12 @@ def choose_for_video(source: Path, target: Path, asked: Settings) -> Choice | No
         repairs = {}
     settings = settings.complete(repairs | {"deinterlace": "auto"}, preset)
 
-    has_unread_fields = trusts_flag and stored.interlaced
     steps = [words for name, words in REPAIRS.items() if getattr(settings.video, name)]
-    if has_unread_fields or is_deinterlaced(plan):
+    if deinterlacer:
         steps.insert(0, "deinterlace")
     if settings.video.aspect == AUTO_ASPECT and (usual := sd_aspects(stored)) and not stored.has_aspect_tag:
         steps.insert(0, f"show as {usual[0]}")
-        suggestions.append((f"--aspect {usual[1]}", "the file does not say whether it is widescreen"))
+        suggestions.append((f"--aspect {usual[1]}", "if people look too thin, it is widescreen"))
     return Choice(
         settings,
         KINDS[preset],
@@ -73,22 +80,29 @@ def choose_for_video(source: Path, target: Path, asked: Settings) -> Choice | No
         suggestions=tuple(suggestions),
         notes=list_losses(plan),
         plan=plan,
-        frames=(plan.info.frame_count_estimate or 0) * (2 if has_unread_fields else 1),
+        frames=frames_within(info, video) or 0,
     )
 
 
 @lru_cache(256)  # the web UI plans again after each change
 def inspect_pictures(
-    source: Path,
+    info: VideoInfo,
     stamp: str,  # noqa: ARG001 - part of the key
-    deinterlace: Deinterlace,
-    crop: str | None,
-) -> tuple[Evidence, tuple[tuple[str, str], ...]]:
-    """Return the evidence for repairs, and the suggestions that change the look. Raises MediaError."""
-    opened = open_source(source, VideoOptions(deinterlace=deinterlace, crop=crop))[0]
-    samples = sample_source(opened)
-    stills = [] if opened.info.color.transfer in (PQ, HLG) else [sample.still for sample in samples]
-    return measure_samples(samples), tuple(suggest_look_options(stills))
+) -> tuple[Evidence, Fields, tuple[tuple[str, str], ...]]:
+    """Return the evidence for repairs and interlacing, and the suggestions that change the look. Raises MediaError."""
+    samples = [] if is_animation(info.path) else sample_video(info)
+    fields = Fields(Counter(sample.fields.kind for sample in samples if sample.fields))
+    stills = [] if info.color.transfer in (PQ, HLG) else [sample.still for sample in samples]
+    return measure_samples(samples), fields, tuple(suggest_look_options(stills))
+
+
+def predict_deinterlacer(info: VideoInfo, fields: Fields, options: VideoOptions) -> Deinterlacer | None:
+    """Return what the job will probably choose; it looks at more frames."""
+    if options.deinterlace == "auto":
+        return as_found(info, fields)[0] if may_be_interlaced(info) else None
+    if options.deinterlace == "off":
+        return None
+    return Deinterlacer("fields" if options.deinterlace == "fields" else "frames")
 
 
 def choose_format(info: VideoInfo, asked: Settings) -> dict[str, Any]:
@@ -116,22 +130,18 @@ def choose_size(info: VideoInfo, settings: Settings) -> Settings:
     return replace(settings, values={**settings.values, "size": size})
 
 
-def choose_preset(plan: VideoPlan, evidence: Evidence) -> str | None:
+def choose_preset(plan: VideoPlan, evidence: Evidence, is_interlaced: bool) -> str | None:
     if is_film(evidence):
         return "old-film"
     if preset := fitting_preset(plan)[0]:
         return preset
     if is_hd(plan.info):
         return None
-    return "vhs" if is_deinterlaced(plan) else "web"
+    return "vhs" if is_interlaced else "web"
 
 
 def is_hd(info: VideoInfo) -> bool:
-    return max(info.width, info.height) >= HD_SIDE_PX
-
-
-def is_deinterlaced(plan: VideoPlan) -> bool:
-    return getattr(plan.source, "deinterlace", None) is not None
+    return max(info.width, info.height) >= HD_SIDE_PX or min(info.width, info.height) >= HD_LINES
 
 
 def list_losses(plan: VideoPlan) -> tuple[str, ...]:
