@@ -59,7 +59,7 @@ def run_repair(source: Path, option: str) -> tuple[np.ndarray, np.ndarray]:
 
 def list_jerks(luma: np.ndarray) -> np.ndarray:
     """Return the changes of the picture's speed in pixels, whatever the light."""
-    levelled = [cv2.convertScaleAbs(one, alpha=100 / one.mean()) for one in luma]
+    levelled = [cv2.convertScaleAbs(100 * (one + 4.0) / cv2.blur(one + 4.0, (15, 15))) for one in luma]
     speeds = [track_corners(*pair)[:2] for pair in pairwise(levelled)]
     return np.linalg.norm(np.diff(speeds, axis=0), axis=1)
 

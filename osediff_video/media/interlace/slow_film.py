@@ -57,7 +57,7 @@ def pair_film_fields(evidence: Evidence, number: int) -> list[tuple[int, int]] |
     pairs = []
     for place in (0, 1):
         partner = choose_partner(evidence, 2 * number + place, first)
-        if partner is None or partner not in evidence.luma:
+        if partner is None:
             return None
         pairs.append((number, partner) if place == (first == "bff") else (partner, number))
     return pairs

@@ -75,6 +75,8 @@ class Stretch:
     def weave_fields(self, number: int, place: int, top: int, bottom: int) -> Progressive:
         """Do as `matched` with the top field of one frame and the bottom field of another."""
         frames = self.frames
+        if not {top, bottom} <= frames.keys():  # the video begins or ends within a picture
+            return self.bobbed(number)[place]
         region = self.evidence.combed_region(number, top, bottom)
         if region.mean() > MOST_PATCHED or frames[number].format.has_palette:
             return self.bobbed(number)[place]
