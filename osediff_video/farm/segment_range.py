@@ -62,7 +62,8 @@ def make_planned(
         running_job(plan, upscaler, job) as (plan, upscaler),
     ):
         assert job.first_pass is not None
-        total, resumed = sum(map(job.first_pass.length, segments)), count(job.segments)
+        total = plan.output_frames(sum(map(job.first_pass.length, segments)))
+        resumed = count(job.segments)
 
         def report(frames: int) -> None:
             progress(Progress(count(job.segments) + frames, total, time.monotonic() - started, resumed))

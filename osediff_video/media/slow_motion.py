@@ -21,6 +21,11 @@ from osediff_video.media.stream_plan import AUDIO_CODECS, StreamPlan, codec_name
 GAP_S, TAIL_S = 0.02, 0.25
 """A larger step in the audio's timestamps is kept. So much silence pushes the last samples through the filter."""
 
+WINDOW_S = 0.04
+LEAD = 0.4
+"""atempo plays a clap early by about this share of its window, and a steady tone on time. Each later pass stretches
+that difference, so several passes get half the window, although tones below 80 Hz then sound rough."""
+
 ASS_TIMES = {b"fad": slice(0, 2), b"fade": slice(3, 7), b"move": slice(4, 6), b"t": slice(0, 2)}
 """The arguments of override tags that are times."""
 
@@ -43,16 +48,21 @@ class Stretch:
         self.graph, self.fifo, self.slowdown = av.filter.Graph(), AudioFifo(), slowdown
         self.form, self.rate = (first.format.name, first.layout.name), first.rate
         passes = math.ceil(math.log2(slowdown))
+        window_s = WINDOW_S if passes == 1 else WINDOW_S / 2
+        window = 2 ** round(math.log2(window_s * self.rate))
         self.graph.link_nodes(
             self.graph.add_abuffer(
                 sample_rate=self.rate, format=self.form[0], layout=self.form[1], time_base=Fraction(1, self.rate)
             ),
+            self.graph.add("asetrate", str(24 * window)),  # atempo's window is 1/24 s, and has no option
             *(self.graph.add("atempo", f"{slowdown ** (-1 / passes):.12f}") for _ in range(passes)),
+            self.graph.add("asetrate", str(self.rate)),
             self.graph.add("aformat", self.form[0]),
             self.graph.add("abuffersink"),
         ).configure()
         self.end = first.pts or 0
         self.written = round(self.end * slowdown)
+        self.push_silence(math.ceil(LEAD * window * (1 - 1 / slowdown)))
 
     def push_silence(self, samples: int) -> None:
         silence = AudioFrame(*self.form, samples)

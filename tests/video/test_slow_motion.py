@@ -44,6 +44,21 @@ def test_audio_keeps_its_pitch_and_its_place(factor, rate):
     assert np.average(np.linspace(0, 1, len(made)), weights=made**2) == pytest.approx(0.5, abs=0.008)
 
 
+@pytest.mark.parametrize(("factor", "rate"), [(2, 48000), (4, 44100), (8, 48000), (8, 32000), (16, 48000)])
+def test_claps_stay_with_the_picture(factor, rate):
+    time_s = np.arange(2 * rate) / rate
+    claps_s = [0.25, 0.72, 1.27, 1.74]
+    loudness = 0.003 + sum(0.4 * np.exp(-(((time_s - clap_s) / 0.004) ** 2)) for clap_s in claps_s)
+    frame = av.AudioFrame.from_ndarray(np.float32(np.random.default_rng(0).normal(0, loudness))[None], "fltp", "mono")
+    frame.rate = rate
+    stretch = Stretch(frame, Fraction(factor))
+    made = np.hstack([part.to_ndarray()[0] for one in (frame, None) for part in stretch.convert(one)])
+    centres_s = np.average(np.arange(len(made)).reshape(4, -1) / rate, 1, made.reshape(4, -1) ** 2)
+    errors_s = centres_s - factor * np.array(claps_s)
+    assert abs(errors_s.mean()) < 0.045
+    assert np.abs(errors_s).max() < 0.1
+
+
 def test_the_effects_of_subtitles_are_slowed():
     event = rb"1,0,A,,0,0,0,,{\fad(%d,%d)\move(1,2,3,4,%d,%d)\t(%d,%d,2,\fs9)\t(2,\fs8)\move(1,2,3,4)\kf%d}la \k5"
     assert slow_ass_event(event % tuple(range(7)), Fraction(3)) == event % tuple(range(0, 21, 3))
