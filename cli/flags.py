@@ -79,6 +79,8 @@ def flag(name: str, **changes: Any) -> Any:
         names += f"/--no-{spec.flag[2:]}"
     else:
         settings["is_flag"] = True
+    if spec.bare is not None:
+        settings |= {"is_flag": False, "flag_value": spec.bare, "metavar": f"[{spec.metavar}]"}
     settings |= ON_THE_COMMAND_LINE.get(name, {}) | changes
     settings["help"] += f"  [default: {spec.unset}]" if spec.unset else ""
     return option(spec.group, names, settings.pop("name", name), **settings)

@@ -12,6 +12,7 @@ import click
 
 from cli.help import OUTPUT, command, option
 from cli.jobs.headline import hints, size_of, size_warning
+from cli.jobs.image_size import list_size_warnings
 from cli.jobs.progress import clock, plan_facts
 from cli.jobs.sources import is_video_folder, jobs, video_target
 from cli.jobs.typed import names_folder
@@ -88,6 +89,7 @@ def probe(
     settings.choose_model(math.inf, say)  # a model or device that cannot be used is reported before the source is read
     is_new_folder = output is not None and names_folder(output) and not output.exists() and source.is_file()
     if is_photo(source) and source.is_file():
+        from osediff_video.workflow.look_advice import advise_look
         from osediff_video.workflow.probe import is_single_image, plan_single_image
 
         if is_single_image(source):
@@ -96,6 +98,9 @@ def probe(
             shown = replace(image, target=output / image.target.name) if output and is_new_folder else image
             facts = {"model": described(settings.choose_for_plan(image))} | found_damage(image, images, **loading)
             facts |= measure(Order(source, image.target, images.scale, how, options), settings)
+            facts["suggestions"] = advise_look(image, images)
+            for warning in list_size_warnings(image.source_size, (image.height, image.width), options.size):
+                say(f"warning: {warning}")
             tell_image(shown, facts, as_json)
             return
     check_named_files(options)
@@ -133,6 +138,7 @@ def probe_video(order: Order, settings: ProbeSettings, creates_folder: bool, ind
     """
     from osediff_video.plan import plan_video
     from osediff_video.workflow.film_advice import advise_repairs
+    from osediff_video.workflow.look_advice import advise_look
 
     target = order.target
     if creates_folder:  # nothing is written here, so plan for the same disk
@@ -146,7 +152,7 @@ def probe_video(order: Order, settings: ProbeSettings, creates_folder: bool, ind
     tiny = choice.bundle.chosen_tiny_decoder(settings.images.tiny_decoder)
     model = f"{choice} It decodes by the AutoencoderTiny in {tiny}." if tiny else described(choice)
     facts = {"model": model} | found_damage(plan, settings.images, **settings.loading)
-    facts["suggestions"] = advise_repairs(plan)
+    facts["suggestions"] = advise_repairs(plan) + advise_look(plan, settings.images)
     if settings.as_json:
         facts = {"source": str(order.source)} | plan_facts(plan) | facts | measure(order, settings)
         click.echo(json.dumps(facts, indent=indent))
@@ -227,6 +233,8 @@ def tell_image(plan: "ImagePlan", estimate: dict[str, Any], as_json: bool) -> No
     tell_damage(estimate)
     for note in plan.notes:
         write(f"{'note':10} {note}")
+    for hint in estimate["suggestions"]:
+        write(f"{'hint':10} {hint}")
     tell_estimate(estimate)
 
 

@@ -51,6 +51,7 @@ class OptionSpec:
     before: the value that gives the result of releases without it.
     convert: turns typed text into its value, or raises ValueError.
     former_choices: further values, which only stored jobs have.
+    bare: the value of its flag alone, and of True; None where a value must be given.
     """
 
     name: str
@@ -82,10 +83,11 @@ class OptionSpec:
     before: Any
     convert: Callable[[str], Any] | None = None
     former_choices: tuple[str, ...] = ()
+    bare: Any = None
 
     def parse(self, value: Any) -> Any:
         """Return typed text, or a value of JSON or TOML, as the field holds it. Raises ValueError."""
-        value = float(value) if isinstance(value, Decimal) else value
+        value = float(value) if isinstance(value, Decimal) else self._read_switch(value)
         word = value.strip().lower() if isinstance(value, str) else None
         if self.optional and (value is None or (word == "none" and word in self.choices)):
             return None
@@ -104,6 +106,7 @@ class OptionSpec:
 
     def checked(self, value: Any) -> Any:
         """Return a value of the field, converted if it is text. Raises ValueError for one out of range."""
+        value = self._read_switch(value)
         if value is None and self.optional:
             return None
         if self.convert and (isinstance(value, str) or self._holds_text):
@@ -129,6 +132,11 @@ class OptionSpec:
         if self.kind == "bool":
             return [self.flag if value else f"--no-{self.flag[2:]}"]
         return [self.flag, str(value).removesuffix(".0") if isinstance(value, float) else str(value)]
+
+    def _read_switch(self, value: Any) -> Any:
+        if self.bare is None or not isinstance(value, bool):
+            return value
+        return self.bare if value else self.default
 
     @property
     def _holds_text(self) -> bool:

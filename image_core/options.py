@@ -134,6 +134,20 @@ class UpscaleOptions:
         1.0, help="With pisa-sr, how strongly noise, blur and blocks are removed; --strength adds detail on top. "
         "If the two differ, the UNet runs twice.", range=(0, 2), group=RESTORATION, rare=True, per_scene=True,
     )
+    restore_color: float = option(
+        0.0, help="Undo faded colour, a colour cast and raised blacks, at a strength of up to 1. Pictures that do not "
+        "look faded stay as they are.", range=(0, 1), bare=1.0, metavar="STRENGTH",
+        label="Restore faded colour", group=RESTORATION, rare=True, per_scene=True,
+    )
+    faces: str | None = option(
+        None, help="Restore faces after upscaling, which can change a likeness. Needs `models pull faces`. auto is "
+        "RestoreFormer; sd21-face or a face model's file work too.", unset="off", bare="auto", metavar="MODEL",
+        choices=("auto", "sd21-face", "none"), label="Restore faces", group=RESTORATION, rare=True,
+    )
+    face_strength: float = option(
+        1.0, help="Amount of --faces.", range=(0, 1),
+        group=RESTORATION, rare=True, per_scene=True, ignored_if={"faces": None},
+    )
     # fmt: on
 
     def __post_init__(self) -> None:

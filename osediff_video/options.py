@@ -31,6 +31,7 @@ from osediff_video.parsing import (
     AUTO_CROP,
     AUTO_SIZE,
     parse_aspect,
+    parse_chroma_shift,
     parse_crop,
     parse_interpolation,
     parse_rate,
@@ -228,6 +229,19 @@ class VideoOptions:
         "without changing pitch; subtitles and chapters are retimed.", unset="off",
         metavar="FACTOR", choices=("2", "4", "8", "none"), convert=parse_slowdown, group=SIZE, rare=True,
     )
+    chroma_shift: str | None = option(
+        None, help="Move the colour X pixels right and Y down, back onto its edges; a tape usually needs negative "
+        "values. auto measures them.", unset="off",
+        metavar="auto|X,Y", choices=("auto", "none"), convert=parse_chroma_shift, group=RESTORATION, rare=True,
+    )
+    dedot: bool = option(
+        False, help="Remove the dot crawl and rainbows of composite video, NTSC or PAL, where the picture is still.",
+        label="Remove dot crawl", group=RESTORATION, rare=True, per_scene=True,
+    )
+    audio: Literal["copy", "aac"] = option(
+        "copy", help="Audio: copy keeps it wherever the container can hold it; aac converts it for any TV or browser.",
+        label="Audio format", group=ENCODING, rare=True, commands=(*WRITE_FILES, "probe"), recorded=False,
+    )
     # fmt: on
 
     @property
@@ -272,6 +286,8 @@ class VideoOptions:
             raise ValueError("realtime cannot wait for the later frames that interpolate and slow_motion need")
         if self.realtime and self.repairs_film:
             raise ValueError("realtime cannot wait for the later frames that deflicker, despot and stabilize need")
+        if self.realtime and self.dedot:
+            raise ValueError("realtime cannot wait for the later frames that dedot needs")
         if (self.start_s or 0) < 0:
             raise ValueError(f"start must not be negative, got {float(self.start_s or 0):g} s")
         if self.end_s is not None and self.end_s <= (self.start_s or 0):

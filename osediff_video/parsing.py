@@ -30,6 +30,9 @@ NTSC_RATES, ROUNDED_RATE = (24, 30, 48, 60, 120), Fraction(1, 200)
 MOST_RATE, MOST_FACTOR = 240, 16
 """The limits of frame interpolation."""
 
+AUTO_SHIFT = "auto"
+MAX_SHIFT_PX = 32
+
 
 def parse_size(words: str, height: int, width: int, aspect: Fraction | int = 1) -> tuple[int, int]:
     """Return height and width of the output for an input of this size and sample aspect ratio.
@@ -116,6 +119,7 @@ def nearest_even(side: Fraction) -> int:
 def parse_time(words: str) -> Fraction:
     """Return the seconds of "90", "1:30", "0:01:30.5", "00:01:30,500" or "1m30s". Raises ValueError."""
     plain = re.sub(r"\s+", " ", words.strip().lower().replace(",", "."))
+    plain = re.sub(r"(\.[0-9]{9})[0-9]+", r"\1", plain)  # scripts print floats with up to 17 decimals
     parts = plain.split(":")
     if (units := HOURS.fullmatch(plain)) and plain:
         parts = [part or "0" for part in units.groups()]
@@ -167,6 +171,20 @@ def parse_slowdown(words: str) -> str:
     raise ValueError(
         f"slow_motion must be a factor from 1 to {MOST_FACTOR}, as 2 for half the speed, got {words[:40]!r}"
     )
+
+
+def parse_chroma_shift(words: str) -> str:
+    """Return "auto", or pixels right and down in one spelling, such as "-2.5,0". Raises ValueError."""
+    plain = words.strip().lower()
+    if plain == AUTO_SHIFT:
+        return plain
+    number = r"([-+]?(?:\d{1,9}(?:\.\d{0,30})?|\.\d{1,30}))"
+    match = re.fullmatch(rf"{number} ?, ?{number}", plain, re.ASCII)
+    if match is None or max(abs(float(part)) for part in match.groups()) > MAX_SHIFT_PX:
+        raise ValueError(
+            f"chroma_shift must be auto or X,Y of up to {MAX_SHIFT_PX} pixels, such as -2.5,0, got {words[:40]!r}"
+        )
+    return ",".join(f"{float(part):z.2f}".rstrip("0").removesuffix(".") for part in match.groups())
 
 
 def exact_rate(rate: Fraction) -> Fraction:

@@ -13,7 +13,7 @@ from image_core.options import MAX_SCALE, MIN_SCALE
 from osediff_video.encoding import Encoding
 from osediff_video.media.image_subtitles import MOVERS
 from osediff_video.media.slow_motion import plan_slowed
-from osediff_video.media.stream_plan import StreamPlan, plan_streams
+from osediff_video.media.stream_plan import StreamPlan, plan_audio, plan_streams
 from osediff_video.media.writing.encoder import MOST_GIF_RATE, EncoderPlan
 from osediff_video.media.writing.encoder_check import choose_encoder, try_encoder
 from osediff_video.media.writing.pixel_formats import is_subsampled
@@ -222,6 +222,7 @@ def plan_opened(
             streams = [cut_timecode(stream, options) for stream in plan_streams(source, CONTAINERS[suffix])]
             streams = [with_window(stream, info) for stream in streams]
             streams = [plan_slowed(stream, CONTAINERS[suffix], options.slowdown) for stream in streams]
+            streams = [plan_audio(stream, options.audio, CONTAINERS[suffix]) for stream in streams]
             streams = rehearse(source, streams, CONTAINERS[suffix], info)
             notes += [str(stream) for stream in streams if (stream.kind, stream.action) == ("video", "copy")]
     elif is_video(source, opened):
@@ -332,6 +333,6 @@ def output_size(
         raise OutputError(
             f"--size {size} is {target_width} x {target_height}, {times} times the input of {width} x {height}; "
             f"expected {MIN_SCALE:g} to {MAX_SCALE:g} times: "
-            f"choose a {'larger' if min(factors) < MIN_SCALE else 'smaller'} size"
+            f"choose a {'larger' if min(factors) < MIN_SCALE else 'smaller'} size, or --size auto"
         )
     return target_height, target_width

@@ -103,7 +103,7 @@ def test_train_reaches_into_video_only_for_media_flow_and_metrics():
 
 VIDEO_LAYERS = [
     "suffixes disc types encoding parsing prefetch search_path",
-    "target stage flow",
+    "target stage flow color",
     "warmup fields",
     "images",
     "media",

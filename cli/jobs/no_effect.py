@@ -78,7 +78,7 @@ def has_no_grid(values: Values) -> bool:
 def ignores_cuts(values: Values) -> bool:
     """Return whether nothing is done per shot: blending, settings, smoothed colours or prompts."""
     is_unused = values["temporal"] == "off" and not values["shots"] and values["color_fix"] != "adain"
-    repairs = any(map(values.get, ("deflicker", "despot", "stabilize")))
+    repairs = any(map(values.get, ("deflicker", "despot", "stabilize", "restore_color", "dedot", "faces")))
     return is_unused and not repairs and reads_no_text(values)
 
 
@@ -111,7 +111,7 @@ RULES: tuple[Rule, ...] = (
     ("scale", lambda v: v.get("size"), "--size decides"),
     ("pipe_format", lambda v: v["output"] != PIPE, "it is for --output -"),
     ("codec", lambda v: v.get("output") == PIPE and v.get("pipe_format") == "y4m", "y4m is uncompressed"),
-    ("overwrite restart record keep_date", lambda v: v.get("output") == PIPE,
+    ("overwrite restart record keep_date audio", lambda v: v.get("output") == PIPE,
      "--output - is a plain stream, not a file"),
     ("draws", lambda v: not v.get("uncertainty", True), "it is for --uncertainty"),
     ("seed", lambda v: not (v.get("uncertainty", True) or v.get("as_published")), "it is for --uncertainty"),

@@ -60,6 +60,10 @@ class SceneOverrides:
         adain = any(scene.upscaler.color_fix == "adain" for scene in (self.usual, *self.own))
         return adain and self.usual.options.temporal != "off"
 
+    @property
+    def restores_color(self) -> bool:
+        return any(scene.upscaler.options.restore_color for scene in (self.usual, *self.own))
+
     def at(self, frame: Frame) -> Settings:
         scene = self.usual if frame.settings_index is None or not self.own else self.own[frame.settings_index]
         return replace(scene, upscaler=scene.upscaler.for_damage(frame.damage)) if scene.upscaler.estimator else scene

@@ -34,4 +34,5 @@ class Deinterlace(Stage):
             return frame
         new = frame.side[Interpolated].refine(self.networks)
         pixels = fill_transparent(new)
-        return replace(frame, pixels=pixels, original=new.original, alpha=new.alpha, side={})
+        side = {kind: data for kind, data in frame.side.items() if kind is not Interpolated}
+        return replace(frame, pixels=pixels, original=new.original, alpha=new.alpha, side=side)

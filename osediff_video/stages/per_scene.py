@@ -3,7 +3,7 @@
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import AbstractContextManager, ExitStack
 from dataclasses import replace
-from itertools import chain
+from itertools import chain, islice, takewhile
 
 from osediff_video.options import VideoOptions
 from osediff_video.shots.overrides import SceneOverrides, Settings
@@ -24,6 +24,11 @@ def apply_model_defaults(scene: Settings) -> VideoOptions:
     if options.guard is None:
         options = replace(options, guard=model.guarded and not options.realtime)
     return replace(options, grain="auto") if options.grain is None and model.grain else options
+
+
+def take_scene(frames: Iterator[Frame]) -> Iterator[Frame]:
+    """Return the input of `Stage.run` up to the next scene change, which its lookahead may reach past."""
+    return chain(islice(frames, 1), takewhile(lambda frame: not frame.cut, frames))
 
 
 class PerScene(Stage):

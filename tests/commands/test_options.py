@@ -46,6 +46,7 @@ SHARED = {
         ["--guidance", "3", "--negative-prompt", "blurry"], model("negative_prompt", "blurry") | model("guidance", 3.0)
     ),
     "--keep-grid": Row(["--model", "other", "--keep-grid"], model("keep_grid", True) | {"load.model": "other"}),
+    "--chroma-shift": Row(["--chroma-shift", "-2.5,0"], video("chroma_shift", "-2.5,0")),
     "--tile": Row(["--tile", "256"], model("tile_px", 256)),
     "--tiny-decoder": Row(["--tiny-decoder", "TINY"], model("tiny_decoder", "TINY")),
     "--crop": Row(["--crop", "16x8+2+2"], video("crop", "16x8+2+2")),
@@ -86,7 +87,7 @@ OF_RESULTS = {"--on-done"}
 """Begins when the work has ended; tests/video/test_watch.py."""
 
 
-OF_LIBRARIES = {"--only-below", "--between", "--background", "--name"}
+OF_LIBRARIES = {"--only-below", "--between", "--background", "--name", "--format"}
 """Choose files, names and hours; tests/commands/test_library.py."""
 
 
@@ -352,6 +353,7 @@ def test_every_option_of_image_reaches_the_library(monkeypatch):
         "--preset-file",
     }
     own |= {"--record", "--as-published", "--on-done", "--format"}  # in test_as_published, test_watch and test_cli
+    own |= OF_CORES
     assert OPTIONS["image"] - set(SHARED) - own == set()
     for option in sorted(OPTIONS["image"] - own):
         row = SHARED[option]
@@ -373,4 +375,4 @@ def test_every_option_of_image_reaches_the_library(monkeypatch):
 def test_no_command_is_left_out():
     here = {"upscale", "preview", "probe", "plan", "assemble", "compare", "watch", "still", "image"}
     tools = {"train", "eval", *(f"models {word}" for word in ("remove", "pull", "import", "mix", "export"))}
-    assert {command for command, options in OPTIONS.items() if options} == here | tools | {"gui", "bench"}
+    assert {command for command, options in OPTIONS.items() if options} == here | tools | {"gui", "bench", "restore"}

@@ -7,6 +7,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from image_core.kernel.resampling import read_area_mean
+from osediff_video.color.curves import Curves
 from osediff_video.types import ColorTags, Frame
 from osediff_video.types.color import BT709, FULL_RGB
 from osediff_video.types.frame import Samples
@@ -50,7 +51,7 @@ def replace_source(frame: Frame, source: Samples) -> Frame:
 
 def strip_frame(frame: Frame) -> Frame:
     """Return the frame without what only stages need."""
-    side: dict[type, object] = {kind: data for kind, data in frame.side.items() if kind is Unrepaired}
+    side: dict[type, object] = {kind: data for kind, data in frame.side.items() if kind in (Unrepaired, Curves)}
     return replace(frame, flow=None, flow_confidence=None, side=side)
 
 

@@ -11,6 +11,7 @@ from image_core.controls import Controls
 from image_core.errors import OutputError
 from image_core.storage.files import flush_to_disk, sha256
 from image_core.storage.sealed import read_sealed, write_sealed
+from osediff_video.color.curves import Curves, parse_curves
 from osediff_video.media.container import ffmpeg_name, reason
 from osediff_video.media.writing.encoder import Encoder, EncoderPlan, add_video
 from osediff_video.media.writing.levels import SAMPLED, model_change
@@ -26,6 +27,7 @@ class Segment:
     bytes, sha256: of the file. bookmark: where the source is read from for the next segment, None is its beginning.
     change: by how much the model moved the levels of the frames that are verified; None in work of earlier releases.
     damage: what the automatic controls found in the scene of its last frame, which may go on in the next segment.
+    curves: those of `--restore-color` in that scene.
     """
 
     index: int
@@ -36,6 +38,7 @@ class Segment:
     bookmark: Bookmark | None = None
     change: float | None = None
     damage: Controls | None = None
+    curves: Curves | None = None
 
     @property
     def delay(self) -> int:
@@ -97,7 +100,8 @@ def parse_segment(values: dict[str, Any]) -> Segment | None:
     try:
         bookmark = None if values["bookmark"] is None else Bookmark(**values["bookmark"])
         damage = Controls(*values["damage"]) if values.get("damage") else None
-        return Segment(**{**values, "order": tuple(values["order"]), "bookmark": bookmark, "damage": damage})
+        parsed = {"bookmark": bookmark, "damage": damage, "curves": parse_curves(values.get("curves"))}
+        return Segment(**{**values, "order": tuple(values["order"]), **parsed})
     except (KeyError, TypeError):
         return None
 
@@ -114,6 +118,7 @@ class SegmentWriter:
         self.order: list[int] = []
         self.last_duration, self.change = 0, 0.0
         self.damage: Controls | None = None
+        self.curves: Curves | None = None
         try:
             self.container = av.open(ffmpeg_name(self.part), "w", format="matroska")
             self.encoder = Encoder(add_video(self.container, plan), plan)
@@ -126,6 +131,7 @@ class SegmentWriter:
             self.change = max(self.change, model_change(frame))
         self.count += 1
         self.last_duration, self.damage = frame.duration, frame.damage
+        self.curves = frame.side.get(Curves)
         try:
             self.mux(self.encoder.encode(frame))
         except (av.FFmpegError, OSError) as error:
@@ -149,7 +155,9 @@ class SegmentWriter:
                 raise OutputError(f"{self.path}: {self.plan.codec} made {packets} packets of {self.count} frames")
             content = self.path.stat().st_size, sha256(self.path)
             order = tuple(self.order)
-            segment = Segment(self.index, order, self.last_duration, *content, bookmark, self.change, self.damage)
+            segment = Segment(
+                self.index, order, self.last_duration, *content, bookmark, self.change, self.damage, self.curves
+            )
             segment.save(self.folder)
         except (av.FFmpegError, OSError) as error:
             raise self.failed(error) from error

@@ -1,0 +1,1 @@
+"""Measure and correct the colour faults of old film and tape: fading and chroma delay."""

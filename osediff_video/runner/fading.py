@@ -1,0 +1,90 @@
+"""Mark each frame with the curves that undo the fading of its scene."""
+
+from collections.abc import Iterator, Sequence
+from functools import cached_property
+
+from image_core.errors import MediaError
+from osediff_video.color.curves import Curves
+from osediff_video.color.fading import Tones, pool_tones, sample_tones
+from osediff_video.color.reel import Reel
+from osediff_video.job.folder import Job
+from osediff_video.plan import VideoPlan
+from osediff_video.runner.damage import Lookahead
+from osediff_video.runner.samples import read_samples
+from osediff_video.shots.overrides import SceneOverrides
+from osediff_video.stages.restore_color import correct_frame
+from osediff_video.types import Frame
+from osediff_video.types.color import HLG, PQ
+
+OPENING_S = 2
+OPENING_PIXELS = 100e6
+OPENING_SAMPLES = 6
+"""A scene is judged by so many frames of its opening, which is long enough for a fade-in to end."""
+
+FULLY_LIT = 0.95
+
+
+class FadingTracker:
+    """Choose curves at a scene's first frame. A job stores them with each segment, for the next one to go on with."""
+
+    def __init__(self, plan: VideoPlan, scenes: SceneOverrides, job: Job | None = None) -> None:
+        self.plan = plan
+        self.scenes = scenes
+        self.job = job
+        fitting = OPENING_PIXELS / (plan.info.height * plan.info.width)
+        self.opening_frames = max(1, int(min(OPENING_S * plan.info.frame_rate, fitting)))
+
+    @cached_property
+    def reel(self) -> Reel:
+        reel = Reel([sample_tones(frame.image, frame.alpha) for (frame,) in read_samples(self.plan.source, 1)])
+        if reel.usual and not reel.usual.amount:
+            self.scenes.usual.upscaler.report(
+                "note: --restore-color: most of the video does not look faded, and keeps its colours"
+            )
+        return reel
+
+    def mark_frames(self, frames: Iterator[Frame], start: int) -> Iterator[Frame]:
+        """Yield the frames from number `start` on, which is a segment boundary."""
+        curves = self.find_stored(start // self.plan.segment_frames - 1)
+        ahead = Lookahead(frames)
+        for frame in ahead:
+            if frame.cut or curves is None:
+                curves = self.choose_curves(ahead.take(self.opening_frames))
+            yield frame.with_side(curves)
+
+    def find_stored(self, segment: int) -> Curves | None:
+        if self.job is None:
+            return None
+        stored = {one.index: one.curves for one in self.job.segments}
+        if self.job.first_pass:
+            stored |= dict(enumerate(self.job.first_pass.curves))
+        return stored.get(segment)
+
+    def choose_curves(self, opening: Sequence[Frame]) -> Curves:
+        curves = self.reel.choose_curves(sample_opening(opening))
+        strength = self.scenes.at(opening[0]).upscaler.options.restore_color
+        return curves._replace(amount=strength * curves.amount)
+
+    def correct_sample(self, sample: Sequence[Frame]) -> list[Frame]:
+        """Return consecutive frames as the model will see them: more contrast brings more noise."""
+        curves = sample[0].side.get(Curves) or self.choose_curves(sample)
+        return [correct_frame(frame, curves) for frame in sample]
+
+
+def sample_opening(frames: Sequence[Frame]) -> Tones:
+    step = max(1, len(frames) // OPENING_SAMPLES)
+    samples = [sample_tones(frame.image, frame.alpha) for frame in frames[::-step]]
+    # the second brightest, since one may show a flash
+    lit = min(sorted(sample.white.max() for sample in samples)[-2:])
+    return pool_tones([sample for sample in samples if sample.white.max() >= FULLY_LIT * lit])
+
+
+def create_fading_tracker(plan: VideoPlan, scenes: SceneOverrides, job: Job | None = None) -> FadingTracker | None:
+    """Return the tracker if any scene has `restore_color`. Raises MediaError."""
+    if not scenes.restores_color:
+        return None
+    if plan.info.color.transfer in (PQ, HLG):
+        raise MediaError(f"{plan.info.path}: --restore-color is for SDR pictures, and this is HDR; leave it out")
+    if plan.options.realtime:
+        raise MediaError("--realtime cannot wait for the later frames that --restore-color needs")
+    return FadingTracker(plan, scenes, job)

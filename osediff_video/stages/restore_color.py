@@ -1,0 +1,42 @@
+"""Apply the curves that the analysis has chosen for each scene: `--restore-color`."""
+
+from collections.abc import Iterator
+from dataclasses import dataclass
+
+import numpy as np
+
+from image_core.images import ImageArray
+from osediff_video.color.curves import Curves, apply_curves
+from osediff_video.color.fading import sample_tones
+from osediff_video.stage import Stage
+from osediff_video.stages.source import replace_source_pixels
+from osediff_video.types import Frame, Planes
+
+BLACK_TOLERANCE = 0.03
+"""A frame's black may lie so far below its scene's, by grain and flicker, before it counts as dimmed."""
+
+
+@dataclass(frozen=True)
+class RestoreColor(Stage):
+    uses_device = own_thread = restarts = False
+
+    def run(self, frames: Iterator[Frame]) -> Iterator[Frame]:
+        return (correct_frame(frame, frame.side[Curves]) for frame in frames)
+
+
+def correct_frame(frame: Frame, curves: Curves) -> Frame:
+    if not curves.amount:
+        return frame
+    image = apply_curves(frame.image, curves, measure_dimming(frame.image, curves))
+    if planes := frame.planes:
+        return replace_source_pixels(frame, Planes.from_rgb(image, 16, planes.color, planes.subsampling, planes.siting))
+    return replace_source_pixels(frame, image)
+
+
+def measure_dimming(image: ImageArray, curves: Curves) -> float:
+    """Return the gain of a fade that an editor has added, else 1. Below the film's black, the curves would tint it."""
+    tones = sample_tones(image)
+    channel = int(np.argmax(curves.black))
+    of_black = (tones.black[channel] + 1e-3) / max(curves.black[channel] - BLACK_TOLERANCE, 1e-3)
+    of_white = tones.white[channel] / curves.white[channel]
+    return float(min(1, max(of_black, of_white)))

@@ -1,0 +1,1 @@
+"""Repair the faults of analogue video: chroma delay, dot crawl and rainbows."""
