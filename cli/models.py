@@ -35,6 +35,7 @@ bundle_options = together([
 def list_models() -> None:
     """Show what each model is for, its scale, size, speed and licence: those installed, then those to download."""
     from image_core.device.installation import is_small, pip_install
+    from image_core.models import faces
     from image_core.models.catalogue import models_folder
     from image_core.models.published import KNOWN
     from osediff_video.workflow.models import list_models as listed
@@ -50,6 +51,10 @@ def list_models() -> None:
             terms = f"{model.licence}{'; needs torch' if model.unavailable else ''}"
             write(f"{model.name + ':':19} x{model.scale:<2g} {model.bytes / 1e6:6.1f} MB  {speed:11}  {terms}")
             write(f"    {model.description}")
+        if faces.is_installed() == installed:
+            terms = f"{faces.CARD['licence']}{'; needs torch' if is_small() else ''}"
+            write(f"{faces.NAME + ':':19} {faces.CARD['download']}. {terms}")
+            write(f"    {faces.CARD['summary']}")
         click.echo("\n" * installed, nl=False)
     for name, known in KNOWN.items():
         if name not in (model.name for model in infos):
@@ -67,9 +72,14 @@ def list_models() -> None:
 def show(name: str) -> None:
     """Show the model card of NAME: data, recipe, measurements, limits."""
     from image_core.community.catalogue import entries
+    from image_core.models import faces
     from image_core.models.catalogue import find_model, needs_torch, usable_names
     from image_core.models.published import KNOWN
 
+    if faces.is_named(name):
+        for line in _lines(faces.CARD | {"installed": "yes" if faces.is_installed() else "no"}, ""):
+            write(line)
+        return
     if name not in usable_names() and not Path(name).exists() and (known := KNOWN.get(name)):
         about = {"name": name, **known.card, "licence": known.licence, "download": known.describe_size()}
         for line in _lines(about | {"installed": "no"}, ""):
@@ -128,6 +138,7 @@ def pull(name: str, tagger: bool, offline: bool, output: Path | None, merge: boo
 
     from image_core.community.catalogue import entries
     from image_core.device.installation import require_torch
+    from image_core.models import faces
     from image_core.models.catalogue import EMBEDDED, TIERS, models_folder
     from image_core.models.downloads import pull as pull_model
     from image_core.models.published import KNOWN
@@ -142,9 +153,14 @@ def pull(name: str, tagger: bool, offline: bool, output: Path | None, merge: boo
     target = output or models_folder() / (entry.name if entry else name)
     if entry and (tagger or merge or prompts):
         raise click.UsageError(f"--tagger, --merge and --prompt are for sd21; leave them out for {name}")
-    if (entry and entry.needs_torch) or name in KNOWN:
+    if name == faces.NAME and (tagger or merge or prompts or output):
+        raise click.UsageError(f"--tagger, --merge, --prompt and --output are for upscalers; leave them out for {name}")
+    if (entry and entry.needs_torch) or name in (*KNOWN, faces.NAME):
         require_torch(f"the model {name}")
     try:
+        if name == faces.NAME:
+            say(f"{faces.pull_files(offline, say)}: ready, use it with --faces")
+            return
         if entry:
             bundle = pull_entry(entry, target, offline)
         else:
@@ -288,11 +304,13 @@ def export(name: str, output: Path) -> None:
 @option(BUNDLE, "--yes", is_flag=True, help="Do not ask first.")
 def remove(name: str, yes: bool) -> None:
     """Delete the model NAME, which you pulled or imported, from this machine."""
+    from image_core.models import faces
     from image_core.models.catalogue import models_folder, remove_model
 
+    folder = faces.get_folder() if faces.is_named(name) else models_folder() / name
     if not yes:
-        click.confirm(f"Delete {printable(str(models_folder() / name))}?", abort=True, err=True)
-    say(f"{remove_model(name)}: removed")
+        click.confirm(f"Delete {printable(str(folder))}?", abort=True, err=True)
+    say(f"{faces.remove_files() if faces.is_named(name) else remove_model(name)}: removed")
 
 
 @command()
@@ -301,11 +319,16 @@ def verify(names: tuple[str, ...]) -> None:
     """Compare every file of the models NAME, or of all that are here, with the hashes in their bundles."""
     from image_core.bundle import verify_bundle
     from image_core.errors import OseDiffError
+    from image_core.models import faces
     from image_core.models.catalogue import find_model, installed
 
     damaged = 0
-    for name in names or installed():
+    present = [*installed(), faces.NAME] if faces.is_installed() else installed()
+    for name in names or present:
         try:
+            if faces.is_named(name):
+                say(f"{faces.verify_files()}: both files match their hashes")
+                continue
             bundle = find_model(name)
             verify_bundle(bundle)
         except OseDiffError as error:

@@ -18,6 +18,7 @@ from osediff_video.media.yuv import sampling_of
 from osediff_video.options import VideoOptions
 from osediff_video.plan import VideoPlan
 from osediff_video.runner.analysis import Analysis
+from osediff_video.runner.chroma_shift import build_chroma_shift
 from osediff_video.runner.damage import create_tracker
 from osediff_video.runner.pipeline import Pipeline
 from osediff_video.runner.prompts import prepare_prompts
@@ -31,31 +32,29 @@ from osediff_video.stages.detail.anchors import Anchors
 from osediff_video.stages.detail.carry import Carry
 from osediff_video.stages.detail.live import LiveDetail
 from osediff_video.stages.detail.stage import Detail
-from osediff_video.stages.film.deflicker import Deflicker
-from osediff_video.stages.film.despot import Despot
-from osediff_video.stages.film.stabilize import Stabilize, TrackCamera
+from osediff_video.stages.faces.build import build_image_faces, build_video_faces
+from osediff_video.stages.film.build import build_film_repairs
+from osediff_video.stages.film.stabilize import Stabilize
 from osediff_video.stages.grain import Grain
 from osediff_video.stages.guard.stage import Guard
 from osediff_video.stages.interpolation.timing import Timing
 from osediff_video.stages.motion import Motion
 from osediff_video.stages.pace import Pace
 from osediff_video.stages.per_scene import build_per_scene
+from osediff_video.stages.pictures import Pictures
 from osediff_video.stages.prefilter import Prefilter
 from osediff_video.stages.resize import Resize
 from osediff_video.stages.restore.live import LiveRestore
 from osediff_video.stages.restore.stage import Restore
+from osediff_video.stages.tape.dedot import Dedot
 
 
 def list_stages(plan: VideoPlan, scenes: SceneOverrides, prompts: ScenePrompts | None = None) -> list[Stage]:
-    """Return `Deinterlace`, `Timing` and `Motion`, then the later stages that the model and the options need."""
+    """Return the stages up to `Motion`, then the later stages that the model and the options need."""
     model, options, source = scenes.usual.upscaler, plan.options, plan.source_format
     restore = build_restore(plan, scenes)
     has_fresh_texture = model.has_detail or bool(restore and not restore.is_recurrent)
-    film = [
-        build_per_scene(scenes, "stabilize", lambda _: TrackCamera(float(plan.info.sample_aspect_ratio))),
-        build_per_scene(scenes, "deflicker", lambda _: Deflicker()),
-        build_per_scene(scenes, "despot", lambda _: Despot()),
-    ]
+    film = build_film_repairs(scenes, plan.info)
     later = [
         *film,  # plan the camera's path, and take flicker and dirt out of the source
         model.prefilter and Prefilter(model.prefilter, source),  # an x1 model, whose result replaces the source
@@ -64,6 +63,7 @@ def list_stages(plan: VideoPlan, scenes: SceneOverrides, prompts: ScenePrompts |
         None if restore or model.has_detail else Resize(plan.upscaled_size),  # --model none
         Blend(scenes) if has_fresh_texture and options.temporal != "off" else None,  # reduces flicker
         build_per_scene(scenes, "guard", Guard),  # puts back erased content; on by option or by the model's default
+        build_video_faces(scenes, plan.info),  # after the guard, which would take their new detail for an error
         build_per_scene(scenes, "stabilize", lambda _: Stabilize()),  # moves the result onto that path
         *plan.stages,  # the user's own
         plan.interpolation,  # raises the frame rate
@@ -75,6 +75,8 @@ def list_stages(plan: VideoPlan, scenes: SceneOverrides, prompts: ScenePrompts |
     motion = Motion(source, stages, estimator, is_recurrent, reuses, find_pace(stages), repairs_film=any(film))
     return [
         *build_deinterlace(plan, model),  # a network fills the missing lines of fields
+        *build_corrections(plan, scenes),  # dot crawl, chroma delay and fading
+        *([Pictures(source.frame_rate)] if film or options.interpolates else []),  # which frames show the same picture
         *([Timing(options, plan.source)] if options.interpolates else []),  # which pictures move on, and when
         motion,  # flow, its confidence and duplicate frames, as far as the later stages need them
         *stages,
@@ -89,6 +91,16 @@ def build_deinterlace(plan: VideoPlan, model: Upscaler) -> list[Stage]:
     if source.deinterlace:
         return [Deinterlace(model.runtime, count_flow_threads(*plan.source_format.size))]
     return [Deinterlace()] if source.follows_combs else []  # rare, so it takes no threads and no GPU
+
+
+def build_corrections(plan: VideoPlan, scenes: SceneOverrides) -> list[Stage]:
+    """Return the corrections of the source that need no optical flow."""
+    frames_per_source_frame = round(plan.info.frame_rate / plan.source_frame_rate)
+    stages = [
+        build_per_scene(scenes, "dedot", lambda _: Dedot(frames_per_source_frame)),
+        build_chroma_shift(plan, scenes.usual.upscaler.report),
+    ]
+    return [stage for stage in stages if stage]
 
 
 def build_restore(plan: VideoPlan, scenes: SceneOverrides) -> Restore | None:
@@ -110,8 +122,9 @@ def build_detail(plan: VideoPlan, scenes: SceneOverrides, prompts: ScenePrompts 
 
 
 def list_image_stages(model: Upscaler) -> list[Stage]:
-    """Return the stages that follow the model in an image, a video of one frame: the guard, for a model like best."""
-    return [Guard(VideoOptions())] if model.guarded and model.has_detail and not model.is_cascade else []
+    """Return the stages that follow the model in an image, a video of one frame. Raises as `build_image_faces`."""
+    guard = Guard(VideoOptions()) if model.guarded and model.has_detail and not model.is_cascade else None
+    return [stage for stage in (guard, build_image_faces(model)) if stage]
 
 
 def build_pipeline(plan: VideoPlan, model: Upscaler, job: Job | None = None) -> Pipeline:
@@ -121,6 +134,7 @@ def build_pipeline(plan: VideoPlan, model: Upscaler, job: Job | None = None) -> 
     if model.estimator and plan.upscaled_size == plan.source_format.size:  # --size counts as --scale 1 for auto
         model = model.with_options(replace(model.options, scale=1))
     needs_cuts = bool(plan.stages or options.interpolates) or (model.estimator is not None and not options.realtime)
+    needs_cuts |= bool(model.options.restore_color or model.options.faces or options.dedot)
     scenes = Scenes(options, known, model.report, needs_cuts)
     overrides = SceneOverrides(scenes.shots, options, model)
     stages = list_stages(plan, overrides, prepare_prompts(plan, model, scenes, job))

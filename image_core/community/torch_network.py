@@ -21,6 +21,8 @@ from image_core.storage.tensors import is_finite, is_safetensors, plain_tensors,
 BYTES_PER_PIXEL = {"convolutions": 850, "attention": 3000}
 """Peak memory for each pixel that a network writes, in float32: of ESRGAN, and of HAT, which takes most."""
 
+FOR_FACES = "FaceSR"
+
 X1_MEMORY = 4
 """An x1 network computes every layer at the size of its output."""
 
@@ -72,12 +74,12 @@ class TorchNetwork:
         return [*map(convert_conv, layers[::2], layers[1::2]), convert_conv(layers[-1])]
 
 
-def load_descriptor(state: dict[str, Tensor], where: str) -> Any:
-    """Return spandrel's descriptor of a network for colour images. Raises CheckpointError."""
+def recognize_network(state: dict[str, Tensor], where: str) -> Any:
+    """Return spandrel's descriptor of any network. Raises CheckpointError."""
     spandrel = import_spandrel(where)
     try:
         with warnings.catch_warnings(action="ignore"):  # of torch, about how architectures are written
-            found = spandrel.MAIN_REGISTRY.load(dict(state))
+            return spandrel.MAIN_REGISTRY.load(dict(state))
     except spandrel.UnsupportedModelError as error:
         raise CheckpointError(
             f"{where}: of no architecture that spandrel knows; expected a model that upscales images, such as "
@@ -85,6 +87,13 @@ def load_descriptor(state: dict[str, Tensor], where: str) -> Any:
         ) from error
     except Exception as error:  # whatever a layer makes of a shape that is not its own
         raise CheckpointError(f"{where}: damaged, or not the model it looks like: {first_line(error)}") from error
+
+
+def load_descriptor(state: dict[str, Tensor], where: str) -> Any:
+    """Return spandrel's descriptor of a network for colour images. Raises CheckpointError."""
+    found = recognize_network(state, where)
+    if found.purpose == FOR_FACES:
+        raise CheckpointError(f"{where}: {found.architecture.name} restores aligned faces; name it after --faces")
     if found.purpose not in ("SR", "Restoration") or {found.input_channels, found.output_channels} != {3}:
         raise CheckpointError(
             f"{where}: {found.architecture.name}, a model for {found.purpose} with {found.input_channels} "

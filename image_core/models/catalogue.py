@@ -33,6 +33,9 @@ ALIASES = {"lite-cascade": "lite"}
 SUCCESSORS = {"lite-vivid": "lite"}
 """Models that are no longer shipped."""
 
+FACES = "faces"
+"""What `models pull` calls the models of `--faces`."""
+
 
 class NoModel(Bundle):
     """Describe `--model none` to all that ask what a model can do. It has no files."""
@@ -92,6 +95,8 @@ def find_model(name: str, report: Callable[[str], None] = lambda _: None, device
         return read_model_file(Path(name))
     if name.lower() in ("auto", *AUTOMATIC, *ALIASES, *known):
         return find_model(name.lower(), report, device)
+    if name.lower() == FACES:
+        raise ModelNotFoundError(f"{FACES} is no upscaler; to restore faces, add --faces without a value")
     if name in SUCCESSORS:
         report(f"note: {name} came with version 0.1.0 alone; its successor {SUCCESSORS[name]} runs")
         return find_model(SUCCESSORS[name], report, device)

@@ -210,7 +210,7 @@ def build_manifest(plan: VideoPlan, upscaler: "Upscaler") -> Manifest:
     images, video = asdict(upscaler.options), asdict(plan.options)
     encoder = asdict(encoder_for_device(plan, upscaler.device_type))
     values = {**images, **video, **encoder, "model": upscaler.identity, "segment_frames": plan.segment_frames}
-    for name in ("cuts", "flow", "shots"):  # what a file says counts, not its name
+    for name in ("cuts", "flow", "shots", "faces"):  # what a file says counts, not its name
         if values[name] and Path(values[name]).is_file():
             try:
                 values[name] = sha256(Path(values[name]))
@@ -225,7 +225,7 @@ def build_manifest(plan: VideoPlan, upscaler: "Upscaler") -> Manifest:
     decisive = {name: value for name, value in values.items() if name not in UNDECISIVE}
     settings = json.loads(json.dumps(decisive, default=str))
     computation = {
-        **describe_computation(upscaler, upscaler.uses_torch or plan.options.needs_torch),
+        **describe_computation(upscaler, upscaler.uses_torch or plan.options.needs_torch or bool(images["faces"])),
         "threads": upscaler.scheduler.layout_for(*plan.upscaled_size).threads,
         "workload": asdict(upscaler.scheduler.workload_for(*plan.upscaled_size)),
     }

@@ -29,6 +29,10 @@ BASE_BYTES, OUTPUT_BYTES, SOURCE_BYTES, SHARE_OF_FREE = 250e6, 500, 8, 0.7
 TORCH_BYTES, CONTEXT_BYTES, MOST_ON_GPU = 2e9, 0.8e9, 3
 """Estimates of what CUDA takes of RAM and of the GPU in each process. Older drivers allow three hardware encoders."""
 
+FACES_BYTES = 2.5e9
+FACES_OUTPUT_BYTES = 400
+"""What `--faces` adds: torch with RestoreFormer, and for each output pixel the frames that wait for an anchor."""
+
 
 @dataclass(frozen=True)
 class Costs:
@@ -54,6 +58,8 @@ def can_share(plan: VideoPlan, model: Upscaler, scenes: Scenes) -> bool:
     """Return whether another process can rebuild the job quickly, and gets the same bits."""
     is_seekable = plan.path != PIPE and isinstance(plan.source, VideoSource | FolderSource)
     is_heavy = model.generative or model.options.compile or plan.options.needs_torch
+    if faces := model.options.faces:  # the memory is known only of the default restorer on a CPU
+        is_heavy |= faces != "auto" or model.device_type != "cpu"
     has_other_device = model.provider or model.planner.most_bytes or (model.uses_torch and model.device_type != "cuda")
     is_known = model.loaded_as is not None and not plan.stages
     is_python = Path(sys.executable or "").name.lower().startswith("python")  # not a program that embeds it
@@ -73,6 +79,8 @@ def count_processes(plan: VideoPlan, model: Upscaler, segments: int, context: in
     """Return how many should make so many segments, within the cores and the free memory."""
     pixels, is_on_gpu = plan.height * plan.width, model.device_type != "cpu"
     each = BASE_BYTES + OUTPUT_BYTES * pixels + SOURCE_BYTES * lookahead * plan.info.height * plan.info.width
+    if model.options.faces:
+        each += FACES_BYTES + FACES_OUTPUT_BYTES * pixels
     work = (plan.output_frames(segments * plan.segment_frames) or 0) * pixels
     limits = [SHARE_OF_FREE * free_ram() / (each + TORCH_BYTES * is_on_gpu), work / LEAST_PIXELS]
     if not (plan.encoder.codec.startswith("lib") or plan.encoder.codec in ("ffv1", "prores_ks", "png", "qtrle")):

@@ -14,9 +14,11 @@ from image_core.options import Precision, UpscaleOptions
 from image_core.upscalers.interface import Upscaler
 from image_core.upscalers.lanczos import Lanczos
 from osediff_video.api import AnyPath, as_path, load_upscaler
+from osediff_video.chain import list_image_stages
 from osediff_video.encoding import Encoding
 from osediff_video.images.grey import keep_grey
 from osediff_video.images.image_file import ImageFile, read_image, write_image
+from osediff_video.images.restore import restore_color
 from osediff_video.job.resume import choose_job_model
 from osediff_video.options import Order, VideoOptions
 from osediff_video.plan import VideoPlan, output_size
@@ -25,6 +27,7 @@ from osediff_video.run import Progress, Result, upscale_video
 from osediff_video.sources.open import open_source
 from osediff_video.suffixes import ending
 from osediff_video.types import MILLISECOND
+from osediff_video.warmup import filter_image
 from osediff_video.workflow.probe import is_single_image
 from osediff_video.workflow.size_estimate import whole_bytes
 from osediff_video.workflow.still import around
@@ -234,7 +237,7 @@ def browser_clip(source: AnyPath, target: AnyPath, video: VideoOptions | None = 
     Raises an `OseDiffError` for everything that `upscale` refuses.
     """
     plain = replace(video or VideoOptions(), interpolate=None, detail_every=None, guard=None, grain=None)
-    plain = replace(plain, deflicker=False, despot=False, stabilize=False)
+    plain = replace(plain, deflicker=False, despot=False, stabilize=False, chroma_shift=None, dedot=False)
     plain = replace(plain, temporal="off", fuse=None, cuts="off", shots=None, uncertainty=None, strict=False)
     return upscale_video(as_path(source, "source"), as_path(target, "target"), Lanczos(), VIEW, plain).target
 
@@ -245,10 +248,14 @@ def preview_image(source: Path, folder: Path, upscaler: Upscaler, size: str | No
     height, width = file.image.shape[:2]
     whole = output_size(height, width, upscaler.options.scale, size)
     top, left = max(0, height - LARGEST_CROP_PX) // 2, max(0, width - LARGEST_CROP_PX) // 2
-    crop = file.model_input[top : top + LARGEST_CROP_PX, left : left + LARGEST_CROP_PX]
+    middle = slice(top, top + LARGEST_CROP_PX), slice(left, left + LARGEST_CROP_PX)
+    image = file.model_input
+    crop = image[middle]
+    corrected = restore_color(image, upscaler.options.restore_color, file.alpha)[0][middle]
+    stages = list_image_stages(upscaler)
     shape = round(crop.shape[0] * whole[0] / height), round(crop.shape[1] * whole[1] / width)
     started = time.monotonic()
-    after = keep_grey(crop, upscaler([crop], shape)[0])
+    after = keep_grey(corrected, filter_image(corrected, upscaler([corrected], shape)[0], stages))
     elapsed_s = time.monotonic() - started
     for name, image in (("before.png", resize_bicubic(crop, *shape)), ("after.png", after)):
         write_image(folder / name, ImageFile(image, icc=file.icc).fitted(".png")[0], overwrite=True)

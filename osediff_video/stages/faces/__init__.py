@@ -1,0 +1,1 @@
+"""Find faces, restore them and blend their detail into the upscaled picture: `--faces`."""

@@ -1,0 +1,71 @@
+"""Load the models that `--faces` names, and build its stage."""
+
+from functools import lru_cache
+from pathlib import Path
+
+from image_core.device.installation import require_torch
+from image_core.errors import MediaError
+from image_core.models.faces import DETECTOR, RESTORER, find_file
+from image_core.options import UpscaleOptions
+from image_core.upscalers.by_name import load_upscaler
+from image_core.upscalers.interface import Upscaler
+from osediff_video.shots.overrides import SceneOverrides
+from osediff_video.stages.faces.carry import Restorer
+from osediff_video.stages.faces.detection import Detector
+from osediff_video.stages.faces.stage import Faces
+from osediff_video.types import VideoInfo
+from osediff_video.types.color import HLG, PQ
+
+IMAGE_PIXELS = 6e6
+VIDEO_PIXELS = 1e6
+"""The largest copy in which faces are sought."""
+
+
+def build_image_faces(model: Upscaler) -> Faces | None:
+    """Raises ModelNotFoundError or CheckpointError."""
+    if not model.options.faces:
+        return None
+    return Faces(*load_models(model, IMAGE_PIXELS), lambda _: model.options.face_strength)
+
+
+def build_video_faces(scenes: SceneOverrides, info: VideoInfo) -> Faces | None:
+    """Raises MediaError, ModelNotFoundError or CheckpointError."""
+    model = scenes.usual.upscaler
+    if not model.options.faces:
+        return None
+    if info.color.transfer in (PQ, HLG):
+        raise MediaError(f"{info.path}: --faces is for SDR pictures, and this is HDR; leave it out")
+    if scenes.usual.options.keep_rotation:
+        raise MediaError(f"{info.path}: --faces needs upright frames; leave out --keep-rotation")
+    if scenes.usual.options.realtime:
+        raise MediaError("--realtime cannot wait for the later frames that --faces needs")
+    return Faces(
+        *load_models(model, VIDEO_PIXELS),
+        lambda frame: scenes.at(frame).upscaler.options.face_strength,
+        float(info.sample_aspect_ratio),
+    )
+
+
+def load_models(model: Upscaler, max_pixels: float) -> tuple[Detector, Restorer]:
+    name = str(model.options.faces)
+    detector = Detector(find_file(DETECTOR), max_pixels)
+    if name == "auto":
+        name = str(find_file(RESTORER))
+    modified_ns = Path(name).stat().st_mtime_ns if Path(name).exists() else 0
+    restorer = load_restorer(name, str(model.planner.device), modified_ns)
+    model.report("note: --faces invents detail, and can change a likeness; keep the original")
+    return detector, restorer
+
+
+@lru_cache(1)
+def load_restorer(name: str, device: str, _modified_ns: int) -> Restorer:
+    """Load a face model's file, or any upscaler to run at x1, such as sd21-face. Once for all files of a folder."""
+    path = Path(name)
+    if path.is_file() and path.suffix.lower() != ".onnx":
+        require_torch("--faces", "leave it out")
+        from image_core.community.face_network import read_face_network
+
+        if network := read_face_network(path, device):
+            return network
+    upscaler = load_upscaler(name, UpscaleOptions(scale=1), device=device)
+    return lambda face: upscaler([face])[0]
