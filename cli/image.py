@@ -10,6 +10,7 @@ import click
 
 from cli.flags import flag
 from cli.help import MODEL, OUTPUT, UNCERTAINTY, command, option
+from cli.jobs.image_size import list_size_warnings
 from cli.jobs.image_sources import expand, names_several
 from cli.jobs.progress import ImageProgress
 from cli.jobs.sources import make_folder, told_apart, without_results
@@ -18,7 +19,7 @@ from cli.model_options import build_upscaler, image_options, model_options, size
 from cli.presets import preset_settings
 from cli.printing import say
 from cli.verbosity import create_reporter
-from cli.video_options import on_done_option, overwrite_option, verbose_option
+from cli.video_options import on_done_option, overwrite_option, threads_option, verbose_option
 from image_core.errors import OseDiffError, OutputError
 from image_core.options import AsPublished, Draws, UpscaleOptions
 from image_core.remarks import add_prefix
@@ -55,6 +56,7 @@ if TYPE_CHECKING:
 @on_done_option
 @size_options
 @model_options
+@threads_option
 @option(
     MODEL,
     "--as-published",
@@ -125,6 +127,7 @@ def image(
         from image_core.upscalers.as_published import check_model
 
         check_model(upscaler)
+    stages = list_image_stages(upscaler)
     report = report_json if as_json else report_line
     settings = settings_of(upscaler, size, record, preset_settings().get("from_preset")) if is_remembered else []
     progress = ImageProgress(paths[0])
@@ -140,9 +143,11 @@ def image(
             file = read_image(path)
             shape = output_size(file.image.shape[0], file.image.shape[1], options.scale, size)
             check_size_fits(target, shape)
+            for warning in list_size_warnings(file.image.shape, shape, size):
+                say(f"warning: {path}: {warning}")
             progress = ImageProgress(path)
             upscaler.progress = progress
-            made, notes = restore_file(upscaler, file, str(path), shape, published, record, list_image_stages(upscaler))
+            made, notes = restore_file(upscaler, file, str(path), shape, published, record, stages)
             progress.end()
             result, lost = made.fitted(target.suffix)
             write_image(target, result, overwrite=overwrite)
@@ -196,12 +201,14 @@ def published_wish(
     return wish
 
 
-def report_line(source: Path, *, error: str = "", target: str = "", notes: Sequence[str] = (), **_: Any) -> None:
+def report_line(
+    source: Path, *, error: str = "", target: str = "", width: int = 0, height: int = 0, notes: Sequence[str] = ()
+) -> None:
     """Say on standard error what became of one image."""
     report = create_reporter()
     for note in notes:
         report(add_prefix(f"note: {source}: ", note))
-    say(f"Error: {error}" if error else f"{source} -> {target}")
+    say(f"Error: {error}" if error else f"{source} -> {target} ({width}x{height})")
 
 
 def report_json(source: Path, **facts: Any) -> None:

@@ -60,10 +60,11 @@ class ImageFile:
         """Return the image with its colours extended under what is transparent, so that none bleed out from there."""
         return extend_colors(self.image, self.alpha)
 
-    def with_image(self, image: ImageArray) -> "ImageFile":
-        """Return the same file around a larger `image`; alpha (bicubic), resolution and stated sizes grow with it."""
+    def with_image(self, image: ImageArray, alpha: Plane | None = None) -> "ImageFile":
+        """Return the same file around a larger image; resolution and stated sizes grow. alpha: None is bicubic."""
         height, width = image.shape[:2]
-        alpha = None if self.alpha is None else resize_bicubic(self.alpha, height, width)
+        if alpha is None and self.alpha is not None:
+            alpha = resize_bicubic(self.alpha, height, width)
         across, down = width / self.image.shape[1], height / self.image.shape[0]
         metadata = self.metadata.scaled(across, down)
         if metadata.xmp:

@@ -5,15 +5,20 @@ from dataclasses import replace
 from pathlib import Path
 
 from image_core.device.free_memory import free_ram
-from image_core.errors import NotFiniteError, OutputError
-from image_core.images import factor_between, scaled_size
-from image_core.options import AsPublished
+from image_core.errors import ImageError, NotFiniteError, OutputError
+from image_core.images import ImageArray, factor_between, scaled_size, with_depth
+from image_core.options import AsPublished, UpscaleOptions
 from image_core.upscalers.interface import Size, Upscaler
+from osediff_video.color.curves import apply_curves
+from osediff_video.color.fading import fit_curves, sample_tones
+from osediff_video.images.alpha import upscale_alpha
 from osediff_video.images.grey import keep_grey
 from osediff_video.images.image_file import ImageFile
 from osediff_video.images.parts import upscale_in_parts
 from osediff_video.images.record import Record, describe
 from osediff_video.stage import Stage
+from osediff_video.types import Plane
+from osediff_video.types.color import HLG, PQ
 from osediff_video.warmup import filter_image
 
 LONGEST_SIDE_PX = {".jpg": 65500, ".jpeg": 65500, ".webp": 16383, ".avif": 65536}
@@ -60,14 +65,36 @@ def restore_file(
         if wish is not None:
             return published_file(upscaler, file, wish)
         upscaler = upscaler.for_factor(factor_between(file.image.shape, size))
-        upscaled = upscale_in_parts(upscaler, file.model_input, size)
-        result = file.with_image(filter_image(file.model_input, upscaled, stages))
+        check_dynamic_range(file, upscaler.options, where)
+        source, notes = restore_color(file.model_input, upscaler.options.restore_color, file.alpha)
+        upscaled = filter_image(source, upscale_in_parts(upscaler, source, size), stages)
         if not file.is_grey:  # which is written with one channel
-            result = replace(result, image=keep_grey(file.model_input, result.image))
+            upscaled = keep_grey(source, upscaled)
+        alpha = None if file.alpha is None else upscale_alpha(upscaler, file.alpha, (len(upscaled), upscaled.shape[1]))
+        result = file.with_image(upscaled, alpha)
+        is_generated = upscaler.generative or bool(upscaler.options.faces)
         text = describe(upscaler.identity, file.image.shape[0], size[0]) if record else None
-        return replace(result, record=Record(text, upscaler.generative) if text else None), []
+        return replace(result, record=Record(text, is_generated) if text else None), notes
     except NotFiniteError as error:
         raise NotFiniteError(error.index, where) from error
+
+
+def check_dynamic_range(file: ImageFile, options: UpscaleOptions, where: str) -> None:
+    """Refuse the options that would misread an HDR image. Raises ImageError."""
+    is_hdr = any(kind == b"cICP" and set(data[1:2]) & {PQ, HLG} for kind, data in file.metadata.colors)
+    if is_hdr and (options.faces or options.restore_color):
+        flag = "--faces" if options.faces else "--restore-color"
+        raise ImageError(f"{where}: {flag} is for SDR pictures, and this is HDR; leave it out")
+
+
+def restore_color(image: ImageArray, strength: float, alpha: Plane | None = None) -> tuple[ImageArray, list[str]]:
+    """Return an image without its fading, and a note if it has none."""
+    if not strength:
+        return image, []
+    curves = fit_curves(sample_tones(image, alpha))
+    if not curves.amount:
+        return image, ["--restore-color: it does not look faded, and keeps its colours"]
+    return with_depth(apply_curves(image, curves._replace(amount=strength * curves.amount)), image.dtype), []
 
 
 def published_file(upscaler: Upscaler, file: ImageFile, wish: AsPublished) -> tuple[ImageFile, list[str]]:
