@@ -16,13 +16,17 @@ GROUPS = {
         "upscale", "upscale_image", "upscale_frames", "load_upscaler", "probe", "preview", "still", "read_frame",
         "read_preset", "preset_names", "model_names", "unfinished_frames", "discard_unfinished", "summarize",
         "output_name", "browser_clip", "list_models", "pull_model", "estimate_damage", "option_specs", "chosen_model",
-        "preview_frame", "list_videos",
+        "preview_frame", "list_videos", "restore", "find_sources", "is_album",
     ),
     "Models and settings": (
         "Upscaler", "UpscaleOptions", "AsPublished", "VideoOptions", "Encoding", "Preset", "OptionSpec", "ChosenModel",
+        "Restorer",
     ),
     "Stages": ("Stage", "Format", "Frame"),
-    "Results": ("Result", "Progress", "VideoPlan", "ImagePlan", "Preview", "Still", "Summary", "Damage", "ModelInfo"),
+    "Results": (
+        "Result", "Progress", "VideoPlan", "ImagePlan", "Preview", "Still", "Summary", "Damage", "ModelInfo",
+        "RestoreItem", "RestoreResult",
+    ),
     "Errors": (
         "OseDiffError", "CheckpointError", "DownloadError", "ImageError", "MediaError", "ModelNotFoundError",
         "OutOfMemoryError", "OutputError", "PresetError", "StageError",
@@ -32,7 +36,7 @@ GROUPS = {
 MEMBERS = {
     "Upscaler": ("__call__",), "OptionSpec": ("parse", "words"), "Result": ("complete",), "Progress": ("fps", "eta_s"),
     "Stage": ("run", "output", "running", "options", "name"), "Format": ("size",),
-    "Frame": ("values", "with_values", "source", "size", "with_side"),
+    "Frame": ("values", "with_values", "source", "size", "with_side"), "Restorer": ("plan", "run", "write_page"),
 }  # fmt: skip
 """Methods and properties that are public too."""
 NAMES = r"\w+(?:, \w+)*"
@@ -59,6 +63,8 @@ def described(name: str) -> list[str]:
     assert isinstance(thing, type)
     if name in ("Stage", "Frame"):  # users subclass the one, and are given the other
         return [*documented(thing), *members(thing)]
+    if name == "Restorer":
+        return [*signature(name, vars(thing)["__init__"]), *documented(thing), *members(thing)]
     if is_dataclass(thing):
         defaults = {field.name: default_of(thing, field.name) for field in fields(thing)}
         return [*documented(thing, defaults), *members(thing)]
