@@ -10,7 +10,9 @@ from pathlib import Path
 from PIL import Image
 from playwright.sync_api import sync_playwright
 
-from tests.support.browser import ARGUMENTS, CHROMIUM, LONG_MS, button, looking, until
+from tests.support.browser import ARGUMENTS, CHROMIUM, LONG_MS, ROOT, button, looking, until
+
+OTHERS = "samples/clip.mp4", "tests/guards/building.png", "tests/guards/face.png"
 
 
 def main(address: str) -> None:
@@ -18,6 +20,10 @@ def main(address: str) -> None:
         chromium = playwright.chromium.launch(executable_path=CHROMIUM, args=ARGUMENTS)
         with looking(chromium, address) as page:
             button(page, "Try a sample").click()
+            page.locator("#summary").wait_for()
+            page.locator("#file-input").set_input_files([ROOT / name for name in OTHERS])
+            until(page, f"document.querySelectorAll('#files [data-state=planned]').length > {len(OTHERS)}", LONG_MS)
+            page.locator("#files .file").first.click()
             page.get_by_label("Live preview").check()
             page.locator("#wipe").wait_for(timeout=LONG_MS)
             button(page, "100%").click()

@@ -95,6 +95,11 @@ def test_what_cannot_start_is_refused_in_one_line(family, words, cause):
     assert len(result.output.splitlines()) == 1
 
 
+@pytest.mark.parametrize("words", ["--restore-color Family", "--restore-color 0.5 Family", "--faces Family"])
+def test_a_flag_with_an_optional_value_leaves_the_source_alone(family, words):
+    assert f"{family}: holds no videos" in invoke("restore", *words.split()).output
+
+
 def test_a_read_only_disk_asks_for_an_output(family, monkeypatch):
     monkeypatch.setattr(os, "access", lambda *_, **__: False)
     with pytest.raises(OseDiffError, match=r"read-only.*--output"):
@@ -200,6 +205,24 @@ def test_a_full_disk_stops_the_run_and_the_same_call_resumes(family, monkeypatch
     assert "not finished" in Path("TV/restore-report.html").read_text()
     shutil.copytree("TV", "larger disk")
     assert [item.state for item in restore(family, "larger disk", model="none").items] == ["finished", "done"]
+
+
+@pytest.mark.integration
+def test_an_interrupted_video_resumes_and_a_truncated_one_is_kept(family):
+    source = write_video(family / "a.mkv", [512 * n for n in range(200)], size=(24, 32), codec="ffv1")
+    os.truncate(source, source.stat().st_size * 3 // 4)
+
+    def interrupt(_, progress):
+        if progress.kept:
+            raise KeyboardInterrupt
+
+    with pytest.raises(KeyboardInterrupt):
+        restore(family, model="none", progress=interrupt)
+    resumed = set()
+    (item,) = restore(family, model="none", progress=lambda _, progress: resumed.add(progress.resumed)).items
+    assert resumed == {100}
+    assert item.state == "done"
+    assert "damaged" in item.notes[-1]
 
 
 @pytest.mark.integration

@@ -68,11 +68,26 @@ def test_one_button_restores_videos_and_albums_and_results_are_not_reopened(page
     for name, size in {"0.jpg": (128, 96), "1.jpg": (192, 256)}.items():
         with Image.open(films / "Family/Restored/Family/Album" / name) as image:
             assert image.size == size
+    result = films / "Family/Restored/Family/Album/0.jpg"
+    assert result.stat().st_mtime == (films / "Family/Album/0.jpg").stat().st_mtime
     button(page, "Close all").click()
     open_folder(page, "Family", 3)
     page.goto(f"{served}/{page.locator('#report').get_attribute('href')}")
     assert page.locator("h2").first.inner_text() == f"Family/{MARKUP}"
     until(page, "document.images.length === 6 && document.images[1].naturalWidth === 128")
+
+
+def test_all_waiting_jobs_are_cancelled_at_once(page, films):
+    (films / "tapes").mkdir()
+    for number in range(3):
+        (films / f"tapes/{number}.mp4").hardlink_to(films / "clip.mp4")
+    open_folder(page, "tapes", 3)
+    button(page, "Restore 3 files").click()
+    shown_in(job(page, "0.mp4"), "running")
+    button(page, "Cancel waiting").click()
+    job(page, "1.mp4").wait_for(state="detached")
+    button(page, "Cancel 0.mp4").click()
+    job(page, "0.mp4").wait_for(state="detached")
 
 
 def test_colour_and_faces_are_offered_for_photographs_and_tape_repairs_for_videos(page, films):

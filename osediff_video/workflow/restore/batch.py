@@ -12,6 +12,7 @@ from typing import Any
 from image_core.errors import MediaError, OutputError
 from image_core.options import Engine, Precision
 from osediff_video.api import AnyPath
+from osediff_video.chain import list_image_stages
 from osediff_video.run import Progress
 from osediff_video.suffixes import is_photo, is_video
 from osediff_video.workflow.restore.files import choose_output, find_sources, list_paths
@@ -76,7 +77,8 @@ def restore(
     check_output(folder, paths)
     items = find_sources(paths, folder)
     check_found(items, paths)
-    restorer.load_model(restorer.asked.model_name)  # a wrong name is reported once, not for each file
+    # a missing model is reported once, not for each file
+    list_image_stages(restorer.load_model(restorer.asked.model_name))
     quick = sum(item.kind == "photo" for item in items) > MOST_DECODED_PHOTOS
     for index, item in enumerate(items):
         items[index] = restorer.plan(item, quick=quick)

@@ -194,10 +194,8 @@ class Restorer:
         item = replace(item, duration_s=probe(target).duration_s or 0.0)
         if result.verification and not result.verification.ok:
             raise MediaError(f"{target}: {result.verification}")
-        if not (result.complete or settings.video.allow_damaged):
-            raise MediaError(f"damaged: {result.faults}; what could be read is in {target}")
         notes += [note for note in result.notes if not isinstance(note, Remark)]
-        if result.faults:
+        if result.faults or not result.complete:  # what could be read is worth keeping
             notes.append(f"the source is damaged: {result.faults}")
         if settings.video.slowdown == 1 and not settings.video.start_s:  # else their times would be wrong
             copy_subtitles(item.source, target)
