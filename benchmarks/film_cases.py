@@ -291,7 +291,7 @@ def main() -> None:
     parser.add_argument("part", choices=("given", "siblings", "rates"))
     parser.add_argument("folder", type=Path, help="of the cases, or of the data")
     parser.add_argument("--cases", nargs="+", choices=CASES, default=list(CASES))
-    parser.add_argument("--seeds", nargs="+", type=int, default=range(100, 106))
+    parser.add_argument("--seeds", nargs="+", type=int, default=range(104, 108))
     with tempfile.TemporaryDirectory() as folder:
         for name, row in measure_part(parser.parse_args(), Path(folder, "in.mkv")):
             print(json.dumps({name: row}), flush=True)

@@ -12,7 +12,7 @@ import cv2
 import numpy as np
 
 from image_core.images import get_white, scaled_size
-from osediff_video.flow.duplicates import HELD_PEAK, HELD_SHARE, Change
+from osediff_video.flow.duplicates import HELD_PEAK, HELD_SHARE
 from osediff_video.flow.windows import slide_frames
 from osediff_video.planes.yuv import Floats, read_yuv, resize_plane
 from osediff_video.stage import Stage
@@ -24,6 +24,18 @@ LONGEST_HOLD_FRAMES = 8
 
 COMPARED_PIXELS = 320 * 180
 CODEC_NOISE = 1.5
+
+MOST_DRIFT = (0.05, 0.08)
+"""Compared pixels by which a repeat may seem to move, right and down. Deinterlacing makes it bob."""
+
+
+class Change(NamedTuple):
+    """Hold the sum of squares and the peak of a difference, and whether the whole picture has moved."""
+
+    energy: float
+    peak: float
+    has_moved: bool = False
+
 
 REFINED = Change(energy=0.02, peak=0.15)
 """A codec goes on refining a picture in its repeats, by up to these shares of the change that led to it."""
@@ -87,17 +99,30 @@ def read_smoothed(frame: Frame) -> list[Floats]:
 def measure_change(before: list[Floats], after: list[Floats]) -> Change:
     """Compare two frames at the same exposure: a projector's light also varies within a picture."""
     gain = np.clip((after[0].mean() + 1) / (abs(before[0].mean()) + 1), 0.7, 1.4)
-    pairs = zip([before[0] * gain, *before[1:]], after, strict=True)
+    luma = before[0] * gain
+    pairs = zip([luma, *before[1:]], after, strict=True)
     differences = np.concatenate([cv2.absdiff(*pair).ravel() for pair in pairs])
     energy = np.square(differences * (differences > CODEC_NOISE)).sum()
-    return Change(float(energy), float(differences.max()))
+    return Change(float(energy), float(differences.max()), has_moved(luma, after[0]))
+
+
+def has_moved(before: Floats, after: Floats) -> bool:
+    """Return whether a slight shift explains a difference, as when a shaking camera pauses."""
+    difference = after - before
+    for order, most in zip(((1, 0), (0, 1)), MOST_DRIFT, strict=True):
+        slope = cv2.Sobel(before + after, cv2.CV_32F, *order, ksize=1, scale=1 / 4)
+        if abs((slope * difference).mean()) > most * (np.square(slope).mean() + 1):
+            return True
+    return False
 
 
 def is_duplicate(change: Change, motion: Change) -> bool:
     """Return whether a change is only noise beside that of a neighbour."""
-    if change.peak <= HELD_PEAK:
-        return change.energy < HELD_SHARE * motion.energy and change.peak < 0.7 * motion.peak
-    return change.peak < REFINED.peak * motion.peak and change.energy < REFINED.energy * motion.energy
+    is_faint = change.peak < REFINED.peak * motion.peak
+    if change.peak > HELD_PEAK:
+        return is_faint and change.energy < REFINED.energy * motion.energy
+    is_noise = not change.has_moved and change.peak < 0.7 * motion.peak
+    return (is_faint or is_noise) and change.energy < HELD_SHARE * motion.energy
 
 
 def find_picture(changes: Mapping[int, Change], longest: int) -> Showing:

@@ -46,6 +46,11 @@ def test_a_fast_pan_of_repeated_pictures_has_no_edit():
     assert not list_edits(make_frames(film(14, count=6).repeat(5, 0)), 60)
 
 
+def test_a_short_step_of_a_shaking_camera_is_no_repeat():
+    frames = make_frames(film([0, 1.5, -1.5, 0.4, 1.5, -1.5], count=6))
+    assert not any(get_showing(frame).start for frame in Pictures(Fraction(25)).run(iter(frames)))
+
+
 def test_a_leap_of_the_camera_is_a_cut():
     assert list_edits(make_frames(film(12 * (np.arange(12) == 6), 0.2, 12))) == {6: Edit.CUT}
 

@@ -89,7 +89,9 @@ def choose_corners(structure: NDArray[np.uint8], bars: NDArray[np.float64]) -> F
     return 2 * np.column_stack([left + column * side + across, top + row * side + down]).astype(np.float32)
 
 
-def follow_corners(own: Texture, other: Texture, corners: Floats, guess: Floats) -> tuple[Floats, NDArray[np.bool_]]:
+def follow_corners(
+    own: Texture, other: Texture, corners: Floats, guess: NDArray[np.floating]
+) -> tuple[Floats, NDArray[np.bool_]]:
     """Return where corners are in another picture, and which of them were found there."""
     patch = PATCH_PX, PATCH_PX
     start = (corners + guess).astype(np.float32)

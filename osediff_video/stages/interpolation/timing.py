@@ -93,7 +93,7 @@ def measure_steps(
     edits: Iterator[tuple[Frame, Edit]], clock: Clock, keep: Callable[[Frame], None], detects_cuts: bool
 ) -> Iterator[Step]:
     previous = None
-    previous_luma = None
+    previous_luma: Array | None = None
     for frame, edit in edits:
         keep(frame)
         luma = cv2.GaussianBlur(halve_image(make_working_picture(frame)[0]), (3, 3), 0)
