@@ -6,9 +6,10 @@ from typing import Any, TypeVar
 
 import click
 
+from cli.jobs.bare_flags import complete_bare_flags
 from cli.jobs.mistakes import refuse_extra_arguments, refuse_output_as_source, suggest_options
 from cli.jobs.no_effect import without_effect
-from cli.jobs.typed import as_meant, as_typed, complete_bare_flags, renamed
+from cli.jobs.typed import as_meant, as_typed, renamed
 from cli.printing import say
 from image_core.option_spec import (
     ENCODING,
@@ -93,7 +94,7 @@ class GroupedCommand(ShortHelp):
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
         """Parse what was typed, as it was meant."""
         args, notes = renamed([as_meant(argument) for argument in args], self.former)
-        args = complete_bare_flags(args, {spec.flag: spec.bare for spec in option_specs() if spec.bare is not None})
+        args = complete_bare_flags(args)
         for note in notes:
             say(note)
         ctx.meta["arguments"], ctx.allow_extra_args = args, True  # refused below, with advice

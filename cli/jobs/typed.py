@@ -3,15 +3,13 @@
 import os
 import re
 from collections.abc import Mapping, Sequence
-from itertools import pairwise
 from pathlib import Path
 from typing import Any
 from urllib.parse import unquote, urlsplit
 
 import click
 
-from osediff_video.sources.kinds import MORE_VIDEOS
-from osediff_video.suffixes import HEIC_IMAGES, IMAGES, VIDEOS
+from osediff_video.suffixes import IMAGES, VIDEOS
 
 
 def number_words(value: Any) -> Any:
@@ -96,22 +94,6 @@ def as_meant(argument: str) -> str:
 def is_media(name: str) -> bool:
     """Return whether a name is that of an image or a video."""
     return Path(name).suffix.lower() in {*IMAGES, *VIDEOS}
-
-
-def complete_bare_flags(arguments: Sequence[str], bare: Mapping[str, Any]) -> list[str]:
-    """Keep a flag whose value is optional from taking the source after it. bare: the value of each such flag alone."""
-    completed = list(arguments)
-    for index, (argument, following) in enumerate(pairwise(arguments)):
-        if argument in bare and names_source(following):
-            completed[index] = f"{argument}={bare[argument]}"
-    return completed
-
-
-def names_source(name: str) -> bool:
-    """Return whether an argument is an image, a video, or a folder that is not a model."""
-    if os.path.isdir(name):  # noqa: PTH112 - does not raise for a name that is too long
-        return not Path(name, "bundle.json").exists()
-    return is_media(name) or Path(name).suffix.lower() in (*MORE_VIDEOS, *HEIC_IMAGES)
 
 
 def renamed(arguments: Sequence[str], former: Mapping[str, str | None]) -> tuple[list[str], list[str]]:
