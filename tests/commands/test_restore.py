@@ -242,3 +242,37 @@ def test_deep_video_and_dvd_audio_become_what_any_player_decodes(family):
         assert [stream.codec_context.name for stream in container.streams] == ["h264", "aac"]
         assert container.streams.video[0].pix_fmt == "yuv420p"
     assert Path("Family_restored/a.en.srt").is_file()
+
+
+@pytest.mark.integration
+def test_a_result_that_is_named_as_a_source_is_not_replaced(family):
+    (first,) = restore(write_photo(family / "a.jpg"), "TV", model="none").items
+    before = first.target.read_bytes()
+    result = restore([write_photo(family / "more/a.jpg", 30), first.target], "TV", model="none", overwrite=True)
+    assert first.target.read_bytes() == before
+    assert "is a source too" in result.items[0].summary
+
+
+@pytest.mark.integration
+def test_scans_with_the_same_name_size_and_date_are_told_apart(family):
+    for album in ("red", "blue"):
+        (family / album).mkdir()
+        Image.new("RGB", (32, 24), album).save(family / album / "scan.tif")
+        os.utime(family / album / "scan.tif", (DATE_S, DATE_S))
+    restore(family / "red", "out", model="none")
+    item = plan_file(family / "blue", model="none")
+    assert item.state == "failed"
+    assert "another or a changed file" in item.summary
+
+
+@pytest.mark.integration
+def test_the_command_of_a_video_restarts_too(family):
+    assert "--restart" in plan_file(write_clip(family / "a.mp4"), restart=True).command
+    assert "--restart" not in plan_file(write_photo(family / "a.jpg"), restart=True).command
+
+
+@pytest.mark.integration
+def test_a_size_that_would_shrink_a_video_is_reported(family):
+    source = write_clip(family / "a.mp4", (48, 64))
+    assert "--size 32 is not used" in " ".join(plan_file(source, settings={"size": "32"}).notes)
+    assert not plan_file(source, settings={"size": "96"}).notes

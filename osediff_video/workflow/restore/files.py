@@ -2,7 +2,7 @@
 
 import os
 from collections import Counter
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from functools import cache
@@ -155,9 +155,10 @@ def count_result_names(folder: Path) -> Counter[str]:
     return Counter()
 
 
-def assign_targets(items: Iterable[RestoreItem], output: Path) -> Iterator[RestoreItem]:
+def assign_targets(items: Collection[RestoreItem], output: Path) -> Iterator[RestoreItem]:
     """Give each source its own result: a.avi becomes a.avi.mp4 if a.mov lies beside it, whether selected or not."""
     count_names = cache(count_result_names)
+    sources = {item.source.resolve() for item in items if item.state == "found"}
     taken: set[str] = set()
     for item in items:
         if item.state != "found":
@@ -170,5 +171,10 @@ def assign_targets(items: Iterable[RestoreItem], output: Path) -> Iterator[Resto
         numbers = count(2)
         while str(target).lower() in taken:
             target = usual.with_stem(f"{usual.stem} ({next(numbers)})")
+        place = Path(os.path.realpath(target))  # unlike resolve, it accepts a loop of links
+        if place in sources and place != item.source.resolve():
+            reason = f"{target}: is a source too, which is never touched; choose another output folder"
+            yield replace(item, state="failed", summary=reason)
+            continue
         taken.add(str(target).lower())
         yield replace(item, target=target)

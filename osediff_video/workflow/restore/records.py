@@ -20,6 +20,7 @@ from osediff_video.workflow.restore.item import RestoreItem
 
 FOLDER = ".report"  # hidden, so that a TV's slide show leaves it out
 PICTURE_SIZE = 1120, 840
+SAMPLE_BYTES = 1 << 16
 
 
 class Record(NamedTuple):
@@ -45,8 +46,12 @@ def locate_part(output: Path, target: Path, part: str) -> Path:
 
 
 def stamp_source(source: Path) -> str:
+    """Return the size, the date and a hash of a sample: uncompressed scans can share the first two."""
     status = source.stat()
-    return f"{status.st_size} {int(status.st_mtime)}"
+    with source.open("rb") as file:
+        file.seek(status.st_size // 2)
+        sample = hashlib.sha256(file.read(SAMPLE_BYTES)).hexdigest()[:16]
+    return f"{status.st_size} {int(status.st_mtime)} {sample}"
 
 
 def write_record(output: Path, item: RestoreItem, target: Path, fingerprint: str) -> None:

@@ -137,7 +137,10 @@ class Restorer:
         if record is None and not is_result(target, item.kind):
             raise OutputError(f"{target}: exists and is no result of this program; choose another output folder")
         if record is None or record.source_stamp != records.stamp_source(item.source):
-            check_replaceable(target, self.overwrite or is_made_of(target, item.source))
+            may_replace = self.overwrite or is_made_of(target, item.source)
+            if record and not may_replace:
+                raise OutputError(f"{target}: was made from another or a changed file; add --overwrite to replace it")
+            check_replaceable(target, may_replace)
             return None
         if self.overwrite and self.restart:
             return None
@@ -157,6 +160,8 @@ class Restorer:
         command += [f"--{name}={value}" for name, value in self.backend.items() if value != "auto"]
         if self.overwrite:
             command.append("--overwrite")
+        if self.restart and not is_photo:
+            command.append("--restart")
         return replace(
             item,
             state="planned",

@@ -55,7 +55,10 @@ def choose_for_video(source: Path, target: Path, asked: Settings) -> Choice | No
         info = deinterlaced_info(info, deinterlacer)
     settings = choose_size(info, settings)
     order = Order(source, target, settings.image.scale, settings.encoding, settings.video)
-    plan = outline_plan(info, order, aspect_notes(stored, video.aspect))
+    notes = aspect_notes(stored, video.aspect)
+    if video.size not in (None, settings.video.size):
+        notes.append(f"--size {video.size} is not used, since videos are never made smaller")
+    plan = outline_plan(info, order, notes)
 
     preset = choose_preset(plan, evidence, is_interlaced=deinterlacer is not None)
     repairs = choose_repairs(evidence)
