@@ -43,6 +43,9 @@ STEP = 0.05
 LEAST_DENOISE = STEP
 """What auto chooses for a source without noise. 0 asks to keep grain, and so keeps some of a codec's noise too."""
 
+DEBLOCK_ON_GRAIN = 0.15
+"""The least for a damaged image whose grain is kept: with all controls at 0, the restoration network would not run."""
+
 USUAL_DENOISE = 0.5
 """What auto is for a community model with this control: the default of realesr-general's authors."""
 
@@ -74,6 +77,7 @@ CALIBRATIONS = {
     "faithful": Calibration(
         Controls(0.16, 0.3, 0.46, 0.62), Controls(1, 1.5, 1.1, 1), Controls(-0.05, -0.1, -0.05, -0.1)
     ),
+    "image": Calibration(Controls(0.2, 0.22, math.inf, 0.62), Controls(1.23, 1.5, 1, 1), Controls(0, 0, -0.05, -0.25)),
 }
 """Fitted by `benchmarks.calibration`: those for video to PSNR and LPIPS, the faithful one to PSNR alone.
 
@@ -81,6 +85,8 @@ Two fitted offsets are replaced by gains: at x2 slight noise stayed, and at x4 a
 The offset of dehalo at x2 trades PSNR on tape against LPIPS, and that of deblur spares a camera's own softness.
 Its limit of compression is from `benchmarks.network_choice`: below it, twice the time gains about 0.1 dB.
 x1 is set by hand: without upscaling only clear damage is worth a change, and a camera's halos do not grow.
+The row for images is set by hand too: strong grain has to go completely, but skin soon turns waxy, and sharpening
+alone is the photographer's choice.
 """
 
 
@@ -103,21 +109,30 @@ def is_automatic(options: Options) -> bool:
 
 
 def choose_calibration(options: Options, is_image: bool, is_cascade: bool) -> Calibration:
-    """Return the faithful one for an image and where grain is kept: sharpening would amplify artifacts and grain."""
-    if is_image or given_controls(options).get("denoise") == 0:
+    """Return the row for a source. Where grain is kept it is the faithful one: sharpening would amplify the grain."""
+    if given_controls(options).get("denoise") == 0:
         return CALIBRATIONS["faithful"]
+    if is_image:
+        return CALIBRATIONS["image"]
     return CALIBRATIONS["x1" if options.scale < 1.25 else "x4" if is_cascade else "x2"]
 
 
 def chosen_controls(options: Options, found: Controls, is_image: bool = False, is_cascade: bool = False) -> Controls:
     """Return the options' numbers, and calibrated values for those at auto; all 0 if nothing calls for restoration."""
-    given, calibration = given_controls(options), choose_calibration(options, is_image, is_cascade)
+    return apply_calibration(choose_calibration(options, is_image, is_cascade), options, found, is_image)
+
+
+def apply_calibration(calibration: Calibration, options: Options, found: Controls, is_image: bool) -> Controls:
+    given = given_controls(options)
     left = found._replace(**given)
     if is_image:  # noise counts even if it is to stay: the network for clean sources would draw a grid into it
         left = left._replace(denoise=found.denoise)
     if not any(given.values()) and calibration.is_clean(left):
         return Controls()
-    return calibration.controls(found)._replace(**given)
+    chosen = calibration.controls(found)
+    if is_image and given.get("denoise") == 0:
+        chosen = chosen._replace(deblock=max(chosen.deblock, DEBLOCK_ON_GRAIN))
+    return chosen._replace(**given)
 
 
 def describe(options: Options, found: Controls, is_image: bool = False, is_cascade: bool = False) -> str:

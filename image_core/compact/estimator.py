@@ -68,19 +68,10 @@ class DamageEstimator:
 
         The planes are as the compact network reads them. following: the next frame's luma, to tell noise from texture.
         """
-        if min(luma.shape) < PATCH_PX:
+        patches = cut_patches(luma, chroma, following, grid)
+        if patches is None:
             return None
-        rows, columns = between_bars(luma), between_bars(luma.T)
-        if min(luma[rows, columns].shape) >= PATCH_PX:  # a patch across a bar's edge would look noiseless and sharp
-            luma, following = luma[rows, columns], None if following is None else following[rows, columns]
-            chroma = chroma[:, rows.start // 2 : rows.stop // 2, columns.start // 2 : columns.stop // 2]
-        starts = [patch_starts(side, most) for side, most in zip(luma.shape, grid, strict=True)]
-        patches = [patch_features(luma, chroma, following, top, left) for top, left in product(*starts)]
-        usable = [patch for patch in patches if patch is not None]
-        if not usable:
-            return None
-        stacked = np.stack(usable)
-        return round_controls(discount_texture(Controls(*self.amounts(stacked).tolist()), stacked))
+        return round_controls(discount_texture(Controls(*self.amounts(patches).tolist()), patches))
 
     def amounts(self, patches: Floats) -> Floats:
         """Return the four amounts for patches of one frame, (N, 24, 24, 18)."""
@@ -98,6 +89,20 @@ class DamageEstimator:
 
     def layer(self, name: str, values: Floats) -> Floats:
         return np.einsum("...i,oi->...o", values, self.arrays[f"{name}.weight"]) + self.arrays[f"{name}.bias"]
+
+
+def cut_patches(luma: Floats, chroma: Floats, following: Floats | None, grid: tuple[int, int]) -> Floats | None:
+    """Return the features of patches all over a frame, or None if it is too small or too flat."""
+    if min(luma.shape) < PATCH_PX:
+        return None
+    rows, columns = between_bars(luma), between_bars(luma.T)
+    if min(luma[rows, columns].shape) >= PATCH_PX:  # a patch across a bar's edge would look noiseless and sharp
+        luma, following = luma[rows, columns], None if following is None else following[rows, columns]
+        chroma = chroma[:, rows.start // 2 : rows.stop // 2, columns.start // 2 : columns.stop // 2]
+    starts = [patch_starts(side, most) for side, most in zip(luma.shape, grid, strict=True)]
+    patches = [patch_features(luma, chroma, following, top, left) for top, left in product(*starts)]
+    usable = [patch for patch in patches if patch is not None]
+    return np.stack(usable) if usable else None
 
 
 def discount_texture(found: Controls, patches: Floats) -> Controls:
@@ -169,10 +174,6 @@ def local_mean(plane: Floats) -> Floats:
         padded = np.concatenate([plane[2:0:-1], plane, plane[-2:-4:-1]])
         plane = ((padded[:-4] + padded[1:-3] + padded[2:-2] + padded[3:-1] + padded[4:]) / 5).swapaxes(0, 1)
     return plane
-
-
-def image_damage(estimator: DamageEstimator, image: ImageArray) -> Controls | None:
-    return estimator(*image_planes(image))
 
 
 def image_planes(image: ImageArray) -> tuple[Floats, Floats]:

@@ -4,9 +4,9 @@ import copy
 from functools import lru_cache, partial
 
 from image_core.compact.doubler import Doubled, Doubler, FrameInput
-from image_core.compact.estimator import image_damage
 from image_core.compact.images import upscale_image
 from image_core.compact.on_kernel import KernelDoubler
+from image_core.compact.photo_estimator import estimate_image_damage
 from image_core.compact.weights import RESTORATION, read_estimator, read_weights
 from image_core.controls import Controls, chosen_controls, describe_repairs, given_controls, is_automatic
 from image_core.device.memory import Size, TilePlanner
@@ -78,15 +78,17 @@ class CompactUpscaler(Upscaler):
     def forward(self, batch: Batch) -> list[Prediction]:
         predictions = []
         for request in batch.requests:
-            model = self.for_damage(self.find_damage(request.image), is_image=True)
+            found = self.find_damage(request.image) if is_automatic(self.options) else None
+            model = self.for_damage(found, is_image=True)
             double = partial(model.chosen_doubler, tile_px=batch.workload.tile_px)
             predictions.append(Prediction(upscale_image(model, double, self.reach, request, batch.size)))
         return predictions
 
     def find_damage(self, image: ImageArray) -> Controls | None:
-        """Estimate what the automatic controls need to know of a single image, and report damage."""
-        found = image_damage(self.estimator, image) if self.estimator and is_automatic(self.options) else None
-        if found and any(chosen_controls(self.options, found, is_image=True)):
+        """Estimate the damage of a single image, unless all controls are 0, and report what auto repairs."""
+        is_needed = is_automatic(self.options) or self.restores
+        found = estimate_image_damage(image) if self.estimator and is_needed else None
+        if found and is_automatic(self.options) and any(chosen_controls(self.options, found, is_image=True)):
             self.report(describe_repairs(self.options, found, is_image=True))
         return found
 

@@ -4,6 +4,7 @@ Text is letters of up to 8 pixels, faces are upright and 6 to 16 pixels across. 
 """
 
 from functools import cache
+from itertools import pairwise
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -13,7 +14,7 @@ from safetensors.numpy import load_file
 from image_core.images import ImageArray, Values, compute_luma, peak
 from image_core.kernel.array_layers import ArrayConv
 from image_core.kernel.binding import Binding
-from image_core.kernel.resampling import stretch_mask
+from image_core.kernel.resampling import resample_bicubic, stretch_mask
 from image_core.kernel.usable import shared_binding
 
 CELL_PX, WIDTH, FAINT = 4, 16, 0.03
@@ -42,6 +43,9 @@ TEXT = Detector(Path(__file__).with_name("small_print.safetensors"), 1, (1, 2, 1
 FACES = Detector(Path(__file__).with_name("small_faces.safetensors"), 3, (1, 1, 1), -1.0, 1.0)
 """Its scores are log-odds: far apart, or a face would blink in a video."""
 
+LARGER_FACES = FACES._replace(doubtful=-4.0, sure=-1.5)
+FACE_ZOOMS = (1, 0.7, 0.5, 0.35)
+
 
 def find_fragile_detail(image: ImageArray) -> Values:
     """Return how much of a model's result to take back: (H/4, W/4), rounded up, from 0 to 1."""
@@ -58,6 +62,24 @@ def find_faces(image: ImageArray) -> Values:
     """Do the same for small faces."""
     odds = compute_log_odds(FACES, extract_face_features(normalize(image)))
     return scale_scores(FACES, combine_neighbours(odds, np.maximum))
+
+
+def find_larger_faces(image: ImageArray) -> Values:
+    """Do the same for faces of up to about 40 pixels, on reduced copies.
+
+    A face shows at two neighbouring sizes and a false one rarely does, so their scores are averaged.
+    """
+    values = normalize(image)
+    cells = [side // CELL_PX for side in values.shape[:2]]
+    if min(cells) < 3:  # no room for such a face
+        return np.zeros(cells, np.float32)
+    scores = []
+    for zoom in FACE_ZOOMS:
+        height, width = (CELL_PX * round(zoom * count) for count in cells)
+        reduced = resample_bicubic(values, (height, width)).clip(-1, 1)
+        scores.append(stretch_mask(compute_log_odds(FACES, extract_face_features(reduced)), cells))
+    agreed = np.max([(one + other) / 2 for one, other in pairwise(scores)], 0)
+    return scale_scores(LARGER_FACES, combine_neighbours(agreed, np.maximum))
 
 
 def extract_features(luma: Values, *others: Values) -> Values:

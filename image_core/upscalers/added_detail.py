@@ -15,7 +15,7 @@ from image_core.images import ImageArray, Region, Values, compute_luma, factor_b
 from image_core.kernel.expression import Expression, read_plane
 from image_core.kernel.resampling import blur, read_bicubic, resample_bicubic, stretch, stretch_mask
 from image_core.local_strength.degradation import measure_degradation
-from image_core.local_strength.detectors import CELL_PX, find_faces, find_text
+from image_core.local_strength.detectors import CELL_PX, LEFT_ON_FACES, find_faces, find_larger_faces, find_text
 from image_core.options import UpscaleOptions
 
 SOURCE_LUMA = 0.5
@@ -48,10 +48,11 @@ class DetailWeights(NamedTuple):
     texture: Values | None = None
 
 
-def make_guide(source: ImageArray, restored: ImageArray) -> ImageArray:
+def make_guide(source: ImageArray, restored: ImageArray, noisiness: float = 0.0) -> ImageArray:
     """Return what the model is given, at the source's size: restored chroma and partly restored luma, in 16 bits."""
     small = resample_bicubic(with_depth(restored, np.uint16), (len(source), source.shape[1]))
-    return round_to_16_bits(small + SOURCE_LUMA * compute_luma(with_depth(source, np.uint16) - small)[..., None])
+    share = SOURCE_LUMA * (1 - noisiness)  # a model takes coarse grain for texture
+    return round_to_16_bits(small + share * compute_luma(with_depth(source, np.uint16) - small)[..., None])
 
 
 def weigh_detail(
@@ -59,12 +60,11 @@ def weigh_detail(
 ) -> DetailWeights:
     """Return how much of the model a source needs for an output of `size`. regions: see `add_detail`."""
     (height, width), controls = source.shape[:2], Controls(**given_controls(options))
-    text, faces = np.zeros((2, height, width), np.float32)
+    text = np.zeros((height, width), np.float32)
     for region in regions or [np.s_[:, :]]:
-        rows, columns = text[region].shape
-        padded = rows + -rows % CELL_PX, columns + -columns % CELL_PX
-        for mask, find in ((text, find_text), (faces, find_faces)):
-            mask[region] = stretch_mask(find(source[region]), padded)[:rows, :columns]
+        text[region] = expand_cells(find_text(source[region]), text[region].shape)
+    # in the whole frame, since a region may hold only a blinking eye
+    faces = expand_cells(find_spared_faces(source), text.shape)
     luma, weight = compute_luma(source) * (255 / peak(source)), options.strength * (1 - np.maximum(text, faces))
     if options.adaptive:
         weight *= measure_degradation(luma)
@@ -77,6 +77,16 @@ def weigh_detail(
     # in a damaged video, bicubic would be a patch of moving noise
     plain = text * np.float32(options.strength * (1 - damage if is_multi_frame else 1))
     return DetailWeights(weight, plain, float(sigma_px))
+
+
+def find_spared_faces(source: ImageArray) -> Values:
+    """Return how much of the model's detail each cell goes without: it would turn eyes into dark slits."""
+    return (1 - LEFT_ON_FACES) * np.maximum(find_faces(source), find_larger_faces(source))
+
+
+def expand_cells(cells: Values, shape: Sequence[int]) -> Values:
+    """Return a detector's result for each pixel of its image."""
+    return stretch_mask(cells, [CELL_PX * count for count in cells.shape])[: shape[0], : shape[1]]
 
 
 def add_detail(

@@ -9,6 +9,7 @@ import numpy as np
 from image_core.images import ImageArray, Values, peak
 from image_core.kernel.expression import Expression, read_plane
 from image_core.kernel.resampling import blur, make_repeating_filter, read_bicubic, resample_bicubic, stretch
+from image_core.local_strength.structure import measure_gradients
 from image_core.upscalers.added_detail import ramp
 from image_core.upscalers.arrays import read_luma
 
@@ -34,11 +35,9 @@ def keep_contours(source: ImageArray, restored: ImageArray, denoise: float, resu
 
 def weigh_contours(luma: Values) -> Values:
     """Return the generator's share, from the structure tensor."""
-    padded = np.pad(luma, 1, "edge")
-    down, across = (padded[2:, 1:-1] - padded[:-2, 1:-1]) / 2, (padded[1:-1, 2:] - padded[1:-1, :-2]) / 2
-    yy, xx, xy = (blur(one, 1.4, 1.4).compute() for one in (down * down, across * across, down * across))
-    coherence = np.sqrt(np.square(xx - yy) + 4 * np.square(xy)) / (xx + yy + 5)
-    return LEAST_SHARE + (1 - LEAST_SHARE) * ramp(coherence, COHERENCE) * ramp(np.sqrt(xx + yy), SLOPES)
+    energy, aligned = measure_gradients(luma)
+    coherence = aligned / (energy + 5)
+    return LEAST_SHARE + (1 - LEAST_SHARE) * ramp(coherence, COHERENCE) * ramp(np.sqrt(energy), SLOPES)
 
 
 def read_lumas(source: ImageArray, restored: ImageArray) -> tuple[Values, Values, Values]:

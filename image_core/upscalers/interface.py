@@ -45,6 +45,7 @@ class Request:
     mix: first combines its result, in place, with the upsampled start.
     regions: only these parts are needed; see `Upscaler.computes_regions`. defers_decoding: see `Prediction`.
     deep: the result may have 16 bits whatever the image has, for a later stage.
+    noise: the amount found in a single image that was restored, from 0 to 1.
     """
 
     image: ImageArray
@@ -57,6 +58,7 @@ class Request:
     defers_decoding: bool = False
     deep: bool = False
     mix: Callable[[Values, Values], None] | None = None
+    noise: float = 0.0
 
 
 @dataclass(frozen=True)

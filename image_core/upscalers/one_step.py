@@ -16,6 +16,7 @@ from image_core.images import LATENT_PX, LEAST_SCALE, ImageArray, Values, pad_to
 from image_core.kernel.resampling import stretch_mask
 from image_core.local_strength.degradation import measure_degradation_of_image
 from image_core.local_strength.detectors import find_fragile_detail
+from image_core.local_strength.structure import find_remaining_noise, weigh_noise
 from image_core.options import UpscaleOptions
 from image_core.upscalers.arrays import fix_colors, pull_back, quantize, upsample
 from image_core.upscalers.interface import Batch, BlendProfile, Prediction, Request, Size, Upscaler
@@ -154,6 +155,9 @@ class OneStepUpscaler(Upscaler):
         is_fixed = self.color_fix != "none" or options.keep_tones
         if request.mix:
             request.mix(result, start)
+        noisiness = weigh_noise(request.noise)
+        if noisiness and request.start is not None:
+            pull_back(result, start, stretch_mask(find_remaining_noise(image, request.start, request.noise), size))
         if request.share < 1:
             pull_back(result, start, 1 - request.share)
         protects = self.protects_detail and min(size[0] / len(image), size[1] / image.shape[1]) >= LEAST_SCALE
@@ -162,7 +166,11 @@ class OneStepUpscaler(Upscaler):
             # a start that was made from this image alone has redrawn small text too
             reference = start if request.start is None or request.is_multi_frame else upsample(image, size)
             if fragile.any():
-                pull_back(result, reference, stretch_mask(fragile, size))
+                plain = reference
+                if noisiness:  # bicubic would be a patch of noise
+                    plain = reference.copy() if is_fixed else reference
+                    pull_back(plain, start, noisiness)
+                pull_back(result, plain, stretch_mask(fragile, size))
             if is_fixed:
                 fix_colors(result, reference, self.color_fix, options.keep_tones, request.color_stats)
         return result

@@ -15,6 +15,7 @@ from image_core.compact.upscaler import CompactUpscaler
 from image_core.controls import Controls, given_controls
 from image_core.engines.interface import Networks, Previous
 from image_core.images import ImageArray, factor_between, with_depth
+from image_core.local_strength.structure import find_remaining_noise, weigh_noise
 from image_core.options import UpscaleOptions
 from image_core.upscalers.added_detail import add_detail, make_guide, weigh_detail
 from image_core.upscalers.arrays import restore_tones
@@ -83,17 +84,19 @@ class RestoredUpscaler(Upscaler):
         """Return the request with a start, and this model with the controls that made it."""
         if request.start is not None:
             return self, request
-        image, first = request.image, self.first_stage
-        model = self if self.is_cascade else self.for_damage(first.find_damage(image), is_image=True)
+        image = request.image
+        found = self.first_stage.find_damage(image)
+        model = self.for_damage(found, is_image=True)
         source = Request(with_depth(image, np.uint16))
         (start,) = model.first_stage.predict([source], get_start_size(image.shape, size))
-        return model, replace(request, start=start.image)
+        noise = found.denoise if found and model.first_stage.restores else 0.0
+        return model, replace(request, start=start.image, noise=noise)
 
     def make_model_request(self, request: Request, size: Size) -> Request:
         """Return what the detail model gets for a request with a start."""
         if not self.is_cascade:
-            guide = make_guide(request.image, cast(ImageArray, request.start))
-            return replace(request, image=guide, start=None, deep=True)
+            guide = make_guide(request.image, cast(ImageArray, request.start), weigh_noise(request.noise))
+            return replace(request, image=guide, start=None, deep=True, noise=0.0)
         keeps_grain = (self.defaults or {}).get("denoise") == 0  # such a generator has learned no perceptual loss
         if request.is_multi_frame and not keeps_grain:
             denoise = given_controls(self.options).get("denoise", 0)
@@ -122,6 +125,9 @@ class RestoredUpscaler(Upscaler):
         if request.is_multi_frame:
             texture = find_texture(*read_lumas(image, start), given_controls(self.options).get("denoise", 0))
             weights = weights._replace(texture=texture)
+        if noisiness := weigh_noise(request.noise):
+            weight = weights.weight * (1 - find_remaining_noise(image, start, request.noise))
+            weights = weights._replace(weight=weight, plain=weights.plain * (1 - noisiness))
         result = add_detail(start, drawn.array(), image, weights, request.regions)
         result = result if request.deep else with_depth(result, image.dtype)
         return replace(drawn, image=restore_tones(result, image) if self.options.keep_tones else result)

@@ -2,7 +2,7 @@
 
 from dataclasses import dataclass, replace
 
-from image_core.compact.estimator import image_damage
+from image_core.compact.photo_estimator import estimate_image_damage
 from image_core.compact.weights import read_estimator
 from image_core.controls import Controls, chosen_controls, describe
 from image_core.images import factor_between
@@ -83,11 +83,10 @@ def estimate_damage(
     refuse_missing_controls(options, bundle.config.name, bundle.config.controls)
     if (base := bundle.restoration) is None or x1 is not None:
         return None
-    estimator = read_estimator(base)
     if isinstance(plan, ImagePlan):
-        found = image_damage(estimator, read_image(plan.source).image)
+        found = estimate_image_damage(read_image(plan.source).image)
     else:
-        found = find_damage(plan.source, estimator, PairRepair(plan.options))
+        found = find_damage(plan.source, read_estimator(base), PairRepair(plan.options))
     keeps_size = isinstance(plan, VideoPlan) and plan.upscaled_size == plan.source_format.size
     return found and Damage(found, isinstance(plan, ImagePlan), bundle.config.defaults, bundle.is_cascade, keeps_size)
 

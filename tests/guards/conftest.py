@@ -17,8 +17,6 @@ KNOWN_FAILURES = {
     "test_a_portrait[lite-x2-faithful]": 0.0265,
     "test_a_portrait[lite-x2-fast]": 0.018,
     "test_no_grid_in_noise[lite-x2-weak]": 0.064,
-    "test_no_grid_in_noise[lite-x2-full]": 0.0445,
-    "test_no_grid_in_noise[lite-x2-faithful-full]": 0.0335,
     "test_no_grid_in_noise[lite-x2-fast-weak]": 0.0275,
     "test_flat_grey_stays_flat[lite-x2-border]": 2,
     "test_flat_grey_stays_flat[lite-x2-faithful-border]": 2,

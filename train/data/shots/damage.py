@@ -19,6 +19,8 @@ Filter = Callable[[Floats], Floats]
 FULL_NOISE, FULL_BLUR_PX, FULL_OVERSHOOT = 16.0, 1.7, 0.45
 """What a control of 1 stands for: code values, source pixels, and a share of the edge."""
 
+NOISE_EXPONENT = 0.7
+
 FULL_CODEC_ERROR, FULL_RINGING = 8.4, 0.2
 """Each alone would make a `deblock` of 1. Ringing counts most: H.264 mainly loses detail, old codecs also add some."""
 
@@ -88,7 +90,7 @@ class Signal:
         ringing = (fine_contrast(clean + error) - fine_contrast(clean + noise)).clip(0).mean()
         width_px, overshoot = edge_response(self.disc)
         amounts = (
-            (noise.std() * survived**0.5 / FULL_NOISE) ** 0.7,
+            (noise.std() * survived**0.5 / FULL_NOISE) ** NOISE_EXPONENT,
             max(0, width_px**2 - SHARP_PX**2) ** 0.5 / FULL_BLUR_PX,
             (overshoot - SHARP_OVERSHOOT) / FULL_OVERSHOOT,
             (codec_error / FULL_CODEC_ERROR + ringing / FULL_RINGING) / contrast**0.5,

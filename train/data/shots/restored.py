@@ -9,7 +9,7 @@ from numpy.typing import NDArray
 
 from image_core.compact.doubler import Doubled, FrameInput, Neighbour
 from image_core.compact.upscaler import CompactUpscaler
-from image_core.controls import Controls
+from image_core.controls import CALIBRATIONS, Controls, apply_calibration
 from image_core.errors import RecipeError
 from image_core.images import resize_bicubic
 from image_core.models.identity import weights_digest
@@ -60,9 +60,11 @@ class RestoredPool(DoubledPool):
         scene = self.scenes.text_scene(rng) if text else self.scenes.sharp_scene(rng)
         high, low, controls, is_measurable = self.scenes.recorded(scene, factor, rng, DIRECT_SHARE)
         is_kept = keeps_grain(is_measurable, controls.denoise)
-        model = self.model.with_options(UpscaleOptions(2, denoise=0 if is_kept else "auto"))
-        # as an image, without auto's extra sharpening, which the generator would learn to undo
-        model = model.for_damage(Controls(*misjudged(np.array(controls), rng).tolist()), is_image=True)
+        options = UpscaleOptions(2, denoise=0 if is_kept else "auto")
+        found = Controls(*misjudged(np.array(controls), rng).tolist())
+        # without auto's extra sharpening, which the generator would learn to undo
+        chosen = apply_calibration(CALIBRATIONS["faithful"], options, found, is_image=True)
+        model = self.model.with_options(UpscaleOptions(2, **chosen._asdict()))
         doubled = [packed(luma[None], chroma[None]) for luma, chroma in restore_shot(cast(CompactUpscaler, model), low)]
         starts = [resize_bicubic(image, HEIGHT, WIDTH) for image in to_rgb(np.concatenate(doubled[-KEPT_FRAMES:]))]
         motion = match_shot(to_rgb(low[-KEPT_FRAMES - 1 :]), factor)

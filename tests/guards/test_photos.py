@@ -1,0 +1,75 @@
+"""Auto removes a photograph's grain and ringing, leaves a good one alone, and nothing is drawn on remaining noise."""
+
+import numpy as np
+import pytest
+
+from benchmarks.photos import CASES, add_grain, measure_psnr, read_picture, resize
+from image_core.compact.photo_estimator import estimate_image_damage
+from image_core.controls import Controls, chosen_controls
+from image_core.images import resize_bicubic
+from osediff_video import UpscaleOptions, load_upscaler
+from tests.guards.test_content import building
+
+pytestmark = pytest.mark.integration
+
+
+def choose(image):
+    return chosen_controls(UpscaleOptions(), estimate_image_damage(image), is_image=True)
+
+
+@pytest.fixture(params=[3, 9, 15])
+def truth(shared, request):
+    return read_picture(shared / "data" / "val" / "kodak24" / f"kodim{request.param:02}.png")
+
+
+def test_coarse_grain_is_removed(truth):
+    source = CASES["coarse"](resize(truth, 0.5))
+    (result,) = load_upscaler("lite-x2")([source])
+    assert measure_psnr(result, truth) > measure_psnr(resize(source, 2), truth) + 2
+
+
+def test_a_clean_photograph_and_a_good_jpeg_keep_their_texture(truth):
+    source = resize(truth, 0.5)
+    assert choose(source) == Controls()
+    assert choose(CASES["jpeg-90"](source)).denoise <= 0.1
+
+
+@pytest.mark.parametrize(("name", "least"), [("oldphoto2.png", 0.75), ("0014.jpg", 0.4)])
+def test_real_grain_and_ringing_are_seen(shared, name, least):
+    assert choose(read_picture(shared / "data" / "bench" / "RealSRSet_noref" / name)).denoise >= least
+
+
+@pytest.mark.parametrize("sigma_px", [0, 0.7, 1])
+def test_grain_of_any_size_is_seen_at_any_bit_depth(sigma_px):
+    image = add_grain(building(144, 192), 11, sigma_px)
+    assert choose(image).denoise >= 0.6
+    assert choose(image.astype(np.uint16) * 257) == choose(image)
+
+
+@pytest.mark.parametrize("shape", [(1, 1), (47, 300), (64, 64)])
+def test_a_tiny_or_flat_image_has_no_estimate(shape):
+    assert estimate_image_damage(np.full((*shape, 3), 90, np.uint8)) is None
+
+
+def test_the_reported_flags_repeat_auto():
+    image = CASES["coarse"](building(64, 64))
+    model = load_upscaler("lite")
+    fixed = model.with_options(UpscaleOptions(**choose(image)._asdict()))
+    assert np.array_equal(model([image]), fixed([image]))
+
+
+@pytest.mark.parametrize("name", ["lite", "best"])
+def test_detail_goes_on_contours_and_not_on_remaining_noise(name, request):
+    image = np.full((64, 96, 3), 70, np.uint8)
+    image[:, 72:] = 190
+    image = CASES["coarse"](image)
+    too_little = Controls(denoise=0.2)._asdict()
+    if name == "best":
+        peer = request.getfixturevalue("shared") / "data" / "peers" / "realesr-general-x4v3.safetensors"
+        model = load_upscaler(str(peer), UpscaleOptions(prefilter="lite-x2", **too_little))
+    else:
+        model = load_upscaler(name, UpscaleOptions(**too_little))
+    (restored,) = load_upscaler("lite-x2", UpscaleOptions(2, **too_little))([image])
+    added = np.abs(model([image])[0].astype(int) - resize_bicubic(restored, 256, 384))
+    assert added[:, :256].mean() < 0.5
+    assert added[:, 284:292].mean() > 2
