@@ -11,7 +11,6 @@ from cli.help import OUTPUT, command, option
 from cli.jobs.sources import expanded
 from cli.model_options import image_options, model_options, size_options
 from cli.printing import say
-from cli.verbosity import create_reporter
 from cli.video_options import (
     check_named_files,
     encoding,
@@ -92,7 +91,7 @@ def restore(
             updated=printer.show_item,
             planned=printer.show_plan,
             progress=printer.show_progress,
-            report=create_reporter(),
+            report=printer.show_message,
             **given,
         )
     except KeyboardInterrupt:

@@ -12,6 +12,8 @@ from cli.jobs.headline import size_of
 from cli.jobs.mistakes import join_arguments
 from cli.jobs.progress import ImageProgress, JsonTeller, Teller, clock
 from cli.printing import say, write
+from cli.verbosity import create_reporter
+from image_core.remarks import Remark
 
 if TYPE_CHECKING:
     from osediff_video import Progress, RestoreItem, RestoreResult
@@ -25,7 +27,9 @@ class Printer:
     def __init__(self, dry_run: bool) -> None:
         self.dry_run = dry_run
         self.total: int | None = None  # of files to work on, once the plan is complete
+        self.names: list[str] = []  # of those files, in order
         self.ended = 0
+        self.report = create_reporter()
         self.video: Teller | None = None
         self.photo: ImageProgress | None = None
         self.shown_notes: dict[str, tuple[str, ...]] = {}
@@ -41,10 +45,22 @@ class Printer:
         if item.state == "failed":
             say(f"{place}: failed: {item.summary}")
         elif item.state == "done":
-            say(f"{place}: restored in {clock(item.seconds)}, {size_of(item.bytes)}")
+            say(f"{place}: restored in {clock(max(1, item.seconds))}, {size_of(item.bytes)}")
             for note in item.notes:
                 if note not in self.shown_notes[item.name]:
                     say(f"note: {note}")
+
+    def show_message(self, message: str) -> None:
+        """Print a job's message, with the name of the file unless it is about the model."""
+        if self.ended >= len(self.names) or message.startswith("model: "):
+            self.report(message)
+            return
+        prefix = f"{self.names[self.ended]}: "
+        if isinstance(message, Remark):
+            brief = prefix + message.brief if message.brief else ""
+            self.report(Remark(prefix + message, brief))
+        else:
+            self.report(prefix + message)
 
     def show_choice(self, item: "RestoreItem") -> None:
         self.shown_notes[item.name] = item.notes
@@ -60,7 +76,8 @@ class Printer:
                 write(f"    note: {note}")
 
     def show_plan(self, plan: "RestoreResult") -> None:
-        self.total = sum(item.state in ("planned", "finished") for item in plan.items)
+        self.names = [item.name for item in plan.items if item.state in ("planned", "finished")]
+        self.total = len(self.names)
         waiting = list_waiting(plan)
         if not waiting:
             return

@@ -2,8 +2,10 @@
 
 import json
 import os
+import random
 import shlex
 import shutil
+import subprocess
 from collections import namedtuple
 from fractions import Fraction
 from pathlib import Path
@@ -14,7 +16,9 @@ import pytest
 from click.testing import CliRunner
 from PIL import Image
 
+from cli.jobs.mistakes import join_arguments
 from cli.main import cli
+from cli.printing import printable
 from osediff_video import OseDiffError, Restorer, find_sources, restore
 from tests.support.media_files import read, sample_image, write_video
 
@@ -242,6 +246,8 @@ def test_deep_video_and_dvd_audio_become_what_any_player_decodes(family):
         assert [stream.codec_context.name for stream in container.streams] == ["h264", "aac"]
         assert container.streams.video[0].pix_fmt == "yuv420p"
     assert Path("Family_restored/a.en.srt").is_file()
+    (item,) = restore(family, "strict", model="none", settings={"strict": True, "pix_fmt": "yuv422p10le"}).items
+    assert item.state == "done", item.summary
 
 
 @pytest.mark.integration
@@ -276,3 +282,79 @@ def test_a_size_that_would_shrink_a_video_is_reported(family):
     source = write_clip(family / "a.mp4", (48, 64))
     assert "--size 32 is not used" in " ".join(plan_file(source, settings={"size": "32"}).notes)
     assert not plan_file(source, settings={"size": "96"}).notes
+
+
+@pytest.mark.integration
+def test_only_a_scale_or_a_larger_size_restores_a_4k_video(family):
+    source = write_clip(family / "a.mp4", (64, 3840))
+    for size in ("1080p", "4k", "64"):
+        assert plan_file(source, settings={"size": size}).state == "skipped"
+    for settings in ({"size": "128"}, {"scale": 1}):
+        assert plan_file(source, settings=settings).state == "planned"
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("step", ["records.write_record", "restorer.put_in_place"])
+def test_an_interrupted_photograph_resumes(family, monkeypatch, step):
+    def interrupt(*_):
+        raise KeyboardInterrupt
+
+    write_photo(family / "a.jpg")
+    with monkeypatch.context() as patch, pytest.raises(KeyboardInterrupt):
+        patch.setattr(f"osediff_video.workflow.restore.{step}", interrupt)
+        restore(family, "out", model="none")
+    assert restore(family, "out", model="none").items[0].state == "done"
+    assert {path.name for path in Path("out").iterdir()} == {".report", "a.jpg", "restore-report.html"}
+
+
+@pytest.mark.integration
+def test_a_new_date_is_no_change_but_one_pixel_is(family):
+    source = family / "a.tif"
+    image = Image.new("RGB", (32, 24))
+    image.save(source)
+    restore(family, "out", model="none")
+    os.utime(source, (DATE_S, DATE_S))
+    assert plan_file(source, model="none").state == "finished"
+    image.putpixel((0, 0), (1, 1, 1))
+    image.save(source)
+    os.utime(source, (DATE_S, DATE_S))
+    assert plan_file(source, model="none").state == "failed"
+
+
+@pytest.mark.integration
+def test_results_keep_their_names_when_sources_come_and_go(family):
+    for name in ("v.mkv", "v.mov"):
+        write_clip(family / name)
+        items = restore(family, "out", model="none").items
+    assert [item.state for item in items] == ["finished", "done"]
+    write_clip(family / "v.mp4")
+    assert list_targets(family) == {"v.mkv": "v.mp4", "v.mov": "v.mov.mp4", "v.mp4": "v.mp4.mp4"}
+    (family / "v.mkv").unlink()
+    (family / "v.mp4").unlink()
+    assert list_targets(family) == {"v.mov": "v.mov.mp4"}
+
+
+@pytest.mark.integration
+def test_a_codec_that_mp4_cannot_hold_fails_in_the_plan(family):
+    item = plan_file(write_clip(family / "a.mp4"), settings={"codec": "prores"})
+    assert item.state == "failed"
+    assert "--codec" in item.summary
+
+
+@pytest.mark.integration
+@pytest.mark.skipif(os.name == "nt" or not shutil.which("bash"), reason="needs bash")
+def test_a_shell_reads_printed_names_back():
+    generator = random.Random(0)
+    names = ["".join(generator.choices("a7 é\n\t\\'\"$!\udcff\u202e", k=5)) for _ in range(200)]
+    line = printable(join_arguments(["printf", "%s/", *names]))
+    assert subprocess.check_output(["bash", "-c", line]) == os.fsencode("/".join(names) + "/")
+
+
+@pytest.mark.integration
+def test_messages_name_their_file_and_promise_only_what_is_known(family):
+    write_photo(family / "a.jpg")
+    write_clip(family / "b.mp4", (96, 128))
+    output = invoke("restore", family, "--scale", 1, "--chroma-shift", "auto").output
+    assert "align colour if it is shifted" in output
+    assert "b.mp4: repairing" in output
+    assert "restored in 0:00" not in output

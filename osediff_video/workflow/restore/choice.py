@@ -30,7 +30,10 @@ class Choice:
         """Return the repairs, with those that only the user turns on."""
         values = self.settings.values
         asked = [name for name in LOOK_STEPS if values.get(name) and (self.plan or SPECS[name].images)]
-        return [*self.steps, *(LOOK_STEPS[name] for name in asked)]
+        words = dict(LOOK_STEPS)
+        if values.get("chroma_shift") == "auto":  # only the job measures it
+            words["chroma_shift"] += " if it is shifted"
+        return [*self.steps, *(words[name] for name in asked)]
 
     def describe(self) -> str:
         """Return a line such as "tape, 720x480: deinterlace, clean up, upscale to 1440x1080"."""

@@ -2,7 +2,7 @@
 
 import os
 from collections import Counter
-from collections.abc import Collection, Iterable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from functools import cache
@@ -21,6 +21,7 @@ from osediff_video.sources.kinds import kind_of
 from osediff_video.suffixes import HEIC_IMAGES, WRITABLE_IMAGES
 from osediff_video.workflow.library import is_made
 from osediff_video.workflow.restore.item import Kind, RestoreItem, mark_failed
+from osediff_video.workflow.restore.records import find_record
 
 SYSTEM_FOLDERS = ("@eaDir", "#recycle", "$RECYCLE.BIN", "System Volume Information", "__MACOSX", "lost+found")
 PROXIES = (".lrv", ".lrf")  # the small copies that action cameras write beside each video
@@ -155,6 +156,21 @@ def count_result_names(folder: Path) -> Counter[str]:
     return Counter()
 
 
+def choose_target(item: RestoreItem, output: Path, count_names: Callable[[Path], Counter[str]]) -> Path:
+    """Return the path of a result; one that exists keeps its name."""
+    source = item.source
+    short = (output / item.name).with_name(name_result(source, item.kind))
+    long = short.with_name(source.name + short.suffix)
+    record = find_record(output, long)
+    if record and record.source_name == source.name:
+        return long
+    record = find_record(output, short)
+    owner = record.source_name if record and record.source_name else short.name
+    if owner != source.name and count_names(source.parent)[short.name.lower()] > 1:
+        return long
+    return short
+
+
 def assign_targets(items: Collection[RestoreItem], output: Path) -> Iterator[RestoreItem]:
     """Give each source its own result: a.avi becomes a.avi.mp4 if a.mov lies beside it, whether selected or not."""
     count_names = cache(count_result_names)
@@ -164,9 +180,7 @@ def assign_targets(items: Collection[RestoreItem], output: Path) -> Iterator[Res
         if item.state != "found":
             yield item
             continue
-        usual = (output / item.name).with_name(name_result(item.source, item.kind))
-        if usual.name != item.source.name and count_names(item.source.parent)[usual.name.lower()] > 1:
-            usual = usual.with_name(item.source.name + usual.suffix)
+        usual = choose_target(item, output, count_names)
         target = usual
         numbers = count(2)
         while str(target).lower() in taken:

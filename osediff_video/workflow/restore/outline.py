@@ -7,7 +7,7 @@ from osediff_video.disc import part_advice
 from osediff_video.media.container import open_container
 from osediff_video.media.reading.reader import VideoSource
 from osediff_video.media.stream_plan import StreamPlan, codec_name, plan_stream
-from osediff_video.media.writing.encoder_check import choose_encoder
+from osediff_video.media.writing.encoder_check import choose_encoder, try_encoder
 from osediff_video.options import Order
 from osediff_video.plan import VideoPlan, after_stages, video_size
 from osediff_video.sources.animation import is_animation
@@ -18,6 +18,8 @@ def outline_plan(info: VideoInfo, order: Order, notes: list[str]) -> VideoPlan:
     """Return the size, the encoder and the subtitles of an MP4. info: as read. Raises MediaError or OutputError."""
     output, height, width = after_stages(info, order, *video_size(info, order))
     encoder = choose_encoder(output, width, height, order.encoding, ".mp4", "mp4")
+    if order.encoding.codec:  # the default is known to fit MP4
+        try_encoder(encoder, "mp4", order.encoding)
     return VideoPlan(
         VideoSource(info),
         order.source,

@@ -14,6 +14,7 @@ from typing import NamedTuple
 from PIL import Image
 
 from image_core.errors import OseDiffError
+from image_core.storage.files import sha256
 from osediff_video.options import VideoOptions
 from osediff_video.workflow.probe import read_frame
 from osediff_video.workflow.restore.item import RestoreItem
@@ -27,6 +28,7 @@ class Record(NamedTuple):
     """Describe one result as its `RestoreItem` does.
 
     target: relative to the output folder. fingerprint: of the options that the user gave.
+    source_hash: of a whole photograph; the job of a video keeps its own.
     """
 
     target: str
@@ -37,6 +39,14 @@ class Record(NamedTuple):
     source_stamp: str
     bytes: int
     fingerprint: str
+    source_name: str = ""
+    source_hash: str = ""
+
+    def is_of(self, source: Path) -> bool:
+        """Return whether the source is unchanged, apart from a photograph's date. Raises OSError."""
+        if self.source_stamp == stamp_source(source):
+            return True
+        return bool(self.source_hash) and self.source_hash == sha256(source)
 
 
 def locate_part(output: Path, target: Path, part: str) -> Path:
@@ -54,8 +64,8 @@ def stamp_source(source: Path) -> str:
     return f"{status.st_size} {int(status.st_mtime)} {sample}"
 
 
-def write_record(output: Path, item: RestoreItem, target: Path, fingerprint: str) -> None:
-    """Record a finished result. Raises OSError."""
+def write_record(output: Path, item: RestoreItem, target: Path, size_bytes: int, fingerprint: str) -> None:
+    """Record a result; the record counts once the target has this size. Raises OSError."""
     (output / FOLDER).mkdir(exist_ok=True)
     record = Record(
         target.relative_to(output).as_posix(),
@@ -64,8 +74,10 @@ def write_record(output: Path, item: RestoreItem, target: Path, fingerprint: str
         item.notes,
         item.duration_s,
         stamp_source(item.source),
-        target.stat().st_size,
+        size_bytes,
         fingerprint,
+        item.source.name,
+        sha256(item.source) if item.kind == "photo" else "",
     )
     locate_part(output, target, "after.jpg").unlink(missing_ok=True)  # of a result that was replaced
     locate_part(output, target, "record.json").write_text(json.dumps(record._asdict()), encoding="utf-8")

@@ -17,7 +17,7 @@ from osediff_video.job.finalize import copy_date
 from osediff_video.job.finished import is_made_of
 from osediff_video.media.probe import probe
 from osediff_video.run import Progress
-from osediff_video.target import check_name, check_replaceable, keep_sources
+from osediff_video.target import check_name, check_replaceable, keep_sources, put_in_place
 from osediff_video.workflow.library import copy_subtitles
 from osediff_video.workflow.look_advice import suggest_look_options
 from osediff_video.workflow.presets import read_preset
@@ -108,7 +108,6 @@ class Restorer:
             if item.state == "planned":
                 target.parent.mkdir(parents=True, exist_ok=True)
                 item = work(item, target, settings, progress or (lambda _: None))
-                records.write_record(self.output, item, target, self.asked.compute_fingerprint(item.kind == "photo"))
             records.write_pictures(self.output, item, target, self.asked.video)
             return replace(item, seconds=time.monotonic() - started, bytes=target.stat().st_size)
         except FILE_ERRORS as error:
@@ -136,7 +135,7 @@ class Restorer:
         # results have the names of originals, so even --overwrite must tell them apart
         if record is None and not is_result(target, item.kind):
             raise OutputError(f"{target}: exists and is no result of this program; choose another output folder")
-        if record is None or record.source_stamp != records.stamp_source(item.source):
+        if record is None or not record.is_of(item.source):
             may_replace = self.overwrite or is_made_of(target, item.source)
             if record and not may_replace:
                 raise OutputError(f"{target}: was made from another or a changed file; add --overwrite to replace it")
@@ -204,9 +203,30 @@ class Restorer:
             notes.append(f"the source is damaged: {result.faults}")
         if settings.video.slowdown == 1 and not settings.video.start_s:  # else their times would be wrong
             copy_subtitles(item.source, target)
-        return replace(item, state="done", notes=tuple(dict.fromkeys(notes)))
+        item = replace(item, state="done", notes=tuple(dict.fromkeys(notes)))
+        fingerprint = self.asked.compute_fingerprint(is_photo=False)
+        records.write_record(self.output, item, target, target.stat().st_size, fingerprint)
+        return item
 
     def _restore_photo(
+        self, item: RestoreItem, target: Path, settings: Settings, progress: Callable[[Progress], None]
+    ) -> RestoreItem:
+        """Put the result in place after its record, so that an interruption leaves no result without one."""
+        keep_sources([item.source], target)
+        part = target.with_name("." + records.locate_part(self.output, target, f"part{target.suffix}").name)
+        fingerprint = self.asked.compute_fingerprint(is_photo=True)
+        try:
+            item = self._write_photo(item, part, settings, progress)
+            check_replaceable(target, self.overwrite)
+            if self.overwrite:  # an old result of the same size would match the new record
+                target.unlink(missing_ok=True)
+            records.write_record(self.output, item, target, part.stat().st_size, fingerprint)
+            put_in_place(part, target, self.overwrite)
+        finally:
+            part.unlink(missing_ok=True)
+        return item
+
+    def _write_photo(
         self, item: RestoreItem, target: Path, settings: Settings, progress: Callable[[Progress], None]
     ) -> RestoreItem:
         upscaler = self.load_model(item.model).with_options(settings.image)
@@ -217,7 +237,7 @@ class Restorer:
         notes: list[str] = []
         upscaler.progress = lambda share: progress(Progress(round(100 * share), 100, time.monotonic() - started))
         upscale_image(
-            item.source, target, model=upscaler, size=size, record=record, overwrite=self.overwrite, report=notes.append
+            item.source, target, model=upscaler, size=size, record=record, overwrite=True, report=notes.append
         )
         if settings.video.keep_date:
             notes += copy_date(item.source, target)

@@ -44,7 +44,7 @@ SYMPTOMS = {"deflicker": "the brightness flickers", "stabilize": "the camera sha
 def choose_for_video(source: Path, target: Path, asked: Settings) -> Choice | None:
     """Look at a video and choose what the user left open; None for one that is 4K already. Raises OseDiffError."""
     stored = AnimationSource(source).info if is_animation(source) else probe(source)
-    if max(stored.width, stored.height) >= UHD_SIDE_PX and not asked.values.keys() & {"scale", "size"}:
+    if is_large_enough(stored, asked):
         return None
     settings = asked.complete(choose_format(stored, asked))
     video = settings.video
@@ -87,6 +87,15 @@ def choose_for_video(source: Path, target: Path, asked: Settings) -> Choice | No
     )
 
 
+def is_large_enough(info: VideoInfo, asked: Settings) -> bool:
+    """Return whether a video is 4K, and the user gave neither a scale nor a larger size."""
+    if max(info.width, info.height) < UHD_SIDE_PX:
+        return False
+    if size := asked.values.get("size"):
+        return parse_size(size, info.height, info.width, info.sample_aspect_ratio)[0] <= info.height
+    return "scale" not in asked.values
+
+
 @lru_cache(256)  # the web UI plans again after each change
 def inspect_pictures(
     info: VideoInfo,
@@ -110,9 +119,12 @@ def predict_deinterlacer(info: VideoInfo, fields: Fields, options: VideoOptions)
 
 def choose_format(info: VideoInfo, asked: Settings) -> dict[str, Any]:
     """Return the settings with which a TV plays the result, in the right shape."""
-    values: dict[str, Any] = {"audio": "aac", "keep_date": True}
+    values: dict[str, Any] = {"keep_date": True}
     if sd_aspects(info):
         values["aspect"] = AUTO_ASPECT
+    if asked.video.strict:  # the conversions below are lossy
+        return values
+    values["audio"] = "aac"
     if info.bit_depth > 8 and info.color.transfer not in (PQ, HLG) and not asked.names("codec"):
         values["pix_fmt"] = "yuv420p"
     return values
