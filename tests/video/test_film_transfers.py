@@ -97,6 +97,12 @@ def test_a_passing_vehicle_does_not_take_the_picture_along():
     assert measure_jitter(repair(source, *STABILIZE)[:, :36]) < 0.3 * measure_jitter(source[:, :36])
 
 
+def test_the_frozen_noise_of_a_sky_is_no_tripod():
+    source = film(0, 1)
+    source[:, :70] = 115 + cv2.GaussianBlur(np.random.default_rng(0).normal(0, 3, (70, 192)), (0, 0), 1)
+    assert measure_jitter(repair(source, *STABILIZE)[:, 80:]) < 0.3 * measure_jitter(source[:, 80:])
+
+
 def test_unrelated_pictures_are_not_moved():
     source = np.stack([pan(0, SIZE, seed)[..., 1] for seed in range(8)])
     assert np.array_equal(repair(source, *STABILIZE), source)

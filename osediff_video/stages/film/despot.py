@@ -200,7 +200,7 @@ def describe_spots(
     is_clear = ((peaks[numbers] + contrasts) / 2 > doubts) & ~is_limb & (areas < most_area * luma.size)
     is_clear &= average(unwarped) > contrasts / 3  # else it is a caption over a pan
     if is_at_end:
-        is_clear &= peaks[numbers] > 0.7 * contrasts
+        is_clear &= peaks[numbers] > contrasts / 3
     margins = np.min([rows, columns, len(luma) - 1 - rows, luma.shape[1] - 1 - columns], 0)
     sizes = np.where(2 * margins > np.sqrt(areas), np.log(areas + 2) / 0.7, np.nan)  # unknown where the frame cuts it
     looks = np.stack([sizes, signs * np.log(contrasts) / 0.5, average(luma) / 25], 1)

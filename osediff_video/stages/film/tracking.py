@@ -29,6 +29,9 @@ CELLS = 240
 MOST_MISMATCH = 0.6
 """A point is lost if its patches differ by more than this share of their contrast."""
 
+CLEAR_CONTRAST = 20
+"""Fainter patches count less: a codec freezes the noise of a plain sky while the camera moves."""
+
 LEAST_POINTS = 8
 LEAST_AGREEMENT = 0.2
 """The motion is unknown unless so many points, and this share of the tracked ones, follow it."""
@@ -66,14 +69,18 @@ def track_camera(previous: Texture, own: Texture, following: Texture, view: View
     if len(corners) < LEAST_POINTS:
         return None
     columns, rows = (corners * scale / 2).astype(int).T
-    before, has_past = follow_corners(own, previous, corners, 2 * own.flow[rows, columns] / scale)
-    after, has_future = follow_corners(own, following, corners, -2 * following.flow[rows, columns] / scale)
-    places = (np.stack([corners, before, after])[:, has_past & has_future] + 0.5) * scale
+    before, past_errors = follow_corners(own, previous, corners, 2 * own.flow[rows, columns] / scale)
+    after, future_errors = follow_corners(own, following, corners, -2 * following.flow[rows, columns] / scale)
+    contrasts = measure_contrasts(own.structure, corners)
+    is_found = np.maximum(past_errors, future_errors) < MOST_MISMATCH * contrasts
+    places = (np.stack([corners, before, after])[:, is_found] + 0.5) * scale
     points, earlier, later = view.locate(places[..., 1], places[..., 0])
     if len(points) < LEAST_POINTS:
         return None
     pixel = max(1, scale[0] / 2) / view.unit_px  # tracks in a reduced picture are less exact
-    return fit_background(points, np.stack([earlier - points, points - later]), pixel)
+    trust = 0.3 + np.abs(points)  # subjects are mostly in the middle
+    trust *= np.minimum(contrasts[is_found] / CLEAR_CONTRAST, 1) ** 2
+    return fit_background(points, np.stack([earlier - points, points - later]), trust, pixel)
 
 
 def choose_corners(structure: NDArray[np.uint8], bars: NDArray[np.float64]) -> Floats:
@@ -89,23 +96,23 @@ def choose_corners(structure: NDArray[np.uint8], bars: NDArray[np.float64]) -> F
     return 2 * np.column_stack([left + column * side + across, top + row * side + down]).astype(np.float32)
 
 
-def follow_corners(
-    own: Texture, other: Texture, corners: Floats, guess: NDArray[np.floating]
-) -> tuple[Floats, NDArray[np.bool_]]:
-    """Return where corners are in another picture, and which of them were found there."""
+def follow_corners(own: Texture, other: Texture, corners: Floats, guess: NDArray[np.floating]) -> tuple[Floats, Floats]:
+    """Return where corners are in another picture, and how much their patches differ there."""
     patch = PATCH_PX, PATCH_PX
     start = (corners + guess).astype(np.float32)
     places, found, errors = cv2.calcOpticalFlowPyrLK(
         own.structure, other.structure, corners, start, None, None, patch, 1, CONVERGED, cv2.OPTFLOW_USE_INITIAL_FLOW
     )
+    return places, np.where(found, errors, np.inf).ravel()
+
+
+def measure_contrasts(structure: NDArray[np.uint8], corners: Floats) -> NDArray[np.uint8]:
     columns, rows = corners.astype(int).T
-    contrast = cv2.blur(cv2.convertScaleAbs(own.structure, beta=-128), patch)[rows, columns]
-    return places, (found.ravel() > 0) & (errors.ravel() < MOST_MISMATCH * contrast)
+    return cv2.blur(cv2.convertScaleAbs(structure, beta=-128), (PATCH_PX, PATCH_PX))[rows, columns]
 
 
-def fit_background(points: Points, moves: Points, pixel: float) -> Track | None:
+def fit_background(points: Points, moves: Points, trust: NDArray[np.float64], pixel: float) -> Track | None:
     """Return the two steps that most points share. moves: (2, N). pixel: the size of one."""
-    trust = 0.3 + np.abs(points)  # subjects are mostly in the middle
     if np.average(np.abs(moves).max(0) < STILL_PX * pixel, weights=trust) > STILL_SHARE:
         return Track(np.zeros(3), np.zeros(3))
     errors = try_pairs(points, moves, trust)
