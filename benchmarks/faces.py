@@ -17,7 +17,7 @@ import numpy as np
 
 from benchmarks.color_repairs import summarize
 from benchmarks.encoded_clips import decoded
-from image_core.images import to_images, to_tensor
+from image_core.images import to_eight_bit, to_images, to_tensor
 from image_core.models.faces import DETECTOR
 from osediff_video import Frame, load_upscaler, upscale_frames
 from osediff_video.flow.estimate import estimate_image_flow
@@ -71,8 +71,8 @@ def load_vae(calls: list[np.ndarray], side: int) -> Restorer:
     @torch.no_grad()
     def restore(face: np.ndarray) -> np.ndarray:
         calls.append(face)
-        result = vae(2 * to_tensor([resize_plane(face, (side, side))]) - 1).sample
-        return resize_plane(to_images((result.clamp(-1, 1) + 1) / 2, np.uint8)[0], face.shape[:2])
+        result = vae(to_tensor([resize_plane(face, (side, side))])).sample
+        return resize_plane(to_images(result, np.uint8)[0], face.shape[:2])
 
     return restore
 
@@ -80,9 +80,10 @@ def load_vae(calls: list[np.ndarray], side: int) -> Restorer:
 def measure_flicker(arguments: argparse.Namespace, detect: Detector) -> Rows:
     clip = decoded(arguments.data / "video" / arguments.clip, arguments.first + arguments.frames)[arguments.first :]
     sources = [reduce_image(frame.to_ndarray(format="rgb24"), max(1, frame.width / 240)) for frame in clip]
+    sources = [source * np.uint16(257) for source in sources]  # as between stages; rounding would count as flicker
     plain = list(upscale_frames(sources, model="lite-x2", scale=3))
     frames = [Frame(image, index=index, original=sources[index]) for index, image in enumerate(plain)]
-    region = detect(plain[0], 1, 3)[0].find_region(plain[0].shape)
+    region = detect(to_eight_bit(plain[0]), 1, 3)[0].find_region(plain[0].shape)
     flows = [estimate_image_flow(*pair) for pair in zip(plain[1:], plain, strict=False)]
     calls: list[np.ndarray] = []
     stage = Faces(detect, load_vae(calls, arguments.vae_px))
@@ -91,11 +92,11 @@ def measure_flicker(arguments: argparse.Namespace, detect: Detector) -> Rows:
     for name, results in {"tracked": stage.run(iter(frames)), "frame by frame": singles}.items():
         calls.clear()
         rows.append([result.image for result in results])
-        added = np.subtract(rows[-1], plain, dtype=np.float32)[..., 1]
+        added = np.subtract(rows[-1], plain, dtype=np.float32)[..., 1] / 257
         changes = [now - warp(before, flow) for now, before, flow in zip(added[1:], added, flows, strict=False)]
         flicker, detail = (float(np.abs([one[region] for one in series]).mean()) for series in (changes, added))
         yield {"method": name, "flicker": flicker, "detail": detail, "calls": len(calls), "frames": len(frames)}
-    write_sheet(arguments.sheet, [[image[region] for image in row] for row in rows])
+    write_sheet(arguments.sheet, [[to_eight_bit(image[region]) for image in row] for row in rows])
 
 
 def measure_time(arguments: argparse.Namespace, detect: Detector) -> Rows:

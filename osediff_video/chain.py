@@ -63,7 +63,7 @@ def list_stages(plan: VideoPlan, scenes: SceneOverrides, prompts: ScenePrompts |
         None if restore or model.has_detail else Resize(plan.upscaled_size),  # --model none
         Blend(scenes) if has_fresh_texture and options.temporal != "off" else None,  # reduces flicker
         build_per_scene(scenes, "guard", Guard),  # puts back erased content; on by option or by the model's default
-        build_video_faces(scenes, plan.info),  # after the guard, which would take their new detail for an error
+        build_video_faces(scenes, plan.source),  # after the guard, which would take their new detail for an error
         build_per_scene(scenes, "stabilize", lambda _: Stabilize()),  # moves the result onto that path
         *plan.stages,  # the user's own
         plan.interpolation,  # raises the frame rate

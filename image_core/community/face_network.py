@@ -30,15 +30,17 @@ class FaceNetwork:
             raise OutOfMemoryError(f"--faces: not enough memory on {self.device} for {self.path.name}") from error
         if not result.isfinite().all():
             raise CheckpointError(f"{self.path}: gives values that are no finite numbers; get the model again")
-        return to_images(result.clamp(0, 1), face.dtype)[0]
+        return to_images(result, face.dtype)[0]
 
     @torch.no_grad()
     def run_network(self, face: Tensor) -> Tensor:
-        if self.descriptor.architecture.id != "GFPGAN":
-            return torch.as_tensor(self.descriptor(face))
-        # spandrel omits GFPGAN's range of -1 to 1, and draws new noise in every call
-        result: Tensor = self.descriptor.model(2 * face - 1, return_rgb=False, randomize_noise=False)[0]
-        return (result + 1) / 2
+        """Take and return values from -1 to 1."""
+        result: Tensor
+        if self.descriptor.architecture.id == "GFPGAN":  # spandrel omits this range, and draws new noise in every call
+            result = self.descriptor.model(face, return_rgb=False, randomize_noise=False)[0]
+        else:
+            result = 2 * self.descriptor((face + 1) / 2) - 1
+        return result
 
 
 def read_face_network(path: Path, device: str) -> FaceNetwork | None:

@@ -32,7 +32,8 @@ def upscale_alpha(upscaler: Upscaler, alpha: Plane, size: Size) -> Plane:
         return result
     undamaged: dict[str, Any] = dict.fromkeys(upscaler.controls, 0.0)
     model = upscaler.with_options(replace(upscaler.options, **undamaged))
-    drawn = upscale_in_parts(model, np.dstack([alpha] * 3), size)[..., 1]
+    grey: NDArray[Any] = np.dstack([alpha] * 3)
+    drawn = upscale_in_parts(model, grey, size)[..., 1]
     share = cv2.resize(cv2.dilate(outlines, SQUARE), size[::-1])
     bounds = cv2.resize(np.dstack([lowest, highest]), size[::-1], interpolation=cv2.INTER_NEAREST_EXACT)
     for rows in strips(*size):

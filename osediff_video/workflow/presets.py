@@ -134,7 +134,7 @@ def explain_pasted_character(text: str, error: ValueError) -> str:
 
 
 def read_table(table: Mapping[str, Any], specs: Mapping[str, OptionSpec], folder: Path) -> dict[str, Any]:
-    """Return the settings of one table. folder: where a relative path of weights of RAFT begins. Raises ValueError."""
+    """Return the settings of one table. folder: where a relative path of weights begins. Raises ValueError."""
     for key in table:
         if key not in specs:
             known = [name for name, spec in specs.items() if spec.in_presets]
@@ -144,6 +144,8 @@ def read_table(table: Mapping[str, Any], specs: Mapping[str, OptionSpec], folder
     settings = {key: parsed(specs[key], value) for key, value in table.items()}
     if settings.get("flow", "dis") != "dis":
         settings["flow"] = str(folder / settings["flow"])
+    if settings.get("faces") and (folder / settings["faces"]).is_file():
+        settings["faces"] = str(folder / settings["faces"])
     if settings.get("cuts", "auto") not in ("auto", "off"):
         raise ValueError(f"cuts must be 'auto' or 'off', got {settings['cuts']!r:.60}")
     return settings

@@ -1,6 +1,7 @@
 """`--faces` and `models pull faces`, with the real detector and restorers of seeded weights."""
 
 import shutil
+from unittest.mock import Mock
 
 import cv2
 import numpy as np
@@ -10,7 +11,7 @@ from click.testing import CliRunner
 from PIL import Image
 
 from cli.main import cli
-from image_core.community.face_network import read_face_network
+from image_core.community.face_network import FaceNetwork, read_face_network
 from image_core.models import faces
 from image_core.storage.files import sha256
 from osediff_video import UpscaleOptions, upscale_image
@@ -99,6 +100,14 @@ def test_only_faces_change_and_the_warning_comes_once(portrait, tmp_path):
     }
     assert 0 < changed["face"] < 0.4
     assert changed["none"] == 0
+
+
+@pytest.mark.parametrize("architecture", ["RestoreFormer", "GFPGAN"])
+def test_a_network_that_returns_its_range_changes_nothing(architecture, tmp_path):
+    descriptor = Mock(side_effect=lambda face: face.clamp(0, 1), model=lambda face, **_: [face.clamp(-1, 1)])
+    descriptor.eval.return_value = descriptor
+    descriptor.architecture.id = architecture
+    assert np.array_equal(FaceNetwork(descriptor, tmp_path, "cpu")(draw_photograph()), draw_photograph())
 
 
 def test_a_cartoon_is_left_alone(detect, shared):

@@ -125,9 +125,11 @@ def test_a_face_fades_in_and_out():
     assert np.abs(np.diff(amounts)).max() < 0.3 * amounts.max()
 
 
-def test_a_segment_continues_the_previous_one_exactly():
+def test_a_segment_continues_the_previous_one_without_a_jump():
     def sharpen(face):
         return cv2.addWeighted(face, 2, cv2.blur(face, (15, 15)), -1, 0)
 
     images = [np.roll(SOFT, shift, 1) for shift in range(20)]
-    assert np.array_equal(restore(images, sharpen, segment=15, start=15), restore(images, sharpen)[15:])
+    resumed = restore(images, sharpen, segment=15, start=15)
+    assert np.array_equal(resumed, restore(images, sharpen, segment=15)[15:])
+    assert np.abs(resumed - restore(images, sharpen)[15:]).max() <= 1

@@ -4,16 +4,19 @@ from functools import lru_cache
 from pathlib import Path
 
 from image_core.device.installation import require_torch
-from image_core.errors import MediaError
+from image_core.errors import MediaError, ModelNotFoundError
+from image_core.models.catalogue import usable_names
 from image_core.models.faces import DETECTOR, RESTORER, find_file
 from image_core.options import UpscaleOptions
 from image_core.upscalers.by_name import load_upscaler
 from image_core.upscalers.interface import Upscaler
+from osediff_video.media.probe import probe
+from osediff_video.media.reading.reader import VideoSource
 from osediff_video.shots.overrides import SceneOverrides
 from osediff_video.stages.faces.carry import Restorer
 from osediff_video.stages.faces.detection import Detector
 from osediff_video.stages.faces.stage import Faces
-from osediff_video.types import VideoInfo
+from osediff_video.types import UPRIGHT, Source
 from osediff_video.types.color import HLG, PQ
 
 IMAGE_PIXELS = 6e6
@@ -28,14 +31,15 @@ def build_image_faces(model: Upscaler) -> Faces | None:
     return Faces(*load_models(model, IMAGE_PIXELS), lambda _: model.options.face_strength)
 
 
-def build_video_faces(scenes: SceneOverrides, info: VideoInfo) -> Faces | None:
+def build_video_faces(scenes: SceneOverrides, source: Source) -> Faces | None:
     """Raises MediaError, ModelNotFoundError or CheckpointError."""
     model = scenes.usual.upscaler
     if not model.options.faces:
         return None
+    info = source.info
     if info.color.transfer in (PQ, HLG):
         raise MediaError(f"{info.path}: --faces is for SDR pictures, and this is HDR; leave it out")
-    if scenes.usual.options.keep_rotation:
+    if scenes.usual.options.keep_rotation and is_rotated(source):
         raise MediaError(f"{info.path}: --faces needs upright frames; leave out --keep-rotation")
     if scenes.usual.options.realtime:
         raise MediaError("--realtime cannot wait for the later frames that --faces needs")
@@ -44,6 +48,11 @@ def build_video_faces(scenes: SceneOverrides, info: VideoInfo) -> Faces | None:
         lambda frame: scenes.at(frame).upscaler.options.face_strength,
         float(info.sample_aspect_ratio),
     )
+
+
+def is_rotated(source: Source) -> bool:
+    path = source.info.path
+    return isinstance(source, VideoSource) and path.is_file() and probe(path).orientation != UPRIGHT
 
 
 def load_models(model: Upscaler, max_pixels: float) -> tuple[Detector, Restorer]:
@@ -67,5 +76,7 @@ def load_restorer(name: str, device: str, _modified_ns: int) -> Restorer:
 
         if network := read_face_network(path, device):
             return network
+    if not path.exists() and name not in (*usable_names(), "sd21-face"):
+        raise ModelNotFoundError(f"--faces {name}: expected auto, sd21-face, none, or the file of a face model")
     upscaler = load_upscaler(name, UpscaleOptions(scale=1), device=device)
     return lambda face: upscaler([face])[0]

@@ -8,7 +8,7 @@ import cv2
 import numpy as np
 
 from image_core.images import ImageArray, Values
-from osediff_video.flow.matching import Smoothed, match_frames, smooth_planes
+from osediff_video.flow.matching import Match, Smoothed, match_frames, smooth_planes
 from osediff_video.flow.warp import resize_flow, warp
 from osediff_video.planes.yuv import resize_plane
 from osediff_video.stages.detail.anchors import LONGEST_INTERVAL, Between
@@ -21,6 +21,9 @@ Restorer = Callable[[ImageArray], ImageArray]
 
 MAX_UNMATCHED = 0.05
 """If more of a face is found in neither anchor, it gets a third one in the middle."""
+
+BLEND = 0.7
+"""The weight of the previous frame's detail, which keeps the anchors from pulsing."""
 
 
 @dataclass
@@ -73,3 +76,8 @@ def mix_details(anchors: Sequence[Sighting], between: Between) -> Values:
         flow = resize_flow(np.dstack([right, down]), side, side)
         mixed += cv2.resize(share, mixed.shape) * warp(resize_plane(anchor.detail, mixed.shape), flow)
     return mixed
+
+
+def blend_detail(detail: Values, previous: Values, match: Match) -> Values:
+    warped = warp(resize_plane(previous, detail.shape), resize_flow(match.flow, *detail.shape))
+    return np.asarray(detail + BLEND * cv2.resize(match.confidence, detail.shape) * (warped - detail), np.float32)

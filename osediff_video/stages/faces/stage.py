@@ -4,10 +4,11 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 
 from image_core.images import ImageArray, Values, to_eight_bit
+from osediff_video.flow.matching import match_frames
 from osediff_video.stage import Stage
 from osediff_video.stages.detail.anchors import LONGEST_INTERVAL
 from osediff_video.stages.faces.alignment import Face, add_details
-from osediff_video.stages.faces.carry import Restorer, Sighting, list_details
+from osediff_video.stages.faces.carry import Restorer, Sighting, blend_detail, list_details
 from osediff_video.stages.faces.suitability import weigh_faces
 from osediff_video.stages.faces.tracking import FADE_FRAMES, Tracked, link_faces, smooth_tracks
 from osediff_video.stages.per_scene import take_scene
@@ -34,16 +35,24 @@ class Faces(Stage):
     context = lookahead = LONGEST_INTERVAL - 1 + FADE_FRAMES
 
     def run(self, frames: Iterator[Frame]) -> Iterator[Frame]:
+        previous = None
+        for pending in self.restore_groups(frames):
+            if previous:
+                blend_faces(pending, previous)
+            yield finish_faces(pending)
+            previous = pending
+
+    def restore_groups(self, frames: Iterator[Frame]) -> Iterator[Pending]:
         group: list[Pending] = []
         for frame, image, faces in smooth_tracks(link_faces(map(self.find_faces, take_scene(frames)))):
             sightings = {number: Sighting(face, image, self.restore) for number, face in faces.items()}
             group.append(Pending(frame, sightings))
             if frame.index % LONGEST_INTERVAL == 0:  # by number, so that two segments share their anchors
                 compute_details(group)
-                yield from map(finish_faces, group[:-1])
+                yield from group[:-1]
                 group = group[-1:]
         compute_details(group)
-        yield from map(finish_faces, group)
+        yield from group
 
     def find_faces(self, frame: Frame) -> Tracked:
         image = to_eight_bit(frame.rgb)
@@ -60,6 +69,12 @@ def compute_details(group: Sequence[Pending]) -> None:
         details = list_details([pending.sightings[number] for pending in track])
         for pending, detail in zip(track, details, strict=True):
             pending.details[number] = detail
+
+
+def blend_faces(pending: Pending, previous: Pending) -> None:
+    for number in pending.sightings.keys() & previous.sightings.keys():
+        match = match_frames(pending.sightings[number].smoothed, previous.sightings[number].smoothed)
+        pending.details[number] = blend_detail(pending.details[number], previous.details[number], match)
 
 
 def finish_faces(pending: Pending) -> Frame:
