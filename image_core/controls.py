@@ -77,7 +77,7 @@ CALIBRATIONS = {
     "faithful": Calibration(
         Controls(0.16, 0.3, 0.46, 0.62), Controls(1, 1.5, 1.1, 1), Controls(-0.05, -0.1, -0.05, -0.1)
     ),
-    "image": Calibration(Controls(0.2, 0.22, math.inf, 0.62), Controls(1.23, 1.5, 1, 1), Controls(0, 0, -0.05, -0.25)),
+    "image": Calibration(Controls(0.2, 0.22, math.inf, 0.62), Controls(1.23, 1, 1, 1), Controls(0, 0, -0.05, -0.25)),
 }
 """Fitted by `benchmarks.calibration`: those for video to PSNR and LPIPS, the faithful one to PSNR alone.
 

@@ -81,7 +81,7 @@ def weigh_detail(
 
 def find_spared_faces(source: ImageArray) -> Values:
     """Return how much of the model's detail each cell goes without: it would turn eyes into dark slits."""
-    return (1 - LEFT_ON_FACES) * np.maximum(find_faces(source), find_larger_faces(source))
+    return np.float32(1 - LEFT_ON_FACES) * np.maximum(find_faces(source), find_larger_faces(source))
 
 
 def expand_cells(cells: Values, shape: Sequence[int]) -> Values:

@@ -73,3 +73,13 @@ def test_detail_goes_on_contours_and_not_on_remaining_noise(name, request):
     added = np.abs(model([image])[0].astype(int) - resize_bicubic(restored, 256, 384))
     assert added[:, :256].mean() < 0.5
     assert added[:, 284:292].mean() > 2
+
+
+def test_a_soft_lens_is_not_oversharpened(shared):
+    folder = shared / "data" / "bench" / "RealSR20"
+    model = load_upscaler("lite")
+    gains = []
+    for paths in zip(sorted(folder.glob("*LR*/*")), sorted(folder.glob("*HR*/*")), strict=True):
+        source, truth = map(read_picture, paths)
+        gains.append(measure_psnr(model([source])[0], truth) - measure_psnr(resize(source, 4), truth))
+    assert np.mean(gains) > -0.2

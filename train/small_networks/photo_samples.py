@@ -57,7 +57,7 @@ def draw_truth(photographs: Sequence[Picture], rng: Generator) -> Picture:
         return drawing(TRUTH_PX, rng)
     if rng.random() < 0.02:
         return draw_crop(printed_page(rng).astype(np.uint8), rng)
-    crops = [draw_crop(photographs[rng.integers(len(photographs))], rng) for _ in range(2)]
+    crops = [draw_crop(photographs[int(rng.integers(len(photographs)))], rng) for _ in range(2)]
     truth = max(crops, key=lambda crop: cv2.Laplacian(crop[..., 1], cv2.CV_32F).std()).astype(np.float32)
     if rng.random() < 0.2:  # black and white, or sepia
         tint = rng.choice([0, rng.uniform(0, 30)]) * np.array([1, 0.2, -1], np.float32)
