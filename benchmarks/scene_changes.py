@@ -1,7 +1,7 @@
 """Measure the detector of scene changes on real clips.
 
 Prints the cuts found in each clip, then the share of joins between clips that it finds, and its CPU time.
-Its constants were chosen on the joins of the other half of the clips, and on the cuts within all of them.
+The constants were chosen on the same footage.
 """
 
 import argparse

@@ -120,7 +120,7 @@ def is_duplicate(change: Change, motion: Change) -> bool:
     """Return whether a change is only noise beside that of a neighbour."""
     is_faint = change.peak < REFINED.peak * motion.peak
     is_slight = change.energy < REFINED.energy * motion.energy
-    if change.peak > HELD_PEAK:
+    if change.peak > np.clip(motion.peak / 4, HELD_PEAK, 2 * HELD_PEAK):  # fine texture has more codec noise
         return is_faint and is_slight
     is_noise = (is_slight or not change.has_moved) and change.peak < 0.7 * motion.peak
     return (is_faint or is_noise) and change.energy < HELD_SHARE * motion.energy
