@@ -163,7 +163,8 @@ def describe_repairs(
     where: the part of the video, such as " from 3.0 s on".
     """
     chosen = chosen_controls(options, found, is_image, is_cascade)
-    kinds = zip(PLAIN_KINDS, found._replace(**given_controls(options)), chosen, strict=True)
+    amounts = found._replace(deblock=found.deblock or chosen.deblock)  # see DEBLOCK_ON_GRAIN
+    kinds = zip(PLAIN_KINDS, amounts._replace(**given_controls(options)), chosen, strict=True)
     repairs = ", ".join(f"{degree(amount)} {kind}" for kind, amount, control in kinds if amount and control)
     is_clean = choose_calibration(options, is_image, is_cascade).is_clean(found)
     nothing = "nothing, the source looks clean" if is_clean else "nothing with these settings"
