@@ -20,6 +20,7 @@ from osediff_video.plan import VideoPlan
 from osediff_video.runner.analysis import Analysis
 from osediff_video.runner.chroma_shift import build_chroma_shift
 from osediff_video.runner.damage import create_tracker
+from osediff_video.runner.fading import create_fading_tracker
 from osediff_video.runner.pipeline import Pipeline
 from osediff_video.runner.prompts import prepare_prompts
 from osediff_video.shots.overrides import SceneOverrides
@@ -46,6 +47,7 @@ from osediff_video.stages.prefilter import Prefilter
 from osediff_video.stages.resize import Resize
 from osediff_video.stages.restore.live import LiveRestore
 from osediff_video.stages.restore.stage import Restore
+from osediff_video.stages.restore_color import RestoreColor
 from osediff_video.stages.tape.dedot import Dedot
 
 
@@ -99,6 +101,7 @@ def build_corrections(plan: VideoPlan, scenes: SceneOverrides) -> list[Stage]:
     stages = [
         build_per_scene(scenes, "dedot", lambda _: Dedot(frames_per_source_frame)),
         build_chroma_shift(plan, scenes.usual.upscaler.report),
+        RestoreColor() if scenes.restores_color else None,
     ]
     return [stage for stage in stages if stage]
 
@@ -134,11 +137,12 @@ def build_pipeline(plan: VideoPlan, model: Upscaler, job: Job | None = None) -> 
     if model.estimator and plan.upscaled_size == plan.source_format.size:  # --size counts as --scale 1 for auto
         model = model.with_options(replace(model.options, scale=1))
     needs_cuts = bool(plan.stages or options.interpolates) or (model.estimator is not None and not options.realtime)
-    needs_cuts |= bool(model.options.restore_color or model.options.faces or options.dedot)
     scenes = Scenes(options, known, model.report, needs_cuts)
     overrides = SceneOverrides(scenes.shots, options, model)
+    scenes.marks_cuts |= overrides.needs_cuts
     stages = list_stages(plan, overrides, prepare_prompts(plan, model, scenes, job))
-    analysis = Analysis(plan, scenes, create_tracker(plan, model, scenes, job))
+    fading = create_fading_tracker(plan, overrides, job)
+    analysis = Analysis(plan, scenes, create_tracker(plan, model, scenes, job), fading=fading)
     return Pipeline(plan, analysis, stages, model, find_pace(stages))
 
 

@@ -186,7 +186,8 @@ class Upscaler:
         images: (H, W, 3) RGB of uint8 or uint16, all of one size and type.
         size: height and width of the results, in place of the scale.
 
-        Returns one array for each image, `options.scale` times as large, of the same type.
+        Returns one array for each image, `options.scale` times as large, of the same type. This runs the model alone:
+        `upscale_image` also applies `restore_color` and `faces`.
         Raises OutOfMemoryError when not even the smallest tile fits.
         """
         model = self.for_factor(factor_between(images[0].shape, size) if size and images else self.options.scale)

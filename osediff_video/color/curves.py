@@ -24,6 +24,11 @@ class Curves(NamedTuple):
     gamma: tuple[float, ...] = (1.0, 1.0, 1.0)
     amount: float = 0.0
 
+    @property
+    def gain(self) -> float:
+        """Return roughly how much the contrast grows, and with it the noise."""
+        return 1 / (1 - self.amount * sum(self.black) / 3)
+
     def map_levels(self, levels: NDArray[np.float64], channel: int) -> NDArray[np.float64]:
         """Return the corrected levels of a channel. Pure black and white stay, for bars and subtitles."""
         bottom = min(NEW_BLACK, *self.black)

@@ -73,7 +73,8 @@ class Tones:
 
     def stretch(self, colors: Values) -> Values:
         """Return colours with this picture's black at 0 and its white at 1."""
-        return ((colors - self.black) / np.maximum(self.white - self.black, 1e-3)).clip(1e-3, 1)
+        stretched: Values = (colors - self.black) / np.maximum(self.white - self.black, 1e-3)
+        return np.clip(stretched, 1e-3, 1, out=stretched)
 
 
 def sample_tones(image: ImageArray, alpha: NDArray | None = None) -> Tones:
@@ -95,7 +96,7 @@ def find_picture_rows(plane: Values) -> slice:
     levels = ranked[:, plane.shape[1] * 2 // 3]
     is_picture = (levels - ranked[:, 1] > BAR_SPREAD) | (levels > BAR_LEVEL)
     inner = is_picture[margin:-margin]
-    bar = min(inner.argmax(), inner[::-1].argmax(), len(plane) // 3)
+    bar = min(int(inner.argmax()), int(inner[::-1].argmax()), len(plane) // 3)
     skipped = margin + bar + 2  # a bar's edge is blurred, and rarely centred exactly
     return slice(skipped, -skipped)
 
@@ -197,9 +198,9 @@ def fit_gamma(stretched: Values) -> Values:
         weights = grey * (1 - grey) * np.exp(-np.square(np.ptp(colors, axis=1) / NEAR_GREY)) + 1e-9
         logarithms = np.log(np.average(colors, 0, weights).clip(0.01, 0.99))
         gamma = (gamma * logarithms[1] / logarithms).clip(1 / MAX_GAMMA, MAX_GAMMA)
-    red, _, blue = gamma
+    red, _, blue = gamma.tolist()
     # midtones are green, yellow or brown by nature, so only red, magenta and blue are removed
-    return np.array([red * min(blue, 1), 1, blue]).clip(1, None)
+    return np.array([max(1, red * min(blue, 1)), 1, max(1, blue)], np.float32)
 
 
 def round_levels(levels: Values) -> tuple[float, ...]:

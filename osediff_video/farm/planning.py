@@ -8,6 +8,7 @@ from image_core.controls import Controls
 from image_core.errors import OutputError
 from image_core.upscalers.interface import Upscaler
 from osediff_video.chain import build_pipeline
+from osediff_video.color.curves import Curves
 from osediff_video.job.begin import as_released
 from osediff_video.job.first_pass import FirstPass, write_first_pass
 from osediff_video.job.folder import Job
@@ -26,11 +27,15 @@ def run_first_pass(pipeline: Pipeline, order: Order) -> FirstPass:
     plan, length = pipeline.plan, pipeline.plan.segment_frames
     bookmarks = Bookmarks(length, pipeline.lead_frames)
     count, cuts, damage = 0, list[int](), dict[int, Controls | None]()
+    curves: dict[int, Curves | None] = {}
     for frame in pipeline.analysis.frames(0, 0, bookmarks, on_cut=cuts.append):
         count, damage[frame.index // length] = frame.index + 1, frame.damage
+        curves[frame.index // length] = frame.side.get(Curves)
     marks = tuple(bookmarks.take(first) for first in range(0, count, length))
     faults, jumps = plan.source.faults, tuple(plan.source.jumps)
-    return FirstPass(order, count, length, marks, tuple(cuts), faults, jumps, tuple(damage.values()))
+    return FirstPass(
+        order, count, length, marks, tuple(cuts), faults, jumps, tuple(damage.values()), tuple(curves.values())
+    )
 
 
 @dataclass(frozen=True)

@@ -7,6 +7,7 @@ from pathlib import Path
 from image_core.controls import Controls
 from image_core.errors import OutputError
 from image_core.storage.sealed import read_sealed, write_sealed
+from osediff_video.color.curves import Curves, parse_curves
 from osediff_video.job.order import order_from, order_values
 from osediff_video.options import Order
 from osediff_video.types import Bookmark, Faults, Jump
@@ -24,6 +25,7 @@ class FirstPass:
     cuts: positions of the frames that begin a scene, before `--shots` adds its own.
     faults, jumps: of the source as a whole.
     damage: for each segment, what the automatic controls found in its last frame; empty without them.
+    curves: likewise, those of `--restore-color`.
     """
 
     order: Order
@@ -34,6 +36,7 @@ class FirstPass:
     faults: Faults
     jumps: tuple[Jump, ...]
     damage: tuple[Controls | None, ...] = ()
+    curves: tuple[Curves | None, ...] = ()
 
     @property
     def count(self) -> int:
@@ -57,6 +60,7 @@ def write_first_pass(folder: Path, first_pass: FirstPass) -> None:
             "faults": asdict(first_pass.faults),
             "jumps": [[str(jump.at_s), str(jump.by_s)] for jump in first_pass.jumps],
             "damage": list(first_pass.damage),
+            "curves": list(first_pass.curves),
         }
         write_sealed(folder / FILE, values)
     except OSError as error:
@@ -78,6 +82,7 @@ def read_first_pass(folder: Path) -> FirstPass | None:
             Faults(**values["faults"]),
             tuple(Jump(Fraction(at_s), Fraction(by_s)) for at_s, by_s in values["jumps"]),
             tuple(amounts and Controls(*amounts) for amounts in values.get("damage", ())),
+            tuple(map(parse_curves, values.get("curves", ()))),
         )
     except (KeyError, TypeError, ValueError, OSError):
         return None

@@ -147,7 +147,7 @@ class Pool:
             for frame in frames:
                 if self.is_over:
                     return
-                index, marks = frame.index // length, Marks(frame.cut, frame.settings_index, frame.damage)
+                index, marks = frame.index // length, Marks.from_frame(frame)
                 if index >= after and index not in finished:
                     bookmark, size = bookmarks.take(frame.index), choose_task_size(index - first, total - index, count)
                     if bookmark is None and pipeline.plan.source.faults:  # each task decodes all that comes before

@@ -9,10 +9,12 @@ from itertools import islice
 from typing import NamedTuple
 
 from image_core.controls import Controls
+from osediff_video.color.curves import Curves
 from osediff_video.images.edges import fill_transparent
 from osediff_video.plan import VideoPlan
 from osediff_video.prefetch import QUEUE_BYTES, StageHangsError, prefetch
 from osediff_video.runner.damage import DamageTracker
+from osediff_video.runner.fading import FadingTracker
 from osediff_video.shots.scenes import Scenes
 from osediff_video.sources.bookmarks import Bookmarks
 from osediff_video.stages.pace import Clock
@@ -28,6 +30,15 @@ class Marks(NamedTuple):
     cut: bool
     settings_index: int | None
     damage: Controls | None
+    curves: Curves | None = None
+
+    @classmethod
+    def from_frame(cls, frame: Frame) -> "Marks":
+        return cls(frame.cut, frame.settings_index, frame.damage, frame.side.get(Curves))
+
+    def mark_frame(self, frame: Frame) -> Frame:
+        marked = replace(frame, cut=self.cut, settings_index=self.settings_index, damage=self.damage)
+        return marked.with_side(self.curves) if self.curves else marked
 
 
 @dataclass(frozen=True)
@@ -38,11 +49,12 @@ class Analysis:
     scenes: Scenes
     damage: DamageTracker | None = None
     known: Mapping[int, Marks] | None = None
+    fading: FadingTracker | None = None
 
     @property
     def context_frames(self) -> int:
         """Return after how many frames the marks no longer depend on where decoding began."""
-        return self.scenes.context_frames + (self.plan.segment_frames if self.damage else 0)
+        return self.scenes.context_frames + (self.plan.segment_frames if self.damage or self.fading else 0)
 
     def frames(
         self,
@@ -66,12 +78,17 @@ class Analysis:
         with closing(prefetch_frames(prepare_frames(decoded, begin), plan)) as frames:
             if self.known is not None:
                 for frame in islice(frames, first - begin, None):
-                    yield replace(frame, **self.known[frame.index]._asdict())
+                    yield self.known[frame.index].mark_frame(frame)
                 return
             marked = scenes.marked(frames, plan.info, begin, on_cut)
-            if self.damage:  # it is stored for segment boundaries only, and may change within the context
+            if self.damage or self.fading:  # both are stored for segment boundaries only, and may change in the context
                 boundary = first - first % plan.segment_frames
-                marked, begin = self.damage.marked(islice(marked, boundary - begin, None), boundary), boundary
+                marked = islice(marked, boundary - begin, None)
+                begin = boundary
+            if self.fading:
+                marked = self.fading.mark_frames(marked, begin)
+            if self.damage:
+                marked = self.damage.marked(marked, begin)
             yield from islice(marked, first - begin, None)
 
 

@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator, Sequence
 from functools import cached_property
+from itertools import pairwise
 
 from image_core.errors import MediaError
 from osediff_video.color.curves import Curves
@@ -12,14 +13,13 @@ from osediff_video.plan import VideoPlan
 from osediff_video.runner.damage import Lookahead
 from osediff_video.runner.samples import read_samples
 from osediff_video.shots.overrides import SceneOverrides
-from osediff_video.stages.restore_color import correct_frame
 from osediff_video.types import Frame
 from osediff_video.types.color import HLG, PQ
 
 OPENING_S = 2
 OPENING_PIXELS = 100e6
 OPENING_SAMPLES = 6
-"""A scene is judged by so many frames of its opening, which is long enough for a fade-in to end."""
+"""A scene is judged by so many frames of its opening, which is long enough for most fade-ins to end."""
 
 FULLY_LIT = 0.95
 
@@ -32,7 +32,7 @@ class FadingTracker:
         self.scenes = scenes
         self.job = job
         fitting = OPENING_PIXELS / (plan.info.height * plan.info.width)
-        self.opening_frames = max(1, int(min(OPENING_S * plan.info.frame_rate, fitting)))
+        self.opening_frames = max(1, int(min(OPENING_S * float(plan.info.frame_rate), fitting)))
 
     @cached_property
     def reel(self) -> Reel:
@@ -61,21 +61,20 @@ class FadingTracker:
         return stored.get(segment)
 
     def choose_curves(self, opening: Sequence[Frame]) -> Curves:
-        curves = self.reel.choose_curves(sample_opening(opening))
+        curves = self.reel.choose_curves(sample_opening(opening, self.reel.usual))
         strength = self.scenes.at(opening[0]).upscaler.options.restore_color
         return curves._replace(amount=strength * curves.amount)
 
-    def correct_sample(self, sample: Sequence[Frame]) -> list[Frame]:
-        """Return consecutive frames as the model will see them: more contrast brings more noise."""
-        curves = sample[0].side.get(Curves) or self.choose_curves(sample)
-        return [correct_frame(frame, curves) for frame in sample]
 
-
-def sample_opening(frames: Sequence[Frame]) -> Tones:
+def sample_opening(frames: Sequence[Frame], usual: Curves | None) -> Tones:
+    """Return the tones of a scene when it is fully lit. usual: the reel's curves."""
     step = max(1, len(frames) // OPENING_SAMPLES)
     samples = [sample_tones(frame.image, frame.alpha) for frame in frames[::-step]]
+    whites = [float(sample.white.max()) for sample in samples]
+    if usual and len(whites) > 2 and all(earlier < FULLY_LIT * later for later, earlier in pairwise(whites[:4])):
+        return Tones(samples[0].pixels * max(1, max(usual.white) / whites[0]))  # it is still fading in
     # the second brightest, since one may show a flash
-    lit = min(sorted(sample.white.max() for sample in samples)[-2:])
+    lit = min(sorted(whites)[-2:])
     return pool_tones([sample for sample in samples if sample.white.max() >= FULLY_LIT * lit])
 
 

@@ -1,7 +1,7 @@
 """Read a few frames from several places of a source, and repair them as the chain does before the model."""
 
 import copy
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from fractions import Fraction
@@ -31,16 +31,11 @@ PLACES, SECONDS_PER_PLACE = (3, 9), 5
 FILM_FRAMES = 4
 """Flicker and dirt in a pair of frames are found from so many."""
 
-Correction = Callable[[Sequence[Frame]], list[Frame]]
-
 
 class PairRepair:
     """Give the damage estimator what the model will see, without a pass over the whole video. Runs on the CPU."""
 
-    def __init__(
-        self, options: VideoOptions | None = None, shots: Sequence[ShotSettings] = (), restore_color: Correction = list
-    ) -> None:
-        self.restore_color = restore_color
+    def __init__(self, options: VideoOptions | None = None, shots: Sequence[ShotSettings] = ()) -> None:
         self.options, self.shots, self.deinterlace = options or VideoOptions(), shots, Deinterlace()
         every = self.options, *(shot.video(self.options) for shot in shots)
         self.frames = FILM_FRAMES if any(one.deflicker or one.despot for one in every) else 2
@@ -51,7 +46,6 @@ class PairRepair:
         options = self.options if entry is None else self.shots[entry].video(self.options)
         if options.deinterlacer == "network":
             sample = list(self.deinterlace.run(iter(sample)))
-        sample = self.restore_color(sample)
         stages = [stage() for stage, is_on in ((Deflicker, options.deflicker), (Despot, options.despot)) if is_on]
         frames = relate_frames(sample) if stages else iter(sample)
         for stage in stages:

@@ -3,9 +3,11 @@
 from dataclasses import dataclass, replace
 from typing import Literal
 
+from image_core.controls import CALIBRATIONS, Controls
 from image_core.errors import MediaError
 from image_core.upscalers.interface import Upscaler
 from image_core.upscalers.restored import get_first_stage
+from osediff_video.color.curves import Curves
 from osediff_video.options import VideoOptions
 from osediff_video.shots.shot_list import ShotSettings
 from osediff_video.types import Frame
@@ -64,6 +66,22 @@ class SceneOverrides:
     def restores_color(self) -> bool:
         return any(scene.upscaler.options.restore_color for scene in (self.usual, *self.own))
 
+    @property
+    def needs_cuts(self) -> bool:
+        """Return whether some scene has a correction that must not reach across a scene change."""
+        dedots = any(scene.options.dedot for scene in (self.usual, *self.own))
+        return dedots or self.restores_color or bool(self.usual.upscaler.options.faces)
+
     def at(self, frame: Frame) -> Settings:
         scene = self.usual if frame.settings_index is None or not self.own else self.own[frame.settings_index]
-        return replace(scene, upscaler=scene.upscaler.for_damage(frame.damage)) if scene.upscaler.estimator else scene
+        if not scene.upscaler.estimator:
+            return scene
+        return replace(scene, upscaler=scene.upscaler.for_damage(get_damage(frame)))
+
+
+def get_damage(frame: Frame) -> Controls | None:
+    """Return the damage that the model sees: `--restore-color` amplifies noise. A clean source stays clean."""
+    damage = frame.damage
+    if damage is None or Curves not in frame.side or CALIBRATIONS["x2"].is_clean(damage):
+        return damage
+    return damage._replace(denoise=min(1, round(damage.denoise * frame.side[Curves].gain, 2)))

@@ -5,15 +5,19 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from image_core.images import ImageArray
+from image_core.upscalers.added_detail import ramp
 from osediff_video.color.curves import Curves, apply_curves
-from osediff_video.color.fading import sample_tones
+from osediff_video.color.fading import Tones, sample_tones
 from osediff_video.stage import Stage
 from osediff_video.stages.source import replace_source_pixels
 from osediff_video.types import Frame, Planes
 
 BLACK_TOLERANCE = 0.03
 """A frame's black may lie so far below its scene's, by grain and flicker, before it counts as dimmed."""
+
+SHADOWS = 0.04
+OTHER_FILM = (0.04, 0.1)
+"""If that share of a frame is so far below its scene's black, the scene has dissolved into unfaded film."""
 
 
 @dataclass(frozen=True)
@@ -27,15 +31,18 @@ class RestoreColor(Stage):
 def correct_frame(frame: Frame, curves: Curves) -> Frame:
     if not curves.amount:
         return frame
-    image = apply_curves(frame.image, curves, measure_dimming(frame.image, curves))
+    tones = sample_tones(frame.image, frame.alpha)
+    dimming = measure_dimming(tones, curves)
+    too_dark = (dimming * np.array(curves.black) - tones.get_quantile(SHADOWS)).max()
+    curves = curves._replace(amount=curves.amount * (1 - float(ramp(too_dark, OTHER_FILM))))
+    image = apply_curves(frame.image, curves, dimming)
     if planes := frame.planes:
         return replace_source_pixels(frame, Planes.from_rgb(image, 16, planes.color, planes.subsampling, planes.siting))
     return replace_source_pixels(frame, image)
 
 
-def measure_dimming(image: ImageArray, curves: Curves) -> float:
+def measure_dimming(tones: Tones, curves: Curves) -> float:
     """Return the gain of a fade that an editor has added, else 1. Below the film's black, the curves would tint it."""
-    tones = sample_tones(image)
     channel = int(np.argmax(curves.black))
     of_black = (tones.black[channel] + 1e-3) / max(curves.black[channel] - BLACK_TOLERANCE, 1e-3)
     of_white = tones.white[channel] / curves.white[channel]

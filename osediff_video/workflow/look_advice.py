@@ -6,7 +6,7 @@ from image_core.errors import OseDiffError
 from image_core.images import ImageArray, to_eight_bit
 from image_core.models.faces import DETECTOR, find_file
 from image_core.options import UpscaleOptions
-from osediff_video.color.fading import Tones, measure_tint, rate_fading, sample_tones
+from osediff_video.color.fading import Tones, measure_magenta, measure_tint, rate_fading, sample_tones
 from osediff_video.images.image_file import read_image
 from osediff_video.plan import VideoPlan
 from osediff_video.runner.samples import read_samples
@@ -15,8 +15,10 @@ from osediff_video.stages.faces.suitability import weigh_faces
 from osediff_video.types.color import HLG, PQ
 from osediff_video.workflow.probe import ImagePlan
 
-CLEAR_TINT = 0.09
-CLEARLY_RAISED = 0.18
+CLEAR_TINT = 0.14
+CLEAR_MAGENTA = 0.05
+"""Of black. One that is only raised, or slightly brown, may belong to the subject."""
+
 SEARCHED_PIXELS = 3e5
 
 
@@ -53,4 +55,5 @@ def has_soft_faces(images: Sequence[ImageArray]) -> bool:
 
 
 def is_clearly_faded(tones: Tones) -> bool:
-    return rate_fading(tones) == 1 and bool(measure_tint(tones) > CLEAR_TINT or tones.black.min() > CLEARLY_RAISED)
+    is_tinted = measure_tint(tones) > CLEAR_TINT or measure_magenta(tones.black) > CLEAR_MAGENTA
+    return is_tinted and rate_fading(tones) == 1

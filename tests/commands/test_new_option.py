@@ -121,6 +121,8 @@ def test_each_field_agrees_with_itself(spec):
     assert spec.name == "options" or spec.parse(spec.default) == spec.default
     assert spec.checked(spec.before) == spec.before
     assert not (spec.web and spec.kind == "number" and spec.range is None) or spec.optional, "a slider needs a range"
-    for wrong in ([], {}, *([] if spec.kind == "bool" else [True]), *([float("nan")] if spec.range else [])):
+    is_switch = spec.kind == "bool" or spec.bare is not None
+    assert spec.bare is None or (spec.parse(True), spec.parse(False)) == (spec.bare, spec.default)
+    for wrong in ([], {}, *([] if is_switch else [True]), *([float("nan")] if spec.range else [])):
         with pytest.raises(ValueError, match=spec.name):
             spec.parse(wrong)

@@ -47,6 +47,7 @@ SHARED = {
     ),
     "--keep-grid": Row(["--model", "other", "--keep-grid"], model("keep_grid", True) | {"load.model": "other"}),
     "--chroma-shift": Row(["--chroma-shift", "-2.5,0"], video("chroma_shift", "-2.5,0")),
+    "--face-strength": Row(["--faces", "--face-strength", "0.5"], model("face_strength", 0.5) | model("faces", "auto")),
     "--tile": Row(["--tile", "256"], model("tile_px", 256)),
     "--tiny-decoder": Row(["--tiny-decoder", "TINY"], model("tiny_decoder", "TINY")),
     "--crop": Row(["--crop", "16x8+2+2"], video("crop", "16x8+2+2")),
@@ -87,7 +88,7 @@ OF_RESULTS = {"--on-done"}
 """Begins when the work has ended; tests/video/test_watch.py."""
 
 
-OF_LIBRARIES = {"--only-below", "--between", "--background", "--name", "--format"}
+OF_LIBRARIES = {"--only-below", "--between", "--background", "--name"}
 """Choose files, names and hours; tests/commands/test_library.py."""
 
 
@@ -139,6 +140,7 @@ def record(monkeypatch, *words):
 def test_every_shared_option_reaches_the_library(command, monkeypatch):
     before = record(monkeypatch, command, "in.mkv", "--scale", "2")
     missing = OPTIONS[command] - set(SHARED) - PRINTED - OF_CORES - OF_FILES - OF_A_FARM - OF_RESULTS - OF_LIBRARIES
+    missing -= {"--format"}  # tests/commands/test_folders_and_albums.py
     assert not missing, f"{command}: no row for {missing}"
     for option in sorted(OPTIONS[command] & set(SHARED)):
         row = SHARED[option]
@@ -335,6 +337,7 @@ def test_every_option_of_image_reaches_the_library(monkeypatch):
         monkeypatch.setattr("image_core.upscalers.uncertainty.measure_spread", spread)
         write_map = recorder(calls, "map", ("path", "result"))
         monkeypatch.setattr("osediff_video.images.uncertainty_maps.write_map", write_map)
+        monkeypatch.setattr("osediff_video.chain.build_image_faces", lambda _: None)
         write = recorder(calls, "write", ("target", "image"))
         monkeypatch.setattr("osediff_video.images.image_file.write_image", write)
         calls["said"] = invoke("image", "in.png", "--scale", "2", *words, code=0)

@@ -7,6 +7,7 @@ import pytest
 from PIL import Image
 
 from benchmarks.color_damage import STOCKS, fade_image, measure_difference
+from image_core.controls import Controls
 from image_core.images import to_eight_bit
 from osediff_video import Encoding, Frame, MediaError, UpscaleOptions, upscale, upscale_frames, upscale_image
 from osediff_video.color.curves import Curves, parse_curves
@@ -14,6 +15,8 @@ from osediff_video.color.fading import fit_curves, sample_tones
 from osediff_video.color.reel import Reel
 from osediff_video.images.image_file import read_image
 from osediff_video.images.restore import restore_color
+from osediff_video.runner.fading import sample_opening
+from osediff_video.shots.overrides import get_damage
 from osediff_video.stages.restore_color import correct_frame
 from osediff_video.workflow.look_advice import suggest_look_options
 from tests.support.media_files import read
@@ -103,6 +106,17 @@ def test_an_editors_fade_is_not_tinted(gain):
     assert measure_difference(to_eight_bit(result.image), np.uint8(correct(FADED) * gain)) < 4
 
 
+def test_a_dissolve_into_sound_film_ends_the_correction():
+    result = correct_frame(Frame(PHOTO), fit_curves(sample_tones(FADED)))
+    assert np.array_equal(to_eight_bit(result.image), PHOTO)
+
+
+def test_a_scene_that_is_still_fading_in_gets_the_reels_curves():
+    reel = Reel([sample_tones(FADED)])
+    opening = [Frame(np.uint8(FADED * gain)) for gain in np.linspace(0, 0.3, 12)]
+    assert reel.choose_curves(sample_opening(opening, reel.usual)) == reel.usual
+
+
 def test_the_reel_decides_for_a_scene_without_black():
     pictures = [draw_photograph(seed) for seed in range(5)]
     hazy = PHOTO // 2 + 70
@@ -113,6 +127,12 @@ def test_the_reel_decides_for_a_scene_without_black():
     sound = Reel(list(map(sample_tones, pictures)))
     assert sound.choose_curves(sample_tones(hazy)) == Curves()
     assert sound.choose_curves(sample_tones(FADED)).amount == 1
+
+
+def test_the_model_removes_the_noise_that_more_contrast_brings():
+    frame = Frame(FADED, damage=Controls(denoise=0.4))
+    assert get_damage(frame.with_side(Curves())) == frame.damage
+    assert get_damage(frame.with_side(Curves(black=(0.2, 0.2, 0.2), amount=1))) == Controls(denoise=0.5)
 
 
 def test_curves_are_stored_exactly():
