@@ -15,6 +15,9 @@ PICTURES_PER_FIELD = (0.255, 0.38)
 LEAST_RHYTHM = 0.35
 """The share of the variance of the fields' changes that the film's rate explains."""
 
+AGREEMENT = 0.7
+"""Film has one field order. A scrolling dither can have its rhythm, but its frames vote for both orders."""
+
 REPEAT = 0.25
 """A repeated field has at most this share of the change of its neighbours."""
 
@@ -26,8 +29,11 @@ def find_slow_film(evidence: Evidence, numbers: Sequence[int]) -> str | None:
     """Return the field order if consecutive frames show such film, else None."""
     if len(numbers) < NEAR:
         return None
-    vote = np.mean([evidence.order_vote(number) for number in numbers])
+    votes = [evidence.order_vote(number) for number in numbers]
+    vote = np.mean(votes)
     if abs(vote) < ORDERED:  # in the wrong order, other cadences have this rhythm
+        return None
+    if abs(vote) < AGREEMENT * np.abs(votes).mean():
         return None
     first = "tff" if vote > 0 else "bff"
     levels = np.log1p([measure_change(evidence, 2 * number + place, first) for number in numbers for place in (0, 1)])
