@@ -24,7 +24,7 @@ GAP_S, TAIL_S = 0.02, 0.25
 WINDOW_S = 0.04
 LEAD = 0.4
 """atempo plays a clap early by about this share of its window, and a steady tone on time. Each later pass stretches
-that difference, so several passes get half the window, although tones below 80 Hz then sound rough."""
+that difference, so several passes get half the window, although tones below 80 Hz are then distorted."""
 
 ASS_TIMES = {b"fad": slice(0, 2), b"fade": slice(3, 7), b"move": slice(4, 6), b"t": slice(0, 2)}
 """The arguments of override tags that are times."""

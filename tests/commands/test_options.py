@@ -337,7 +337,6 @@ def test_every_option_of_image_reaches_the_library(monkeypatch):
         monkeypatch.setattr("image_core.upscalers.uncertainty.measure_spread", spread)
         write_map = recorder(calls, "map", ("path", "result"))
         monkeypatch.setattr("osediff_video.images.uncertainty_maps.write_map", write_map)
-        monkeypatch.setattr("osediff_video.chain.build_image_faces", lambda _: None)
         write = recorder(calls, "write", ("target", "image"))
         monkeypatch.setattr("osediff_video.images.image_file.write_image", write)
         calls["said"] = invoke("image", "in.png", "--scale", "2", *words, code=0)
