@@ -63,7 +63,7 @@ def measure_fading(data: Path, folder: Path) -> Rows:
         graded = read_image(path).image
         yield {"print": path.stem, "before": damage.measure_difference(faded, graded), "after": compare(faded, graded)}
     kodak = [read_image(path).image for path in sorted((data / "val" / "kodak24").glob("*.png"))]
-    yield {"sound photographs": summarize([compare(image, image) for image in kodak])}
+    yield {"unfaded photographs": summarize([compare(image, image) for image in kodak])}
     for stock in damage.STOCKS:
         pairs = [(damage.fade_image(image, stock), image) for image in kodak]
         before = summarize([damage.measure_difference(*pair) for pair in pairs])
@@ -72,7 +72,7 @@ def measure_fading(data: Path, folder: Path) -> Rows:
     for clip in list_clips(data, "real", "old", "clips"):
         lasts = [decoded(run_plain(clip, folder, strength, end_s="0.3"))[-1] for strength in (0, 1)]
         moved[clip.stem] = round(damage.measure_difference(*(one.to_ndarray(format="rgb24") for one in lasts)), 1)
-    yield {"sound clips": summarize(list(moved.values())), "moved": {name: by for name, by in moved.items() if by}}
+    yield {"unfaded clips": summarize(list(moved.values())), "moved": {name: by for name, by in moved.items() if by}}
 
 
 def measure_delays(data: Path, folder: Path) -> Rows:

@@ -41,7 +41,7 @@ def color_note(color: ColorTags, suffix: str) -> str | None:
     what = TRANSFERS.get(color.transfer, "wide-gamut colour")
     if suffix.lower() == ".png":
         return f"{what} is kept and tagged in the PNG (cICP); for viewers that ignore the tag write .jpg"
-    done = "tone-mapped to SDR" if color.transfer in (PQ, HLG) else "converted to sRGB"
+    done = "tone-mapped to SDR" if color.is_hdr else "converted to sRGB"
     return f"{what} is {done}: {suffix} cannot state it; write .png or a video to keep it"
 
 
@@ -83,7 +83,7 @@ def to_full_range(image: ImageArray) -> ImageArray:
 def choose_primaries(color: ColorTags) -> int:
     if color.primaries != UNSAID:
         return color.primaries
-    return BT2020 if color.transfer in (PQ, HLG) else BT709
+    return BT2020 if color.is_hdr else BT709
 
 
 def to_srgb(image: ImageArray, color: ColorTags) -> ImageArray:
@@ -96,7 +96,7 @@ def to_srgb(image: ImageArray, color: ColorTags) -> ImageArray:
         light *= (light @ np.array([0.2627, 0.6780, 0.0593], np.float32))[..., None] ** 0.2 * (1000 / WHITE_NITS)
     gamut = np.linalg.solve(to_xyz(NARROW), to_xyz(WIDE.get(choose_primaries(color), NARROW)))
     light = np.maximum(light @ gamut.T.astype(np.float32), 0)
-    if color.transfer in (PQ, HLG):  # by the largest channel, which keeps the hue
+    if color.is_hdr:  # by the largest channel, which keeps the hue
         over = np.maximum(light.max(axis=-1, keepdims=True) - KNEE, 0)
         light *= (KNEE + over * (1 - KNEE) / (over + 1 - KNEE)) / (KNEE + over)
     light = np.minimum(light, 1)

@@ -14,7 +14,6 @@ from osediff_video.runner.damage import Lookahead
 from osediff_video.runner.samples import read_samples
 from osediff_video.shots.overrides import SceneOverrides
 from osediff_video.types import Frame
-from osediff_video.types.color import HLG, PQ
 
 OPENING_S = 2
 OPENING_PIXELS = 100e6
@@ -82,7 +81,7 @@ def create_fading_tracker(plan: VideoPlan, scenes: SceneOverrides, job: Job | No
     """Return the tracker if any scene has `restore_color`. Raises MediaError."""
     if not scenes.restores_color:
         return None
-    if plan.info.color.transfer in (PQ, HLG):
+    if plan.info.color.is_hdr:
         raise MediaError(f"{plan.info.path}: --restore-color is for SDR pictures, and this is HDR; leave it out")
     if plan.options.realtime:
         raise MediaError("--realtime cannot wait for the later frames that --restore-color needs")

@@ -38,6 +38,10 @@ class ColorTags:
     full_range: bool
     guessed: bool = False
 
+    @property
+    def is_hdr(self) -> bool:
+        return self.transfer in (PQ, HLG)
+
     def coding(self, bit_depth: int) -> NDArray[np.float64]:
         """Return the affine map (4, 4) from (R, G, B, 1), with black at 0 and white at 1, to code values."""
         top, unit = (1 << bit_depth) - 1, 2.0 ** (bit_depth - 8)

@@ -12,7 +12,6 @@ from osediff_video.plan import VideoPlan
 from osediff_video.runner.samples import read_samples
 from osediff_video.stages.faces.detection import Detector
 from osediff_video.stages.faces.suitability import weigh_faces
-from osediff_video.types.color import HLG, PQ
 from osediff_video.workflow.probe import ImagePlan
 
 CLEAR_TINT = 0.14
@@ -26,7 +25,7 @@ def advise_look(plan: VideoPlan | ImagePlan, options: UpscaleOptions) -> list[st
     """Return a sentence for each such option that may help and is off."""
     if isinstance(plan, ImagePlan):
         images = [read_image(plan.source).model_input]
-    elif plan.info.color.transfer in (PQ, HLG):
+    elif plan.info.color.is_hdr:
         images = []
     else:
         images = [frame.image for (frame,) in read_samples(plan.source, 1)]

@@ -65,7 +65,7 @@ def test_half_the_strength_goes_half_the_way():
 
 
 UNFADED = {
-    "sound": PHOTO,
+    "unfaded": PHOTO,
     "night": PHOTO // 6,
     "sunset": paint((35, 12, 8), (210, 100, 35), (255, 215, 130)),
     "red light": paint((30, 2, 4), (170, 15, 20), (255, 60, 60)),
@@ -106,7 +106,7 @@ def test_an_editors_fade_is_not_tinted(gain):
     assert measure_difference(to_eight_bit(result.image), np.uint8(correct(FADED) * gain)) < 4
 
 
-def test_a_dissolve_into_sound_film_ends_the_correction():
+def test_a_dissolve_into_unfaded_film_ends_the_correction():
     result = correct_frame(Frame(PHOTO), fit_curves(sample_tones(FADED)))
     assert np.array_equal(to_eight_bit(result.image), PHOTO)
 
@@ -124,9 +124,9 @@ def test_the_reel_decides_for_a_scene_without_black():
     assert faded.usual.amount == 1
     assert faded.choose_curves(sample_tones(fade_image(hazy))) == faded.usual
     assert faded.choose_curves(sample_tones(PHOTO)) == Curves()
-    sound = Reel(list(map(sample_tones, pictures)))
-    assert sound.choose_curves(sample_tones(hazy)) == Curves()
-    assert sound.choose_curves(sample_tones(FADED)).amount == 1
+    unfaded = Reel(list(map(sample_tones, pictures)))
+    assert unfaded.choose_curves(sample_tones(hazy)) == Curves()
+    assert unfaded.choose_curves(sample_tones(FADED)).amount == 1
 
 
 def test_the_model_removes_the_noise_that_more_contrast_brings():
@@ -142,7 +142,7 @@ def test_curves_are_stored_exactly():
 
 @pytest.fixture
 def spliced(tmp_path, monkeypatch):
-    """Three segments: sound film, then a faded pan across both boundaries, in which the colours change."""
+    """Three segments: unfaded film, then a faded pan across both boundaries, in which the colours change."""
     monkeypatch.chdir(tmp_path)
     wide = fade_image(draw_photograph(1, width=240) * np.linspace((1, 1, 0.8), (0.8, 0.9, 1), 240))
     frames = [PHOTO] * 10 + [wide[:, left : left + 128].copy() for left in range(0, 100, 2)]

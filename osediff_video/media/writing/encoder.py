@@ -29,7 +29,7 @@ from osediff_video.media.writing.tags import encoded_aspect, encoded_color, enco
 from osediff_video.media.yuv import Repacker, depth_of, has_alpha, on_grid, planar_format, sampling_of
 from osediff_video.suffixes import FRAME_NAMES
 from osediff_video.types import ColorTags, Frame, Remark, VideoInfo
-from osediff_video.types.color import HLG, PQ, RGB
+from osediff_video.types.color import PQ, RGB
 from osediff_video.types.planes import LEFT, TOP_LEFT
 
 MOST_GIF_RATE = 50
@@ -92,7 +92,7 @@ class EncoderPlan:
 
 def plan_encoder(info: VideoInfo, width: int, height: int, encoding: Encoding, suffix: str) -> EncoderPlan:
     """Plan for output frames of `width` x `height` in a file with the suffix `suffix`. Raises OutputError."""
-    hdr = info.color.transfer in (PQ, HLG)
+    hdr = info.color.is_hdr
     deep = info.bit_depth > 8 and (suffix == ".webm" or (width in X265_SIDES and height in X265_SIDES))
     codec = encoding.codec_for(suffix, alpha=info.alpha, hdr=hdr, deep=deep, side=max(width, height))
     if suffix in ("", ".gif"):

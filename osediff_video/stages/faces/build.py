@@ -17,7 +17,6 @@ from osediff_video.stages.faces.carry import Restorer
 from osediff_video.stages.faces.detection import Detector
 from osediff_video.stages.faces.stage import Faces
 from osediff_video.types import UPRIGHT, Source
-from osediff_video.types.color import HLG, PQ
 
 IMAGE_PIXELS = 6e6
 VIDEO_PIXELS = 1e6
@@ -37,7 +36,7 @@ def build_video_faces(scenes: SceneOverrides, source: Source) -> Faces | None:
     if not model.options.faces:
         return None
     info = source.info
-    if info.color.transfer in (PQ, HLG):
+    if info.color.is_hdr:
         raise MediaError(f"{info.path}: --faces is for SDR pictures, and this is HDR; leave it out")
     if scenes.usual.options.keep_rotation and is_rotated(source):
         raise MediaError(f"{info.path}: --faces needs upright frames; leave out --keep-rotation")

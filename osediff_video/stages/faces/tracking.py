@@ -1,7 +1,6 @@
 """Follow faces through a scene, smooth their landmarks, and fade their weights in and out."""
 
-from collections import deque
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace
 from itertools import count
 from typing import NamedTuple
@@ -9,7 +8,7 @@ from typing import NamedTuple
 import numpy as np
 
 from image_core.images import ImageArray
-from osediff_video.prefetch import look_ahead
+from osediff_video.flow.windows import slide_frames
 from osediff_video.stages.faces.alignment import Face
 from osediff_video.types import Frame
 
@@ -54,18 +53,16 @@ def find_track(face: Face, previous: Mapping[int, Face]) -> int | None:
 
 def smooth_tracks(frames: Iterator[Tracked]) -> Iterator[Tracked]:
     """Yield each frame with the smoothed faces that have any weight."""
-    earlier = deque[Mapping[int, Face]](maxlen=FADE_FRAMES)
-    for tracked, later in look_ahead(frames, FADE_FRAMES):
-        window = [*earlier, tracked.faces, *(one.faces for one in later)]
-        faces = {number: smooth_face([one.get(number) for one in window], len(earlier)) for number in tracked.faces}
+    measured = ((tracked, tracked.faces) for tracked in frames)
+    for tracked, window in slide_frames(measured, FADE_FRAMES, FADE_FRAMES):
+        faces = {number: smooth_face(window, number) for number in tracked.faces}
         yield tracked._replace(faces={number: face for number, face in faces.items() if face.weight})
-        earlier.append(tracked.faces)
 
 
-def smooth_face(track: Sequence[Face | None], place: int) -> Face:
-    """Return the face at a place of a window. A track fades where it ends, but not at the ends of the scene."""
-    seen = {index - place: face for index, face in enumerate(track) if face}
-    nearest_gap = min((abs(index - place) for index, face in enumerate(track) if not face), default=FADE_FRAMES + 1)
+def smooth_face(window: Mapping[int, Mapping[int, Face]], number: int) -> Face:
+    """Return a track's face in frame 0 of a window. A track fades where it ends, but not at the ends of the scene."""
+    seen = {offset: faces[number] for offset, faces in window.items() if number in faces}
+    nearest_gap = min((abs(offset) for offset in window if offset not in seen), default=FADE_FRAMES + 1)
     weight = np.mean([face.weight for face in seen.values()]) * nearest_gap / (FADE_FRAMES + 1)
     offsets = np.array([offset for offset in seen if -offset in seen])  # a one-sided mean would lag
     shares = np.exp(-0.5 * np.square(offsets / SMOOTHING_FRAMES))

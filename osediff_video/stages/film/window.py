@@ -5,7 +5,7 @@ All windows are finite, so a repair needs no restart at a segment's boundary, an
 
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from fractions import Fraction
 from typing import Generic, TypeVar
 
@@ -13,10 +13,10 @@ import numpy as np
 from numpy.typing import NDArray
 
 from osediff_video.flow.warp import get_positions, mask_inside
-from osediff_video.media.writing.levels import replace_source
 from osediff_video.planes.yuv import Floats, add_changes
 from osediff_video.stages.motion import get_movement
 from osediff_video.stages.pictures import get_showing
+from osediff_video.stages.source import replace_source_pixels
 from osediff_video.types import Frame
 
 S = TypeVar("S")
@@ -116,7 +116,7 @@ def change_sources(pictures: Iterable[tuple[list[Frame], Sequence[Floats]]]) -> 
     for frames, changes in pictures:
         for frame in frames:
             pixels = add_changes(frame, changes).samples if changes else None
-            yield frame if pixels is None else replace(replace_source(frame, pixels), pixels=pixels)
+            yield frame if pixels is None else replace_source_pixels(frame, pixels)
 
 
 def read_flow(frame: Frame) -> Floats:

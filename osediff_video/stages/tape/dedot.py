@@ -18,8 +18,8 @@ from image_core.images import Values
 from image_core.kernel.expression import read_plane, sum_weighted
 from image_core.kernel.resampling import read_area_mean, stretch
 from image_core.upscalers.added_detail import ramp
+from osediff_video.flow.windows import slide_frames
 from osediff_video.planes.picture import get_planes, get_unit
-from osediff_video.prefetch import look_ahead
 from osediff_video.stage import Stage
 from osediff_video.stages.per_scene import take_scene
 from osediff_video.stages.source import replace_source_planes
@@ -57,16 +57,16 @@ class Dedot(Stage):
         self.context = self.lookahead = (2 * PERIOD - 1) * stride
 
     def run(self, frames: Iterator[Frame]) -> Iterator[Frame]:
-        earlier = deque[Entry](maxlen=self.context)
-        for entry, later in look_ahead(self.measure_frames(take_scene(frames)), self.lookahead):
-            place, parity = divmod(len(earlier), self.stride)
-            near = [*earlier, entry, *later][parity :: self.stride]
+        measured = ((entry.frame, entry) for entry in self.measure_frames(take_scene(frames)))
+        for frame, window in slide_frames(measured, self.context, self.lookahead):
+            offsets = [offset for offset in window if offset % self.stride == 0]
+            near = [window[offset] for offset in offsets]
+            place = offsets.index(0)
             first = max(0, min(place - PERIOD, len(near) - 2 * PERIOD))
             if len(near) < 2 * PERIOD:
-                yield entry.frame
+                yield frame
             else:
                 yield filter_frame(near[first : first + 2 * PERIOD], place - first)
-            earlier.append(entry)
 
     def measure_frames(self, frames: Iterator[Frame]) -> Iterator[Entry]:
         earlier = deque[Sequence[NDArray]](maxlen=PERIOD * self.stride)

@@ -52,7 +52,7 @@ more detail, and <code>--faces</code> redraws blurred faces, which can change a 
 
 
 def write_page(output: Path, others: Sequence[RestoreItem]) -> Path | None:
-    """Write the page if there are results. others: the files without one. Raises OutputError."""
+    """Write the report if there are results. others: the files without one. Raises OutputError."""
     records = sorted(read_records(output), key=lambda one: (Path(one.target).parent, natural_order(Path(one.target))))
     if not records:
         return None

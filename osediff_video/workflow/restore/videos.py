@@ -20,7 +20,6 @@ from osediff_video.sources.cropping import choose_window, cropped_info
 from osediff_video.sources.interlacing import as_found, deinterlaced_info, may_be_interlaced
 from osediff_video.sources.open import frames_within
 from osediff_video.types import VideoInfo
-from osediff_video.types.color import HLG, PQ
 from osediff_video.workflow.film_advice import choose_repairs, is_film
 from osediff_video.workflow.film_evidence import Evidence, measure_samples
 from osediff_video.workflow.film_samples import sample_video
@@ -104,7 +103,7 @@ def inspect_pictures(
     """Return the evidence for repairs and interlacing, and the suggestions that change the look. Raises MediaError."""
     samples = [] if is_animation(info.path) else sample_video(info)
     fields = Fields(Counter(sample.fields.kind for sample in samples if sample.fields))
-    stills = [] if info.color.transfer in (PQ, HLG) else [sample.still for sample in samples]
+    stills = [] if info.color.is_hdr else [sample.still for sample in samples]
     return measure_samples(samples), fields, tuple(suggest_look_options(stills))
 
 
@@ -125,7 +124,7 @@ def choose_format(info: VideoInfo, asked: Settings) -> dict[str, Any]:
     if asked.video.strict:  # the conversions below are lossy
         return values
     values["audio"] = "aac"
-    if info.bit_depth > 8 and info.color.transfer not in (PQ, HLG) and not asked.names("codec"):
+    if info.bit_depth > 8 and not info.color.is_hdr and not asked.names("codec"):
         values["pix_fmt"] = "yuv420p"
     return values
 
