@@ -33,6 +33,8 @@ class LossConfig:
     of earlier ones, which run without gradients; 0 is all. The last three are for the compact network only.
     anchor: the target for luma is the output of `start.generator`, except on the content of `data.shots.fragile`.
     outliers: the compact network's squared error, beside an absolute one, which hardly notices a small lost object.
+    distillation: the distance from the restoration network of the model `start.generator`. Training then starts from
+    that network, pruned to [compact].
     A cascade's discriminator sees the detail of grey or, with discriminator "features", frozen ResNet-18 features, as
     the compact network's always does. The two weights of such a discriminator are shares as with `balance`.
     perceptual_from_step: before it, a cascade learns from the absolute error, warp and solid alone.
@@ -76,6 +78,7 @@ class LossConfig:
     anchor: bool = False
     outliers: float = 0.0
     reconstruction: bool = False
+    distillation: float = 0.0
 
     def __post_init__(self) -> None:
         if self.honest and not self.spared:

@@ -35,7 +35,8 @@ SHOT_KEYS = {
         "shots",
     ),
 }
-COMPACT_KEYS = SHOT_KEYS | {"loss": (*SHOT_KEYS["loss"], "pixel", "gradient", "flat", "frames", "anchor", "outliers")}
+COMPACT_LOSSES = ("gradient", "flat", "frames", "anchor", "outliers", "distillation")
+COMPACT_KEYS = SHOT_KEYS | {"loss": (*SHOT_KEYS["loss"], "pixel", *COMPACT_LOSSES)}
 """The keys that the compact model reads, of the tables that it does not read whole."""
 
 MAX_CASCADE_CROP_PX, MAX_CASCADE_FRAMES = 208, 8
@@ -115,6 +116,8 @@ class Recipe:
         self._check_learns_from_shots(COMPACT_KEYS)
         if self.loss.anchor and not (self.start.generator and self.data.shots.fragile):
             raise RecipeError("loss.anchor needs start.generator to keep to, and data.shots.fragile to learn from")
+        if self.loss.distillation and not (self.start.generator and self.compact.restoration):
+            raise RecipeError("loss.distillation needs compact.restoration, and a model in start.generator")
         if self.data.crop_px > MAX_COMPACT_CROP_PX:
             raise RecipeError(f"data.crop_px is {self.data.crop_px}; shots are {MAX_COMPACT_CROP_PX} px high")
         if min(self.compact.width, self.compact.coarse_width) < 1 or min(astuple(self.compact)) < 0:
@@ -164,7 +167,7 @@ class Recipe:
         is_judged = self.loss.adversarial or self.loss.feature_matching
         if is_judged and (self.loss.on_features or self.model == "compact") and self.data.crop_px < MIN_JUDGED_CROP_PX:
             raise RecipeError(f"data.crop_px is {self.data.crop_px}; the discriminator needs {MIN_JUDGED_CROP_PX}")
-        for name in ("gradient", "flat", "frames", "anchor", "outliers"):
+        for name in COMPACT_LOSSES:
             if getattr(self.loss, name) and self.model != "compact":
                 raise RecipeError(f"loss.{name} does nothing without model = 'compact'")
         if self.loss.frames and not 2 <= self.loss.frames < self.data.frames:

@@ -10,7 +10,7 @@ from image_core.compact.export import read_compact
 from image_core.compact.network import CompactNetwork
 from image_core.compact.shape import CompactShape
 from image_core.compact.step import bicubic, double, warp
-from image_core.compact.weights import RESTORATION, read_weights
+from image_core.compact.weights import RESTORATION, CompactWeights, read_weights
 from image_core.errors import RecipeError
 from image_core.models.catalogue import find_model
 from train.batch import Batch
@@ -18,6 +18,7 @@ from train.data.shots.samples import unpack_controls, unpack_high, unpack_low, u
 from train.losses.pixel import CHROMA_WEIGHT, error_on_flat, gain_db, log_magnitude, log_power
 from train.networks.compact_training import ControlNetwork, grown
 from train.networks.on_kernel import on_kernel
+from train.networks.pruning import prune_network
 from train.settings.recipe import Recipe
 from train.stages.feature_adversary import DISCRIMINATOR_RATE, FeatureAdversary
 from train.stages.guards import guard_losses
@@ -61,6 +62,9 @@ class CompactStage:
     def __init__(self, recipe: Recipe, device: torch.device, lpips: nn.Module | None) -> None:
         unrolled = start_recurrence(recipe, device)
         self.anchor = start_recurrence(recipe, device).requires_grad_(False) if recipe.loss.anchor else None
+        self.teacher = None
+        if recipe.loss.distillation:
+            self.teacher = load_recurrence(read_teacher(recipe), device).requires_grad_(False)
         self.modules: dict[str, nn.Module] = {"network": unrolled}
         self.learning_rates = {"network": recipe.loop.learning_rate}
         self.weights, self.lpips, self.warp = recipe.loss, lpips, unrolled.warp
@@ -83,6 +87,10 @@ class CompactStage:
         error = luma - true_luma
         size = log_magnitude if weights.pixel == "charbonnier" else log_power
         losses = {"luma": size(error), "chroma": CHROMA_WEIGHT * size(chroma - true_chroma)}
+        if self.teacher:
+            taught_luma, taught_chroma = self.teacher(low[:, : end + 1], first)
+            distance = compare_outputs(luma, chroma, taught_luma, taught_chroma)
+            losses["distillation"] = weights.distillation * distance
         if weights.outliers:
             losses["outliers"] = weights.outliers * (log_power(error) + CHROMA_WEIGHT * log_power(chroma - true_chroma))
         if weights.gradient:
@@ -126,6 +134,17 @@ class CompactStage:
         return rows
 
 
+def compare_outputs(luma: Tensor, chroma: Tensor, other_luma: Tensor, other_chroma: Tensor) -> Tensor:
+    """Return the distance between two outputs. The term for edge strength keeps a smaller network from blurring."""
+    edges = log_magnitude(measure_edges(luma) - measure_edges(other_luma))
+    return log_magnitude(luma - other_luma) + CHROMA_WEIGHT * log_magnitude(chroma - other_chroma) + edges / 2
+
+
+def measure_edges(luma: Tensor) -> Tensor:
+    corner = luma[..., :-1, :-1]
+    return (luma[..., 1:, :-1] - corner).abs() + (luma[..., :-1, 1:] - corner).abs()
+
+
 def shift_crop(image: Tensor, step: int) -> Tensor:
     """Crop at another offset in each step, or the output gets a pattern that fits the discriminator's strides."""
     top, left, side = step % 8, step // 8 % 8, image.shape[-1] - 8
@@ -143,7 +162,29 @@ def scored_frames(step: int, frames: int, scored: int) -> tuple[int, int]:
     return first, first + scored
 
 
+def read_teacher(recipe: Recipe) -> CompactWeights:
+    """Return the restoration network that a recipe distils. Raises RecipeError for a model without one."""
+    bundle = find_model(recipe.start.generator).restoration
+    if bundle is None:
+        raise RecipeError(f"loss.distillation: {recipe.start.generator} has no restoration network; lite-x2 has")
+    return read_weights(bundle, RESTORATION)
+
+
+def load_recurrence(weights: CompactWeights, device: torch.device) -> Unrolled:
+    unrolled = Unrolled(CompactNetwork(weights.shape), device)
+    unrolled.load_state_dict(build_state(weights))
+    return unrolled
+
+
+def build_state(weights: CompactWeights) -> dict[str, Tensor]:
+    """Return the weights of a restoration network under their names in `Unrolled`."""
+    names = {key: key if key.startswith("controls.") else f"network.{key}" for key in weights.arrays}
+    return {names[key]: torch.from_numpy(value) for key, value in weights.arrays.items()}
+
+
 def start_recurrence(recipe: Recipe, device: torch.device) -> Unrolled:
+    if recipe.loss.distillation:
+        return load_recurrence(prune_network(read_teacher(recipe), recipe.compact), device)
     unrolled = Unrolled(CompactNetwork(recipe.compact), device)
     if start := recipe.start.generator:
         load_partial(unrolled, start_weights(start, recipe.compact), start)
@@ -162,9 +203,8 @@ def start_weights(name: str, shape: CompactShape) -> dict[str, Tensor]:
         raise RecipeError(f"start.generator: {name} is not a compact model, such as lite-x2")
     if shape.restoration and RESTORATION in bundle.config.networks:
         stored = read_weights(bundle, RESTORATION)
-        names = {key: key if key.startswith("controls.") else f"network.{key}" for key in stored.arrays}
         if stored.shape == shape:
-            return {names[key]: torch.from_numpy(value) for key, value in stored.arrays.items()}
+            return build_state(stored)
     network = read_compact(bundle)
     network = grown(network, shape) if shape.restoration else network
     return {f"network.{key}": value for key, value in network.state_dict().items()}
