@@ -128,7 +128,7 @@ def main() -> None:
     parser.add_argument("--size", type=int, nargs=2, default=(960, 540), help="of the result")
     parser.add_argument("--frames", type=int, default=48)
     parser.add_argument("--rounds", type=int, default=1)
-    parser.add_argument("--kinds", nargs="+", default=SHOWN, help="by default those of the manual")
+    parser.add_argument("--kinds", nargs="+", default=SHOWN)
     given, double = parser.parse_args(), CompactUpscaler.double
     CompactUpscaler.double = lambda model, frame, size: PIXELS.append(frame.luma.size) or double(model, frame, size)
     keep_memory()

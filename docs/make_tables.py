@@ -5,7 +5,6 @@ A new measurement replaces its row. `tests/test_docs.py` checks that every row i
 
 import json
 import re
-import statistics
 from pathlib import Path
 from typing import Any
 
@@ -114,35 +113,6 @@ def small_factors() -> str:
     return table(["source", "method", *GAIN_TITLES, "VMAF", "worst clip, dB"], body, 2)
 
 
-def content() -> str:
-    """What stays of content that restoration tends to remove."""
-    forms = {
-        "red_ball": ("a red ball on grass: colour, ghost", "{colour:.0f} %, {ghost:.0f} %"),
-        "rain": ("rain: contrast, noise", "{contrast:.0f} %, {noise:.0f} %"),
-        "stars": ("faint stars: contrast, noise", "{contrast:.0f} %, {noise:.0f} %"),
-    }
-    cells = {(forms[r["case"]][0], f"x{r['scale']}"): forms[r["case"]][1].format(**r) for r in rows("content_cases")}
-    return grid("of what Lanczos shows", cells)
-
-
-def controls() -> str:
-    """Each restoration control at three values."""
-    form = "{luma_db:+.2f}, {detail:.2f}"
-    cells = {(f"`--{row['control']}`", str(row["value"])): form.format(**row) for row in rows("controls")}
-    return grid("luma in dB, detail", cells)
-
-
-def blind() -> str:
-    """Each judge's wins, ties and losses of our model."""
-    cells = {
-        (f"{title(row['model'])} at x{row['scale']}", title(row["against"])): ", ".join(
-            "{}-{}-{}".format(*one) for one in row["counts"]
-        )
-        for row in rows("blind_sheets")
-    }
-    return grid("wins, ties and losses against", cells)
-
-
 def lpips_and_psnr(row: Row) -> str:
     return f"{row['vgg']:.2f} ({row['psnr_y']:.1f})"
 
@@ -154,32 +124,11 @@ def images() -> str:
     return grid("LPIPS (PSNR)", cells)
 
 
-def neighbours() -> str:
-    """Scores with and without multi-frame super-resolution."""
-    codings = {"small": "uncompressed", "crf 22": "CRF 22", "crf 26": "CRF 26"}
-    cells = {(title(row["method"]), codings[row["coding"]]): lpips_and_psnr(row) for row in rows("neighbours")}
-    return grid("LPIPS (PSNR)", cells)
-
-
 def text() -> str:
     """How much of ten pages of text is still read, by how they were filmed."""
     ways = {"tripod": "tripod", "hand": "handheld"}
     cells = {(ways[row["filmed"]], title(row["method"])): f"{100 * row['text']:.0f} %" for row in rows("text_kept")}
     return grid("characters read", cells)
-
-
-def speed() -> str:
-    """Time of whole runs against release 0.6.0 and against a loop in ncnn, as mean (median)."""
-
-    def cell(values: list[float], form: str) -> str:
-        return f"{statistics.mean(values):{form}} ({statistics.median(values):{form}})"
-
-    body = []
-    for model, against, key in (("lite", "version 0.6.0", "before_s"), ("best", "plain loop", "ncnn_s")):
-        speedups = [row[key] / row[f"{model}_s"] for row in rows("detail_speed")]
-        shares = [row[f"{model}_computed"] for row in rows("detail_speed")]
-        body.append([title(model), against, cell(speedups, ".2f"), cell(shares, ".0%")])
-    return table(["model", "against", "speedup", "pixels computed"], body, 2)
 
 
 def models() -> str:
@@ -218,58 +167,16 @@ def catalogue() -> str:
     return table(["model, author", "use", "licence", "scale"], body, text_columns=3)
 
 
-def community_flicker() -> str:
-    """What the temporal blend does to single-image models."""
-
-    def cell(scores: Row | None) -> str:
-        return f"{scores['mean']:.3f} ({scores['median']:.3f})" if scores else ""
-
-    keys = ("flicker", "gradient", "lpips", "ghost")
-    body = [[row["model"], row["set"], *(cell(row.get(key)) for key in keys)] for row in rows("community_flicker")]
-    return table(["model", "clips", "flicker", "sharpness", "LPIPS", "ghosting"], body, 2)
-
-
-def community_speed() -> str:
-    """Community models on the kernel against their usual runtimes."""
-    body = [
-        [
-            row["model"], *(f"{seconds:.2f}" for seconds in row["network_s"].values()), str(row["frames"]),
-            f"{row['ours_s']:.0f}", f"{row['loop_s']:.0f}",
-        ]
-        for row in rows("community_speed")
-    ]  # fmt: skip
-    head = ["model", "one frame: kernel", "ncnn", "onnxruntime", "frames", "`upscale`", "plain loop"]
-    return table(head, body)
-
-
-def reuse() -> str:
-    """What the x2 models save where a video does not change."""
-    body = [
-        [row["video"], f"{row['computed']:.0%}", f"{statistics.median(row['speedup']):.2f}", f"{row['db'] + 0:+.2f}",
-         f"{row['worst_db'] + 0:+.2f}"]
-        for row in rows("reuse")
-    ]  # fmt: skip
-    return table(["video", "computed", "speedup", "luma, dB", "worst frame, dB"], body)
-
-
 TABLES = {
-    "reuse": reuse,
     "models": models,
     "catalogue": catalogue,
-    "community_flicker": community_flicker,
-    "community_speed": community_speed,
     "encoders": encoders,
     "small_factors": small_factors,
     "restoration": restoration,
-    "content": content,
-    "controls": controls,
-    "blind": blind,
-    "neighbours": neighbours,
     "choices": choices,
     "headlines": headlines,
     "film_time": film_time,
     "images": images,
-    "speed": speed,
     "text": text,
     "farm": farm,
 }
