@@ -12,6 +12,8 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
+from osediff_video.flow.regions import Enclosure, convert_to_samples, enclose_groups
+
 Signature = NDArray[np.uint8]
 """Smoothed luma, U and V on the grid of cells, (3, rows, columns)."""
 
@@ -37,13 +39,6 @@ class Change(NamedTuple):
 
     energy: float
     peak: float
-
-
-class ChangedRegion(NamedTuple):
-    """Hold the rows and columns of cells that are computed, and those of them that are kept."""
-
-    outer: tuple[slice, slice]
-    inner: tuple[slice, slice]
 
 
 def make_signature(flow_input: NDArray[np.uint8], chroma: NDArray[np.float32]) -> Signature:
@@ -74,14 +69,14 @@ class StillBlocks:
     def start(cls, first: Signature) -> "StillBlocks":
         return cls(first.copy(), np.zeros([-(-side // BLOCK) for side in first.shape[1:]], np.int32))
 
-    def choose_regions(self, current: Signature, settling: int) -> list[ChangedRegion] | None:
+    def choose_regions(self, current: Signature, settling: int) -> list[Enclosure] | None:
         """Return what to compute of the next frame; None for all of it.
 
         settling: for how many frames the network still improves a block that does not change.
         """
         changed = cv2.dilate(self.find_changed(current).astype(np.uint8), np.ones((3, 3), np.uint8)) > 0
         self.ages = np.where(changed, 0, self.ages + 1)
-        regions = enclose_blocks(self.ages < settling, current.shape[1:])
+        regions = choose_active_regions(self.ages < settling, current.shape[1:])
         for rows, columns in [np.s_[:, :]] if regions is None else [region.inner for region in regions]:
             self.reference[:, rows, columns] = current[:, rows, columns]
         return regions
@@ -96,19 +91,12 @@ class StillBlocks:
         return np.asarray(sums > STILL_MEAN * BLOCK**2)
 
 
-def enclose_blocks(active: NDArray[np.bool_], cells: Sequence[int]) -> list[ChangedRegion] | None:
-    """Return rectangles that cover the active blocks; None where they would save too little."""
-    grown = cv2.dilate(active.astype(np.uint8), np.ones((2 * MARGIN + 1,) * 2, np.uint8))
-    _, labels, boxes, _ = cv2.connectedComponentsWithStats(grown)
-    if (boxes[1:, cv2.CC_STAT_WIDTH] * boxes[1:, cv2.CC_STAT_HEIGHT]).sum() > MOST_AREA * active.size:
+def choose_active_regions(active: NDArray[np.bool_], cells: Sequence[int]) -> list[Enclosure] | None:
+    """Return the cells to compute (outer) and to keep (inner) for active blocks; None if that saves too little."""
+    groups = enclose_groups(active, MARGIN)
+    if sum(active[group.outer].size for group in groups) > MOST_AREA * active.size:
         return None
-
-    def around(places: Sequence[NDArray[np.intp]], margin: int) -> tuple[slice, slice]:
-        rows, columns = (
-            slice(max(0, int(along.min()) - margin) * BLOCK, min(side, (int(along.max()) + 1 + margin) * BLOCK))
-            for along, side in zip(places, cells, strict=True)
-        )
-        return rows, columns
-
-    groups = [np.nonzero(active & (labels == label)) for label in range(1, len(boxes))]
-    return [ChangedRegion(around(places, MARGIN), around(places, 0)) for places in groups]
+    return [
+        Enclosure(convert_to_samples(outer, BLOCK, cells), convert_to_samples(inner, BLOCK, cells))
+        for outer, inner in groups
+    ]

@@ -10,7 +10,7 @@ import pytest
 from image_core.compact.doubler import FrameInput
 from image_core.compact.upscaler import CompactUpscaler
 from osediff_video import Encoding, UpscaleOptions, VideoOptions, load_upscaler, upscale
-from osediff_video.flow.duplicates import BLOCK, enclose_blocks
+from osediff_video.flow.duplicates import BLOCK, choose_active_regions
 from osediff_video.stages.restore.regions import double_regions
 from tests.support.media_files import write_video
 from tests.video.test_coarse_flow import moved, texture
@@ -116,11 +116,11 @@ def test_regions_cover_every_active_block_and_stay_in_the_frame(seed):
     draw = np.random.default_rng(seed)
     cells = 2 * draw.integers(60, 120, 2)
     active, covered = draw.random(-(-cells // BLOCK)) < 0.015, np.zeros(cells, bool)
-    for outer, inner in enclose_blocks(active, cells):
+    for outer, inner in choose_active_regions(active, cells):
         covered[inner] = True
         assert all(0 <= a.start <= b.start < b.stop <= a.stop <= n for a, b, n in zip(outer, inner, cells, strict=True))
     assert covered[::BLOCK, ::BLOCK][active].all()
-    assert enclose_blocks(np.ones_like(active), cells) is None
+    assert choose_active_regions(np.ones_like(active), cells) is None
 
 
 def test_a_gpu_computes_the_whole_frame_once_for_all_regions():

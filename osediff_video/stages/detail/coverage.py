@@ -7,6 +7,7 @@ import numpy as np
 
 from image_core.images import Region, Values
 from osediff_video.flow.matching import Match, Smoothed
+from osediff_video.flow.regions import convert_to_samples, find_disjoint_regions
 
 CELL_PX, MARGIN_PX, CLEAR_EDGE, MOST_IN_CELLS = 4, 8, 30, 0.3
 """A region covers the cells around which more of the edges are unmatched, and a margin that the model only reads."""
@@ -26,28 +27,13 @@ def choose_regions(
     edges = np.minimum(own.planes[..., 3] / np.float32(CLEAR_EDGE), 1)
     missing = (1 - matches[0].confidence - matches[1].confidence).clip(0, 1) * edges
     if allows_regions:
-        regions = enclose_missing(missing)
+        cells = cv2.blur(missing, (4 * CELL_PX, 4 * CELL_PX))[::CELL_PX, ::CELL_PX] > MOST_IN_CELLS
+        in_cells = find_disjoint_regions(cells, 1 + MARGIN_PX // CELL_PX)
+        regions = tuple(convert_to_samples(region, CELL_PX, missing.shape) for region in in_cells)
         return regions if sum(missing[region].size for region in regions) <= MOST_AREA * missing.size else None
     in_region = cv2.blur(missing, (REGION_PX, REGION_PX), borderType=cv2.BORDER_CONSTANT).max()
     most_unmatched, most_in_region = CASCADE_LIMITS if is_cascade else LIMITS
     return () if missing.sum() <= most_unmatched * edges.sum() and in_region <= most_in_region else None
-
-
-def enclose_missing(missing: Values) -> tuple[Region, ...]:
-    """Return rectangles around what is unmatched."""
-    (height, width), reach = missing.shape, CELL_PX + MARGIN_PX
-    cells = cv2.blur(missing, (4 * CELL_PX, 4 * CELL_PX))[::CELL_PX, ::CELL_PX] > MOST_IN_CELLS
-    mask = cv2.dilate(cells.astype(np.uint8), np.ones(2 * [2 * reach // CELL_PX + 1]))
-    while True:  # until no rectangles overlap
-        boxes = cv2.connectedComponentsWithStats(mask)[2][1:, :4]
-        if (boxes[:, 2] * boxes[:, 3]).sum() == mask.sum():
-            break
-        for left, top, columns, rows in boxes:
-            mask[top : top + rows, left : left + columns] = 1
-    return tuple(
-        (slice(top, min(top + rows, height)), slice(left, min(left + columns, width)))
-        for left, top, columns, rows in sorted((CELL_PX * boxes).tolist())
-    )
 
 
 def weigh_regions(regions: Sequence[Region], size: Sequence[int]) -> Values:

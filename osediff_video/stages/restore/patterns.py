@@ -10,10 +10,14 @@ import cv2
 import numpy as np
 
 from image_core.compact.doubler import Doubled, FrameInput
+from osediff_video.flow.regions import convert_to_samples, find_disjoint_regions
 from osediff_video.planes.yuv import resize_plane
 
 TILE_PX = 4
 """Of the source. Slopes are averaged over three tiles each way."""
+
+FILTER_TILES = 2
+"""The margin that the resampling filters read around a corrected tile."""
 
 GAIN, MARGIN = 1.15, 0.5
 """The result's mean step from pixel to pixel may be so many times the source's, and so many code values more.
@@ -38,9 +42,9 @@ def remove_patterns(source: FrameInput, doubled: Doubled, deblur: float) -> Doub
     if not (share > 0).any():
         return doubled
     doubled = made.view(), doubled[1].view()  # an engine would take the same arrays for unchanged
-    for window in enclose_tiles(share > 0):
+    for window in find_disjoint_regions(share > 0, FILTER_TILES):
         for result, plane in zip((doubled[0], *doubled[1]), (luma, *source.chroma), strict=True):
-            part, own = (one[scale_window(window, len(one) // tiles[0])] for one in (result, plane))
+            part, own = (one[convert_to_samples(window, len(one) // tiles[0], one.shape)] for one in (result, plane))
             plain = cv2.resize(own, part.shape[::-1], interpolation=cv2.INTER_CUBIC)
             part += cv2.resize(share[window], part.shape[::-1]) * (plain - part)
     return doubled
@@ -53,18 +57,3 @@ def measure_steps(lines: Any, axis: int, tiles: tuple[int, int]) -> Any:
     earlier, later = (np.s_[:, :-1], np.s_[:, 1:]) if axis else (np.s_[:-1], np.s_[1:])
     cv2.absdiff(lines[earlier], lines[later], steps[earlier])
     return cv2.blur(resize_plane(steps, tiles), (3, 3), borderType=cv2.BORDER_REPLICATE)
-
-
-def enclose_tiles(marked: Any, margin: int = 2) -> list[tuple[slice, slice]]:
-    """Return disjoint rectangles that hold the marked tiles, with a margin for the filters."""
-    wide = cv2.dilate(marked.view(np.uint8), np.ones((2 * margin + 1,) * 2, np.uint8))
-    return [(rows, columns) for rows in find_runs(wide.any(1)) for columns in find_runs(wide[rows].any(0))]
-
-
-def find_runs(marked: Any) -> list[slice]:
-    edges = np.flatnonzero(np.diff(marked, prepend=False, append=False)).tolist()
-    return [slice(*pair) for pair in zip(edges[::2], edges[1::2], strict=True)]
-
-
-def scale_window(window: tuple[slice, slice], factor: int) -> tuple[slice, ...]:
-    return tuple(slice(factor * along.start, factor * along.stop) for along in window)

@@ -5,7 +5,7 @@ from dataclasses import replace
 from typing import Any
 
 from image_core.compact.doubler import Doubled, FrameInput, Neighbour
-from osediff_video.flow.duplicates import ChangedRegion
+from osediff_video.flow.regions import Enclosure
 
 Cells = tuple[slice, slice]
 
@@ -13,7 +13,7 @@ Cells = tuple[slice, slice]
 def double_regions(
     double: Callable[[FrameInput], Doubled],
     frame: FrameInput,
-    regions: Sequence[ChangedRegion],
+    regions: Sequence[Enclosure],
     last: Doubled,
     is_on_gpu: bool = False,
 ) -> Doubled:
