@@ -114,9 +114,14 @@ def test_a_model_is_known_by_its_weights(folder, model):
     assert one == same == find_model(str(model)).config.files[model.name][:16] != other
 
 
-def test_nothing_is_claimed_of_a_file_without_a_hash(model):
-    said = CliRunner().invoke(cli, ["models", "verify", str(model)])
-    assert said.exit_code == 0 and "no hash" in said.output
+def test_a_file_without_a_hash_verifies_until_it_is_unreadable(tmp_path):
+    path = write_model(tmp_path / "model.pth", compact())
+    intact = CliRunner().invoke(cli, ["models", "verify", str(path)])
+    assert intact.exit_code == 0 and "no hash" in intact.output
+    content = path.read_bytes()
+    path.write_bytes(content[: len(content) // 2])
+    truncated = CliRunner().invoke(cli, ["models", "verify", str(path)])
+    assert truncated.exit_code == 1 and path.name in truncated.output
 
 
 @pytest.mark.integration

@@ -257,12 +257,14 @@ def test_damage_that_is_to_stay_does_not_call_for_restoration():
 
 @pytest.mark.parametrize("row", CALIBRATIONS)
 @pytest.mark.parametrize("name", Controls._fields)
-def test_a_control_rises_with_its_damage_without_a_jump(row, name, request):
-    if (row, name) == ("x1", "dehalo"):
-        request.applymarker(pytest.mark.xfail(strict=True, reason="without upscaling, auto leaves a camera's halos"))
+def test_a_control_rises_with_its_damage_without_a_jump(row, name):
     chosen = [CALIBRATIONS[row].controls(Controls(**{name: step / 20})) for step in range(21)]
     steps = np.diff(chosen, axis=0)
-    assert steps.min() >= 0 and steps.max() < 0.101 and getattr(chosen[-1], name) > 0.5
+    assert steps.min() >= 0 and steps.max() < 0.101
+    if (row, name) == ("x1", "dehalo"):  # without upscaling, auto leaves a camera's halos
+        assert not any(controls.dehalo for controls in chosen)
+    else:
+        assert getattr(chosen[-1], name) > 0.5
 
 
 def test_at_x4_ordinary_compression_is_restored():

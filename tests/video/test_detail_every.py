@@ -101,9 +101,9 @@ def test_auto_computes_what_the_flow_does_not_explain(kind, every, least, most):
 
 
 def test_invented_texture_does_not_pulse():
-    made = upscaled(filmed(17), Sharpener(texture=2), detail_every=4)[8:16]
+    made = upscaled(filmed(17), Sharpener(texture=4), detail_every=4)[8:16]
     energy = np.reshape([np.abs(one - cv2.GaussianBlur(one, (0, 0), 1.5)).mean() for one in made], (2, 4)).mean(0)
-    assert np.ptp([energy[0], energy[1::2].mean(), energy[2]]) < 0.03 * energy.mean()
+    assert np.ptp([energy[0], energy[1::2].mean(), energy[2]]) < 0.01 * energy.mean()
 
 
 def test_repeated_frames_stay_equal_and_a_pause_costs_one_call():

@@ -8,13 +8,15 @@ import numpy as np
 import pytest
 import torch
 from click.testing import CliRunner
+from torchvision.models.optical_flow import raft_small
 
 from cli.main import cli
 from image_core.errors import CheckpointError, ImageError
+from image_core.prompts.written import Line
 from osediff_video.images.image_file import ImageFile, write_image
 from osediff_video.metrics.networks import parameters_as_mat
 from osediff_video.metrics.table import PAPER, find_scorers, score_folders
-from tests.support.media_files import sample_image
+from tests.support.media_files import sample_image, write_video
 
 KNOWN = ("niqe", "dists", "fid", "musiq", "maniqa-pipal", "clipiqa")
 
@@ -99,6 +101,47 @@ def test_what_is_asked_for_by_name_must_be_there(folders, pyiqa, tmp_path):  # n
     (tmp_path / "table.csv").touch()
     assert "--overwrite" in run(*folders, "--csv", tmp_path / "table.csv", code=1).output
     assert "no such folder" in run(*folders, "--csv", tmp_path / "no" / "table.csv", code=1).output
+
+
+def score(*words):
+    return json.loads(run(*words, "--json").stdout)["mean"]
+
+
+@pytest.mark.usefixtures("pyiqa")
+def test_also_adds_one_column_and_overwrite_replaces_the_table(folders, tmp_path):
+    table = tmp_path / "table.csv"
+    usual = score(*folders, "--csv", table)
+    more = score(*folders, "--csv", table, "--overwrite", "--also", "dists")
+    *_, mean = csv.DictReader(table.read_text().splitlines())
+    assert float(mean["dists"]) == more.pop("dists")
+    assert more == usual
+
+
+@pytest.mark.usefixtures("pyiqa")
+def test_niqe_is_scored_with_the_given_parameters(folders, tmp_path):
+    path = tmp_path / "niqe.npz"
+    np.savez(path, mu_pris_param=np.zeros((1, 36)), cov_pris_param=np.eye(36))
+    assert score(*folders, "--niqe", path)["niqe"] > 0
+    np.savez(path, other=np.eye(36))
+    assert path.name in run(*folders, "--niqe", path, code=1).output
+
+
+def test_text_scores_the_share_of_characters_that_are_read(folders, monkeypatch):
+    reader = types.SimpleNamespace(lines=lambda _: [Line("EXIT", (0, 0, 8, 8))], recognised=lambda *_: "EX1T")
+    monkeypatch.setattr("osediff_video.metrics.text.load_reader", lambda: reader)
+    assert "text" not in score(*folders)
+    assert score(*folders, "--text")["text"] == 0.75
+
+
+@pytest.mark.integration
+def test_flow_changes_the_temporal_scores_only(tmp_path):
+    torch.manual_seed(0)
+    torch.save(raft_small().state_dict(), tmp_path / "raft.pth")
+    video = write_video(tmp_path / "in.mp4", [0, 512])
+    with_dis = score(video, video)
+    with_raft = score(video, video, "--flow", tmp_path / "raft.pth")
+    assert with_raft["ssim_y"] == with_dis["ssim_y"]
+    assert with_raft["e_warp"] != with_dis["e_warp"]
 
 
 def test_parameters_of_niqe_come_as_mat_or_npz(tmp_path):
