@@ -17,6 +17,7 @@ MARK = re.compile(
     r"(<!-- table: (\w+), made by `python docs/make_tables.py` -->\n)(.*?)(<!-- end of table -->)", re.DOTALL
 )
 PEER = "realesr-general-x4v3"
+CHOICES = {"lite-x2-small": "fast", "lite-x2-fast": "fast", "lite-x2": "standard", "lite": "standard", "best": "best"}
 METHODS = {"bicubic": "bicubic", PEER: "realesr-general", "x4plus": "x4plus", "OSEDiff (published)": "OSEDiff"}
 GAINS = {"luma": "+.2f", "chroma": "+.2f", "lpips": "+.0f", "flicker": ".2f"}
 GAIN_TITLES = ["luma, dB", "chroma, dB", "LPIPS, %", "flicker"]
@@ -62,8 +63,7 @@ def medians(row: Row) -> str:
 
 
 def choice_name(model: str, scale: int) -> str:
-    names = {"lite-x2-fast": "fast", "lite-x2": "standard", "lite": "standard"}
-    return f"{names.get(model, METHODS.get(model, model))}, x{scale}"
+    return f"{CHOICES.get(model, METHODS.get(model, model))}, x{scale}"
 
 
 def choice_scores() -> dict[tuple[str, str], str]:
@@ -84,11 +84,23 @@ def choices() -> str:
     return grid("model", choice_scores())
 
 
+def describe_gain(lpips_change: float) -> str:
+    """Put a change of LPIPS, in percent, into words."""
+    direction = "closer" if lpips_change <= 0 else "further"
+    return f"{abs(lpips_change):.0f}% {direction}"
+
+
 def headlines() -> str:
-    """The README's summary: quality and time of the choices, and of the default command at x4."""
-    cells = choice_scores()
-    times = {name: f"{seconds:.2f}" for name, (seconds, _) in choice_costs().items()}
-    return grid("model", cells | {(name, "CPU s per frame"): times.get(name, "") for name, _ in cells})
+    """The README's summary of the three choices at x2, for readers who know no quality metric."""
+    sources = {"noisy": "noisy video", "tape": "tape", "clean": "clean video"}
+    body = []
+    for row in rows("choices"):
+        if row["scale"] != 2 or row["model"] not in CHOICES:
+            continue
+        cells = [describe_gain(row["gains"][source]["lpips"]["median"]) for source in sources]
+        minutes = 24 * row["cpu_s"] / row["frames"]
+        body.append([f"`{CHOICES[row['model']]}`", *cells, f"{minutes:.0f} min"])
+    return table(["model", *sources.values(), "one minute of video takes"], body)
 
 
 def film_time() -> str:

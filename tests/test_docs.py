@@ -288,7 +288,7 @@ def test_uv_leaves_out_what_the_small_installation_lacks():
 
 def test_every_picture_is_shown_somewhere():
     shown = {(page.parent / target).resolve() for page in PAGES for target in re.findall(r"\]\((\S+)\)", read(page))}
-    pictures = [path for kind in ("*.png", "*.jpg") for path in DOCS.rglob(kind)]
+    pictures = [path for kind in ("*.png", "*.jpg", "*.webp") for path in DOCS.rglob(kind)]
     assert pictures and not [str(path) for path in pictures if path.resolve() not in shown]
 
 

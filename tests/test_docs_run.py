@@ -14,6 +14,7 @@ from click.testing import CliRunner
 from PIL import Image
 
 from cli.main import COMMANDS, cli
+from docs.make_gallery.comparisons import COMPARISONS
 from image_core.community.catalogue import entries
 from image_core.community.install import write_bundle
 from image_core.models import catalogue
@@ -58,12 +59,18 @@ def write_inputs(folder):
     for name in ("in.mp4", "in.mkv", "good.mp4", "result.mp4", "samples/clip.mp4", "videos/a.mp4", "incoming/a.mp4"):
         video(folder / name)
     video(folder / "films" / "Film.mkv")
+    video(folder / "Family" / "holiday.mp4", [0, 40, 80, 120])
     video(folder / "in_x4.mp4", size=(96, 128))
     video(folder / "film.mkv", [40 * number for number in range(104)], (16, 16))  # two segments
     write_video(folder / "tape.avi", list(range(6)), time_base=Fraction(1, 25), codec="mpeg4", last_duration=1)
     shutil.copy(folder / "in.mp4", folder / "in.3gp")
     names = ["in.png", "in.tif", "in_x4.png", "result.png", "good.png", "scans/a.png", "held-out/a.png"]
     names += [f"{name}/{number:06}.png" for name in ("frames", "in") for number in (1, 2)]
+    for name in ("samples/birthday.mp4", *(comparison.source.name for comparison in COMPARISONS.values())):
+        if name.endswith(".jpg"):
+            names.append(name)
+        else:
+            video(folder / name, [0, 40, 80, 120])
     for name in (*names, "RealSR/LR/a.png"):
         (folder / name).parent.mkdir(parents=True, exist_ok=True)
         Image.fromarray(sample_image(0, 32, 32)).save(folder / name)

@@ -38,6 +38,7 @@ Body = dict[str, Any]
 def build_app(actions: Actions, views: Views, is_local: bool) -> Starlette:
     """Return the web application. is_local: it listens to this machine only."""
     mimetypes.add_type("text/javascript", ".js")  # the Windows registry may say text/plain, which browsers do not run
+    mimetypes.add_type("image/webp", ".webp")  # unknown before Python 3.13
 
     def refuse(request: Request, error: Exception) -> Response:
         text = f"{error.strerror}: {error.filename or 'disk error'}" if isinstance(error, OSError) else str(error)

@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.support.browser import LONG_MS, button, looking, open_source, serving, shown_in, until
+from tests.support.browser import LONG_MS, box, button, looking, open_source, serving, shown_in, until
 from tests.support.community_models import compact, write_catalogue, write_model
 from tests.support.hub_server import serving as serving_files
 from tests.support.media_files import write_video
@@ -67,6 +67,20 @@ def test_a_model_is_downloaded_compared_and_chosen(chromium, tmp_path, monkeypat
             assert page.locator("[name=model] option:checked").inner_text() == "What tiny is for (tiny)"
             page.locator("[name=model]").select_option(label="Best")
             shown_in(page.locator("#model-about"), "The chain.")
+
+
+def test_the_list_shows_the_three_choices_below_their_picture(page):
+    button(page, "Browse").click()
+    until(page, "document.querySelector('#models img').naturalWidth > 0")
+    picture = page.locator("#models img")
+    assert picture.evaluate("image => image.width == image.naturalWidth")  # resizing would hide the differences
+    names = page.locator("#model-rows .name").all_inner_texts()
+    assert names[:3] == ["Fast (lite-x2-small)", "Standard (auto)", "Best (best)"]
+    third = box(page, "#model-rows tr:nth-child(3)")
+    visible = box(page, "#model-list")
+    assert third["y"] + third["height"] <= visible["y"] + visible["height"]
+    page.set_viewport_size({"width": 390, "height": 800})
+    assert picture.bounding_box()["width"] < 390
 
 
 def test_the_small_installation_previews_and_offers_nothing_that_needs_torch(chromium, films, tmp_path, monkeypatch):

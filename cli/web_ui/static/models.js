@@ -4,7 +4,7 @@ import * as settings from './settings.js';
 
 const MOST_COMPARED = 4, dialog = $('models'), rows = new Map();
 const AUTOMATIC = ['auto', 'auto-crisp', 'auto-faithful'];
-const CHOICES = { 'lite-x2-fast': 'Fast', auto: 'Standard', best: 'Best' };
+const CHOICES = { 'lite-x2-small': 'Fast', auto: 'Standard', best: 'Best' };
 const STANDARD = { name: 'auto', description: 'Most videos and images. Picks a bundled model for the source and the resolution.', state: 'installed' };
 let models = [], files = [], downloads = {}, canCompare = false, chosen = 'auto';
 const pulling = new Set();  // asked for by this tab, and perhaps not yet in the server's status
