@@ -10,11 +10,11 @@ import click
 
 from cli.flags import flag
 from cli.help import MODEL, OUTPUT, SIZE, command, option
-from cli.jobs.headline import size_of
 from cli.jobs.sources import in_folder, is_video_folder, sources_below
 from cli.jobs.value_types import Time
 from cli.model_options import build_upscaler, image_options
 from cli.printing import say
+from cli.units import clock, size_of
 from cli.video_options import check_named_files, encoding, job_options, overwrite_option, video_options
 from osediff_video.options import Order
 from osediff_video.suffixes import is_photo, split_pattern
@@ -65,7 +65,7 @@ def preview(
     if is_photo(source):
         open_source(source, options)  # which knows animations, and refuses one image
 
-    from cli.jobs.progress import Teller, clock
+    from cli.jobs.progress import Teller
     from image_core.upscalers.lanczos import Lanczos
     from osediff_video.plan import plan_opened
     from osediff_video.run import upscale_planned

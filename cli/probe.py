@@ -11,13 +11,14 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from cli.help import OUTPUT, command, option
-from cli.jobs.headline import hints, size_of, size_warning
+from cli.jobs.headline import hints, size_warning
 from cli.jobs.image_size import list_size_warnings
-from cli.jobs.progress import clock, plan_facts
+from cli.jobs.progress import plan_facts
 from cli.jobs.sources import is_video_folder, jobs, video_target
 from cli.jobs.typed import names_folder
 from cli.model_options import build_upscaler, image_options
 from cli.printing import named_as_given, say, write
+from cli.units import clock, size_of
 from cli.verbosity import create_reporter
 from cli.video_options import check_named_files, encoding, job_options, video_options
 from image_core.controls import KINDS, USING

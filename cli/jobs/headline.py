@@ -89,11 +89,3 @@ def bytes_of(path: Path) -> int | None:
     if str(path) == "-" or not path.exists():
         return None
     return sum(file.stat().st_size for file in (path.iterdir() if path.is_dir() else [path]))
-
-
-def size_of(count: int) -> str:
-    """Return a number of bytes in a unit that reads well."""
-    for unit, size in (("GB", 1e9), ("MB", 1e6)):
-        if count >= size:
-            return f"{count / size:.1f} {unit}"
-    return f"{max(1, round(count / 1e3))} kB"

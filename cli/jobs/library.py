@@ -121,7 +121,7 @@ class Library:
         """Say in one line what became of all. left: what waits for the next time."""
         about = ""
         if left and self.latest:
-            from cli.jobs.progress import clock
+            from cli.units import clock
             from osediff_video.workflow.hours import time_left
 
             left_s = time_left(left, *self.latest)

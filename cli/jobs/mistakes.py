@@ -1,7 +1,6 @@
 """Recognise common mistakes on the command line, and name the option or command that was meant."""
 
 import os
-import shlex
 from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
@@ -9,7 +8,7 @@ from typing import Any
 import click
 
 from cli.jobs.typed import NumberRange, number_words
-from cli.printing import is_harmless
+from cli.quoting import join_arguments
 from image_core.errors import MediaError
 from osediff_video.parsing import parse_size
 from osediff_video.suffixes import PIPE, is_pattern
@@ -87,26 +86,3 @@ def suggest_output(ctx: click.Context, arguments: Sequence[str], path: Path) -> 
 def is_missing(path: Path) -> bool:
     """Return whether a plain name, as opposed to a pattern or the pipe, does not exist."""
     return not (path == PIPE or os.path.lexists(path) or set(str(path)) & set("*?[") or is_pattern(path))
-
-
-def quote_argument(argument: str) -> str:
-    """Quote for a POSIX shell, as $'...' with octal bytes if a character cannot be printed."""
-    if all(map(is_harmless, argument)):
-        return shlex.quote(argument)
-    escaped = ""
-    for character in argument:
-        if is_harmless(character) and character not in "\\'!":
-            escaped += character
-        else:
-            escaped += "".join(f"\\{byte:03o}" for byte in os.fsencode(character))
-    return f"$'{escaped}'"
-
-
-def join_arguments(arguments: Sequence[str]) -> str:
-    """Quote arguments for the platform's shell."""
-    if os.name != "nt":
-        return " ".join(map(quote_argument, arguments))
-
-    from subprocess import list2cmdline
-
-    return list2cmdline(arguments)

@@ -9,8 +9,9 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from cli.jobs.headline import bytes_of, hints, size_of, size_warning
+from cli.jobs.headline import bytes_of, hints, size_warning
 from cli.printing import has_terminal, printable, show_progress, write_stderr
+from cli.units import clock, size_of
 from cli.verbosity import create_reporter
 from image_core.remarks import Remark, add_prefix
 
@@ -292,9 +293,3 @@ def is_well_done(teller: Teller, result: "Result", allow_damaged: bool, on_done:
             teller.failed(str(error))
             return False
     return True
-
-
-def clock(seconds: float) -> str:
-    minutes, rest = divmod(int(seconds), 60)
-    hours, minutes = divmod(minutes, 60)
-    return f"{hours}:{minutes:02d}:{rest:02d}" if hours else f"{minutes}:{rest:02d}"

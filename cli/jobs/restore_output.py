@@ -8,10 +8,10 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from cli.jobs.headline import size_of
-from cli.jobs.mistakes import join_arguments
-from cli.jobs.progress import ImageProgress, JsonTeller, Teller, clock
+from cli.jobs.progress import ImageProgress, JsonTeller, Teller
 from cli.printing import say, write
+from cli.quoting import join_arguments
+from cli.units import clock, size_of
 from cli.verbosity import create_reporter
 from image_core.remarks import Remark
 

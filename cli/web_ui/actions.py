@@ -1,7 +1,6 @@
 """Plan sources with the settings of the web UI, and manage their jobs in the queue."""
 
 import os
-import shlex
 import shutil
 import subprocess
 import sys
@@ -11,6 +10,7 @@ from dataclasses import dataclass, field, fields, replace
 from pathlib import Path
 from typing import Any
 
+from cli.quoting import join_arguments
 from cli.web_ui.disabled import disabled_controls, overridden
 from cli.web_ui.facts import describe_presets, entry_facts, plan_facts
 from cli.web_ui.folders import AUTOMATIC, Folders
@@ -269,7 +269,7 @@ def seconds(value: float | None) -> str | None:
 
 def command_of(request: Request) -> str:
     """Return the equivalent command, quoted for the system's shell."""
-    return subprocess.list2cmdline(request.words()) if os.name == "nt" else shlex.join(request.words())
+    return join_arguments(request.words())
 
 
 @contextmanager

@@ -7,12 +7,12 @@ from dataclasses import asdict
 from pathlib import Path
 from typing import Any
 
+from cli.units import clock, size_of
 from cli.web_ui.folders import AUTOMATIC, Folders
 from cli.web_ui.form import OWN_CONTROLS, PREFIX, control_name, form, offered_options, unset_value
 from cli.web_ui.presets import SAVED, get_presets_folder, read_saved_presets
 from cli.web_ui.queue import Entry
 from cli.web_ui.request import NO_PRESET, preset_values
-from cli.web_ui.units import clock, size_of
 from cli.web_ui.wording import reworded
 from osediff_video import (
     ImagePlan,

@@ -4,9 +4,9 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import Any
 
+from cli.units import size_of
 from cli.web_ui.folders import Folders
 from cli.web_ui.queue import StoppedError
-from cli.web_ui.units import size_of
 from cli.web_ui.wording import reworded
 from osediff_video import DownloadError, ModelInfo, OseDiffError, UpscaleOptions, chosen_model, list_models, pull_model
 

@@ -6,8 +6,8 @@ from collections.abc import Callable
 from dataclasses import dataclass, replace
 from pathlib import Path
 
+from cli.units import clock, size_of
 from cli.web_ui.request import NO_PRESET, Request
-from cli.web_ui.units import clock, size_of
 from osediff_video import (
     Progress,
     RestoreItem,

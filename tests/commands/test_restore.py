@@ -16,9 +16,9 @@ import pytest
 from click.testing import CliRunner
 from PIL import Image
 
-from cli.jobs.mistakes import join_arguments
 from cli.main import cli
 from cli.printing import printable
+from cli.quoting import join_arguments
 from osediff_video import OseDiffError, Restorer, find_sources, restore
 from tests.support.media_files import read, sample_image, write_video
 

@@ -15,6 +15,7 @@ from click.testing import CliRunner
 
 from cli.main import cli
 from cli.model_options import image_options
+from cli.units import clock, size_of
 from cli.video_options import encoding, video_options
 from cli.web_ui.actions import Actions, Controls, command_of, controls_from
 from cli.web_ui.browsing import open_path
@@ -23,7 +24,6 @@ from cli.web_ui.folders import make_folders
 from cli.web_ui.queue import Queue
 from cli.web_ui.request import Request, from_json
 from cli.web_ui.serve import address_of, listening, queue_folder
-from cli.web_ui.units import clock, size_of
 from cli.web_ui.uploads import KEPT_S, receive, remove_unneeded
 from cli.web_ui.views import Views
 from cli.web_ui.work import Outcome
