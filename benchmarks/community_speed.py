@@ -38,8 +38,9 @@ from image_core.community.catalogue import MAIN, entries
 from image_core.community.install import write_bundle
 from image_core.community.onnx_graph import read_graph
 from image_core.community.torch_network import TorchNetwork, read_state
-from image_core.kernel.feedforward import SPAN_BLOCKS, Conv
+from image_core.kernel.feedforward import Conv
 from image_core.models.catalogue import EMBEDDED
+from image_core.vulkan.feedforward import write_span, write_srvgg
 from image_core.vulkan.graph import GraphWriter
 from osediff_video import load_upscaler
 from osediff_video.encoding import DEFAULT_PRESET
@@ -68,32 +69,9 @@ peers.loop(source, target, peers.onnx_network(file) if file.suffix else peers.re
 
 def write_ncnn(convs: list[Conv], path: Path) -> Path:
     """Write a Compact, or a SPAN without normalization, as ncnn's converter does."""
-    graph, scale = GraphWriter(), int((len(convs[-1].bias) // 3) ** 0.5)
-
-    def conv(x: str, one: Conv) -> str:
-        layer = nn.Conv2d(*one.weight.shape[1::-1], one.weight.shape[2], padding=one.weight.shape[2] // 2)
-        layer.weight.data, layer.bias.data = torch.tensor(one.weight), torch.tensor(one.bias)
-        x = graph.conv(x, layer)
-        if one.slopes is None:
-            return x
-        graph.stored(torch.tensor(one.slopes))
-        return graph.layer("PReLU", x, settings={0: len(one.slopes)})
-
-    x = image = graph.layer("Input", name="data")
-    if convs[0].slopes is not None:
-        for one in convs:
-            x = conv(x, one)
-        x, nearest = graph.from_blocks(x, scale), {0: 1, 1: f"{scale:e}", 2: f"{scale:e}"}
-        graph.layer("BinaryOp", x, graph.layer("Interp", image, settings=nearest), name="output")
-    else:
-        outputs = [conv(x, convs[0])]
-        for block in range(SPAN_BLOCKS):
-            inner = graph.silu(conv(outputs[-1], convs[3 * block + 1]))
-            x = conv(graph.silu(conv(inner, convs[3 * block + 2])), convs[3 * block + 3])
-            gate = graph.layer("BinaryOp", graph.layer("Sigmoid", x), settings={0: 1, 1: 1, 2: "5e-1"})
-            outputs.append(graph.times(graph.add(x, outputs[-1]), gate))
-        x = graph.layer("Concat", outputs[0], conv(outputs[-1], convs[-3]), outputs[1], inner)
-        graph.layer("PixelShuffle", conv(conv(x, convs[-2]), convs[-1]), settings={0: scale}, name="output")
+    graph = GraphWriter()
+    write = write_span if convs[0].slopes is None else write_srvgg
+    graph.layer("Noop", write(graph, graph.layer("Input", name="data"), convs), name="output")
     path.with_suffix(".param").write_text(graph.text())
     path.with_suffix(".bin").write_bytes(b"".join(graph.weights))
     return path

@@ -1,7 +1,6 @@
 """Define the command `osediff-video doctor`."""
 
 import sys
-from collections.abc import Sequence
 from fractions import Fraction
 
 from cli.help import command
@@ -41,8 +40,6 @@ def doctor() -> None:
     found = gpus() if may_have_gpu() or not (is_small() or problems) else {}
     for name, facts in (found or {"gpu": "none that torch can use"}).items():
         write(f"{name:24} {facts}")
-    if may_have_gpu() and not any(name.startswith("cuda") for name in found) and (advice := unused_card()):
-        write(f"{'advice':24} {advice}")
     if card := find_gpu():
         write(f"{'vulkan':24} {card.name}, {card.kind}, {free_vram(card) / 1e9:.1f} GB free")
     encoders = [name for name in ENCODERS if is_encoder(name)]
@@ -68,6 +65,7 @@ HARDWARE = ("nvenc", "qsv", "amf", "videotoolbox")
 
 def check_models() -> list[str]:
     """Print the state of each installed model and what `--model auto` runs. Returns the problems."""
+    from cli.gpu_advice import describe_hardware
     from image_core.bundle import read_bundle, verify_bundle
     from image_core.errors import OseDiffError
     from image_core.models.catalogue import installed, is_runnable
@@ -86,6 +84,7 @@ def check_models() -> list[str]:
         write(f"{'--model auto':24} {choose_model(large)}")
         if small != large:
             write(f"{'--model auto, up to x3':24} {choose_model(small)}")
+        write(f"{'computes on':24} {describe_hardware()}")
     except OseDiffError as error:
         problems.append(str(error))
     return problems
@@ -95,7 +94,7 @@ def gpus() -> dict[str, str]:
     """Return name -> facts of every GPU that torch can use."""
     import torch
 
-    from image_core.device.choice import choose_device_name
+    from image_core.device.choice import choose_device_name, find_best_device
     from image_core.errors import ModelNotFoundError
 
     facts = {} if torch.version.hip is None else {"rocm": f"{torch.version.hip}, under the names of CUDA"}
@@ -109,46 +108,9 @@ def gpus() -> dict[str, str]:
     if torch.backends.mps.is_available():
         facts["mps"] = f"{torch.mps.recommended_max_memory() / 1e9:.0f} GB of it for the GPU"
     if torch.xpu.is_available():
-        facts["xpu"] = f"{torch.xpu.get_device_name()}; use it with --device xpu"
+        advice = "" if find_best_device().startswith("xpu") else "; use it with --device xpu"
+        facts["xpu"] = torch.xpu.get_device_name() + advice
     return facts
-
-
-def unused_card() -> str | None:
-    """Return what to do where a driver for a card is here that torch does not use; None where there is none."""
-    from image_core.device.choice import graphics_drivers
-
-    drivers = graphics_drivers()
-    if not drivers:
-        return None
-    import torch
-
-    build = "ROCm" if torch.version.hip else "CUDA" if torch.version.cuda else None
-    return card_advice(drivers, build, sys.platform)
-
-
-def card_advice(drivers: Sequence[str], build: str | None, system: str) -> str:
-    """Return why a card is not used, and what to do.
-
-    drivers: what they compute with, "CUDA" or "ROCm". build: what this torch is made for; None is CPUs alone.
-    """
-    wanted = drivers[0]
-    maker = {"CUDA": "NVIDIA", "ROCm": "AMD"}[wanted]
-    if build is not None and build in drivers:
-        variable = {"CUDA": "CUDA_VISIBLE_DEVICES", "ROCm": "HIP_VISIBLE_DEVICES"}[build]
-        return (
-            f"torch is built for {build} but cannot use the GPU: is the driver older than this torch, the GPU hidden "
-            f"by {variable}, or the container without access to it?"
-        )
-    usual = ", as pip installs it on Windows" if build is None and system == "win32" else ""
-    made = f"for {build}" if build else "for CPUs alone"
-    index, hint = (
-        ("cu130", "GTX 10xx and V100 need cu126") if wanted == "CUDA" else ("rocmX.Y", "pytorch.org names X.Y")
-    )
-    return (
-        f"a driver of {maker} is here, but this torch is built {made}{usual}; install torch for {wanted} "
-        f"({hint}; see docs/install.md):\n  pip uninstall -y torch torchvision\n"
-        f"  pip install torch torchvision --index-url https://download.pytorch.org/whl/{index}"
-    )
 
 
 def is_encoder(name: str) -> bool:

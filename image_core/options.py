@@ -76,7 +76,7 @@ class UpscaleOptions:
     )
     lora_scale: float = option(
         1.0, help="Weight of unmerged LoRA adapters; 1 is as trained. The bundled models have none; use --strength.",
-        range=(0, 2), group=RESTORATION, rare=True, web=False, diffusion=True, ignored_if=NO_STRENGTH,
+        range=(0, 2), group=RESTORATION, rare=True, web=False, diffusion=True,
     )
     keep_tones: bool = option(
         False, help="Keep the mean brightness and colour of every 16x16 block exactly; stricter than --color-fix.",
@@ -116,7 +116,7 @@ class UpscaleOptions:
     )
     denoise: Control = control(
         "Noise to remove; 0 keeps film grain, auto estimates the amount from the source. "
-        "With fast and the faithful models, auto is 0."
+        "With lite-x2-fast and the faithful models, auto is 0."
     )
     deblur: Control = control("Blur to remove.")
     dehalo: Control = control("Sharpening halos to remove.")

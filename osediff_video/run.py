@@ -7,6 +7,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 
 from image_core.errors import OutputError
+from image_core.upscalers.integrated_gpu import move_to_faster_device
 from image_core.upscalers.interface import Upscaler
 from osediff_video.chain import build_pipeline
 from osediff_video.encoding import Encoding
@@ -33,6 +34,8 @@ from osediff_video.suffixes import PIPE
 from osediff_video.types import Faults, Frame
 
 DEFAULTS = VideoOptions()
+LONG_JOB_PIXELS = 2e8  # 20 seconds of a DVD
+
 MOST_ATTEMPTS = 3
 """How often segments are made before a disk that gives back something else is given up."""
 LONGEST_START_S = 120
@@ -152,9 +155,17 @@ def upscale_planned(
     upscaler = choose_job_model(plan, upscaler, finished)
     if finished is not None:
         return earlier_result(plan, finished, build_manifest(plan, upscaler))
+    if is_long(plan):
+        upscaler = move_to_faster_device(upscaler)
     planned(plan)
     with staying_awake(upscaler.report):
         return (run_pipe if plan.is_piped else run_job)(plan, upscaler, progress)
+
+
+def is_long(plan: VideoPlan) -> bool:
+    """Return whether a job takes minutes on a CPU, so that a few seconds of timing pay."""
+    source_pixels = (plan.info.frame_count_estimate or 0) * plan.info.height * plan.info.width
+    return source_pixels >= LONG_JOB_PIXELS and not plan.options.realtime
 
 
 def earlier_result(plan: VideoPlan, finished: Finished, manifest: Manifest) -> Result:
@@ -226,7 +237,7 @@ def make_segments(plan: VideoPlan, upscaler: Upscaler, job: Job, report: Callabl
                 bookmark = first_pass.bookmarks[first]
             bookmarks = Bookmarks(length, pipeline.lead_frames, bookmark)
             with closing(pipeline.frames(begin, end, bookmarks, for_encoder=True)) as results:
-                hints = could_use_hardware(plan, upscaler.device_type)
+                hints = could_use_hardware(plan, upscaler.is_on_gpu)
                 frames = with_encoder_hint(results, upscaler.report) if hints else results
                 write_segments(frames, job.folder, plan, bookmarks, report, job.add, job.begin)
         damaged = job.drop_damaged()

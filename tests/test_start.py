@@ -5,11 +5,13 @@ import subprocess
 import sys
 from fractions import Fraction
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 
 from cli.doctor import gpus
-from image_core.device import choice
+from cli.gpu_advice import card_advice
+from image_core.device import choice, free_memory
 from image_core.errors import ModelNotFoundError
 from osediff_video.media.probe import probe
 from tests.support.media_files import read_times, write_video
@@ -153,3 +155,24 @@ def test_doctor_says_how_to_use_an_intel_gpu(monkeypatch):
     monkeypatch.setattr("torch.xpu.is_available", lambda: True)
     monkeypatch.setattr("torch.xpu.get_device_name", lambda: "Arc")
     assert gpus()["xpu"] == "Arc; use it with --device xpu"
+
+
+@pytest.mark.parametrize(("integrated", "device"), [([True], "cpu"), ([False], "xpu:0"), ([True, False], "xpu:1")])
+def test_a_discrete_intel_gpu_is_chosen(integrated, device, monkeypatch):
+    monkeypatch.setattr(choice, "record", lambda _: {"Version": "2.14.1+xpu"})
+    monkeypatch.setattr("torch.cuda.is_available", lambda: False)
+    monkeypatch.setattr("torch.xpu.device_count", lambda: len(integrated))
+    monkeypatch.setattr("torch.xpu.get_device_properties", lambda n: Mock(is_integrated_gpu=integrated[n]))
+    assert choice.may_have_gpu() and choice.find_best_device() == device
+
+
+def test_a_gpu_that_cannot_report_its_memory_gets_the_free_ram(monkeypatch):
+    monkeypatch.setattr("torch.xpu.mem_get_info", Mock(side_effect=RuntimeError))
+    monkeypatch.setattr(free_memory, "free_ram", lambda: 123)
+    assert free_memory.free_bytes("xpu") == 123
+
+
+def test_doctor_names_uv_where_there_is_no_pip(monkeypatch):
+    monkeypatch.setitem(sys.modules, "pip", None)
+    advice = card_advice(["CUDA"], None, "win32")
+    assert "uv pip install --python" in advice and "\n" not in advice

@@ -38,8 +38,9 @@ RULES: Mapping[str, Rule] = {
     "controls": list_of(one_of(*CONTROLS), 0, len(CONTROLS)),
     "setting_of": one_of("lite-x2"),
     "defaults": table_of(one_of(*CONTROLS), number(0, 1), len(CONTROLS)),
-    "prefilter": one_of("lite-x2", "lite-x2-faithful", "lite-x2-fast"),
+    "prefilter": one_of("lite-x2", "lite-x2-faithful", "lite-x2-fast", "lite-x2-small"),
     "grain": Rule("true or false", lambda value: isinstance(value, bool)),
+    "deinterlacer": one_of("network", "bwdif"),
     "precision": one_of("half", "fp32"),
     "partner": text(200),
     "fusion_head": one_of("crisp", "faithful"),
@@ -64,7 +65,7 @@ RULES: Mapping[str, Rule] = {
 
 OPTIONAL = (
     "scale", "tiny_decoder", "partner", "fusion_head", "hold", "setting_of", "defaults", "prefilter", "grain",
-    "prediction",
+    "prediction", "deinterlacer",
 )  # fmt: skip
 """Keys that are left out at their defaults."""
 
@@ -82,7 +83,7 @@ class BundleConfig:
     tiny_decoder: folder of the AutoencoderTiny that decodes, within the bundle or absolute; None is the VAE's own.
     setting_of: the bundled model whose restoration network it runs. defaults: numbers for controls that are at auto.
     prefilter: the bundled model that restores the source first. grain: `--grain` is auto by default.
-    prediction: what the UNet predicts; see `OneStep`.
+    prediction: what the UNet predicts; see `OneStep`. deinterlacer: what `--deinterlacer auto` stands for.
     """
 
     name: str
@@ -110,6 +111,7 @@ class BundleConfig:
     prefilter: str | None = None
     grain: bool = False
     prediction: str = EPSILON
+    deinterlacer: str = "network"
 
     def __post_init__(self) -> None:
         object.__setattr__(self, "kind", self.kind or infer_kind(self.autoencoder, self.files))

@@ -32,12 +32,15 @@ class CompactState:
         mixed = {key: weak + np.float32(share) * (self.arrays[key] - weak) for key, weak in other.arrays.items()}
         return CompactState(mixed, self.scale)
 
-    def build(self, binding: Binding, int16: bool) -> Feedforward:
+    def list_convs(self) -> list[Conv]:
         arrays = self.arrays
-        convs = [
+        return [
             Conv(arrays[f"body.{n}.weight"], arrays[f"body.{n}.bias"], arrays.get(f"body.{n + 1}.weight"))
             for n in range(0, 2 * (len(arrays) // 3) + 1, 2)
         ]
+
+    def build(self, binding: Binding, int16: bool) -> Feedforward:
+        convs = self.list_convs()
         exact = Compact(binding, convs)
         return choose_faster(exact, Compact(binding.with_int16(), convs)) if int16 else exact
 

@@ -2,5 +2,5 @@
 
 definition   shape.py, network.py, step.py (the recurrence), estimator.py (for the controls)
 loading      weights.py, upscaler.py; export.py writes a bundle
-backends     on_kernel.py, on_torch.py, on_vulkan.py; doubler.py is their interface, and rgb.py adapts it to images
+backends     on_kernel.py, on_torch.py; doubler.py is their interface, and rgb.py adapts it to images
 """

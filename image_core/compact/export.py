@@ -49,7 +49,7 @@ def write_compact(
             for file in parent.config.files:
                 (part / file).parent.mkdir(parents=True, exist_ok=True)
                 shutil.copyfile(parent.path / file, part / file)
-            kept = {key: getattr(parent.config, key) for key in ("controls", "setting_of", "defaults")}
+            kept = {key: getattr(parent.config, key) for key in ("controls", "setting_of", "defaults", "deinterlacer")}
             config = dataclasses.replace(config, **kept, **inherit_description(parent.config))
         shape = dataclasses.asdict(network.shape)
         stem = RESTORATION if shape.pop("restoration") else CLEAN

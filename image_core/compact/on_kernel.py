@@ -9,6 +9,7 @@ import numpy as np
 from image_core.compact.doubler import Doubled, Floats, FrameInput, in_tiles
 from image_core.compact.shape import CompactShape
 from image_core.compact.weights import CompactWeights
+from image_core.controls import Controls
 from image_core.errors import NotFiniteError
 from image_core.kernel.array_layers import reuse_buffer
 from image_core.kernel.binding import CHANNELS, RESULTS, Binding, pointer
@@ -92,6 +93,22 @@ class KernelDoubler:
         output = reuse_buffer(buffers, names[0], *image.shape[:2], len(bias))
         self.binding.convolve_array(image, weights, bias, output, residual=False)
         return output.transpose(2, 0, 1)[None]
+
+
+class KernelRestoration:
+    """Share a restoration network's packed weights among all controls: packing takes as long as several frames."""
+
+    def __init__(self, weights: CompactWeights, binding: Binding) -> None:
+        self.packed = KernelDoubler(weights, binding)
+
+    def build_doubler(self, controls: Controls) -> KernelDoubler:
+        weights = self.packed.weights.folded(controls)
+        doubler = KernelDoubler(weights, self.packed.binding)
+        doubler.layers = [
+            (kind, weight, weights.arrays[f"{name}.bias"] if name in weights.shape.shifted else bias)
+            for name, (kind, weight, bias) in zip(weights.shape.weights, self.packed.layers, strict=True)
+        ]
+        return doubler
 
 
 def channels_last(features: Floats) -> Floats:

@@ -1,11 +1,9 @@
 """Load and run the compact networks of `lite-x2`. Imports no torch."""
 
-import copy
 from functools import lru_cache, partial
 
 from image_core.compact.doubler import Doubled, Doubler, FrameInput
 from image_core.compact.images import upscale_image
-from image_core.compact.on_kernel import KernelDoubler
 from image_core.compact.photo_estimator import estimate_image_damage
 from image_core.compact.weights import RESTORATION, read_estimator, read_weights
 from image_core.controls import Controls, chosen_controls, describe_repairs, given_controls, is_automatic
@@ -41,22 +39,9 @@ class CompactUpscaler(Upscaler):
         self.engine = open_engine(spec, default_threads)
         self.doubler = self.engine.load_doubler(weights)
         self.adopt_engine(self.engine)
-        self.prepared: Doubler | None = None
-        self.get_doubler = lru_cache(2)(self.build_doubler)  # the video's controls, and those of one scene
-
-    def build_doubler(self, controls: Controls) -> Doubler:
-        assert self.restoration is not None
-        weights = self.restoration.folded(controls)
-        if not isinstance(self.prepared, KernelDoubler) or self.prepared.external:
-            self.prepared = doubler = self.engine.load_doubler(weights)
-            return doubler
-        # controls change biases only, and preparing the weights takes the kernel as long as several frames
-        shifted = copy.copy(self.prepared)
-        shifted.layers = [
-            (kind, weight, weights.arrays[f"{name}.bias"] if name in weights.shape.shifted else bias)
-            for name, (kind, weight, bias) in zip(weights.shape.weights, self.prepared.layers, strict=True)
-        ]
-        return shifted
+        if self.restoration:
+            # the video's controls, and those of one scene
+            self.get_doubler = lru_cache(2)(self.engine.load_restoration(self.restoration))
 
     @property
     def restores(self) -> bool:

@@ -7,7 +7,7 @@ import sys
 from collections.abc import Callable, Mapping
 from pathlib import Path
 
-from image_core.device.installation import is_small, require_torch
+from image_core.device.installation import is_small, record, require_torch
 from image_core.device.processor import processor_features
 from image_core.errors import ModelNotFoundError
 from image_core.options import PRECISIONS, Precision
@@ -37,11 +37,11 @@ def choose_device_name(name: str, report: Callable[[str], None] = lambda _: None
 
     wanted = name
     if name == "auto":
-        name = "cuda" if torch.cuda.is_available() else "mps" if torch.backends.mps.is_available() else "cpu"
+        name = find_best_device()
     elif re.fullmatch(r"gpu(:\d+)?", name):
         name = name.replace("gpu", "mps" if torch.backends.mps.is_available() else "cuda")
     if not re.fullmatch(r"(cpu|cuda|mps|xpu|meta|privateuseone)(:\d+)?", name):
-        raise ModelNotFoundError(f"device {name!r} is not known; expected auto, cpu, cuda, cuda:1 or mps")
+        raise ModelNotFoundError(f"device {name!r} is not known; expected auto, cpu, cuda, cuda:1, mps or xpu")
     try:
         return str(torch.ones(1, device=name).device)  # computed there: a GPU may be seen that this torch cannot use
     except (RuntimeError, AssertionError) as error:
@@ -49,6 +49,20 @@ def choose_device_name(name: str, report: Callable[[str], None] = lambda _: None
         if wanted != "auto":
             raise ModelNotFoundError(problem) from error
     report(f"{problem}; using the CPU")
+    return "cpu"
+
+
+def find_best_device() -> str:
+    """Return torch's name of the first GPU, or "cpu". An integrated Intel GPU is left to Vulkan, where it is timed."""
+    import torch
+
+    if torch.cuda.is_available():
+        return "cuda"
+    if torch.backends.mps.is_available():
+        return "mps"
+    for number in range(torch.xpu.device_count()):
+        if not torch.xpu.get_device_properties(number).is_integrated_gpu:
+            return f"xpu:{number}"
     return "cpu"
 
 
@@ -64,6 +78,8 @@ def may_have_gpu() -> bool:
     """Return whether torch could find a GPU: on macOS, in WSL, with a driver for CUDA or ROCm, or ROCm's packages."""
     if is_small():
         return False
+    if "xpu" in (record("torch")["Version"] or ""):  # the build for Intel GPUs
+        return True
     return sys.platform == "darwin" or bool(
         graphics_drivers() or Path("/dev/dxg").exists() or importlib.util.find_spec("rocm_sdk")
     )

@@ -26,7 +26,10 @@ def free_bytes(device: "torch.device | str") -> int:
     device = torch.device(device)
     if device.type in ("cuda", "xpu"):
         backend = getattr(torch, device.type)
-        free, _ = backend.mem_get_info(device)
+        try:
+            free, _ = backend.mem_get_info(device)
+        except RuntimeError:  # some Intel GPUs and drivers do not report it (pytorch/pytorch#162909)
+            return free_ram()
         # what torch keeps for later counts as taken there, but it is ours to use
         return int(free + backend.memory_reserved(device) - backend.memory_allocated(device))
     free = free_ram()

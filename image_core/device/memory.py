@@ -68,11 +68,13 @@ class Planner:
     bytes_per_pixel: peak memory of the model for each output pixel, in one pass of the UNet. gate: of those who use the
     model. most_workers: as many are fastest here, where that was measured. most_bytes: what is free where the model
     computes, if that is not the device of its tensors. reported: what has been said once.
+    is_on_gpu: also where the tensors stay on the CPU, as with Vulkan.
     """
 
     def __init__(self, device: object, bytes_per_pixel: int) -> None:
         self.device, self.bytes_per_pixel = str(device), bytes_per_pixel
         self.device_type = self.device.partition(":")[0]
+        self.is_on_gpu = self.device_type != "cpu"
         self.lock, self.gate = threading.RLock(), Gate()
         self.most_workers: int | None = None
         self.most_bytes: int | None = None
@@ -129,7 +131,7 @@ class Planner:
     def layout(self, size: Size, options: UpscaleOptions, threads: int | None = None) -> WorkerLayout:
         """Return how many workers a CPU and its memory hold for this size. threads: of each, where a job began so."""
         cores = THREADS.cores()
-        if self.device_type != "cpu":
+        if self.is_on_gpu:
             return WorkerLayout(1, threads or cores)
         with self.lock:
             one = replace(self.plan(size, options), batch=1)
@@ -154,7 +156,7 @@ class Planner:
 
     @property
     def _other_device(self) -> str:
-        return "" if self.device_type == "cpu" else ", or --device cpu"
+        return ", or --device cpu" if self.is_on_gpu else ""
 
     def _within_most(self, workload: Workload, size: Size) -> Workload:
         while self._most_pixels is not None and workload.pixels(*size) > self._most_pixels:
@@ -179,7 +181,7 @@ class TilePlanner(Planner):
         self, size: Size, options: UpscaleOptions, report: Callable[[str], None] = lambda _: None, workers: int = 1
     ) -> Workload:
         workload = super().plan(size, options, report, workers)
-        at_once = THREADS.cores() if self.device_type == "cpu" and not self.shares_cores else 1
+        at_once = 1 if self.is_on_gpu or self.shares_cores else THREADS.cores()
         side = int((self.room_bytes / self.bytes_per_pixel / at_once) ** 0.5) // LATENT_PX * LATENT_PX
         return replace(workload, tile_px=workload.tile_px or max(SMALLEST_TILE_PX, side))
 
@@ -200,7 +202,7 @@ def is_out_of_memory(error: BaseException) -> bool:
 
 def empty_cache(device: object) -> None:
     """Return what torch keeps for later to the device. After an `except`, when nothing holds tensors of the failure."""
-    if (kind := str(device).partition(":")[0]) in ("cuda", "mps"):
+    if (kind := str(device).partition(":")[0]) in ("cuda", "mps", "xpu"):
         import torch
 
         getattr(torch, kind).empty_cache()

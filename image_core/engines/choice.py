@@ -1,26 +1,41 @@
 """Choose the backend that runs a model when the device is the CPU."""
 
 from image_core.device.installation import complaint
-from image_core.engines.tuned import read_tuned
+from image_core.engines.tuned import read_gpu_speedup, read_tuned
 from image_core.errors import ModelNotFoundError
 from image_core.kernel.choice import find_kernel
 from image_core.options import ENGINES, Engine, Precision
-from image_core.vulkan.gpus import find_gpu
+from image_core.vulkan.gpus import DISCRETE, find_gpu, free_vram
+
+LEAST_VRAM_BYTES = 256 << 20
+"""With less, the tiles would be mostly margins."""
 
 
 def preferred_engine(engine: Engine, device: str, covered: bool, fast: bool = False, allow_gpu: bool = True) -> Engine:
     """Return what "auto" stands for whatever the precision is; "auto" where that decides.
 
-    It is what was measured to be fastest here (`bench --tune`), else a GPU that torch does not know. Graphics
-    in a CPU are slower than its cores more often than not, so only a measurement chooses them. allow_gpu: False
-    where the user says that the CPU is to compute.
+    It is what was measured to be fastest here (`bench --tune`), else a GPU that torch does not know. An integrated
+    GPU may be slower than the CPU, so only a measurement chooses it. allow_gpu: False where the user says that the CPU
+    is to compute.
     """
     if engine != "auto" or not covered or device != "cpu":
         return engine
     if (tuned := read_tuned(fast)) is not None and (allow_gpu or tuned.engine != "vulkan"):
         return tuned.engine
     gpu = find_gpu() if allow_gpu else None
-    return "vulkan" if gpu is not None and gpu.kind == "discrete GPU" else "auto"
+    if gpu is None:
+        return "auto"
+    return "vulkan" if gpu.kind == DISCRETE or (read_gpu_speedup(gpu) or 0) > 1 else "auto"
+
+
+def find_gpu_problem() -> str | None:
+    """Return why Vulkan cannot compute now; None if it can."""
+    gpu = find_gpu()
+    if gpu is None:
+        return complaint("vulkan") or "no Vulkan driver finds a GPU"
+    if (free := free_vram(gpu)) < LEAST_VRAM_BYTES:
+        return f"{gpu.name} has only {free >> 20} MB of free memory"
+    return None
 
 
 def choose_engine(
@@ -41,8 +56,6 @@ def choose_engine(
     wanted: Engine = "kernel" if preferred == "auto" else preferred
     covered = covered or (in_parts and wanted == "kernel")
     obstacle = engine_obstacle(wanted, device, precision, covered)
-    if obstacle and engine == "auto":  # such as a GPU that is gone since it was measured
-        wanted, obstacle = "kernel", engine_obstacle("kernel", device, precision, covered)
     if obstacle and engine != "auto":
         raise ModelNotFoundError(f"engine {engine!r} cannot be used here: {obstacle}")
     return "torch" if obstacle else wanted
@@ -55,13 +68,14 @@ def engine_obstacle(engine: Engine, device: str, precision: Precision, covered: 
     if engine == "onnxruntime":
         return "it runs only ONNX files"
     if not covered:
-        return "it runs only models with the architecture of the bundled ones"
+        return "it runs only the bundled architectures, Compact and SPAN"
     if device != "cpu":
         place = "on GPUs that torch does not support" if engine == "vulkan" else "on a CPU"
         return f"it runs {place}, not on {device}; add --device cpu"
-    if engine in ("kernel", "vulkan") and precision != "fp32":
-        return "it computes in fp32; leave --precision at auto"
     if engine == "vulkan":
-        missing = "no Vulkan driver finds a GPU; use --engine kernel"
-        return None if find_gpu() else complaint("vulkan") or missing
+        return (
+            None if precision in ("auto", "fp16", "fp32") else "it computes in fp32 or fp16; leave --precision at auto"
+        )
+    if precision != "fp32":
+        return "it computes in fp32; leave --precision at auto"
     return None if find_kernel() else "no library was built for this CPU; use --engine torch"

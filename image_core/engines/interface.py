@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple, Protocol, cast
 from image_core.bundle import Bundle
 from image_core.compact.doubler import Doubler
 from image_core.compact.weights import CompactWeights
+from image_core.controls import Controls
 from image_core.device.memory import Workload
 from image_core.images import Values
 from image_core.kernel.choice import NO_KERNEL
@@ -37,6 +38,7 @@ class LoadSpec:
 
     gpu: the number of the GPU that onnxruntime may use. int16: the kernel may multiply in 16-bit integers.
     module: the generator, if the caller has loaded it already; torch then runs it as it is.
+    half: Vulkan may store features in float16.
     """
 
     bundle: Bundle
@@ -49,6 +51,7 @@ class LoadSpec:
     gpu: int | None = None
     int16: bool = False
     module: Any = None
+    half: bool = False
 
     def identity(self, digest: str) -> str:
         """Return the identity of the model with these weights."""
@@ -126,16 +129,22 @@ class Engine:
     threads: returns how many one call may use. The `load` methods raise CheckpointError, and set the other attributes.
     version: of what computes in torch's place; it decides how results round. identity: what a runtime adds to the
     model's. provider: onnxruntime's execution provider. most_bytes: the free memory of a GPU that torch does not know.
+    is_on_gpu: the networks compute on a GPU, whichever device their inputs are on.
     """
 
     def __init__(self, spec: LoadSpec, threads: Callable[[], int]) -> None:
         self.spec, self.threads = spec, threads
         self.version, self.identity, self.provider, self.uses_torch = NO_KERNEL, "", "", False
         self.most_bytes: int | None = None
+        self.is_on_gpu = not spec.device.startswith("cpu")
 
     def load_doubler(self, weights: CompactWeights) -> Doubler:
         """Return a compact network, with the step around it."""
         raise NotImplementedError
+
+    def load_restoration(self, weights: CompactWeights) -> Callable[[Controls], Doubler]:
+        """Return what builds a restoration network for a set of controls."""
+        return lambda controls: self.load_doubler(weights.folded(controls))
 
     def load_convolutions(self, weights: CompactWeights) -> Convolutions:
         """Return a compact network alone, in float32 whatever the model's precision. This sets no attribute."""

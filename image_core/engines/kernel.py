@@ -4,26 +4,27 @@ The bundled architectures and Compact models run wholly on it, without torch. Ot
 kernel replaces the layers that it covers.
 """
 
-from collections.abc import Sequence
+from collections.abc import Callable, Mapping, Sequence
 from functools import cached_property, partial
 from itertools import pairwise, product
 
 import numpy as np
 
-from image_core.bundle import EMBEDDED, Bundle, BundleConfig
+from image_core.bundle import EMBEDDED, Bundle
 from image_core.community.catalogue import WEAK_DENOISE
 from image_core.community.compact_weights import find_main_file, read_compact
 from image_core.compact.doubler import Doubler
 from image_core.compact.on_cpu import load_cpu_convolutions
-from image_core.compact.on_kernel import KernelDoubler, is_covered
+from image_core.compact.on_kernel import KernelDoubler, KernelRestoration, is_covered
 from image_core.compact.weights import CompactWeights
+from image_core.controls import Controls
 from image_core.device.installation import require_torch
 from image_core.device.processor import default_threads
 from image_core.engines.interface import Convolutions, Engine, ImageNetwork, Progress, Step, StepNetwork
 from image_core.engines.runner import Span, StepRunner
 from image_core.images import Values, check_finite
 from image_core.kernel.binding import Binding
-from image_core.kernel.feedforward import Feedforward
+from image_core.kernel.feedforward import Conv, Feedforward
 from image_core.kernel.generator import ArrayGenerator, stack_arrays
 from image_core.kernel.usable import load_binding
 from image_core.kinds import ONNX
@@ -46,11 +47,21 @@ class KernelEngine(Engine):
         return TorchEngine(self.spec, self.threads)
 
     def load_doubler(self, weights: CompactWeights) -> Doubler:
+        binding = self.choose_binding(weights)
+        return KernelDoubler(weights, binding) if binding else self.fall_back().load_doubler(weights)
+
+    def load_restoration(self, weights: CompactWeights) -> Callable[[Controls], Doubler]:
+        if binding := self.choose_binding(weights):
+            return KernelRestoration(weights, binding).build_doubler
+        return lambda controls: self.fall_back().load_doubler(weights.folded(controls))
+
+    def choose_binding(self, weights: CompactWeights) -> Binding | None:
+        """Return the kernel for a compact network; None where torch has to compute it."""
         if not (is_covered(weights.shape) and self.binding):
-            return self.fall_back().load_doubler(weights)
+            return None
         binding = self.binding.with_int16() if self.spec.int16 else self.binding
         self.version = binding.version
-        return KernelDoubler(weights, binding)
+        return binding
 
     def load_convolutions(self, weights: CompactWeights) -> Convolutions:
         return load_cpu_convolutions(weights, self.spec.int16)
@@ -60,8 +71,14 @@ class KernelEngine(Engine):
         weights = read_lite_weights(bundle) if runs_without_torch(self.spec.options) else None
         if weights and self.binding:
             self.version = self.binding.version
-            return KernelGenerator(*weights, self.binding, bundle.config)
+            return KernelGenerator(self.prepare_array_generator(*weights), self.binding)
         return self.load_torch_generator()
+
+    def prepare_array_generator(
+        self, autoencoder: Mapping[str, Values], unet: Mapping[str, Values]
+    ) -> Callable[[Binding], ArrayGenerator]:
+        config = self.spec.bundle.config
+        return partial(ArrayGenerator, autoencoder, unet, config.alpha_bar, config.prediction)
 
     def load_torch_generator(self) -> StepNetwork:
         """Return the generator as torch modules, whose layers the kernel computes."""
@@ -81,7 +98,7 @@ class KernelEngine(Engine):
             weak = read_compact(bundle.file(f"{WEAK_DENOISE}.safetensors"))
             compact = compact.mix_with(weak, denoise) if weak else None
         if compact and self.binding:
-            return self.wrap_feedforward(compact.build(self.binding, int16))
+            return self.wrap_feedforward(compact.build(self.binding, int16), compact.list_convs())
         other = self.fall_back()
         from image_core.community.kernel_conversion import convert_layers, convert_whole
         from image_core.community.torch_network import TorchNetwork
@@ -91,7 +108,7 @@ class KernelEngine(Engine):
         onnx = OnnxEngine(self.spec, self.threads)
         network = onnx.network if bundle.config.kind == ONNX else read_community_network(self.spec, denoise)
         if self.binding and (whole := convert_whole(network, self.binding, int16)):
-            return self.wrap_feedforward(whole)
+            return self.wrap_feedforward(whole, network.convs())
         if not isinstance(network, TorchNetwork):
             loaded = onnx.load_image_network(denoise)
             self.provider, self.identity = onnx.provider, onnx.identity
@@ -102,10 +119,12 @@ class KernelEngine(Engine):
         self.spec.report(f"{bundle.config.name} is not supported by the kernel backend, so torch is used")
         return other.load_image_network(denoise)
 
-    def wrap_feedforward(self, network: Feedforward) -> ImageNetwork:
+    def wrap_feedforward(self, network: Feedforward, convs: Sequence[Conv]) -> ImageNetwork:  # noqa: ARG002
+        """Return a Compact or SPAN with its tiling. convs: its weights, for an engine that moves it elsewhere."""
         self.version = network.binding.version
+        run = partial(run_in_tiles, network, network.scale)
         # up to four images of features, and a few of the output in float32
-        return ImageNetwork(partial(run_in_tiles, network), network.scale, 16 * network.width // network.scale**2 + 60)
+        return ImageNetwork(run, network.scale, 16 * network.width // network.scale**2 + 60)
 
 
 class KernelGenerator(StepRunner):
@@ -113,10 +132,8 @@ class KernelGenerator(StepRunner):
 
     sees_image = True
 
-    def __init__(
-        self, autoencoder: dict[str, Values], unet: dict[str, Values], binding: Binding, config: BundleConfig
-    ) -> None:
-        self.build = partial(ArrayGenerator, autoencoder, unet, config.alpha_bar, config.prediction)
+    def __init__(self, build: Callable[[Binding], ArrayGenerator], binding: Binding) -> None:
+        self.build = build
         self.binding = binding
         self.generator = self.build(binding)
 
@@ -156,14 +173,15 @@ def read_lite_weights(bundle: Bundle) -> tuple[dict[str, Values], dict[str, Valu
     return found[0], found[1]
 
 
-def run_in_tiles(network: Feedforward, image: Values, tile: int, margin: int, progress: Progress) -> Values:
+def run_in_tiles(
+    network: Callable[[Values], Values], scale: int, image: Values, tile: int, margin: int, progress: Progress
+) -> Values:
     """Apply the network to equal tiles, each with a margin that is cut off. Raises NotFiniteError."""
     counts = [1 if side <= tile else -(-side // max(margin, tile - 2 * margin)) for side in image.shape[:2]]
     if counts == [1, 1]:
         result = network(image)
         progress(1.0)
         return check_finite(result)
-    scale = network.scale
     result = np.empty((scale * len(image), scale * image.shape[1], 3), np.float32)
     spans = [pairwise(np.arange(count + 1) * side // count) for side, count in zip(image.shape, counts, strict=False)]
     for done, ((top, bottom), (left, right)) in enumerate(product(*spans), 1):

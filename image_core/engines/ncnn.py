@@ -1,70 +1,111 @@
-"""Run the bundled architectures on a GPU that torch does not support, with ncnn through Vulkan.
+"""Run the bundled architectures, Compact and SPAN on any GPU, with ncnn through Vulkan.
 
-What surrounds the convolutions stays on the CPU, which also takes over if the GPU fails.
+What surrounds the convolutions stays on the kernel, which also takes over if the GPU fails. Torch is needed only where
+the kernel needs it.
 """
 
-from image_core.autoencoder import LiteAutoencoder, clamped
+import copy
+from collections.abc import Callable, Sequence
+from functools import partial
+
 from image_core.compact.doubler import Doubler
 from image_core.compact.on_kernel import KernelDoubler
-from image_core.compact.on_torch import TorchDoubler, build_network, wrap_for_arrays
 from image_core.compact.weights import CompactWeights
-from image_core.engines.interface import Convolutions, StepNetwork
-from image_core.engines.kernel import KernelEngine
-from image_core.engines.torch import read_generator, wrap_generator
-from image_core.generator import Generator
-from image_core.images import LATENT_PX
-from image_core.kernel.replace_layers import use_kernel_for_generator
-from image_core.unets.conv import ConvUNet
-from image_core.vulkan.gpus import Gpu, find_gpu, free_vram
-from image_core.vulkan.graph import GraphWriter, is_plain_unet
-from image_core.vulkan.modules import ExternalAutoencoder, ExternalUNet
-from image_core.vulkan.runtime import GpuStatus, WithFallback, build_graph, describe_version
+from image_core.controls import Controls
+from image_core.engines.interface import Convolutions, ImageNetwork, LoadSpec, StepNetwork
+from image_core.engines.kernel import KernelEngine, run_in_tiles
+from image_core.images import Values
+from image_core.kernel.binding import Binding
+from image_core.kernel.feedforward import Conv, Feedforward
+from image_core.kernel.generator import ArrayGenerator
+from image_core.vulkan.bundled import State, pack_controls, write_compact, write_conv_unet, write_decoder, write_encoder
+from image_core.vulkan.fallback import IMAGE_TOLERANCE, GpuNetwork, open_gpu
+from image_core.vulkan.feedforward import write_feedforward
+from image_core.vulkan.generator import GeneratorNetworks, move_generator, run_on_image
+from image_core.vulkan.gpus import find_gpu, free_vram
+from image_core.vulkan.graph import GraphWriter
+from image_core.vulkan.runtime import describe_version
+
+COMPACT_TOLERANCE = 0.03
+"""A unit of the compact network's output is 8 code values, in each of four bands."""
+
+VRAM_FACTOR = 2
+"""Estimated from the kernel's memory: ncnn also holds whole images of Winograd's products."""
 
 
 class NcnnEngine(KernelEngine):
+    def __init__(self, spec: LoadSpec, threads: Callable[[], int]) -> None:
+        super().__init__(spec, threads)
+        gpu = find_gpu()
+        assert gpu is not None, "the engine was chosen with it"
+        self.status = open_gpu(gpu)
+
+    def load_graph(self, written: GraphWriter, tolerance: float = IMAGE_TOLERANCE) -> GpuNetwork:
+        """Return a network of the model, which from now on counts as running on a GPU."""
+        gpu = self.status.gpu
+        self.is_on_gpu = True
+        self.version = describe_version(gpu, self.spec.half)
+        self.most_bytes = free_vram(gpu) // VRAM_FACTOR
+        return GpuNetwork(written, self.status, self.spec.report, self.spec.half, tolerance)
+
     def load_doubler(self, weights: CompactWeights) -> Doubler:
-        doubler, on_gpu = super().load_doubler(weights), self.build_compact_graph(weights)
-        if isinstance(doubler, KernelDoubler):
-            doubler.external = wrap_for_arrays(on_gpu)
-        elif isinstance(doubler, TorchDoubler):
-            doubler.convolutions = on_gpu
-        self.version = describe_version(on_gpu.status.gpu)
-        return doubler
+        on_cpu = super().load_doubler(weights)
+        return move_doubler(on_cpu, self.load_graph(write_compact(weights), COMPACT_TOLERANCE))
+
+    def load_restoration(self, weights: CompactWeights) -> Callable[[Controls], Doubler]:
+        build_on_cpu = super().load_restoration(weights)
+        network = self.load_graph(write_compact(weights), COMPACT_TOLERANCE)
+        return lambda controls: move_doubler(build_on_cpu(controls), network, controls)
 
     def load_convolutions(self, weights: CompactWeights) -> Convolutions:
-        return wrap_for_arrays(self.build_compact_graph(weights))
+        network = GpuNetwork(write_compact(weights), self.status, self.spec.report, False, IMAGE_TOLERANCE)
+        return partial(run_compact, network, super().load_convolutions(weights), None)
 
-    def build_compact_graph(self, weights: CompactWeights) -> WithFallback:
-        network, gpu = build_network(weights), find_gpu()
-        assert gpu is not None, "the engine was chosen with it"
-        graph = build_graph(gpu, GraphWriter.compact, network)
-        return WithFallback(graph, network, GpuStatus(gpu, self.spec.report), unit_px=4)
-
-    def load_generator(self) -> StepNetwork:
-        gpu, generator = find_gpu(), read_generator(self.fall_back())
-        if gpu and isinstance(generator.autoencoder, LiteAutoencoder):
-            self.version, self.most_bytes = describe_version(gpu), free_vram(gpu)
-            return wrap_generator(self.move_to_gpu(generator, gpu), self.spec.device)
-        self.spec.report("the Vulkan backend does not support this architecture; using the CPU")
-        return super().load_generator()
-
-    def move_to_gpu(self, generator: Generator, gpu: Gpu) -> Generator:
-        """Return a generator that computes the same on the GPU. The given one becomes its fallback."""
-        autoencoder, unet, timestep = generator.autoencoder, generator.unet, generator.timestep
-        encode, decode = (build_graph(gpu, write, autoencoder) for write in (GraphWriter.encoder, GraphWriter.decoder))
-        denoise = build_graph(gpu, GraphWriter.unet, unet, timestep) if is_plain_unet(unet) else None
-        denoise = build_graph(gpu, GraphWriter.conv_unet, unet) if isinstance(unet, ConvUNet) else denoise
-        use_kernel_for_generator(generator, self.spec.report)  # only now: it replaces the layers
-        status = GpuStatus(gpu, self.spec.report)
-        external = ExternalAutoencoder(
-            WithFallback(encode, autoencoder.encode, status, 1),
-            WithFallback(lambda *inputs: clamped(decode(*inputs)), autoencoder.decode, status, LATENT_PX),
+    def prepare_array_generator(self, autoencoder: State, unet: State) -> Callable[[Binding], ArrayGenerator]:
+        build_on_cpu = super().prepare_array_generator(autoencoder, unet)
+        networks = GeneratorNetworks(
+            self.load_graph(write_encoder(autoencoder)),
+            self.load_graph(write_conv_unet(unet)),
+            self.load_graph(write_decoder(autoencoder)),
         )
-        schedule = generator.alpha_bar, timestep, generator.prediction
-        if denoise is None:  # a light UNet, or one of another shape, stays on the CPU
-            return Generator(external, unet, *schedule)
-        part = WithFallback(denoise, lambda latent, text: unet(latent, timestep, text).sample, status, LATENT_PX)
-        return Generator(external, ExternalUNet(part, unet.config, timestep), *schedule)
+        return lambda binding: move_generator(build_on_cpu(binding), networks)
+
+    def load_torch_generator(self) -> StepNetwork:
+        engine = self.fall_back()
+        from image_core.engines.torch import read_generator, wrap_generator
+        from image_core.kernel.replace_layers import use_kernel_for_generator
+        from image_core.vulkan.modules import move_modules
+
+        on_cpu = read_generator(engine)
+        moved = move_modules(on_cpu, self.load_graph)
+        use_kernel_for_generator(on_cpu, self.spec.report)  # only now: it replaces the layers
+        return wrap_generator(moved, self.spec.device)
+
+    def wrap_feedforward(self, network: Feedforward, convs: Sequence[Conv]) -> ImageNetwork:
+        on_cpu = super().wrap_feedforward(network, convs)
+        run = partial(run_on_image, self.load_graph(write_feedforward(network, convs)), network, clamp=True)
+        return on_cpu._replace(run=partial(run_in_tiles, run, network.scale))
+
+
+def move_doubler(on_cpu: Doubler, network: GpuNetwork, controls: Controls | None = None) -> Doubler:
+    """Return a doubler whose convolutions run on the GPU. controls: of a restoration network."""
+    moved = copy.copy(on_cpu)
+    if isinstance(moved, KernelDoubler):
+        moved.external = partial(run_compact, network, moved.convolutions, controls)
+        return moved
+    import torch
+
+    from image_core.compact.on_torch import TorchDoubler, wrap_for_arrays
+
+    assert isinstance(moved, TorchDoubler)
+    run = partial(run_compact, network, wrap_for_arrays(moved.convolutions), controls)
+    moved.convolutions = lambda features: torch.from_numpy(run(features.numpy()))
+    return moved
+
+
+def run_compact(network: GpuNetwork, on_cpu: Convolutions, controls: Controls | None, features: Values) -> Values:
+    planes = [features[0]] if controls is None else pack_controls(features[0], controls)
+    return network.run(planes, lambda: on_cpu(features)[0])[None]
 
 
 ENGINE = NcnnEngine

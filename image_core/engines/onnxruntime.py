@@ -25,6 +25,7 @@ class OnnxEngine(Engine):
                 "note: no GPU provider of onnxruntime starts, so the CPU is used; check its drivers and libraries"
             )
         self.provider, self.uses_torch = short_name(network.provider), True
+        self.is_on_gpu = network.provider != CPU
         self.identity = f" onnxruntime-{self.provider.lower()} {network.version}"
         run = partial(run_image_network, network, network.scale, "cpu")
         return ImageNetwork(run, network.scale, network.bytes_per_pixel)

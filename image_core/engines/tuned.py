@@ -1,4 +1,4 @@
-"""Remember what `osediff-video bench --tune` measured to be fastest on this machine.
+"""Remember what was measured to be fastest on this machine, by `osediff-video bench --tune` or before a long job.
 
 No choice changes a result by more than one 8-bit code value: workers change no bit, engines round apart.
 """
@@ -15,6 +15,7 @@ from image_core.device.processor import cores
 from image_core.kernel.choice import find_kernel
 from image_core.options import ENGINES, Engine
 from image_core.storage.sealed import read_sealed, write_sealed
+from image_core.vulkan.gpus import Gpu
 
 
 @dataclass(frozen=True)
@@ -66,3 +67,22 @@ def write_tuned(tuned: Tuned, fast: bool = False) -> Path:
     file.parent.mkdir(parents=True, exist_ok=True)
     write_sealed(file, {"machine": machine(), **asdict(tuned)})
     return file
+
+
+def gpu_speed_file() -> Path:
+    return tuned_file(False).with_name("gpu-speed.json")
+
+
+def read_gpu_speedup(gpu: Gpu) -> float | None:
+    """Return how many times as fast as this machine's CPU a GPU was; None if it was not timed."""
+    values = read_sealed(gpu_speed_file())
+    if values is None or values.get("gpu") != gpu.name or values.get("machine") != machine():
+        return None
+    return float(values["speedup"])
+
+
+def write_gpu_speedup(gpu: Gpu, speedup: float) -> None:
+    """Record what `read_gpu_speedup` returns. Raises OSError."""
+    file = gpu_speed_file()
+    file.parent.mkdir(parents=True, exist_ok=True)
+    write_sealed(file, {"machine": machine(), "gpu": gpu.name, "speedup": speedup})

@@ -4,15 +4,17 @@ from collections.abc import Callable
 from dataclasses import dataclass
 
 from image_core.bundle import Bundle
+from image_core.community.catalogue import COMPACT_ARCHITECTURE
 from image_core.community.providers import gpu_providers
 from image_core.device.choice import AUTOENCODER_NAMES, DTYPE_NAMES, choose_device_name, choose_precision
-from image_core.device.installation import is_small, require_torch
-from image_core.engines.choice import choose_engine, preferred_engine
+from image_core.device.installation import require_torch
+from image_core.engines.choice import choose_engine, find_gpu_problem, preferred_engine
 from image_core.errors import ModelNotFoundError
 from image_core.kernel.choice import find_kernel, has_int16
 from image_core.kinds import ONNX
 from image_core.models.catalogue import (
     AUTOMATIC,
+    NO_MODEL,
     find_model,
     installed,
     needs_torch,
@@ -31,7 +33,7 @@ class Choice:
     """Hold what runs. device: torch's name of it, such as cpu or cuda:0. precision: fp32, fp16, bf16 or mixed.
 
     engine: any but auto. gpu: the number of the GPU that onnxruntime may use; its tensors stay on the CPU.
-    int16: the kernel may multiply in 16-bit integers.
+    int16: the kernel may multiply in 16-bit integers. half: Vulkan may store features in float16.
     """
 
     bundle: Bundle
@@ -40,6 +42,7 @@ class Choice:
     engine: Engine = "torch"
     gpu: int | None = None
     int16: bool = False
+    half: bool = False
 
     def __str__(self) -> str:
         """Say which model runs, and where, in a sentence."""
@@ -48,7 +51,10 @@ class Choice:
         if self.engine == "kernel" and (kernel := find_kernel()):
             engine = f" with the kernel for {kernel.kind} CPUs"
         if self.engine == "vulkan" and (gpu := find_gpu()):
-            engine = f" through Vulkan on {gpu.name} ({gpu.kind})"
+            numbers = "float16 where that is accurate" if self.half else "float32"
+            return (
+                f"{config.name} through Vulkan on {gpu.name} ({gpu.kind}), in {numbers}. {config.description}".strip()
+            )
         if self.engine == "onnxruntime":
             return (
                 f"{config.name} on {'cpu' if self.gpu is None else 'a GPU'} through onnxruntime. {config.description}"
@@ -78,20 +84,56 @@ def choose_model(
     """
     bundle = find_model(str(model), report, device)
     refuse_without_torch(bundle, precision, engine)
-    if bundle.config.kind == ONNX:
+    is_onnx = bundle.config.kind == ONNX
+    device_name = "cpu"
+    if not is_onnx and (engine, device) != ("vulkan", "auto"):
+        device_name = choose_device_name(device, report)
+    if wants_vulkan(bundle, device, device_name, precision, engine, fast):
+        problem = find_gpu_problem()
+        if problem is None:
+            return Choice(bundle, "cpu", "fp32", "vulkan", half=precision != "fp32")
+        report(f"note: {problem}; using the CPU")
+        precision = "auto" if precision == "fp16" else precision
+    engine = "auto" if engine == "vulkan" else engine
+    if is_onnx:
         return choose_for_onnx(bundle, device, precision, engine)
-    device_name, kind, covered = choose_device_name(device, report), bundle.kind, bundle.kind.has_backends
+    return choose_without_vulkan(bundle, device_name, precision, report, engine, fast)
+
+
+def runs_on_vulkan(bundle: Bundle) -> bool:
+    """Return whether Vulkan covers a model. Only loading tells whether an ONNX file holds a Compact or a SPAN."""
+    is_feedforward = bundle.config.card.get("architecture") in (COMPACT_ARCHITECTURE, "SPAN")
+    return is_feedforward or bundle.config.kind == ONNX or (bundle.kind.has_backends and bundle is not NO_MODEL)
+
+
+def wants_vulkan(
+    bundle: Bundle, device: str, device_name: str, precision: Precision, engine: Engine, fast: bool
+) -> bool:
+    """Return whether the names stand for Vulkan. Raises ModelNotFoundError if it is named for what it cannot run."""
+    has_provider = bundle.config.kind == ONNX and engine == "auto" and gpu_providers()
+    if has_provider or bundle is NO_MODEL:
+        return False
+    covered = runs_on_vulkan(bundle)
+    preferred = preferred_engine(engine, device_name, covered, fast, allow_gpu=device == "auto")
+    return preferred == "vulkan" and choose_engine(engine, preferred, device_name, precision, covered) == "vulkan"
+
+
+def choose_without_vulkan(
+    bundle: Bundle, device_name: str, precision: Precision, report: Callable[[str], None], engine: Engine, fast: bool
+) -> Choice:
+    """Choose between the kernel and torch, and their precision."""
+    kind = bundle.kind
+    covered = kind.has_backends
     if engine.startswith("openvino"):
         usable = device_name == "cpu" and precision in ("auto", "fp32") and find_kernel()
         engine = "kernel" if usable else "torch"
         report(f"note: the OpenVINO backend is retired; --engine {engine} runs in its place")
-    allow_gpu = device != "cpu" and not is_small()  # Vulkan needs torch too
-    preferred = preferred_engine(engine, device_name, covered, fast, allow_gpu)
-    if not kind.is_diffusion and engine == "auto" and preferred != "vulkan":
+    preferred = preferred_engine(engine, device_name, covered, fast, allow_gpu=False)
+    if not kind.is_diffusion and engine == "auto":
         preferred = "auto"  # `bench --tune` measured lite
     # not for a generator, whose one step would multiply its errors
     int16 = precision == "auto" and not kind.is_large and (not kind.is_diffusion or bundle.restoration is not None)
-    if precision == "auto" and preferred in ("kernel", "vulkan"):
+    if precision == "auto" and preferred == "kernel":
         precision = "fp32"
     if int16 and kind.is_diffusion and engine == "auto" and device_name == "cpu" and find_kernel():
         precision = "fp32"  # bf16 would take the first stage off the kernel too
@@ -109,9 +151,9 @@ def refuse_without_torch(bundle: Bundle, precision: Precision, engine: Engine) -
     """Raise ModelNotFoundError in the small installation for a model, precision or engine that it cannot run."""
     if needs_torch(bundle):
         require_torch_for_model(bundle.config.name)
-    if precision in ("fp16", "bf16", "mixed"):
+    if precision in ("fp16", "bf16", "mixed") and engine != "vulkan":
         require_torch(f"--precision {precision}", "leave it out")
-    if engine in ("torch", "vulkan"):
+    if engine == "torch":
         require_torch(f"--engine {engine}", "leave it out")
 
 
@@ -121,7 +163,7 @@ def choose_for_onnx(bundle: Bundle, device: str, precision: Precision, engine: E
     if precision not in ("auto", "fp32"):
         raise ModelNotFoundError(f"{name}: an ONNX file decides its own precision; leave out --precision")
     if engine not in ("auto", "kernel", "onnxruntime"):
-        raise ModelNotFoundError(f"engine {engine!r} cannot run an ONNX file; use auto, kernel or onnxruntime")
+        raise ModelNotFoundError(f"engine {engine!r} cannot run an ONNX file; use auto, kernel, vulkan or onnxruntime")
     if kind not in ("auto", "cpu", "cuda", "mps") or not (number or "0").isdecimal():
         raise ModelNotFoundError(f"there is no device {device!r}: expected auto, cpu, cuda, cuda:1 or mps")
     if kind != "cpu" and engine != "kernel" and gpu_providers():

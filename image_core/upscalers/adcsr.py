@@ -16,15 +16,14 @@ from image_core.device.tiling import run_tiled
 from image_core.device.transfer import download_images, upload_images
 from image_core.device.workers import WorkerLayout
 from image_core.engines.interface import ImageNetwork, LoadSpec, Networks, Progress, open_engine
-from image_core.errors import NotFiniteError
-from image_core.images import LATENT_PX, Values, crop, pad_to_multiple
+from image_core.images import LATENT_PX, ImageArray, Values, crop, pad_to_multiple
 from image_core.kernel.replace_layers import use_kernel_for_narrow_layers
 from image_core.models.adcsr import load_adcsr
 from image_core.models.fold import can_pack, fold_products, pack_convolutions
 from image_core.models.identity import weights_digest
 from image_core.options import UpscaleOptions
-from image_core.upscalers.image_network import upscale_whole
-from image_core.upscalers.interface import Batch, Prediction, Upscaler
+from image_core.upscalers.image_network import predict_each, upscale_whole
+from image_core.upscalers.interface import Batch, Prediction, Request, Upscaler
 from image_core.upscalers.one_step import GENERATIVE_BLEND
 
 SCALE = 4
@@ -105,14 +104,12 @@ class AdcSRUpscaler(Upscaler):
     def forward(self, batch: Batch) -> list[Prediction]:
         # AdaIN has to come before the clamp and the resampling, so `run_network` applies it
         rest = self.with_options(replace(self.options, color_fix="none")) if self.color_fix == "adain" else self
-        predictions = []
-        for index, request in enumerate(batch.requests):
+
+        def upscale(request: Request) -> ImageArray:
             network = ImageNetwork(partial(self.run_network, request.color_stats), SCALE)
-            try:
-                predictions.append(Prediction(upscale_whole(rest, batch, network, request)))
-            except NotFiniteError as error:
-                raise NotFiniteError(index) from error
-        return predictions
+            return upscale_whole(rest, batch, network, request)
+
+        return predict_each(batch, upscale)
 
     @torch.inference_mode()
     def run_network(

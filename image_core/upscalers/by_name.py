@@ -1,5 +1,6 @@
 """Load a model by the name that people give it, on the device and in the precision that fit it here."""
 
+import math
 from collections.abc import Callable
 from dataclasses import replace
 from functools import cache, partial
@@ -10,8 +11,9 @@ from image_core.controls import Controls, is_automatic
 from image_core.device.choice import AUTOENCODER_NAMES, DTYPE_NAMES
 from image_core.errors import CheckpointError
 from image_core.kernel.choice import NO_KERNEL
-from image_core.models.catalogue import NO_MODEL
-from image_core.models.choice import Choice, automatic_models, choose_model
+from image_core.kinds import ONNX
+from image_core.models.catalogue import NO_MODEL, find_model
+from image_core.models.choice import Choice, automatic_models, choose_model, runs_on_vulkan
 from image_core.models.prefilters import find_prefilters
 from image_core.options import Engine, Precision, UpscaleOptions, checked, refuse_missing_controls, with_defaults
 from image_core.remarks import Remark
@@ -59,7 +61,7 @@ def load_upscaler(
         upscaler.loaded_as = {
             "model": name,
             "options": settings,
-            "device": device,
+            "device": upscaler.planner.device if upscaler.device_type == "cuda" else device,  # with its number
             "precision": precision,
             "engine": engine,
         }
@@ -71,13 +73,14 @@ def load_upscaler(
         if choice.bundle is NO_MODEL:
             return load_resize(settings, report)
         x1, restorer = find_prefilters(choice.bundle, given.prefilter, report)
-        first = None if x1 is None else load_before(x1, device, "auto", "auto")
+        first = None if x1 is None else load_before(x1, *place_prefilter(x1, choice, device))
         if restorer is None:
             upscaler, announcement = load_choice(choice, settings, report)
         else:
             refuse_missing_controls(settings, restorer.config.name, restorer.config.controls)
-            how = "fp32" if precision == "fp32" else "auto", "torch" if engine == "torch" else "auto"
-            compact = cast(CompactUpscaler, load_before(str(restorer.path), choice.device, *how))
+            same_precision = "fp32" if precision == "fp32" else "auto"
+            same_engine = choice.engine if engine == "torch" or choice.engine == "vulkan" else "auto"
+            compact = cast(CompactUpscaler, load_before(str(restorer.path), choice.device, same_precision, same_engine))
             second, announcement = load_choice(choice, strip_restoration_options(settings), report)
             upscaler = RestoredUpscaler(compact, second, with_defaults(settings, compact.defaults), is_cascade=False)
         if first is not None:
@@ -89,6 +92,22 @@ def load_upscaler(
     upscaler, announcement = load_named(model, options)
     report(announcement)
     return upscaler
+
+
+def reload_upscaler(model: Upscaler, /, **changes: str) -> Upscaler:
+    """Load a model again, with other arguments of `load_upscaler`."""
+    assert model.loaded_as is not None
+    arguments = model.loaded_as | {"options": model.options} | changes
+    return load_upscaler(**arguments, report=model.report).for_factor(math.inf)  # "auto" is its one-step model here
+
+
+def place_prefilter(name: str, main: Choice, device: str) -> tuple[str, Precision, Engine]:
+    """Return the device, precision and engine of an x1 model, which follows the main model to Vulkan or the CPU."""
+    if main.engine == "vulkan" and runs_on_vulkan(find_model(name)):
+        return "cpu", "auto" if main.half else "fp32", "vulkan"
+    has_declined_vulkan = main.device == "cpu" and runs_on_vulkan(main.bundle)
+    is_onnx = ONNX in (main.bundle.config.kind, find_model(name).config.kind)  # onnxruntime finds its own GPU
+    return "cpu" if has_declined_vulkan and not is_onnx else device, "auto", "auto"
 
 
 def load_resize(options: UpscaleOptions, report: Callable[[str], None]) -> tuple[Upscaler, str]:
@@ -144,11 +163,13 @@ def load_choice(choice: Choice, options: UpscaleOptions, report: Callable[[str],
         )
     upscaler = load_bundle(
         bundle, options, device=choice.device, dtype=dtype, autoencoder_dtype=other, report=report,
-        engine=choice.engine, gpu=choice.gpu, int16=choice.int16,
+        engine=choice.engine, gpu=choice.gpu, int16=choice.int16, half=choice.half,
     )  # fmt: skip
     if upscaler.provider:
         place = f"{upscaler.provider} through onnxruntime"
         return upscaler, f"model: {upscaler.name} on {place}. {bundle.config.description}"
+    if choice.engine == "vulkan" and not upscaler.is_on_gpu:  # a variant of the architecture
+        choice = replace(choice, engine="kernel")
     if choice.engine == "kernel" and upscaler.kernel == NO_KERNEL:  # it could not be used, which was reported
         choice = replace(choice, engine="torch")
     choice = replace(choice, int16=upscaler.kernel.endswith("int16"))  # not every network gets it

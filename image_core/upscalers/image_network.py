@@ -31,13 +31,21 @@ def upscale_directly(
 
 def upscale_batch(upscaler: Upscaler, batch: Batch, network: ImageNetwork) -> list[Prediction]:
     """Implement `forward` with an engine's network."""
+
+    def upscale(request: Request) -> ImageArray:
+        return (upscale_regions if request.regions else upscale_whole)(upscaler, batch, network, request)
+
+    return predict_each(batch, upscale)
+
+
+def predict_each(batch: Batch, upscale: Callable[[Request], ImageArray]) -> list[Prediction]:
+    """Upscale one request after another. Raises NotFiniteError with the index of the request."""
     predictions = []
     for index, request in enumerate(batch.requests):
         try:
-            image = (upscale_regions if request.regions else upscale_whole)(upscaler, batch, network, request)
+            predictions.append(Prediction(upscale(request)))
         except NotFiniteError as error:
             raise NotFiniteError(index) from error
-        predictions.append(Prediction(image))
     return predictions
 
 
@@ -60,7 +68,7 @@ def upscale_regions(upscaler: Upscaler, batch: Batch, network: ImageNetwork, req
         request.image.shape[:2],
     )
     for region in request.regions:
-        window = region if upscaler.device_type == "cpu" else widen_region(region, size)
+        window = widen_region(region, size) if upscaler.is_on_gpu else region
         inner, outer = (scale_region(one, size, batch.size) for one in (region, window))
         crop = Request(request.image[window].copy(), deep=request.deep)
         made = upscale_whole(upscaler, Batch([crop], result[outer].shape[:2], batch.workload), network, crop)

@@ -144,6 +144,8 @@ class Upscaler:
     """Whether `for_factor` chooses among models."""
     guarded = grain = carries_detail = False
     """Whether the fidelity guard, `--grain auto` and `--detail-every auto` are its defaults."""
+    deinterlacer = "network"
+    """What `--deinterlacer auto` stands for."""
     blend = BlendProfile()
     spec: LoadSpec | None = None
     """What a one-step model was loaded from."""
@@ -174,6 +176,7 @@ class Upscaler:
         """Take over what is known of an engine once it has loaded the networks."""
         self.kernel, self.provider, self.uses_torch = engine.version, engine.provider, engine.uses_torch
         self.identity, self.planner.most_bytes = self.identity + engine.identity, engine.most_bytes
+        self.planner.is_on_gpu = engine.is_on_gpu
         self.runtime = engine
 
     def forward(self, batch: Batch) -> list[Prediction]:
@@ -244,6 +247,11 @@ class Upscaler:
     def adjusts_output(self) -> bool:
         """Return whether the adaptive strength or a colour fix is on."""
         return self.options.adaptive or self.options.keep_tones or self.color_fix != "none"
+
+    @property
+    def is_on_gpu(self) -> bool:
+        """Return whether a GPU computes, through any engine. This decides processes, memory and regions."""
+        return self.planner.is_on_gpu
 
     @property
     def device_type(self) -> str:

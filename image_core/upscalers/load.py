@@ -35,15 +35,16 @@ def load_bundle(
     gpu: int | None = None,
     int16: bool = False,
     module: object = None,
+    half: bool = False,
 ) -> Upscaler:
     """Read a model, ready to run. autoencoder_dtype: None is `dtype`. engine: a usable one, not auto.
 
-    module: see `LoadSpec`.
+    module, half: see `LoadSpec`.
     Raises CheckpointError for damaged files or options that the model lacks, OutOfMemoryError for too small a device.
     """
     main, other = (str(one).removeprefix("torch.") for one in (dtype, autoencoder_dtype or dtype))
     options = with_defaults(options, bundle.config.defaults)
-    spec = LoadSpec(bundle, options, str(device), main, other, engine, report, gpu, int16, module)
+    spec = LoadSpec(bundle, options, str(device), main, other, engine, report, gpu, int16, module, half)
     name, kind, device_type = bundle.config.name, bundle.kind, spec.device.partition(":")[0]
     refuse_missing_controls(options, name, bundle.config.controls)
     if not kind.has_fidelity:
@@ -67,6 +68,7 @@ def load_bundle(
         )
     upscaler.name, upscaler.controls = name, bundle.config.controls
     upscaler.defaults, upscaler.guarded, upscaler.grain = bundle.config.defaults, kind.guarded, bundle.config.grain
+    upscaler.deinterlacer = bundle.config.deinterlacer
     upscaler.has_fidelity = kind.has_fidelity
     if bundle.config.prefilter:
         upscaler.carries_detail = True

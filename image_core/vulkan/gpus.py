@@ -6,7 +6,12 @@ from typing import NamedTuple
 
 from image_core.device.silence import silence
 
-KINDS = ("discrete GPU", "integrated GPU", "virtual GPU", "software")
+DISCRETE = "discrete GPU"
+SOFTWARE = "software"
+TIMED_KINDS = ("integrated GPU", "virtual GPU")
+"""These may be slower than the CPU."""
+
+KINDS = (DISCRETE, *TIMED_KINDS, SOFTWARE)
 """What Vulkan tells apart, in its order."""
 
 
@@ -27,17 +32,19 @@ def find_gpu() -> Gpu | None:
         with silence():
             import ncnn
 
-            if not ncnn.get_gpu_count():
-                return None
-            number = ncnn.get_default_gpu_index()
-            facts = ncnn.get_gpu_info(number)
-            return Gpu(number, facts.device_name(), KINDS[min(facts.type(), len(KINDS) - 1)])
+            found = []
+            for number in range(ncnn.get_gpu_count()):
+                facts = ncnn.get_gpu_info(number)
+                found.append(Gpu(number, facts.device_name(), KINDS[min(facts.type(), len(KINDS) - 1)]))
+            favourite = ncnn.get_default_gpu_index()
     except (ImportError, AttributeError):  # damaged, or built without Vulkan
         return None
+    return min(found, key=lambda gpu: (KINDS.index(gpu.kind), gpu.number != favourite), default=None)
 
 
 def free_vram(gpu: Gpu) -> int:
     """Return how many bytes of its memory the driver says that a program may take."""
     import ncnn
 
-    return int(ncnn.get_gpu_device(gpu.number).get_heap_budget()) << 20
+    device = ncnn.get_gpu_device(gpu.number)
+    return int(device.get_heap_budget()) << 20 if device else 0

@@ -16,17 +16,17 @@ X264_THREADS_WITH_GPU = "16"
 PATIENCE_S, LIMITING_SHARE = 20.0, 0.7
 
 
-def encoder_for_device(plan: VideoPlan, device_type: str) -> EncoderPlan:
-    """Return the encoder of a new job whose model runs on this kind of device."""
+def encoder_for_device(plan: VideoPlan, is_on_gpu: bool) -> EncoderPlan:
+    """Return the encoder of a new job whose model runs on a GPU or on the CPU."""
     encoder = plan.encoder
-    if device_type == "cpu" or encoder.codec != "libx264" or "threads" in plan.encoding.options:
+    if not is_on_gpu or encoder.codec != "libx264" or "threads" in plan.encoding.options:
         return encoder
     return replace(encoder, options=tuple(sorted((dict(encoder.options) | {"threads": X264_THREADS_WITH_GPU}).items())))
 
 
-def could_use_hardware(plan: VideoPlan, device_type: str) -> bool:
+def could_use_hardware(plan: VideoPlan, is_on_gpu: bool) -> bool:
     """Return whether a GPU runs the model, and the user left the codec to the program, which chose one for the CPU."""
-    return device_type != "cpu" and plan.encoding.codec is None and plan.encoder.codec in ("libx264", "libx265")
+    return is_on_gpu and plan.encoding.codec is None and plan.encoder.codec in ("libx264", "libx265")
 
 
 def with_encoder_hint(

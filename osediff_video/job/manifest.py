@@ -208,7 +208,7 @@ def extract_weights(model: str) -> str:
 def build_manifest(plan: VideoPlan, upscaler: "Upscaler") -> Manifest:
     """Return what decides the result of `plan`. Raises OutputError for a file of settings that cannot be read."""
     images, video = asdict(upscaler.options), asdict(plan.options)
-    encoder = asdict(encoder_for_device(plan, upscaler.device_type))
+    encoder = asdict(encoder_for_device(plan, upscaler.is_on_gpu))
     values = {**images, **video, **encoder, "model": upscaler.identity, "segment_frames": plan.segment_frames}
     for name in ("cuts", "flow", "shots", "faces"):  # what a file says counts, not its name
         if values[name] and Path(values[name]).is_file():

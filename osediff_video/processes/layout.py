@@ -9,6 +9,7 @@ from image_core.device.free_memory import free_bytes, free_ram
 from image_core.device.processor import default_threads
 from image_core.upscalers.interface import Upscaler
 from osediff_video.media.reading.reader import VideoSource
+from osediff_video.media.writing.encoder_threads import X264_BYTES, estimate_encoder_bytes
 from osediff_video.plan import VideoPlan
 from osediff_video.shots.scenes import Scenes
 from osediff_video.sources.folder import FolderSource
@@ -23,8 +24,8 @@ START_SEGMENTS, CONTEXT_COST, MOST_SEGMENTS = 0.15, 0.5, 8
 LEAST_PIXELS, LEAST_GPU_PIXELS = 40e6, 1e9
 """Of output for each process, or its start would take longer than it saves."""
 
-BASE_BYTES, OUTPUT_BYTES, SOURCE_BYTES, SHARE_OF_FREE = 250e6, 500, 8, 0.7
-"""The memory of a process: in any case, for each output pixel, and for each source pixel that it looks ahead."""
+BASE_BYTES, OUTPUT_BYTES, SOURCE_BYTES, SHARE_OF_FREE = 250e6, 340, 8, 0.7
+"""The RAM of a process without its encoder: fixed, for each output pixel, and for each source pixel of lookahead."""
 
 TORCH_BYTES, CONTEXT_BYTES, MOST_ON_GPU = 2e9, 0.8e9, 3
 """Estimates of what CUDA takes of RAM and of the GPU in each process. Older drivers allow three hardware encoders."""
@@ -59,8 +60,8 @@ def can_share(plan: VideoPlan, model: Upscaler, scenes: Scenes) -> bool:
     is_seekable = plan.path != PIPE and isinstance(plan.source, VideoSource | FolderSource)
     is_heavy = model.generative or model.options.compile or plan.options.needs_torch
     if faces := model.options.faces:  # the memory is known only of the default restorer on a CPU
-        is_heavy |= faces != "auto" or model.device_type != "cpu"
-    has_other_device = model.provider or model.planner.most_bytes or (model.uses_torch and model.device_type != "cuda")
+        is_heavy |= faces != "auto" or model.is_on_gpu
+    has_other_device = (model.is_on_gpu or model.uses_torch) and model.device_type != "cuda"
     is_known = model.loaded_as is not None and not plan.stages
     is_python = Path(sys.executable or "").name.lower().startswith("python")  # not a program that embeds it
     is_fit = is_python and is_seekable and is_known and not (is_heavy or has_other_device)
@@ -72,20 +73,19 @@ def estimate_segments(plan: VideoPlan) -> int:
 
 
 def get_serial_share(model: Upscaler) -> float:
-    return SERIAL_WITH_GPU if model.device_type != "cpu" else SERIAL_WITH_DETAIL if model.has_detail else SERIAL
+    if model.is_on_gpu:
+        return SERIAL_WITH_GPU
+    return SERIAL_WITH_DETAIL if model.has_detail else SERIAL
 
 
 def count_processes(plan: VideoPlan, model: Upscaler, segments: int, context: int = 0, lookahead: int = 0) -> int:
     """Return how many should make so many segments, within the cores and the free memory."""
-    pixels, is_on_gpu = plan.height * plan.width, model.device_type != "cpu"
-    each = BASE_BYTES + OUTPUT_BYTES * pixels + SOURCE_BYTES * lookahead * plan.info.height * plan.info.width
-    if model.options.faces:
-        each += FACES_BYTES + FACES_OUTPUT_BYTES * pixels
+    pixels = plan.height * plan.width
     work = (plan.output_frames(segments * plan.segment_frames) or 0) * pixels
-    limits = [SHARE_OF_FREE * free_ram() / (each + TORCH_BYTES * is_on_gpu), work / LEAST_PIXELS]
+    limits = [count_fitting(plan, model, lookahead), work / LEAST_PIXELS]
     if not (plan.encoder.codec.startswith("lib") or plan.encoder.codec in ("ffv1", "prores_ks", "png", "qtrle")):
         limits.append(MOST_ON_GPU)
-    if is_on_gpu:
+    if model.is_on_gpu:
         workload, planner = model.scheduler.workload_for(*plan.upscaled_size), model.planner
         batch = workload.batch if model.has_latent else 1  # the others compute one frame at a time
         needed = CONTEXT_BYTES + planner.bytes_per_pixel * batch * workload.pixels(*plan.upscaled_size) / workload.batch
@@ -94,14 +94,31 @@ def count_processes(plan: VideoPlan, model: Upscaler, segments: int, context: in
     return costs.choose_count(segments, default_threads(), int(min(limits)))
 
 
+def count_fitting(plan: VideoPlan, model: Upscaler, lookahead: int) -> int:
+    """Return how many processes the free RAM holds. Fewer have more threads each, and so larger encoders."""
+    pixels = plan.height * plan.width
+    each = BASE_BYTES + OUTPUT_BYTES * pixels + SOURCE_BYTES * lookahead * plan.info.height * plan.info.width
+    if model.options.faces:
+        each += FACES_BYTES + FACES_OUTPUT_BYTES * pixels
+    if model.is_on_gpu:
+        each += TORCH_BYTES
+    room = SHARE_OF_FREE * free_ram()
+    cores = default_threads()
+    for count in range(cores, 1, -1):
+        encoder = estimate_encoder_bytes(plan.encoder.intermediate.codec, math.ceil(cores / count))
+        if count * (each + (encoder or X264_BYTES) * pixels) <= room:
+            return count
+    return 1
+
+
 def divide_memory(model: Upscaler, count: int) -> int:
     """Return the bytes of the device that each of so many workers may plan with."""
-    return max(1, int(free_bytes(model.planner.device) / count - CONTEXT_BYTES * (model.device_type != "cpu")))
+    return max(1, int(free_bytes(model.planner.device) / count - CONTEXT_BYTES * model.is_on_gpu))
 
 
 def estimate_speedup(plan: VideoPlan, model: Upscaler, frames: int) -> float:
     """Return how much faster so many frames go than a sample in one process. A GPU may be busy with one already."""
-    if model.device_type != "cpu" or not can_share(plan, model, Scenes(plan.options)):
+    if model.is_on_gpu or not can_share(plan, model, Scenes(plan.options)):
         return 1.0
     costs, segments, cores = Costs(get_serial_share(model)), math.ceil(frames / plan.segment_frames), default_threads()
     alone, shared = (costs.estimate_time(segments, cores, one) for one in (1, count_processes(plan, model, segments)))

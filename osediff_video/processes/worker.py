@@ -123,7 +123,7 @@ def run_tasks(setup: Setup, ask: Callable[[object], Any]) -> None:
             span = task.segments.start * length, task.segments.stop * length
             with closing(pipeline.frames(*span, bookmarks, for_encoder=True)) as results:
                 frames = (
-                    with_encoder_hint(results, notes.append) if could_use_hardware(plan, model.device_type) else results
+                    with_encoder_hint(results, notes.append) if could_use_hardware(plan, model.is_on_gpu) else results
                 )
                 write_segments(frames, setup.folder, plan, bookmarks, report, ask, check_source)
             check_source()

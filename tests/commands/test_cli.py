@@ -14,7 +14,7 @@ import pytest
 from click.testing import CliRunner
 from PIL import Image
 
-from cli.doctor import card_advice
+from cli.gpu_advice import card_advice
 from cli.main import COMMANDS, cli
 from osediff_video.media.probe import probe
 from osediff_video.target import default_target

@@ -49,6 +49,7 @@ def command(name):
         ("upscale in.mkv --preset-file archive --flow dis --cuts off --model lite", "--flow --cuts"),
         ("upscale in.mkv --temporal off --cuts off --shots SHOTS", ""),
         ("upscale in.mkv --strength 0 --adaptive", "--adaptive"),
+        ("upscale in.mkv --strength 0 --lora-scale 0.5 --model pisa-sr", ""),
         ("upscale in.mkv --strength 0 --denoise 0.3 --model lite-x2", "--denoise"),
         ("upscale in.mkv --strength 0 --denoise 0.3 --model lite", ""),
         ("upscale in.mkv --name media-server -o out.mkv", "--name"),

@@ -1,10 +1,11 @@
-"""A graphics card through Vulkan: torch's results where it computes, and the processor's where it fails.
+"""Vulkan computes the CPU's results.
 
 Mesa's software driver (package mesa-vulkan-drivers of Debian) stands for a card.
 """
 
 import os
 import sys
+from collections import Counter
 from types import SimpleNamespace
 
 import numpy as np
@@ -14,18 +15,17 @@ from diffusers import UNet2DConditionModel
 from torch import nn
 
 from image_core.autoencoder import LiteAutoencoder, LiteAutoencoderConfig
-from image_core.device import choice
 from image_core.device.silence import silence
 from image_core.device.workers import WorkerLayout
-from image_core.engines import tuned
-from image_core.engines.choice import choose_engine, preferred_engine
-from image_core.engines.tuned import Tuned, write_tuned
-from image_core.errors import ModelNotFoundError
 from image_core.generator import Generator
-from image_core.models.choice import choose_model
+from image_core.kernel.feedforward import Conv, candidates
+from image_core.kernel.usable import shared_binding
 from image_core.options import UpscaleOptions
 from image_core.upscalers.one_step import OneStepUpscaler
-from image_core.vulkan.gpus import KINDS, Gpu, find_gpu
+from image_core.vulkan.feedforward import write_feedforward
+from image_core.vulkan.gpus import find_gpu
+from osediff_video import load_upscaler
+from tests.support.tiny_compact import pan
 
 SHAPE = LiteAutoencoderConfig(16, encoder_width=16, encoder_blocks=1, decoder_width=16, decoder_blocks=1)
 UNET = {
@@ -33,12 +33,6 @@ UNET = {
      "in_channels": 16, "out_channels": 16, "block_out_channels": (16, 32),
     "layers_per_block": 1, "norm_num_groups": 8, "cross_attention_dim": 12, "attention_head_dim": 4,
 }  # fmt: skip
-
-
-def engine_for(engine, device, precision, covered, fast=False, **facts):
-    """Return what computes a model, as `choose_model` finds it."""
-    preferred = preferred_engine(engine, device, covered, fast)
-    return choose_engine(engine, preferred, device, precision, covered, **facts)
 
 
 def made():
@@ -50,12 +44,21 @@ def made():
 
 
 @pytest.fixture(scope="module")
-def on_card():
-    """Return the model on a card, which says nothing."""
-    module = pytest.importorskip("image_core.engines.ncnn", reason="the extra vulkan is not installed")
+def driver():
+    ncnn = pytest.importorskip("ncnn", reason="the extra vulkan is not installed")
     if find_gpu() is None:
         pytest.skip("no driver for Vulkan")
-    return module.NcnnEngine(SimpleNamespace(report=pytest.fail), lambda: 1).move_to_gpu(made(), find_gpu())
+    return ncnn
+
+
+@pytest.fixture(scope="module")
+def on_card(driver):  # noqa: ARG001
+    """Return the model on a card, which says nothing."""
+    from image_core.engines.ncnn import NcnnEngine
+    from image_core.vulkan.modules import move_modules
+
+    engine = NcnnEngine(SimpleNamespace(report=pytest.fail, device="cpu", half=False), lambda: 1)
+    return move_modules(made(), engine.load_graph)
 
 
 @pytest.mark.slow  # the driver in software compiles for half a minute
@@ -91,73 +94,65 @@ def test_what_a_library_in_c_says_is_kept_from_the_terminal_if_there_is_one(capf
     assert capfd.readouterr().err == "heard again"
 
 
-@pytest.fixture
-def part():
-    """Return what makes a part of a model of a function that stands for a card, and what was said."""
-    engine = pytest.importorskip("image_core.vulkan.runtime", reason="the extra vulkan is not installed")
-    said = []
-    trust = engine.GpuStatus(Gpu(0, "card", KINDS[0]), said.append)
-    return lambda on_gpu: engine.WithFallback(on_gpu, torch.square, trust, 8), said, engine.GpuError
+@pytest.mark.integration
+def test_one_graph_serves_all_controls_with_one_upload_and_one_download(driver, monkeypatch):
+    calls = Counter()
+    for owner, name in ((driver.Net, "load_model"), (driver.Extractor, "input"), (driver.Extractor, "extract")):
+        count_calls(monkeypatch, owner, name, calls)
+    notes = []
+    on_gpu = load_upscaler("lite-x2", engine="vulkan", report=notes.append)
+    on_cpu = load_upscaler("lite-x2", device="cpu")
+    for amount in (0.1, 0.5, 0.9):
+        options = UpscaleOptions(2, denoise=amount, deblur=1 - amount, dehalo=0, deblock=0.2)
+        assert measure_rms(on_gpu.with_options(options), on_cpu.with_options(options)) < 0.5
+    assert calls == {"load_model": 1, "input": 3, "extract": 3}
+    assert not any("CPU" in note for note in notes)
 
 
-def test_a_card_that_computes_wrong_is_left_after_the_first_result(part):
-    made, said, _ = part
-    calls, image = [], torch.rand(1, 3, 8, 8)
-    wrong = made(lambda x: calls.append(x) or x * x + 0.01)
-    assert torch.equal(wrong(image), image * image) and torch.equal(wrong(image), image * image)
-    assert len(calls) == 1 and len(said) == 1 and "wrong results" in said[0]
-    assert torch.equal(made(pytest.fail)(image), image * image)  # so do the other parts
+@pytest.mark.integration
+@pytest.mark.parametrize("tile_px", [None, 128])
+@pytest.mark.usefixtures("driver")
+def test_lite_matches_the_cpu_whole_and_in_strips(tile_px):
+    notes = []
+    on_gpu = load_upscaler("lite", UpscaleOptions(tile_px=tile_px), engine="vulkan", report=notes.append)
+    assert measure_rms(on_gpu, load_upscaler("lite", device="cpu")) < 0.3
+    assert on_gpu.is_on_gpu and not on_gpu.uses_torch
+    assert not any("CPU" in note for note in notes)
 
 
-def test_a_card_that_is_lost_costs_no_image(part):
-    made, said, error = part
-    answers, image = [torch.square, torch.square, None], torch.rand(1, 3, 8, 8)
+@pytest.mark.integration
+@pytest.mark.parametrize("architecture", ["Compact", "SPAN", "normalized SPAN"])
+@pytest.mark.usefixtures("driver")
+def test_community_architectures_match_the_kernel(architecture):
+    from image_core.vulkan.runtime import Graph
 
-    def dying(x):
-        if (answer := answers.pop(0)) is None:
-            raise error("it stopped computing")
-        return answer(x)
+    rng = np.random.default_rng(0)
 
-    lost = made(dying)
-    assert all(torch.equal(lost(image), image * image) for _ in range(4))
-    assert len(said) == 1 and "card: it stopped" in said[0]
+    def draw(outputs, inputs, side=3):
+        weight = rng.normal(0, 1 / side / inputs**0.5, (outputs, inputs, side, side))
+        slopes = rng.random(outputs, np.float32) if architecture == "Compact" and outputs == 16 else None
+        return Conv(np.float32(weight), rng.random(outputs, np.float32) / 2, slopes)
 
-
-def test_a_full_card_gets_less_at_once_until_nothing_fits(part):
-    made, said, _ = part
-
-    def full(_):
-        raise MemoryError
-
-    for large in (torch.ones(1, 3, 32, 40), torch.ones(2, 3, 8, 8)):
-        with pytest.raises(MemoryError):
-            made(full)(large)
-    assert said == []
-    assert made(full)(torch.ones(1, 3, 32, 32)).all() and "memory is full" in said[0]
+    if architecture == "Compact":
+        convs = [draw(16, 3), draw(16, 16), draw(27, 16)]
+    else:
+        convs = [draw(16, 3), *(draw(16, 16) for _ in range(19)), draw(16, 64, 1), draw(12, 16)]
+    network = candidates(shared_binding(), convs)[architecture.startswith("normalized")]
+    image = rng.random((13, 19, 3), np.float32) * 2 - 1
+    result = Graph(write_feedforward(network, convs), find_gpu(), half=False).run([image.transpose(2, 0, 1)])
+    np.testing.assert_allclose(result.clip(-1, 1).transpose(1, 2, 0), network(image), atol=4e-3)
 
 
-def test_auto_takes_a_card_of_its_own_where_torch_has_no_device(monkeypatch, tmp_path):
-    monkeypatch.setattr(tuned, "tuned_file", lambda fast: tmp_path / f"{fast}.json")
-    monkeypatch.setattr(choice, "may_have_gpu", lambda: False)
-    monkeypatch.setattr(choice, "processor_features", set)
-    for kind, engine in zip(KINDS, ("vulkan", "kernel", "kernel", "kernel"), strict=True):
-        monkeypatch.setattr("image_core.engines.choice.find_gpu", lambda kind=kind: Gpu(0, "card", kind))
-        assert choose_model("lite").engine == engine_for("auto", "cpu", "fp32", True) == engine
-        assert choose_model("lite", "cpu", "fp32").engine == "kernel"  # as the user says
-        assert engine_for("vulkan", "cpu", "fp32", True) == "vulkan"
-    monkeypatch.setattr("image_core.engines.choice.find_gpu", lambda: Gpu(0, "card", KINDS[0]))
-    monkeypatch.setattr(choice, "processor_features", lambda: {"avx512_bf16"})
-    chosen = choose_model("lite")
-    assert (chosen.engine, chosen.precision) == ("vulkan", "fp32")
-    assert engine_for("auto", "cuda:0", "fp16", True) == engine_for("auto", "cpu", "bf16", True) == "torch"
-    write_tuned(Tuned("kernel", 1))
-    assert choose_model("lite").engine == "kernel"
-    write_tuned(Tuned("vulkan", 1))
-    assert choose_model("lite").engine == "vulkan" != choose_model("lite", "cpu").engine
-    for device, precision, reason in (("cuda:0", "fp16", "GPUs that torch does not"), ("cpu", "bf16", "in fp32")):
-        with pytest.raises(ModelNotFoundError, match=reason):
-            engine_for("vulkan", device, precision, True)
-    monkeypatch.setattr("image_core.engines.choice.find_gpu", lambda: None)
-    assert choose_model("lite").engine == "kernel"  # the card that was measured is gone
-    with pytest.raises(ModelNotFoundError, match=r"no Vulkan driver|not installed"):
-        engine_for("vulkan", "cpu", "fp32", True)
+def count_calls(monkeypatch, owner, name, calls):
+    method = getattr(owner, name)
+
+    def counted(*arguments):
+        calls[name] += 1
+        return method(*arguments)
+
+    monkeypatch.setattr(owner, name, counted)
+
+
+def measure_rms(one, other):
+    images = pan(1, 44, 37)
+    return np.sqrt(np.square(one(images)[0].astype(float) - other(images)[0]).mean())

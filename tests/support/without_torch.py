@@ -1,6 +1,6 @@
 """Use everything that the small installation offers, in the current folder: python without_torch.py CLIP
 
-.ci/small runs it.
+.ci/small runs it, and then again with --vulkan in place of the clip, once ncnn is installed.
 """
 
 import os
@@ -25,6 +25,7 @@ from cli.web_ui.models import Models
 from cli.web_ui.serve import working
 from cli.web_ui.work import carry_out
 from image_core.device.installation import is_small
+from image_core.vulkan.gpus import find_gpu
 from osediff_video import OseDiffError, preset_names, read_frame, upscale_image
 
 CROP = "--crop 64x48+96+64"
@@ -117,9 +118,25 @@ def web_ui():
             assert carry_out(looked.request, lambda _: None).ok
 
 
+def compare_vulkan():
+    if find_gpu() is None:
+        print("SKIPPED: no driver for Vulkan")
+        return
+    for model in ("lite-x2", "lite", "best"):
+        frames = []
+        for engine in ("kernel", "vulkan"):
+            target = f"{model}-{engine}.mkv"
+            said = run(f"upscale x1.mp4 --model {model} --denoise 0.3 --engine {engine} --codec ffv1 -o {target}")
+            frames.append(read_frame(target).astype(float))
+        assert "through Vulkan" in said and "on the CPU" not in said, said
+        assert np.sqrt(np.square(frames[0] - frames[1]).mean()) < 1, model
+
+
 if __name__ == "__main__":
     assert is_small()
     os.environ |= {name: str(Path.cwd() / "home") for name in ("XDG_STATE_HOME", "XDG_CACHE_HOME", "XDG_DATA_HOME")}
+    if sys.argv[1] == "--vulkan":
+        sys.exit(compare_vulkan())
     Path("clip.mp4").write_bytes(Path(sys.argv[1]).read_bytes())
     commands()
     automatic_choice()

@@ -18,8 +18,8 @@ from tests.support.media_files import write_video
 ])  # fmt: skip
 def test_what_the_user_chose_stays(tmp_path, device, encoding, threads, hint):
     plan = plan_video(Order(write_video(tmp_path / "in.mkv", [0, 512]), tmp_path / "out.mkv", 2, encoding))
-    assert dict(encoder_for_device(plan, device).options).get("threads") == threads
-    assert could_use_hardware(plan, device) == hint
+    assert dict(encoder_for_device(plan, device != "cpu").options).get("threads") == threads
+    assert could_use_hardware(plan, device != "cpu") == hint
 
 
 @pytest.mark.parametrize(("model_s", "encoder_s", "lines"), [(0.01, 0.2, 1), (0.2, 0.1, 0), (0.001, 0.02, 0)])

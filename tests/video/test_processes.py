@@ -113,7 +113,7 @@ def test_processes_share_a_gpu_with_the_same_bits(source):
 @pytest.mark.parametrize(("free", "count"), [(0.5e9, 1), (2e9, 2), (24e9, 3)])
 def test_the_memory_of_a_gpu_limits_the_processes(free, count, source, monkeypatch):
     model = load_upscaler("lite-x2")
-    model.planner.device_type = "cuda"
+    model.planner.is_on_gpu = True
     for name, value in {"free_ram": 64e9, "free_bytes": free, "default_threads": 16}.items():
         monkeypatch.setattr(layout, name, lambda *_, value=value: value)
     assert layout.count_processes(probe(source), model, 90000) == count

@@ -13,13 +13,14 @@ from av.container import OutputContainer
 from av.packet import Packet
 from av.video.stream import VideoStream
 
-from image_core.device.processor import processor_features
+from image_core.device.processor import default_threads, processor_features
 from image_core.errors import OutputError
 from osediff_video.encoding import Encoding
 from osediff_video.images.hdr_stills import color_note
 from osediff_video.media.color import ColorConverter
 from osediff_video.media.writing.captions import caption_codec, with_captions
 from osediff_video.media.writing.encoder_priority import keeping_priority
+from osediff_video.media.writing.encoder_threads import limit_threads
 from osediff_video.media.writing.hardware import native_options
 from osediff_video.media.writing.losses import extras_losses, frames_losses, unused_settings
 from osediff_video.media.writing.pixel_formats import check_pix_fmt, choose_pix_fmt, format_losses
@@ -186,9 +187,9 @@ def add_video(container: OutputContainer, plan: EncoderPlan) -> VideoStream:
     # rate is a hint for rate control only; the frames' own times go into the file
     siting = {"chroma_sample_location": "topleft" if plan.siting == TOP_LEFT else "left"}
     pixel_rate = round(plan.width * plan.height * plan.rate)
-    stream = container.add_stream(
-        plan.codec, rate=plan.rate, options=siting | native_options(plan.codec, dict(plan.options), pixel_rate)
-    )
+    options = native_options(plan.codec, dict(plan.options), pixel_rate)
+    options = limit_threads(plan.codec, options, default_threads())
+    stream = container.add_stream(plan.codec, rate=plan.rate, options=siting | options)
     assert isinstance(stream, VideoStream)
     context = stream.codec_context
     context.width, context.height, context.pix_fmt = plan.width, plan.height, plan.pix_fmt

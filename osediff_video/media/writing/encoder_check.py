@@ -8,10 +8,12 @@ import av
 import psutil
 
 from image_core.device.free_memory import free_ram
+from image_core.device.processor import default_threads
 from image_core.errors import OutOfMemoryError, OutputError
 from osediff_video.encoding import HARDWARE, HARDWARE_CRF, WIDEST_H264, Encoding
 from osediff_video.media.writing.encoder import EXTENDED, EncoderPlan, add_video, plan_encoder
 from osediff_video.media.writing.encoder_log import refusing_ignored, words_of
+from osediff_video.media.writing.encoder_threads import estimate_encoder_bytes
 from osediff_video.types import VideoInfo
 
 LARGEST_SIDE = {"libx264": 16384, "libsvtav1": 16384, "libvpx-vp9": 65535, "prores_ks": 65535, "prores": 65535}
@@ -20,8 +22,8 @@ LARGEST_SIDE = {"libx264": 16384, "libsvtav1": 16384, "libvpx-vp9": 65535, "pror
 HIGHEST_CRF = {"libx264": 51, "libx265": 51, "libsvtav1": 63, "libvpx-vp9": 63} | dict.fromkeys(HARDWARE_CRF, 51)
 """What the codecs have for the worst quality; some encoders take more and mean this. x264 has more above 8 bits."""
 
-HELD_BYTES, HELD_FRAMES = {"libx264": 160, "libx265": 220, "libsvtav1": 280}, 48
-"""Memory of an encoder with its default settings for each pixel of a frame, measured at 1080p after so many frames."""
+HELD_FRAMES = 48
+"""An encoder reaches its full memory after so many frames."""
 
 HIGHEST_BITRATE = {"libsvtav1": 100_000_000}
 """In bits a second."""
@@ -69,7 +71,7 @@ def check_size(plan: EncoderPlan) -> None:
 
 def check_memory(plan: EncoderPlan, encoding: Encoding, frames: int | None) -> None:
     """Raise OutOfMemoryError where the encoder alone cannot fit: the system would kill the job without a word."""
-    needed = HELD_BYTES.get(plan.codec, 0) * plan.width * plan.height
+    needed = estimate_encoder_bytes(plan.codec, default_threads()) * plan.width * plan.height
     if encoding.preset or encoding.options or (frames or HELD_FRAMES) < HELD_FRAMES or needed <= (free := free_ram()):
         return
     if needed > free + psutil.swap_memory().free:

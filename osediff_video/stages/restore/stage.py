@@ -121,7 +121,7 @@ class Restore(Stage):
             doubled = (
                 double(frame)
                 if regions is None
-                else double_regions(double, frame, regions, last.doubled, model.device_type != "cpu")
+                else double_regions(double, frame, regions, last.doubled, model.is_on_gpu)
             )
             return State(doubled, last.still)
         except NotFiniteError as error:
