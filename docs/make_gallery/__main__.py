@@ -38,7 +38,7 @@ def cut_panels(comparison: Comparison, files: list[Path]) -> list[list[Image.Ima
         frames = [frame.resize(result[0].size, Image.Resampling.LANCZOS) for frame in frames]
         panels = [frame.crop(comparison.crop) for frame in frames]
         if comparison.strip:
-            strip = [frame.crop(comparison.strip) for frame in frames[:STRIP_FRAMES]]
+            strip = [frame.crop(comparison.strip) for frame in frames[comparison.strip_start :][:STRIP_FRAMES]]
             panels = [add_strip(panel, strip) for panel in panels]
         columns.append(panels)
     return [list(panels) for panels in zip(*columns, strict=True)]

@@ -41,7 +41,9 @@ class Comparison:
     """Of the result. More than one make an animation."""
     labels: tuple[str, ...] = (LANCZOS, "After")
     strip: Box | None = None
-    """Shown below for the first few frames, so that a change over time can be seen without playback."""
+    """Shown below for a few consecutive frames, so that a change over time can be seen without playback."""
+    strip_start: int = 0
+    """Counted from the start of the animation."""
     keyframes_only: bool = True
     """Other frames of a WebP are smaller, but skip slight changes, which would hide noise and flicker."""
     shows_original: bool = False
@@ -94,6 +96,7 @@ COMPARISONS = {
         frames=range(6, 23),
         labels=("Before", "After"),
         strip=(220, 150, 418, 280),
+        strip_start=3,
     ),
     "color": Comparison(
         Photo("lighthouse.jpg", LIGHTHOUSE, (420, 280), quality=92, is_faded=True),
