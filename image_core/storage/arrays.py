@@ -10,7 +10,7 @@ import pickletools
 import zipfile
 from collections.abc import Callable
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import IO, Any, NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
@@ -53,14 +53,14 @@ class View(NamedTuple):
 class WeightsUnpickler(pickle.Unpickler):
     """Read a pickle of tensors as `View`s. dtypes: of the storages that it has met."""
 
-    def __init__(self, file: io.BytesIO) -> None:
+    def __init__(self, file: IO[bytes]) -> None:
         start = file.tell()
         for count, (opcode, argument, _) in enumerate(pickletools.genops(file)):
             # the memo is an array as long as its largest index
             if opcode.proto > 2 or (opcode.name.endswith("PUT") and int(argument or 0) > count):
                 raise pickle.UnpicklingError(f"unexpected {opcode.name}")
         file.seek(start)
-        super().__init__(file)
+        super().__init__(file, encoding="latin1")  # for the byte strings of Python 2
         self.dtypes: dict[str, np.dtype[Any]] = {}
 
     def find_class(self, module: str, name: str) -> Any:

@@ -4,22 +4,17 @@ A checkpoint may name any class: an argparse Namespace, a Lightning callback, a 
 called. Each name is bound to an inert placeholder instead.
 """
 
-import pickletools
 import threading
-import zipfile
 from collections import OrderedDict
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
-from typing import IO, Any
+from typing import Any
 
 import torch
 
 DATA_BUILTINS = ("bool", "bytes", "dict", "float", "frozenset", "int", "list", "range", "slice", "str", "tuple")
 """A file that names another builtin, such as exec, is refused. Torch itself refuses the modules os and sys."""
-
-LEGACY_PICKLES = 4
-"""Before PyTorch 1.6, a file began with a magic number, a version, system information and the content."""
 
 ALLOWLIST_LOCK = threading.Lock()  # torch has one allowlist for all threads
 
@@ -44,22 +39,9 @@ class DictPlaceholder:
 @contextmanager
 def use_placeholders(path: Path) -> Iterator[None]:
     """Bind the names in a file of `torch.save` to placeholders. Those that torch allows keep their meaning."""
-    names = {name for name in list_globals(path) if not name.startswith("builtins.")}
+    unknown = torch.serialization.get_unsafe_globals_in_checkpoint(path)
+    names = {name for name in unknown if not name.startswith("builtins.")}
     names |= {f"builtins.{name}" for name in DATA_BUILTINS}
     bound: list[Any] = [(DictPlaceholder if name.lower().endswith("dict") else Placeholder, name) for name in names]
     with ALLOWLIST_LOCK, torch.serialization.safe_globals(bound):
         yield
-
-
-def list_globals(path: Path) -> set[str]:
-    """Return the classes and functions that a file of `torch.save` names and that may need a placeholder."""
-    if zipfile.is_zipfile(path):
-        return set(torch.serialization.get_unsafe_globals_in_checkpoint(path))
-    with path.open("rb") as file:
-        return {name for _ in range(LEGACY_PICKLES) for name in _scan_pickle(file)}
-
-
-def _scan_pickle(file: IO[bytes]) -> Iterator[str]:
-    for opcode, argument, _ in pickletools.genops(file):
-        if opcode.name == "GLOBAL":
-            yield str(argument).replace(" ", ".")

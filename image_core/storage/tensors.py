@@ -16,6 +16,7 @@ from torch import Tensor, nn
 
 from image_core.errors import CheckpointError
 from image_core.storage.files import refuse_stand_ins
+from image_core.storage.legacy import read_legacy
 from image_core.storage.placeholders import use_placeholders
 
 AT_ONCE = 1 << 22
@@ -99,9 +100,12 @@ def read_torch(path: Path) -> dict[str, Any]:
     refuse_other_formats(path)
     refuse_truncated(path)
     try:
-        with use_placeholders(path):
-            # mapped: of the tagger's 5.6 GB only 0.85 are needed
-            content = torch.load(path, map_location="cpu", weights_only=True, mmap=zipfile.is_zipfile(path))
+        if zipfile.is_zipfile(path):
+            with use_placeholders(path):
+                # mapped: of the tagger's 5.6 GB only 0.85 are needed
+                content = torch.load(path, map_location="cpu", weights_only=True, mmap=True)
+        else:
+            content = read_legacy(path)
     except Exception as error:  # a malformed pickle raises anything; the library's advice would be to run its code
         raise CheckpointError(
             f"{path}: not a file of weights, or damaged, or with more in it than tensors ({type(error).__name__})"

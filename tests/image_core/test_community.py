@@ -1,6 +1,7 @@
 """Models of others, in one file: recognised, run at their own scale, and refused with the reason."""
 
 import sys
+import zipfile
 
 import numpy as np
 import pytest
@@ -198,7 +199,9 @@ def test_safetensors_are_known_by_their_content(tmp_path):
 
 @pytest.mark.filterwarnings("ignore")
 def test_intact_files_that_cannot_be_read_safely_are_not_called_damaged(tmp_path):
-    torch.jit.trace(torch.nn.Conv2d(3, 3, 1), torch.zeros(1, 3, 4, 4)).save(str(tmp_path / "script.pt"))
+    with zipfile.ZipFile(tmp_path / "script.pt", "w") as archive:  # torch 2.16 cannot write TorchScript
+        for name in ("data.pkl", "constants.pkl"):
+            archive.writestr(f"script/{name}", b"\x80\x02).")
     torch.save(compact().state_dict(), tmp_path / "four.pth", pickle_protocol=4)
     torch.save(compact().state_dict(), tmp_path / "old.pth", pickle_protocol=5, _use_new_zipfile_serialization=False)
     for name, said in (("script.pt", "TorchScript"), ("four.pth", "protocol 4"), ("old.pth", "protocol 5")):

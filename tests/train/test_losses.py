@@ -1,5 +1,7 @@
 """What training punishes: each loss is zero where it should be, and pulls the right way."""
 
+from pathlib import Path
+
 import cv2
 import lpips
 import numpy as np
@@ -10,6 +12,7 @@ from torchvision.models import alexnet, vgg16
 
 from image_core.errors import CheckpointError
 from image_core.perceptual import load_lpips, unit_length
+from image_core.storage.tensors import read_torch
 from osediff_video.flow.warp import warp as flow_warp
 from train.losses.discriminator import PatchDiscriminator, feature_matching, hinge_discriminator, hinge_generator
 from train.losses.pixel import charbonnier
@@ -44,7 +47,7 @@ def test_lpips_is_the_packages_own_with_this_backbone(backbone, tmp_path, monkey
     with torch.device("meta"), pytest.warns(UserWarning):
         official = lpips.LPIPS(pretrained=False, net=name, pnet_rand=True, verbose=False)
     weights = torch.load(path, weights_only=True)
-    heads = torch.load(f"{lpips.__path__[0]}/weights/v0.1/{name}.pth", weights_only=True, map_location="cpu")
+    heads = read_torch(Path(lpips.__path__[0], f"weights/v0.1/{name}.pth"))
     state = {f"net.{key}": weights["features." + key.partition(".")[2]] for key, _ in official.net.named_parameters()}
     official.load_state_dict(state | heads, assign=True, strict=False)
     with torch.no_grad():
