@@ -1,5 +1,6 @@
 """Run a video as a job: upscale it segment by segment, assemble, verify, and resume where it was interrupted."""
 
+import math
 import time
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import closing
@@ -164,7 +165,7 @@ def upscale_planned(
 
 def is_long(plan: VideoPlan) -> bool:
     """Return whether a job takes minutes on a CPU, so that a few seconds of timing pay."""
-    source_pixels = (plan.info.frame_count_estimate or 0) * plan.info.height * plan.info.width
+    source_pixels = (plan.info.frame_count_estimate or math.inf) * plan.info.height * plan.info.width
     return source_pixels >= LONG_JOB_PIXELS and not plan.options.realtime
 
 

@@ -8,6 +8,7 @@ from types import ModuleType
 from typing import Any
 
 FORMER_MODULES = {
+    "cli.web_ui.units": "cli.units",
     "image_core.backends": "",
     "image_core.backends.kernel": "",
     "image_core.backends.kernel.compact": "image_core.compact.on_kernel",

@@ -1,7 +1,7 @@
 """Identify the model of a job that an earlier release began."""
 
 from image_core.bundle import Bundle, read_bundle
-from image_core.models.catalogue import EMBEDDED
+from image_core.models.catalogue import EMBEDDED, TIERS
 from image_core.models.identity import weights_digest
 from image_core.storage.files import sha256
 from image_core.upscalers.interface import Upscaler
@@ -14,7 +14,7 @@ RELEASED = {
 }
 """Models that were shipped: `weights_digest` -> what 0.1.0 and 0.2.0 knew them by, the hash of their bundle.json."""
 
-SHIPPED = {
+SHIPPED: dict[str, set[str]] = {
     "lite": {
         *("cc54c2b1f0e3204b", "9b8a051ed671706a", "b0def1c5aba1222d", "453ea4038fbf5ea1", "515f9b635f9c01ca"),
         *("986da3e88fa99287", "b6c97040869ce229", "792774018574f36c", "b63bd75331996ba2"),
@@ -30,8 +30,15 @@ SHIPPED = {
     "lite-x2": {"491179fdc1102713", "dd46d9a75a6aab3e", "314fdb0131c275bc", "62a4877106b7e3f7", "1545f64af4af5c86"},
     "lite-x2-faithful": {"7018a68b27d71687", "cff7f86927b56830"},
     "lite-x2-fast": {"fec634f6d0d1ad4d", "4807e2b141bd6621"},
+    "lite-x2-small": set(),
 }
 """Each bundled model, and the digests by which the jobs of releases know its predecessors."""
+
+
+def find_former_model(upscaler: Upscaler) -> str | None:
+    """Return the model that the name of this one stood for in 0.7.0, if that was another."""
+    asked = str((upscaler.loaded_as or {}).get("model"))
+    return "lite-x2-fast" if asked.lower() == "fast" and upscaler.name == TIERS["fast"] else None
 
 
 def replaced_digests(identity: str) -> set[str]:

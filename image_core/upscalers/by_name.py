@@ -4,7 +4,7 @@ import math
 from collections.abc import Callable
 from dataclasses import replace
 from functools import cache, partial
-from typing import cast
+from typing import Any, cast
 
 from image_core.compact.upscaler import CompactUpscaler
 from image_core.controls import Controls, is_automatic
@@ -55,6 +55,7 @@ def load_upscaler(
     if given.compile and engine == "auto":
         engine = "torch"
     load_before = cache(partial(load_prefilter, given, report))  # once for both models of an automatic name
+    report_once = cache(report)
 
     def load_named(name: str, settings: UpscaleOptions | None) -> tuple[Upscaler, str]:
         upscaler, announcement = load_parts(name, settings)
@@ -68,7 +69,7 @@ def load_upscaler(
         return upscaler, announcement
 
     def load_parts(name: str, settings: UpscaleOptions | None) -> tuple[Upscaler, str]:
-        choice = choose_model(name, device, precision, report, engine, given.fast)
+        choice = choose_model(name, device, precision, report_once, engine, given.fast)
         settings = settings or UpscaleOptions(choice.bundle.config.scale)
         if choice.bundle is NO_MODEL:
             return load_resize(settings, report)
@@ -97,8 +98,10 @@ def load_upscaler(
 def reload_upscaler(model: Upscaler, /, **changes: str) -> Upscaler:
     """Load a model again, with other arguments of `load_upscaler`."""
     assert model.loaded_as is not None
-    arguments = model.loaded_as | {"options": model.options} | changes
-    return load_upscaler(**arguments, report=model.report).for_factor(math.inf)  # "auto" is its one-step model here
+    arguments: dict[str, Any] = {**model.loaded_as, "options": model.options, **changes}
+    other = load_upscaler(**arguments, report=model.report).for_factor(math.inf)  # "auto" is its one-step model here
+    other.progress = model.progress
+    return other
 
 
 def place_prefilter(name: str, main: Choice, device: str) -> tuple[str, Precision, Engine]:
@@ -121,7 +124,9 @@ def load_resize(options: UpscaleOptions, report: Callable[[str], None]) -> tuple
 def load_recurrence(upscaler: Upscaler) -> CompactUpscaler:
     """Load the compact network for clean sources, on the device of a model that has no first stage: `--fuse`."""
     options = UpscaleOptions(2, **Controls()._asdict())
-    return cast(CompactUpscaler, load_upscaler("lite-x2", options, device=upscaler.planner.device, precision="fp32"))
+    engine: Engine = "vulkan" if upscaler.kernel.startswith("vulkan") else "auto"
+    model = load_upscaler("lite-x2", options, device=upscaler.planner.device, precision="fp32", engine=engine)
+    return cast(CompactUpscaler, model)
 
 
 def put_before(upscaler: Upscaler, x1: Upscaler) -> None:

@@ -1,5 +1,6 @@
 """Check a GPU's results, and fall back from half precision to float32, and from there to the CPU."""
 
+import atexit
 import threading
 from collections.abc import Callable, Sequence
 from functools import cache
@@ -14,6 +15,9 @@ from image_core.vulkan.runtime import GpuError, Graph
 IMAGE_TOLERANCE = 0.004
 """The RMS difference from the CPU that is allowed: half an 8-bit code value. Latents are about as large as images."""
 
+CHECK_SPACING = 8
+"""Calls 1, 8, 64 and so on are compared with the CPU: the first frame may be black, which proves little."""
+
 
 class GpuStatus:
     """Hold what all networks on a GPU share. They take turns, and so reuse the same VRAM."""
@@ -22,6 +26,13 @@ class GpuStatus:
         self.gpu = gpu
         self.lock = threading.Lock()
         self.is_lost = False
+        atexit.register(self.close)
+
+    def close(self) -> None:
+        """Wait for the running call, and allow no other: a thread that is inside ncnn at exit aborts the process."""
+        self.is_lost = True
+        with self.lock:
+            pass
 
     def give_up(self, reason: str, report: Callable[[str], None]) -> None:
         if not self.is_lost:
@@ -40,7 +51,7 @@ def open_gpu(gpu: Gpu) -> GpuStatus:
 
 
 class GpuNetwork:
-    """Run a network from any thread. The GPU gets it at the first call, whose result is compared with the CPU's."""
+    """Run a network from any thread. The GPU gets it at the first call."""
 
     def __init__(
         self, written: GraphWriter, status: GpuStatus, report: Callable[[str], None], half: bool, tolerance: float
@@ -51,7 +62,8 @@ class GpuNetwork:
         self.half = half
         self.tolerance = tolerance
         self.graph: Graph | None = None
-        self.is_verified = False
+        self.calls = 0
+        self.next_check = 1
 
     def run(
         self, planes: Sequence[Floats], on_cpu: Callable[[], Floats], text: Floats | None = None, clamp: bool = False
@@ -59,6 +71,10 @@ class GpuNetwork:
         """Do as `Graph.run`. on_cpu: computes the same. clamp: limit the result to [-1, 1]."""
         on_cpu = cache(on_cpu)
         with self.status.lock:
+            self.calls += 1
+            needs_check = self.calls == self.next_check
+            if needs_check:
+                self.next_check *= CHECK_SPACING
             while not self.status.is_lost:
                 try:
                     self.graph = self.graph or Graph(self.written, self.status.gpu, self.half)
@@ -66,13 +82,12 @@ class GpuNetwork:
                 except GpuError as error:
                     self.status.give_up(str(error), self.report)
                     break
-                self.is_verified &= is_plausible(result)
+                needs_check |= not is_plausible(result)
                 if clamp:
                     result.clip(-1, 1, out=result)
-                if self.is_verified:
+                if not needs_check:
                     return result
                 if np.sqrt(np.square(result - on_cpu(), dtype=np.float64).mean()) <= self.tolerance:
-                    self.is_verified = bool(np.ptp(planes[0], axis=(1, 2)).any())  # a black leader proves nothing
                     return result
                 self.step_down()
         return on_cpu()

@@ -9,12 +9,14 @@ from fractions import Fraction
 from pathlib import Path
 from typing import Any
 
+from image_core.compat.jobs import find_former_model
 from image_core.device.memory import Workload
 from image_core.kernel.choice import NO_KERNEL
 from image_core.kinds import CONTROLS
 from image_core.models.choice import is_partner
 from image_core.options import UpscaleOptions
 from image_core.storage.sealed import read_sealed
+from image_core.upscalers.by_name import reload_upscaler
 from image_core.upscalers.interface import Upscaler
 from osediff_video.job.begin import find_earlier
 from osediff_video.job.finished import Finished
@@ -128,10 +130,13 @@ def choose_job_model(
 
     before: what `read_recorded_model` returns, where that work lies on another machine.
     """
-    if not upscaler.is_automatic:
+    former = find_former_model(upscaler)
+    if not (upscaler.is_automatic or former):
         return upscaler
     if before is None:
         before = {} if plan.restart or PIPE in (plan.path, plan.target) else read_recorded_model(plan.target, finished)
+    if former:
+        return reload_upscaler(upscaler, model=former) if before.get("model") == former else upscaler
     return recorded_model(upscaler, before) if before else upscaler.for_factor(deciding_factor(plan))
 
 
@@ -140,6 +145,11 @@ def backend_changes(before: Mapping[str, str], upscaler: Upscaler, asked: Mappin
     if "device" not in before or before["device"] != upscaler.device_type:
         return {}
     now, kernel = backend_in(upscaler.identity), before.get("kernel")
+    if upscaler.kernel.startswith("vulkan") and kernel and kernel[0].isdecimal() and asked["engine"] == "auto":
+        is_exact = asked["precision"] == "auto" and not kernel.endswith("int16")
+        return {"engine": "kernel"} | ({"precision": "fp32"} if is_exact else {})  # a GPU has come since
+    if kernel and kernel.endswith("half"):  # Vulkan's, which says nothing about the precision on a CPU
+        return {}
     if now and kernel and upscaler.kernel.endswith("int16") and not kernel.endswith("int16"):  # no identity tells it
         now |= {"precision": "int16"} | ({"engine": "kernel"} if kernel == NO_KERNEL else {})
     return {name: before[name] for name in now if asked[name] == "auto" and before.get(name, now[name]) != now[name]}

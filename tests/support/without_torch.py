@@ -120,7 +120,7 @@ def web_ui():
 
 def compare_vulkan():
     if find_gpu() is None:
-        print("SKIPPED: no driver for Vulkan")
+        sys.stdout.write("SKIPPED: no driver for Vulkan\n")
         return
     for model in ("lite-x2", "lite", "best"):
         frames = []

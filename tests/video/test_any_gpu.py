@@ -13,6 +13,7 @@ from image_core.models.choice import choose_model
 from image_core.upscalers import integrated_gpu
 from image_core.vulkan.gpus import find_gpu
 from osediff_video import Encoding, load_upscaler, probe, upscale
+from osediff_video.job.resume import backend_changes, backend_in
 from osediff_video.processes.layout import can_share
 from osediff_video.shots.scenes import Scenes
 from tests.support.motion import pan
@@ -76,6 +77,14 @@ def test_without_a_driver_or_vram_the_cpu_runs_with_one_note(plug_in, kinds, eng
     notes = []
     assert choose_model("lite", engine=engine, report=notes.append) == choose_model("lite", "cpu")
     assert len(notes) == 1 and words in notes[0]
+
+
+def test_a_job_that_began_on_the_cpu_stays_there(plug_in):
+    plug_in(DISCRETE)
+    begun = load_upscaler("lite-x2", device="cpu")
+    recorded = {"device": "cpu", "kernel": begun.kernel, **backend_in(begun.identity)}
+    changes = backend_changes(recorded, load_upscaler("lite-x2"), {"precision": "auto", "engine": "auto"})
+    assert load_upscaler("lite-x2", **changes).kernel == begun.kernel
 
 
 def test_precision_and_tuning_are_followed(plug_in):

@@ -80,11 +80,12 @@ def bench(
 
 def model_facts(choice: Choice, fast: bool, report: Report) -> dict[str, Any]:
     """Return what runs and where, its size, and for a one-step model the time of each part."""
+    precision: Precision = "fp16" if choice.half else choice.precision
     row: dict[str, Any] = {
         "machine": machine(),
         "model": choice.bundle.config.name,
         "device": choice.device,
-        "precision": choice.precision,
+        "precision": precision,
         "engine": choice.engine,
         "fast": fast,
         **count_complexity(choice.bundle, fast),
@@ -93,7 +94,7 @@ def model_facts(choice: Choice, fast: bool, report: Report) -> dict[str, Any]:
         return row
     report(f"measuring the parts of {row['model']} at {SCALE * WIDTH} x {SCALE * HEIGHT}")
     path, options = str(choice.bundle.path), UpscaleOptions(fast=fast)
-    upscaler = load_upscaler(path, options, device=choice.device, precision=choice.precision, engine=choice.engine)
+    upscaler = load_upscaler(path, options, device=choice.device, precision=precision, engine=choice.engine)
     dtype, autoencoder_dtype = (getattr(torch, names[choice.precision]) for names in (DTYPE_NAMES, AUTOENCODER_NAMES))
     counted = choice.engine == "torch"
     return row | {
