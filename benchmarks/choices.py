@@ -25,7 +25,7 @@ from osediff_video import Encoding, UpscaleOptions, Upscaler, VideoOptions, load
 from osediff_video.runner.damage import find_damage
 from osediff_video.sources.open import open_source
 
-METHODS = {2: ["lite-x2-fast", "lite-x2", "best", "realesr-general"], 4: ["lite", "best", "realesr-general"]}
+METHODS = {2: ["lite-x2-small", "lite-x2", "best", "realesr-general"], 4: ["lite", "best", "realesr-general"]}
 SIDE, FRAMES, SCORED = 208, 8, slice(5, 7)
 TIMED, TIMED_FRAMES = "video/real/web_baseball.avi", 16
 

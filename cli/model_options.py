@@ -25,9 +25,9 @@ choice_options = together([
     option(
         MODEL, "--model", default="auto", show_default=True, metavar="NAME|FOLDER|FILE",
         help="Model: fast, standard, best (after `models pull best`), or one from `models list`. fast is "
-        "lite-x2-fast, standard is auto, and none only resizes. A file may be .safetensors, .pth or .onnx.",
+        "lite-x2-small, standard is auto, and none only resizes. A file may be .safetensors, .pth or .onnx.",
     ),
-    option(MODEL, "--device", default="auto", show_default=True, help="Hardware to run on: cpu, cuda, cuda:1 or mps."),
+    option(MODEL, "--device", default="auto", show_default=True, help="Hardware: cpu, cuda, cuda:1, mps or xpu."),
     option(
         MODEL, "--precision", type=click.Choice(PRECISIONS), default="auto", show_default=True,
         help="Arithmetic precision. auto is fp16 on a GPU that is fast at it, int16 or bf16 where the CPU and the "
@@ -37,8 +37,9 @@ choice_options = together([
         LOADING, "--engine", type=click.Choice(ENGINES), default="auto", show_default=True,
         metavar=f"[{'|'.join(name for name in ENGINES if not name.startswith('openvino'))}]",  # those are retired
         help="Backend that runs the model when --device is the CPU: kernel is built in, vulkan uses any GPU, "
-        "and both match torch within one 8-bit code value; onnxruntime runs ONNX files. "
-        "auto is what bench --tune found fastest, else vulkan, kernel or torch.",
+        "and both match torch within about one 8-bit code value; onnxruntime runs ONNX files. "
+        "auto is what bench --tune found fastest, else vulkan where a GPU is discrete or was timed faster, "
+        "else kernel or torch.",
     ),
 ])  # fmt: skip
 

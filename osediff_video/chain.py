@@ -28,7 +28,7 @@ from osediff_video.shots.prompts import ScenePrompts
 from osediff_video.shots.scenes import Scenes
 from osediff_video.stage import Stage
 from osediff_video.stages.blend import Blend
-from osediff_video.stages.deinterlace import Deinterlace
+from osediff_video.stages.deinterlace import Deinterlace, uses_network
 from osediff_video.stages.detail.anchors import Anchors
 from osediff_video.stages.detail.carry import Carry
 from osediff_video.stages.detail.live import LiveDetail
@@ -88,7 +88,7 @@ def list_stages(plan: VideoPlan, scenes: SceneOverrides, prompts: ScenePrompts |
 def build_deinterlace(plan: VideoPlan, model: Upscaler) -> list[Stage]:
     """Return the stage if the source may have interlaced frames. Without it they keep bwdif's lines."""
     source, options = plan.source, plan.options
-    if options.deinterlacer == "bwdif" or options.realtime or not isinstance(source, VideoSource):
+    if not (uses_network(options, model.deinterlacer) and isinstance(source, VideoSource)):
         return []
     if source.deinterlace:
         return [Deinterlace(model.runtime, count_flow_threads(*plan.source_format.size))]

@@ -61,7 +61,7 @@ class Encoding:
     codec: str | None = option(
         None, help="Video encoder: x264, x265, av1, vp9, prores, ffv1 or hardware. hardware is the first of nvenc, "
         "qsv, amf and videotoolbox that opens; these and FFmpeg's names work too. WebM defaults to vp9, or to av1 "
-        "for HDR and above 8 bits.",
+        "above 8 bits.",
         unset="x264; x265 for 10 bit; one with alpha if needed",
         group=ENCODING, short_help=True,
     )

@@ -170,8 +170,8 @@ class VideoOptions:
         group=OUTPUT, rare=True, commands=WRITE_FILES, recorded=False,
     )
     reuse: bool = option(
-        True, help="With the x2 models and lite, keep the result for frames and regions that differ only by codec "
-        "noise: faster on animation, lectures and fixed cameras.",
+        True, help="With the bundled models and best, keep the result for frames and regions that differ only by "
+        "codec noise: faster on animation, lectures and fixed cameras.",
         label="Reuse still regions", group=TEMPORAL, rare=True, ignored_if=NO_TEMPORAL, before=False,
     )
     aspect: str | None = option(
@@ -207,10 +207,10 @@ class VideoOptions:
         metavar="2x|RATE", choices=("2x", "3x", "4x", "50", "60", "none"), convert=parse_interpolation,
         group=SIZE, rare=True,
     )
-    deinterlacer: Literal["network", "bwdif"] = option(
-        "network", help="What fills the missing lines of a field: the bundled network, or FFmpeg's bwdif, which is "
-        "faster and leaves jagged edges. --realtime always uses bwdif.",
-        group=READING, rare=True, ignored_if={"deinterlace": "off"},
+    deinterlacer: Literal["auto", "network", "bwdif"] = option(
+        "auto", help="What fills the missing lines of a field: the bundled network, or FFmpeg's bwdif, which is "
+        "faster and leaves jagged edges. auto is bwdif with --model fast. --realtime always uses bwdif.",
+        group=READING, rare=True, before="network", ignored_if={"deinterlace": "off"},
     )
     deflicker: bool = option(
         False, help="Steady the brightness and colour from frame to frame, as old film needs. Fades and flashes stay.",

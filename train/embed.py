@@ -1,4 +1,4 @@
-"""Replace the weights and card of a bundled x4 model by those of an export: python -P -m train.embed BUNDLE lite."""
+"""Replace the weights and card of a bundled model by those of an export: python -P -m train.embed BUNDLE lite."""
 
 import argparse
 import shutil
@@ -24,13 +24,23 @@ def embed(export: Path, target: Path) -> None:
     write_config(target, replace(old.config, card=card, timestep=new.config.timestep, alpha_bar=new.config.alpha_bar))
 
 
+def embed_restoration(export: Path, target: Path) -> None:
+    """Replace the restoration network and the card of a bundle. Raises CheckpointError."""
+    new = read_bundle(export)
+    old = read_bundle(target)
+    for name in ("restoration.json", "restoration.safetensors"):
+        shutil.copyfile(new.file(name), target / name)
+    write_config(target, replace(old.config, card=new.config.card | {"summary": old.config.description}))
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("export", type=Path)
-    parser.add_argument("name", choices=("lite", "lite-faithful"))
+    parser.add_argument("name", choices=("lite", "lite-faithful", "lite-x2-small"))
     arguments = parser.parse_args()
+    replace_weights = embed if read_bundle(EMBEDDED / arguments.name).is_cascade else embed_restoration
     try:
-        embed(arguments.export, EMBEDDED / arguments.name)
+        replace_weights(arguments.export, EMBEDDED / arguments.name)
     except OseDiffError as error:
         parser.error(str(error))
 

@@ -55,7 +55,7 @@ CHOICES = {
     "crop": {"": "None", "auto": "Black bars"},
     "aspect": {"none": "Same as source", "auto": "4:3 if SD and unknown"},
     "deinterlace": {"fields": "Double rate (bob)", "on": "Single rate", "film": "Film (inverse telecine)"},
-    "deinterlacer": {"network": "Best (network)", "bwdif": "Fast (bwdif)"},
+    "deinterlacer": {"auto": "Auto", "network": "Best (network)", "bwdif": "Fast (bwdif)"},
     "grain": {"": "Model's default", "0": "Off", "auto": "Where needed", "1": "Light", "2": "Medium", "3": "Strong"},
     "codec": {
         "": "Auto", "x264": "H.264", "x265": "HEVC (H.265)", "av1": "AV1", "vp9": "VP9", "prores": "ProRes",

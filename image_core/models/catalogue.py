@@ -24,7 +24,7 @@ BEST_FIRST = ("sd21", "lite", "lite-x2")
 AUTOMATIC = {"auto-crisp": "lite", "auto-faithful": "lite-faithful"}
 """Names for a look whatever the factor, and their models for large factors; see choice.py."""
 
-TIERS = {"fast": "lite-x2-fast", "standard": "auto"}
+TIERS = {"fast": "lite-x2-small", "standard": "auto"}
 """The manual's names for the choices beside best, which is a model of the catalogue."""
 
 ALIASES = {"lite-cascade": "lite"}

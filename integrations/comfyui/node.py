@@ -13,7 +13,17 @@ from .command import name_result, upscale
 from .source import file_of
 
 SIZES = ("2x", "4x", "720p", "1080p", "1440p", "4k")
-MODELS = ("auto", "lite-x2", "lite-x2-faithful", "lite-x2-fast", "lite", "lite-faithful", "lite-cascade", "sd21")
+MODELS = (
+    "auto",
+    "lite-x2",
+    "lite-x2-faithful",
+    "lite-x2-fast",
+    "lite-x2-small",
+    "lite",
+    "lite-faithful",
+    "lite-cascade",
+    "sd21",
+)
 PRESETS = ("none", "vhs", "dvd", "phone", "film-scan", "animation", "web", "archive", "old-film")
 UPSCALE_MODELS = "upscale_models"
 """ComfyUI's folder of models from elsewhere, which the command runs too."""

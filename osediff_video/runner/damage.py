@@ -137,7 +137,7 @@ def create_tracker(plan: VideoPlan, upscaler: Upscaler, scenes: Scenes, job: Job
         found |= dict(enumerate(job.first_pass.damage if job.first_pass else ()))
         return found.get(start // plan.segment_frames - 1)
 
-    repair = PairRepair(plan.options, scenes.shots)
+    repair = PairRepair(plan.options, scenes.shots, upscaler.deinterlacer)
     return DamageTracker(
         plan.source, upscaler.estimator, upscaler.options, carried, upscaler.report, upscaler.is_cascade, repair
     )

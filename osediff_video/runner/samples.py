@@ -16,7 +16,7 @@ from osediff_video.prefetch import parallel_map
 from osediff_video.shots.shot_list import ShotSettings
 from osediff_video.sources.folder import FolderSource
 from osediff_video.stage import Format
-from osediff_video.stages.deinterlace import Deinterlace
+from osediff_video.stages.deinterlace import Deinterlace, uses_network
 from osediff_video.stages.film.deflicker import Deflicker
 from osediff_video.stages.film.despot import Despot
 from osediff_video.stages.film.window import USUAL_RATE
@@ -35,7 +35,10 @@ FILM_FRAMES = 4
 class PairRepair:
     """Give the damage estimator what the model will see, without a pass over the whole video. Runs on the CPU."""
 
-    def __init__(self, options: VideoOptions | None = None, shots: Sequence[ShotSettings] = ()) -> None:
+    def __init__(
+        self, options: VideoOptions | None = None, shots: Sequence[ShotSettings] = (), deinterlacer: str = "network"
+    ) -> None:
+        self.deinterlacer = deinterlacer
         self.options, self.shots, self.deinterlace = options or VideoOptions(), shots, Deinterlace()
         every = self.options, *(shot.video(self.options) for shot in shots)
         self.frames = FILM_FRAMES if any(one.deflicker or one.despot for one in every) else 2
@@ -44,7 +47,7 @@ class PairRepair:
         """Return the first two of up to `frames` consecutive frames."""
         entry = sample[0].settings_index
         options = self.options if entry is None else self.shots[entry].video(self.options)
-        if options.deinterlacer == "network":
+        if uses_network(options, self.deinterlacer):
             sample = list(self.deinterlace.run(iter(sample)))
         stages = [stage() for stage, is_on in ((Deflicker, options.deflicker), (Despot, options.despot)) if is_on]
         frames = relate_frames(sample) if stages else iter(sample)

@@ -8,9 +8,16 @@ from image_core.engines.interface import Engine
 from osediff_video.fields.network import FieldNetworks
 from osediff_video.images.edges import fill_transparent
 from osediff_video.media.interlace.refinement import Interpolated
+from osediff_video.options import VideoOptions
 from osediff_video.prefetch import parallel_map
 from osediff_video.stage import Stage
 from osediff_video.types import Frame
+
+
+def uses_network(options: VideoOptions, of_model: str) -> bool:
+    """Return whether the network replaces bwdif's lines. of_model: the deinterlacer that the model prefers."""
+    chosen = of_model if options.deinterlacer == "auto" else options.deinterlacer
+    return chosen == "network" and not options.realtime
 
 
 class Deinterlace(Stage):

@@ -86,7 +86,8 @@ def estimate_damage(
     if isinstance(plan, ImagePlan):
         found = estimate_image_damage(read_image(plan.source).image)
     else:
-        found = find_damage(plan.source, read_estimator(base), PairRepair(plan.options))
+        repair = PairRepair(plan.options, deinterlacer=bundle.config.deinterlacer)
+        found = find_damage(plan.source, read_estimator(base), repair)
     keeps_size = isinstance(plan, VideoPlan) and plan.upscaled_size == plan.source_format.size
     return found and Damage(found, isinstance(plan, ImagePlan), bundle.config.defaults, bundle.is_cascade, keeps_size)
 

@@ -52,14 +52,14 @@ def test_a_batch_continues_after_a_missing_source(typed):
 
 
 @pytest.mark.parametrize("scale", [[], ["--scale", 2]])
-@pytest.mark.parametrize(("tier", "model"), [("fast", "lite-x2-fast"), ("Standard", "auto")])
+@pytest.mark.parametrize(("tier", "model"), [("fast", "lite-x2-small"), ("Standard", "auto")])
 def test_fast_and_standard_are_models(tier, model, scale):
     assert run("probe", "in.mkv", "--model", tier, *scale) == run("probe", "in.mkv", "--model", model, *scale)
 
 
 def test_a_model_of_the_user_keeps_the_name_fast():
     Path("fast").mkdir()
-    assert find_model("fast").config.name == "lite-x2-fast"
+    assert find_model("fast").config.name == "lite-x2-small"
     shutil.copytree(EMBEDDED / "lite-x2", "fast", dirs_exist_ok=True)
     assert find_model("fast").config.name == "lite-x2"
 

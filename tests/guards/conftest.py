@@ -25,6 +25,13 @@ KNOWN_FAILURES = {
     "test_denoise_0_keeps_grain[0]": 0.4,
     "test_a_blurred_background_stays_blurred[8]": 1.22,
     "test_black_bars_stay_black[lite-x2-fast]": 5.6,
+    "test_no_grid_in_noise[lite-x2-small-weak]": 0.06,
+    "test_no_grid_in_noise[lite-x2-small-full]": 0.05,
+    # these run the network of lite-x2-fast
+    "test_no_grid[lite-x2-small-face]": 0.016,
+    "test_a_portrait[lite-x2-small]": 0.018,
+    "test_flat_grey_stays_flat[lite-x2-small-border]": 2,
+    "test_black_bars_stay_black[lite-x2-small]": 5.6,
 }
 """Where today's weights miss a bound: the ceiling of the value, about a tenth above it. `pytest -rx` prints both.
 

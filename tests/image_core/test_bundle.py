@@ -139,7 +139,8 @@ def test_models_are_found_by_name_folder_and_auto(tiny_bundle, tmp_path, monkeyp
         models_folder().mkdir(parents=True)
         shutil.copytree(tiny_bundle.path, models_folder() / "sd21")
         assert (
-            set(installed()) == {"lite", "lite-faithful", "lite-x2", "lite-x2-faithful", "lite-x2-fast", "sd21"}
+            set(installed())
+            == {"lite", "lite-faithful", "lite-x2", "lite-x2-faithful", "lite-x2-fast", "lite-x2-small", "sd21"}
             and find_model("auto").path.name == "sd21"
         )
 

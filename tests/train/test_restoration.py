@@ -25,6 +25,7 @@ from train.export import export_run
 from train.loop import run
 from train.losses.projected import FrozenFeatures
 from train.networks.compact_training import grown
+from train.networks.pruning import prune_network
 from train.settings.read import load_recipe
 from train.small_networks import damage_estimator
 from train.stages import compact, feature_adversary
@@ -148,6 +149,22 @@ def test_a_run_becomes_a_model_with_controls(small, tmp_path):  # noqa: F811
     before, after = (find_model(str(path)) for path in (start, export_run(tmp_path / "run", recipe, tmp_path / "out")))
     changed = {name for name, digest in after.config.files.items() if before.config.files[name] != digest}
     assert changed == {"restoration.safetensors"} and after.config.controls == Controls._fields
+
+
+def test_pruning_to_the_same_shape_only_reorders_channels():
+    whole = read_weights(find_model("lite-x2"), RESTORATION)
+    features = torch.randn(1, whole.shape.features, 8, 8)
+    networks = [build_network(one.folded(Controls(0.5, 0.2))) for one in (whole, prune_network(whole, whole.shape))]
+    torch.testing.assert_close(networks[0](features), networks[1](features), atol=1e-3, rtol=1e-3)
+
+
+def test_distillation_gives_a_smaller_restoration_network(small, tmp_path):  # noqa: F811
+    recipe = tiny_recipe("lite-x2", *small, "loop.steps=2", "loop.log_every=1", "loss.distillation=1")
+    lines = []
+    run(recipe, tmp_path / "run", lines.append)
+    student = find_model(str(export_run(tmp_path / "run", recipe, tmp_path / "out")))
+    assert read_weights(student, RESTORATION).shape == recipe.compact
+    assert "network/distillation" in str(lines)
 
 
 def test_the_estimator_computes_in_numpy_what_it_was_trained_to(small, tmp_path):  # noqa: F811

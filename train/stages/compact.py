@@ -25,6 +25,9 @@ from train.stages.guards import guard_losses
 from train.state import averaged, find_checkpoint, load_partial, read_run
 from train.validation import SHOWN, Validation
 
+CHROMA_ERROR_GAIN = 4
+"""Two networks differ so little in chroma that the floor of the logarithm would hide it."""
+
 
 class Unrolled(nn.Module):
     """Run the network over sequences, each frame with the output for the previous one."""
@@ -137,7 +140,8 @@ class CompactStage:
 def compare_outputs(luma: Tensor, chroma: Tensor, other_luma: Tensor, other_chroma: Tensor) -> Tensor:
     """Return the distance between two outputs. The term for edge strength keeps a smaller network from blurring."""
     edges = log_magnitude(measure_edges(luma) - measure_edges(other_luma))
-    return log_magnitude(luma - other_luma) + CHROMA_WEIGHT * log_magnitude(chroma - other_chroma) + edges / 2
+    colours = log_power(CHROMA_ERROR_GAIN * (chroma - other_chroma))
+    return log_magnitude(luma - other_luma) + colours + edges / 2
 
 
 def measure_edges(luma: Tensor) -> Tensor:
