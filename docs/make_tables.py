@@ -17,7 +17,7 @@ MARK = re.compile(
     r"(<!-- table: (\w+), made by `python docs/make_tables.py` -->\n)(.*?)(<!-- end of table -->)", re.DOTALL
 )
 PEER = "realesr-general-x4v3"
-CHOICES = {"lite-x2-small": "fast", "lite-x2-fast": "fast", "lite-x2": "standard", "lite": "standard", "best": "best"}
+CHOICES = {"lite-x2-small": "fast", "lite-x2": "standard", "lite": "standard", "best": "best"}
 METHODS = {"bicubic": "bicubic", PEER: "realesr-general", "x4plus": "x4plus", "OSEDiff (published)": "OSEDiff"}
 GAINS = {"luma": "+.2f", "chroma": "+.2f", "lpips": "+.0f", "flicker": ".2f"}
 GAIN_TITLES = ["luma, dB", "chroma, dB", "LPIPS, %", "flicker"]
