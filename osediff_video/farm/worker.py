@@ -13,6 +13,7 @@ from collections import deque
 from collections.abc import Callable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -20,7 +21,6 @@ import psutil
 
 from image_core.errors import OseDiffError
 from image_core.models.catalogue import find_model
-from image_core.models.choice import choose_model
 from image_core.options import Engine, Precision, UpscaleOptions
 from image_core.storage.files import sha256
 from image_core.storage.sealed import read_sealed
@@ -134,10 +134,11 @@ class Worker:
     def loaded(self, how: dict[str, Any]) -> Any:
         """Return the model, newly loaded. how: precision and engine, where they are not those that were asked for."""
         choice, report, asked = self.choice, self.said.append, self.asked | how
-        device = choice.device
-        if asked["engine"] == "auto" and choose_model(self.model, device).engine == "vulkan":
-            device = "cpu"  # Ray does not count such a GPU, so every worker would take it
-        return load_upscaler(self.model, choice.options, device=device, report=report, any_factor=True, **asked)
+        load = partial(load_upscaler, self.model, choice.options, report=report, any_factor=True, **asked)
+        model = load(device=choice.device)
+        if asked["engine"] == "auto" and model.kernel.startswith("vulkan"):
+            return load(device="cpu")  # Ray does not count such a GPU, so every worker would take it
+        return model
 
     def upscaler_for(self, task: Task) -> Any:
         """Return the model as it computed what there is of a video. Raises OseDiffError."""

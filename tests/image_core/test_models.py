@@ -135,7 +135,7 @@ def test_import_knows_faces_takes_every_part_and_half_precision(
         and "RAM and DAPE: Apache-2.0" in listed
     )
     assert "sd21: 2.6 GB, 8.3 with --tagger" in " ".join(listed.partition("models pull NAME")[2].split())
-    assert command("models", "verify").count("match their hashes") == 6
+    assert command("models", "verify").count("match their hashes") == 7
     assert "samples_seen: " in command("models", "show", "lite")
     folder = tmp_path / "models" / "sd21-face"
     (folder / "tagger" / "ram_tag_list.txt").write_text("")
