@@ -20,7 +20,7 @@ from osediff_video.images.hdr_stills import color_note
 from osediff_video.media.color import ColorConverter
 from osediff_video.media.writing.captions import caption_codec, with_captions
 from osediff_video.media.writing.encoder_priority import keeping_priority
-from osediff_video.media.writing.encoder_threads import limit_threads
+from osediff_video.media.writing.encoder_threads import limit_threads, prepend_parameter
 from osediff_video.media.writing.hardware import native_options
 from osediff_video.media.writing.losses import extras_losses, frames_losses, unused_settings
 from osediff_video.media.writing.pixel_formats import check_pix_fmt, choose_pix_fmt, format_losses
@@ -140,7 +140,7 @@ def plan_encoder(info: VideoInfo, width: int, height: int, encoding: Encoding, s
     if ours := repeatable(codec):
         ours += ":ctu=16" * (codec == "libx265" and width < X265_CTU_PX)
         key = f"{codec.removeprefix('lib')}-params"
-        options[key] = ":".join(filter(None, (ours, options.get(key))))  # what the user says comes last and holds
+        options = prepend_parameter(options, key, ours)  # what the user says comes last and holds
     return EncoderPlan(
         codec=codec,
         pix_fmt=pix_fmt,
