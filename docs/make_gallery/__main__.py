@@ -15,7 +15,14 @@ from PIL import Image
 
 from benchmarks.methods import peers_installed
 from docs.make_gallery.comparisons import COMPARISONS, ROOT, Comparison, locate_picture
-from docs.make_gallery.panels import STRIP_FRAMES, add_strip, join_panels, read_frames, save_animation
+from docs.make_gallery.panels import (
+    STRIP_FRAMES,
+    add_brightness_plot,
+    add_strip,
+    join_panels,
+    read_frames,
+    save_animation,
+)
 
 
 def run_command(words: list[str], folder: Path) -> Path:
@@ -38,8 +45,10 @@ def cut_panels(comparison: Comparison, files: list[Path]) -> list[list[Image.Ima
         frames = [frame.resize(result[0].size, Image.Resampling.LANCZOS) for frame in frames]
         panels = [frame.crop(comparison.crop) for frame in frames]
         if comparison.strip:
-            strip = [frame.crop(comparison.strip) for frame in frames[comparison.strip_start :][:STRIP_FRAMES]]
+            strip = [frame.crop(comparison.strip) for frame in frames[:STRIP_FRAMES]]
             panels = [add_strip(panel, strip) for panel in panels]
+        if comparison.plots_brightness:
+            panels = add_brightness_plot(panels)
         columns.append(panels)
     return [list(panels) for panels in zip(*columns, strict=True)]
 

@@ -42,8 +42,7 @@ class Comparison:
     labels: tuple[str, ...] = (LANCZOS, "After")
     strip: Box | None = None
     """Shown below for a few consecutive frames, so that a change over time can be seen without playback."""
-    strip_start: int = 0
-    """Counted from the start of the animation."""
+    plots_brightness: bool = False
     keyframes_only: bool = True
     """Other frames of a WebP are smaller, but skip slight changes, which would hide noise and flicker."""
     shows_original: bool = False
@@ -95,8 +94,7 @@ COMPARISONS = {
         crop=(2, 0, 418, 280),
         frames=range(6, 23),
         labels=("Before", "After"),
-        strip=(220, 150, 418, 280),
-        strip_start=3,
+        plots_brightness=True,
     ),
     "color": Comparison(
         Photo("lighthouse.jpg", LIGHTHOUSE, (420, 280), quality=92, is_faded=True),

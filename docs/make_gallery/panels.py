@@ -4,6 +4,7 @@ from collections.abc import Sequence
 from pathlib import Path
 
 import av
+import numpy as np
 from PIL import Image, ImageDraw, ImageFont
 
 from docs.make_gallery.sources import filter_frames
@@ -11,6 +12,8 @@ from docs.make_gallery.sources import filter_frames
 GAP_PX = 4
 LABEL_PX = 32
 STRIP_FRAMES = 4
+PLOT_PX = 72
+PLOT_PX_PER_CODE_VALUE = 2
 BACKGROUND = "#1e1f22"
 MAX_BYTES = 1_000_000
 QUALITIES = range(95, 70, -5)
@@ -49,9 +52,30 @@ def add_strip(panel: Image.Image, frames: Sequence[Image.Image]) -> Image.Image:
     size = (width, frames[0].height * width // frames[0].width)
     small = [frame.resize(size, Image.Resampling.LANCZOS) for frame in frames]
     strip = join_panels(small, [f"frame {number + 1}" for number in range(len(frames))])
-    joined = Image.new("RGB", (panel.width, panel.height + strip.height), BACKGROUND)
-    joined.paste(panel)
-    joined.paste(strip, (0, panel.height))
+    return stack_panels(panel, strip)
+
+
+def add_brightness_plot(panels: Sequence[Image.Image]) -> list[Image.Image]:
+    """Return consecutive panels, each above a plot of the mean brightness of all, in which its own is marked."""
+    width = panels[0].width
+    means = np.array([np.mean(panel.convert("L")) for panel in panels])
+    columns = np.linspace(LABEL_PX, width - LABEL_PX, len(panels))
+    rows = PLOT_PX / 2 - PLOT_PX_PER_CODE_VALUE * (means - means.mean())
+    points = list(zip(columns, rows, strict=True))
+    results = []
+    for panel, point in zip(panels, points, strict=True):
+        plot = Image.new("RGB", (width, PLOT_PX), BACKGROUND)
+        draw = ImageDraw.Draw(plot)
+        draw.line(points, "white", 2)
+        draw.circle(point, 4, "white")
+        results.append(stack_panels(panel, join_panels([plot], ["brightness of each frame"])))
+    return results
+
+
+def stack_panels(upper: Image.Image, lower: Image.Image) -> Image.Image:
+    joined = Image.new("RGB", (upper.width, upper.height + lower.height), BACKGROUND)
+    joined.paste(upper)
+    joined.paste(lower, (0, upper.height))
     return joined
 
 
