@@ -1,6 +1,7 @@
 """Define the restoration controls, and choose their values from what was found in a source. Standard library only."""
 
 import math
+from bisect import bisect
 from typing import Literal, NamedTuple, Protocol
 
 from image_core.remarks import Remark
@@ -33,6 +34,12 @@ class Controls(NamedTuple):
 
 KINDS = ("noise", "blur", "halos", "compression")
 PLAIN_KINDS = ("noise", "blur", "halos", "compression artifacts")
+
+DEGREE_LIMITS = 0.25, 0.5
+"""The amounts from which damage is called medium and strong."""
+
+JPEG_DEGREE_LIMITS = 0.65, 0.8
+"""The same for an image's compression, which is estimated at about 0.5 even for JPEG quality 92."""
 
 USING = "; using: "
 """Separates what was found from what is used, in a description."""
@@ -90,8 +97,15 @@ alone is the photographer's choice.
 """
 
 
-def degree(amount: float) -> str:
-    return "slight" if amount < 0.25 else "medium" if amount < 0.5 else "strong"
+def degree(amount: float, limits: tuple[float, float] = DEGREE_LIMITS) -> str:
+    return ("slight", "medium", "strong")[bisect(limits, amount)]
+
+
+def name_degrees(amounts: Controls, is_image: bool) -> list[str]:
+    """Return a word for each amount."""
+    *others, compression = amounts
+    limits = JPEG_DEGREE_LIMITS if is_image else DEGREE_LIMITS
+    return [*map(degree, others), degree(compression, limits)]
 
 
 def round_controls(estimate: Controls) -> Controls:
@@ -140,8 +154,8 @@ def describe(options: Options, found: Controls, is_image: bool = False, is_casca
 
     Such as "noise 0.5 (strong), blur 0.1 (slight); using: --denoise 0.5 --deblur 0.3 ... (deblur is fixed)".
     """
-    amounts = zip(KINDS, found, strict=True)
-    words = ", ".join(f"{kind} {amount:g} ({degree(amount)})" for kind, amount in amounts if amount)
+    amounts = zip(KINDS, found, name_degrees(found, is_image), strict=True)
+    words = ", ".join(f"{kind} {amount:g} ({word})" for kind, amount, word in amounts if amount)
     if choose_calibration(options, is_image, is_cascade).is_clean(found):
         words = f"a clean source, with {words}" if words else "a clean source"
     chosen, given = chosen_controls(options, found, is_image, is_cascade), given_controls(options)
@@ -164,8 +178,9 @@ def describe_repairs(
     """
     chosen = chosen_controls(options, found, is_image, is_cascade)
     amounts = found._replace(deblock=found.deblock or chosen.deblock)  # see DEBLOCK_ON_GRAIN
-    kinds = zip(PLAIN_KINDS, amounts._replace(**given_controls(options)), chosen, strict=True)
-    repairs = ", ".join(f"{degree(amount)} {kind}" for kind, amount, control in kinds if amount and control)
+    amounts = amounts._replace(**given_controls(options))
+    kinds = zip(name_degrees(amounts, is_image), PLAIN_KINDS, amounts, chosen, strict=True)
+    repairs = ", ".join(f"{word} {kind}" for word, kind, amount, control in kinds if amount and control)
     is_clean = choose_calibration(options, is_image, is_cascade).is_clean(found)
     nothing = "nothing, the source looks clean" if is_clean else "nothing with these settings"
     details = describe(options, found, is_image, is_cascade)

@@ -2,10 +2,11 @@
 
 import numpy as np
 import pytest
+from PIL import Image
 
 from benchmarks.photos import CASES, add_grain, measure_psnr, read_picture, resize
 from image_core.compact.photo_estimator import estimate_image_damage
-from image_core.controls import Controls, chosen_controls
+from image_core.controls import Controls, chosen_controls, name_degrees
 from image_core.images import resize_bicubic
 from osediff_video import UpscaleOptions, load_upscaler
 from tests.guards.test_content import building
@@ -32,6 +33,13 @@ def test_a_clean_photograph_and_a_good_jpeg_keep_their_texture(truth):
     source = resize(truth, 0.5)
     assert choose(source) == Controls()
     assert choose(CASES["jpeg-90"](source)).denoise <= 0.1
+
+
+@pytest.mark.parametrize(("quality", "word"), [(92, "slight"), (25, "strong")])
+def test_the_word_for_compression_follows_the_jpeg_quality(truth, quality, word, tmp_path):
+    Image.fromarray(truth).save(tmp_path / "photo.jpg", quality=quality)
+    found = estimate_image_damage(read_picture(tmp_path / "photo.jpg"))
+    assert name_degrees(found, is_image=True)[-1] == word
 
 
 @pytest.mark.parametrize(("name", "least"), [("oldphoto2.png", 0.75), ("0014.jpg", 0.4)])

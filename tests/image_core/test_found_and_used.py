@@ -5,7 +5,7 @@ import re
 
 import pytest
 
-from image_core.controls import KINDS, USING, Controls, chosen_controls, degree, describe, describe_repairs
+from image_core.controls import KINDS, USING, Controls, chosen_controls, describe, describe_repairs, name_degrees
 from image_core.options import UpscaleOptions
 
 pytestmark = pytest.mark.integration
@@ -18,7 +18,8 @@ def test_words_and_numbers_agree(given, is_image, is_cascade):
     for found in itertools.starmap(Controls, itertools.product((0, 0.05, 0.2, 0.4, 0.5), repeat=4)):
         words, using = describe(options, found, is_image, is_cascade).split(USING)
         said = {kind: (float(amount), word) for kind, amount, word in re.findall(r"(\w+) ([\d.]+) \((\w+)\)", words)}
-        assert said == {kind: (amount, degree(amount)) for kind, amount in zip(KINDS, found, strict=True) if amount}
+        expected = zip(KINDS, found, name_degrees(found, is_image), strict=True)
+        assert said == {kind: (amount, word) for kind, amount, word in expected if amount}
         chosen = chosen_controls(options, found, is_image, is_cascade)
         flags, _, reasons = using.partition(" (")
         assert flags == chosen.flags and all(name in reasons for name in given)
