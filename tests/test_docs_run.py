@@ -17,7 +17,7 @@ from cli.main import COMMANDS, cli
 from docs.make_gallery.comparisons import COMPARISONS
 from image_core.community.catalogue import entries
 from image_core.community.install import write_bundle
-from image_core.models import catalogue
+from image_core.models import catalogue, faces
 from tests.image_core.test_models import published  # noqa: F401 - a fixture
 from tests.image_core.test_tiny_decoder import write_tiny
 from tests.support.community_models import compact, write_model, write_onnx
@@ -94,6 +94,10 @@ def prepare(words, request):
         write_bundle(entry, files, catalogue.models_folder() / entry.name)
     if line.startswith("models export"):
         pytest.importorskip("onnxscript")
+    if "--faces" in words and not faces.is_installed():
+        faces.get_folder().mkdir(parents=True)
+        shutil.copy(request.getfixturevalue("shared") / "data/peers" / faces.DETECTOR, faces.get_folder())
+        write_model(faces.get_folder() / faces.RESTORER, compact(1))
     if "taesd" in words:
         write_tiny(Path("taesd"))
     if line.startswith("eval results/ references/"):
