@@ -16,8 +16,9 @@ KEY, EXTERNAL = "measured_with", "external"
 AUXILIARY = {
     "small_faces": ROOT / "image_core/local_strength/small_faces.safetensors",
     "small_print": ROOT / "image_core/local_strength/small_print.safetensors",
+    "photo_estimator": ROOT / "image_core/compact/photo_estimator.safetensors",
 }
-"""Networks that the x4 models use and that are in no bundle."""
+"""Networks that are in no bundle."""
 
 IGNORED = UNDECISIVE | {"scale", "draws", "fps", "pipe_format", "detection", "deinterlacer"}
 """Options whose defaults shape no stored result: the sources are progressive files, and are not cropped."""
@@ -35,7 +36,9 @@ def stamp(model: str | Path | None, scope: Scope | None = "video", **options: ob
         return {KEY: {"weights": {}, "options": options}}
     names = [str(model) if is_bundled(str(model)) else Path(model).stem]
     if is_bundled(names[0]) and find_model(names[0]).config.kind != "compact":
-        names += list(AUXILIARY)
+        names += ["small_faces", "small_print"]
+    if is_bundled(names[0]) and scope == "image":
+        names.append("photo_estimator")
     used = {"scope": scope, "defaults": defaults(scope)} if scope else {}
     return {KEY: {"weights": {name: digest(name) for name in names}, "options": options, **used}}
 

@@ -17,6 +17,14 @@ def test_no_stored_result_is_stale(file):
         assert not is_bundled(name) or name in row[KEY]["weights"], f"{file.name}:{number} names other weights"
 
 
+def test_another_photo_estimator_makes_only_results_on_images_stale(monkeypatch):
+    on_images = stamps.stamp("lite", "image")
+    on_video = stamps.stamp("lite")
+    monkeypatch.setitem(stamps.AUXILIARY, "photo_estimator", stamps.AUXILIARY["small_print"])
+    assert outdated(on_images)
+    assert not outdated(on_video)
+
+
 @pytest.mark.parametrize(
     ("change", "named"),
     [
