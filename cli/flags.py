@@ -68,7 +68,7 @@ ON_THE_COMMAND_LINE: dict[str, dict[str, Any]] = {
 
 
 def flag(name: str, **changes: Any) -> Any:
-    """Return click's decorator for one option. changes: other settings for click."""
+    """Return click's decorator for one option. changes: other settings for click, or `unset` of the spec."""
     spec = SPECS[name]
     shows_default = spec.default is not None and spec.default is not False
     settings: dict[str, Any] = {"help": spec.help, "default": spec.default, "show_default": shows_default}
@@ -82,7 +82,8 @@ def flag(name: str, **changes: Any) -> Any:
     if spec.bare is not None:
         settings |= {"is_flag": False, "flag_value": spec.bare, "metavar": f"[{spec.metavar}]"}
     settings |= ON_THE_COMMAND_LINE.get(name, {}) | changes
-    settings["help"] += f"  [default: {spec.unset}]" if spec.unset else ""
+    if unset := settings.pop("unset", spec.unset):
+        settings["help"] += f"  [default: {unset}]"
     return option(spec.group, names, settings.pop("name", name), **settings)
 
 

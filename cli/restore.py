@@ -9,7 +9,8 @@ from click.core import ParameterSource
 from cli.flags import SPECS, flag, flags
 from cli.help import OUTPUT, command, option
 from cli.jobs.sources import expanded
-from cli.model_options import image_options, model_options, size_options
+from cli.model_options import image_options, model_options
+from cli.presets import preset_option
 from cli.printing import say
 from cli.video_options import (
     check_named_files,
@@ -53,7 +54,9 @@ OWN_OR_ABSENT = ("size", "audio", "keep_date", "fps", "shots", "allow_damaged")
 @option(OUTPUT, "--restart", is_flag=True, help="Discard unfinished work and start over.")
 @option(OUTPUT, "--json", "as_json", is_flag=True, help="Report progress as JSON events on standard output.")
 @verbose_option
-@size_options
+@preset_option
+@flag("scale", unset="chosen for each file")
+@flag("size")
 @model_options
 @writing_options
 @flag("audio", default="aac")

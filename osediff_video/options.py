@@ -70,8 +70,8 @@ class VideoOptions:
     # fmt: off
     size: str | None = option(
         None, help="Output resolution, instead of --scale: auto (SD and 720p to 1080p, 1080p to 4K), 1080p, 4k, "
-        "WIDTHxHEIGHT, or the short side in pixels. With auto, sources below 240 lines become 720p, and those below "
-        "160 are upscaled x4.",
+        "WIDTHxHEIGHT, or the short side in pixels. With auto, sources that fit within about 426x239 become 720p, "
+        "and those within 284x159 are upscaled x4.",
         metavar="SIZE", choices=("auto",), group=SIZE, short_help=True, images=True,
     )
     start_s: Fraction | None = option(
@@ -187,8 +187,8 @@ class VideoOptions:
         unset="auto with best, else 0", range=(0, 10), rare=True, per_scene=True, before=0.0,
     )
     detection: int = option(
-        2, help="Internal: version of the black bar detection. Jobs begun with 0.5.0 or earlier resume with 1, so "
-        "that their crop stays the same.",
+        2, help="Internal: version of the black bar detection. A resumed job keeps the one it began with, so "
+        "that its crop stays the same.",
         commands=(), web=False, in_presets=False, before=1,
     )
     guard: bool | None = option(

@@ -59,8 +59,8 @@ class Frame:
     pts, duration: in the time base of its VideoInfo; duration 0 is unknown.
     alpha: (H, W) of the same dtype as the image, or None.
     cut: the frame begins a shot.
-    settings_index: index of the `--shots` entry that applies, or None for the settings of the whole video. This field
-        was named `treatment` up to 0.3.0.
+    settings_index: index of the `--shots` entry that applies, or None for the settings of the whole video.
+        `treatment` is an alias.
     captions: closed captions, three bytes for each pair of characters.
     original: the pixels that the frame was first made with, which `replace` hands on. The encoder takes from them
         what models lose: that a picture is grey, and values outside RGB.
