@@ -108,12 +108,17 @@ def from_zip(data: bytes) -> dict[str, NDArray[Any]]:
     return reader.arrays(reader.load(), lambda key: members[f"data/{key}"])
 
 
+def skip_legacy_header(file: IO[bytes]) -> None:
+    """Read the three pickles before the content. Raises ValueError if they are not torch's."""
+    magic, _version, _system = (WeightsUnpickler(file).load() for _ in range(3))
+    if magic != LEGACY_MAGIC:
+        raise ValueError("not a file of torch")
+
+
 def from_legacy(data: bytes) -> dict[str, NDArray[Any]]:
     """Read the format before PyTorch 1.6: five pickles, then each storage after its length."""
     file = io.BytesIO(data)
-    magic, _version, _system = (WeightsUnpickler(file).load() for _ in range(3))
-    if magic != LEGACY_MAGIC:
-        raise ValueError("no file of torch")
+    skip_legacy_header(file)
     reader = WeightsUnpickler(file)
     content, keys = reader.load(), WeightsUnpickler(file).load()
     storages = {key: file.read(int.from_bytes(file.read(8), "little") * reader.dtypes[key].itemsize) for key in keys}

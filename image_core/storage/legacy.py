@@ -11,7 +11,7 @@ from typing import IO, Any
 import torch
 from torch import Tensor
 
-from image_core.storage.arrays import LEGACY_MAGIC, WeightsUnpickler
+from image_core.storage.arrays import WeightsUnpickler, skip_legacy_header
 from image_core.storage.placeholders import DATA_BUILTINS, DictPlaceholder, Placeholder
 
 DTYPES = {
@@ -66,9 +66,7 @@ class LegacyUnpickler(WeightsUnpickler):
 def read_legacy(path: Path) -> Any:
     """Return the content: five pickles, then each storage after its length. A malformed file raises anything."""
     with path.open("rb") as file:
-        magic, _version, _system = (WeightsUnpickler(file).load() for _ in range(3))
-        if magic != LEGACY_MAGIC:
-            raise ValueError("not a file of torch")
+        skip_legacy_header(file)
         reader = LegacyUnpickler(file, path.stat().st_size)
         content = reader.load()
         for key in WeightsUnpickler(file).load():

@@ -124,7 +124,7 @@ def load_resize(options: UpscaleOptions, report: Callable[[str], None]) -> tuple
 def load_recurrence(upscaler: Upscaler) -> CompactUpscaler:
     """Load the compact network for clean sources, on the device of a model that has no first stage: `--fuse`."""
     options = UpscaleOptions(2, **Controls()._asdict())
-    engine: Engine = "vulkan" if upscaler.kernel.startswith("vulkan") else "auto"
+    engine: Engine = "vulkan" if upscaler.uses_vulkan else "auto"
     model = load_upscaler("lite-x2", options, device=upscaler.planner.device, precision="fp32", engine=engine)
     return cast(CompactUpscaler, model)
 

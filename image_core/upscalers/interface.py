@@ -254,6 +254,11 @@ class Upscaler:
         return self.planner.is_on_gpu
 
     @property
+    def uses_vulkan(self) -> bool:
+        """Return whether the networks were loaded onto a GPU through Vulkan."""
+        return self.kernel.startswith("vulkan")
+
+    @property
     def device_type(self) -> str:
         """Return "cpu", "cuda" or "mps", without importing torch as `device` does."""
         return self.planner.device_type

@@ -136,7 +136,7 @@ class Worker:
         choice, report, asked = self.choice, self.said.append, self.asked | how
         load = partial(load_upscaler, self.model, choice.options, report=report, any_factor=True, **asked)
         model = load(device=choice.device)
-        if asked["engine"] == "auto" and model.kernel.startswith("vulkan"):
+        if asked["engine"] == "auto" and model.uses_vulkan:
             return load(device="cpu")  # Ray does not count such a GPU, so every worker would take it
         return model
 

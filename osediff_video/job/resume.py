@@ -145,7 +145,7 @@ def backend_changes(before: Mapping[str, str], upscaler: Upscaler, asked: Mappin
     if "device" not in before or before["device"] != upscaler.device_type:
         return {}
     now, kernel = backend_in(upscaler.identity), before.get("kernel")
-    if upscaler.kernel.startswith("vulkan") and kernel and kernel[0].isdecimal() and asked["engine"] == "auto":
+    if upscaler.uses_vulkan and kernel and kernel[0].isdecimal() and asked["engine"] == "auto":
         is_exact = asked["precision"] == "auto" and not kernel.endswith("int16")
         return {"engine": "kernel"} | ({"precision": "fp32"} if is_exact else {})  # a GPU has come since
     if kernel and kernel.endswith("half"):  # Vulkan's, which says nothing about the precision on a CPU
