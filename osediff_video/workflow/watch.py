@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 
 from image_core.errors import MediaError, OutputError
-from osediff_video.sources.kinds import kind_of
+from osediff_video.sources.kinds import MORE_VIDEOS, kind_of
 from osediff_video.suffixes import is_photo, is_video
 
 POLL_S = 1.0
@@ -79,7 +79,13 @@ def arrived(folder: Path, output: Path | None = None) -> list[Path]:
             if not name.startswith(".") and not name.endswith(JOB_ENDING) and (here / name).resolve() != results
         ]
         found += [here / name for name in names if not name.startswith(".")]
-    return sorted(path for path in found if is_video(path) or (is_photo(path) and kind_of(path) == "image"))
+    return sorted(filter(is_watched, found))
+
+
+def is_watched(path: Path) -> bool:
+    """Return whether a file is a video or an image. Content alone is not enough: `a.mp4.part` is still on its way."""
+    has_known_suffix = is_video(path) or is_photo(path) or path.suffix.lower() in (*MORE_VIDEOS, ".mod")
+    return has_known_suffix and kind_of(path) in ("video", "image")
 
 
 def place_in(output: Path, source: Path, folder: Path, name: str) -> Path:
@@ -101,7 +107,7 @@ def shares_name(source: Path, name_of: Callable[[Path], str]) -> bool:
     name_of: gives the name of a result.
     """
     beside = (path for path in source.parent.glob(f"{glob.escape(source.stem)}.*") if path != source)
-    return any(name_of(path) == name_of(source) for path in beside if is_video(path) or is_photo(path))
+    return any(name_of(path) == name_of(source) for path in beside if is_watched(path) or is_photo(path))
 
 
 def stamp_of(path: Path) -> Stamp | None:

@@ -13,7 +13,7 @@ from osediff_video import MediaError, OutputError
 from osediff_video.job.folder import job_folder
 from osediff_video.media.probe import probe
 from osediff_video.workflow.on_done import command_words, run_on_done
-from osediff_video.workflow.watch import check_watched, complete_files, is_written_to, place_in
+from osediff_video.workflow.watch import arrived, check_watched, complete_files, is_written_to, place_in
 from tests.commands.test_cli import run
 from tests.support.media_files import sample_image, write_video
 
@@ -24,6 +24,13 @@ SETTLE_S = 0.15
 def folders(tmp_path):
     (tmp_path / "in").mkdir()
     return tmp_path / "in", tmp_path / "out"
+
+
+def test_camcorder_files_are_taken_and_partial_downloads_are_not(tmp_path):
+    for name in ("a.dv", "b.MOD", "c.m2t", "d.mpg.part"):
+        (tmp_path / name).write_bytes(b"\0\0\x01\xba")
+    (tmp_path / "go.mod").write_text("module example")
+    assert [path.name for path in arrived(tmp_path)] == ["a.dv", "b.MOD", "c.m2t"]
 
 
 def test_files_are_handed_on_once_they_no_longer_change(tmp_path):
