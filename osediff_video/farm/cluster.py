@@ -109,6 +109,7 @@ class WorkerPool:
             else:
                 store = max(STORE_BYTES, 2 * (self.settings.workers or 1) * AHEAD * CHUNK_BYTES)
                 ray.init(
+                    address="local",  # or Ray joins a cluster that runs on this machine
                     num_cpus=self.settings.workers,
                     include_dashboard=False,
                     object_store_memory=store,

@@ -39,8 +39,8 @@ def whole(video, tmp_path_factory):
     return everything(target)
 
 
-def test_two_workers_on_this_machine(video, whole, tmp_path):
-    end(upscale(video, tmp_path / "a.mkv", "--workers", "2"))
+def test_two_workers_on_this_machine_ignore_a_running_cluster(nodes, video, whole, tmp_path):
+    end(upscale(video, tmp_path / "a.mkv", "--workers", "2", RAY_ADDRESS=nodes.address))
     assert everything(tmp_path / "a.mkv") == whole
 
 
