@@ -20,6 +20,7 @@ from cli.main import cli
 from cli.printing import printable
 from cli.quoting import join_arguments
 from osediff_video import OseDiffError, Restorer, find_sources, restore
+from tests.media.test_sound import write_sound
 from tests.support.media_files import read, sample_image, write_video
 
 MARKUP = '<img src=x onerror=alert(1)> "it\'s" $(true) #1'
@@ -248,6 +249,14 @@ def test_deep_video_and_dvd_audio_become_what_any_player_decodes(family):
     assert Path("Family_restored/a.en.srt").is_file()
     (item,) = restore(family, "strict", model="none", settings={"strict": True, "pix_fmt": "yuv422p10le"}).items
     assert item.state == "done", item.summary
+
+
+@pytest.mark.integration
+def test_a_dry_run_shows_what_strict_will_refuse(family):
+    write_sound(family / "a.avi", "pcm_u8", "mono", 11025)
+    write_clip(family / "b.mp4")
+    items = restore(family, model="none", settings={"strict": True}, dry_run=True).items
+    assert [item.state for item in items] == ["failed", "planned"]
 
 
 @pytest.mark.integration
