@@ -30,7 +30,7 @@ from osediff_video.options import LAYOUTS, Layout, Order
 def compare(first: Path, second: Path, output: Path | None, layout: Layout, overwrite: bool, **values: Any) -> None:
     """Combine FIRST and SECOND, two videos or two images, into one to compare by eye; `eval` gives scores.
 
-    Frames are paired in order, or by time if one video is interpolated. The audio is taken from SECOND.
+    Frames are paired in order, or by time if SECOND has a higher frame rate. The audio is taken from SECOND.
     """
     how = encoding(values)
 

@@ -13,7 +13,7 @@ from image_core.options import MAX_SCALE, MIN_SCALE
 from osediff_video.encoding import Encoding
 from osediff_video.media.image_subtitles import MOVERS
 from osediff_video.media.slow_motion import plan_slowed
-from osediff_video.media.stream_plan import StreamPlan, plan_audio, plan_streams
+from osediff_video.media.stream_plan import StreamPlan, plan_audio, plan_sequence_streams, plan_streams
 from osediff_video.media.writing.encoder import MOST_GIF_RATE, EncoderPlan
 from osediff_video.media.writing.encoder_check import choose_encoder, try_encoder
 from osediff_video.media.writing.pixel_formats import is_subsampled
@@ -226,7 +226,7 @@ def plan_opened(
             streams = rehearse(source, streams, CONTAINERS[suffix], info)
             notes += [str(stream) for stream in streams if (stream.kind, stream.action) == ("video", "copy")]
     elif is_video(source, opened):
-        streams = plan_streams(source, "gif")
+        streams = plan_streams(source, "gif") if suffix else plan_sequence_streams(source)
     lost = [str(stream) for stream in streams if stream.lossy] + list(encoder.losses)
     if options.strict and lost:
         raise OutputError(f"{target}: with --strict nothing may be lost, but {'; '.join(lost)}")

@@ -123,17 +123,18 @@ def trainable(module: nn.Module) -> dict[str, nn.Parameter]:
     }
 
 
-def load_partial(module: nn.Module, tensors: dict[str, Tensor], where: str) -> None:
+def load_partial(module: nn.Module, tensors: dict[str, Tensor], where: str, table: str = "lite") -> None:
     """Put the weights of another run into `module`. Raises RecipeError naming the first that does not fit.
 
     What `tensors` leaves out stays as it is: a run saves what it trained.
+    table: of the recipe, which sets the shapes.
     """
     own = module.state_dict()
     for name, tensor in tensors.items():
         if name not in own or own[name].shape != tensor.shape:
             actual, expected = tuple(tensor.shape), tuple(own[name].shape) if name in own else "nothing of this name"
             raise RecipeError(
-                f"{where}: {name} is {actual}, the recipe expects {expected}; use the same [lite] for both"
+                f"{where}: {name} is {actual}, the recipe expects {expected}; use the same [{table}] for both"
             )
     module.load_state_dict(tensors, strict=False)
 

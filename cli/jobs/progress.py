@@ -11,7 +11,7 @@ import click
 
 from cli.jobs.headline import bytes_of, hints, size_warning
 from cli.printing import has_terminal, printable, show_progress, write_stderr
-from cli.units import clock, size_of
+from cli.units import clock, format_count, size_of
 from cli.verbosity import create_reporter
 from image_core.remarks import Remark, add_prefix
 
@@ -143,7 +143,8 @@ class Teller:
 
     def plan_done(self, job: "Planned") -> None:
         finished = f", {job.finished} of them finished" if job.finished else ""
-        self.line(f"{job.target}: {job.frames} frames in {job.segments} segments, 0-{job.segments - 1}{finished}")
+        segments = format_count(job.segments, "segment")
+        self.line(f"{job.target}: {job.frames} frames in {segments}, 0-{job.segments - 1}{finished}")
 
     def range_done(self, made: "SegmentRange") -> None:
         self.end()

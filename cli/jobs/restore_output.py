@@ -11,7 +11,7 @@ import click
 from cli.jobs.progress import ImageProgress, JsonTeller, Teller
 from cli.printing import say, write
 from cli.quoting import join_arguments
-from cli.units import clock, size_of
+from cli.units import clock, format_count, size_of
 from cli.verbosity import create_reporter
 from image_core.remarks import Remark
 
@@ -153,10 +153,6 @@ def show_commands(items: "list[RestoreItem]") -> None:
             write(join_arguments([*make_folder, str(folder)]))
     for item in items:
         write(join_arguments(item.command))
-
-
-def format_count(count: int, noun: str) -> str:
-    return f"1 {noun}" if count == 1 else f"{count} {noun}s"
 
 
 def format_duration(seconds: float) -> str:

@@ -100,6 +100,12 @@ def plan_streams(path: Path, container_format: str) -> list[StreamPlan]:
         ]
 
 
+def plan_sequence_streams(path: Path) -> list[StreamPlan]:
+    """Do as `plan_streams` for an image sequence, which loses what a GIF does."""
+    reason = "an image sequence holds frames only"
+    return [replace(plan, reason=reason) if plan.lossy else plan for plan in plan_streams(path, "gif")]
+
+
 def plan_audio(plan: StreamPlan, audio: str, container_format: str) -> StreamPlan:
     """Return the plan of a stream under `VideoOptions.audio`. Raises OutputError."""
     if audio == "copy" or plan.kind != "audio" or plan.action == "drop" or plan.codec == audio:

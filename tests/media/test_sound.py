@@ -13,6 +13,8 @@ from osediff_video.encoding import Encoding
 from osediff_video.media.audio import LAYOUTS, encodable_layout, encodable_rate, places
 from osediff_video.media.audio_offset import audio_offset
 from osediff_video.media.stream_plan import plan_streams
+from osediff_video.options import Order
+from osediff_video.plan import plan_video
 from osediff_video.suffixes import CONTAINERS
 from tests.support.media_files import FAST, copy, packets, sample_image, write_video
 
@@ -78,6 +80,14 @@ def test_any_sound_is_converted_and_heard_when_it_was(tmp_path, name, codec, lay
         frames = list(container.decode(audio=0))
         assert frames[0].layout.nb_channels == AudioLayout(layout).nb_channels
         assert sum(Fraction(frame.samples, frame.sample_rate) for frame in frames) > Fraction(98, 100)
+
+
+@pytest.mark.parametrize(("target", "named"), [("out.gif", "GIF"), ("out/%03d.png", "image sequence")])
+def test_dropped_audio_names_the_kind_of_output(tmp_path, target, named):
+    source = write_sound(tmp_path / "a.avi", "pcm_u8", "mono", 11025)
+    plan = plan_video(Order(source, tmp_path / target, 1))
+    (audio,) = (stream for stream in plan.streams if stream.kind == "audio")
+    assert named in audio.reason
 
 
 @pytest.mark.parametrize("codec", LAYOUTS)

@@ -191,7 +191,7 @@ def start_recurrence(recipe: Recipe, device: torch.device) -> Unrolled:
         return load_recurrence(prune_network(read_teacher(recipe), recipe.compact), device)
     unrolled = Unrolled(CompactNetwork(recipe.compact), device)
     if start := recipe.start.generator:
-        load_partial(unrolled, start_weights(start, recipe.compact), start)
+        load_partial(unrolled, start_weights(start, recipe.compact), start, "compact")
     return unrolled
 
 
