@@ -1,6 +1,7 @@
 """Decode the bytes of an image file into colour, alpha and what the file says of itself; or refuse it."""
 
 import io
+import re
 import struct
 from contextlib import suppress
 from dataclasses import replace
@@ -12,7 +13,7 @@ from PIL import Image
 from image_core.remarks import Remark
 from osediff_video.images import deep, png, profiles
 from osediff_video.images.decoded import Decoded, check_memory
-from osediff_video.images.heic import decode_heic
+from osediff_video.images.heic import HLG, PQ, decode_heic
 from osediff_video.images.jpeg_end import with_end
 from osediff_video.images.metadata import ORIENTATION, read_metadata, upright_exif
 from osediff_video.images.phone import GAIN_MAP, find_attached
@@ -74,7 +75,11 @@ def decode(data: bytes) -> Decoded:
         result.metadata = read_metadata(opened, chunks, CREDENTIALS in data)
         if result.icc is None and opened.info.get("icc_profile"):  # the colours were converted
             result.metadata = replace(result.metadata, colors=())
+        if opened.format == "AVIF" and result.icc is None:
+            result.metadata = replace(result.metadata, colors=read_avif_hdr(data))
         turn = read_exif(opened, result)
+    if turn.transpose and result.metadata.dpi:
+        result.metadata = replace(result.metadata, dpi=result.metadata.dpi[::-1])
     result.metadata = replace(result.metadata, attached=find_attached(data, result.metadata.xmp, turn != UPRIGHT))
     if GAIN_MAP not in result.metadata.attached.names:  # which Pillow counts as an image
         result.notes[:0] = more_images
@@ -176,10 +181,21 @@ def reduced_depth(opened: Image.Image, data: bytes) -> list[str]:
     """Say that AVIF or JPEG 2000 of more than 8 bits is read at 8."""
     bits = 8
     if opened.format == "AVIF" and (place := data.find(b"av1C")) > 0 and len(data) > place + 6:
-        bits = (8, 10, 8, 12)[data[place + 6] >> 5 & 3]
+        bits = (8, 8, 10, 12)[data[place + 6] >> 5 & 3]  # the flags high_bitdepth and twelve_bit
     elif opened.format == "JPEG2000" and (place := data.find(b"\xff\x4f\xff\x51")) >= 0 and len(data) > place + 42:
         bits = (struct.unpack_from(">B", data, place + 42)[0] & 127) + 1
     return [f"its {bits} bits are read as 8; convert it to a 16-bit PNG to keep them"] if bits > 8 else []
+
+
+def read_avif_hdr(data: bytes) -> tuple[png.Chunk, ...]:
+    """Return the PNG chunk that states the colours of an HDR AVIF. Pillow does not report them."""
+    box = re.search(rb"colrnclx(.{4})", data, re.DOTALL)
+    if box is None:
+        return ()
+    primaries, transfer = struct.unpack("xBxB", box[1])
+    if transfer not in (PQ, HLG):
+        return ()
+    return ((b"cICP", bytes((primaries, transfer, 0, 1))),)
 
 
 def first_line(error: Exception) -> str:

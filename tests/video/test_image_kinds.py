@@ -4,6 +4,7 @@ import io
 import struct
 from fractions import Fraction
 
+import av
 import numpy as np
 import pytest
 from PIL import Image, ImageCms, PngImagePlugin
@@ -15,6 +16,7 @@ from osediff_video.images.edges import extend_colors
 from osediff_video.images.image_file import ImageFile, read_image, write_image
 from osediff_video.images.matrix_profile import to_srgb_by_matrix
 from osediff_video.images.tiff import encode
+from osediff_video.media.writing.encoder_priority import keeping_priority
 from osediff_video.metrics.table import score_folders
 from osediff_video.sources.animation import AnimationSource
 from osediff_video.sources.frame_headers import read_header
@@ -163,6 +165,27 @@ def test_resolution_grows_and_texts_stay_or_are_named(tmp_path, suffix):
         texts = dict(getattr(written, "text", {}))
     assert float(dpi[0]) == pytest.approx(600, abs=1) and b"xmpmeta" in xmp
     assert texts.get("parameters") == "a cat, 20 steps" if suffix == ".png" else "parameters" in str(lost)
+
+
+def test_resolution_is_rotated_with_the_image(tmp_path):
+    exif = Image.Exif()
+    exif[0x0112] = 6
+    Image.fromarray(sample_image(0)).save(tmp_path / "in.jpg", exif=exif, dpi=(100, 200))
+    assert read_image(tmp_path / "in.jpg").metadata.dpi == (200, 100)
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize(("transfer", "chunks"), [(16, ((b"cICP", bytes((9, 16, 0, 1))),)), (13, ())])
+def test_a_ten_bit_avif_reports_its_depth_and_keeps_hdr_tags(tmp_path, transfer, chunks):
+    with keeping_priority(), av.open(tmp_path / "in.avif", "w") as container:
+        stream = container.add_stream("libsvtav1", width=64, height=64, pix_fmt="yuv420p10le")
+        stream.codec_context.color_primaries = 9 if chunks else 1
+        stream.codec_context.color_trc = transfer
+        container.mux(stream.encode(av.VideoFrame.from_ndarray(sample_image(0, 64, 64))))
+        container.mux(stream.encode())
+    image = read_image(tmp_path / "in.avif")
+    assert "10 bits are read as 8" in str(image.notes)
+    assert image.metadata.colors == chunks
 
 
 def test_exif_states_the_new_size_and_none_of_a_tiffs_structure(tmp_path):
