@@ -108,7 +108,9 @@ def plan_sequence_streams(path: Path) -> list[StreamPlan]:
 
 def plan_audio(plan: StreamPlan, audio: str, container_format: str) -> StreamPlan:
     """Return the plan of a stream under `VideoOptions.audio`. Raises OutputError."""
-    if audio == "copy" or plan.kind != "audio" or plan.action == "drop" or plan.codec == audio:
+    if audio == "copy" or plan.kind != "audio" or plan.action == "drop":
+        return plan
+    if plan.codec == audio and plan.action == "copy":
         return plan
     if container_format == "webm":
         raise OutputError(f"--audio {audio}: WebM does not hold it; write to .mp4 or .mkv")

@@ -13,7 +13,7 @@ from osediff_video.encoding import Encoding
 from osediff_video.media.audio import LAYOUTS, encodable_layout, encodable_rate, places
 from osediff_video.media.audio_offset import audio_offset
 from osediff_video.media.stream_plan import plan_streams
-from osediff_video.options import Order
+from osediff_video.options import Order, VideoOptions
 from osediff_video.plan import plan_video
 from osediff_video.suffixes import CONTAINERS
 from tests.support.media_files import FAST, copy, packets, sample_image, write_video
@@ -88,6 +88,13 @@ def test_dropped_audio_names_the_kind_of_output(tmp_path, target, named):
     plan = plan_video(Order(source, tmp_path / target, 1))
     (audio,) = (stream for stream in plan.streams if stream.kind == "audio")
     assert named in audio.reason
+
+
+def test_aac_is_written_on_request_in_slow_motion_too(tmp_path):
+    source = write_sound(tmp_path / "a.mp4", "aac", "stereo", 48000)
+    options = VideoOptions(audio="aac", slow_motion=2)
+    plan = plan_video(Order(source, tmp_path / "out.mkv", 1, options=options))
+    assert [stream.to for stream in plan.streams if stream.kind == "audio"] == ["aac"]
 
 
 @pytest.mark.parametrize("codec", LAYOUTS)
