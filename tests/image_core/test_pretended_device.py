@@ -13,6 +13,7 @@ from PIL import Image
 from safetensors.torch import save_file
 from torchvision.models.optical_flow import raft_small
 
+from image_core.models.catalogue import EMBEDDED
 from image_core.models.official import Ingredients, import_official, make_bundle
 from tests.support.media_files import sample_image, write_video
 from tests.support.tiny_models import write_base, write_weights
@@ -118,7 +119,8 @@ def test_every_way_gives_the_images_of_the_cpu(kind, folder):
 def test_every_bundled_model_has_the_stages_and_the_frames_of_the_cpu(kind, folder):
     results = measured(kind, "bundled", folder)
     chains = [value for name, value in results.items() if name.startswith("stages")]
-    assert len(chains) == 6 and all(on_cpu == on_gpu for on_cpu, on_gpu in chains), results
+    assert len(chains) == len([*EMBEDDED.iterdir(), "best"])
+    assert all(on_cpu == on_gpu for on_cpu, on_gpu in chains), results
     check(results, "video")
     assert all(value[0] <= 1 for name, value in results.items() if name.startswith("half")), results
     for name, downloads in results.items():  # once from each network
