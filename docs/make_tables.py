@@ -170,6 +170,15 @@ def encoders() -> str:
     return table(["encoder", "preset", "CRF", "CPU ms per frame", "Mbit/s", "VMAF"], body, text_columns=2)
 
 
+def tabulate_blind_counts() -> str:
+    """Each judge's wins, ties and losses against the peer."""
+    body = [
+        [f"{title(row['method'])}, x{row['scale']}", *("-".join(map(str, counts)) for counts in row["counts"])]
+        for row in rows("blind_counts")
+    ]
+    return table(["model", "first judge", "second judge"], body)
+
+
 def catalogue() -> str:
     """The models that can be downloaded."""
     body = [
@@ -186,6 +195,7 @@ TABLES = {
     "small_factors": small_factors,
     "restoration": restoration,
     "choices": choices,
+    "blind": tabulate_blind_counts,
     "headlines": headlines,
     "film_time": film_time,
     "images": images,

@@ -1,0 +1,47 @@
+"""Count the wins, ties and losses against realesr-general on the sheets of `benchmarks.blind_sheets`.
+
+Each judge's file has a line for each sheet: its name, the ranking and a reason, as in `cctv_shop B>A=C B is sharpest`.
+"""
+
+import argparse
+import json
+from pathlib import Path
+
+from benchmarks.methods import PEER
+from benchmarks.restoration import stamp_of
+
+
+def read_ranks(verdicts: Path, key: dict[str, dict[str, str]]) -> list[dict[str, int]]:
+    """Return the rank of each method on each sheet; 0 is the best."""
+    lines = verdicts.read_text(encoding="utf-8").splitlines()
+    rankings = {words[0]: words[1] for words in map(str.split, lines) if words}
+    sheets = []
+    for sheet, methods in key.items():
+        groups = enumerate(rankings[sheet].split(">"))
+        sheets.append({methods[label]: rank for rank, group in groups for label in group.split("=")})
+    return sheets
+
+
+def count_outcomes(sheets: list[dict[str, int]], method: str) -> tuple[int, int, int]:
+    wins = sum(ranks[method] < ranks[PEER] for ranks in sheets)
+    losses = sum(ranks[method] > ranks[PEER] for ranks in sheets)
+    return wins, len(sheets) - wins - losses, losses
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("key", type=Path)
+    parser.add_argument("verdicts", type=Path, nargs="+", help="one file for each judge")
+    parser.add_argument("--scale", type=int, choices=(2, 4), required=True, help="of the sheets")
+    arguments = parser.parse_args()
+    key = json.loads(arguments.key.read_text(encoding="utf-8"))
+    judges = [read_ranks(path, key) for path in arguments.verdicts]
+    methods = {method for labels in key.values() for method in labels.values()}
+    for method in sorted(methods - {PEER}):
+        counts = [count_outcomes(sheets, method) for sheets in judges]
+        row = {"method": method, "scale": arguments.scale, "counts": counts}
+        print(json.dumps(row | stamp_of(method, arguments.scale)))
+
+
+if __name__ == "__main__":
+    main()
