@@ -23,8 +23,9 @@ from train.config import DataConfig, Recipe
 from train.recipe import build
 
 ROOT = Path(__file__).parents[1]
-RELEASES = ("0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0")
-"""Commits: 0.3.0 is 0fdfca2 (it reports 0.2.0), 0.4.0 447d705, 0.5.0 978b048, 0.6.0 3338da1, and 0.7.0 a10a5f94."""
+RELEASES = ("0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0")
+"""Commits: 0.3.0 is 0fdfca2 (it reports 0.2.0), 0.4.0 447d705, 0.5.0 978b048, 0.6.0 3338da1, 0.7.0 a10a5f94,
+and 0.8.0 82151bc0."""
 
 WITH_QUEUE = RELEASES[3:]
 

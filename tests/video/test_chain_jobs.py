@@ -18,7 +18,7 @@ pytestmark = pytest.mark.integration
 RELEASES = Path(__file__).parents[1] / "releases"
 
 
-@pytest.fixture(params=["0.5.0", "0.6.0", pytest.param("0.7.0", marks=pytest.mark.slow)])
+@pytest.fixture(params=["0.5.0", "0.8.0", *(pytest.param(one, marks=pytest.mark.slow) for one in ("0.6.0", "0.7.0"))])
 def release(request, tmp_path, monkeypatch):
     """Work on a copy of the jobs, on the instruction set that they were begun with."""
     monkeypatch.chdir(shutil.copytree(RELEASES / request.param, tmp_path / "jobs"))
@@ -65,7 +65,7 @@ def test_a_split_job_goes_on_by_segments(release, name, job, is_planned_again, m
     check_result(release, name)
 
 
-@pytest.mark.parametrize("release", ["0.6.0", "0.7.0"], indirect=True)
+@pytest.mark.parametrize("release", ["0.6.0", "0.7.0", "0.8.0"], indirect=True)
 @pytest.mark.parametrize("name", extensions.JOBS)
 def test_a_job_with_a_users_stage_or_model_goes_on(release, name):
     assert extensions.run(name).resumed == FINISHED
