@@ -42,7 +42,8 @@ BRIEF_NAMES_WIDTH = 24
 
 COMMON = frozenset({
     "--output", "--overwrite", "--preset-file", "--model", "--at", "--seconds", "--format", "--settle", "--once",
-    "--estimate", "--verbose", "--help", "--help-all", *(spec.flag for spec in option_specs() if spec.short_help),
+    "--estimate", "--dry-run", "--verbose", "--help", "--help-all",
+    *(spec.flag for spec in option_specs() if spec.short_help),
 })  # fmt: skip
 """What --help shows of a command with more than `MANY` options."""
 MANY = 20

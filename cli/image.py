@@ -1,34 +1,29 @@
 """Define the command `osediff-video image`."""
 
-import json
-import sys
 from collections.abc import Sequence
+from dataclasses import replace
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import click
 
 from cli.flags import flag
 from cli.help import MODEL, OUTPUT, UNCERTAINTY, command, option
-from cli.jobs.image_size import list_size_warnings
+from cli.jobs.batch import create_models, select_tasks
+from cli.jobs.batch_output import ImagePrinter, PlanPrinter
 from cli.jobs.image_sources import expand, names_several
-from cli.jobs.progress import ImageProgress
-from cli.jobs.sources import make_folder, told_apart, without_results
+from cli.jobs.sources import told_apart, without_results
 from cli.jobs.typed import names_folder
-from cli.model_options import build_upscaler, image_options, model_options, size_options
+from cli.model_options import image_options, model_options, size_options
 from cli.presets import preset_settings
 from cli.printing import say
-from cli.verbosity import create_reporter
-from cli.video_options import on_done_option, overwrite_option, threads_option, verbose_option
-from image_core.errors import OseDiffError, OutputError
+from cli.video_options import dry_run_option, on_done_option, overwrite_option, threads_option, verbose_option
+from image_core.errors import OutputError
 from image_core.options import AsPublished, Draws, UpscaleOptions
-from image_core.remarks import add_prefix
-from osediff_video.options import parse_size
+from osediff_video.options import VideoOptions, parse_size
 from osediff_video.suffixes import WRITABLE_IMAGES, is_image
-
-if TYPE_CHECKING:
-    from image_core.images import ImageArray
-    from image_core.upscalers.interface import Upscaler
+from osediff_video.target import check_image_target, check_parent
+from osediff_video.workflow.batch.task import Task
 
 
 @command()
@@ -40,6 +35,7 @@ if TYPE_CHECKING:
     type=click.Path(path_type=Path),
     help="File or folder to write.  [default: a PNG beside SOURCE]",
 )
+@dry_run_option
 @overwrite_option
 @verbose_option
 @option(
@@ -72,112 +68,72 @@ if TYPE_CHECKING:
 )
 @flag("draws")
 @flag("seed", help="Random seed for --draws and --as-published.")
-def image(
-    sources: tuple[str, ...],
-    output: Path | None,
-    overwrite: bool,
-    kind: str,
-    as_json: bool,
-    record: bool,
-    on_done: list[str] | None,
-    size: str | None,
-    as_published: bool,
-    uncertainty: Path | None,
-    draws: int,
-    seed: int,
-    **values: Any,
-) -> None:  # fmt: skip
+def image(sources: tuple[str, ...], output: Path | None, dry_run: bool, as_json: bool, **values: Any) -> None:
     """Upscale each SOURCE: an image, a folder of images or a quoted pattern."""
-    options = image_options(values)
-    check_size(size)
+    settings = read_image_settings(output, values)
     found = expand(sources, output)
     several = len(found) > 1 or any(names_several(source) for source in sources)
-    published = published_wish(options, output, size, uncertainty, seed) if as_published else None
-    several |= published is not None and not is_image(output or Path())
-    if several and output is not None and is_image(output) and not names_folder(output):
-        raise click.UsageError(f"several images need a folder as output, got {output}")
-    label, kind = ("", "png") if published else (size or f"x{options.scale:g}", kind)
-    pairs = [(path, image_target(path, output, label, several, below, kind)) for path, below in found]
-    paths, targets = zip(*without_results(told_apart(pairs, "images")), strict=True)
-    maps = [get_map_path(target, uncertainty, several) for target in targets]
+    several |= settings.as_published is not None and not is_image(output or Path())
+    tasks = list_tasks(found, output, several, settings, values["kind"])
+    if (maps := values["uncertainty"]) is not None:
+        draws = Draws(values["draws"], values["seed"])
+        tasks = [replace(task, uncertainty=(get_map_path(task.target, maps, several), draws)) for task in tasks]
+        check_maps(tasks, maps, several)
+    models = create_models(values)
 
-    from osediff_video.workflow.made_images import Made, settings_of
+    from osediff_video.workflow.batch.records import Records, UserRecords
+    from osediff_video.workflow.batch.runner import Runner
 
-    is_remembered = several and not (published or uncertainty)
-    made_before = Made({target.parent for target in targets} if is_remembered and not overwrite else ())
-    new = [job for job in zip(paths, targets, maps, strict=True) if not made_before.holds(job[1])]
-    for folder in filter(None, (output, uncertainty)):
-        if names_folder(folder) and paths[0].exists():
-            make_folder(folder)
-    check_outputs(new, overwrite, [output, uncertainty] if several else [])
-    if several:
-        for folder in {target.parent for target in (*targets, *filter(None, maps))}:
-            folder.mkdir(parents=True, exist_ok=True)
-
-    from osediff_video.chain import list_image_stages
-    from osediff_video.images.image_file import read_image, write_image
-    from osediff_video.images.restore import check_size_fits, restore_file
-    from osediff_video.plan import output_size
-    from osediff_video.workflow.on_done import run_on_done
-
-    upscaler = build_upscaler(options, size, **values)
-    if uncertainty is not None:
-        upscaler = upscaler.require_latent("--uncertainty")
-    if published:
-        from image_core.upscalers.as_published import check_model
-
-        check_model(upscaler)
-    stages = list_image_stages(upscaler)
-    report = report_json if as_json else report_line
-    settings = settings_of(upscaler, size, record, preset_settings().get("from_preset")) if is_remembered else []
-    progress = ImageProgress(paths[0])
-    failed = finished = 0
-    for path, target, map_path in zip(paths, targets, maps, strict=True):
-        try:
-            if made_before.holds(target):
-                made_before.check(target, path, settings)
-                finished += 1
-                if as_json:
-                    report_json(path, target=str(target), already_finished=True)
-                continue
-            file = read_image(path)
-            shape = output_size(file.image.shape[0], file.image.shape[1], options.scale, size)
-            check_size_fits(target, shape)
-            for warning in list_size_warnings(file.image.shape, shape, size):
-                say(f"warning: {path}: {warning}")
-            progress = ImageProgress(path)
-            upscaler.progress = progress
-            made, notes = restore_file(upscaler, file, str(path), shape, published, record, stages)
-            progress.end()
-            result, lost = made.fitted(target.suffix)
-            write_image(target, result, overwrite=overwrite)
-            if is_remembered:
-                made_before.add(target, path, settings)
-            height, width = result.image.shape[:2]
-            report(path, target=str(target), width=width, height=height, notes=[*file.notes, *notes, *lost])
-            if map_path is not None:
-                tell_uncertainty(upscaler, file.model_input, result.image, map_path, Draws(draws, seed))
-            if on_done:
-                run_on_done(on_done, target)
-        except KeyboardInterrupt:
-            if not is_remembered:
-                raise
-            progress.end()
-            say("stopped; finished images are kept. Run the same command again to resume.")
-            sys.exit(1)
-        except OseDiffError as error:
-            if len(paths) == 1 and not as_json:
-                raise
-            failed += 1
-            report(path, error=str(error))
-        except MemoryError as error:
-            failed += 1
-            report(path, error=f"{path}: not enough memory for this image ({error})")
-    if finished:
-        say(f"{finished} of {len(paths)} images were finished by an earlier run")
-    if failed:
-        say(f"{failed} of {len(paths)} images failed")
+    # the records know neither of these two options
+    records = Records() if settings.as_published or maps else UserRecords(resumes=several)
+    printer = PlanPrinter(as_json) if dry_run else ImagePrinter(as_json, is_alone=len(tasks) == 1)
+    runner = Runner(models, printer, records=records, on_done=values["on_done"])
+    try:
+        if dry_run:
+            runner.plan_all(tasks)
+        else:
+            runner.run_all(select_tasks(runner, tasks))
+    except KeyboardInterrupt:
+        if dry_run or not several or settings.as_published or maps:
+            raise
+        printer.end_line()
+        say("stopped; finished images are kept. Run the same command again to resume.")
+        raise SystemExit(1) from None
+    printer.show_summary()
+    if printer.failed:
         raise SystemExit(1)
+
+
+def read_image_settings(output: Path | None, values: dict[str, Any]) -> Task:
+    """Return the options as a task without paths. Raises UsageError."""
+    options = image_options(values)
+    size = values["size"]
+    check_size(size)
+    video = VideoOptions(size=size, record=values["record"], from_preset=preset_settings().get("from_preset"))
+    task = Task(Path(), Path(), True, values["model"], options, video, overwrite=values["overwrite"])
+    if not values["as_published"]:
+        return task
+    return replace(task, as_published=published_wish(options, output, size, values["uncertainty"], values["seed"]))
+
+
+def list_tasks(
+    found: list[tuple[Path, Path]], output: Path | None, several: bool, settings: Task, kind: str
+) -> list[Task]:
+    """Return a task for each image that `expand` found. Raises UsageError or OutputError."""
+    is_folder = output is not None and names_folder(output)
+    if several and output is not None and not is_folder:
+        if is_image(output):
+            raise click.UsageError(f"several images need a folder as output, got {output}")
+        check_parent(output)
+    label = settings.video.size or f"x{settings.options.scale:g}"
+    if settings.as_published:
+        label = ""
+        kind = "png"
+    pairs = [(path, image_target(path, output, label, several, below, kind)) for path, below in found]
+    settings = replace(settings, creates_folder=several or is_folder)
+    return [
+        replace(settings, source=path, target=target) for path, target in without_results(told_apart(pairs, "images"))
+    ]
 
 
 def published_wish(
@@ -201,21 +157,6 @@ def published_wish(
     return wish
 
 
-def report_line(
-    source: Path, *, error: str = "", target: str = "", width: int = 0, height: int = 0, notes: Sequence[str] = ()
-) -> None:
-    """Say on standard error what became of one image."""
-    report = create_reporter()
-    for note in notes:
-        report(add_prefix(f"note: {source}: ", note))
-    say(f"Error: {error}" if error else f"{source} -> {target} ({width}x{height})")
-
-
-def report_json(source: Path, **facts: Any) -> None:
-    """Print what became of one image as one JSON object on standard output."""
-    click.echo(json.dumps({"source": str(source), **facts}))
-
-
 def check_size(size: str | None) -> None:
     """Refuse words that are no size. Raises UsageError."""
     try:
@@ -224,55 +165,28 @@ def check_size(size: str | None) -> None:
         raise click.UsageError(str(error)) from error
 
 
-def get_map_path(target: Path, uncertainty: Path | None, several: bool) -> Path | None:
+def get_map_path(target: Path, uncertainty: Path, several: bool) -> Path:
     """Return where the map of the result `target` goes."""
-    if uncertainty is None:
-        return None
     return uncertainty / f"{target.stem}_map.png" if several or names_folder(uncertainty) else uncertainty
 
 
-def check_outputs(jobs: Sequence[tuple[Path, Path, Path | None]], overwrite: bool, made: Sequence[Path | None]) -> None:
-    """Refuse what cannot be written, before the model is loaded.
+def check_maps(tasks: Sequence[Task], uncertainty: Path, several: bool) -> None:
+    """Refuse maps that cannot be written, before the model is loaded. Raises UsageError, ImageError, OutputError."""
+    from osediff_video.images.uncertainty_maps import overlay_path
 
-    jobs: source, result and map of each image. made: folders that are made where their own folder is there.
-    Raises UsageError, ImageError, OutputError.
-    """
-    from osediff_video.target import check_image_target, check_parent
-
-    for root in filter(None, made):
-        if not root.is_dir():
-            check_parent(root)
-
-    planned = [(source, target) for source, target, _ in jobs]
-    for source, _, path in jobs:
-        if path is None:
-            continue
+    if not names_folder(uncertainty):
+        check_parent(uncertainty)
+    seen = {task.target.absolute() for task in tasks}
+    for task in tasks:
+        path = get_map_path(task.target, uncertainty, several)
         if path.suffix.lower() != ".png":
             raise OutputError(f"{path}: a map of uncertainty is a 16-bit PNG; name it .png, or name a folder")
-
-        from osediff_video.images.uncertainty_maps import overlay_path
-
-        planned += [(source, path), (source, overlay_path(path))]
-    seen: set[Path] = set()
-    for source, target in planned:
-        if target.absolute() in seen:
-            raise click.UsageError(f"two images would both be written to {target}; use different names or folders")
-        seen.add(target.absolute())
-        check_image_target(source, target, overwrite)
-        folder = target.absolute().parent
-        if folder.exists() or not made:
-            check_parent(target)
-
-
-def tell_uncertainty(upscaler: "Upscaler", image: "ImageArray", result: "ImageArray", path: Path, draws: Draws) -> None:
-    """Draw, write the map and its overlay, and say what they show. Raises OutputError or OutOfMemoryError."""
-    from image_core.upscalers.interface import Request
-    from image_core.upscalers.uncertainty import measure_spread
-    from osediff_video.images.uncertainty_maps import overlay_path, write_map
-
-    measured = measure_spread(upscaler, Request(upscaler.prefilter([image])[0] if upscaler.prefilter else image), draws)
-    write_map(path, result, measured, draws, upscaler.identity)
-    say(f"{path}, {overlay_path(path)}: {measured}")
+        for target in (path, overlay_path(path)):
+            if target.absolute() in seen:
+                raise click.UsageError(f"two images would both be written to {target}; use different names or folders")
+            seen.add(target.absolute())
+            check_image_target(task.source, target, task.overwrite)
+            check_parent(target, creates_folder=True)
 
 
 def image_target(source: Path, output: Path | None, label: str, several: bool, below: Path, kind: str) -> Path:

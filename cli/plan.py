@@ -7,7 +7,7 @@ from typing import Any
 import click
 
 from cli.help import OUTPUT, command, option
-from cli.jobs.sources import jobs, make_folders
+from cli.jobs.sources import creates_folders, jobs
 from cli.model_options import build_upscaler, image_options
 from cli.video_options import check_named_files, encoding, job_options, overwrite_option, video_options
 from osediff_video.options import Order
@@ -43,10 +43,12 @@ def plan(
     from image_core.errors import OseDiffError
     from osediff_video.farm.planning import plan_job
     from osediff_video.job.resume import resumed_backend
-    from osediff_video.target import check_target
+    from osediff_video.target import check_target, create_folder
 
-    make_folders(pairs, sources, output)
+    is_created = creates_folders(pairs, sources, output)
     for source, target in pairs:
+        if is_created:
+            create_folder(target.parent)
         check_target(source, target, overwrite)
     upscaler, failed = build_upscaler(images, options.effective_size, **values), 0
     for source, target in pairs:

@@ -6,25 +6,17 @@ Names of files and models come from anywhere: they must not steer it or forge a 
 import os
 import re
 import sys
-import unicodedata
 from contextlib import suppress
 
 import click
 from click.core import ParameterSource
 
-KEPT = {"\u200c", "\u200d"}
-"""Joiners, which names in Persian and faces of several people need."""
+from osediff_video.quoting import is_harmless
 
 
 def printable(text: str) -> str:
     r"""Return `text` on one line, with control signs, line ends and marks of direction as escapes such as \x1b."""
     return "".join(sign if is_harmless(sign) else sign.encode("unicode_escape").decode() for sign in text)
-
-
-def is_harmless(sign: str) -> bool:
-    """Tell whether a sign only shows itself."""
-    # control, format, surrogate, line and paragraph separators
-    return sign in KEPT or unicodedata.category(sign) not in ("Cc", "Cf", "Cs", "Zl", "Zp")
 
 
 def write(line: object) -> None:

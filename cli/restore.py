@@ -8,6 +8,7 @@ from click.core import ParameterSource
 
 from cli.flags import SPECS, flag, flags
 from cli.help import OUTPUT, command, option
+from cli.jobs.library import pop_library
 from cli.jobs.sources import expanded
 from cli.model_options import image_options, model_options
 from cli.presets import preset_option
@@ -15,6 +16,8 @@ from cli.printing import say
 from cli.video_options import (
     check_named_files,
     encoding,
+    night_options,
+    on_done_option,
     threads_option,
     verbose_option,
     video_options,
@@ -49,10 +52,22 @@ OWN_OR_ABSENT = ("size", "audio", "keep_date", "fps", "shots", "allow_damaged")
 )
 @option(OUTPUT, "--dry-run", is_flag=True, help="Only print the plan and the equivalent commands.")
 @option(
-    OUTPUT, "--overwrite", is_flag=True, help="Replace results that were made with other options. With --restart, all."
+    OUTPUT,
+    "--root",
+    type=click.Path(path_type=Path),
+    metavar="FOLDER",
+    help="Folder whose layout the output mirrors, to redo one file of it.  [default: each SOURCE]",
+)
+@option(
+    OUTPUT,
+    "--overwrite",
+    is_flag=True,
+    help="Replace results that were made with other options. With --restart, all. An edited one is moved aside.",
 )
 @option(OUTPUT, "--restart", is_flag=True, help="Discard unfinished work and start over.")
 @option(OUTPUT, "--json", "as_json", is_flag=True, help="Report progress as JSON events on standard output.")
+@on_done_option
+@night_options
 @verbose_option
 @preset_option
 @flag("scale", unset="chosen for each file")
@@ -63,20 +78,14 @@ OWN_OR_ABSENT = ("size", "audio", "keep_date", "fps", "shots", "allow_damaged")
 @flag("keep_date", default=True, show_default=True)
 @flags((spec for spec in specs_of(VideoOptions) if spec.name not in OWN_OR_ABSENT), "watch")  # it takes folders too
 @threads_option
-def restore(
-    sources: tuple[Path, ...],
-    output: Path | None,
-    dry_run: bool,
-    overwrite: bool,
-    restart: bool,
-    as_json: bool,
-    **values: Any,
-) -> None:
+def restore(sources: tuple[Path, ...], output: Path | None, dry_run: bool, as_json: bool, **values: Any) -> None:
     """Restore the videos and photographs in each SOURCE, a file or a folder with its subfolders.
 
     The preset, aspect ratio, size and repairs are chosen for each file; options that you pass override them. Videos
     become MP4 files for a TV. An HTML page shows the results. After an interruption, the same command resumes.
     """
+    library = pop_library(values)
+    passed_on = {name: values.pop(name) for name in ("root", "overwrite", "restart", "on_done")}
     given = collect_given(values)
     paths = [path for source in sources for path in expanded(source)]
     with setting_up():
@@ -89,12 +98,13 @@ def restore(
             paths,
             output,
             dry_run=dry_run,
-            overwrite=overwrite,
-            restart=restart,
+            only_below=library.only_below,
+            between=library.between,
             updated=printer.show_item,
             planned=printer.show_plan,
             progress=printer.show_progress,
             report=printer.show_message,
+            **passed_on,
             **given,
         )
     except KeyboardInterrupt:

@@ -8,6 +8,14 @@ def clock(seconds: float) -> str:
     return f"{hours}:{minutes:02d}:{rest:02d}" if hours else f"{minutes}:{rest:02d}"
 
 
+def format_duration(seconds: float) -> str:
+    """Return an estimate in whole minutes, hours or days."""
+    for unit, length_s in (("day", 86400), ("hour", 3600)):
+        if seconds >= 2 * length_s:
+            return format_count(round(seconds / length_s), unit)
+    return format_count(max(1, round(seconds / 60)), "minute")
+
+
 def size_of(count: int) -> str:
     """Return a number of bytes in a unit that reads well."""
     for unit, size in (("GB", 1e9), ("MB", 1e6)):

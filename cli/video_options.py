@@ -12,7 +12,7 @@ from click.core import ParameterSource
 from cli.flags import flags
 from cli.help import FARM, LIBRARY, LOADING, OUTPUT, option, together
 from cli.jobs.value_types import Segments
-from cli.model_options import model_options, size_options
+from cli.model_options import image_options, model_options, size_options
 from cli.presets import preset_settings, without_flag
 from cli.verbosity import store_verbose
 from image_core.option_spec import specs_of
@@ -20,6 +20,7 @@ from osediff_video.encoding import Encoding
 from osediff_video.farm.options import FarmOptions
 from osediff_video.options import VideoOptions
 from osediff_video.parsing import parse_size
+from osediff_video.workflow.batch.task import Task
 from osediff_video.workflow.hours import parse_hours
 
 writing_options = flags(specs_of(Encoding))
@@ -73,6 +74,8 @@ farm_options = together([
     ),
 ])  # fmt: skip
 
+dry_run_option = option(OUTPUT, "--dry-run", is_flag=True, help="Only print the plan, with its time and disk space.")
+
 overwrite_option = option(OUTPUT, "--overwrite", is_flag=True, help="Replace an existing output.")
 
 
@@ -121,16 +124,20 @@ def parsed(parse: Callable[[str], Any]) -> Callable[[click.Context, click.Parame
     return convert
 
 
-library_options = together([
+night_options = together([
     option(
         LIBRARY, "--only-below", callback=parsed(lambda words: parse_size(words, 9, 16) and words), metavar="SIZE",
         help="Skip videos of this resolution or higher, such as 720p, and earlier outputs of this program.",
     ),
     option(
-        LIBRARY, "--between", "hours", callback=parsed(parse_hours), metavar="HH:MM-HH:MM",
+        LIBRARY, "--between", callback=parsed(lambda words: str(parse_hours(words))), metavar="HH:MM-HH:MM",
         help="Work only during these hours, such as 22:00-07:00, and pause outside them.",
     ),
     option(LIBRARY, "--background", is_flag=True, help="Run at low CPU and disk priority."),
+])  # fmt: skip
+
+library_options = together([
+    night_options,
     option(
         LIBRARY, "--name", "naming", type=click.Choice(["size", "media-server"]), default="size", show_default=True,
         help="Name of a result: Film_x4.mkv, or as a version that media servers group with its source: "
@@ -166,6 +173,12 @@ def encoding(values: dict[str, Any]) -> Encoding:
         return Encoding(**named, options=dict(values.pop("encoder_options")))
     except ValueError as error:
         raise click.UsageError(str(error)) from error
+
+
+def read_settings(values: dict[str, Any]) -> Task:
+    """Take the options of a video out of `values`, as a task without paths. Raises UsageError."""
+    options = image_options(values)
+    return Task(Path(), Path(), False, values["model"], options, video_options(values), encoding(values))
 
 
 def check_named_files(options: VideoOptions) -> None:

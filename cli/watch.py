@@ -1,23 +1,24 @@
 """Define the command `osediff-video watch`."""
 
-from functools import partial
+from contextlib import suppress
+from dataclasses import replace
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import click
 
 from cli.help import OUTPUT, command, option
-from cli.jobs.library import pop_library
-from cli.jobs.sources import named_in_full
-from cli.model_options import build_upscaler, image_options
+from cli.jobs.batch import create_models
+from cli.jobs.batch_output import WatchPrinter
+from cli.jobs.library import Library, pop_library
 from cli.printing import say
-from cli.video_options import check_named_files, encoding, job_options, library_options, on_done_option, video_options
-from osediff_video.options import Order
-from osediff_video.suffixes import is_photo
-
-if TYPE_CHECKING:
-    from cli.jobs.progress import Teller
-    from image_core.upscalers.interface import Upscaler
+from cli.video_options import check_named_files, job_options, library_options, on_done_option, read_settings
+from image_core.errors import OseDiffError
+from osediff_video.sources.kinds import kind_of
+from osediff_video.sources.names import resolved_label
+from osediff_video.target import create_folder, default_image_target, result_name
+from osediff_video.workflow.batch.naming import add_source_suffix, has_namesake
+from osediff_video.workflow.batch.task import Task
 
 WATCHING = "Watching"
 
@@ -48,96 +49,55 @@ def watch(
     resumes.
     """
     library = pop_library(values)
-    images, options, how = image_options(values), video_options(values), encoding(values)
-    check_named_files(options)
-    size, label = options.size, options.size or f"x{images.scale:g}"
+    settings = replace(read_settings(values), creates_folder=True)
+    check_named_files(settings.video)
+    models = create_models(values)
 
-    from cli.jobs.progress import Teller, is_well_done
-    from image_core.errors import OseDiffError
-    from osediff_video.api import upscale_image
-    from osediff_video.job.finished import is_made_of
-    from osediff_video.job.resume import resumed_backend
-    from osediff_video.run import upscale_video
-    from osediff_video.sources.names import resolved_label
-    from osediff_video.target import default_image_target, result_name
-    from osediff_video.workflow.hours import TimeIsUpError
-    from osediff_video.workflow.library import version_in
-    from osediff_video.workflow.on_done import run_on_done
-    from osediff_video.workflow.watch import check_watched, complete_files, place_in, shares_name
+    from osediff_video.workflow.batch.records import UserRecords
+    from osediff_video.workflow.batch.runner import Runner
+    from osediff_video.workflow.watch import check_watched, complete_files
 
     check_watched(folder, output)
-    output.mkdir(exist_ok=True)
-    loaded: Upscaler | None = build_upscaler(images, options.effective_size, **values)
-
-    def handle(source: Path, teller: "Teller", upscaler: "Upscaler") -> bool:
-        """Upscale one file; return whether it is whole. Raises OseDiffError."""
-        if is_photo(source):
-            target = place_in(output, source, folder, default_image_target(source, resolved_label(source, label)).name)
-            if shares_name(source, lambda path: default_image_target(path, label).name):
-                target = named_in_full(source, target)
-            if target.exists() and target.stat().st_mtime >= source.stat().st_mtime:
-                teller.line(f"{target}: finished by an earlier run; nothing to do")
-                return True
-            upscale_image(source, target, model=upscaler, size=size, record=options.record, report=teller.line)
-            teller.line(f"{source} -> {target}")
-            library.done += 1
-        else:
-            info, reason = library.look(source)
-            if reason:
-                library.skipped[reason] += 1
-                teller.line(f"{source}: left out, {reason}")
-                return True
-
-            def target_of(is_taken: bool = False) -> Path:
-                """Return where the result goes. is_taken: its usual name is that of another file's."""
-                if library.naming == "media-server" and info:
-                    place = place_in(output, source, folder, source.name)
-                    return version_in(place.parent, source, info, images.scale, options, is_taken)
-                place = place_in(output, source, folder, result_name(source, resolved_label(source, label, options)))
-                return named_in_full(source, place) if is_taken else place
-
-            target = target_of()
-            if shares_name(source, lambda path: result_name(path, label)) and not is_made_of(target, source):
-                target = target_of(is_taken=True)
-            if backend := resumed_backend(Order(source, target, images.scale), upscaler, values):
-                upscaler = build_upscaler(images, options.effective_size, **(values | backend))
-            progress, planned = library.watched(teller.progress), partial(teller.planned, upscaler=upscaler)
-            result = upscale_video(source, target, upscaler, how, options, progress=progress, planned=planned)
-            is_well = is_well_done(teller, result, options.allow_damaged, on_done)
-            library.ended(source, target, is_well, result.already_finished)
-            return is_well
-        if on_done:
-            run_on_done(on_done, target)
-        return True
-
-    def handle_in_time(source: Path, teller: "Teller") -> bool:
-        """Upscale one file in the hours for it, however many nights that takes. Raises OseDiffError."""
-        nonlocal loaded
-        while True:
-            if not library.may_work():
-                loaded = None  # others have the memory meanwhile
-                library.wait()
-            loaded = loaded or build_upscaler(images, options.effective_size, **values)
-            try:
-                return handle(source, teller, loaded)
-            except TimeIsUpError:
-                teller.end()
-
-    failed = False
+    create_folder(output)
+    printer = WatchPrinter()
+    records = UserRecords(trusts_dates=True)
+    runner = Runner(
+        models, printer, records=records, only_below=library.only_below, between=library.between, on_done=on_done
+    )
+    runner.load_model(settings)  # a missing model is reported now, not when a file arrives
     say(f"{folder}: watched; results go to {output}")
     try:
-        for source in complete_files(folder, settle_s, output=output, once=once):
-            teller = Teller(source)
-            try:
-                failed |= not handle_in_time(source, teller)
-            except OseDiffError as error:
-                failed = True
-                library.failed.append(source.name)
-                # no option here replaces a result, since the next start would replace all
-                advice = "move it away and start this command again"
-                teller.failed(str(error).replace("add --overwrite to replace it", advice))
-        library.tell()
+        sources = complete_files(folder, settle_s, output=output, once=once)
+        runner.run_all(name_task(one, output / one.relative_to(folder).parent, settings, library) for one in sources)
+        printer.show_summary()
     except KeyboardInterrupt:
+        printer.end_line()
         say(f"{folder}: no longer watched; what is finished is kept. Run the same command again to resume.")
-    if failed:
+    if printer.failed:
         raise SystemExit(1)
+
+
+def name_task(source: Path, folder: Path, settings: Task, library: Library) -> Task:
+    """Return the task of a file that has arrived. folder: of its result."""
+    from osediff_video.job.finished import is_made_of
+    from osediff_video.workflow.library import name_version
+    from osediff_video.workflow.made_images import find_made_image
+
+    is_image = kind_of(source) == "image"
+    label = settings.video.size or f"x{settings.options.scale:g}"
+
+    def name_result(path: Path, label: str = label) -> str:
+        return default_image_target(path, label).name if is_image else result_name(path, label)
+
+    def is_taken(target: Path) -> bool:
+        """Return whether the name may be another file's; a result keeps its name when a namesake arrives."""
+        with suppress(OseDiffError, OSError):  # the job names a source that is gone
+            if find_made_image(source, target) if is_image else is_made_of(target, source):
+                return False
+        return has_namesake(source, name_result)
+
+    target = folder / name_result(source, resolved_label(source, label, None if is_image else settings.video))
+    task = replace(settings, source=source, target=target, is_image=is_image)
+    if library.naming == "media-server" and not is_image:
+        return name_version(task, folder, library.only_below, is_taken)
+    return replace(task, target=add_source_suffix(source, target)) if is_taken(target) else task

@@ -22,6 +22,7 @@ GROUPS = {
         "Upscaler", "UpscaleOptions", "AsPublished", "VideoOptions", "Encoding", "Preset", "OptionSpec", "ChosenModel",
         "Restorer",
     ),
+    "Batches": ("Runner", "Task", "Outcome", "Listener", "ModelCache"),
     "Stages": ("Stage", "Format", "Frame"),
     "Results": (
         "Result", "Progress", "VideoPlan", "ImagePlan", "Preview", "Still", "Summary", "Damage", "ModelInfo",
@@ -37,6 +38,8 @@ MEMBERS = {
     "Upscaler": ("__call__",), "OptionSpec": ("parse", "words"), "Result": ("complete",), "Progress": ("fps", "eta_s"),
     "Stage": ("run", "output", "running", "options", "name"), "Format": ("size",),
     "Frame": ("values", "with_values", "source", "size", "with_side"), "Restorer": ("plan", "run", "write_page"),
+    "Runner": ("plan", "run", "run_all"), "ModelCache": ("release",),
+    "Listener": ("show_message", "show_progress", "show_outcome"),
 }  # fmt: skip
 """Methods and properties that are public too."""
 NAMES = r"\w+(?:, \w+)*"

@@ -36,6 +36,10 @@ if TYPE_CHECKING:
     from osediff_video.sources.names import output_name
     from osediff_video.stage import Format, Stage
     from osediff_video.types import Frame
+    from osediff_video.workflow.batch.listener import Listener
+    from osediff_video.workflow.batch.models import ModelCache
+    from osediff_video.workflow.batch.runner import Runner
+    from osediff_video.workflow.batch.task import Outcome, Task
     from osediff_video.workflow.chosen_model import ChosenModel, chosen_model
     from osediff_video.workflow.damage import Damage, estimate_damage
     from osediff_video.workflow.frame_preview import preview_frame
@@ -63,12 +67,15 @@ __all__ = [
     "Frame",
     "ImageError",
     "ImagePlan",
+    "Listener",
     "MediaError",
+    "ModelCache",
     "ModelInfo",
     "ModelNotFoundError",
     "OptionSpec",
     "OseDiffError",
     "OutOfMemoryError",
+    "Outcome",
     "OutputError",
     "Preset",
     "PresetError",
@@ -78,10 +85,12 @@ __all__ = [
     "RestoreResult",
     "Restorer",
     "Result",
+    "Runner",
     "Stage",
     "StageError",
     "Still",
     "Summary",
+    "Task",
     "UpscaleOptions",
     "Upscaler",
     "VideoOptions",
@@ -123,8 +132,11 @@ _MODULES = {
     "Format": "osediff_video.stage",
     "Frame": "osediff_video.types",
     "ImagePlan": "osediff_video.workflow.probe",
+    "Listener": "osediff_video.workflow.batch.listener",
+    "ModelCache": "osediff_video.workflow.batch.models",
     "ModelInfo": "osediff_video.workflow.models",
     "OptionSpec": "image_core.option_spec",
+    "Outcome": "osediff_video.workflow.batch.task",
     "Preset": "osediff_video.workflow.presets",
     "Preview": "osediff_video.workflow.preview",
     "Progress": "osediff_video.run",
@@ -132,9 +144,11 @@ _MODULES = {
     "RestoreResult": "osediff_video.workflow.restore.item",
     "Restorer": "osediff_video.workflow.restore.restorer",
     "Result": "osediff_video.run",
+    "Runner": "osediff_video.workflow.batch.runner",
     "Stage": "osediff_video.stage",
     "Still": "osediff_video.workflow.still",
     "Summary": "osediff_video.workflow.summary",
+    "Task": "osediff_video.workflow.batch.task",
     "UpscaleOptions": "image_core.options",
     "Upscaler": "image_core.compat.constructor",
     "VideoOptions": "osediff_video.options",

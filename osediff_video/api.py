@@ -7,7 +7,7 @@ from dataclasses import replace
 from fractions import Fraction
 from os import PathLike
 from pathlib import Path
-from typing import overload
+from typing import TYPE_CHECKING, overload
 
 from image_core.images import ImageArray
 from image_core.models.catalogue import advised_scale
@@ -33,6 +33,9 @@ from osediff_video.stage import Stage, checked_stages
 from osediff_video.suffixes import PIPE
 from osediff_video.target import check_image_target, default_image_target, default_target
 from osediff_video.warmup import filter_image
+
+if TYPE_CHECKING:
+    from osediff_video.images.image_file import ImageFile
 
 AnyPath = str | PathLike[str]
 MAX_FPS = 1000
@@ -178,7 +181,7 @@ def upscale_image(
     # not at the top: videos do not need the image formats
     from osediff_video.images.grey import keep_grey
     from osediff_video.images.image_file import read_image, write_image
-    from osediff_video.images.restore import check_size_fits, restore_color, restore_file
+    from osediff_video.images.restore import check_size_fits, restore_color
 
     settings = _settings(model, scale, options)
     stages = checked_stages(stages)
@@ -216,13 +219,30 @@ def upscale_image(
     shape = output_size(file.image.shape[0], file.image.shape[1], settings.scale, size)
     check_size_fits(output, shape)
     upscaler = _upscaler(model, settings, device, precision, report, engine, size)
-    stages = [*list_image_stages(upscaler), *stages]
-    made, notes = restore_file(upscaler, file, str(origin), shape, as_published, record, stages)
-    result, lost = made.fitted(output.suffix)
-    for note in (*file.notes, *notes, *lost) if report else ():
+    result, notes = make_image_file(upscaler, file, origin, output, shape, as_published, record, stages)
+    for note in notes if report else ():
         report(add_prefix(f"{origin}: ", note))  # type: ignore[misc]
     write_image(output, result, overwrite=overwrite)
     return output
+
+
+def make_image_file(
+    upscaler: Upscaler,
+    file: "ImageFile",
+    source: Path,
+    target: Path,
+    size: tuple[int, int],
+    as_published: AsPublished | None,
+    record: bool,
+    stages: Sequence[Stage] = (),
+) -> tuple["ImageFile", list[str]]:
+    """Return the upscaled image as the target can hold it, and notes on what it lacks. Raises as `restore_file`."""
+    from osediff_video.images.restore import restore_file
+
+    stages = [*list_image_stages(upscaler), *stages]
+    made, notes = restore_file(upscaler, file, str(source), size, as_published, record, stages)
+    result, lost = made.fitted(target.suffix)
+    return result, [*file.notes, *notes, *lost]
 
 
 def upscale_frames(

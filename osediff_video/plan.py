@@ -29,7 +29,7 @@ from osediff_video.stages.interpolation.retiming import retime_format
 from osediff_video.stages.interpolation.stage import Interpolation
 from osediff_video.stages.interpolation.timing import PAUSE_S
 from osediff_video.suffixes import CONTAINERS, PIPE, ending, split_pattern
-from osediff_video.target import check_target
+from osediff_video.target import check_target, find_existing
 from osediff_video.types import Remark, Source, VideoInfo
 
 DEFAULT_ENCODING = Encoding()
@@ -172,14 +172,14 @@ def deciding_factor(plan: VideoPlan) -> float:
     return factor_between((plan.info.height, plan.info.width), plan.upscaled_size)
 
 
-def plan_video(order: Order, *, room: bool = True) -> VideoPlan:
+def plan_video(order: Order, *, room: bool = True, creates_folder: bool = False) -> VideoPlan:
     """Probe, choose and try everything. Raises MediaError or OutputError for what would fail later.
 
-    room: the whole result has to fit on the disk.
+    room: the whole result has to fit on the disk. creates_folder: as in `check_target`.
     """
     target, names = split_pattern(order.target)
     order = replace(order, target=target, encoding=replace(order.encoding, frames=names or order.encoding.frames))
-    check_target(order.source, target, order.overwrite, order.encoding.frames)
+    check_target(order.source, target, order.overwrite, order.encoding.frames, creates_folder)
     for flag in torch_settings(order.options):
         require_torch(flag, "leave it out")
     opened, notes = open_source(order.source, order.options)
@@ -193,10 +193,14 @@ def plan_opened(
     *,
     sources: Sequence[Path] = (),
     room: bool = True,
+    trials: bool = True,
 ) -> VideoPlan:
     """Plan the upscaling of frames from `opened`, with all other streams from the source of the order.
 
-    sources: everything that must not be touched, if that is not this source alone. Raises MediaError or OutputError.
+    sources: everything that must not be touched, if that is not this source alone.
+    trials: try the default encoder and the other streams, which a plan that is only shown can do without.
+
+    Raises MediaError or OutputError.
     """
     source, target, encoding, options = order.source, order.target, order.encoding, order.options
     info, notes = opened.info, list(notes)
@@ -213,7 +217,8 @@ def plan_opened(
     notes += encoder.notes
     streams: list[StreamPlan] = []
     if suffix not in ("", ".gif"):
-        notes += try_encoder(encoder, CONTAINERS[suffix], encoding)
+        if trials or encoding.codec:
+            notes += try_encoder(encoder, CONTAINERS[suffix], encoding)
         if encoder.bitrate:
             notes.append(Remark("for a bitrate, frames are kept nearly lossless and encoded together at the end"))
         if source == PIPE:
@@ -223,7 +228,7 @@ def plan_opened(
             streams = [with_window(stream, info) for stream in streams]
             streams = [plan_slowed(stream, CONTAINERS[suffix], options.slowdown) for stream in streams]
             streams = [plan_audio(stream, options.audio, CONTAINERS[suffix]) for stream in streams]
-            streams = rehearse(source, streams, CONTAINERS[suffix], info)
+            streams = rehearse(source, streams, CONTAINERS[suffix], info) if trials else streams
             notes += [str(stream) for stream in streams if (stream.kind, stream.action) == ("video", "copy")]
     elif is_video(source, opened):
         streams = plan_streams(source, "gif") if suffix else plan_sequence_streams(source)
@@ -231,7 +236,8 @@ def plan_opened(
     if options.strict and lost:
         raise OutputError(f"{target}: with --strict nothing may be lost, but {'; '.join(lost)}")
     if room:
-        notes += check_room(encoder, output.frame_count_estimate or 0, target)
+        place = target if target.parent.exists() else find_existing(target.parent) / target.name
+        notes += check_room(encoder, output.frame_count_estimate or 0, place)
     return VideoPlan(
         opened,
         source,

@@ -32,6 +32,7 @@ from osediff_video.runner.segments import write_segments
 from osediff_video.sources.bookmarks import Bookmarks
 from osediff_video.stages.pace import InTime
 from osediff_video.suffixes import PIPE
+from osediff_video.target import TargetExistsError
 from osediff_video.types import Faults, Frame
 
 DEFAULTS = VideoOptions()
@@ -55,6 +56,7 @@ class Progress:
     estimated_bytes: expected size of the output file; None until enough of it is encoded.
     final_pass: with a bitrate, the number of the pass that encodes the finished frames as a whole; 0 before.
     encoded: frames that this pass has encoded.
+    planned_s: seconds that a plan has estimated for this run; 0 without one.
     """
 
     frames: int
@@ -66,6 +68,7 @@ class Progress:
     estimated_bytes: int | None = None
     final_pass: int = 0
     encoded: int = 0
+    planned_s: float = 0.0
 
     @property
     def is_starting(self) -> bool:
@@ -82,6 +85,8 @@ class Progress:
     @property
     def eta_s(self) -> float | None:
         """Return the estimated seconds to the end, or None while the total or the rate is unknown."""
+        if self.is_starting and self.planned_s > self.elapsed_s:
+            return self.planned_s - self.elapsed_s
         if self.total is None or self.is_starting or self.final_pass or not self.fps:
             return None
         return max(0, self.total - self.frames) / self.fps
@@ -172,10 +177,7 @@ def is_long(plan: VideoPlan) -> bool:
 def earlier_result(plan: VideoPlan, finished: Finished, manifest: Manifest) -> Result:
     """Return the result that an earlier run made. Raises OutputError where it is another one's."""
     if not finished.is_of(plan, manifest):
-        raise OutputError(
-            f"{plan.target}: already exists, made of another source or with other settings; add --overwrite to replace "
-            "it"
-        )
+        raise TargetExistsError(f"{plan.target}: already exists, made of another source or with other settings")
     return Result(plan.target, finished.frames, finished.frames, 0.0, (), Faults(), None, already_finished=True)
 
 

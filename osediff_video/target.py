@@ -35,12 +35,30 @@ NOT_ON_WINDOWS = re.compile(r'[<>:"|?*]|^(?:con|prn|aux|nul|com[1-9]|lpt[1-9])(?
 IN_USE = "is write-protected or open in another program; close it there, then run the same command again"
 
 
-def check_target(sources: Path | Sequence[Path], target: Path, overwrite: bool, names: str | None = None) -> None:
+class TargetExistsError(OutputError):
+    """Report a target that only an order to overwrite may replace. cause: the message without that advice."""
+
+    def __init__(self, cause: str) -> None:
+        super().__init__(cause)
+        self.cause = cause
+
+    def __str__(self) -> str:
+        return f"{self.cause}; add --overwrite to replace it"
+
+
+def check_target(
+    sources: Path | Sequence[Path],
+    target: Path,
+    overwrite: bool,
+    names: str | None = None,
+    creates_folder: bool = False,
+) -> None:
     """Refuse a target of a video that cannot or must not be written.
 
     sources: everything the result is made from.
     target: a video, a folder, or a pattern such as out/%06d.png.
     names: names of frames in a folder, if that is not said by `target`; None is frame_%08d.png.
+    creates_folder: the folder of the target may still be missing.
 
     Raises MediaError for a missing source, OutputError for the target.
     """
@@ -66,7 +84,7 @@ def check_target(sources: Path | Sequence[Path], target: Path, overwrite: bool, 
     if target.is_dir() != (not ending(target)) and target.exists():
         raise OutputError(f"{target}: is already a {'folder' if target.is_dir() else 'file'}; choose another output")
     check_replaceable(target, overwrite, names)
-    check_parent(target)
+    check_parent(target, creates_folder)
 
 
 def check_name(target: Path, longest: int = LONGEST_NAME_BYTES) -> None:
@@ -125,7 +143,7 @@ def check_replaceable(target: Path, overwrite: bool, names: str | None = None) -
     if not target.exists() or (names not in (None, FRAME_NAMES) and target.is_dir() and not any(target.iterdir())):
         return
     if not overwrite:
-        raise OutputError(f"{target}: already exists; add --overwrite to replace it")
+        raise TargetExistsError(f"{target}: already exists")
     if target.is_dir() and (foreign := next((p for p in sorted(target.iterdir()) if not is_ours(p, names)), None)):
         raise OutputError(
             f"{target}: holds {foreign.name}, which this program did not write; --overwrite replaces only folders of "
@@ -151,9 +169,23 @@ def is_ours(path: Path, names: str | None) -> bool:
     return bool(matcher(names or FRAME_NAMES).fullmatch(path.name)) and path.is_file() and not path.is_symlink()
 
 
-def check_parent(target: Path) -> None:
+def find_existing(folder: Path) -> Path:
+    """Return the folder, or the nearest one above it that exists."""
+    folder = folder.absolute()
+    return next(path for path in (folder, *folder.parents) if os.path.lexists(path))
+
+
+def create_folder(folder: Path) -> None:
+    """Create a folder for results unless it exists. Raises OutputError."""
+    try:
+        folder.mkdir(parents=True, exist_ok=True)
+    except OSError as error:
+        raise OutputError(f"{folder}: cannot be created ({error.strerror}); choose another output") from error
+
+
+def check_parent(target: Path, creates_folder: bool = False) -> None:
     """Refuse a target whose folder is missing or cannot be written. Raises OutputError."""
-    folder = target.absolute().parent
+    folder = find_existing(target.parent) if creates_folder else target.absolute().parent
     if not folder.is_dir():
         what = "exists and is not a folder" if folder.exists() else "no such folder; create it first"
         raise OutputError(f"{folder}: {what}")

@@ -7,8 +7,9 @@ import click
 
 from cli.jobs.wildcards import matching
 from cli.printing import say
-from osediff_video.sources.kinds import folders_below, kind_of, left_out
+from osediff_video.sources.kinds import left_out
 from osediff_video.suffixes import IMAGES
+from osediff_video.workflow.batch.walk import Found, walk
 
 
 def expand(sources: tuple[str, ...], output: Path | None) -> list[tuple[Path, Path]]:
@@ -21,9 +22,12 @@ def expand(sources: tuple[str, ...], output: Path | None) -> list[tuple[Path, Pa
     for source in sources:
         path, note = Path(source), ""
         if path.is_dir():
-            files = [file for _, inner in folders_below(path, output and output.resolve()) for file in inner]
-            matches = sorted(file for file in files if kind_of(file) == "image" or file.suffix.lower() == ".gif")
-            note = left_out(set(files).difference(matches))
+            found = list(walk(path, output, enters_discs=True))
+            matches = [one.path for one in found if one.kind == "image" or is_gif(one)]
+            note = left_out({one.path for one in found if not one.reason}.difference(matches))
+            for one in found:
+                if one.kind == "failed":
+                    say(f"note: left out: {one.path}: {one.reason}")
             if matches and note:
                 say(f"note: {path}: {len(matches)} to make; left out: {note}")
         elif path.exists() or not glob.has_magic(source):
@@ -36,6 +40,10 @@ def expand(sources: tuple[str, ...], output: Path | None) -> list[tuple[Path, Pa
             raise click.UsageError(f"{source}: no images here (expected {' '.join(IMAGES)}){note and f', but {note}'}")
         images += [(match, match.parent.relative_to(path) if path.is_dir() else Path()) for match in matches]
     return images
+
+
+def is_gif(found: Found) -> bool:
+    return found.kind == "video" and found.path.suffix.lower() == ".gif"
 
 
 def names_several(source: str) -> bool:

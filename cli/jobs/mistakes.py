@@ -8,9 +8,9 @@ from typing import Any
 import click
 
 from cli.jobs.typed import NumberRange, number_words
-from cli.quoting import join_arguments
 from image_core.errors import MediaError
 from osediff_video.parsing import parse_size
+from osediff_video.quoting import join_arguments
 from osediff_video.suffixes import PIPE, is_pattern
 
 SYNONYMS = {

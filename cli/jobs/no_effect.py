@@ -33,10 +33,11 @@ def sources_of(values: Values) -> list[Path]:
 def reads_sequence(values: Values) -> bool:
     """Return whether a source may be an image sequence, or a folder that holds one."""
     from cli.jobs.sources import expanded, holds_images
+    from osediff_video.workflow.batch.walk import walk
 
     paths = [path for source in sources_of(values) for path in expanded(source)]
-    folders = (folder for path in paths if path.is_dir() for folder in (path, *path.rglob("*/")))
-    return any(map(is_pattern, paths)) or any(folder.is_dir() and holds_images(folder) for folder in folders)
+    folders = {found.path.parent for path in paths if path.is_dir() for found in walk(path) if found.kind == "image"}
+    return any(map(is_pattern, paths)) or any(map(holds_images, folders))
 
 
 def is_one_image(values: Values) -> bool:

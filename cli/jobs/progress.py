@@ -66,17 +66,18 @@ class Teller:
                 self.line(f"warning: {warning}")
         self.has_warned = True
 
-    def print_headline(self, plan: "VideoPlan", upscaler: "Upscaler | None" = None) -> "Summary":
-        """Print what goes in and what comes out, with the model that `upscaler` takes for it."""
+    def print_headline(self, plan: "VideoPlan", upscaler: "Upscaler | str | None" = None) -> "Summary":
+        """Print what goes in and what comes out, with the model: its name, or what `upscaler` takes for it."""
         from osediff_video.job.resume import choose_job_model
         from osediff_video.workflow.summary import summarize
 
         self.warn_of_size(plan)
-        summary, model = summarize(plan), upscaler and choose_job_model(plan, upscaler).name
+        summary = summarize(plan)
+        model = upscaler if upscaler is None or isinstance(upscaler, str) else choose_job_model(plan, upscaler).name
         self.line(f"{summary}, {model}" if model else str(summary))
         return summary
 
-    def planned(self, plan: "VideoPlan", upscaler: "Upscaler | None" = None) -> None:
+    def planned(self, plan: "VideoPlan", upscaler: "Upscaler | str | None" = None) -> None:
         summary = self.print_headline(plan, upscaler)
         self.output, self.reported = summary.output, plan.notes
         for advice in hints(plan, summary):
@@ -174,7 +175,7 @@ class JsonTeller(Teller):
         except BrokenPipeError as error:  # the program that started the job has gone
             raise click.ClickException("standard output was closed; run the same command again to resume") from error
 
-    def planned(self, plan: "VideoPlan", upscaler: "Upscaler | None" = None) -> None:  # noqa: ARG002 - as Teller
+    def planned(self, plan: "VideoPlan", upscaler: "Upscaler | str | None" = None) -> None:  # noqa: ARG002 - as Teller
         self.event("plan", **plan_facts(plan))
 
     def progress(self, progress: "Progress") -> None:
@@ -273,24 +274,3 @@ def plan_facts(plan: "VideoPlan") -> dict[str, Any]:
         "streams": [{key: value for key, value in vars(one).items() if key != "window"} for one in plan.streams],
         "notes": list(plan.notes),
     }
-
-
-def is_well_done(teller: Teller, result: "Result", allow_damaged: bool, on_done: list[str] | None) -> bool:
-    """Report a result, run the command that is to hear of it, and tell whether all went well.
-
-    on_done: words of the command; it hears of whole and verified results of this run.
-    """
-    from image_core.errors import OutputError
-    from osediff_video.workflow.on_done import run_on_done
-
-    teller.done(result)
-    whole = result.complete or allow_damaged
-    if not (whole and (result.verification is None or result.verification.ok)):
-        return False
-    if on_done and not result.already_finished:
-        try:
-            run_on_done(on_done, result.target)
-        except OutputError as error:
-            teller.failed(str(error))
-            return False
-    return True

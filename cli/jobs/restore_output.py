@@ -1,19 +1,18 @@
 """Print the plan, the progress and the outcome of `restore`, in words or as JSON events."""
 
-import json
 import os
 from collections import Counter
 from dataclasses import asdict
 from typing import TYPE_CHECKING, Any
 
-import click
-
+from cli.jobs.batch_output import print_json, show_costs, sum_costs
 from cli.jobs.progress import ImageProgress, JsonTeller, Teller
 from cli.printing import say, write
-from cli.quoting import join_arguments
 from cli.units import clock, format_count, size_of
 from cli.verbosity import create_reporter
 from image_core.remarks import Remark
+from osediff_video.quoting import join_arguments
+from osediff_video.workflow.restore.settings import DEFAULT_MODEL
 
 if TYPE_CHECKING:
     from osediff_video import Progress, RestoreItem, RestoreResult
@@ -26,36 +25,43 @@ class Printer:
 
     def __init__(self, dry_run: bool) -> None:
         self.dry_run = dry_run
-        self.total: int | None = None  # of files to work on, once the plan is complete
-        self.names: list[str] = []  # of those files, in order
+        self.waiting: list[RestoreItem] | None = None  # once the plan is complete
         self.ended = 0
         self.report = create_reporter()
         self.video: Teller | None = None
         self.photo: ImageProgress | None = None
-        self.shown_notes: dict[str, tuple[str, ...]] = {}
 
     def show_item(self, item: "RestoreItem") -> None:
-        if self.total is None:
+        if self.waiting is None:
             self.show_choice(item)
+            return
+        planned = self.get_current()
+        if planned is None or planned.source != item.source:  # finished earlier
+            if item.state == "failed":
+                say(f"{item.name}: failed: {item.summary}")
             return
         self.video = None
         self.photo = None
         self.ended += 1
-        place = f"[{self.ended}/{self.total}] {item.name}"
-        if item.state == "failed":
-            say(f"{place}: failed: {item.summary}")
-        elif item.state == "done":
+        place = f"[{self.ended}/{len(self.waiting)}] {item.name}"
+        if item.state == "done":
             say(f"{place}: restored in {clock(max(1, item.seconds))}, {size_of(item.bytes)}")
             for note in item.notes:
-                if note not in self.shown_notes[item.name]:
+                if note not in planned.notes:
                     say(f"note: {note}")
+        else:
+            say(f"{place}: {describe_state(item)}")
+
+    def get_current(self) -> "RestoreItem | None":
+        return self.waiting[self.ended] if self.waiting and self.ended < len(self.waiting) else None
 
     def show_message(self, message: str) -> None:
         """Print a job's message, with the name of the file unless it is about the model."""
-        if self.ended >= len(self.names) or message.startswith("model: "):
+        current = self.get_current()
+        if current is None or message.startswith(("model: ", "waiting: ")):
             self.report(message)
             return
-        prefix = f"{self.names[self.ended]}: "
+        prefix = f"{current.name}: "
         if isinstance(message, Remark):
             brief = prefix + message.brief if message.brief else ""
             self.report(Remark(prefix + message, brief))
@@ -63,33 +69,29 @@ class Printer:
             self.report(prefix + message)
 
     def show_choice(self, item: "RestoreItem") -> None:
-        self.shown_notes[item.name] = item.notes
-        if item.state == "finished":
-            write(f"{item.name}: {STATES[item.state]}")
-        elif item.state != "planned":
-            write(f"{item.name}: {STATES[item.state]}: {item.summary}")
-        else:
-            write(f"{item.name}: {item.summary}")
-            for option, reason in item.suggestions:
-                write(f"    {reason}: {option} may help")
-            for note in item.notes:
-                write(f"    note: {note}")
+        if item.state != "planned":
+            write(f"{item.name}: {describe_state(item)}")
+            return
+        write(f"{item.name}: {item.summary}")
+        if item.replaces:
+            write(f"    {item.replaces}")
+        for option, reason in item.suggestions:
+            write(f"    {reason}; try: {join_arguments([*item.redo, *option.split()])}")
+        for note in item.notes:
+            write(f"    note: {note}")
 
     def show_plan(self, plan: "RestoreResult") -> None:
-        self.names = [item.name for item in plan.items if item.state in ("planned", "finished")]
-        self.total = len(self.names)
-        waiting = list_waiting(plan)
+        self.waiting = waiting = list_waiting(plan)
         if not waiting:
             return
         kinds = Counter("video" if item.kind == "video" else "photograph" for item in waiting)
         files = " and ".join(format_count(count, kind) for kind, count in sorted(kinds.items(), reverse=True))
-        seconds = sum(item.seconds for item in waiting)
-        size = sum(item.bytes for item in waiting)
+        replaced = sum(bool(item.replaces) for item in waiting)
         write("")
-        write(f"{files} -> {plan.output}")
-        write(f"Expect roughly {format_duration(seconds)} and {size_of(size)}; {size_of(plan.free_bytes)} are free.")
-        if size + max(item.bytes for item in waiting) > plan.free_bytes:  # a video is there twice while it is joined
-            say("warning: the disk is probably too small; make room, or choose another with --output")
+        write(f"{files} -> {plan.output}" + f", replacing {format_count(replaced, 'earlier result')}" * bool(replaced))
+        show_costs([(item.seconds, item.bytes) for item in waiting], plan.free_bytes)
+        if all(item.model == DEFAULT_MODEL for item in waiting):
+            write("For more detail, which takes longer: osediff-video models pull best, and add --model best")
         if self.dry_run:
             show_commands(waiting)
 
@@ -116,15 +118,8 @@ class JsonPrinter(Printer):
         print_event("file", **asdict(item))
 
     def show_plan(self, plan: "RestoreResult") -> None:
-        waiting = list_waiting(plan)
-        print_event(
-            "plan",
-            output=plan.output,
-            files=len(waiting),
-            seconds=round(sum(item.seconds for item in waiting), 1),
-            bytes=sum(item.bytes for item in waiting),
-            free_bytes=plan.free_bytes,
-        )
+        costs = [(item.seconds, item.bytes) for item in list_waiting(plan)]
+        print_event("plan", output=plan.output, **sum_costs(costs, plan.free_bytes))
 
     def show_progress(self, item: "RestoreItem", progress: "Progress") -> None:
         if item.kind == "video":
@@ -137,7 +132,15 @@ class JsonPrinter(Printer):
 
 
 def print_event(event: str, **values: Any) -> None:
-    click.echo(json.dumps({"event": event, **values}, default=str))
+    print_json({"event": event, **values})
+
+
+def describe_state(item: "RestoreItem") -> str:
+    """Return why a file is not restored, and the command that replaces only its result if that is what it takes."""
+    if item.state == "finished":
+        return STATES[item.state]
+    advice = f"; to replace it: {join_arguments(item.redo)}" if item.needs_overwrite else ""
+    return f"{STATES[item.state]}: {item.summary}{advice}"
 
 
 def list_waiting(plan: "RestoreResult") -> "list[RestoreItem]":
@@ -153,10 +156,3 @@ def show_commands(items: "list[RestoreItem]") -> None:
             write(join_arguments([*make_folder, str(folder)]))
     for item in items:
         write(join_arguments(item.command))
-
-
-def format_duration(seconds: float) -> str:
-    for unit, length_s in (("day", 86400), ("hour", 3600)):
-        if seconds >= 2 * length_s:
-            return format_count(round(seconds / length_s), unit)
-    return format_count(max(1, round(seconds / 60)), "minute")

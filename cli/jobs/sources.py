@@ -9,13 +9,15 @@ import click
 from cli.jobs.typed import names_folder
 from cli.jobs.wildcards import matching
 from cli.printing import say
-from image_core.errors import MediaError, OutputError
+from image_core.errors import MediaError
 from osediff_video.disc import disc_advice, refuse_disc
 from osediff_video.options import VideoOptions
-from osediff_video.sources.kinds import folders_below, kind_of, left_out
+from osediff_video.sources.kinds import kind_of, left_out, list_visible
 from osediff_video.sources.names import resolved_label
 from osediff_video.suffixes import CONTAINERS, PIPE, is_image, is_pattern, is_photo, split_pattern
-from osediff_video.target import default_target, result_name
+from osediff_video.target import create_folder, default_target, result_name
+from osediff_video.workflow.batch.naming import separate_targets
+from osediff_video.workflow.batch.walk import Found, walk
 
 FOR_PHOTOS = "for photographs, use osediff-video image or osediff-video restore"
 
@@ -97,46 +99,26 @@ def told_apart(pairs: list[tuple[Path, Path]], what: str) -> list[tuple[Path, Pa
 
     Raises UsageError where that does not help.
     """
-    counts = Counter(target for _, target in pairs)
-    named = [(source, named_in_full(source, target) if counts[target] > 1 else target) for source, target in pairs]
+    named = separate_targets(pairs)
     target, count = Counter(target for _, target in named).most_common(1)[0]
     if count > 1:
         raise click.UsageError(f"two {what} would both be written to {target}; use different names or folders")
     return named
 
 
-def named_in_full(source: Path, target: Path) -> Path:
-    """Return the target with the ending of the source in its name, which tells it from that of another."""
-    return target.with_name(target.name.replace(source.stem, source.name, 1))
-
-
 def in_folder(output: Path | None, usual: Path) -> Path:
     """Return where one result goes: `output`, or its usual name in it where that is a folder, or the usual place."""
     if output is None or not names_folder(output):
         return output or usual
-    make_folder(output)
+    create_folder(output)
     return output / usual.name
 
 
-def make_folder(folder: Path, parents: bool = True) -> None:
-    """Create a folder for results unless it exists. Raises OutputError."""
-    try:
-        folder.mkdir(parents=parents, exist_ok=True)
-    except OSError as error:
-        raise OutputError(f"{folder}: cannot be created ({error.strerror}); choose another output") from error
-
-
-def make_folders(pairs: list[tuple[Path, Path]], named: tuple[Path, ...], output: Path | None) -> None:
-    """Make the folders that several results need: the output, and those of a tree that is mirrored in it.
-
-    Raises OutputError.
-    """
-    mirrored = any(source not in named for source, _ in pairs)
+def creates_folders(pairs: list[tuple[Path, Path]], named: tuple[Path, ...], output: Path | None) -> bool:
+    """Return whether missing folders are created: for several results, and for an output that names a folder."""
+    is_mirrored = any(source not in named for source, _ in pairs)
     is_asked = output is not None and names_folder(output) and any(source.exists() for source, _ in pairs)
-    if not (mirrored or is_asked) and (len(named) == 1 or output is None):  # of several only one may be left
-        return
-    for folder in {target.parent for _, target in pairs}:
-        make_folder(folder, parents=mirrored or is_asked)
+    return is_mirrored or is_asked or (len(named) > 1 and output is not None)
 
 
 def expanded(name: Path) -> Iterator[Path]:
@@ -152,7 +134,7 @@ def expanded(name: Path) -> Iterator[Path]:
 
 def holds_images(folder: Path) -> bool:
     """Return whether a folder is a sequence of frames: it holds images and no video, or nothing at all."""
-    paths = visible(folder)
+    paths = list_visible(folder)
     return not paths or (any(map(is_image, paths)) and not any(kind_of(path) == "video" for path in paths))
 
 
@@ -174,40 +156,35 @@ def is_video_folder(source: Path, options: VideoOptions) -> bool:
     return False
 
 
-def visible(folder: Path) -> list[Path]:
-    """Return what a folder holds but for hidden names."""
-    return [path for path in folder.iterdir() if not path.name.startswith(".")]
-
-
 def sources_below(folder: Path, root: Path) -> list[Path]:
     """Return every video and every folder of frames below `folder`, and say what is left out.
 
     root: of the results, which are no sources. Raises UsageError where there is nothing to do.
     """
+    by_folder: dict[Path, list[Found]] = {}
+    discs: list[Path] = []
+    for one in walk(folder, root):
+        if one.kind == "disc":
+            discs.append(one.path)
+        elif one.kind == "failed":
+            say(f"note: left out: {one.path}: {one.reason}")
+        elif one.kind != "skipped":
+            by_folder.setdefault(one.path.parent, []).append(one)
     found: list[Path] = []
     others: list[Path] = []
-    discs: list[Path] = []
-    for inner, files in folders_below(folder, root.resolve()):
-        kinds = {path: kind_of(path) for path in files}
-        if disc_advice(inner):
-            discs.append(inner)
-            continue
-        discs += [
-            path
-            for path in files
-            if kinds[path] == "other" and path.suffix.lower() in (".iso", ".img") and disc_advice(path)
-        ]
-        if any(map(is_image, files)) and "video" not in kinds.values():
+    for inner, files in by_folder.items():
+        videos = [one.path for one in files if one.kind == "video"]
+        if not videos and any(is_image(one.path) for one in files):
             found.append(inner)
-            others += [path for path in files if kinds[path] == "unreadable"]
+            others += [one.path for one in files if one.kind == "unreadable"]
         else:
-            found += [path for path in files if kinds[path] == "video"]
-            others += [path for path in files if kinds[path] != "video"]
+            found += videos
+            others += [one.path for one in files if one.kind != "video"]
     for disc in discs[: None if found else -1]:
         say(f"note: left out: {disc}: {disc_advice(disc)}")
     if discs and not found:
         refuse_disc(discs[-1])
-    note = left_out(path for path in others if path not in discs)
+    note = left_out(others)
     if not found:
         raise click.UsageError(f"{folder}: holds neither images nor videos{note and f', but {note}'}")
     if note:

@@ -10,7 +10,6 @@ from dataclasses import dataclass, field, fields, replace
 from pathlib import Path
 from typing import Any
 
-from cli.quoting import join_arguments
 from cli.web_ui.disabled import disabled_controls, overridden
 from cli.web_ui.facts import describe_presets, entry_facts, plan_facts
 from cli.web_ui.folders import AUTOMATIC, Folders
@@ -30,6 +29,7 @@ from osediff_video import (
     output_name,
     probe,
 )
+from osediff_video.quoting import join_arguments
 
 STATIC = Path(__file__).parent / "static"
 SAMPLE = STATIC / "sample.mp4"

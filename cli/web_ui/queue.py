@@ -18,7 +18,7 @@ from typing import Any, Literal
 from filelock import FileLock, Timeout
 
 from cli.web_ui.request import Request, from_json
-from cli.web_ui.work import Work
+from cli.web_ui.work import MODELS, Work
 from osediff_video import MediaError, OseDiffError, OutputError, Progress, discard_unfinished, unfinished_frames
 
 State = Literal["waiting", "running", "paused", "done", "failed"]
@@ -230,6 +230,7 @@ class Queue:
                     entry.state, entry.progress = "running", None
                     self._save(entry)
                     return entry
+                MODELS.release()
                 self.changed.wait()
 
     def _end(self, entry: Entry, state: State, lines: tuple[str, ...], ok: bool = False) -> None:

@@ -14,7 +14,6 @@ PHRASES = {
     "--crop auto": "automatic crop",
     "with --strict": "with --strict on,",
     "without --strict": "with --strict off",
-    "add --overwrite to replace it": "enter another file name",
     ", or --overwrite": "",
     "se --restart to start over": "se another file name to start over",
     "run the same command again": "click Retry",

@@ -8,6 +8,7 @@ from types import ModuleType
 from typing import Any
 
 FORMER_MODULES = {
+    "cli.quoting": "osediff_video.quoting",
     "cli.web_ui.units": "cli.units",
     "image_core.backends": "",
     "image_core.backends.kernel": "",

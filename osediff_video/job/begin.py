@@ -19,10 +19,10 @@ from osediff_video.suffixes import split_pattern
 from osediff_video.target import check_not_in_use, check_target, check_video_name
 
 
-def check_order(order: Order) -> None:
+def check_order(order: Order, creates_folder: bool = False) -> None:
     """Refuse a target as `check_target` does, except one that may be the finished result of the same order."""
     replaceable = order.overwrite or find_earlier(order) is not None
-    check_target(order.source, order.target, replaceable, order.encoding.frames)
+    check_target(order.source, order.target, replaceable, order.encoding.frames, creates_folder)
 
 
 def plan_run(order: Order) -> tuple[VideoPlan, Finished | None]:

@@ -1,5 +1,6 @@
 """Turn finished segments into the result, check it, and let it appear by one rename."""
 
+import errno
 import os
 from dataclasses import replace
 from pathlib import Path
@@ -8,7 +9,7 @@ from image_core.errors import OutputError
 from osediff_video.images.record import describe
 from osediff_video.job.finished import Finished, record_finished
 from osediff_video.job.folder import Job
-from osediff_video.job.identity import files_of
+from osediff_video.job.identity import compute_signature, files_of
 from osediff_video.job.track import Track, video_track
 from osediff_video.media.appearance import level_differences, tag_differences, time_differences
 from osediff_video.media.cut import Cut
@@ -18,7 +19,7 @@ from osediff_video.media.payload import Payloads
 from osediff_video.media.probe import as_coded, probe
 from osediff_video.media.reading.reader import VideoSource
 from osediff_video.media.verify import Verification, verify
-from osediff_video.media.writing.assemble import Assembly, assemble
+from osediff_video.media.writing.assemble import Assembled, Assembly, assemble
 from osediff_video.media.writing.export import export_folder, export_gif
 from osediff_video.media.writing.headers import decoding_differences
 from osediff_video.media.writing.reencode import PassProgress
@@ -49,7 +50,7 @@ def finish_job(plan: VideoPlan, job: Job, progress: PassProgress) -> tuple[Verif
     part = job.folder / f"result{plan.suffix}"
     if plan.is_video:
         track, notes = video_track(plan, job.folder, segments, progress)
-        assembled = assemble(assembly_of(plan, track, cut, jumps, made), part, plan.suffix)
+        assembled = join_segments(assembly_of(plan, track, cut, jumps, made), part, plan)
         check = verify_result(plan, part, assembled.payloads, track, segments, cut, faults)
         notes += assembled.notes
     else:
@@ -57,11 +58,25 @@ def finish_job(plan: VideoPlan, job: Job, progress: PassProgress) -> tuple[Verif
         check, notes = None, []
     notes += copy_date(plan.path, part) if plan.options.keep_date else []
     job.check_sources()
+    signature = compute_signature(plan.sources)
     rename_to_target(plan, part)
     if faults.is_complete and (check is None or check.ok):
-        record_finished(plan.target, Finished(count(segments), job.identity.result(), job.manifest))
+        record_finished(plan.target, Finished(count(segments), job.identity.result(), job.manifest, signature))
     job.remove()
     return check, notes + combing_notes(plan), faults
+
+
+def join_segments(assembly: Assembly, part: Path, plan: VideoPlan) -> Assembled:
+    """Do as `assemble`, and name a limit on the size of files, against which making room does not help."""
+    try:
+        return assemble(assembly, part, plan.suffix)
+    except OutputError as error:
+        if getattr(error.__cause__, "errno", None) != errno.EFBIG:
+            raise
+        raise OutputError(
+            f"{plan.target}: is too large for this file system (FAT32 holds 4 GB); move {part.parent.name} to another "
+            "disk, and run the command with its output there"
+        ) from error
 
 
 def cut_of(plan: VideoPlan, segments: list[Segment]) -> Cut:

@@ -3,6 +3,7 @@
 import hashlib
 import json
 import re
+from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import asdict, dataclass
 from pathlib import Path
@@ -12,12 +13,12 @@ import platformdirs
 from image_core.errors import OseDiffError
 from image_core.storage.sealed import read_sealed, write_sealed
 from osediff_video.compat.settings import former_fingerprints
-from osediff_video.job.identity import Identity, is_unchanged, stamp_of
+from osediff_video.job.identity import Identity, compute_signature, is_unchanged, stamp_of
 from osediff_video.job.manifest import BEFORE_IT_EXISTED, Manifest, extract_weights
 from osediff_video.media.probe import probe
 from osediff_video.plan import VideoPlan
 
-MOST_RECORDS = 5000
+MOST_RECORDS = 10_000  # two for each result
 
 
 @dataclass(frozen=True)
@@ -27,11 +28,20 @@ class Finished:
     frames: number of frames in it.
     source: identity of what it was made from.
     manifest: with what; 0.2.0 recorded a hash of the settings alone.
+    signature: of the source, as `compute_signature` returns it; releases up to 0.8.0 recorded none.
     """
 
     frames: int
     source: Identity
     manifest: Manifest | str
+    signature: str = ""
+
+    def has_source(self, sources: Sequence[Path]) -> bool:
+        """Return whether it was made of this content. Raises MediaError for a missing source."""
+        if self.signature:
+            with suppress(OSError):
+                return compute_signature(sources) == self.signature
+        return is_unchanged(sources, self.source)
 
     def is_of(self, plan: VideoPlan, manifest: Manifest) -> bool:
         """Return whether `plan` would make this very result again. Raises MediaError for a missing source."""
@@ -44,7 +54,7 @@ class Finished:
             changed = self.manifest.changed_settings(manifest)
             # the precision that "auto" takes depends on the machine and on the release
             is_same = all(name == "model" and in_any_precision(old, new) for name, old, new in changed)
-        return is_same and is_unchanged(plan.sources, self.source)
+        return is_same and self.has_source(plan.sources)
 
 
 def in_any_precision(*models: str) -> bool:
@@ -64,17 +74,23 @@ def encoded_as(plan: VideoPlan) -> dict[str, object]:
 
 def record_file(target: Path) -> Path:
     """Return where the record of `target` lies: in the user's folder of program states."""
-    folder = platformdirs.user_state_path("osediff", appauthor=False) / "finished"
-    return folder / f"{hashlib.sha256(str(target.absolute()).encode(errors='surrogateescape')).hexdigest()}.json"
+    return locate_record(hashlib.sha256(str(target.absolute()).encode(errors="surrogateescape")).hexdigest())
+
+
+def locate_record(key: str) -> Path:
+    return platformdirs.user_state_path("osediff", appauthor=False) / "finished" / f"{key}.json"
 
 
 def record_finished(target: Path, result: Finished) -> None:
-    """Record that `target` is finished; a machine without a writable state folder keeps no records."""
+    """Record a result by its path, and by its content for copies. Without a writable state folder nothing is kept."""
     file = record_file(target)
     with suppress(OSError, OseDiffError):
         file.parent.mkdir(parents=True, exist_ok=True)
-        facts = {"target": str(target.absolute()), "stamp": stamp_of([target])}
-        write_sealed(file, json.loads(json.dumps(facts | asdict(result))))
+        content = compute_signature([target])
+        facts = {"target": str(target.absolute()), "stamp": stamp_of([target]), "content": content}
+        values = json.loads(json.dumps(facts | asdict(result)))
+        write_sealed(file, values)
+        write_sealed(locate_record(content), values)
         records = sorted(file.parent.glob("*.json"), key=lambda path: path.stat().st_mtime)
         for old in records[:-MOST_RECORDS]:
             old.unlink(missing_ok=True)
@@ -83,18 +99,25 @@ def record_finished(target: Path, result: Finished) -> None:
 def is_made_of(target: Path, source: Path) -> bool:
     """Return whether `target` is a finished result of `source` as it is now, whatever the settings."""
     finished = find_finished(target)
-    return finished is not None and is_unchanged([source], finished.source)
+    return finished is not None and finished.has_source([source])
+
+
+def is_edited(target: Path) -> bool:
+    """Return whether a result was written to this path, and something else is there now."""
+    return record_file(target).is_file() and find_finished(target) is None
 
 
 def find_finished(target: Path) -> Finished | None:
-    """Return the record of `target` if the file is still what was written there."""
-    values = read_sealed(record_file(target)) if target.exists() and not target.is_symlink() else None
-    if values is None:
+    """Return the record of `target` if the file holds what was written there, or anywhere else."""
+    if not target.exists() or target.is_symlink():
         return None
     try:
-        if values["stamp"] != stamp_of([target]):
-            return None
+        values = read_sealed(record_file(target)) or {}
+        if values.get("stamp") != stamp_of([target]):
+            content = compute_signature([target])
+            if values.get("content") != content:
+                values = read_sealed(locate_record(content)) or {}
         manifest = Manifest(**values["manifest"]) if "manifest" in values else str(values["settings"])
-        return Finished(values["frames"], Identity(**values["source"]), manifest)
-    except (KeyError, TypeError, OseDiffError):
+        return Finished(values["frames"], Identity(**values["source"]), manifest, values.get("signature", ""))
+    except (KeyError, TypeError, OSError, OseDiffError):
         return None

@@ -10,10 +10,13 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from image_core.errors import MediaError
+from image_core.storage.files import sha256
 from osediff_video.sources.folder import is_sequence, list_frames
 from osediff_video.suffixes import PIPE
 
 BLOCK_BYTES = 1 << 20
+SAMPLES = 32
+SAMPLE_BYTES = 1 << 16
 _HASHES: dict[str, str] = {}
 """Hashes of what was read, by stamps."""
 
@@ -71,6 +74,25 @@ def is_unchanged(sources: Sequence[Path], before: Identity) -> bool:
     if stamp not in _HASHES:  # a process that makes many segments reads a copy once
         _HASHES[stamp] = identify(sources).sha256
     return _HASHES[stamp] == before.sha256
+
+
+def compute_signature(sources: Sequence[Path]) -> str:
+    """Return a hash of the sizes and the content of files, whatever their names and dates. Raises OSError.
+
+    Of a large video only the two ends and evenly spaced blocks are read. Small files and frames are read whole.
+    """
+    digest = hashlib.sha256()
+    for path in files_of(sources):
+        size = path.stat().st_size
+        digest.update(f"{size}:".encode())
+        if size <= SAMPLES * SAMPLE_BYTES or path not in sources:
+            digest.update(sha256(path).encode())
+            continue
+        with path.open("rb") as file:
+            for number in range(SAMPLES):
+                file.seek((size - SAMPLE_BYTES) * number // (SAMPLES - 1))
+                digest.update(file.read(SAMPLE_BYTES))
+    return digest.hexdigest()
 
 
 def stamp_of(sources: Sequence[Path]) -> str:

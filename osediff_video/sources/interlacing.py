@@ -18,8 +18,12 @@ TELECINED_RATE = 29
 FIRST = {"tff": ", top field first", "bff": ", bottom field first", "auto": ""}
 
 
-def choose_deinterlacer(info: VideoInfo, options: VideoOptions) -> tuple[Deinterlacer | None, list[str]]:
+def choose_deinterlacer(
+    info: VideoInfo, options: VideoOptions, sampled: Fields | None = None
+) -> tuple[Deinterlacer | None, list[str]]:
     """Return the deinterlacer, None for progressive video, and notes for the user.
+
+    sampled: what a quicker look has found. If it confirms the file's flag, the fields are not examined again.
 
     Raises MediaError.
     """
@@ -29,7 +33,10 @@ def choose_deinterlacer(info: VideoInfo, options: VideoOptions) -> tuple[Deinter
     if option == FORMER_AUTO:
         return (Deinterlacer("frames") if info.interlaced else None), []
     strict = option == "auto" and not info.interlaced
-    fields = Fields() if info.path == PIPE else detect_fields(info, info.path.stat().st_mtime_ns, strict)
+    if sampled is not None and sampled.kinds.keys() <= {"video" if info.interlaced else "whole"}:
+        fields = sampled
+    else:
+        fields = Fields() if info.path == PIPE else detect_fields(info, info.path.stat().st_mtime_ns, strict)
     if option == "auto":
         return as_found(info, fields)
     if option in ("film", "begun film", "begun matched"):

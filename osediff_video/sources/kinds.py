@@ -1,11 +1,15 @@
 """Tell what the files of a folder are: by their names, or where those say nothing, by their first bytes."""
 
 import importlib.util
+import stat
 from collections import Counter
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable
+from contextlib import suppress
+from functools import lru_cache
 from pathlib import Path
 from typing import Literal
 
+from image_core.errors import MediaError
 from osediff_video.suffixes import HEIC_IMAGES, IMAGES, UNREADABLE_IMAGES, VIDEOS
 
 Kind = Literal["image", "video", "unreadable", "other"]
@@ -25,51 +29,98 @@ SIDECARS = {
 }  # fmt: skip
 """What lies beside images and videos, whose content need not be looked at."""
 
+IMAGE_STARTS = (b"\xff\xd8\xff", b"\x89PNG\r\n", b"II*\0", b"MM\0*", b"\0\0\0\x0cjP  ", b"\xff\x4f\xff\x51")
+SERIES_OF_IMAGES = (".apng", ".mjpeg", ".mjpg")
+AUDIO_OR_VIDEO = (b"\x1a\x45\xdf\xa3", b"\x30\x26\xb2\x75", b".RMF", b"OggS", b"FLV\x01")
+
+SYSTEM_FOLDERS = {
+    "$recycle.bin", "recycler", "recycled", "#recycle", "@recycle", "network trash folder",
+    "#snapshot", "@recently-snapshot", "@sharesnap", "~snapshot",
+    "@eadir", "@__thumb", "thmbnl",
+    "system volume information", "__macosx", "lost+found",
+}  # fmt: skip
+"""Recycle bins, snapshots, thumbnails and the like, in lower case."""
+DERIVED = (".osediff", ".lrdata", ".lrv", ".lrf")
+"""Suffixes of unfinished work, Lightroom's previews, and the small copies that action cameras write."""
+PHOTO_LIBRARIES = (".photoslibrary", ".photolibrary", ".aplibrary", ".migratedphotolibrary")
+ORIGINALS = ("originals", "masters")
+
 
 def kind_of(path: Path) -> Kind:
-    """Return what a file is, by the ending of its name, or by its content where that is none of ours."""
+    """Return what a file is, by its suffix and its first bytes. Audio in a video's container is no video."""
     suffix = path.suffix.lower()
-    reads_heic = suffix in HEIC_IMAGES and importlib.util.find_spec("pillow_heif") is not None
-    if suffix in IMAGES or suffix in MORE_IMAGES or reads_heic:
+    if suffix in IMAGES or suffix in MORE_IMAGES:
         return "image"
-    if suffix in VIDEOS or suffix in MORE_VIDEOS:
-        return "video"
     if suffix in UNREADABLE_IMAGES:
-        return "unreadable"
-    return "other" if suffix in SIDECARS else kind_of_content(path)
-
-
-def kind_of_content(path: Path) -> Kind:
-    """Return what the first bytes of a file say that it is."""
-    try:
-        with path.open("rb") as file:
-            head = file.read(400)
-    except OSError:
+        return "image" if suffix in HEIC_IMAGES and reads_heic() else "unreadable"
+    if suffix in SIDECARS:
         return "other"
-    is_image = head.startswith((b"\xff\xd8\xff", b"\x89PNG\r\n", b"II*\0", b"MM\0*")) or head[8:12] == b"WEBP"
+    head = read_head(path)
+    kind = kind_of_content(head)
+    if (suffix in VIDEOS or suffix in MORE_VIDEOS) and (kind != "image" or suffix in SERIES_OF_IMAGES):
+        kind = "video"
+    may_be_audio = head.startswith(AUDIO_OR_VIDEO) or head[4:8] == b"ftyp"
+    if kind == "video" and may_be_audio and holds_only_audio(path, path.stat().st_mtime_ns):
+        return "other"
+    return kind
+
+
+def reads_heic() -> bool:
+    return importlib.util.find_spec("pillow_heif") is not None
+
+
+def read_head(path: Path) -> bytes:
+    with suppress(OSError):
+        if path.is_file():  # a named pipe would wait
+            with path.open("rb") as file:
+                return file.read(400)
+    return b""
+
+
+def kind_of_content(head: bytes) -> Kind:
+    """Return what the first bytes of a file say that it is."""
     brand = head[8:12] if head[4:8] == b"ftyp" else b""
-    if is_image or brand == b"avif":
+    is_bmp = head.startswith(b"BM") and head[6:10] == bytes(4)
+    if head.startswith(IMAGE_STARTS) or head[8:12] == b"WEBP" or is_bmp or brand == b"avif":
         return "image"
     if brand in (b"heic", b"heix", b"mif1"):
-        return "unreadable"
+        return "image" if reads_heic() else "unreadable"
     starts = (b"\x1a\x45\xdf\xa3", b"\0\0\x01\xba", b"\0\0\x01\xb3", b"FLV\x01", b"\x30\x26\xb2\x75", b".RMF")
     is_stream = len(head) > 376 and {head[0], head[188], head[376]} == {0x47}
     is_audio = brand.startswith((b"M4A", b"M4B"))
-    is_video = (brand and not is_audio) or head[8:12] == b"AVI " or head.startswith(starts) or is_stream
+    is_video = (brand and not is_audio) or head[8:12] == b"AVI " or head.startswith((*starts, b"GIF8")) or is_stream
     return "video" if is_video else "other"
 
 
-def folders_below(folder: Path, leave: Path | None = None) -> Iterator[tuple[Path, list[Path]]]:
-    """Yield `folder` and those within, each with its files in order; no hidden ones, links, or unfinished work.
+@lru_cache(1 << 14)  # `watch` asks every second
+def holds_only_audio(path: Path, changed_ns: int) -> bool:  # noqa: ARG001 - part of the key
+    from av.stream import Disposition  # --help must not wait for PyAV
 
-    leave: a folder that is passed over, where results go.
-    """
-    paths = sorted(path for path in folder.iterdir() if not path.name.startswith(".") and path.suffix != ".osediff")
-    inner = [path for path in paths if path.is_dir()]
-    yield folder, [path for path in paths if path.is_file()]
-    for path in inner:
-        if not path.is_symlink() and (leave is None or path.resolve() != leave):
-            yield from folders_below(path, leave)
+    from osediff_video.media.container import open_container
+
+    with suppress(MediaError), open_container(path, packets_only=True) as container:  # the job names a damaged file
+        videos = [stream for stream in container.streams.video if not stream.disposition & Disposition.attached_pic]
+        return bool(container.streams.audio) and not videos
+    return False
+
+
+def list_visible(folder: Path) -> list[Path]:
+    """Return what a user keeps in a folder, by name: nothing hidden, deleted, derived or unfinished. Raises OSError."""
+    paths = [path for path in folder.iterdir() if not is_ignored(path)]
+    if folder.suffix.lower() in PHOTO_LIBRARIES:
+        paths = [path for path in paths if path.name.lower() in ORIGINALS]
+    return sorted(paths)
+
+
+def is_ignored(path: Path) -> bool:
+    name = path.name.lower()
+    if name.startswith(".") or name in SYSTEM_FOLDERS or name.endswith(DERIVED):
+        return True
+    with suppress(OSError):  # the caller reports it
+        status = path.lstat()
+        is_hidden_on_windows = getattr(status, "st_file_attributes", 0) & stat.FILE_ATTRIBUTE_HIDDEN
+        return bool(is_hidden_on_windows or getattr(status, "st_flags", 0) & stat.UF_HIDDEN)
+    return False
 
 
 def list_videos(folder: str | Path) -> list[Path]:
@@ -79,8 +130,7 @@ def list_videos(folder: str | Path) -> list[Path]:
 
     Raises OSError for a folder that cannot be read.
     """
-    _, files = next(folders_below(Path(folder)))
-    return [path for path in files if kind_of(path) == "video"]
+    return [path for path in list_visible(Path(folder)) if path.is_file() and kind_of(path) == "video"]
 
 
 def left_out(paths: Iterable[Path]) -> str:

@@ -7,6 +7,7 @@ from image_core.errors import MediaError
 from image_core.options import UpscaleOptions
 from osediff_video.options import VideoOptions
 from osediff_video.parsing import AUTO_SIZE, standard_size
+from osediff_video.sources.kinds import kind_of
 from osediff_video.suffixes import HEIC_IMAGES, PIPE, is_image, is_pattern, is_photo, numbered
 from osediff_video.target import default_image_target, result_name
 
@@ -29,7 +30,7 @@ def output_name(
 
     path = Path(source)
     label = resolved_label(path, size or f"x{scale:g}", VideoOptions(crop=crop, aspect=aspect))
-    is_still = is_photo(path) and path.is_file() and not is_animation(path)
+    is_still = path.is_file() and (is_photo(path) or kind_of(path) == "image") and not is_animation(path)
     return default_image_target(path, label).name if is_still else result_name(path, label)
 
 

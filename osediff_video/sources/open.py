@@ -9,6 +9,7 @@ from image_core.errors import MediaError
 from osediff_video.disc import part_advice, refuse_disc
 from osediff_video.media.file_tags import find_made, timecode_at
 from osediff_video.media.probe import as_coded, probe
+from osediff_video.media.reading.fields import Fields
 from osediff_video.media.reading.reader import VideoSource
 from osediff_video.media.side_data import DOLBY_VISION, find_side_data
 from osediff_video.options import VideoOptions
@@ -23,8 +24,11 @@ from osediff_video.types import Remark, Source, VideoInfo
 from osediff_video.types.color import UNSAID
 
 
-def open_source(path: Path, options: VideoOptions) -> tuple[Source, list[str]]:
-    """Open what the user points at; return it with what the user should know of how it is read. Raises MediaError."""
+def open_source(path: Path, options: VideoOptions, sampled: Fields | None = None) -> tuple[Source, list[str]]:
+    """Open what the user points at; return it with what the user should know of how it is read. Raises MediaError.
+
+    sampled: as in `choose_deinterlacer`.
+    """
     refuse_disc(path)
     if is_sequence(path):
         mixed, damaged = options.size is not None, options.allow_damaged
@@ -47,7 +51,7 @@ def open_source(path: Path, options: VideoOptions) -> tuple[Source, list[str]]:
         raise MediaError("standard input: --start needs a file")
     if path != PIPE and (made := find_made(path)):
         notes.append(Remark(f"the file says: {made}"))
-    deinterlacer, found = choose_deinterlacer(info, options)
+    deinterlacer, found = choose_deinterlacer(info, options, sampled)
     watched = follows_combs(info, options)
     window = choose_window(info, options.crop, is_plain=options.detection < 2)
     notes += [*found, *crop_notes(window, options.crop), *without_effect(info, options)]

@@ -1,6 +1,7 @@
 """Measure flicker, dirt and shake in samples of a video."""
 
 from collections.abc import Sequence
+from itertools import chain
 from statistics import median
 from typing import Any, NamedTuple
 
@@ -8,8 +9,10 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
+from image_core.device.processor import default_threads
 from osediff_video.flow.estimate import estimate_flow
 from osediff_video.flow.warp import warp
+from osediff_video.prefetch import parallel_map
 from osediff_video.workflow.film_samples import Luma, Sample, shrink_image
 
 MOST_PICTURES = 12
@@ -49,12 +52,7 @@ class Change(NamedTuple):
 
 def measure_samples(samples: Sequence[Sample]) -> Evidence:
     """Return the medians over all pictures, which a cut or a flash does not move; zeros for too few pictures."""
-    changes = []
-    for sample in samples:
-        pictures = drop_repeats(sample.frames)[:MOST_PICTURES]
-        found = list(filter(None, map(measure_picture, pictures, pictures[1:], pictures[2:])))
-        fade = median(change.step for change in found) if found else 0
-        changes += [change._replace(step=change.step - fade) for change in found]
+    changes = list(chain.from_iterable(parallel_map(samples, measure_changes, default_threads())))
     if len(changes) < LEAST_TRIPLES:
         return Evidence()
     typical = Change(*np.median(np.abs(changes), axis=0).tolist())
@@ -62,6 +60,14 @@ def measure_samples(samples: Sequence[Sample]) -> Evidence:
     stills = (shrink_image(sample.still) for sample in samples)
     is_grey = all(still.std(axis=2).mean() < MOST_GREY_SATURATION * still.mean() for still in stills)
     return Evidence(flicker, typical.shake, typical.spots, typical.dark_spots, is_grey)
+
+
+def measure_changes(sample: Sample) -> list[Change]:
+    """Return how each picture of a sample differs from its neighbours, apart from a fade."""
+    pictures = drop_repeats(sample.frames)[:MOST_PICTURES]
+    found = list(filter(None, map(measure_picture, pictures, pictures[1:], pictures[2:])))
+    fade = median(change.step for change in found) if found else 0
+    return [change._replace(step=change.step - fade) for change in found]
 
 
 def drop_repeats(frames: Sequence[Luma]) -> list[Luma]:

@@ -3,6 +3,7 @@
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace
+from functools import partial
 from itertools import islice
 from typing import Any, NamedTuple
 
@@ -12,6 +13,7 @@ from av.video.frame import VideoFrame
 from av.video.reformatter import VideoReformatter
 from numpy.typing import NDArray
 
+from image_core.device.processor import default_threads
 from image_core.images import ImageArray, to_eight_bit
 from osediff_video.media.container import open_container, video_stream
 from osediff_video.media.reading.aspects import Aspects
@@ -26,6 +28,7 @@ from osediff_video.media.reading.fields import (
 from osediff_video.media.reading.frame_converter import FrameConverter
 from osediff_video.media.reading.luma import LumaReader, read_gray
 from osediff_video.media.reading.reader import VideoSource
+from osediff_video.prefetch import parallel_map
 from osediff_video.runner.samples import read_samples
 from osediff_video.suffixes import PIPE
 from osediff_video.types import Faults, Source, VideoInfo
@@ -58,7 +61,7 @@ def sample_source(source: Source) -> list[Sample]:
 
 
 def sample_video(info: VideoInfo) -> list[Sample]:
-    return [build_sample(run, info) for run in read_runs(info)]
+    return list(parallel_map(read_runs(info), partial(build_sample, info=info), min(default_threads(), 2)))
 
 
 def read_runs(info: VideoInfo) -> Iterator[list[VideoFrame]]:

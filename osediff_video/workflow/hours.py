@@ -2,15 +2,12 @@
 
 import re
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from dataclasses import dataclass
 from datetime import datetime
 from typing import TYPE_CHECKING
 
-from image_core.errors import OseDiffError
-
 if TYPE_CHECKING:
-    from osediff_video.options import Order
     from osediff_video.run import Progress
 
 LOOK_S = 30.0
@@ -56,31 +53,6 @@ class Hours:
                 raise TimeIsUpError
 
         return told
-
-
-def time_left(orders: "Sequence[Order]", latest: "Order", state: "Progress") -> float | None:
-    """Return about how many seconds the work on several videos takes, by the pace of the latest.
-
-    state: of the latest, which may be among them. None where a file does not say enough.
-    """
-    from osediff_video.media.probe import probe
-    from osediff_video.plan import video_size
-
-    def work_of(order: "Order", done: int = 0) -> int:
-        """Return how many pixels are to be made."""
-        info = probe(order.source)
-        height, width = video_size(info, order)
-        return height * width * ((info.frame_count_estimate or 0) - done)
-
-    try:
-        frames = probe(latest.source).frame_count_estimate
-        if not frames or not state.fps:
-            return None
-        made = state.total if latest.options.interpolates and state.total else frames
-        pixel_s, done = made / state.fps / work_of(latest), state.frames * frames // made
-        return pixel_s * sum(work_of(one, done if one.source == latest.source else 0) for one in orders)
-    except OseDiffError:
-        return None
 
 
 def parse_hours(words: str) -> Hours:

@@ -4,12 +4,15 @@ import os
 import re
 import shutil
 import sys
+from collections.abc import Callable
 from contextlib import suppress
+from dataclasses import replace
+from functools import partial
 from pathlib import Path
 
 import psutil
 
-from image_core.errors import MediaError
+from image_core.errors import MediaError, OseDiffError
 from osediff_video.job.finished import find_finished
 from osediff_video.job.folder import job_folder
 from osediff_video.media.file_tags import find_made
@@ -20,6 +23,7 @@ from osediff_video.sources.aspect import with_aspect
 from osediff_video.sources.cropping import choose_window, cropped_info
 from osediff_video.target import result_name
 from osediff_video.types import VideoInfo
+from osediff_video.workflow.batch.task import Task
 from osediff_video.workflow.media_server import split_mark
 
 SUBTITLES = (".srt", ".ass", ".ssa", ".vtt", ".sub", ".idx", ".sup", ".smi")
@@ -75,6 +79,26 @@ def version_in(
     if find_finished(former) or job_folder(former).is_dir():
         return former
     return folder / version_name(source, info, scale, options.effective_size, is_taken)
+
+
+def name_version(task: Task, folder: Path | None, only_below: str | None, is_taken: Callable[[Path], bool]) -> Task:
+    """Return a task as a version for media servers, or with the reason to skip it.
+
+    folder: of the version; None keeps the target. is_taken: whether a name belongs to another source.
+    """
+    task = replace(task, copies_subtitles=True)
+    with suppress(OseDiffError):  # the job itself tells of it
+        info, reason = look(task.source, only_below)
+        if reason or info is None or folder is None:
+            return replace(task, skip=reason or "")
+        name = partial(version_in, folder, task.source, info, task.options.scale, task.video)
+        target = name().with_suffix(task.target.suffix)
+        if is_taken(target):
+            target = name(is_taken=True).with_suffix(task.target.suffix)
+        if target.exists() and not is_made(target):  # an original, which --overwrite is not meant for
+            return replace(task, skip="there in that size")
+        return replace(task, target=target)
+    return task
 
 
 def copy_subtitles(source: Path, target: Path) -> list[Path]:

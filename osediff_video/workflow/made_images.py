@@ -1,10 +1,11 @@
-"""Remember which images of a folder were made, so that the same command goes on where it stopped."""
+"""Remember which images were made, so that the same command goes on where it stopped."""
 
 import hashlib
 import json
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import asdict, replace
+from functools import lru_cache
 from pathlib import Path
 from typing import TYPE_CHECKING, cast
 
@@ -12,10 +13,10 @@ import platformdirs
 
 from image_core.bundle import read_bundle
 from image_core.compat.jobs import SHIPPED, find_former_model
-from image_core.errors import MediaError, OutputError
 from image_core.models.catalogue import EMBEDDED, find_model
 from image_core.models.identity import weights_digest
 from image_core.options import UpscaleOptions, with_defaults
+from image_core.storage.files import sha256
 from image_core.upscalers.auto import AutoUpscaler
 from osediff_video.compat.made_images import former_hashes
 from osediff_video.job.identity import stamp_of
@@ -24,49 +25,62 @@ from osediff_video.workflow.presets import read_preset
 if TYPE_CHECKING:
     from image_core.upscalers.interface import Upscaler
 
-Facts = list[str]
-"""Stamps of the result and of its source, and the settings."""
+BUCKET_DIGITS = 2  # of a hash: each of 256 journals stays short
 
 
-class Made:
-    """Hold what earlier runs made in some folders, and add to it.
-
-    Each folder has a journal among the user's program states. A machine without one remembers nothing.
-    """
-
-    def __init__(self, folders: Iterable[Path]) -> None:
-        self.found: dict[Path, Facts] = {}
-        for folder in folders:
-            with suppress(OSError):
-                for line in journal(folder).read_text(encoding="utf-8", errors="replace").splitlines():
-                    with suppress(ValueError, TypeError):  # a line that a failure of power cut off
-                        name, *facts = json.loads(line)
-                        self.found[folder / name] = facts
-
-    def holds(self, target: Path) -> bool:
-        """Return whether an earlier run made what stands at `target`."""
-        return target in self.found and target.is_file() and self.found[target][:1] == [stamp_of([target])]
-
-    def check(self, target: Path, source: Path, settings: Sequence[str]) -> None:
-        """Refuse a result of another source or other settings. settings: see `settings_of`. Raises OutputError."""
-        if self.found[target][1:] not in [[stamp_of([source]), one] for one in settings]:
-            raise OutputError(
-                f"{target}: already exists, made of another source or with other settings; add --overwrite to replace "
-                "it"
-            )
-
-    def add(self, target: Path, source: Path, settings: Sequence[str]) -> None:
-        """Remember a result."""
-        with suppress(OSError, MediaError):
-            file = journal(target.parent)
-            file.parent.mkdir(parents=True, exist_ok=True)
-            with file.open("a", encoding="utf-8") as lines:
-                lines.write(json.dumps([target.name, stamp_of([target]), stamp_of([source]), settings[0]]) + "\n")
+def find_made_image(source: Path, target: Path) -> set[str] | None:
+    """Return the settings with which the target was made of this source; None if it is no known result."""
+    entries = read_entries(sha256(target))
+    if entries:
+        source_hash = sha256(source)
+        return {entry[-1] for entry in entries if entry[:1] == [source_hash]}
+    facts = read_former_journal(target.parent).get(target.name)
+    if not facts or facts[0] != stamp_of([target]):
+        return None
+    return set(facts[2:]) if facts[1:2] == [stamp_of([source])] else set()
 
 
-def journal(folder: Path) -> Path:
-    """Return where the results in a folder are listed."""
-    name = hashlib.sha256(str(folder.absolute()).encode(errors="surrogateescape")).hexdigest()
+def is_edited_image(target: Path) -> bool:
+    """Return whether a result was written to this path, and something else is there now."""
+    if read_entries(sha256(target)):
+        return False
+    facts = read_former_journal(target.parent).get(target.name)
+    return bool(read_entries(hash_path(target))) or bool(facts and facts[0] != stamp_of([target]))
+
+
+def record_image(source: Path, target: Path, written: Path, settings: str) -> None:
+    """Remember a result by its content and by its path. A machine without a state folder remembers nothing."""
+    with suppress(OSError):
+        for key, *facts in ([sha256(written), sha256(source), settings], [hash_path(target)]):
+            journal = locate_journal(key[:BUCKET_DIGITS])
+            journal.parent.mkdir(parents=True, exist_ok=True)
+            with journal.open("a", encoding="utf-8") as lines:
+                lines.write("\n" + json.dumps([key, *facts]))  # a line that was cut off stays on its own
+
+
+def read_entries(key: str) -> list[list[str]]:
+    return [facts for name, *facts in read_journal(locate_journal(key[:BUCKET_DIGITS])) if name == key]
+
+
+@lru_cache(8)  # no longer written to
+def read_former_journal(folder: Path) -> dict[str, list[str]]:
+    """Return what releases up to 0.8.0 recorded by name: the stamps of the result and its source, and the settings."""
+    return {name: facts for name, *facts in read_journal(locate_journal(hash_path(folder)))}
+
+
+def read_journal(path: Path) -> Iterator[list[str]]:
+    with suppress(OSError):
+        for line in path.read_text(encoding="utf-8", errors="replace").splitlines():
+            with suppress(ValueError):
+                if isinstance(entry := json.loads(line), list) and entry:
+                    yield entry
+
+
+def hash_path(path: Path) -> str:
+    return hashlib.sha256(str(path.absolute()).encode(errors="surrogateescape")).hexdigest()
+
+
+def locate_journal(name: str) -> Path:
     return platformdirs.user_state_path("osediff", appauthor=False) / "images" / f"{name}.jsonl"
 
 

@@ -22,12 +22,12 @@ from osediff_video.images.restore import restore_color
 from osediff_video.job.resume import choose_job_model
 from osediff_video.options import Order, VideoOptions
 from osediff_video.plan import VideoPlan, output_size
-from osediff_video.processes.layout import estimate_speedup
 from osediff_video.run import Progress, Result, upscale_video
 from osediff_video.sources.open import open_source
 from osediff_video.suffixes import ending
 from osediff_video.types import MILLISECOND
 from osediff_video.warmup import filter_image
+from osediff_video.workflow.batch.estimate import estimate_job
 from osediff_video.workflow.probe import is_single_image
 from osediff_video.workflow.size_estimate import whole_bytes
 from osediff_video.workflow.still import around
@@ -50,24 +50,19 @@ class Sample:
     part: settings of the video with the sample's start and end.
     whole_frames: estimated frames of all that is selected; None when the container does not say.
     whole_bytes: estimated size of the whole result; None when its length is unknown.
-    speedup: expected of the several processes that share a long job.
+    whole_s: seconds that the whole would take here; None when its length is unknown.
     """
 
     result: Result
     part: VideoOptions
     whole_frames: int | None
     whole_bytes: int | None = None
-    speedup: float = 1.0
+    whole_s: float | None = None
 
     @property
     def frame_s(self) -> float:
         """Return the seconds that one frame took."""
         return self.result.elapsed_s / self.result.frames
-
-    @property
-    def whole_s(self) -> float | None:
-        """Return the seconds that the whole would take here."""
-        return None if self.whole_frames is None else self.frame_s * self.whole_frames / self.speedup
 
 
 def make_sample(
@@ -97,9 +92,11 @@ def make_sample(
     if not (frames and plans):
         return Sample(result, part, frames)
     plan = plans[0]
-    model, sampled = choose_job_model(plan, upscaler), plan.info.frame_count_estimate or 1
-    speedup = estimate_speedup(plan, model, frames) / estimate_speedup(plan, model, sampled)
-    return Sample(result, part, plan.output_frames(frames), whole_bytes(plan, result, options, frames), speedup)
+    model = choose_job_model(plan, upscaler)
+    sampled = result.frames * frames / (plan.output_frames(frames) or frames)  # in source frames
+    frame_s = result.elapsed_s / estimate_job(plan, model, max(1, round(sampled)), 1.0)
+    whole_s = estimate_job(plan, model, frames, frame_s)
+    return Sample(result, part, plan.output_frames(frames), whole_bytes(plan, result, options, frames), whole_s)
 
 
 def select_part(source: Path, options: VideoOptions, start_s: Fraction, seconds: Fraction) -> VideoOptions:

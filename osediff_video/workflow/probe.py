@@ -18,6 +18,7 @@ from osediff_video.images.image_file import read_image
 from osediff_video.options import Order, VideoOptions
 from osediff_video.plan import VideoPlan, output_size, plan_video, square_size
 from osediff_video.sources.animation import is_animation
+from osediff_video.sources.kinds import kind_of
 from osediff_video.sources.names import resolved_label
 from osediff_video.sources.open import open_source
 from osediff_video.suffixes import is_photo
@@ -51,7 +52,7 @@ class ImagePlan:
 
 def is_single_image(source: Path) -> bool:
     """Return whether a path is one image, as the command `image` takes it, and not an animation or numbered frames."""
-    return is_photo(source) and source.is_file() and not is_animation(source)
+    return source.is_file() and (is_photo(source) or kind_of(source) == "image") and not is_animation(source)
 
 
 def probe(

@@ -2,6 +2,7 @@
 
 from dataclasses import dataclass
 from fractions import Fraction
+from pathlib import Path
 
 from osediff_video.media.container import open_container
 from osediff_video.media.probe import probe
@@ -10,6 +11,7 @@ from osediff_video.plan import VideoPlan
 from osediff_video.sources.aspect import sd_aspects
 from osediff_video.sources.cropping import has_wide_bars
 from osediff_video.suffixes import ending
+from osediff_video.types import VideoInfo
 
 CODEC_NAMES = {
     "264": "H.264", "265": "HEVC", "hevc": "HEVC", "av1": "AV1", "vp9": "VP9", "prores": "ProRes", "ffv1": "FFV1",
@@ -73,7 +75,7 @@ def summarize(plan: VideoPlan) -> Summary:
         codec_name(info.codec) or ending(plan.path)[1:].upper() or "image sequence",
         codec,
         is_above_4k(plan),
-        *fitting_preset(plan),
+        *fitting_preset(info, plan.path),
         has_bars(plan),
         likely_aspect(plan),
         encoder.rate if plan.is_retimed else None,
@@ -115,17 +117,16 @@ def codec_name(codec: str) -> str:
     return next((name for part, name in CODEC_NAMES.items() if part in codec), codec)
 
 
-def fitting_preset(plan: VideoPlan) -> tuple[str | None, str]:
+def fitting_preset(info: VideoInfo, path: Path) -> tuple[str | None, str]:
     """Return the preset that suits the source, and what the source looks like."""
-    info = plan.info
     height = info.window.height if info.window else info.height
     if height <= TALLEST_SD and info.codec == "mpeg2video":
         return "dvd", "a DVD or an SD broadcast"
     is_flagged = height <= TALLEST_SD and info.interlaced and info.codec in CAPTURE_CODECS
     if is_flagged or (info.codec in LOSSLESS_CODECS and sd_aspects(info)):
         return "vhs", "a tape capture"
-    if "mp4" in info.container and plan.path.is_file():
-        with open_container(plan.path) as container:
+    if "mp4" in info.container and path.is_file():
+        with open_container(path) as container:
             if any(key.startswith(PHONE_TAGS) for key in container.metadata):
                 return "phone", "a phone video"
     return None, ""

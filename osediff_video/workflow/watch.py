@@ -1,18 +1,16 @@
 """Watch a folder for files that arrive, and hand each on when it is complete."""
 
-import glob
-import os
 import time
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
 from image_core.errors import MediaError, OutputError
-from osediff_video.sources.kinds import MORE_VIDEOS, kind_of
-from osediff_video.suffixes import is_photo, is_video
+from osediff_video.sources.kinds import MORE_VIDEOS
+from osediff_video.suffixes import VIDEOS
+from osediff_video.workflow.batch.walk import Found, walk
 
 POLL_S = 1.0
-JOB_ENDING = ".osediff"
-"""Of folders of unfinished work."""
+PARTIAL = (".part", ".partial", ".filepart", ".crdownload", ".download", ".opdownload", ".tmp", ".temp", ".!qb", ".!ut")
 
 Stamp = tuple[int, int]
 
@@ -65,49 +63,19 @@ def complete_files(
 
 
 def arrived(folder: Path, output: Path | None = None) -> list[Path]:
-    """Return the videos and images below a folder; names that begin with a dot are of files on their way.
+    """Return the videos and images below a folder. What cannot be read is passed over: a share may be away a while.
 
-    output: a folder that is left out, as are those of unfinished work.
+    output: a folder that is left out.
     """
-    results = None if output is None else output.resolve()
-    found = list[Path]()
-    for place, inner, names in os.walk(folder):  # which passes over what cannot be read: a share away for a while
-        here = Path(place)
-        inner[:] = [
-            name
-            for name in inner
-            if not name.startswith(".") and not name.endswith(JOB_ENDING) and (here / name).resolve() != results
-        ]
-        found += [here / name for name in names if not name.startswith(".")]
-    return sorted(filter(is_watched, found))
+    return sorted(found.path for found in walk(folder, output, enters_discs=True) if is_watched(found))
 
 
-def is_watched(path: Path) -> bool:
+def is_watched(found: Found) -> bool:
     """Return whether a file is a video or an image. Content alone is not enough: `a.mp4.part` is still on its way."""
-    has_known_suffix = is_video(path) or is_photo(path) or path.suffix.lower() in (*MORE_VIDEOS, ".mod")
-    return has_known_suffix and kind_of(path) in ("video", "image")
-
-
-def place_in(output: Path, source: Path, folder: Path, name: str) -> Path:
-    """Return where the result of `source` goes: under `output` as the source lies under `folder`. Makes the folder.
-
-    Raises OutputError.
-    """
-    place = output / source.relative_to(folder).parent
-    try:
-        place.mkdir(parents=True, exist_ok=True)
-    except OSError as error:
-        raise OutputError(f"{place}: cannot be made ({error}); choose another folder for results") from error
-    return place / name
-
-
-def shares_name(source: Path, name_of: Callable[[Path], str]) -> bool:
-    """Return whether the result of another video or image beside `source` would have the same name: IMG_1.jpg and .png.
-
-    name_of: gives the name of a result.
-    """
-    beside = (path for path in source.parent.glob(f"{glob.escape(source.stem)}.*") if path != source)
-    return any(name_of(path) == name_of(source) for path in beside if is_watched(path) or is_photo(path))
+    suffix = found.path.suffix.lower()
+    if found.kind == "image":
+        return suffix not in PARTIAL
+    return found.kind == "video" and suffix in (*VIDEOS, *MORE_VIDEOS, ".mod")
 
 
 def stamp_of(path: Path) -> Stamp | None:

@@ -20,3 +20,10 @@ def here(tmp_path, monkeypatch):
     Image.fromarray(np.zeros((16, 24, 3), np.uint8)).save(tmp_path / "two.png")
     (tmp_path / "card.json").write_text('{"limits": "none"}')
     return tmp_path
+
+
+@pytest.fixture
+def family(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "Family").mkdir()
+    return tmp_path / "Family"

@@ -80,6 +80,6 @@ def test_probe_estimates_time_and_size_on_request_and_leaves_nothing(tmp_path, m
     words = [source, "--scale", "2", "--temporal", "off"]
     estimate = json.loads(run("probe", *words, "--estimate", "--json"))["estimate"]
     assert list(tmp_path.iterdir()) == [source] and estimate["seconds"] > 0 and estimate["sample_frames"] == 10
-    monkeypatch.setattr("cli.upscale.build_upscaler", lambda *_, **__: PlainResize(2))
+    monkeypatch.setattr("osediff_video.api.load_upscaler", lambda *_, **__: PlainResize(2))
     run("upscale", *words)
     assert estimate["bytes"] == pytest.approx((tmp_path / "in_x2.mp4").stat().st_size, rel=0.25)

@@ -89,6 +89,7 @@ def test_commands_that_share_options_share_their_definition():
     for name in of_upscale - own:
         assert len(set(shared[name].values())) == 1, name
     job = {"--restart", "--overwrite", "--json", "--on-done", "--only-below", "--between", "--background", "--name"}
+    job.add("--dry-run")  # all that the others do
     job.add("--format")  # the others take the type from --output
     job |= {spec.flag for spec in option_specs() if spec.commands}
     several_machines = {"--segments", "--allow-mixed", "--workers", "--cluster", "--worker-cores"}

@@ -6,9 +6,10 @@ from datetime import datetime
 import pytest
 
 from cli.jobs.library import Library
-from osediff_video import VideoOptions
+from osediff_video import UpscaleOptions
 from osediff_video.media.probe import probe
 from osediff_video.workflow import hours, library
+from osediff_video.workflow.batch.task import Task
 from osediff_video.workflow.hours import Hours, parse_hours
 from tests.commands.test_cli import run
 from tests.support.media_files import packets, write_video
@@ -62,6 +63,10 @@ def test_names_of_versions_begin_as_their_folder(shelf):
     assert library.version_name(episode, probe(episode), 2, None) == "Small (1999) - S01E01 - 96p.mkv"
 
 
+def doubled(source, target):
+    return Task(source, target, options=UpscaleOptions(2))
+
+
 def test_no_version_takes_the_place_of_another_or_of_an_original(shelf, tmp_path, monkeypatch):
     """Whether --overwrite is said or not. Each video is looked at once, as they may lie on another machine."""
     looked = []
@@ -71,15 +76,15 @@ def test_no_version_takes_the_place_of_another_or_of_an_original(shelf, tmp_path
     again.write_bytes(film.read_bytes())
     tape = film.with_name("Small (1999) - 24p.mkv")
     tape.write_bytes(film.read_bytes())
-    pairs = [(path, path.with_name(f"{path.name}_x2.mkv")) for path in (film, again, tape)]
+    tasks = [doubled(path, path.with_name(f"{path.name}_x2.mkv")) for path in (film, again, tape)]
     asked = Library("4k", None, "media-server")
-    names = [target.name for _, target in asked.chosen(pairs, 2, VideoOptions(), None)]
+    names = [task.target.name for task in asked.name_results(tasks, None)]
     assert names == [f"Small (1999) - 96p{which}.mkv" for which in ("", " (avi)", " (24p.mkv)")]
     assert looked == [film, again, tape]
     film.with_name("Small (1999) - 96p.mkv").write_bytes(film.read_bytes())
-    assert asked.chosen(pairs[:1], 2, VideoOptions(), None) == [] and asked.skipped == {"there in that size": 1}
-    named = [(film, tmp_path / "mine.mkv")]
-    assert asked.chosen(named, 2, None, tmp_path / "mine.mkv") == named
+    assert asked.name_results(tasks[:1], None)[0].skip == "there in that size"
+    mine = tmp_path / "mine.mkv"
+    assert asked.name_results([doubled(film, mine)], mine)[0].target == mine
 
 
 @pytest.mark.integration
@@ -146,7 +151,9 @@ def test_subtitles_that_are_there_stay(shelf):
 def test_what_one_job_was_begun_with_is_not_for_the_next(shelf, tmp_path, monkeypatch):
     """Else one old job would slow down the whole night."""
     built = []
-    monkeypatch.setattr("cli.upscale.build_upscaler", lambda *_, **how: built.append(how["engine"]) or PlainResize())
+    monkeypatch.setattr(
+        "osediff_video.api.load_upscaler", lambda *_, **how: built.append(how["engine"]) or PlainResize()
+    )
     monkeypatch.setattr(
         "osediff_video.job.resume.resumed_backend",
         lambda target, *_: {"engine": "torch"} if "Large" in str(target) else {},
@@ -175,7 +182,7 @@ def test_a_flat_folder_is_reported(tmp_path, capsys):
     (tmp_path / "Film").mkdir()
     for name, is_flat in (("Film", False), ("Making of-featurette", False), ("Another", True)):
         source = write_video(tmp_path / "Film" / f"{name}.mkv", [0])
-        Library(None, None, "media-server").chosen([(source, source.with_stem("x"))], 2, VideoOptions(), None)
+        Library(None, None, "media-server").name_results([doubled(source, source.with_stem("x"))], None)
         assert ("Jellyfin groups" in capsys.readouterr().err) == is_flat
 
 

@@ -5,6 +5,7 @@ The library is replaced by recorders; what it does with a value is tested there.
 
 import json
 from contextlib import suppress
+from dataclasses import replace
 from fractions import Fraction
 from pathlib import Path
 
@@ -13,6 +14,8 @@ import pytest
 
 from image_core.options import UpscaleOptions
 from osediff_video import Encoding, VideoOptions, option_specs
+from osediff_video.workflow.batch.images import ImageWork
+from osediff_video.workflow.batch.videos import VideoWork, load_job_model
 from tests.support.recorded_calls import OPTIONS, Row, difference, invoke, recorder
 
 MODEL_CALL, VIDEO, ENCODING = "load.options", "run.options", "run.encoding"
@@ -76,7 +79,7 @@ SHARED = {
 }
 
 
-PRINTED = {"--json", "--estimate", "--verbose"}
+PRINTED = {"--json", "--estimate", "--verbose", "--dry-run"}
 """Changes what is said, not what is done; tested with what is said."""
 
 
@@ -111,16 +114,20 @@ OF_A_FARM = {
 NOT_OF_PREVIEW = {"--output", "--overwrite"}
 
 
+def record_jobs(monkeypatch, calls):
+    """End the runner's work on a video once it has its order and its model."""
+    job = recorder(calls, "run", ("order", "upscaler"), ends=True)
+    monkeypatch.setattr(
+        VideoWork, "run", lambda work: job(work.task.order, load_job_model(work.task, work.models, print))
+    )
+
+
 def record(monkeypatch, *words):
     """Return what the library is called with by a command that upscales, previews or plans."""
     calls = {}
     load = recorder(calls, "load", ("model", "options"), result="the upscaler")
     monkeypatch.setattr("osediff_video.api.load_upscaler", load)
-    planned = recorder(calls, "run", ("order",), result=("the plan", None))
-    monkeypatch.setattr("osediff_video.job.begin.plan_run", planned)
-    monkeypatch.setattr("cli.jobs.progress.size_warning", lambda _: [])
-    of_run = recorder(calls, "run", ("plan", "upscaler", "finished"), ends=True)
-    monkeypatch.setattr("osediff_video.run.upscale_planned", of_run)
+    record_jobs(monkeypatch, calls)
     for farm in ("planning.plan_job", "segment_range.make_range"):
         of_farm = recorder(calls, "run", ("order", "upscaler", "segments"), ends=True)
         monkeypatch.setattr(f"osediff_video.farm.{farm}", of_farm)
@@ -262,14 +269,14 @@ def test_every_option_of_watch_reaches_the_library(monkeypatch):
         calls = {}
         load = recorder(calls, "load", ("model", "options"), result="the upscaler")
         monkeypatch.setattr("osediff_video.api.load_upscaler", load)
-        run = recorder(calls, "run", ("source", "target", "upscaler", "encoding", "options"), ends=True)
-        monkeypatch.setattr("osediff_video.run.upscale_video", run)
+        record_jobs(monkeypatch, calls)
         files = recorder(calls, "files", ("folder", "settle_s"), result=[Path("IN/in.mkv")])
         monkeypatch.setattr("osediff_video.workflow.watch.complete_files", files)
         invoke("watch", "IN", "-o", "OUT", "--scale", "2", *words)
         return calls
 
     Path("IN").mkdir()
+    Path("in.mkv").rename("IN/in.mkv")
     before = call()
     assert before["files.folder"] == Path("IN") and before["run.target"] == Path("OUT/in_x2.mkv")
     assert (
@@ -280,6 +287,7 @@ def test_every_option_of_watch_reaches_the_library(monkeypatch):
         changed = difference(before, call(*SHARED[option].words))
         if option in ("--scale", "--size"):  # part of the name
             assert changed.pop("run.target") != before["run.target"]
+            assert changed.pop("run.scale", None) == changed.get(f"{MODEL_CALL}.scale")
             changed.pop(f"{MODEL_CALL}.scale") if option == "--size" and f"{MODEL_CALL}.scale" in changed else None
         assert changed == SHARED[option].changes, option
     assert call("--output", "ELSE")["run.target"] == Path("ELSE/in_x2.mkv")
@@ -318,7 +326,7 @@ def test_every_option_of_image_reaches_the_library(monkeypatch):
 
         class Upscaler:
             identity, progress, generative, options = "lite 0123456789abcdef", None, False, UpscaleOptions()
-            prefilter, guarded = None, False
+            prefilter, guarded, name = None, False, "lite"
 
             def require_latent(self, user):
                 calls["require_latent"] = user
@@ -338,7 +346,12 @@ def test_every_option_of_image_reaches_the_library(monkeypatch):
         write_map = recorder(calls, "map", ("path", "result"))
         monkeypatch.setattr("osediff_video.images.uncertainty_maps.write_map", write_map)
         write = recorder(calls, "write", ("target", "image"))
-        monkeypatch.setattr("osediff_video.images.image_file.write_image", write)
+
+        def write_result(work, done, result):
+            write(work.task.target, result, overwrite=work.task.overwrite)
+            return replace(done, bytes=1)
+
+        monkeypatch.setattr(ImageWork, "_write", write_result)
         calls["said"] = invoke("image", "in.png", "--scale", "2", *words, code=0)
         return {key: value for key, value in calls.items() if not isinstance(value, np.ndarray)}
 
@@ -355,7 +368,7 @@ def test_every_option_of_image_reaches_the_library(monkeypatch):
         "--preset-file",
     }
     own |= {"--record", "--as-published", "--on-done", "--format"}  # in test_as_published, test_watch and test_cli
-    own |= OF_CORES
+    own |= OF_CORES | {"--dry-run"}
     assert OPTIONS["image"] - set(SHARED) - own == set()
     for option in sorted(OPTIONS["image"] - own):
         row = SHARED[option]

@@ -18,21 +18,14 @@ from PIL import Image
 
 from cli.main import cli
 from cli.printing import printable
-from cli.quoting import join_arguments
 from osediff_video import OseDiffError, Restorer, find_sources, restore
+from osediff_video.quoting import join_arguments
 from tests.media.test_sound import write_sound
 from tests.support.media_files import read, sample_image, write_video
 
 MARKUP = '<img src=x onerror=alert(1)> "it\'s" $(true) #1'
 DATE_S = 900_000_000
 PLAIN = "--model", "fast", "--scale", "1"
-
-
-@pytest.fixture
-def family(tmp_path, monkeypatch):
-    monkeypatch.chdir(tmp_path)
-    (tmp_path / "Family").mkdir()
-    return tmp_path / "Family"
 
 
 def invoke(*words):
@@ -303,14 +296,14 @@ def test_only_a_scale_or_a_larger_size_restores_a_4k_video(family):
 
 
 @pytest.mark.integration
-@pytest.mark.parametrize("step", ["records.write_record", "restorer.put_in_place"])
+@pytest.mark.parametrize("step", ["restore.records.write_record", "batch.images.put_in_place"])
 def test_an_interrupted_photograph_resumes(family, monkeypatch, step):
     def interrupt(*_):
         raise KeyboardInterrupt
 
     write_photo(family / "a.jpg")
     with monkeypatch.context() as patch, pytest.raises(KeyboardInterrupt):
-        patch.setattr(f"osediff_video.workflow.restore.{step}", interrupt)
+        patch.setattr(f"osediff_video.workflow.{step}", interrupt)
         restore(family, "out", model="none")
     assert restore(family, "out", model="none").items[0].state == "done"
     assert {path.name for path in Path("out").iterdir()} == {".report", "a.jpg", "restore-report.html"}

@@ -324,6 +324,8 @@ def test_the_same_call_again_finds_its_result_finished(video, tmp_path):
             copy(source, target, **other)
     assert not copy(source, target, overwrite=True).already_finished
     os.utime(target)
+    assert copy(source, target).already_finished
+    target.write_bytes(target.read_bytes() + b"edited")
     with pytest.raises(OutputError, match="already exists"):
         copy(source, target)
     copy(source, target, overwrite=True)

@@ -13,7 +13,7 @@ from osediff_video import MediaError, OutputError
 from osediff_video.job.folder import job_folder
 from osediff_video.media.probe import probe
 from osediff_video.workflow.on_done import command_words, run_on_done
-from osediff_video.workflow.watch import arrived, check_watched, complete_files, is_written_to, place_in
+from osediff_video.workflow.watch import arrived, check_watched, complete_files, is_written_to
 from tests.commands.test_cli import run
 from tests.support.media_files import sample_image, write_video
 
@@ -62,11 +62,6 @@ def test_folders_within_are_watched_but_for_results_and_unfinished_work(tmp_path
         (tmp_path / name).write_bytes(b"whole")
     found = list(complete_files(tmp_path, SETTLE_S, output=tmp_path / "out", once=True))
     assert found == [tmp_path / "a.mp4", tmp_path / "b" / "c" / "d.png"]
-    place = place_in(tmp_path / "out", found[1], tmp_path, "d_x2.png")
-    assert place == tmp_path / "out" / "b" / "c" / "d_x2.png" and place.parent.is_dir()
-    (tmp_path / "b" / "a.mp4").mkdir()
-    with pytest.raises(OutputError, match="cannot be made"):
-        place_in(tmp_path, tmp_path / "b" / "a.mp4" / "x.png", tmp_path / "b", "x.png")
 
 
 def test_a_replaced_file_is_handed_on_again(tmp_path):
@@ -154,13 +149,15 @@ def test_each_file_has_a_result_of_its_own(folders):
     assert {path.name for path in output.iterdir()} == {"film_x1.mkv", *photos}
     assert all(b"osediff" not in (output / name).read_bytes() for name in photos)
     write_video(source / "film.mkv", [512 * n for n in range(4)], size=(16, 24))  # as another program names it
-    said = run(*words)
+    said = run(*words, "--no-record")
     assert {path.name for path in output.iterdir()} == {"film_x1.mkv", "film.mkv_x1.mkv", *photos}
-    assert said.count("nothing to do") == 3 and "summary: 1 done, 1 left out (1 finished before)" in said
-    versions = run(*words, "--name", "media-server")
+    assert said.count("nothing to do") == 3 and "summary: 1 done, 3 left out (3 finished before)" in said
+    versions = run(*words, "--no-record", "--name", "media-server")
     assert {path.name for path in output.glob("* - *")} == {"film - 16p (avi).mkv", "film - 16p (mkv).mkv"}, versions
     write_video(source / "film.mkv", [512 * n for n in range(5)], size=(16, 24))
-    assert "move it away" in run(*words, code=1)
+    said = run(*words, code=1)
+    assert f"osediff-video upscale {source / 'film.mkv'} -o {output / 'film.mkv_x1.mkv'} --scale 1" in said
+    assert said.count("with other settings; to replace it: osediff-video image") == 2
 
 
 def quoted(word):

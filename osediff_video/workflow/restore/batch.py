@@ -1,11 +1,9 @@
 """Restore files and folders: plan everything, work through it, and write the report."""
 
 import os
-import shutil
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
-from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -15,12 +13,15 @@ from osediff_video.api import AnyPath
 from osediff_video.chain import list_image_stages
 from osediff_video.run import Progress
 from osediff_video.suffixes import is_photo, is_video
+from osediff_video.target import find_existing
+from osediff_video.workflow.batch.room import measure_free_bytes
 from osediff_video.workflow.restore.files import choose_output, find_sources, list_paths
 from osediff_video.workflow.restore.item import RestoreItem, RestoreResult
 from osediff_video.workflow.restore.restorer import Restorer
 
 MOST_DECODED_PHOTOS = 50  # with more, the plan reads only headers
-LEAST_FREE_BYTES = 16 << 20
+
+Updated = Callable[[RestoreItem], None]
 
 
 def restore(
@@ -40,6 +41,10 @@ def restore(
     planned: Callable[[RestoreResult], None] | None = None,
     progress: Callable[[RestoreItem, Progress], None] | None = None,
     report: Callable[[str], None] | None = None,
+    root: AnyPath | None = None,
+    only_below: str | None = None,
+    between: str | None = None,
+    on_done: Sequence[str] | None = None,
 ) -> RestoreResult:
     """Restore videos and photographs with settings chosen for each, and write an HTML report.
 
@@ -49,11 +54,16 @@ def restore(
     settings: options by the names of `option_specs`, such as `{"stabilize": False}`; they override the choices.
     preset, model: for all files, in place of the chosen ones.
     dry_run: only plan.
-    overwrite: replace results that were made with other options; with `restart`, all. Other files are never replaced.
+    overwrite: replace results that were made with other options; with `restart`, all. An edited result is moved aside,
+        and other files are never replaced.
     restart, device, precision, engine, report: as in `upscale`.
     updated: called for each file when it is planned, and again after its work.
     planned: called with the whole plan before the work.
     progress: called with the file in work, otherwise as in `upscale`.
+    root: as in `find_sources`.
+    only_below: skip videos of this size or larger, such as "720p".
+    between: work only in these hours, such as "22:00-07:00".
+    on_done: the words of a command to run on each new result, whose path is added.
 
     Returns every file with its state; one that fails does not stop the others. The same call resumes.
     Raises TypeError or ValueError for a wrong argument, and an `OseDiffError` if there is no source, or the model or
@@ -73,47 +83,47 @@ def restore(
         precision=precision,
         engine=engine,
         report=report,
+        only_below=only_below,
+        between=between,
+        on_done=on_done,
     )
     check_output(folder, paths)
-    items = find_sources(paths, folder)
-    check_found(items, paths)
-    # a missing model is reported once, not for each file
-    list_image_stages(restorer.load_model(restorer.asked.model_name))
-    quick = sum(item.kind == "photo" for item in items) > MOST_DECODED_PHOTOS
-    for index, item in enumerate(items):
-        items[index] = restorer.plan(item, quick=quick)
-        updated(items[index])
-    plan = RestoreResult(folder, tuple(items), measure_free_bytes(folder))
+    found = find_sources(paths, folder, root=root)
+    check_found(found, paths)
+    plan = plan_items(restorer, found, updated)
     if planned:
         planned(plan)
-    if dry_run:
-        return plan
+    return plan if dry_run else run_plan(restorer, plan, updated, progress)
+
+
+def plan_items(restorer: Restorer, found: Sequence[RestoreItem], updated: Updated) -> RestoreResult:
+    # a missing model is reported once, not for each file
+    list_image_stages(restorer.load_model(restorer.asked.model_name))
+    quick = sum(item.kind == "photo" for item in found) > MOST_DECODED_PHOTOS
+    items = []
+    for item in found:
+        items.append(restorer.plan(item, quick=quick))
+        updated(items[-1])
+    return RestoreResult(restorer.output, tuple(items), measure_free_bytes(restorer.output))
+
+
+def run_plan(
+    restorer: Restorer, plan: RestoreResult, updated: Updated, progress: Callable[[RestoreItem, Progress], None] | None
+) -> RestoreResult:
+    """Restore the planned items, and write the report even after an interruption."""
+    items = {item.source: item for item in plan.items}
+
+    def update(item: RestoreItem) -> None:
+        items[item.source] = item
+        updated(item)
+
     try:
-        for index, item in enumerate(plan.items):
-            if item.state == "planned":
-                check_disk(folder)
-            if item.state in ("planned", "finished"):
-                items[index] = restorer.run(item, partial(progress, item) if progress else None)
-                updated(items[index])
+        restorer.run_all(plan.items, update, progress)
     except BaseException:
         with suppress(OutputError):  # the first error is the one to read
-            restorer.write_page(items)
+            restorer.write_page(items.values())
         raise
-    return replace(plan, items=tuple(items), page=restorer.write_page(items))
-
-
-def find_existing(folder: Path) -> Path:
-    return next(path for path in (folder, *folder.parents) if os.path.lexists(path))
-
-
-def measure_free_bytes(folder: Path) -> int:
-    return shutil.disk_usage(find_existing(folder)).free
-
-
-def check_disk(folder: Path) -> None:
-    """Raise OutputError for a full disk, on which every further file would fail."""
-    if measure_free_bytes(folder) < LEAST_FREE_BYTES:
-        raise OutputError(f"{folder}: the disk is full; make room, then run the same command again")
+    return replace(plan, items=tuple(items.values()), page=restorer.write_page(items.values()))
 
 
 def check_output(folder: Path, sources: Sequence[Path]) -> None:

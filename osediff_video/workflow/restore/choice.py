@@ -3,7 +3,8 @@
 from collections.abc import Iterable
 from dataclasses import dataclass
 
-from osediff_video.plan import VideoPlan
+from osediff_video.workflow.batch.planning import Opened
+from osediff_video.workflow.batch.task import Outcome
 from osediff_video.workflow.restore.settings import SPECS, Settings
 
 LOOK_STEPS = {
@@ -14,34 +15,32 @@ LOOK_STEPS = {
 
 @dataclass(frozen=True)
 class Choice:
-    """Hold the settings of one file. Sizes are height and width; plan and frames are those of a video."""
+    """Hold the settings of one file. source_size: height and width of a photograph. opened: a video."""
 
     settings: Settings
     kind: str
-    source_size: tuple[int, int]
-    size: tuple[int, int]
+    source_size: tuple[int, int] = (0, 0)
+    opened: Opened | None = None
     steps: tuple[str, ...] = ()
     suggestions: tuple[tuple[str, str], ...] = ()
-    notes: tuple[str, ...] = ()
-    plan: VideoPlan | None = None
-    frames: int = 1
 
     def list_steps(self) -> list[str]:
         """Return the repairs, with those that only the user turns on."""
         values = self.settings.values
-        asked = [name for name in LOOK_STEPS if values.get(name) and (self.plan or SPECS[name].images)]
+        asked = [name for name in LOOK_STEPS if values.get(name) and (self.opened or SPECS[name].images)]
         words = dict(LOOK_STEPS)
         if values.get("chroma_shift") == "auto":  # only the job measures it
             words["chroma_shift"] += " if it is shifted"
         return [*self.steps, *(words[name] for name in asked)]
 
-    def describe(self) -> str:
+    def describe(self, planned: Outcome) -> str:
         """Return a line such as "tape, 720x480: deinterlace, clean up, upscale to 1440x1080"."""
         steps = self.list_steps()
         if self.settings.model_name != "none":
             steps.append("clean up")
-        steps.append("keep the size" if self.size == self.source_size else f"upscale to {format_size(self.size)}")
-        return f"{self.kind}, {format_size(self.source_size)}: {', '.join(steps)}"
+        size = planned.size
+        steps.append("keep the size" if size == planned.source_size else f"upscale to {format_size(size)}")
+        return f"{self.kind}, {format_size(planned.source_size)}: {', '.join(steps)}"
 
 
 def format_size(size: tuple[int, int]) -> str:

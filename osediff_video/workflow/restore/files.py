@@ -6,26 +6,26 @@ from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from functools import cache
-from itertools import count
 from pathlib import Path
 
 from PIL import Image
 
 from image_core.errors import MediaError
 from osediff_video.api import AnyPath, as_path
-from osediff_video.disc import disc_advice
 from osediff_video.sources.animation import is_animation
 from osediff_video.sources.folder import natural_order
 from osediff_video.sources.frame_headers import read_header
-from osediff_video.sources.kinds import kind_of
-from osediff_video.suffixes import HEIC_IMAGES, WRITABLE_IMAGES
+from osediff_video.sources.kinds import MORE_IMAGES, kind_of, list_visible, read_head
+from osediff_video.suffixes import HEIC_IMAGES, IMAGES, WRITABLE_IMAGES
+from osediff_video.workflow.batch.naming import add_number
+from osediff_video.workflow.batch.walk import Found, walk
 from osediff_video.workflow.library import is_made
-from osediff_video.workflow.restore.item import Kind, RestoreItem, mark_failed
+from osediff_video.workflow.restore.item import Kind, RestoreItem
 from osediff_video.workflow.restore.records import find_record
 
-SYSTEM_FOLDERS = ("@eaDir", "#recycle", "$RECYCLE.BIN", "System Volume Information", "__MACOSX", "lost+found")
-PROXIES = (".lrv", ".lrf")  # the small copies that action cameras write beside each video
 LOSSY_PHOTOS = (*HEIC_IMAGES, ".jfif", ".jpe", ".jif", ".mpo")
+NO_HEIC = "HEIC needs the extra heic: pip install pillow-heif"
+NOT_READ = "this format is not read; export a TIFF or a PNG first"
 OWN_RESULT = "a result of this program"
 
 
@@ -34,8 +34,8 @@ def find_sources(
 ) -> list[RestoreItem]:
     """List the videos and photographs that `restore` takes, with the paths of their results. Nothing is decoded.
 
-    sources: files and folders. Below a folder, hidden files and sidecars are ignored; discs, links to folders and
-        this program's results are listed as skipped.
+    sources: files and folders. Below a folder, hidden files, recycle bins, thumbnails, audio and sidecars are ignored;
+        discs, links to folders and this program's results are listed as skipped.
     output: as in `restore`.
     root: a folder whose structure the output mirrors, in place of each source's own.
     """
@@ -46,7 +46,7 @@ def find_sources(
         base = path if len(paths) == 1 and path.is_dir() else path.parent
         if root is not None and path.is_relative_to(make_absolute(root)):
             base = make_absolute(root)
-        for item in walk_path(path, base, folder, is_named=True):
+        for item in list_items(path, base, folder):
             items.setdefault(item.source, item)
     return list(assign_targets(items.values(), folder))
 
@@ -71,64 +71,40 @@ def choose_output(paths: Sequence[Path], output: AnyPath | None) -> Path:
     return paths[0].parent / "restored"
 
 
-def walk_path(path: Path, base: Path, output: Path, is_named: bool = False) -> Iterator[RestoreItem]:
+def list_items(path: Path, base: Path, output: Path) -> Iterator[RestoreItem]:
     """Yield the item of a file, or those below a folder. base: where their names begin."""
-    item = RestoreItem(path, path.name if path == base else path.relative_to(base).as_posix())
-    try:
-        path.stat()  # reports a missing file, a dead link or a loop of links
-        if reason := find_reason_to_skip(path, output, is_named):
-            yield replace(item, state="skipped", summary=reason)
-        elif path.is_dir():
-            for inner in list_visible(path):
-                yield from walk_path(inner, base, output)
-        elif (kind := classify_file(path)) == "other":
-            if is_named:
+    is_output = path.is_dir() and output.exists() and path.samefile(output)
+    files = [Found(path, "skipped", "the output folder")] if is_output else walk(path, output)
+    for found in sorted(
+        files, key=lambda one: [natural_order(Path(part)) for part in one.path.parts[len(path.parts) :]]
+    ):
+        source = found.path
+        item = RestoreItem(source, source.name if source == base else source.relative_to(base).as_posix())
+        kind = classify_file(source, found.kind)
+        if found.reason:
+            yield replace(item, state="failed" if found.kind == "failed" else "skipped", summary=found.reason)
+        elif found.kind == "unreadable":
+            yield replace(item, state="skipped", summary=NO_HEIC if source.suffix.lower() in HEIC_IMAGES else NOT_READ)
+        elif kind == "other":
+            if source == path:
                 yield replace(item, state="skipped", summary="neither a video nor a photograph")
-        elif not is_named and is_result(path, kind):
+        elif source != path and is_result(source, kind):
             yield replace(item, kind=kind, state="skipped", summary=OWN_RESULT)
         else:
             yield replace(item, kind=kind)
-    except OSError as error:
-        yield mark_failed(item, error)
 
 
-def list_visible(folder: Path) -> list[Path]:
-    paths = (path for path in folder.iterdir() if not path.name.startswith(".") and path.suffix != ".osediff")
-    return sorted((path for path in paths if path.name not in SYSTEM_FOLDERS), key=natural_order)
-
-
-def find_reason_to_skip(path: Path, output: Path, is_named: bool) -> str | None:
-    suffix = path.suffix.lower()
-    if path.is_dir():
-        if output.exists() and path.samefile(output):
-            return "the output folder"
-        if path.is_symlink() and not is_named:
-            return "a link to a folder; name it to include it"
-        return disc_advice(path)
-    if suffix in (".iso", ".img"):
-        return disc_advice(path)
-    if not path.is_file() or kind_of(path) != "unreadable":
-        return None
-    if suffix in HEIC_IMAGES:
-        return "HEIC needs the extra heic: pip install pillow-heif"
-    return "this format is not read; export a TIFF or a PNG first"
-
-
-def classify_file(path: Path) -> Kind:
-    """Return whether a file is a video or a photograph; an animation is a video."""
-    suffix = path.suffix.lower()
-    if not path.is_file() or suffix in PROXIES:
+def classify_file(path: Path, kind: str) -> Kind:
+    """Return whether a file is a video or a photograph; an animation is a video. kind: as the walker found it."""
+    if kind not in ("image", "video"):
         return "other"
-    kind = kind_of(path)
     with suppress(Exception):  # decoders of malformed files raise anything; planning names the file
-        if suffix == ".gif":
+        if kind == "image":
+            return "video" if path.suffix.lower() in (".webp", ".avif") and is_animation(path) else "photo"
+        if read_head(path).startswith(b"GIF8"):
             with Image.open(path) as image:
                 return "video" if getattr(image, "is_animated", False) else "photo"
-        if suffix in (".webp", ".avif") and is_animation(path):
-            return "video"
-    if kind == "image":
-        return "photo"
-    return "video" if kind == "video" else "other"
+    return "photo" if kind == "image" else "video"
 
 
 def is_result(path: Path, kind: Kind) -> bool:
@@ -146,13 +122,19 @@ def name_result(path: Path, kind: Kind) -> str:
         return path.name if suffix == ".mp4" else f"{path.stem}.mp4"
     if kind == "other" or (suffix in WRITABLE_IMAGES and suffix != ".bmp"):  # BMP holds no provenance metadata
         return path.name
-    return path.stem + (".jpg" if suffix in LOSSY_PHOTOS else ".png")
+    return path.stem + (".jpg" if suffix in LOSSY_PHOTOS or is_unnamed_jpeg(path) else ".png")
+
+
+def is_unnamed_jpeg(path: Path) -> bool:
+    """Return whether only the content tells a JPEG, as in photo.jpg_large."""
+    return path.suffix.lower() not in (*IMAGES, *MORE_IMAGES) and read_head(path).startswith(b"\xff\xd8\xff")
 
 
 def count_result_names(folder: Path) -> Counter[str]:
     """Count the names that the files of a folder would get, in lower case, as on the drives that TVs read."""
     with suppress(OSError):
-        return Counter(name_result(path, classify_file(path)).lower() for path in list_visible(folder))
+        kinds = {path: kind_of(path) if path.is_file() else "other" for path in list_visible(folder)}
+        return Counter(name_result(path, classify_file(path, kind)).lower() for path, kind in kinds.items())
     return Counter()
 
 
@@ -180,11 +162,7 @@ def assign_targets(items: Collection[RestoreItem], output: Path) -> Iterator[Res
         if item.state != "found":
             yield item
             continue
-        usual = choose_target(item, output, count_names)
-        target = usual
-        numbers = count(2)
-        while str(target).lower() in taken:
-            target = usual.with_stem(f"{usual.stem} ({next(numbers)})")
+        target = add_number(choose_target(item, output, count_names), lambda path: str(path).lower() in taken)
         place = Path(os.path.realpath(target))  # unlike resolve, it accepts a loop of links
         if place in sources and place != item.source.resolve():
             reason = f"{target}: is a source too, which is never touched; choose another output folder"

@@ -1,7 +1,7 @@
 """Describe the files of a restoration, from their discovery to their result."""
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, Literal
 
@@ -26,6 +26,9 @@ class RestoreItem:
     notes: sentences on what the result lacks.
     seconds, bytes: rough estimates; once it is done, the actual time and size.
     duration_s: length of a restored video.
+    replaces: a sentence on the earlier result that it will replace.
+    needs_overwrite: only an earlier result keeps it from being restored.
+    redo: the words of the `restore` command for this file alone, with `--overwrite`; add a suggestion to it.
     """
 
     source: Path
@@ -44,6 +47,9 @@ class RestoreItem:
     seconds: float = 0.0
     bytes: int = 0
     duration_s: float = 0.0
+    replaces: str = ""
+    needs_overwrite: bool = False
+    redo: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True)
@@ -60,11 +66,3 @@ class RestoreResult:
     items: tuple[RestoreItem, ...]
     free_bytes: int
     page: Path | None = None
-
-
-def mark_failed(item: RestoreItem, error: Exception) -> RestoreItem:
-    """Return the item with the cause of its failure, which does not repeat its path."""
-    reason = str(error).removeprefix(f"{item.source}: ") or "not enough memory"
-    if isinstance(error, OSError) and error.strerror:
-        reason = f"{error.filename or item.target}: {error.strerror}".removeprefix(f"{item.source}: ")
-    return replace(item, state="failed", summary=reason)

@@ -7,6 +7,8 @@ from pathlib import Path
 from urllib.parse import quote
 
 from image_core.errors import OutputError
+from image_core.storage.files import replacing
+from osediff_video.quoting import join_arguments
 from osediff_video.sources.folder import natural_order
 from osediff_video.workflow.restore.item import RestoreItem
 from osediff_video.workflow.restore.records import FOLDER, Record, locate_part, read_records
@@ -21,7 +23,7 @@ h1 { margin: 0; font-size: 24px; }
 h2 { margin: 0; font-size: 17px; }
 p, ul { margin: 4px 0; }
 a { color: #2dd4bf; }
-code { padding: 1px 5px; border-radius: 4px; background: #303336; color: #e8eaec; white-space: nowrap; }
+code { padding: 1px 5px; border-radius: 4px; background: #303336; color: #e8eaec; }
 article, details { margin-top: 16px; padding: 12px 16px; border-radius: 8px; background: #202224; }
 summary { cursor: pointer; font-weight: 600; }
 article p::first-letter { text-transform: uppercase; }
@@ -45,27 +47,28 @@ HEAD = """\
 <header>
 <h1>{title}</h1>
 <p>{count} restored. Click a name to open the result; the sources are unchanged.</p>
-<p>To try an option, restore a file into another folder with it. After a download, <code>--model best</code> adds
-more detail, and <code>--faces</code> redraws blurred faces, which can change a likeness.</p>
+<p>A suggested command redoes one file; run it in this folder, or accept the same hint in the web UI. After a download,
+the model <em>best</em> adds more detail.</p>
 </header>
 """
 
 
 def write_page(output: Path, others: Sequence[RestoreItem]) -> Path | None:
     """Write the report if there are results. others: the files without one. Raises OutputError."""
-    records = sorted(read_records(output), key=lambda one: (Path(one.target).parent, natural_order(Path(one.target))))
+    records = [record for record in read_records(output) if (output / record.target).exists()]
+    records.sort(key=lambda one: (Path(one.target).parent, natural_order(Path(one.target))))
     if not records:
         return None
     count = "1 file" if len(records) == 1 else f"{len(records)} files"
-    part = output / FOLDER / "page.part"
     try:
         (output / FOLDER / "style.css").write_text(STYLE, encoding="utf-8")
-        with part.open("w", encoding="utf-8", errors="replace") as file:  # a name may not be valid UTF-8
+        # a name may not be valid UTF-8
+        with replacing(output / NAME) as part, part.open("w", encoding="utf-8", errors="replace") as file:
             file.write(HEAD.format(title=escape(output.name), folder=FOLDER, count=count))
             file.writelines(format_others(others))
             for record in records:
                 file.writelines(format_record(output, record))
-        return part.replace(output / NAME)
+        return output / NAME
     except OSError as error:
         raise OutputError(f"{output / NAME}: cannot be written ({error.strerror})") from error
 
@@ -77,15 +80,18 @@ def format_others(items: Sequence[RestoreItem]) -> Iterator[str]:
     yield f"<summary>{len(items)} not restored</summary><ul>\n"
     for item in items:
         reason = "not finished; repeat the command to resume" if item.state == "planned" else item.summary
-        yield f'<li class="{item.state}">{escape(item.name)}: <span>{escape(reason)}</span></li>\n'
+        advice = f". To replace it: <code>{escape(join_arguments(item.redo))}</code>" if item.needs_overwrite else ""
+        yield f'<li class="{item.state}">{escape(item.name)}: <span>{escape(reason)}</span>{advice}</li>\n'
     yield "</ul></details>\n"
 
 
 def format_record(output: Path, record: Record) -> Iterator[str]:
     yield f'<article><h2><a href="./{quote(os.fsencode(record.target))}">{escape(record.target)}</a></h2>\n'
-    yield f"<p>{escape(record.summary)}.</p>\n"
+    model = f" Model: {escape(record.model)}." if record.model else ""
+    yield f"<p>{escape(record.summary)}.{model}</p>\n"
     for option, reason in record.suggestions:
-        yield f'<p class="suggestion">{escape(reason)}: <code>{escape(option)}</code> may help.</p>\n'
+        command = join_arguments([*record.redo, *option.split()])
+        yield f'<p class="suggestion">{escape(reason)}. Try <code>{escape(command)}</code></p>\n'
     for note in record.notes:
         yield f'<p class="note">{escape(note)}</p>\n'
     yield '<div class="pair">\n'

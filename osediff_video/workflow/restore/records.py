@@ -3,9 +3,12 @@
 They lie in the output folder, so they stay valid when its drive is mounted elsewhere.
 """
 
+import ctypes
 import hashlib
 import json
 import os
+import stat
+import sys
 from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
@@ -14,7 +17,8 @@ from typing import NamedTuple
 from PIL import Image
 
 from image_core.errors import OseDiffError
-from image_core.storage.files import sha256
+from image_core.storage.files import sha256, write_whole
+from osediff_video.job.identity import compute_signature
 from osediff_video.options import VideoOptions
 from osediff_video.workflow.probe import read_frame
 from osediff_video.workflow.restore.item import RestoreItem
@@ -28,7 +32,10 @@ class Record(NamedTuple):
     """Describe one result as its `RestoreItem` does.
 
     target: relative to the output folder. fingerprint: of the options that the user gave.
-    source_hash: of a whole photograph; the job of a video keeps its own.
+    source_hash, result_hash: of all bytes; a video's source has none, so that it need not be read.
+    source_signature, result_signature: of a video, as `compute_signature` returns them.
+    source_path: below the folder that was named. redo: as in `RestoreItem`, for use in the output folder.
+    Release 0.8.0 wrote the fields up to source_hash.
     """
 
     target: str
@@ -41,12 +48,37 @@ class Record(NamedTuple):
     fingerprint: str
     source_name: str = ""
     source_hash: str = ""
+    source_signature: str = ""
+    source_path: str = ""
+    result_hash: str = ""
+    result_signature: str = ""
+    model: str = ""
+    redo: tuple[str, ...] = ()
 
     def is_of(self, source: Path) -> bool:
-        """Return whether the source is unchanged, apart from a photograph's date. Raises OSError."""
-        if self.source_stamp == stamp_source(source):
+        """Return whether the source has the recorded content, whatever its name and date. Raises OSError."""
+        stamp = stamp_source(source)
+        if stamp == self.source_stamp:
             return True
-        return bool(self.source_hash) and self.source_hash == sha256(source)
+        if stamp.split()[::2] != self.source_stamp.split()[::2]:
+            return False
+        if self.source_hash:
+            return self.source_hash == sha256(source)
+        return not self.source_signature or self.source_signature == compute_signature([source])
+
+    def describes(self, result: Path) -> bool:
+        """Return whether a file is this result, as far as that shows without reading a whole video. Raises OSError."""
+        if result.stat().st_size != self.bytes:
+            return False
+        if self.result_signature:
+            return self.result_signature == compute_signature([result])
+        return not self.result_hash or self.result_hash == sha256(result)
+
+    def is_edited(self, result: Path, reads_all: bool) -> bool:
+        """Return whether a result may have been changed since it was written. Raises OSError."""
+        if not self.result_hash:  # only its date, which was the source's, can vouch for it
+            return not self.describes(result) or self.source_stamp.split()[1] != str(int(result.stat().st_mtime))
+        return self.result_hash != sha256(result) if reads_all else not self.describes(result)
 
 
 def locate_part(output: Path, target: Path, part: str) -> Path:
@@ -64,23 +96,19 @@ def stamp_source(source: Path) -> str:
     return f"{status.st_size} {int(status.st_mtime)} {sample}"
 
 
-def write_record(output: Path, item: RestoreItem, target: Path, size_bytes: int, fingerprint: str) -> None:
-    """Record a result; the record counts once the target has this size. Raises OSError."""
+def write_record(output: Path, record: Record) -> None:
+    """Store a record, whole or not at all. Raises OSError."""
     (output / FOLDER).mkdir(exist_ok=True)
-    record = Record(
-        target.relative_to(output).as_posix(),
-        item.summary,
-        item.suggestions,
-        item.notes,
-        item.duration_s,
-        stamp_source(item.source),
-        size_bytes,
-        fingerprint,
-        item.source.name,
-        sha256(item.source) if item.kind == "photo" else "",
-    )
-    locate_part(output, target, "after.jpg").unlink(missing_ok=True)  # of a result that was replaced
-    locate_part(output, target, "record.json").write_text(json.dumps(record._asdict()), encoding="utf-8")
+    if sys.platform == "win32":  # where a dot hides nothing
+        ctypes.windll.kernel32.SetFileAttributesW(str(output / FOLDER), stat.FILE_ATTRIBUTE_HIDDEN)
+    write_whole(locate_part(output, output / record.target, "record.json"), json.dumps(record._asdict()))
+
+
+def move_record(output: Path, record: Record, target: Path) -> None:
+    """Let a record follow its result to a new name. Raises OSError."""
+    write_record(output, record._replace(target=target.relative_to(output).as_posix()))
+    for part in ("record.json", "before.jpg", "after.jpg"):
+        locate_part(output, output / record.target, part).unlink(missing_ok=True)
 
 
 def write_pictures(output: Path, item: RestoreItem, target: Path, options: VideoOptions) -> None:
@@ -102,17 +130,32 @@ def write_picture(source: Path, at_s: float, path: Path) -> None:
 
 
 def find_record(output: Path, target: Path) -> Record | None:
-    return read_record(output, locate_part(output, target, "record.json"))
+    """Return the record of a result that exists, edited or not."""
+    return read_record(locate_part(output, target, "record.json")) if os.path.exists(target) else None  # noqa: PTH110 - never raises
 
 
 def read_records(output: Path) -> Iterator[Record]:
-    return filter(None, (read_record(output, path) for path in (output / FOLDER).glob("*-record.json")))
+    """Yield all records, also of results that are gone."""
+    return filter(None, map(read_record, (output / FOLDER).glob("*-record.json")))
 
 
-def read_record(output: Path, path: Path) -> Record | None:
-    """Return a record if it is whole and its result is still there."""
+def read_record(path: Path) -> Record | None:
+    """Return a record unless it is missing or damaged."""
     with suppress(OSError, ValueError, TypeError):
         record = Record(**json.loads(path.read_text(encoding="utf-8")))
-        if (output / record.target).stat().st_size == record.bytes:
-            return record
+        suggestions = tuple((str(option), str(reason)) for option, reason in record.suggestions)
+        record = record._replace(suggestions=suggestions, notes=tuple(record.notes), redo=tuple(record.redo))
+        texts = [
+            record.target,
+            record.summary,
+            record.source_stamp,
+            record.source_name,
+            record.source_path,
+            record.model,
+        ]
+        if not all(isinstance(text, str) for text in (*texts, *record.notes, *record.redo)):
+            return None
+        is_inside = not (Path(record.target).is_absolute() or ".." in Path(record.target).parts)
+        if is_inside and len(record.source_stamp.split()) == 3:
+            return record._replace(duration_s=float(record.duration_s), bytes=int(record.bytes))
     return None

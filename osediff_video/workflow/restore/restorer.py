@@ -1,44 +1,61 @@
-"""Plan and restore one file at a time, through the jobs of `upscale` and `upscale_image`."""
+"""Choose the settings of each file, and let the batch runner plan and restore it."""
 
-import time
-from collections.abc import Callable, Iterable, Mapping
-from dataclasses import replace
-from functools import cache, partial
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
-from av import FFmpegError
-
-from image_core.errors import MediaError, OseDiffError, OutputError
 from image_core.options import Engine, Precision
-from image_core.remarks import Remark
-from osediff_video.api import AnyPath, load_upscaler, upscale, upscale_image
-from osediff_video.job.finalize import copy_date
-from osediff_video.job.finished import is_made_of
-from osediff_video.media.probe import probe
+from image_core.upscalers.interface import Upscaler
+from osediff_video.api import AnyPath
 from osediff_video.run import Progress
-from osediff_video.target import check_name, check_replaceable, keep_sources, put_in_place
-from osediff_video.workflow.library import copy_subtitles
-from osediff_video.workflow.look_advice import suggest_look_options
+from osediff_video.workflow.batch.listener import Listener
+from osediff_video.workflow.batch.models import ModelCache
+from osediff_video.workflow.batch.room import check_disk
+from osediff_video.workflow.batch.runner import FILE_ERRORS, Runner, describe_failure
+from osediff_video.workflow.batch.task import Outcome, Task
+from osediff_video.workflow.hours import Hours
 from osediff_video.workflow.presets import read_preset
-from osediff_video.workflow.probe import read_frame
 from osediff_video.workflow.restore import page, records
 from osediff_video.workflow.restore.choice import Choice, drop_decided
-from osediff_video.workflow.restore.estimate import Estimator, estimate_bytes
-from osediff_video.workflow.restore.files import is_result, make_absolute
-from osediff_video.workflow.restore.item import RestoreItem, mark_failed
+from osediff_video.workflow.restore.earlier import FolderRecords, RestoreTask, find_root, suggest_for_photo
+from osediff_video.workflow.restore.files import make_absolute
+from osediff_video.workflow.restore.item import RestoreItem
 from osediff_video.workflow.restore.photos import choose_for_photo
 from osediff_video.workflow.restore.settings import NO_PRESET, Settings
 from osediff_video.workflow.restore.videos import choose_for_video, list_losses
 
-FILE_ERRORS = OseDiffError, OSError, MemoryError, FFmpegError
-"""What one file can cause, without consequence for the others."""
+
+@dataclass
+class Callbacks(Listener):
+    """Pass the runner's events on to the functions of a caller."""
+
+    report: Callable[[str], None] | None
+    progress: Callable[[RestoreItem, Progress], None] | None = None
+    ended: Callable[[Outcome], None] = lambda _: None
+
+    def show_message(self, message: str) -> None:
+        if self.report:
+            self.report(message)
+
+    def show_progress(self, task: Task, progress: Progress) -> None:
+        if self.progress and isinstance(task, RestoreTask):
+            self.progress(task.item, progress)
+
+    def show_pause(self, hours: Hours, left: int, seconds: float | None) -> None:
+        about = f", about {seconds / 3600:.1f} hours of work" if seconds else ""
+        self.show_message(f"waiting: --between {hours}; {left} left{about}")
+
+    def show_outcome(self, outcome: Outcome) -> None:
+        self.ended(outcome)
 
 
 class Restorer:
     """Carry out the steps of `restore` one file at a time, for a program with its own queue.
 
-    output, settings, preset, model, overwrite, restart, device, precision, engine, report: as in `restore`.
+    output, settings, preset, model, overwrite, restart, device, precision, engine, report, only_below, between,
+        on_done: as in `restore`.
+    models: shared with other restorers, in place of device, precision and engine.
     """
 
     def __init__(
@@ -54,16 +71,31 @@ class Restorer:
         precision: Precision = "auto",
         engine: Engine = "auto",
         report: Callable[[str], None] | None = None,
+        only_below: str | None = None,
+        between: str | None = None,
+        on_done: Sequence[str] | None = None,
+        models: ModelCache | None = None,
     ) -> None:
         self.output = make_absolute(output)
         self.asked = Settings(NO_PRESET if preset is None else read_preset(str(preset)), model, dict(settings or {}))
         self.asked.check()
         self.overwrite = overwrite
         self.restart = restart
-        self.backend: dict[str, Any] = {"device": device, "precision": precision, "engine": engine}
-        self.report = report
-        self.estimator = Estimator()
-        self.load_model = cache(partial(load_upscaler, options=self.asked.image, any_factor=True, **self.backend))
+        self.records = FolderRecords(self.output, self.asked)
+        self.callbacks = Callbacks(report)
+        self.runner = Runner(
+            models or ModelCache(device, precision, engine),
+            self.callbacks,
+            records=self.records,
+            only_below=only_below,
+            between=between,
+            on_done=on_done,
+        )
+
+    def load_model(self, model: str) -> Upscaler:
+        """Return a model with the given options; it stays loaded. Raises as `load_upscaler`."""
+        any_size = replace(self.asked.video, size="auto")
+        return self.runner.load_model(Task(Path(), Path(), model=model, options=self.asked.image, video=any_size))
 
     def plan(self, item: RestoreItem, *, estimate: bool = True, quick: bool = False) -> RestoreItem:
         """Return an item of `find_sources` with its settings, or as finished, skipped or failed. Nothing is written.
@@ -73,45 +105,62 @@ class Restorer:
         """
         if item.state != "found" or item.target is None:
             return item
+        item = replace(item, redo=self._list_redo(item))
+        checked = self.runner.check(self._build_task(item, self.asked))
+        item = replace(item, target=checked.task.target)
         try:
-            if earlier := self._find_earlier(item, item.target):
-                return earlier
-            choice: Choice | None
-            if item.kind == "video":
-                choice = choose_for_video(item.source, item.target, self.asked)
-            else:
-                choice = choose_for_photo(item.source, self.asked)
-            if choice is None:
+            if checked.state != "planned":
+                return self._apply(item, checked)
+            if (choice := self._choose(checked.task)) is None:
                 return replace(item, state="skipped", summary="already 4K; --scale 1 restores it at that size")
-            planned = self._describe(item, choice)
+            checked = replace(checked, task=self._build_task(item, choice.settings), source_size=choice.source_size)
+            planned = self.runner.complete_plan(checked, estimate, choice.opened)
+            if planned.state != "planned":
+                return self._apply(item, planned)
+            item = self._describe(item, choice, planned)
             if item.kind == "photo" and not quick:
-                planned = self._suggest_for_photo(planned)
-            if estimate:
-                seconds = self.estimator.estimate_seconds(choice, self.load_model(planned.model))
-                planned = replace(planned, seconds=seconds, bytes=estimate_bytes(choice, item.target))
+                item = replace(item, suggestions=suggest_for_photo(item, self.asked))
         except FILE_ERRORS as error:
-            return mark_failed(item, error)
-        return planned
+            return self._apply(item, describe_failure(checked.task, error))
+        return item
 
     def run(self, item: RestoreItem, progress: Callable[[Progress], None] | None = None) -> RestoreItem:
         """Restore a planned item, and return it as done, finished or failed.
 
         progress: as in `upscale`; a photograph counts as 100 frames.
         """
-        target = item.target
-        if item.state not in ("planned", "finished") or target is None:
+        if item.state not in ("planned", "finished") or item.target is None:
             return item
-        started = time.monotonic()
-        settings = Settings(read_preset(item.preset) if item.preset else NO_PRESET, item.model, item.settings)
-        work = self._restore_video if item.kind == "video" else self._restore_photo
-        try:
-            if item.state == "planned":
-                target.parent.mkdir(parents=True, exist_ok=True)
-                item = work(item, target, settings, progress or (lambda _: None))
-            records.write_pictures(self.output, item, target, self.asked.video)
-            return replace(item, seconds=time.monotonic() - started, bytes=target.stat().st_size)
-        except FILE_ERRORS as error:
-            return mark_failed(item, error)
+        self.callbacks.progress = (lambda _, state: progress(state)) if progress else None
+        if item.state == "finished":
+            return self._finish(Outcome(self._build_task(item, self.asked), "finished"))
+        return self._finish(self.runner.run(self._build_task(item, read_settings(item))))
+
+    def run_all(
+        self,
+        items: Sequence[RestoreItem],
+        updated: Callable[[RestoreItem], None],
+        progress: Callable[[RestoreItem, Progress], None] | None = None,
+    ) -> None:
+        """Restore the planned items within the hours. Raises OutputError when the disk is full.
+
+        updated, progress: as in `restore`.
+        """
+        for item in items:
+            if item.state == "finished":
+                updated(self.run(item))
+        tasks = [self._build_task(item, read_settings(item)) for item in items if item.state == "planned"]
+
+        def end(outcome: Outcome) -> None:
+            updated(self._finish(outcome))
+            if outcome.task.source != tasks[-1].source:
+                check_disk(self.output)  # every further file would fail
+
+        if tasks:
+            check_disk(self.output)
+        self.callbacks.progress = progress
+        self.callbacks.ended = end
+        self.runner.run_all(tasks)
 
     def write_page(self, items: Iterable[RestoreItem] = ()) -> Path | None:
         """Write the HTML page of all results in the output folder, and return its path; None if there are none.
@@ -120,43 +169,74 @@ class Restorer:
         """
         return page.write_page(self.output, [item for item in items if not self._has_result(item)])
 
+    def _choose(self, task: Task) -> Choice | None:
+        if task.is_image:
+            return choose_for_photo(task.source, self.asked)
+        return choose_for_video(task.source, task.target, self.asked)
+
     def _has_result(self, item: RestoreItem) -> bool:
         if item.state == "skipped" and item.target:
             return records.find_record(self.output, item.target) is not None
         return item.state in ("done", "finished")
 
-    def _find_earlier(self, item: RestoreItem, target: Path) -> RestoreItem | None:
-        """Return the item as an earlier run left it; None if it is to be made. Raises OutputError if it must not be."""
-        check_name(target)
-        keep_sources([item.source], target)
-        if not target.exists():
-            return None
-        record = records.find_record(self.output, target)
-        # results have the names of originals, so even --overwrite must tell them apart
-        if record is None and not is_result(target, item.kind):
-            raise OutputError(f"{target}: exists and is no result of this program; choose another output folder")
-        if record is None or not record.is_of(item.source):
-            may_replace = self.overwrite or is_made_of(target, item.source)
-            if record and not may_replace:
-                raise OutputError(f"{target}: was made from another or a changed file; add --overwrite to replace it")
-            check_replaceable(target, may_replace)
-            return None
-        if self.overwrite and self.restart:
-            return None
-        if record.fingerprint == self.asked.compute_fingerprint(item.kind == "photo"):
-            return replace(item, state="finished", summary=record.summary, duration_s=record.duration_s)
-        if self.overwrite:
-            return None
-        return replace(
-            item, state="skipped", summary="restored earlier with other options; add --overwrite to replace it"
+    def _build_task(self, item: RestoreItem, settings: Settings) -> RestoreTask:
+        assert item.target is not None
+        video = settings.video
+        return RestoreTask(
+            item.source,
+            item.target,
+            item.kind == "photo",
+            settings.model_name,
+            settings.image,
+            video,
+            settings.encoding,
+            self.overwrite,
+            self.restart,
+            creates_folder=True,
+            copies_subtitles=video.slowdown == 1 and not video.start_s,  # else their times would be wrong
+            accepts_damage=True,
+            planned_s=item.seconds,
+            item=item,
         )
 
-    def _describe(self, item: RestoreItem, choice: Choice) -> RestoreItem:
+    def _apply(self, item: RestoreItem, outcome: Outcome) -> RestoreItem:
+        """Return the item as finished, skipped or failed. Raises OSError."""
+        if outcome.state == "finished" and (record := self.records.match(outcome.task)[0]):
+            return replace(item, state="finished", summary=record.summary, duration_s=record.duration_s)
+        reason = outcome.reason.removeprefix(f"{item.source}: ")
+        return replace(item, state=outcome.state, summary=reason, needs_overwrite=outcome.is_blocked)
+
+    def _finish(self, outcome: Outcome) -> RestoreItem:
+        """Return the item of a task that has ended, and complete its part of the report."""
+        task = outcome.task
+        assert isinstance(task, RestoreTask)
+        item = replace(task.item, target=task.target)
+        if outcome.state not in ("done", "finished"):
+            return self._apply(item, outcome)
+        try:
+            if record := self.records.match(task)[0]:
+                item = replace(item, suggestions=record.suggestions, notes=record.notes, duration_s=record.duration_s)
+                if self.output / record.target != task.target:
+                    records.move_record(self.output, record, task.target)
+            records.write_pictures(self.output, item, task.target, self.asked.video)
+            return replace(item, state=outcome.state, seconds=outcome.seconds, bytes=task.target.stat().st_size)
+        except FILE_ERRORS as error:
+            return self._apply(item, describe_failure(task, error))
+
+    def _list_backend(self) -> list[str]:
+        return [f"--{name}={value}" for name, value in self.runner.models.backend.items() if value != "auto"]
+
+    def _list_redo(self, item: RestoreItem) -> tuple[str, ...]:
+        root = find_root(item)
+        words = ["osediff-video", "restore", str(item.source), "-o", str(self.output)]
+        words += ["--root", str(root)] if root != item.source.parent else []
+        return *words, *self.asked.list_given(), *self._list_backend(), "--overwrite"
+
+    def _describe(self, item: RestoreItem, choice: Choice, planned: Outcome) -> RestoreItem:
         settings = choice.settings
         is_photo = item.kind == "photo"
         command = ["osediff-video", "image" if is_photo else "upscale", str(item.source), "-o", str(item.target)]
-        command += settings.list_arguments(is_photo)
-        command += [f"--{name}={value}" for name, value in self.backend.items() if value != "auto"]
+        command += [*settings.list_arguments(is_photo), *self._list_backend()]
         if self.overwrite:
             command.append("--overwrite")
         if self.restart and not is_photo:
@@ -164,82 +244,20 @@ class Restorer:
         return replace(
             item,
             state="planned",
-            summary=choice.describe(),
+            summary=choice.describe(planned),
             findings=(choice.kind, *choice.list_steps()),
             preset=settings.preset.name or None,
             model=settings.model_name,
             settings=settings.values,
             command=tuple(command),
             suggestions=drop_decided(choice.suggestions, self.asked),
-            notes=choice.notes,
+            notes=list_losses(planned.plan) if planned.plan else (),
+            seconds=planned.seconds,
+            bytes=planned.bytes,
+            replaces=planned.reason,
         )
 
-    def _suggest_for_photo(self, item: RestoreItem) -> RestoreItem:
-        return replace(item, suggestions=drop_decided(suggest_look_options([read_frame(item.source)]), self.asked))
 
-    def _restore_video(
-        self, item: RestoreItem, target: Path, settings: Settings, progress: Callable[[Progress], None]
-    ) -> RestoreItem:
-        notes = list(item.notes)
-        result = upscale(
-            item.source,
-            target,
-            model=item.model,
-            options=settings.image,
-            video=settings.video,
-            encoding=settings.encoding,
-            overwrite=self.overwrite,
-            restart=self.restart,
-            progress=progress,
-            planned=lambda plan: notes.extend(list_losses(plan)),
-            report=self.report,
-            **self.backend,
-        )
-        item = replace(item, duration_s=probe(target).duration_s or 0.0)
-        if result.verification and not result.verification.ok:
-            raise MediaError(f"{target}: {result.verification}")
-        notes += [note for note in result.notes if not isinstance(note, Remark)]
-        if result.faults or not result.complete:  # what could be read is worth keeping
-            notes.append(f"the source is damaged: {result.faults}")
-        if settings.video.slowdown == 1 and not settings.video.start_s:  # else their times would be wrong
-            copy_subtitles(item.source, target)
-        item = replace(item, state="done", notes=tuple(dict.fromkeys(notes)))
-        fingerprint = self.asked.compute_fingerprint(is_photo=False)
-        records.write_record(self.output, item, target, target.stat().st_size, fingerprint)
-        return item
-
-    def _restore_photo(
-        self, item: RestoreItem, target: Path, settings: Settings, progress: Callable[[Progress], None]
-    ) -> RestoreItem:
-        """Put the result in place after its record, so that an interruption leaves no result without one."""
-        keep_sources([item.source], target)
-        part = target.with_name("." + records.locate_part(self.output, target, f"part{target.suffix}").name)
-        fingerprint = self.asked.compute_fingerprint(is_photo=True)
-        try:
-            item = self._write_photo(item, part, settings, progress)
-            check_replaceable(target, self.overwrite)
-            if self.overwrite:  # an old result of the same size would match the new record
-                target.unlink(missing_ok=True)
-            records.write_record(self.output, item, target, part.stat().st_size, fingerprint)
-            put_in_place(part, target, self.overwrite)
-        finally:
-            part.unlink(missing_ok=True)
-        return item
-
-    def _write_photo(
-        self, item: RestoreItem, target: Path, settings: Settings, progress: Callable[[Progress], None]
-    ) -> RestoreItem:
-        upscaler = self.load_model(item.model).with_options(settings.image)
-        size = settings.video.size
-        record = settings.video.record
-        item = self._suggest_for_photo(item)
-        started = time.monotonic()
-        notes: list[str] = []
-        upscaler.progress = lambda share: progress(Progress(round(100 * share), 100, time.monotonic() - started))
-        upscale_image(
-            item.source, target, model=upscaler, size=size, record=record, overwrite=True, report=notes.append
-        )
-        if settings.video.keep_date:
-            notes += copy_date(item.source, target)
-        losses = (note.removeprefix(f"{item.source}: ") for note in notes if not isinstance(note, Remark))
-        return replace(item, state="done", notes=tuple(losses))
+def read_settings(item: RestoreItem) -> Settings:
+    """Return the settings that were chosen for a planned item. Raises PresetError."""
+    return Settings(read_preset(item.preset) if item.preset else NO_PRESET, item.model, item.settings)

@@ -78,6 +78,12 @@ class Settings:
         text = json.dumps([self.model_name, values], sort_keys=True, default=str)
         return hashlib.sha256(text.encode()).hexdigest()[:16]
 
+    def list_given(self) -> list[str]:
+        """Return the options with which a user asks for these settings."""
+        words = ["--preset-file", self.preset.name] if self.preset.name else []
+        words += ["--model", self.model] if self.model else []
+        return words + [word for name, value in self.values.items() for word in list_words(name, value)]
+
     def list_arguments(self, is_photo: bool) -> list[str]:
         """Return the options of the command that has these settings."""
         words = ["--preset-file", self.preset.name] if self.preset.name else []
@@ -87,8 +93,13 @@ class Settings:
             spec = SPECS[name]
             if is_photo and not spec.images:
                 continue
-            if name == "options":
-                words += [f"{spec.flag}={key}={setting}" for key, setting in value.items()]
-            elif name == "scale" or value != self.preset.given.get(name, spec.default):
-                words += spec.words(value)
+            if name in ("scale", "options") or value != self.preset.given.get(name, spec.default):
+                words += list_words(name, value)
         return words
+
+
+def list_words(name: str, value: Any) -> list[str]:
+    spec = SPECS[name]
+    if name == "options":
+        return [f"{spec.flag}={key}={setting}" for key, setting in value.items()]
+    return spec.words(value)

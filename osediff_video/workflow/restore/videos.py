@@ -8,30 +8,26 @@ from pathlib import Path
 from typing import Any
 
 from osediff_video.job.identity import stamp_of
-from osediff_video.media.deinterlace import Deinterlacer
 from osediff_video.media.probe import probe
 from osediff_video.media.reading.fields import Fields
-from osediff_video.options import Order, VideoOptions
 from osediff_video.parsing import AUTO_ASPECT, MOST_AUTO_SCALE, parse_size, standard_size
 from osediff_video.plan import VideoPlan, square_size
 from osediff_video.sources.animation import AnimationSource, is_animation
-from osediff_video.sources.aspect import aspect_notes, sd_aspects, with_aspect
-from osediff_video.sources.cropping import choose_window, cropped_info
-from osediff_video.sources.interlacing import as_found, deinterlaced_info, may_be_interlaced
-from osediff_video.sources.open import frames_within
+from osediff_video.sources.aspect import sd_aspects, with_aspect
+from osediff_video.sources.open import open_source
 from osediff_video.types import VideoInfo
 from osediff_video.workflow.film_advice import choose_repairs, is_film
 from osediff_video.workflow.film_evidence import Evidence, measure_samples
 from osediff_video.workflow.film_samples import sample_video
 from osediff_video.workflow.look_advice import suggest_look_options
 from osediff_video.workflow.restore.choice import Choice
-from osediff_video.workflow.restore.outline import outline_plan
 from osediff_video.workflow.restore.settings import Settings
 from osediff_video.workflow.summary import fitting_preset
 
 UHD_SIDE_PX = 3840
 HD_SIDE_PX = 1280
 HD_LINES = 720
+VISIBLE_STRETCH = 0.05
 KINDS = {
     "old-film": "old film", "vhs": "tape", "dvd": "DVD or broadcast", "phone": "phone video", "web": "small video",
     None: "video",
@@ -45,45 +41,39 @@ def choose_for_video(source: Path, target: Path, asked: Settings) -> Choice | No
     stored = AnimationSource(source).info if is_animation(source) else probe(source)
     if is_large_enough(stored, asked):
         return None
-    settings = asked.complete(choose_format(stored, asked))
+    settings = asked.complete(choose_format(stored, target, asked) | {"deinterlace": "auto"})
     video = settings.video
     evidence, fields, looks = inspect_pictures(stored, stamp_of([source]))
-    deinterlacer = predict_deinterlacer(stored, fields, video)
-    info = cropped_info(with_aspect(stored, video.aspect), choose_window(stored, video.crop))
-    if deinterlacer:
-        info = deinterlaced_info(info, deinterlacer)
-    settings = choose_size(info, settings)
-    order = Order(source, target, settings.image.scale, settings.encoding, settings.video)
-    notes = aspect_notes(stored, video.aspect)
+    opened, notes = open_source(source, video, fields)
+    is_interlaced = getattr(opened, "deinterlace", None) is not None
+    settings = choose_size(opened.info, settings)
     if video.size not in (None, settings.video.size):
         notes.append(f"--size {video.size} is not used, since videos are never made smaller")
-    plan = outline_plan(info, order, notes)
+    notes += warn_of_stretching(stored, video.aspect)
 
-    preset = choose_preset(plan, evidence, is_interlaced=deinterlacer is not None)
+    preset = choose_preset(opened.info, evidence, is_interlaced)
     repairs = choose_repairs(evidence)
     suggestions = list(looks)
     if is_hd(stored) and not is_film(evidence):  # changing light and a moving camera are then part of the shot
         suggestions += [(f"--{name}", reason) for name, reason in SYMPTOMS.items() if repairs[name]]
         repairs = {}
-    settings = settings.complete(repairs | {"deinterlace": "auto"}, preset)
+    settings = settings.complete(repairs, preset)
 
     steps = [words for name, words in REPAIRS.items() if getattr(settings.video, name)]
-    if deinterlacer:
+    if is_interlaced:
         steps.insert(0, "deinterlace")
     if settings.video.aspect == AUTO_ASPECT and (usual := sd_aspects(stored)) and not stored.has_aspect_tag:
         steps.insert(0, f"show as {usual[0]}")
         suggestions.append((f"--aspect {usual[1]}", "if people look too thin, it is widescreen"))
-    return Choice(
-        settings,
-        KINDS[preset],
-        source_size=(plan.info.height, plan.info.width),
-        size=(plan.height, plan.width),
-        steps=tuple(steps),
-        suggestions=tuple(suggestions),
-        notes=list_losses(plan),
-        plan=plan,
-        frames=frames_within(info, video) or 0,
-    )
+    return Choice(settings, KINDS[preset], opened=(opened, notes), steps=tuple(steps), suggestions=tuple(suggestions))
+
+
+def warn_of_stretching(stored: VideoInfo, aspect: str | None) -> list[str]:
+    """Return a warning if an aspect ratio that may be meant for a tape distorts another video."""
+    shown = with_aspect(stored, aspect).sample_aspect_ratio / stored.sample_aspect_ratio
+    if sd_aspects(stored) or abs(shown - 1) < VISIBLE_STRETCH:
+        return []
+    return [f"--aspect {aspect} distorts this video, which is no tape or DVD; give it only for the files that need it"]
 
 
 def is_large_enough(info: VideoInfo, asked: Settings) -> bool:
@@ -107,21 +97,14 @@ def inspect_pictures(
     return measure_samples(samples), fields, tuple(suggest_look_options(stills))
 
 
-def predict_deinterlacer(info: VideoInfo, fields: Fields, options: VideoOptions) -> Deinterlacer | None:
-    """Return what the job will probably choose; it looks at more frames."""
-    if options.deinterlace == "auto":
-        return as_found(info, fields)[0] if may_be_interlaced(info) else None
-    if options.deinterlace == "off":
-        return None
-    return Deinterlacer("fields" if options.deinterlace == "fields" else "frames")
-
-
-def choose_format(info: VideoInfo, asked: Settings) -> dict[str, Any]:
+def choose_format(info: VideoInfo, target: Path, asked: Settings) -> dict[str, Any]:
     """Return the settings with which a TV plays the result, in the right shape."""
     values: dict[str, Any] = {"keep_date": True}
     if sd_aspects(info):
         values["aspect"] = AUTO_ASPECT
     if asked.video.strict:  # the conversions below are lossy
+        return values
+    if target.suffix.lower() not in (".mp4", ".m4v"):  # the web UI lets users choose another file type
         return values
     values["audio"] = "aac"
     if info.bit_depth > 8 and not info.color.is_hdr and not asked.names("codec"):
@@ -144,12 +127,12 @@ def choose_size(info: VideoInfo, settings: Settings) -> Settings:
     return replace(settings, values={**settings.values, "size": size})
 
 
-def choose_preset(plan: VideoPlan, evidence: Evidence, is_interlaced: bool) -> str | None:
+def choose_preset(info: VideoInfo, evidence: Evidence, is_interlaced: bool) -> str | None:
     if is_film(evidence):
         return "old-film"
-    if preset := fitting_preset(plan)[0]:
+    if preset := fitting_preset(info, info.path)[0]:
         return preset
-    if is_hd(plan.info):
+    if is_hd(info):
         return None
     return "vhs" if is_interlaced else "web"
 

@@ -1,0 +1,136 @@
+"""Estimate the time and the size of a result. `benchmarks.estimates` compares them with real jobs."""
+
+import math
+import time
+from collections.abc import Callable
+from contextlib import suppress
+from fractions import Fraction
+from pathlib import Path
+
+import numpy as np
+
+from image_core.controls import Controls, is_automatic
+from image_core.device.processor import default_threads
+from image_core.errors import MediaError
+from image_core.images import factor_between, scaled_size
+from image_core.upscalers.interface import Size, Upscaler
+from image_core.upscalers.restored import get_first_stage
+from osediff_video.media.reading.glimpse import glimpse
+from osediff_video.media.reading.reader import VideoSource
+from osediff_video.plan import VideoPlan
+from osediff_video.processes.layout import SERIAL, estimate_speedup
+from osediff_video.runner import damage
+from osediff_video.shots.overrides import choose_detail_every
+from osediff_video.stages.deinterlace import uses_network
+from osediff_video.suffixes import PIPE
+
+TRIAL_PX = 192
+START_S = 1.0
+DAMAGED = Controls(denoise=0.3)
+ANCHOR_SHARE = 0.55  # of the frames that `--detail-every auto` computes: 0.3 with little motion, 0.8 with much
+
+# Seconds on one core, for each pixel
+OUTPUT_S = 0.11e-6  # of the output: resizing and encoding
+FLOW_S = 0.15e-6  # of the source, as the next
+DEINTERLACE_S = 0.5e-6
+REPAIR_S = {"deflicker": 0.3e-6, "despot": 0.4e-6, "stabilize": 0.7e-6}
+INTERPOLATE_S = 0.45e-6  # of a new frame
+
+VIDEO_BYTES = 0.02  # for each output pixel at the next CRF
+USUAL_CRF = 18
+AUDIO_BYTES_PER_S = 24_000
+INTRA_CODECS = ("ffv1", "prores_ks", "png", "qtrle")
+INTRA_BYTES = 0.5  # also of an image sequence and a GIF
+LOSSY_BYTES = 0.2
+LOSSLESS_BYTES = 1.0
+
+
+def estimate_job(plan: VideoPlan, model: Upscaler, frames: int, frame_s: float) -> float:
+    """Return the seconds of so many source frames, if one process takes `frame_s` for each."""
+    return frames * frame_s / estimate_speedup(plan, model, max(1, frames))
+
+
+class Estimator:
+    """Predict times without a sample, from one small trial of each network on this machine."""
+
+    def __init__(self, clock: Callable[[], float] = time.monotonic) -> None:
+        self.clock = clock
+        self.pixel_s: dict[object, float] = {}
+
+    def estimate_image(self, source_size: Size, size: Size, model: Upscaler) -> float:
+        """Return the seconds of one image. model: as `for_factor` returns it."""
+        model_s = math.prod(source_size) * self._time_model(model, factor_between(source_size, size))
+        return model_s + math.prod(size) * OUTPUT_S
+
+    def estimate_video(self, plan: VideoPlan, model: Upscaler) -> float:
+        """Return the seconds of a job. model: as `choose_job_model` returns it."""
+        source_pixels = plan.info.height * plan.info.width
+        other_s = estimate_other_stages(plan, model) * (SERIAL + (1 - SERIAL) / default_threads())
+        frame_s = source_pixels * self._time_networks(plan, model) + other_s
+        return START_S + estimate_job(plan, model, plan.info.frame_count_estimate or 0, frame_s)
+
+    def _time_networks(self, plan: VideoPlan, model: Upscaler) -> float:
+        """Return the seconds of a video's networks for each source pixel."""
+        model = model.for_damage(find_likely_damage(plan, model))
+        first = get_first_stage(model)
+        first_s = self._time_model(first, 2) if first else 0.0
+        if not model.has_detail:
+            return first_s
+        factor = factor_between((plan.info.height, plan.info.width), plan.upscaled_size)
+        every = choose_detail_every(plan.options, model)
+        share = ANCHOR_SHARE if every == "auto" else 1 / every
+        return first_s + share * max(0.0, self._time_model(model, factor) - first_s)
+
+    def _time_model(self, model: Upscaler, factor: float) -> float:
+        """Return the seconds that a model takes for each source pixel of a noisy image."""
+        first = get_first_stage(model)
+        key = model.identity, model.has_detail, first and first.restores, round(factor)
+        if key not in self.pixel_s:
+            image = np.random.default_rng(0).integers(100, 130, (TRIAL_PX, TRIAL_PX, 3), np.uint8)
+            size = scaled_size(TRIAL_PX, TRIAL_PX, factor)
+            model([image], size)  # the first call prepares the network
+            started = self.clock()
+            model([image], size)
+            self.pixel_s[key] = (self.clock() - started) / TRIAL_PX**2
+        return self.pixel_s[key]
+
+
+def find_likely_damage(plan: VideoPlan, model: Upscaler) -> Controls | None:
+    """Return the damage of one frame: the network for clean sources is more than twice as fast as the other."""
+    if model.estimator is None or not is_automatic(model.options):
+        return None
+    if isinstance(plan.source, VideoSource) and plan.path != PIPE and not plan.source.deinterlace:
+        with suppress(MediaError):  # the job reports it
+            middle_s = plan.info.begins_s + Fraction(plan.info.duration_s or 0) / 2
+            if pair := glimpse(plan.source, middle_s, 2):
+                return damage.estimate(model.estimator, pair)
+    return DAMAGED
+
+
+def estimate_other_stages(plan: VideoPlan, model: Upscaler) -> float:
+    """Return the seconds of one core for each source frame, without the model."""
+    options = plan.options
+    pixel_s = FLOW_S + sum(seconds for name, seconds in REPAIR_S.items() if getattr(options, name))
+    if getattr(plan.source, "deinterlace", None) and uses_network(options, model.deinterlacer):
+        pixel_s += DEINTERLACE_S
+    written = float(options.slowdown * plan.encoder.rate / plan.info.frame_rate)
+    output_s = written * OUTPUT_S + max(0, written - 1) * INTERPOLATE_S
+    return plan.info.height * plan.info.width * pixel_s + plan.height * plan.width * output_s
+
+
+def estimate_image_bytes(size: Size, target: Path) -> int:
+    is_lossy = target.suffix.lower() in (".jpg", ".jpeg", ".webp", ".avif")
+    return round(math.prod(size) * (LOSSY_BYTES if is_lossy else LOSSLESS_BYTES))
+
+
+def estimate_video_bytes(plan: VideoPlan) -> int:
+    frames = plan.output_frames(plan.info.frame_count_estimate) or 0
+    duration_s = float(frames / plan.encoder.rate)
+    audio = duration_s * AUDIO_BYTES_PER_S * sum(stream.kind == "audio" for stream in plan.streams)
+    if plan.encoder.bitrate:
+        return round(duration_s * plan.encoder.bitrate / 8 + audio)
+    pixels = frames * plan.width * plan.height
+    if not plan.is_video or plan.encoder.codec in INTRA_CODECS:
+        return round(pixels * INTRA_BYTES + audio)
+    crf = float(dict(plan.encoder.options).get("crf", USUAL_CRF)) if "26" in plan.encoder.codec else USUAL_CRF
+    return round(pixels * VIDEO_BYTES * 2 ** ((USUAL_CRF - crf) / 6) + audio)

@@ -1,0 +1,117 @@
+"""Plan and make the result of one image."""
+
+import secrets
+import time
+from dataclasses import dataclass, replace
+from functools import partial
+from pathlib import Path
+
+from image_core.errors import ImageError, OutputError
+from image_core.images import ImageArray, factor_between
+from image_core.options import Draws
+from image_core.upscalers.interface import Request, Upscaler
+from osediff_video.api import make_image_file
+from osediff_video.images import image_file
+from osediff_video.images.decode import first_line
+from osediff_video.images.restore import check_size_fits
+from osediff_video.job.finalize import copy_date
+from osediff_video.job.identity import stamp_of
+from osediff_video.plan import output_size
+from osediff_video.run import Progress
+from osediff_video.target import check_replaceable, put_in_place
+from osediff_video.workflow.batch.estimate import estimate_image_bytes
+from osediff_video.workflow.batch.listener import Listener
+from osediff_video.workflow.batch.models import ModelCache
+from osediff_video.workflow.batch.planning import read_image_size
+from osediff_video.workflow.batch.records import Records, keep_edits
+from osediff_video.workflow.batch.task import Outcome, Task
+
+
+@dataclass(frozen=True)
+class ImageWork:
+    """Carry out one task. The methods raise OseDiffError, OSError or MemoryError."""
+
+    task: Task
+    models: ModelCache
+    records: Records
+    listener: Listener
+
+    def plan(self, estimate: bool, source_size: tuple[int, int]) -> Outcome:
+        """Plan from the image's header, so that thousands take seconds."""
+        planned = self._describe(source_size if all(source_size) else read_image_size(self.task.source))
+        if not estimate:
+            return planned
+        factor = factor_between(planned.source_size, planned.size)
+        model = self._load().for_factor(factor)
+        seconds = self.models.estimator.estimate_image(planned.source_size, planned.size, model)
+        return replace(planned, model=model.name, seconds=seconds)
+
+    def run(self) -> Outcome:
+        task = self.task
+        started = time.monotonic()
+        stamp = stamp_of([task.source])
+        file = image_file.read_image(task.source)
+        planned = self._describe((file.image.shape[0], file.image.shape[1]))
+        self.listener.show_size(planned)
+        model = self._load()
+        planned = replace(planned, model=model.for_factor(factor_between(planned.source_size, planned.size)).name)
+        self.listener.show_start(planned)
+        model.progress = partial(self._show_share, started)
+        try:
+            result, notes = make_image_file(
+                model, file, task.source, task.target, planned.size, task.as_published, task.video.record
+            )
+        finally:
+            model.progress = lambda _: None
+        if stamp_of([task.source]) != stamp:
+            raise ImageError(f"{task.source}: changed during the work; run the same command again when it is complete")
+        notes += keep_edits(task, self.records)
+        size = result.image.shape[0], result.image.shape[1]
+        done = self._write(replace(planned, state="done", size=size, notes=tuple(notes)), result)
+        if task.uncertainty:
+            self.listener.show_message(write_uncertainty(model, file.model_input, result.image, *task.uncertainty))
+        return replace(done, seconds=time.monotonic() - started)
+
+    def _load(self) -> Upscaler:
+        return self.models.load(self.task, self.listener.show_message)
+
+    def _describe(self, source_size: tuple[int, int]) -> Outcome:
+        task = self.task
+        size = output_size(*source_size, task.options.scale, task.video.size)
+        check_size_fits(task.target, size)
+        size_bytes = estimate_image_bytes(size, task.target)
+        return Outcome(task, "planned", source_size=source_size, size=size, bytes=size_bytes)
+
+    def _show_share(self, started: float, share: float) -> None:
+        self.listener.show_progress(self.task, Progress(round(100 * share), 100, time.monotonic() - started))
+
+    def _write(self, done: Outcome, result: image_file.ImageFile) -> Outcome:
+        """Put the result in place after its record, so that an interruption leaves none without one."""
+        task = self.task
+        part = task.target.with_name(f".osediff-{secrets.token_hex(8)}{task.target.suffix}")
+        try:
+            try:
+                image_file.write_image(part, result)
+            except OutputError as error:  # it names the hidden file
+                cause = first_line(error.__cause__ if isinstance(error.__cause__, Exception) else error)
+                raise OutputError(f"{task.target}: cannot write this image: {cause}") from error
+            if task.video.keep_date:
+                done = replace(done, notes=(*done.notes, *copy_date(task.source, part)))
+            done = replace(done, bytes=part.stat().st_size)
+            check_replaceable(task.target, task.overwrite)
+            self.records.add(done, part, self._load)
+            put_in_place(part, task.target, task.overwrite)
+        finally:
+            part.unlink(missing_ok=True)
+        return done
+
+
+def write_uncertainty(model: Upscaler, image: ImageArray, result: ImageArray, path: Path, draws: Draws) -> str:
+    """Write a map and its overlay, and return a line on what they show. Raises OutputError or OutOfMemoryError."""
+    from image_core.upscalers.uncertainty import measure_spread  # imports torch
+    from osediff_video.images.uncertainty_maps import overlay_path, write_map
+
+    measured = measure_spread(model, Request(model.prefilter([image])[0] if model.prefilter else image), draws)
+    path.parent.mkdir(parents=True, exist_ok=True)
+    write_map(path, result, measured, draws, model.identity)
+    return f"{path}, {overlay_path(path)}: {measured}"

@@ -1,0 +1,31 @@
+"""Define what a batch tells its front end. Imports no heavy library."""
+
+from typing import TYPE_CHECKING
+
+from osediff_video.workflow.batch.task import Outcome, Task
+
+if TYPE_CHECKING:
+    from osediff_video.run import Progress
+    from osediff_video.workflow.hours import Hours
+
+
+class Listener:
+    """Receive the events of a `Runner`. A subclass overrides those that it shows."""
+
+    def show_message(self, message: str) -> None:
+        """Receive a message about the model or the running job."""
+
+    def show_size(self, planned: Outcome) -> None:
+        """Receive a task's plan before its model is loaded."""
+
+    def show_start(self, planned: Outcome) -> None:
+        """Receive it again, with the model, as the work begins."""
+
+    def show_progress(self, task: Task, progress: "Progress") -> None:
+        """Receive the progress; an image counts as 100 frames. An exception cancels the task."""
+
+    def show_pause(self, hours: "Hours", left: int, seconds: float | None) -> None:
+        """Receive the start of a pause, with the number of tasks that wait and their estimated time."""
+
+    def show_outcome(self, outcome: Outcome) -> None:
+        """Receive what became of a task of `Runner.run_all`."""

@@ -1,0 +1,90 @@
+"""Keep one loaded model for all files of a batch."""
+
+from collections.abc import Callable
+from contextlib import AbstractContextManager, nullcontext
+from dataclasses import replace
+from typing import Any
+
+import osediff_video.api
+from image_core.controls import Controls
+from image_core.errors import OseDiffError
+from image_core.options import Engine, Precision, UpscaleOptions
+from image_core.upscalers.interface import Upscaler
+from osediff_video.chain import list_image_stages
+from osediff_video.workflow.batch.estimate import Estimator
+from osediff_video.workflow.batch.task import Task
+
+PER_FILE = ("scale", "strength", "adaptive", "keep_tones", "restore_color", *Controls._fields)
+"""Options that presets and `restore` vary. Others may decide how a model is loaded."""
+
+
+class ModelCache:
+    """Hold the model of the latest task, so that the next does not load it again.
+
+    device, precision, engine: as in `upscale`.
+    loading: returns a context to load a model in.
+    """
+
+    def __init__(
+        self,
+        device: str = "auto",
+        precision: Precision = "auto",
+        engine: Engine = "auto",
+        *,
+        loading: Callable[[], AbstractContextManager[None]] = nullcontext,
+    ) -> None:
+        self._loading = loading
+        self.backend: dict[str, Any] = {"device": device, "precision": precision, "engine": engine}
+        self._report: Callable[[str], None] = lambda _: None
+        self._loaded: tuple[object, UpscaleOptions, Upscaler] | None = None
+        self.estimator = Estimator()
+        self.error: OseDiffError | None = None  # of the latest attempt to load a model in the usual way
+
+    @property
+    def is_loaded(self) -> bool:
+        """Return whether a model is in memory."""
+        return self._loaded is not None
+
+    def load(self, task: Task, report: Callable[[str], None], **backend: str) -> Upscaler:
+        """Return the model of a task with its options. Raises as `load_upscaler`.
+
+        report: gets the model's messages from now on. backend: a precision or engine in place of the usual.
+        """
+        if not isinstance(task.model, str):
+            return task.model
+        self._report = report
+        arguments = self.backend | backend
+        fixed = replace(task.options, **{name: getattr(UpscaleOptions, name) for name in PER_FILE})
+        key = task.model, fixed, arguments, bool(task.uncertainty)
+        if self._loaded is None or self._loaded[0] != key:
+            self.release()  # two large models may not fit
+            try:
+                with self._loading():
+                    self._loaded = key, task.options, self._load(task.model, task, arguments)
+            except OseDiffError as error:
+                self.error = None if backend else error
+                raise
+        _, options, model = self._loaded
+        return model if task.options == options else model.with_options(task.options)
+
+    def release(self) -> None:
+        """Give the model's memory back."""
+        self._loaded = None
+
+    def _load(self, name: str, task: Task, backend: dict[str, Any]) -> Upscaler:
+        size = task.video.size if task.is_image else task.video.effective_size
+        model = osediff_video.api.load_upscaler(
+            name, task.options, report=self._pass_on, any_factor=bool(size), **backend
+        )
+        if task.is_image and task.uncertainty:
+            model = model.require_latent("--uncertainty")
+        if task.as_published:
+            from image_core.upscalers.as_published import check_model  # imports torch
+
+            check_model(model)
+        if task.is_image:
+            list_image_stages(model)  # reports a missing face model
+        return model
+
+    def _pass_on(self, message: str) -> None:
+        self._report(message)

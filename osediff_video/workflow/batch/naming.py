@@ -1,0 +1,35 @@
+"""Give each source a result of its own where usual names clash. Imports only the standard library."""
+
+import glob
+from collections import Counter
+from collections.abc import Callable, Sequence
+from itertools import count
+from pathlib import Path
+
+from osediff_video.sources.kinds import kind_of
+
+Pair = tuple[Path, Path]
+"""A source and its target."""
+
+
+def add_source_suffix(source: Path, target: Path) -> Path:
+    """Return the target with the source's suffix in its name: a.avi_x4.mkv, or a.avi.mp4."""
+    return target.with_name(target.name.replace(source.stem, source.name, 1))
+
+
+def add_number(target: Path, is_taken: Callable[[Path], bool], pattern: str = "{} ({})") -> Path:
+    """Return the target, numbered from 2 if it is taken."""
+    numbered = (target.with_name(pattern.format(target.stem, number) + target.suffix) for number in count(2))
+    return next(path for path in numbered if not is_taken(path)) if is_taken(target) else target
+
+
+def separate_targets(pairs: Sequence[Pair]) -> list[Pair]:
+    """Return the pairs with the source's suffix in the names that would be the same."""
+    counts = Counter(target for _, target in pairs)
+    return [(source, add_source_suffix(source, target) if counts[target] > 1 else target) for source, target in pairs]
+
+
+def has_namesake(source: Path, name_result: Callable[[Path], str]) -> bool:
+    """Return whether a video or image beside the source would get the same name, as IMG_1.jpg and IMG_1.png do."""
+    beside = (path for path in source.parent.glob(f"{glob.escape(source.stem)}.*") if path != source)
+    return any(name_result(path) == name_result(source) and kind_of(path) in ("video", "image") for path in beside)

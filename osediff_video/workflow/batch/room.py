@@ -1,0 +1,61 @@
+"""Tell before the work whether a disk can hold a result."""
+
+import shutil
+import sys
+from contextlib import suppress
+from pathlib import Path
+
+import psutil
+
+from image_core.errors import OutputError
+from osediff_video.media.writing.room import LEAST_BYTES_PER_PIXEL
+from osediff_video.plan import VideoPlan
+from osediff_video.target import find_existing
+from osediff_video.workflow.batch.estimate import estimate_video_bytes
+
+FAT = ("vfat", "msdos", "msdosfs", "fat", "fat16", "fat32")
+FAT_LIMIT = (1 << 32) - 1
+LEAST_FREE_BYTES = 16 << 20
+SIZE_MARGIN = 2  # noise and motion make a file larger than estimated
+
+
+def measure_free_bytes(folder: Path) -> int:
+    return shutil.disk_usage(find_existing(folder)).free
+
+
+def check_disk(folder: Path) -> None:
+    """Raise OutputError for a full disk."""
+    if measure_free_bytes(folder) < LEAST_FREE_BYTES:
+        raise OutputError(f"{folder}: the disk is full; make room, then run the same command again")
+
+
+def find_size_limit(folder: Path) -> tuple[int, str] | None:
+    """Return the size of the largest file that can be written to a folder, and a message with {} for it."""
+    limits = []
+    place = find_existing(folder).resolve()
+    with suppress(OSError, psutil.Error):
+        mounts = [one for one in psutil.disk_partitions(all=True) if place.is_relative_to(one.mountpoint)]
+        # a later mount hides an earlier one at the same place
+        if mounts and max(reversed(mounts), key=lambda one: len(one.mountpoint)).fstype.lower() in FAT:
+            limits.append((FAT_LIMIT, "FAT32 holds no file above {}; choose another disk, or format this one as exFAT"))
+    if sys.platform != "win32":
+        import resource
+
+        if (limit := resource.getrlimit(resource.RLIMIT_FSIZE)[0]) != resource.RLIM_INFINITY:
+            limits.append((limit, "ulimit -f allows no file above {}; raise it"))
+    return min(limits, default=None)
+
+
+def check_file_size(plan: VideoPlan) -> list[str]:
+    """Return a warning if a video may be too large for its file system. Raises OutputError if it surely is."""
+    found = find_size_limit(plan.target.parent) if plan.is_video else None
+    if found is None:
+        return []
+    limit, cause = found
+    expected = estimate_video_bytes(plan)
+    frames = plan.output_frames(plan.info.frame_count_estimate) or 0
+    least = expected if plan.encoder.bitrate else frames * plan.width * plan.height * LEAST_BYTES_PER_PIXEL
+    problem = f"{plan.target}: about {expected / 1e9:.2g} GB are expected, and {cause.format(f'{limit / 1e9:.2g} GB')}"
+    if least > limit:
+        raise OutputError(problem)
+    return [problem] if expected * (1 if plan.encoder.bitrate else SIZE_MARGIN) > limit else []

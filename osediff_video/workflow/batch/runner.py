@@ -1,0 +1,209 @@
+"""Plan and run tasks one after another, with one model, so that a bad file does not stop the others."""
+
+from collections import deque
+from collections.abc import Iterable, Sequence
+from contextlib import suppress
+from dataclasses import replace
+from functools import partial
+
+from av import FFmpegError
+
+from image_core.errors import OseDiffError, OutputError
+from image_core.upscalers.interface import Upscaler
+from osediff_video.parsing import parse_size
+from osediff_video.suffixes import split_pattern
+from osediff_video.target import TargetExistsError, create_folder
+from osediff_video.workflow.batch.images import ImageWork
+from osediff_video.workflow.batch.listener import Listener
+from osediff_video.workflow.batch.models import ModelCache
+from osediff_video.workflow.batch.planning import Opened, check_task
+from osediff_video.workflow.batch.records import Records, UserRecords, describe_replacement
+from osediff_video.workflow.batch.task import Outcome, Task
+from osediff_video.workflow.batch.videos import VideoWork
+from osediff_video.workflow.hours import TimeIsUpError, parse_hours
+from osediff_video.workflow.library import look
+from osediff_video.workflow.on_done import run_on_done
+
+FILE_ERRORS = OseDiffError, OSError, MemoryError, FFmpegError
+"""What one file can cause, without consequence for the others."""
+MOST_PLANNED_AT_PAUSE = 10  # planning takes a second a video, and the hours are over
+
+
+class Runner:
+    """Plan and run tasks for a command, the web UI, or a program with its own queue.
+
+    models: keeps the model between tasks; runners may share it.
+    listener: receives messages, progress and outcomes.
+    records: recognises earlier results; None uses the records in the user's state folder.
+    only_below, between, on_done: as in `restore`.
+    """
+
+    def __init__(
+        self,
+        models: ModelCache | None = None,
+        listener: Listener | None = None,
+        *,
+        records: Records | None = None,
+        only_below: str | None = None,
+        between: str | None = None,
+        on_done: Sequence[str] | None = None,
+    ) -> None:
+        if only_below is not None:
+            parse_size(only_below, 9, 16)
+        if isinstance(on_done, str):
+            raise TypeError("on_done: expected the words of a command as a list, got a str")
+        self.models = models or ModelCache()
+        self.listener = listener or Listener()
+        self.records = records or UserRecords()
+        self.only_below = only_below
+        self.hours = None if between is None else parse_hours(between)
+        self.on_done = list(on_done or ())
+
+    def load_model(self, task: Task) -> Upscaler:
+        """Return the model of a task. Raises as `load_upscaler`."""
+        return self.models.load(task, self.listener.show_message)
+
+    def check(self, task: Task) -> Outcome:
+        """Return a task as planned, without details, if there is work to do; else as finished, skipped or failed."""
+        try:
+            return self._check(task)
+        except FILE_ERRORS as error:
+            return describe_failure(task, error)
+
+    def plan(self, task: Task, *, estimate: bool = True) -> Outcome:
+        """Return what `run` would do. Nothing is written.
+
+        task: what to plan.
+        estimate: load the model to predict the time.
+        """
+        return self.complete_plan(self.check(task), estimate)
+
+    def complete_plan(self, checked: Outcome, estimate: bool, opened: Opened | None = None) -> Outcome:
+        """Add the details to what `check` returned, for a caller that has looked at the source meanwhile.
+
+        checked: may have other settings and an image's `source_size` now.
+        opened: the video and its notes. Trial encodes are then left to the job.
+        """
+        if checked.state != "planned":
+            return checked
+        task = checked.task
+        try:
+            if task.is_image:
+                planned = self._prepare_image(task).plan(estimate, checked.source_size)
+            else:
+                planned = self._prepare_video(task).plan(estimate, opened)
+        except FILE_ERRORS as error:
+            return describe_failure(task, error)
+        return replace(planned, reason=checked.reason)
+
+    def run(self, task: Task) -> Outcome:
+        """Make one result now, or resume it, and return the task as done, finished, skipped or failed.
+
+        task: what to make.
+        """
+        checked = self.check(task)
+        if checked.state != "planned":
+            return checked
+        task = checked.task
+        try:
+            if task.creates_folder:
+                create_folder(split_pattern(task.target)[0].parent)
+            outcome = (self._prepare_image(task) if task.is_image else self._prepare_video(task)).run()
+        except TargetExistsError as error:  # perhaps another run was quicker
+            again = self.check(task)
+            return again if again.state == "finished" else describe_failure(task, error)
+        except FILE_ERRORS as error:
+            return describe_failure(task, error)
+        if self.on_done and outcome.state == "done":
+            try:
+                run_on_done(self.on_done, task.target)
+            except OutputError as error:
+                return replace(outcome, state="failed", reason=str(error), error=error)
+        return outcome
+
+    def select(self, tasks: Iterable[Task]) -> list[Task]:
+        """Return the tasks that need work, and report the others at once."""
+        selected = []
+        for task in tasks:
+            if (checked := self.check(task)).state == "planned":
+                selected.append(checked.task)
+            else:
+                self.listener.show_outcome(checked)
+        return selected
+
+    def plan_all(self, tasks: Iterable[Task]) -> None:
+        """Report the plan of each task. Raises OseDiffError if the model cannot be loaded."""
+        for task in tasks:
+            self._report(self.plan(task))
+
+    def run_all(self, tasks: Iterable[Task]) -> None:
+        """Run tasks within the hours, and report each. Raises OseDiffError if the model cannot be loaded.
+
+        tasks: may be endless.
+        """
+        waiting = deque(tasks if isinstance(tasks, Sequence) else ())
+        for task in tasks:
+            self._report(self._run_in_hours(task, waiting))
+            if waiting:
+                waiting.popleft()
+
+    def _report(self, outcome: Outcome) -> None:
+        if self.models.error and outcome.error is self.models.error:  # every other file would fail too
+            raise self.models.error
+        self.listener.show_outcome(outcome)
+
+    def _check(self, task: Task) -> Outcome:
+        reason = task.skip
+        if self.only_below and not (reason or task.is_image):
+            reason = look(task.source, self.only_below)[1] or ""
+        if reason:
+            return Outcome(task, "skipped", reason)
+        earlier = self.records.find(task, partial(self.load_model, task))
+        if earlier is None:
+            check_task(task)
+            return Outcome(task, "planned")
+        task = replace(task, target=earlier.target)
+        if earlier.state == "finished":
+            return Outcome(task, "finished", earlier.reason)
+        if not task.overwrite:
+            reason = f"{task.target}: {earlier.reason}" if earlier.state == "failed" else earlier.reason
+            return Outcome(task, earlier.state, reason, is_blocked=True)
+        check_task(task)
+        return Outcome(task, "planned", describe_replacement(earlier))
+
+    def _prepare_image(self, task: Task) -> ImageWork:
+        return ImageWork(task, self.models, self.records, self.listener)
+
+    def _prepare_video(self, task: Task) -> VideoWork:
+        return VideoWork(task, self.models, self.records, self.listener, self.hours)
+
+    def _run_in_hours(self, task: Task, waiting: Sequence[Task]) -> Outcome:
+        while True:
+            if self.hours and not self.hours.are_now() and self.check(task).state == "planned":
+                seconds = self._estimate_all(waiting) if self.models.is_loaded else None
+                self.models.release()  # others have the memory meanwhile
+                self.listener.show_pause(self.hours, len(waiting), seconds)
+                self.hours.wait()
+            try:
+                return self.run(task)
+            except TimeIsUpError:
+                task = replace(task, restart=False)
+
+    def _estimate_all(self, tasks: Sequence[Task]) -> float | None:
+        """Return the seconds of the tasks, from the plans of a few and the file sizes of all."""
+        some = list(tasks)[:MOST_PLANNED_AT_PAUSE]
+        with suppress(OSError, ZeroDivisionError):
+            share = sum(one.source.stat().st_size for one in some) / sum(one.source.stat().st_size for one in tasks)
+            return sum(self.plan(replace(task, restart=False)).seconds for task in some) / share
+        return None
+
+
+def describe_failure(task: Task, error: Exception) -> Outcome:
+    if isinstance(error, TargetExistsError):
+        return Outcome(task, "failed", error.cause, is_blocked=True, error=error)
+    reason = str(error)
+    if isinstance(error, MemoryError):
+        reason = f"{task.source}: not enough memory"
+    elif isinstance(error, OSError) and error.strerror:
+        reason = f"{error.filename or task.target}: {error.strerror}"
+    return Outcome(task, "failed", reason, error=error)

@@ -1,0 +1,87 @@
+"""Describe one file of a batch, and what became of it. Imports no heavy library."""
+
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import TYPE_CHECKING, Literal
+
+from image_core.options import AsPublished, Draws, UpscaleOptions
+from osediff_video.encoding import Encoding
+from osediff_video.options import Order, VideoOptions
+
+if TYPE_CHECKING:
+    from image_core.upscalers.interface import Upscaler
+    from osediff_video.plan import VideoPlan
+    from osediff_video.run import Result
+
+State = Literal["planned", "done", "finished", "skipped", "failed"]
+
+
+@dataclass(frozen=True)
+class Task:
+    """Hold what a `Runner` is to make of one source.
+
+    source, target, model, options, encoding, overwrite, restart: as in `upscale`.
+    is_image: the source is one image.
+    video: as in `upscale`; an image uses `size`, `record` and `keep_date`.
+    creates_folder: create the target's folder if it is missing.
+    copies_subtitles: copy the subtitle files beside the source.
+    accepts_damage: a truncated source is no failure.
+    as_published: as in `upscale_image`.
+    uncertainty: where the map of an image's uncertainty goes, and its draws.
+    skip: a reason to leave the source alone.
+    planned_s: the estimate of its plan, which the job reports until it has measured its rate.
+    """
+
+    source: Path
+    target: Path
+    is_image: bool = False
+    model: "str | Upscaler" = "auto"
+    options: UpscaleOptions = field(default_factory=UpscaleOptions)
+    video: VideoOptions = field(default_factory=VideoOptions)
+    encoding: Encoding = field(default_factory=Encoding)
+    overwrite: bool = False
+    restart: bool = False
+    creates_folder: bool = False
+    copies_subtitles: bool = False
+    accepts_damage: bool = False
+    as_published: AsPublished | None = None
+    uncertainty: tuple[Path, Draws] | None = None
+    skip: str = ""
+    planned_s: float = 0.0
+
+    @property
+    def order(self) -> Order:
+        """Return the task as the job of a video takes it."""
+        scale = self.options.scale
+        return Order(self.source, self.target, scale, self.encoding, self.video, self.overwrite, self.restart)
+
+
+@dataclass(frozen=True)
+class Outcome:
+    """Hold the plan of a task, or what became of it.
+
+    task: with the target that it really has.
+    state: "planned", "done", "finished" (by an earlier run), "skipped" or "failed".
+    reason: why it is skipped or failed, in one line; for another state, what happens to an earlier result.
+    is_blocked: it needs `overwrite`. The reason then leaves the advice to the caller.
+    error: what made it fail.
+    model: name of the model that runs.
+    source_size, size: height and width of the source and of the result.
+    notes: sentences on what the result lacks.
+    seconds, bytes: estimates; once it is done, the actual time and size.
+    plan, result: those of a video.
+    """
+
+    task: Task
+    state: State
+    reason: str = ""
+    is_blocked: bool = False
+    error: Exception | None = None
+    model: str = ""
+    source_size: tuple[int, int] = (0, 0)
+    size: tuple[int, int] = (0, 0)
+    notes: tuple[str, ...] = ()
+    seconds: float = 0.0
+    bytes: int = 0
+    plan: "VideoPlan | None" = None
+    result: "Result | None" = None

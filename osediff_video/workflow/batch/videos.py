@@ -1,0 +1,132 @@
+"""Plan and make the result of one video or image sequence."""
+
+from collections.abc import Callable
+from contextlib import suppress
+from dataclasses import dataclass, field, replace
+
+import osediff_video.run
+from image_core.upscalers.interface import Upscaler
+from osediff_video.job import begin, resume
+from osediff_video.job.finished import Finished
+from osediff_video.job.folder import unfinished_frames
+from osediff_video.job.manifest import build_manifest
+from osediff_video.plan import VideoPlan, plan_opened, plan_video
+from osediff_video.run import Progress, Result
+from osediff_video.suffixes import split_pattern
+from osediff_video.workflow.batch.estimate import estimate_video_bytes
+from osediff_video.workflow.batch.listener import Listener
+from osediff_video.workflow.batch.models import ModelCache
+from osediff_video.workflow.batch.planning import Opened
+from osediff_video.workflow.batch.records import Records, keep_edits
+from osediff_video.workflow.batch.room import check_file_size
+from osediff_video.workflow.batch.task import Outcome, Task
+from osediff_video.workflow.hours import Hours
+from osediff_video.workflow.library import copy_subtitles
+
+
+@dataclass
+class VideoWork:
+    """Carry out one task. The methods raise OseDiffError, OSError, MemoryError or FFmpegError."""
+
+    task: Task
+    models: ModelCache
+    records: Records
+    listener: Listener
+    hours: Hours | None
+    notes: list[str] = field(default_factory=list)
+    target_changed_ns: int = 0
+
+    def plan(self, estimate: bool, opened: Opened | None) -> Outcome:
+        plan, finished = self._make_plan(opened)
+        planned = self._describe(plan)
+        if not (estimate or finished):
+            return planned
+        model = resume.choose_job_model(plan, self._load(), finished)
+        if finished:
+            result = osediff_video.run.earlier_result(plan, finished, build_manifest(plan, model))
+            return replace(planned, state="finished", model=model.name, result=result)
+        total = plan.output_frames(plan.info.frame_count_estimate) or 1
+        kept = 0 if self.task.restart or plan.is_piped else unfinished_frames(plan.target) or 0
+        seconds = self.models.estimator.estimate_video(plan, model) * max(0, 1 - kept / total)
+        return replace(planned, model=model.name, seconds=seconds)
+
+    def run(self) -> Outcome:
+        """Run the job. Raises TimeIsUpError too."""
+        plan, finished = self._make_plan(None)
+        planned = self._describe(plan)
+        if finished is None:
+            self.listener.show_size(planned)
+        model = resume.choose_job_model(plan, self._load(), finished)
+        planned = replace(planned, model=model.name)
+        self._keep_edits()
+        progress = self._show_progress
+        result = osediff_video.run.upscale_planned(
+            plan,
+            model,
+            finished,
+            progress=self.hours.checked(progress) if self.hours else progress,
+            planned=lambda _: self.listener.show_start(planned),
+        )
+        outcome = complete_video(replace(planned, notes=tuple(self.notes)), result)
+        if outcome.state != "failed":
+            self.records.add(outcome, result.target, self._load)
+        return outcome
+
+    def _make_plan(self, opened: Opened | None) -> tuple[VideoPlan, Finished | None]:
+        order = self.task.order
+        finished = None
+        if opened is not None:
+            plan = plan_opened(opened[0], order, opened[1], trials=order.options.strict)
+        elif self.task.creates_folder and not split_pattern(order.target)[0].parent.exists():
+            plan = plan_video(order, creates_folder=True)
+        else:
+            plan, finished = begin.plan_run(order)
+        if finished is None and (warnings := check_file_size(plan)):
+            plan = replace(plan, notes=(*plan.notes, *warnings))
+        return plan, finished
+
+    def _describe(self, plan: VideoPlan) -> Outcome:
+        source_size = plan.info.height, plan.info.width
+        size = plan.height, plan.width
+        size_bytes = estimate_video_bytes(plan)
+        return Outcome(self.task, "planned", source_size=source_size, size=size, bytes=size_bytes, plan=plan)
+
+    def _load(self) -> Upscaler:
+        return load_job_model(self.task, self.models, self.listener.show_message)
+
+    def _keep_edits(self) -> None:
+        """Move the earlier result aside if it is edited, also when that happens during the job."""
+        with suppress(FileNotFoundError):
+            changed_ns = split_pattern(self.task.target)[0].stat().st_mtime_ns if self.task.overwrite else 0
+            if changed_ns != self.target_changed_ns:
+                self.target_changed_ns = changed_ns
+                self.notes += keep_edits(self.task, self.records)
+
+    def _show_progress(self, progress: Progress) -> None:
+        self._keep_edits()
+        self.listener.show_progress(self.task, replace(progress, planned_s=self.task.planned_s))
+
+
+def load_job_model(task: Task, models: ModelCache, report: Callable[[str], None]) -> Upscaler:
+    """Return a task's model, with the precision and the engine that its unfinished work began with."""
+    backend = resume.resumed_backend(task.order, models.load(task, report), models.backend)
+    return models.load(task, report, **backend)
+
+
+def complete_video(planned: Outcome, result: Result) -> Outcome:
+    """Judge the result of a job, and copy the subtitles beside a good one."""
+    task = planned.task
+    ended = replace(planned, result=result, seconds=result.elapsed_s)
+    if result.verification and not result.verification.ok:
+        return replace(ended, state="failed", reason=f"{result.target}: {result.verification}")
+    if not (result.complete or task.accepts_damage or task.video.allow_damaged):
+        return replace(ended, state="failed", reason=f"{task.source}: {result.faults}")
+    ended = replace(ended, state="finished" if result.already_finished else "done")
+    if not result.target.is_file():
+        return ended
+    if task.copies_subtitles and ended.state == "done":
+        try:
+            copy_subtitles(task.source, result.target)
+        except OSError as error:  # the video counts without them
+            ended = replace(ended, notes=(*ended.notes, f"its subtitles cannot be copied ({error.strerror})"))
+    return replace(ended, bytes=result.target.stat().st_size)

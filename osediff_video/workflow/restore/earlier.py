@@ -1,0 +1,182 @@
+"""Match sources with the results in an output folder by their content, so that both may be copied or renamed."""
+
+from collections import defaultdict
+from collections.abc import Callable
+from contextlib import suppress
+from dataclasses import dataclass
+from functools import cached_property
+from os.path import relpath
+from pathlib import Path
+
+from image_core.errors import OutputError
+from image_core.remarks import Remark
+from image_core.storage.files import sha256
+from image_core.upscalers.interface import Upscaler
+from osediff_video.job.finished import is_made_of
+from osediff_video.job.identity import compute_signature
+from osediff_video.media.probe import probe
+from osediff_video.target import check_name, keep_sources
+from osediff_video.workflow.batch.records import Earlier, Records
+from osediff_video.workflow.batch.task import Outcome, Task
+from osediff_video.workflow.batch.walk import walk
+from osediff_video.workflow.look_advice import suggest_look_options
+from osediff_video.workflow.probe import read_frame
+from osediff_video.workflow.restore import records
+from osediff_video.workflow.restore.choice import drop_decided
+from osediff_video.workflow.restore.files import is_result
+from osediff_video.workflow.restore.item import RestoreItem
+from osediff_video.workflow.restore.records import Record
+from osediff_video.workflow.restore.settings import Settings
+from osediff_video.workflow.restore.videos import list_losses
+
+
+@dataclass(frozen=True, kw_only=True)
+class RestoreTask(Task):
+    item: RestoreItem
+
+
+class FolderRecords(Records):
+    """Keep the records of `restore` in its output folder. asked: what the user gave."""
+
+    def __init__(self, output: Path, asked: Settings) -> None:
+        self.output = output
+        self.asked = asked
+        self.owners: dict[str, Path] = {}  # identical sources each get a result of their own
+
+    def find(self, task: Task, load: Callable[[], Upscaler]) -> Earlier | None:  # noqa: ARG002 - as in Records
+        check_name(task.target)
+        keep_sources([task.source], task.target)
+        record, target, is_of_source = self.match(task)
+        if not target.exists():
+            return None
+        if record is None:
+            return self._judge_unrecorded(task)
+        is_edited = record.is_edited(target, reads_all=False) if task.overwrite else False
+        if not is_of_source:
+            return Earlier(target, "failed", "was made from another or a changed file", is_edited)
+        if target.stat().st_size != record.bytes or (is_edited and record.result_hash):
+            return Earlier(target, "skipped", "was edited since it was restored", is_edited=True)
+        if record.fingerprint != self.asked.compute_fingerprint(task.is_image):
+            model = f" (model {record.model})" if record.model else ""
+            return Earlier(target, "skipped", f"was restored earlier with other options{model}", is_edited)
+        return Earlier(target, "skipped" if task.overwrite and task.restart else "finished", is_edited=is_edited)
+
+    def is_edited(self, task: Task) -> bool:
+        record = self.match(task)[0]
+        return record.is_edited(task.target, reads_all=True) if record else not is_made_of(task.target, task.source)
+
+    def add(self, outcome: Outcome, written: Path, load: Callable[[], Upscaler]) -> None:  # noqa: ARG002
+        task = outcome.task
+        assert isinstance(task, RestoreTask)
+        item = task.item
+        record = Record(
+            task.target.relative_to(self.output).as_posix(),
+            item.summary,
+            suggest_for_photo(item, self.asked) if task.is_image else item.suggestions,
+            list_notes(item, outcome),
+            0.0 if task.is_image else probe(written).duration_s or 0.0,
+            records.stamp_source(task.source),
+            written.stat().st_size,
+            self.asked.compute_fingerprint(task.is_image),
+            source_name=task.source.name,
+            source_hash=sha256(task.source) if task.is_image else "",
+            source_signature="" if task.is_image else compute_signature([task.source]),
+            source_path=item.name,
+            result_hash=sha256(written),
+            result_signature="" if task.is_image else compute_signature([written]),
+            model=name_model(item.model, outcome.model),
+            redo=tuple(self._make_relative(word, item) for word in item.redo),
+        )
+        records.locate_part(self.output, task.target, "after.jpg").unlink(missing_ok=True)  # of a replaced result
+        records.write_record(self.output, record)
+
+    def match(self, task: Task) -> tuple[Record | None, Path, bool]:
+        """Return the record of a task, where its result is, and whether it was made of this source. Raises OSError."""
+        assert isinstance(task, RestoreTask)
+        own = records.find_record(self.output, task.target)
+        if own and own.is_of(task.source):
+            self.owners[own.target] = task.source
+            return own, task.target, True
+        for record in self._records_by_source_size.get(str(task.source.stat().st_size), ()):
+            is_free = self.owners.get(record.target, task.source) == task.source and not has_other_source(
+                record, task.item
+            )
+            if is_free and record.is_of(task.source) and (target := self._locate_result(record)):
+                self.owners[record.target] = task.source
+                return record, target, True
+        return own, task.target, False
+
+    def _judge_unrecorded(self, task: Task) -> Earlier | None:
+        target = task.target
+        # results have the names of originals, so even --overwrite must tell them apart
+        if not is_result(target, "photo" if task.is_image else "video"):
+            raise OutputError(f"{target}: exists and is no result of this program; choose another output folder")
+        if not task.is_image and is_made_of(target, task.source):
+            return Earlier(target, "skipped") if task.overwrite else None  # its job compares the settings
+        return Earlier(target, "failed", "exists, but its record is missing or damaged", is_edited=True)
+
+    def _locate_result(self, record: Record) -> Path | None:
+        """Return the result of a record, under its name or another."""
+        if (target := self.output / record.target).exists():
+            return target if records.find_record(self.output, target) == record else None
+        paths = (path for path in self._results_by_size.get(record.bytes, ()) if path.exists())
+        unrecorded = (path for path in paths if records.find_record(self.output, path) is None)
+        return next(filter(record.describes, unrecorded), None)
+
+    @cached_property
+    def _records_by_source_size(self) -> dict[str, list[Record]]:
+        found = defaultdict(list)
+        for record in sorted(records.read_records(self.output), key=lambda one: one.target):
+            found[record.source_stamp.split()[0]].append(record)
+        return found
+
+    @cached_property
+    def _results_by_size(self) -> dict[int, list[Path]]:
+        found = defaultdict(list)
+        for file in walk(self.output):
+            if file.kind in ("image", "video"):
+                found[file.path.stat().st_size].append(file.path)
+        return found
+
+    def _make_relative(self, word: str, item: RestoreItem) -> str:
+        """Return a word of a command as seen from the output folder, so that it holds for a copy too."""
+        if word in map(str, (item.source, find_root(item), self.output)):
+            with suppress(ValueError):  # another drive
+                return relpath(word, self.output)
+        return word
+
+
+def find_root(item: RestoreItem) -> Path:
+    """Return the folder that the item's name is relative to."""
+    return item.source.parents[min(len(Path(item.name).parts), len(item.source.parents)) - 1]
+
+
+def has_other_source(record: Record, item: RestoreItem) -> bool:
+    """Return whether the recorded source is still there, so that the item is its copy and not its new name."""
+    former = find_root(item) / (record.source_path or Path(record.target).parent / record.source_name)
+    return former.is_file() and (former.parent != item.source.parent or not is_same_name(former, item.source))
+
+
+def is_same_name(first: Path, second: Path) -> bool:
+    """Return whether two names are one file, also where the file system ignores case."""
+    return first.name.casefold() == second.name.casefold() and first.samefile(second)
+
+
+def name_model(asked: str, used: str) -> str:
+    """Return a model as users know it, with the network that it stood for."""
+    name = "standard" if asked.startswith("auto") else Path(asked).name
+    return name if name == used else f"{name}, {used}"
+
+
+def suggest_for_photo(item: RestoreItem, asked: Settings) -> tuple[tuple[str, str], ...]:
+    return drop_decided(suggest_look_options([read_frame(item.source)]), asked)
+
+
+def list_notes(item: RestoreItem, outcome: Outcome) -> tuple[str, ...]:
+    """Return what a result lacks, without the routine remarks."""
+    notes = [*item.notes, *outcome.notes]
+    if outcome.plan and (result := outcome.result):
+        notes += [*list_losses(outcome.plan), *result.notes]
+        if result.faults or not result.complete:  # what could be read is worth keeping
+            notes.append(f"the source is damaged: {result.faults}")
+    return tuple(dict.fromkeys(note for note in notes if not isinstance(note, Remark)))
