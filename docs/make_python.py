@@ -37,7 +37,8 @@ GROUPS = {
 MEMBERS = {
     "Upscaler": ("__call__",), "OptionSpec": ("parse", "words"), "Result": ("complete",), "Progress": ("fps", "eta_s"),
     "Stage": ("run", "output", "running", "options", "name"), "Format": ("size",),
-    "Frame": ("values", "with_values", "source", "size", "with_side"), "Restorer": ("plan", "run", "write_page"),
+    "Frame": ("values", "with_values", "source", "size", "with_side"),
+    "Restorer": ("plan", "run", "write_page", "check", "build_task", "finish"),
     "Runner": ("plan", "run", "run_all"), "ModelCache": ("release",),
     "Listener": ("show_message", "show_progress", "show_outcome"),
 }  # fmt: skip

@@ -27,10 +27,11 @@ from osediff_video.suffixes import PIPE
 TRIAL_PX = 192
 START_S = 1.0
 DAMAGED = Controls(denoise=0.3)
+VIDEO_SHARE = 0.8  # of an image's time: a video stays in YUV, and skips what does not move
 ANCHOR_SHARE = 0.55  # of the frames that `--detail-every auto` computes: 0.3 with little motion, 0.8 with much
 
 # Seconds on one core, for each pixel
-OUTPUT_S = 0.11e-6  # of the output: resizing and encoding
+OUTPUT_S = 0.1e-6  # of the output: resizing and encoding
 FLOW_S = 0.15e-6  # of the source, as the next
 DEINTERLACE_S = 0.5e-6
 REPAIR_S = {"deflicker": 0.3e-6, "despot": 0.4e-6, "stabilize": 0.7e-6}
@@ -66,7 +67,7 @@ class Estimator:
         """Return the seconds of a job. model: as `choose_job_model` returns it."""
         source_pixels = plan.info.height * plan.info.width
         other_s = estimate_other_stages(plan, model) * (SERIAL + (1 - SERIAL) / default_threads())
-        frame_s = source_pixels * self._time_networks(plan, model) + other_s
+        frame_s = source_pixels * self._time_networks(plan, model) * VIDEO_SHARE + other_s
         return START_S + estimate_job(plan, model, plan.info.frame_count_estimate or 0, frame_s)
 
     def _time_networks(self, plan: VideoPlan, model: Upscaler) -> float:

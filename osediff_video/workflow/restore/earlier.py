@@ -97,7 +97,8 @@ class FolderRecords(Records):
         if own and own.is_of(task.source):
             self.owners[own.target] = task.source
             return own, task.target, True
-        for record in self._records_by_source_size.get(str(task.source.stat().st_size), ()):
+        others = [] if task.item.is_named else self._records_by_source_size.get(str(task.source.stat().st_size), [])
+        for record in (one for one in others if Path(one.target).suffix.lower() == task.target.suffix.lower()):
             is_free = self.owners.get(record.target, task.source) == task.source and not has_other_source(
                 record, task.item
             )

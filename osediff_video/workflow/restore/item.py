@@ -29,6 +29,7 @@ class RestoreItem:
     replaces: a sentence on the earlier result that it will replace.
     needs_overwrite: only an earlier result keeps it from being restored.
     redo: the words of the `restore` command for this file alone, with `--overwrite`; add a suggestion to it.
+    is_named: the user has chosen the target, so a result under another name does not count.
     """
 
     source: Path
@@ -50,6 +51,7 @@ class RestoreItem:
     replaces: str = ""
     needs_overwrite: bool = False
     redo: tuple[str, ...] = ()
+    is_named: bool = False
 
 
 @dataclass(frozen=True)

@@ -1,6 +1,7 @@
 """Choose the settings of each file, and let the batch runner plan and restore it."""
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
@@ -97,6 +98,13 @@ class Restorer:
         any_size = replace(self.asked.video, size="auto")
         return self.runner.load_model(Task(Path(), Path(), model=model, options=self.asked.image, video=any_size))
 
+    def check(self, item: RestoreItem) -> RestoreItem:
+        """Return an item of `find_sources` as finished, skipped or failed if its result exists. Nothing is decoded.
+
+        item: stays as found if there is work to do.
+        """
+        return self._check(item)[0] if item.state == "found" and item.target else item
+
     def plan(self, item: RestoreItem, *, estimate: bool = True, quick: bool = False) -> RestoreItem:
         """Return an item of `find_sources` with its settings, or as finished, skipped or failed. Nothing is written.
 
@@ -105,12 +113,10 @@ class Restorer:
         """
         if item.state != "found" or item.target is None:
             return item
-        item = replace(item, redo=self._list_redo(item))
-        checked = self.runner.check(self._build_task(item, self.asked))
-        item = replace(item, target=checked.task.target)
+        item, checked = self._check(item)
+        if item.state != "found":
+            return item
         try:
-            if checked.state != "planned":
-                return self._apply(item, checked)
             if (choice := self._choose(checked.task)) is None:
                 return replace(item, state="skipped", summary="already 4K; --scale 1 restores it at that size")
             checked = replace(checked, task=self._build_task(item, choice.settings), source_size=choice.source_size)
@@ -133,8 +139,8 @@ class Restorer:
             return item
         self.callbacks.progress = (lambda _, state: progress(state)) if progress else None
         if item.state == "finished":
-            return self._finish(Outcome(self._build_task(item, self.asked), "finished"))
-        return self._finish(self.runner.run(self._build_task(item, read_settings(item))))
+            return self.finish(Outcome(self._build_task(item, self.asked), "finished"))
+        return self.finish(self.runner.run(self.build_task(item)))
 
     def run_all(
         self,
@@ -149,10 +155,10 @@ class Restorer:
         for item in items:
             if item.state == "finished":
                 updated(self.run(item))
-        tasks = [self._build_task(item, read_settings(item)) for item in items if item.state == "planned"]
+        tasks = [self.build_task(item) for item in items if item.state == "planned"]
 
         def end(outcome: Outcome) -> None:
-            updated(self._finish(outcome))
+            updated(self.finish(outcome))
             if outcome.task.source != tasks[-1].source:
                 check_disk(self.output)  # every further file would fail
 
@@ -162,12 +168,45 @@ class Restorer:
         self.callbacks.ended = end
         self.runner.run_all(tasks)
 
+    def build_task(self, item: RestoreItem) -> Task:
+        """Return what `run` makes of a planned item, for a preview or a `Runner` of your own.
+
+        item: as `plan` returned it.
+        """
+        return self._build_task(item, read_settings(item))
+
+    def finish(self, outcome: Outcome) -> RestoreItem:
+        """Return the item of a task that has ended, and complete its part of the report.
+
+        outcome: of a `Runner` with this restorer's `records`, for a task of `build_task`.
+        """
+        task = outcome.task
+        assert isinstance(task, RestoreTask)
+        item = replace(task.item, target=task.target)
+        if outcome.state not in ("done", "finished"):
+            return self._apply(item, outcome)
+        try:
+            if record := self.records.match(task)[0]:
+                item = replace(item, suggestions=record.suggestions, notes=record.notes, duration_s=record.duration_s)
+                if self.output / record.target != task.target:
+                    records.move_record(self.output, record, task.target)
+            records.write_pictures(self.output, item, task.target, self.asked.video)
+            return replace(item, state=outcome.state, seconds=outcome.seconds, bytes=task.target.stat().st_size)
+        except FILE_ERRORS as error:
+            return self._apply(item, describe_failure(task, error))
+
     def write_page(self, items: Iterable[RestoreItem] = ()) -> Path | None:
         """Write the HTML page of all results in the output folder, and return its path; None if there are none.
 
         items: those among them that have no result are listed with the reason.
         """
         return page.write_page(self.output, [item for item in items if not self._has_result(item)])
+
+    def _check(self, item: RestoreItem) -> tuple[RestoreItem, Outcome]:
+        item = replace(item, redo=self._list_redo(item))
+        checked = self.runner.check(self._build_task(item, self.asked))
+        item = replace(item, target=checked.task.target)
+        return item if checked.state == "planned" else self._apply(item, checked), checked
 
     def _choose(self, task: Task) -> Choice | None:
         if task.is_image:
@@ -200,28 +239,12 @@ class Restorer:
         )
 
     def _apply(self, item: RestoreItem, outcome: Outcome) -> RestoreItem:
-        """Return the item as finished, skipped or failed. Raises OSError."""
-        if outcome.state == "finished" and (record := self.records.match(outcome.task)[0]):
-            return replace(item, state="finished", summary=record.summary, duration_s=record.duration_s)
+        """Return the item as finished, skipped or failed."""
+        with suppress(OSError):  # `run` reports it
+            if outcome.state == "finished" and (record := self.records.match(outcome.task)[0]):
+                return replace(item, state="finished", summary=record.summary, duration_s=record.duration_s)
         reason = outcome.reason.removeprefix(f"{item.source}: ")
         return replace(item, state=outcome.state, summary=reason, needs_overwrite=outcome.is_blocked)
-
-    def _finish(self, outcome: Outcome) -> RestoreItem:
-        """Return the item of a task that has ended, and complete its part of the report."""
-        task = outcome.task
-        assert isinstance(task, RestoreTask)
-        item = replace(task.item, target=task.target)
-        if outcome.state not in ("done", "finished"):
-            return self._apply(item, outcome)
-        try:
-            if record := self.records.match(task)[0]:
-                item = replace(item, suggestions=record.suggestions, notes=record.notes, duration_s=record.duration_s)
-                if self.output / record.target != task.target:
-                    records.move_record(self.output, record, task.target)
-            records.write_pictures(self.output, item, task.target, self.asked.video)
-            return replace(item, state=outcome.state, seconds=outcome.seconds, bytes=task.target.stat().st_size)
-        except FILE_ERRORS as error:
-            return self._apply(item, describe_failure(task, error))
 
     def _list_backend(self) -> list[str]:
         return [f"--{name}={value}" for name, value in self.runner.models.backend.items() if value != "auto"]
