@@ -105,7 +105,7 @@ def test_train_reaches_into_video_only_for_media_flow_and_metrics():
 VIDEO_LAYERS = [
     "suffixes quoting disc types encoding parsing prefetch search_path",
     "target stage flow color",
-    "warmup fields",
+    "warmup fields metadata",
     "images",
     "media",
     "compat",

@@ -13,23 +13,20 @@ from PIL import Image
 from image_core.remarks import Remark
 from osediff_video.images import deep, png, profiles
 from osediff_video.images.decoded import Decoded, check_memory
+from osediff_video.images.embedded import find_turn, parse_block, read_embedded, read_tiff_tags, turn_metadata
 from osediff_video.images.heic import HLG, PQ, decode_heic
 from osediff_video.images.jpeg_end import with_end
-from osediff_video.images.metadata import ORIENTATION, read_metadata, upright_exif
-from osediff_video.images.phone import GAIN_MAP, find_attached
-from osediff_video.images.record import CREDENTIALS, find_record
+from osediff_video.images.jpeg_metadata import drop_unreadable_segments
+from osediff_video.images.multi_picture import MP_ENTRIES
+from osediff_video.images.phone import GAIN_MAP, PREVIEW, Attached, find_attached
+from osediff_video.images.record import CREDENTIALS, CREDENTIALS_NAME, find_record
+from osediff_video.images.tiff_samples import decode_samples, find_dtype
+from osediff_video.metadata.exif import ORIENTATION
+from osediff_video.metadata.tiff_block import SIGNATURES, TiffBlock
+from osediff_video.metadata.tiff_tags import ICC
+from osediff_video.metadata.xmp_geometry import ORIENTATIONS
 from osediff_video.types import UPRIGHT, ImageArray, Orientation
 
-ORIENTATIONS = {
-    2: Orientation(False, True, False),
-    3: Orientation(False, True, True),
-    4: Orientation(False, False, True),
-    5: Orientation(True, False, False),
-    6: Orientation(True, True, False),
-    7: Orientation(True, True, True),
-    8: Orientation(True, False, True),
-}
-"""What the values of the EXIF tag ask for."""
 CINEMA = {b"v/1\x01": "EXR", b"SDPX": "DPX", b"XPDS": "DPX"}
 """First bytes of formats that neither Pillow nor the wheels of OpenCV read."""
 
@@ -52,65 +49,108 @@ def decode(data: bytes) -> Decoded:
     """
     if not data:
         raise ValueError("the file is empty")
-    if data[4:8] == b"ftyp" and data[8:12] in HEIC_BRANDS and b"avif" not in data[8:40]:
-        return decode_heic(data)
     if kind := CINEMA.get(data[:4]):
         light = "-apply_trc iec61966_2_1 " if kind == "EXR" else ""
         raise ValueError(
             f"{kind} cannot be read by the libraries here; convert it to PNG of 16 bits first: "
             f"ffmpeg {light}-i IN.{kind.lower()} -pix_fmt rgb48be OUT.png"
         )
-    data = with_end(data)
-    chunks = list(png.chunks(data)) if data.startswith(png.SIGNATURE) else []
+    if is_heic(data):
+        result = decode_heic(data)
+    elif data.startswith(SIGNATURES):
+        result = decode_tiff(data)
+    else:
+        readable = drop_unreadable_segments(data)
+        result = decode_by_pillow(with_end(readable))
+        result.notes += ["a damaged metadata segment is left out"] if len(readable) < len(data) else []
+    if CREDENTIALS in data:
+        result.metadata = replace(result.metadata, others=(CREDENTIALS_NAME, *result.metadata.others))
+    if made := find_record((result.metadata.xmp or b"").decode("utf-8", "replace")):
+        result.notes.append(Remark(f"the file says: {made}"))
+    return result
+
+
+def is_heic(head: bytes) -> bool:
+    return head[4:8] == b"ftyp" and head[8:12] in HEIC_BRANDS and b"avif" not in head[8:40]
+
+
+def open_image(data: bytes) -> Image.Image:
+    """Open a file that fits into memory. Raises ValueError."""
     try:
         opened = Image.open(io.BytesIO(data))
     except Image.UnidentifiedImageError as error:
         raise ValueError("not an image of a kind or layout that is known here") from error
-    with opened:
-        if DNG_VERSION in getattr(opened, "tag_v2", ()):
-            raise ValueError(RAW)
-        check_memory(opened)
+    check_memory(*opened.size)
+    return opened
+
+
+def decode_by_pillow(data: bytes) -> Decoded:
+    chunks = list(png.chunks(data)) if data.startswith(png.SIGNATURE) else []
+    with open_image(data) as opened:
         more_images = first_of_many(opened)
         result = decode_pixels(opened, data, dict(chunks).get(b"tRNS"), [])
-        result.metadata = read_metadata(opened, chunks, CREDENTIALS in data)
+        read_embedded(opened, data, chunks, result)
         if result.icc is None and opened.info.get("icc_profile"):  # the colours were converted
             result.metadata = replace(result.metadata, colors=())
         if opened.format == "AVIF" and result.icc is None:
             result.metadata = replace(result.metadata, colors=read_avif_hdr(data))
-        turn = read_exif(opened, result)
-    if turn.transpose and result.metadata.dpi:
-        result.metadata = replace(result.metadata, dpi=result.metadata.dpi[::-1])
-    result.metadata = replace(result.metadata, attached=find_attached(data, result.metadata.xmp, turn != UPRIGHT))
-    if GAIN_MAP not in result.metadata.attached.names:  # which Pillow counts as an image
+        block = parse_block(result)
+        turn = find_turn(block, result.metadata.xmp)
+        if opened.format == "AVIF":  # whose own boxes count, which Pillow puts into EXIF
+            turn = ORIENTATIONS.get(opened.getexif().get(ORIENTATION, 1), UPRIGHT)
+        attached = find_attached(data, result.metadata.xmp, turn != UPRIGHT)
+        if more_images and attached.names == (PREVIEW,) and not has_only_previews(opened):
+            attached = Attached()
+    if not {GAIN_MAP, PREVIEW} & {*attached.names}:  # which Pillow counts as images
         result.notes[:0] = more_images
-    if made := find_record((result.metadata.xmp or b"").decode("utf-8", "replace")):
-        result.notes.append(Remark(f"the file says: {made}"))
+    result.metadata = replace(result.metadata, attached=attached)
+    turn_pixels(result, turn)
+    turn_metadata(result, block, turn)
+    return result
+
+
+def decode_tiff(data: bytes) -> Decoded:
+    file = TiffBlock.view(data)
+    if file.find("main", DNG_VERSION):
+        raise ValueError(RAW)
+    if dtype := find_dtype(file):
+        result = with_profile(decode_samples(file, dtype), file.get_bytes("main", ICC) or None)
+    else:
+        with open_image(data) as opened:
+            result = decode_pixels(opened, data, None, [])
+    if (pages := file.count_pages()) > 1:
+        result.notes.insert(0, f"only the first of {pages} pages or images in the file")
+    read_tiff_tags(file, result)
+    block = parse_block(result)
+    turn = find_turn(block, result.metadata.xmp)
+    if dtype:  # Pillow turns a TIFF itself
+        turn_pixels(result, turn)
+    turn_metadata(result, block, turn)
+    return result
+
+
+def turn_pixels(result: Decoded, turn: Orientation) -> None:
     result.color = turn(result.color)
     result.alpha = None if result.alpha is None else turn(result.alpha)
-    return result
+
+
+def has_only_previews(opened: Image.Image) -> bool:
+    """Return whether the further images of a multi-picture JPEG are smaller copies of the first."""
+    entries = getattr(opened, "mpinfo", {}).get(MP_ENTRIES, ())
+    return all("Thumbnail" in entry["Attribute"]["MPType"] for entry in entries[1:])
 
 
 def first_of_many(opened: Image.Image) -> list[str]:
     """Say that a file holds more images than the first, which alone is read."""
     count = int(getattr(opened, "n_frames", 1))
+    if opened.format == "PSD":  # whose frames are its layers
+        return ["its layers are merged"] if count > 1 else []
     opened.seek(0)
     if count < 2:
         return []
     if opened.format in ANIMATIONS:
         return [f"only the first of {count} images of the animation; `osediff-video upscale` makes them all"]
     return [f"only the first of {count} pages or images in the file"]
-
-
-def read_exif(opened: Image.Image, result: Decoded) -> Orientation:
-    """Put the EXIF block into `result`, and return how the image is turned upright."""
-    try:
-        exif = opened.getexif()
-        turn = exif.get(ORIENTATION, 1)
-        result.exif = upright_exif(exif, keep_structure=opened.format not in ("TIFF", "MPO") or "exif" in opened.info)
-    except Exception:  # Pillow's reader of foreign EXIF raises what it happens to meet
-        result.notes.append("its EXIF block is malformed and left out")
-        turn = 1
-    return ORIENTATIONS.get(turn, UPRIGHT) if isinstance(turn, int) else UPRIGHT
 
 
 def decode_pixels(opened: Image.Image, data: bytes, clear: bytes | None, notes: list[str]) -> Decoded:
@@ -124,13 +164,13 @@ def decode_pixels(opened: Image.Image, data: bytes, clear: bytes | None, notes: 
         return Decoded(pixels, notes=notes)
     is_deep_png = opened.format == "PNG" and data[24] == 16
     if is_deep_png or opened.format == "TIFF":
-        pair = deep.read_deep_png(data, opened, clear) if is_deep_png else deep.read_deep_tiff(data, opened)
+        pair = deep.read_deep_png(data, opened, clear) if is_deep_png else deep.read_twelve_bits(opened)
         if pair is not None:
             return with_profile(Decoded(pair[0], pair[1], notes=notes), icc)
     if opened.mode == "F" or opened.mode.startswith("I"):
         if opened.mode.startswith("I;16"):
             return with_profile(Decoded(np.asarray(opened).astype(np.uint16), notes=notes), icc)
-        levels, note = deep.scaled_floats(opened)
+        levels, note = deep.scale_floats(np.asarray(opened))
         return with_profile(Decoded(levels, notes=[*notes, note]), icc)
     notes += reduced_depth(opened, data)
     if opened.mode in ("CMYK", "LAB"):

@@ -2,8 +2,6 @@
 
 from dataclasses import dataclass, field
 
-from PIL import Image
-
 from image_core.device.free_memory import free_ram
 from osediff_video.images.metadata import Metadata
 from osediff_video.types import ImageArray, Plane
@@ -27,9 +25,8 @@ class Decoded:
     notes: list[str] = field(default_factory=list)
 
 
-def check_memory(opened: Image.Image) -> None:
+def check_memory(width: int, height: int) -> None:
     """Refuse an image that memory cannot hold, before it is decoded. Raises ValueError."""
-    width, height = opened.size
     needed, free = width * height * BYTES_PER_PIXEL, free_ram()
     if needed > free:
         raise ValueError(

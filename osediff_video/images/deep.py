@@ -1,7 +1,7 @@
 """Decode more than 8 bits per sample, which Pillow reduces or clips without a word."""
 
 import re
-from typing import cast
+from typing import Any, cast
 
 import cv2
 import numpy as np
@@ -9,15 +9,17 @@ from numpy.typing import NDArray
 from PIL import Image
 
 from image_core.images import to_eight_bit
-from osediff_video.images.edges import unpremultiplied
 from osediff_video.types import Plane
 
 cv2.utils.logging.setLogLevel(
     cv2.utils.logging.LOG_LEVEL_SILENT
 )  # it prints to standard error what is raised here as an error
 WHITE = 65535
-BITS, PHOTOMETRIC, EXTRA_SAMPLES, SAMPLE_FORMAT = 258, 262, 338, 339
-WHITE_IS_ZERO, PREMULTIPLIED, STRAIGHT, UNSIGNED = 0, 1, 2, 1
+BITS, PHOTOMETRIC, SAMPLE_FORMAT = 258, 262, 339
+WHITE_IS_ZERO, UNSIGNED = 0, 1
+MOST_CLIPPED = 0.25
+"""The share of floats that may lie outside 0 to 1, as highlights do; with more, white is not at 1."""
+
 Deep = NDArray[np.uint16]
 
 
@@ -47,7 +49,7 @@ def read_deep_png(data: bytes, loaded: Image.Image, clear: bytes | None) -> tupl
 
     loaded: the same file as Pillow has it, to compare with. clear: what its tRNS chunk says is transparent.
     """
-    color, alpha = agreed(decoded(data), loaded, straight=True)
+    color, alpha = agreed(decoded(data), loaded)
     is_grey = not data[25] & 2  # the colour type
     if is_grey and color.ndim == 3:
         color = np.ascontiguousarray(color[..., 0])
@@ -56,29 +58,19 @@ def read_deep_png(data: bytes, loaded: Image.Image, clear: bytes | None) -> tupl
     return color, alpha
 
 
-def read_deep_tiff(data: bytes, loaded: Image.Image) -> tuple[Deep, Plane | None] | None:
-    """Return colour and alpha of a TIFF of 12 or 16 bits, None for one of at most 8, and for floats and integers.
+def read_twelve_bits(loaded: Image.Image) -> tuple[Deep, None] | None:
+    """Return the levels of a grey TIFF of 12 bits; None for at most 8 bits, and for 32-bit integers.
 
-    Raises ValueError for numbers of which it is not known what is white, and for what two decoders read differently.
+    Raises ValueError for other depths, whose samples `tiff_samples` does not read either.
     """
     tags = loaded.tag_v2  # type: ignore[attr-defined]
     bits = set(tags.get(BITS, (1,)))
     if max(bits) <= 8 or loaded.mode in ("F", "I"):  # those are judged by their values
         return None
-    if set(tags.get(SAMPLE_FORMAT, (UNSIGNED,))) != {UNSIGNED} or max(bits) > 16:
+    if set(tags.get(SAMPLE_FORMAT, (UNSIGNED,))) != {UNSIGNED} or bits != {12}:
         raise ValueError(f"holds signed or {max(bits)}-bit numbers as {loaded.mode}; save it as unsigned 16 bit")
-    if loaded.mode.startswith("I;16"):
-        codes = np.asarray(loaded).astype(np.uint16)
-        if bits == {12}:
-            codes = ((codes.astype(np.uint32) * WHITE + 2047) // 4095).astype(np.uint16)
-        return (WHITE - codes if tags.get(PHOTOMETRIC) == WHITE_IS_ZERO else codes), None
-    if loaded.mode not in ("RGB", "RGBA", "RGBX") or bits != {16}:
-        raise ValueError(f"holds {max(bits)} bits per sample as {loaded.mode}; save it as RGB or grey")
-    extra = tags.get(EXTRA_SAMPLES, ())
-    color, alpha = agreed(decoded(data), loaded, straight=PREMULTIPLIED not in extra)
-    if PREMULTIPLIED in extra and alpha is not None:
-        color = unpremultiplied(color, alpha)
-    return color, alpha if {PREMULTIPLIED, STRAIGHT} & set(extra) else None
+    codes = ((np.asarray(loaded).astype(np.uint32) * WHITE + 2047) // 4095).astype(np.uint16)
+    return (WHITE - codes if tags.get(PHOTOMETRIC) == WHITE_IS_ZERO else codes), None
 
 
 def decoded(data: bytes) -> Deep:
@@ -92,43 +84,44 @@ def decoded(data: bytes) -> Deep:
     return cast(Deep, pixels)
 
 
-def agreed(pixels: Deep, loaded: Image.Image, *, straight: bool) -> tuple[Deep, Plane | None]:
+def agreed(pixels: Deep, loaded: Image.Image) -> tuple[Deep, Plane | None]:
     """Return RGB or grey, and alpha, from OpenCV's order of channels.
 
     loaded: what Pillow made of the same file, the upper byte of each sample. Raises ValueError where both differ.
-    straight: the samples are not multiplied by alpha, so that they can be compared.
     """
     grey = loaded.mode in ("L", "LA", "I", "I;16", "I;16B")
     alpha = np.ascontiguousarray(pixels[..., 3]) if pixels.ndim == 3 and pixels.shape[2] == 4 else None
     color = pixels if pixels.ndim == 2 else np.ascontiguousarray(pixels[..., 2::-1])
     if grey and color.ndim == 3:
         color = np.ascontiguousarray(color[..., 0])
-    if straight:
-        eight = np.asarray(loaded)
-        if loaded.mode.startswith("I"):
-            same = np.array_equal(eight, color)
-        else:
-            expected = eight.reshape(*eight.shape[:2], -1)[..., : 1 if grey else 3]
-            upper = color if color.ndim == 3 else color[..., None]
-            expected = expected.reshape(upper.shape)
-            same = expected.shape == upper.shape and bool(
-                np.all((expected == upper >> 8) | (expected == to_eight_bit(upper)))
-            )
-        if not same:
-            raise ValueError("two decoders read its 16 bits differently; save it as a plain 16-bit PNG")
+    eight = np.asarray(loaded)
+    if loaded.mode.startswith("I"):
+        same = np.array_equal(eight, color)
+    else:
+        expected = eight.reshape(*eight.shape[:2], -1)[..., : 1 if grey else 3]
+        upper = color if color.ndim == 3 else color[..., None]
+        expected = expected.reshape(upper.shape)
+        same = expected.shape == upper.shape and bool(
+            np.all((expected == upper >> 8) | (expected == to_eight_bit(upper)))
+        )
+    if not same:
+        raise ValueError("two decoders read its 16 bits differently; save it as a plain 16-bit PNG")
     return color, alpha
 
 
-def scaled_floats(loaded: Image.Image) -> tuple[Deep, str]:
-    """Return the levels of an image of numbers between 0 and 1, and a sentence on it. Raises ValueError for others."""
-    values = np.asarray(loaded)
-    low, high = float(np.nanmin(values)), float(np.nanmax(values))
-    if loaded.mode != "F" or not (np.isfinite(values).all() and low >= 0 and high <= 1):
-        kind = "floating-point numbers" if loaded.mode == "F" else "signed or 32-bit integers"
+def scale_floats(values: NDArray[Any]) -> tuple[Deep, str]:
+    """Return the levels of floats with white at 1, and a sentence on it. Raises ValueError for other numbers."""
+    is_float = values.dtype.kind == "f"
+    if not np.isfinite(values).all():
+        raise ValueError("holds values that are not finite (NaN or infinity); save it as 16 bit")
+    clipped = np.count_nonzero((values < -0.5 / 255) | (values > 255.5 / 255)) / values.size
+    if not is_float or clipped > MOST_CLIPPED:
+        kind = "floating-point numbers" if is_float else "signed or 32-bit integers"
         raise ValueError(
-            f"holds {kind} from {low:g} to {high:g}, "
+            f"holds {kind} from {values.min():g} to {values.max():g}, "
             "of which it is not known what is black and what is white; save it as 16 bit, or as floats from 0 to 1"
         )
-    if getattr(loaded, "tag_v2", {}).get(PHOTOMETRIC) == WHITE_IS_ZERO:
-        values = 1 - values
-    return np.rint(values * WHITE).astype(np.uint16), "floating-point numbers from 0 to 1 become 16 bits"
+    note = "floating-point numbers from 0 to 1 become 16 bits"
+    if clipped:
+        note += f"; {100 * clipped:.2g}% of them lie outside and are clipped"
+    return np.rint(values.clip(0, 1).astype(np.float32) * WHITE).astype(np.uint16), note

@@ -1,7 +1,6 @@
 """Encode pixels with what belongs to them in the format of a suffix."""
 
 import io
-import zlib
 from typing import Any
 
 import numpy as np
@@ -9,15 +8,14 @@ from numpy.typing import NDArray
 from PIL import Image
 
 from osediff_video.images import png, tiff
-from osediff_video.images.metadata import Metadata, exif_with_dpi
+from osediff_video.images.jpeg_metadata import insert_segments
+from osediff_video.images.metadata import JPEG, TIFF, Metadata
 from osediff_video.images.multi_picture import joined
-from osediff_video.images.png import Chunk
+from osediff_video.images.png_metadata import make_chunks
+from osediff_video.metadata.exif import ORIENTATION, add_resolution, pack_exif, parse_exif
 
 LOSSY_QUALITY = 95
 SIXTEEN_BIT = {".png", ".tif", ".tiff"}
-JPEG_BLOCK = 65533
-"""Bytes that a marker of a JPEG can hold."""
-EXIF_HEAD = b"Exif\0\0"
 
 
 def encode(
@@ -27,32 +25,30 @@ def encode(
     suffix = suffix.lower()
     if pixels.dtype == np.uint16 and suffix not in SIXTEEN_BIT:
         raise ValueError(f"a 16-bit image needs one of {' '.join(sorted(SIXTEEN_BIT))}")
-    if suffix in (".tif", ".tiff"):
-        return tiff.encode(pixels, icc=icc, xmp=metadata.xmp, exif=exif, dpi=metadata.dpi)
+    if suffix in TIFF:
+        return tiff.encode(pixels, icc=icc, exif=exif, metadata=metadata)
     if suffix == ".png":
         plain = png.encode_deep(pixels) if pixels.dtype == np.uint16 else by_pillow(pixels, ".png", {})
-        return png.with_chunks(plain, png_chunks(icc, exif, metadata))
-    carried: dict[str, Any] = {"quality": LOSSY_QUALITY, "icc_profile": icc, "exif": exif, "xmp": metadata.xmp}
-    if suffix in (".jpg", ".jpeg"):
-        carried |= {"comment": metadata.comment}
-        if metadata.dpi is not None and max(metadata.dpi) < 65535:
-            carried["dpi"] = metadata.dpi
-    elif suffix == ".bmp":
-        carried = {"dpi": metadata.dpi}
-    elif metadata.dpi is not None:
-        carried["exif"] = exif_with_dpi(exif, metadata.dpi)
-    plain = by_pillow(pixels, suffix, {name: value for name, value in carried.items() if value})
-    return joined(plain, metadata.attached.data, metadata.attached.segment) if suffix in (".jpg", ".jpeg") else plain
+        return png.with_chunks(plain, make_chunks(icc, exif, metadata))
+    if suffix == ".bmp":
+        return by_pillow(pixels, suffix, {"dpi": metadata.dpi})
+    carried: dict[str, Any] = {"quality": LOSSY_QUALITY, "icc_profile": icc}
+    if suffix in JPEG:
+        carried["dpi"] = metadata.dpi if metadata.dpi and max(metadata.dpi) < 65535 else None
+        plain = insert_segments(by_pillow(pixels, suffix, carried), exif, metadata)
+        return joined(plain, metadata.attached.data, metadata.attached.segment)
+    return by_pillow(pixels, suffix, carried | {"exif": complete_exif(exif, metadata, suffix), "xmp": metadata.xmp})
 
 
-def png_chunks(icc: bytes | None, exif: bytes | None, metadata: Metadata) -> list[Chunk]:
-    chunks = metadata.png_chunks()
-    if exif:
-        chunks.insert(0, (b"eXIf", exif.removeprefix(EXIF_HEAD)))
-    if icc:
-        chunks = [chunk for chunk in chunks if chunk[0] != b"sRGB"]  # both together are against the standard
-        chunks.insert(0, (b"iCCP", b"ICC profile\0\0" + zlib.compress(icc)))
-    return chunks
+def complete_exif(exif: bytes | None, metadata: Metadata, suffix: str) -> bytes | None:
+    """Return the EXIF block for WebP or AVIF, which have no other place for the resolution."""
+    if exif is None and metadata.dpi is None:
+        return None
+    block = parse_exif(exif)
+    add_resolution(block, metadata.dpi)
+    if suffix == ".avif":  # Pillow would rewrite the whole block to remove it
+        block.keep_entries("main", [entry for entry in block.list_entries("main") if entry.tag != ORIENTATION])
+    return pack_exif(block)
 
 
 def by_pillow(pixels: NDArray[Any], suffix: str, carried: dict[str, Any]) -> bytes:
@@ -60,5 +56,6 @@ def by_pillow(pixels: NDArray[Any], suffix: str, carried: dict[str, Any]) -> byt
     plain = pixels[..., 0] if pixels.shape[2] == 1 else pixels
     image = Image.fromarray(np.ascontiguousarray(plain))
     result = io.BytesIO()
-    image.save(result, format=Image.registered_extensions()[suffix], **carried)
+    given = {name: value for name, value in carried.items() if value}
+    image.save(result, format=Image.registered_extensions()[suffix], **given)
     return result.getvalue()

@@ -1,24 +1,25 @@
 """Read HEIC, as iPhones and many cameras store photos, through the library pillow-heif (extra heic)."""
 
+import re
 import struct
 from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any, cast
 
 import numpy as np
-from PIL import Image
 
 from image_core.device.installation import import_complaint
 from osediff_video.images.decoded import Decoded, check_memory
 from osediff_video.images.edges import unpremultiplied
-from osediff_video.images.metadata import Metadata, upright_exif, upright_xmp
+from osediff_video.images.embedded import find_turn, parse_block, turn_metadata
+from osediff_video.images.metadata import Metadata
 from osediff_video.images.phone import GAIN_MAP, MOVING_PART, find_attached
-from osediff_video.images.record import CREDENTIALS, CREDENTIALS_NAME
-from osediff_video.types import ImageArray, Plane
+from osediff_video.types import UPRIGHT, ImageArray, Plane
 
 PQ, HLG = 16, 18
 """Transfer functions of HDR, which no profile describes."""
 
+HEAD_BYTES = 1 << 18
 BT709 = 1
 D50 = (0.9642, 1.0, 0.8249)
 BRADFORD = np.array([[0.8951, 0.2664, -0.1614], [-0.7502, 1.7135, 0.0367], [0.0389, -0.0685, 1.0296]])
@@ -35,7 +36,7 @@ def decode_heic(data: bytes) -> Decoded:
             "`heif-convert IN.heic OUT.png`"
         ) from error
     opened = pillow_heif.open_heif(data, convert_hdr_to_8bit=False)
-    check_memory(opened)
+    check_memory(*opened.size)
     pixels, info = np.asarray(opened), opened.info
     if pixels.dtype == np.uint16:
         pixels = whole_range(pixels, info["bit_depth"])
@@ -47,13 +48,14 @@ def decode_heic(data: bytes) -> Decoded:
         result.notes.append(f"only the main image of {len(opened)} images in the file")
     if result.color.ndim == 3 and result.color.shape[2] == 1:
         result.color = result.color[..., 0]
-    xmp = upright_xmp(info["xmp"]) if info.get("xmp") else None
+    xmp = info.get("xmp") or None
     known = [GAIN_MAP] if any("gainmap" in str(kind).lower() for kind in info.get("aux", ())) else []
     known += [MOVING_PART] if b"mpvd" in data else []
     known += ["its depth map"] if info.get("depth_images") else []
-    others = (CREDENTIALS_NAME,) if CREDENTIALS in data else ()
-    result.metadata = Metadata(xmp=xmp, others=others, attached=find_attached(data, xmp, True, tuple(known)))
-    result.exif = read_exif(info.get("exif"), result.notes)
+    result.metadata = Metadata(xmp=xmp, attached=find_attached(data, xmp, True, tuple(known)))
+    result.exif = info.get("exif") or None
+    block = parse_block(result)
+    turn_metadata(result, block, find_turn(block, xmp) if is_turned(data) else UPRIGHT)
     result.icc = info.get("icc_profile") or None
     if result.icc is None and result.color.ndim == 3:
         describe_colors(result, info.get("nclx_profile") or {})
@@ -66,17 +68,9 @@ def whole_range(pixels: np.ndarray, bits: int) -> np.ndarray:
     return (((pixels >> (16 - bits)).astype(np.uint32) * 65535 + most // 2) // most).astype(np.uint16)
 
 
-def read_exif(block: bytes | None, notes: list[str]) -> bytes | None:
-    """Return the EXIF block without its orientation, which the library has followed."""
-    if not block:
-        return None
-    exif = Image.Exif()
-    try:
-        exif.load(block)
-        return upright_exif(exif, keep_structure=True)
-    except Exception:  # Pillow's reader of foreign EXIF raises what it happens to meet
-        notes.append("its EXIF block is malformed and left out")
-        return None
+def is_turned(data: bytes) -> bool:
+    """Return whether the file has a box that rotates or mirrors it; its EXIF orientation only repeats that."""
+    return re.search(rb"\0\0\0\x09(?:irot[\1-\3]|imir)", data[:HEAD_BYTES]) is not None
 
 
 def describe_colors(result: Decoded, said: Mapping[str, Any]) -> None:

@@ -17,19 +17,18 @@ from image_core.images import resize_bicubic, to_eight_bit
 from osediff_video.images import profiles
 from osediff_video.images.decode import RAW, decode, first_line
 from osediff_video.images.edges import extend_colors
-from osediff_video.images.encode import JPEG_BLOCK, SIXTEEN_BIT, encode
-from osediff_video.images.metadata import Metadata, resized_exif
+from osediff_video.images.encode import SIXTEEN_BIT, encode
+from osediff_video.images.metadata import JPEG, TIFF, XMP_ROOM, Metadata, describe_losses
 from osediff_video.images.phone import NOTHING, without_claims
 from osediff_video.images.record import Record, with_record
-from osediff_video.images.xmp_sizes import resized_xmp
+from osediff_video.metadata.exif import HEADER, JPEG_ROOM, pack_exif, parse_exif, replace_thumbnail, resize_exif
+from osediff_video.metadata.xmp import strip_padding
 from osediff_video.suffixes import RAW_IMAGES, is_video
 from osediff_video.target import put_in_place
 from osediff_video.types import ImageArray, Plane
 
-JPEG, TIFF = (".jpg", ".jpeg"), (".tif", ".tiff")
 OPAQUE = (*JPEG, ".bmp")
 """Formats without transparency: a BMP has bits for it that hardly a program reads."""
-XMP_ROOM = JPEG_BLOCK - 64
 NO_GREY = (".webp", ".avif")
 
 
@@ -39,7 +38,7 @@ class ImageFile:
 
     image: (H, W, 3) RGB, uint8 or uint16.
     alpha: (H, W) of the same dtype, or None.
-    icc, exif: as they stood in the file, the orientation taken out.
+    icc, exif: as they stood in the file, with an upright orientation.
     is_grey: the file has one channel for colour, and so has the result; those of `image` are then alike.
     metadata: resolution, XMP, texts.
     notes: sentences on what differs from the file.
@@ -65,11 +64,9 @@ class ImageFile:
         height, width = image.shape[:2]
         if alpha is None and self.alpha is not None:
             alpha = resize_bicubic(self.alpha, height, width)
-        across, down = width / self.image.shape[1], height / self.image.shape[0]
-        metadata = self.metadata.scaled(across, down)
-        if metadata.xmp:
-            metadata = replace(metadata, xmp=resized_xmp(metadata.xmp, width, height, across, down))
-        exif = resized_exif(self.exif, width, height, metadata.dpi) if self.exif else None
+        factors = width / self.image.shape[1], height / self.image.shape[0]
+        metadata = self.metadata.resize((width, height), factors)
+        exif = self.exif and redraw_exif(self.exif, image, factors)
         return replace(self, image=image, alpha=alpha, metadata=metadata, exif=exif)
 
     def in_srgb(self) -> "ImageFile":
@@ -102,28 +99,23 @@ class ImageFile:
             metadata = replace(result.metadata, attached=NOTHING, xmp=without_claims(result.metadata.xmp))
             result = replace(result, metadata=metadata)
             lost.append(f"left out: {', '.join(attached.names)}{'; a .jpg takes it over' if attached.data else ''}")
-        result, unheld = result._without_unheld(suffix)
-        if unheld:
-            nowhere = suffix == ".png" or unheld == list(result.metadata.others)
-            advice = "" if nowhere else f", {suffix} holds none; write .png to keep what it can hold"
-            lost.append(f"lost: {', '.join(unheld)}{advice}")
-        return result, lost
+        metadata, unheld = result.metadata.fit(suffix)
+        result = replace(result, metadata=metadata)
+        if result.exif and suffix == ".bmp":
+            result = replace(result, exif=None)
+            unheld.insert(0, ("date, place and camera data (EXIF)", ".png"))
+        elif result.exif and suffix in JPEG and len(result.exif.removeprefix(HEADER)) > JPEG_ROOM:
+            lost.append("its EXIF block of over 64 KB is kept in parts, of which some programs read only the first")
+        return result, lost + describe_losses(unheld)
 
-    def _without_unheld(self, suffix: str) -> tuple["ImageFile", list[str]]:
-        """Return the file without the metadata that the format cannot hold, and the names of those."""
-        metadata, exif, names = self.metadata, self.exif, list(self.metadata.others)
-        room = XMP_ROOM if suffix in JPEG else 2**31
-        if exif and (suffix == ".bmp" or len(exif) > room):
-            exif, names = None, [*names, "EXIF"]
-        if metadata.xmp and (suffix == ".bmp" or len(metadata.xmp) > room):
-            metadata, names = replace(metadata, xmp=None), [*names, "XMP"]
-        if suffix != ".png":
-            names += [f"text ({', '.join(metadata.keywords()[:5])})"] if metadata.texts else []
-            names += [f"PNG's {name}" for name in metadata.color_names()]
-            metadata = replace(metadata, texts=(), colors=())
-            if metadata.comment and (suffix not in JPEG or len(metadata.comment) > room):
-                metadata, names = replace(metadata, comment=None), [*names, "comment"]
-        return replace(self, metadata=metadata, exif=exif), names
+
+def redraw_exif(exif: bytes, image: ImageArray, factors: tuple[float, float]) -> bytes:
+    """Return an EXIF block with the size and the thumbnail of an upscaled image. factors: across and down."""
+    height, width = image.shape[:2]
+    block = parse_exif(exif)
+    resize_exif(block, (width, height), factors)
+    replace_thumbnail(block, image)
+    return pack_exif(block)
 
 
 def read_image(path: Path) -> ImageFile:
@@ -178,6 +170,8 @@ def written_metadata(image: ImageFile, suffix: str) -> Metadata:
     if image.record is None or suffix.lower() == ".bmp":
         return image.metadata
     xmp = with_record(image.metadata.xmp, image.record)
+    if suffix.lower() in JPEG and len(xmp) > XMP_ROOM:
+        xmp = strip_padding(xmp)
     fits = suffix.lower() not in JPEG or len(xmp) <= XMP_ROOM
     return replace(image.metadata, xmp=xmp) if fits else image.metadata
 

@@ -1,29 +1,32 @@
-"""Carry what an image file says besides its pixels: resolution, EXIF, XMP, texts, and colours of PNG."""
+"""Hold what an image file says besides its pixels, and decide which of it a format can take."""
 
-import math
-import re
-import struct
 from dataclasses import dataclass, replace
-from typing import Any
-
-from PIL import Image
 
 from osediff_video.images.phone import NOTHING, Attached
 from osediff_video.images.png import Chunk
-from osediff_video.images.record import CREDENTIALS_NAME
-from osediff_video.images.tiff import STRUCTURE
+from osediff_video.metadata import photoshop
+from osediff_video.metadata.photoshop import Resource
+from osediff_video.metadata.xmp import Names, strip_padding
+from osediff_video.metadata.xmp_geometry import resize_xmp
 
-ORIENTATION = 0x0112  # EXIF tag; the pixels are turned upright instead
-RESOLUTION_TAGS, UNIT, INCH = (282, 283), 296, 2
-EXIF_FOLDER, EXIF_WIDTH, EXIF_HEIGHT = 0x8769, 0xA002, 0xA003
-IMAGE_WIDTH, IMAGE_HEIGHT = 256, 257
+JPEG, TIFF = (".jpg", ".jpeg"), (".tif", ".tiff")
 TEXTS = (b"tEXt", b"zTXt", b"iTXt")
-COLOR_CHUNKS = (b"gAMA", b"cHRM", b"sRGB", b"cICP", b"mDCV", b"cLLI")
-XMP_KEYWORD = b"XML:com.adobe.xmp"
-COMMENT = b"Comment"
-INCHES_PER_METRE = 0.0254
 ORDINARY_COLORS = {b"gAMA": (45455, 45454), b"cICP": (0x010D0001,)}
 """Values that mean sRGB, which need not be named when they go."""
+
+COLOR_NAMES = {b"gAMA": "its gamma (gAMA)", b"cICP": "the tag that marks it as HDR or wide gamut (cICP)"}
+SEGMENT_BYTES = 65533
+"""What one segment of a JPEG can hold."""
+
+XMP_HEADER, EXTENDED_XMP_HEADER = b"http://ns.adobe.com/xap/1.0/\0", b"http://ns.adobe.com/xmp/extension/\0"
+XMP_ROOM = SEGMENT_BYTES - len(XMP_HEADER)
+APP0, COMMENT = 0xE0, 0xFE
+
+Segment = tuple[int, bytes]
+"""The marker and the content of a JPEG segment."""
+
+Loss = tuple[str, str]
+"""What is lost, and the suffix of a format that would keep it, if any."""
 
 
 @dataclass(frozen=True)
@@ -33,10 +36,13 @@ class Metadata:
     dpi: dots per inch, across and down.
     xmp: the XMP packet.
     comment: of a JPEG or GIF.
-    texts: text chunks of a PNG, but for XMP.
+    texts: the chunks of a PNG that are copied as they are, such as text.
     colors: chunks of a PNG on what its numbers mean.
     others: names of what no target keeps.
-    attached: what a phone put behind the image, which only a JPEG takes over.
+    attached: what lies behind the image, which only a JPEG takes over.
+    iptc: IPTC-IIM records, with captions and keywords.
+    resources: Photoshop's, which may hold the same records.
+    segments: the further segments of a JPEG, such as extended XMP.
     """
 
     dpi: tuple[float, float] | None = None
@@ -46,108 +52,93 @@ class Metadata:
     colors: tuple[Chunk, ...] = ()
     others: tuple[str, ...] = ()
     attached: Attached = NOTHING
+    iptc: bytes | None = None
+    resources: tuple[Resource, ...] = ()
+    segments: tuple[Segment, ...] = ()
 
-    def scaled(self, across: float, down: float) -> "Metadata":
-        """Return the same with a resolution that leaves the size on paper as it is."""
-        return replace(self, dpi=None if self.dpi is None else (self.dpi[0] * across, self.dpi[1] * down))
+    def resize(self, size: tuple[int, int], factors: tuple[float, float]) -> "Metadata":
+        """Return it for a new width and height; the size on paper stays. factors: across and down."""
+        return replace(
+            self,
+            dpi=self.dpi and (self.dpi[0] * factors[0], self.dpi[1] * factors[1]),
+            xmp=self.xmp and resize_xmp(self.xmp, size, factors),
+            resources=tuple(photoshop.scale_resolution(resource, *factors) for resource in self.resources),
+        )
 
-    def keywords(self) -> list[str]:
-        """Return what the texts are called."""
-        return [body.split(b"\0", 1)[0].decode("latin-1", "replace")[:40] for _, body in self.texts]
+    def pack_resources(self) -> bytes:
+        """Return Photoshop's resources with the IPTC records among them."""
+        if self.iptc and photoshop.find_resource(self.resources, photoshop.IPTC) is None:
+            return photoshop.pack_resources([Resource(photoshop.IPTC, self.iptc), *self.resources])
+        return photoshop.pack_resources(self.resources)
 
-    def color_names(self) -> list[str]:
-        """Return the names of the colour chunks without which a viewer shows other colours."""
-        return [
-            name.decode()
-            for name, body in self.colors
-            if name in ORDINARY_COLORS and int.from_bytes(body, "big") not in ORDINARY_COLORS[name]
-        ]
-
-    def png_chunks(self) -> list[Chunk]:
-        """Return all of it as chunks of a PNG."""
-        result = [*self.colors]
-        if self.dpi is not None:
-            across, down = (min(2**31 - 1, max(1, round(value / INCHES_PER_METRE))) for value in self.dpi)
-            result.append((b"pHYs", struct.pack(">IIB", across, down, 1)))
-        if self.xmp:
-            result.append((b"iTXt", XMP_KEYWORD + bytes(5) + self.xmp))
-        result += self.texts
-        if self.comment:
-            result.append((b"tEXt", COMMENT + b"\0" + self.comment.replace(b"\0", b" ")))
-        return result
+    def fit(self, suffix: str) -> tuple["Metadata", list[Loss]]:
+        """Return what a file with this suffix can hold, and what is lost."""
+        result = self
+        lost = [(name, "") for name in self.others]
+        for step in (fit_png_chunks, fit_segments, fit_xmp, fit_iptc, fit_comment):
+            result, more = step(result, suffix)
+            lost += more
+        return result, lost
 
 
-def read_metadata(opened: Image.Image, png: list[Chunk], has_credentials: bool = False) -> Metadata:
-    """Return what an opened file says. png: its chunks, if it is one. has_credentials: it vouches for its content."""
-    info = opened.info
-    xmp = info.get("xmp")
-    xmp = upright_xmp(xmp) if isinstance(xmp, bytes) and xmp else None
-    comment = info.get("comment")
-    comment = comment.encode("latin-1", "replace") if isinstance(comment, str) else comment
-    texts = [chunk for chunk in png if chunk[0] in TEXTS and not chunk[1].startswith(XMP_KEYWORD)]
-    colors = [chunk for chunk in png if chunk[0] in COLOR_CHUNKS]
-    others = [CREDENTIALS_NAME] if has_credentials else []
-    others += ["IPTC data"] if "photoshop" in info or 33723 in getattr(opened, "tag_v2", {}) else []
-    return Metadata(
-        read_dpi(opened), xmp, comment if isinstance(comment, bytes) and comment else None, tuple(texts), tuple(colors),
-        tuple(others),
-    )  # fmt: skip
+def fit_png_chunks(metadata: Metadata, suffix: str) -> tuple[Metadata, list[Loss]]:
+    if suffix == ".png":
+        return metadata, []
+    keywords = [body.partition(b"\0")[0].decode("latin-1")[:40] for kind, body in metadata.texts if kind in TEXTS]
+    kinds = [kind.decode("latin-1") for kind, _ in metadata.texts if kind not in TEXTS]
+    names = [f"text ({', '.join(keywords[:5])}{', ...' * (len(keywords) > 5)})"] if keywords else []
+    names += [f"further PNG metadata ({', '.join(dict.fromkeys(kinds))})"] if kinds else []
+    for kind, body in metadata.colors:
+        if kind in ORDINARY_COLORS and int.from_bytes(body) not in ORDINARY_COLORS[kind]:
+            names.append(COLOR_NAMES[kind])
+    return replace(metadata, texts=(), colors=()), [(name, ".png") for name in names]
 
 
-def read_dpi(opened: Image.Image) -> tuple[float, float] | None:
-    """Return the resolution, where the file has one that is more than an aspect or a default nobody set."""
-    dpi = opened.info.get("dpi")
-    tags = getattr(opened, "tag_v2", None)
-    if tags is not None and (282 not in tags or tags.get(UNIT, INCH) == 1):
-        return None
-    if opened.format in ("JPEG", "MPO") and opened.info.get("jfif_unit", 0) == 0 and "exif" not in opened.info:
-        return None
-    try:
-        across, down = (float(value) for value in dpi or ())
-    except (TypeError, ValueError, ZeroDivisionError, OverflowError):
-        return None
-    sane = all(math.isfinite(value) and 2 <= value < 1e6 for value in (across, down))
-    return (across, down) if sane else None
+def fit_segments(metadata: Metadata, suffix: str) -> tuple[Metadata, list[Loss]]:
+    if suffix in JPEG or not metadata.segments:
+        return metadata, []
+    xmp = metadata.xmp and Names(metadata.xmp).remove(metadata.xmp, "xmpNote:HasExtendedXMP")
+    names = dict.fromkeys(name_segment(*segment) for segment in metadata.segments)
+    return replace(metadata, segments=(), xmp=xmp), [(name, ".jpg") for name in names]
 
 
-def upright_xmp(xmp: bytes) -> bytes:
-    """Return the packet without an orientation: the pixels are turned upright."""
-    return re.sub(rb"(tiff:Orientation(?:=[\"']|>))[2-8]", rb"\g<1>1", xmp)
+def name_segment(marker: int, content: bytes) -> str:
+    if content.startswith(EXTENDED_XMP_HEADER):
+        return "extended XMP, such as a depth map"
+    return "further comments" if marker == COMMENT else f"a camera's or an editor's own data (APP{marker - APP0})"
 
 
-def upright_exif(exif: Image.Exif, keep_structure: bool) -> bytes | None:
-    """Return an EXIF block without its orientation. Raises whatever Pillow does for a malformed one.
-
-    keep_structure: False leaves out the tags by which a TIFF stores its pixels.
-    """
-    exif.pop(ORIENTATION, None)
-    if not keep_structure:
-        for tag in STRUCTURE & set(exif):
-            del exif[tag]
-    return exif.tobytes() if len(exif) else None
-
-
-def resized_exif(exif: bytes, width: int, height: int, dpi: tuple[float, float] | None) -> bytes | None:
-    """Return an EXIF block that states this size and resolution where it states any; None if it is malformed."""
-    tags: Any = Image.Exif()
-    try:
-        tags.load(exif)
-        if dpi is not None and RESOLUTION_TAGS[0] in tags:
-            tags[RESOLUTION_TAGS[0]], tags[RESOLUTION_TAGS[1]], tags[UNIT] = *dpi, INCH
-        if IMAGE_WIDTH in tags or IMAGE_HEIGHT in tags:
-            tags[IMAGE_WIDTH], tags[IMAGE_HEIGHT] = width, height
-        inner = tags.get_ifd(EXIF_FOLDER)
-        if EXIF_WIDTH in inner or EXIF_HEIGHT in inner:
-            inner[EXIF_WIDTH], inner[EXIF_HEIGHT] = width, height
-        return bytes(tags.tobytes())
-    except Exception:  # Pillow's reader of foreign EXIF raises what it happens to meet
-        return None
+def fit_xmp(metadata: Metadata, suffix: str) -> tuple[Metadata, list[Loss]]:
+    if not metadata.xmp:
+        return metadata, []
+    if suffix == ".bmp":
+        return replace(metadata, xmp=None), [("captions, ratings and keywords (XMP)", ".png")]
+    if suffix not in JPEG or len(metadata.xmp) <= XMP_ROOM:
+        return metadata, []
+    if len(short := strip_padding(metadata.xmp)) <= XMP_ROOM:
+        return replace(metadata, xmp=short), []
+    return replace(metadata, xmp=None), [("captions, ratings and keywords (XMP of over 64 KB)", ".png")]
 
 
-def exif_with_dpi(exif: bytes | None, dpi: tuple[float, float]) -> bytes:
-    """Return an EXIF block that states the resolution, for formats with no other place for it."""
-    tags: Any = Image.Exif()
-    if exif:
-        tags.load(exif)
-    tags[RESOLUTION_TAGS[0]], tags[RESOLUTION_TAGS[1]], tags[UNIT] = *dpi, INCH
-    return bytes(tags.tobytes())
+def fit_iptc(metadata: Metadata, suffix: str) -> tuple[Metadata, list[Loss]]:
+    if suffix in (*JPEG, *TIFF, ".png"):
+        return metadata, []
+    names = ["captions and keywords (IPTC)"] if metadata.iptc else []
+    if any(resource.number != photoshop.IPTC for resource in metadata.resources):
+        names.append("Photoshop's paths and settings")
+    return replace(metadata, iptc=None, resources=()), [(name, ".png") for name in names]
+
+
+def fit_comment(metadata: Metadata, suffix: str) -> tuple[Metadata, list[Loss]]:
+    if not metadata.comment or suffix == ".png" or (suffix in JPEG and len(metadata.comment) <= SEGMENT_BYTES):
+        return metadata, []
+    return replace(metadata, comment=None), [("the comment", ".png")]
+
+
+def describe_losses(lost: list[Loss]) -> list[str]:
+    """Return a sentence for the losses of each remedy."""
+    sentences = []
+    for remedy in dict.fromkeys(remedy for _, remedy in lost):
+        names = "; ".join(name for name, own in lost if own == remedy)
+        sentences.append(f"lost: {names}" + (f"; write {remedy} to keep that" if remedy else ""))
+    return sentences

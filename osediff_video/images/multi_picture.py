@@ -18,6 +18,9 @@ def segments(data: bytes, start: int = 0) -> Iterator[tuple[int, int, int]]:
     place = start + len(START)
     while data[place : place + 1] == b"\xff" and len(data) >= place + 2:
         marker = data[place + 1]
+        if marker == 0xFF:  # a fill byte
+            place += 1
+            continue
         if marker == END_OF_IMAGE:
             yield marker, place, place + 2
             return

@@ -8,8 +8,13 @@ import re
 from dataclasses import dataclass
 
 from osediff_video.images.multi_picture import START, appended_images, end_of_jpeg, segments
+from osediff_video.images.record import CREDENTIALS
 
 GAIN_MAP, MOVING_PART = "its HDR gain map", "its moving part"
+DEPTH_MAP, PREVIEW = "its depth map", "its preview image"
+TRAILER = "data appended by a camera or an editor, which may hold captions"
+JPEG_START = re.compile(rb"\xd8\xff[\xc4\xdb\xe0\xe1]")
+"""Without the first byte, which Sony and Minolta overwrite."""
 
 CLAIMS = rb"(?:hdrgm:\w+|HDRGainMap:\w+|\w+:(?:MotionPhoto|MicroVideo)\w*)"
 """Properties in XMP that are untrue without what they describe."""
@@ -45,10 +50,20 @@ def find_attached(data: bytes, xmp: bytes | None, turned: bool, known: tuple[str
         names.append(GAIN_MAP)
     if re.search(rb"(?:MotionPhoto|MicroVideo)(?:=[\"']|>)1", said) or b"MotionPhoto_Data" in behind:
         names.append(MOVING_PART)
-    if not names or (turned and GAIN_MAP in names):
+    if not names and behind.strip(b"\0\xff") and CREDENTIALS not in behind:
+        names.append(name_trailer(data, behind))
+    if not names or PREVIEW in names or (turned and {GAIN_MAP, DEPTH_MAP} & {*names}):
         return Attached(tuple(names))
     found = (data[start:end] for _, start, end in (segments(data) if is_jpeg else ()))
     return Attached(tuple(names), behind, next((part for part in found if part.startswith(ISO_GAIN_MAP, 4)), b""))
+
+
+def name_trailer(data: bytes, behind: bytes) -> str:
+    """Return what lies behind a JPEG. A preview is found by offsets into the source, so it cannot go on."""
+    if b"Container:Directory" in data:
+        return DEPTH_MAP
+    is_of_samsung = behind.endswith(b"SEFT")  # its offsets count from the end
+    return PREVIEW if JPEG_START.search(behind) and not is_of_samsung else TRAILER
 
 
 def without_claims(xmp: bytes | None) -> bytes | None:

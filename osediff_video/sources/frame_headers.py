@@ -12,10 +12,11 @@ from typing import Any, BinaryIO
 from PIL import Image
 
 from osediff_video.images import png, profiles
-from osediff_video.images.decode import ORIENTATIONS, first_line
+from osediff_video.images.decode import first_line
 from osediff_video.images.jpeg_end import END, with_end
-from osediff_video.images.metadata import ORIENTATION
 from osediff_video.images.record import find_record
+from osediff_video.metadata.exif import ORIENTATION
+from osediff_video.metadata.xmp_geometry import ORIENTATIONS
 from osediff_video.types import UPRIGHT
 
 TAIL_BYTES = 1 << 16

@@ -11,6 +11,7 @@ from PIL import Image
 from image_core.errors import ImageError, OutputError
 from osediff_video.images import png, tiff
 from osediff_video.images.image_file import ImageFile, read_image, write_image
+from osediff_video.images.metadata import Metadata
 from tests.support.fuzz import mutate
 from tests.support.media_files import sample_image
 
@@ -25,7 +26,7 @@ def seeds() -> dict[str, bytes]:
     made = {
         "deep.png": png.encode_deep(deep),
         "grey.png": png.encode_deep(deep[..., :1]),
-        "deep.tif": tiff.encode(deep, exif=exif.tobytes(), dpi=(300, 300)),
+        "deep.tif": tiff.encode(deep, exif=exif.tobytes(), metadata=Metadata(dpi=(300, 300))),
         "deep.ppm": b"P6 64 48 65535\n" + deep.astype(">u2").tobytes(),
         "float.tif": saved((deep[..., 0] / 65535).astype(np.float32), "TIFF"),
     }

@@ -10,7 +10,7 @@ from cli.jobs.sources import jobs
 from image_core.errors import MediaError
 from osediff_video.encoding import Encoding
 from osediff_video.images.image_file import ImageFile, write_image
-from osediff_video.images.metadata import ORIENTATION
+from osediff_video.metadata.exif import ORIENTATION
 from osediff_video.options import VideoOptions
 from osediff_video.run import upscale_video
 from osediff_video.sources.folder import FolderSource

@@ -8,7 +8,7 @@ from PIL import Image, ImageCms, ImageOps
 from image_core.errors import ImageError, OutputError
 from image_core.images import to_eight_bit
 from osediff_video.images.image_file import ImageFile, read_image, write_image
-from osediff_video.images.metadata import ORIENTATION
+from osediff_video.metadata.exif import ORIENTATION
 from tests.support.media_files import sample_image
 
 PROFILE = ImageCms.ImageCmsProfile(ImageCms.createProfile("sRGB")).tobytes()
@@ -45,7 +45,7 @@ def test_every_kind_is_read_as_pil_means_it(tmp_path, suffix, mode):
 
 @pytest.mark.parametrize("deep", [False, True])
 @pytest.mark.parametrize("turn", range(1, 9))
-def test_orientation_is_applied_and_taken_out(tmp_path, turn, deep):
+def test_orientation_is_applied_and_reset(tmp_path, turn, deep):
     plain = sample_image(3, 24, 36)
     exif = Image.Exif()
     exif[ORIENTATION], exif[0x010E] = turn, "a title"
@@ -69,7 +69,7 @@ def test_orientation_is_applied_and_taken_out(tmp_path, turn, deep):
     write_image(tmp_path / "out.png", actual)
     with Image.open(tmp_path / "out.png") as again:
         remaining = dict(again.getexif())
-    assert remaining[0x010E] == "a title" and ORIENTATION not in remaining
+    assert remaining[0x010E] == "a title" and remaining[ORIENTATION] == 1
 
 
 @pytest.mark.parametrize("suffix", [".png", ".jpg", ".webp", ".tif", ".avif"])

@@ -1,0 +1,1 @@
+"""Parse and patch the metadata formats of images and videos. What need not change keeps its bytes."""
