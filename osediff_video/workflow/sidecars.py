@@ -1,0 +1,150 @@
+"""Copy the files that describe a photograph or a video to its result: XMP, Google Takeout's JSON and cameras' own."""
+
+import codecs
+import os
+import re
+import secrets
+from contextlib import suppress
+from functools import lru_cache
+from pathlib import Path
+from typing import NamedTuple
+
+import numpy as np
+
+from osediff_video.images.geometry import read_geometry
+from osediff_video.media.probe import probe
+from osediff_video.metadata.xmp_geometry import ORIENTATIONS, read_orientation, resize_xmp, set_orientation, turn_xmp
+from osediff_video.sources.animation import AnimationSource, is_animation
+from osediff_video.types import UPRIGHT, Orientation
+
+TAKEOUT = ".supplemental-metadata"
+TAKEOUT_LETTERS = 46
+"""Google Takeout cuts the name of a sidecar here, and then adds the number of a duplicate and .json."""
+
+DUPLICATE = re.compile(r"(.*?)(\(\d+\))?", re.DOTALL)
+EDITED = re.compile(r"-(edited|bearbeitet|modifié|editado|ha editado|modificato|bewerkt|edytowane|編集済み)$", re.I)
+"""Takeout's edited copies share the sidecar of their original."""
+
+OF_CAMERAS = ".thm", "m01.xml"
+"""Endings of the files in which cameras keep a video's date."""
+
+APPLE_EDITS = ".aae"
+WIDE_ENCODINGS = {codecs.BOM_UTF16_LE: "utf-16-le", codecs.BOM_UTF16_BE: "utf-16-be"}
+
+
+class Change(NamedTuple):
+    """Describe what became of a picture. turn: applied to its pixels. before, after: upright width and height."""
+
+    turn: Orientation
+    before: tuple[int, int]
+    after: tuple[int, int]
+
+
+def copy_sidecars(source: Path, target: Path, is_video: bool, overwrite: bool = False) -> list[str]:
+    """Copy the sidecars of a source under the name of its result, and return notes on those that stay behind.
+
+    overwrite: replace those that are there, which their owner may have edited. Raises OSError or OseDiffError.
+    """
+    for sidecar, name in find_sidecars(source, target, is_video).items():
+        copy = target.with_name(name)
+        if copy.exists() and (not overwrite or copy.samefile(sidecar)):
+            continue
+        data = sidecar.read_bytes()
+        if sidecar.suffix.lower() == ".xmp":
+            data = adapt_xmp(data, measure_change(source, target, is_video))
+        write_copy(copy, data, sidecar)
+    return list_unapplied_edits(source)
+
+
+def list_unapplied_edits(source: Path) -> list[str]:
+    """Return a note on the edits that Apple Photos keeps beside an original; they count its pixels."""
+    edits = find_neighbour(source, source.stem + APPLE_EDITS)
+    return [f"lost: the edits of Apple Photos in {edits.name}; export the edited version instead"] if edits else []
+
+
+def find_sidecars(source: Path, target: Path, is_video: bool) -> dict[Path, str]:
+    """Return each sidecar of a source, and its name beside the result."""
+    wanted = [(source.name, target.name, ".xmp"), (source.stem, target.stem, ".xmp")]
+    wanted += [(source.stem, target.stem, ending) for ending in OF_CAMERAS if is_video]
+    found = {}
+    for old, new, ending in wanted:
+        if sidecar := find_neighbour(source, old + ending):
+            found[sidecar] = new + sidecar.name[-len(ending) :]
+    for name, ending in list_takeout_names(source):
+        if sidecar := find_neighbour(source, name):
+            if source.name == target.name:  # importers know how Takeout shortens and numbers its names
+                return found | {sidecar: sidecar.name}
+            return found | {sidecar: target.name + ending}
+    return found
+
+
+def list_takeout_names(source: Path) -> list[tuple[str, str]]:
+    """Return the names that Takeout may have given a file's sidecar, the likeliest first, and their plain endings."""
+    numbered = DUPLICATE.fullmatch(source.stem)
+    assert numbered is not None
+    stems = [(source.stem, ""), (numbered[1], numbered[2] or "")]
+    stems += [(EDITED.sub("", stem), number) for stem, number in stems]
+    names = []
+    for stem, number in stems:
+        for label in (TAKEOUT, ""):
+            whole = stem + source.suffix + label
+            names += [(f"{name}{number}.json", f"{label}.json") for name in (whole, whole[:TAKEOUT_LETTERS])]
+        names += [(f"{stem}{source.suffix}{TAKEOUT[:end]}{number}.json", ".json") for end in range(1, len(TAKEOUT))]
+    return [*names, (f"{source.stem}.json", ".json")]
+
+
+def find_neighbour(source: Path, name: str) -> Path | None:
+    """Return the file of this name beside a source, in any letter case."""
+    names = list_folder(source.parent, source.parent.stat().st_mtime_ns).get(name.lower(), ())
+    paths = (source.with_name(one) for one in sorted(names, key=lambda one: not one.startswith(source.stem)))
+    return next(filter(Path.is_file, paths), None)
+
+
+@lru_cache(8)  # a folder of thousands of photographs is listed once
+def list_folder(folder: Path, modified_ns: int) -> dict[str, list[str]]:  # noqa: ARG001 - part of the key
+    names: dict[str, list[str]] = {}
+    for name in os.listdir(folder):  # noqa: PTH208
+        names.setdefault(name.lower(), []).append(name)
+    return names
+
+
+def measure_change(source: Path, target: Path, is_video: bool) -> Change:
+    if not is_video:
+        turn, before = read_geometry(source)
+        return Change(turn, before, read_geometry(target)[1])
+    result = probe(target)
+    old = AnimationSource(source).info if is_animation(source) else probe(source)
+    is_turned = result.orientation == UPRIGHT  # not with --keep-rotation
+    return Change(old.orientation if is_turned else UPRIGHT, (old.width, old.height), (result.width, result.height))
+
+
+def adapt_xmp(data: bytes, change: Change) -> bytes:
+    """Return an XMP sidecar for the upright, upscaled picture."""
+    if encoding := WIDE_ENCODINGS.get(data[:2]):
+        return adapt_xmp(data.decode(encoding, "replace").encode(), change).decode().encode(encoding)
+    turn, before, after = change
+    stated = read_orientation(data)
+    xmp = turn_xmp(data, turn, before[::-1] if turn.transpose else before)
+    if stated in ORIENTATIONS:
+        xmp = set_orientation(xmp, subtract_turn(ORIENTATIONS[stated], turn))
+    return resize_xmp(xmp, after, (after[0] / before[0], after[1] / before[1]))
+
+
+def subtract_turn(stated: Orientation, applied: Orientation) -> int:
+    """Return the orientation tag that is left to apply: a rotation that only the sidecar knows stays in it."""
+    corners = np.arange(4).reshape(2, 2)
+    fitting = (value for value, rest in ORIENTATIONS.items() if np.array_equal(rest(applied(corners)), stated(corners)))
+    return next(fitting, 1)
+
+
+def write_copy(path: Path, data: bytes, original: Path) -> None:
+    """Write a file whole or not at all, with the date of its original."""
+    part = path.with_name(f".osediff.{secrets.token_hex(8)}.part")
+    try:
+        part.write_bytes(data)
+        status = original.stat()
+        with suppress(OSError):  # some network drives refuse
+            os.utime(part, ns=(status.st_atime_ns, status.st_mtime_ns))
+        part.replace(path)
+    finally:
+        part.unlink(missing_ok=True)
