@@ -89,6 +89,11 @@ class Encoding:
         None, help="Average video bitrate instead of --crf, such as 5M or 800k. The video is encoded as a whole at "
         "the end.", metavar="RATE", group=ENCODING, rare=True,
     )
+    tv: bool = option(
+        False, help="Encode for a TV: limited range, complete colour tags, the BT.709 matrix for HD that is not HDR, "
+        "and converted audio of at most 48 kHz. The colours look the same.", label="For a TV", group=ENCODING,
+        rare=True,
+    )
     # fmt: on
 
     def __post_init__(self) -> None:

@@ -11,9 +11,18 @@ from image_core.errors import OutputError, StageError
 from image_core.images import factor_between, scaled_size
 from image_core.options import MAX_SCALE, MIN_SCALE
 from osediff_video.encoding import Encoding
+from osediff_video.media.file_metadata import list_animation_losses
 from osediff_video.media.image_subtitles import MOVERS
+from osediff_video.media.recording import NO_RECORDING, Recording, find_recording
 from osediff_video.media.slow_motion import plan_slowed
-from osediff_video.media.stream_plan import StreamPlan, plan_audio, plan_sequence_streams, plan_streams
+from osediff_video.media.stream_plan import (
+    StreamPlan,
+    limit_sample_rates,
+    plan_audio,
+    plan_cut_timecode,
+    plan_sequence_streams,
+    plan_streams,
+)
 from osediff_video.media.writing.encoder import MOST_GIF_RATE, EncoderPlan
 from osediff_video.media.writing.encoder_check import choose_encoder, try_encoder
 from osediff_video.media.writing.pixel_formats import is_subsampled
@@ -52,6 +61,7 @@ class VideoPlan:
     restart: unfinished work is discarded.
     stages: the user's own, which follow the model.
     model_size: height and width of the model's result, where a later stage changes the size.
+    recording: what a camcorder's stream says about when and where it was made.
     """
 
     source: Source
@@ -69,6 +79,7 @@ class VideoPlan:
     restart: bool = False
     stages: tuple[Stage, ...] = ()
     model_size: tuple[int, int] | None = None
+    recording: Recording = NO_RECORDING
 
     @property
     def info(self) -> VideoInfo:
@@ -216,6 +227,9 @@ def plan_opened(
     encoder = choose_encoder(output, width, height, encoding, suffix, CONTAINERS.get(suffix))
     notes += encoder.notes
     streams: list[StreamPlan] = []
+    recording = NO_RECORDING
+    if is_video(source, opened):
+        recording = find_recording(info, float(options.start_s or 0), float(options.end_s or math.inf))
     if suffix not in ("", ".gif"):
         if trials or encoding.codec:
             notes += try_encoder(encoder, CONTAINERS[suffix], encoding)
@@ -224,15 +238,13 @@ def plan_opened(
         if source == PIPE:
             notes.append("only the video stream is read from a pipe; give the file itself to keep audio and subtitles")
         elif is_video(source, opened):
-            streams = [cut_timecode(stream, options) for stream in plan_streams(source, CONTAINERS[suffix])]
-            streams = [with_window(stream, info) for stream in streams]
-            streams = [plan_slowed(stream, CONTAINERS[suffix], options.slowdown) for stream in streams]
-            streams = [plan_audio(stream, options.audio, CONTAINERS[suffix]) for stream in streams]
-            streams = rehearse(source, streams, CONTAINERS[suffix], info) if trials else streams
-            notes += [str(stream) for stream in streams if (stream.kind, stream.action) == ("video", "copy")]
+            streams, stream_notes = plan_other_streams(order, info, recording, trials)
+            notes += stream_notes
     elif is_video(source, opened):
-        streams = plan_streams(source, "gif") if suffix else plan_sequence_streams(source)
-    lost = [str(stream) for stream in streams if stream.lossy] + list(encoder.losses)
+        streams = plan_streams(source, "gif", recording) if suffix else plan_sequence_streams(source, recording)
+    unheld = list_animation_losses(info) if source.is_file() else []
+    notes += unheld
+    lost = [*(str(stream) for stream in streams if stream.lossy), *encoder.losses, *unheld]
     if options.strict and lost:
         raise OutputError(f"{target}: with --strict nothing may be lost, but {'; '.join(lost)}")
     if room:
@@ -254,13 +266,29 @@ def plan_opened(
         restart=order.restart,
         stages=order.stages,
         model_size=None if size == (height, width) else size,
+        recording=recording,
     )
 
 
-def cut_timecode(stream: StreamPlan, options: VideoOptions) -> StreamPlan:
-    if stream.kind != "timecode" or not options.start_s:
-        return stream
-    return replace(stream, action="drop", reason="the cut begins at another timecode than the video")
+def plan_other_streams(
+    order: Order, info: VideoInfo, recording: Recording, trials: bool
+) -> tuple[list[StreamPlan], list[str]]:
+    """Return what becomes of each stream in a video file, and notes. Raises MediaError or OutputError."""
+    source, options = order.source, order.options
+    container_format = CONTAINERS[ending(order.target)]
+    streams = plan_streams(source, container_format, recording)
+    if options.start_s:
+        streams = plan_cut_timecode(source, streams)
+    streams = [with_window(stream, info) for stream in streams]
+    streams = [plan_slowed(stream, container_format, options.slowdown) for stream in streams]
+    streams = [plan_audio(stream, options.audio, container_format) for stream in streams]
+    notes: list[str] = []
+    if order.encoding.tv:
+        streams, notes = limit_sample_rates(source, streams, options.audio)
+    if trials:
+        streams = rehearse(source, streams, container_format, info)
+    notes += [str(stream) for stream in streams if (stream.kind, stream.action) == ("video", "copy")]
+    return streams, [*recording.notes, *notes]
 
 
 def with_window(stream: StreamPlan, info: VideoInfo) -> StreamPlan:

@@ -114,6 +114,8 @@ def assembly_of(plan: VideoPlan, track: Track, cut: Cut, jumps: tuple[Jump, ...]
         sample_aspect_ratio=plan.encoder.sample_aspect_ratio,
         view_aspect=plan.info.view_aspect,
         is_constant=track.is_constant,
+        tags=plan.recording.tags,
+        factors=(plan.width / plan.info.width, plan.height / plan.info.height),
     )
 
 

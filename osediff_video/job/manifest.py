@@ -43,7 +43,7 @@ TAKEN_OVER = {"threads", "workload"}
 VERSIONS = {"torch", "opencv", "av", "kernel"}
 """Parts of a computation that an upgrade changes. A job goes on with others, which is said; new ones go in here too."""
 
-ASKED = ("codec", "pix_fmt", "frames", "bitrate")
+ASKED = ("codec", "pix_fmt", "frames", "bitrate", "tv")
 """What can be asked of an encoder, besides its options."""
 
 DERIVED = ("width", "height", "sample_aspect_ratio", "color")
@@ -91,6 +91,8 @@ class Manifest:
                 is_left = True  # releases up to 0.4.0 passed both
             if name in DERIVED:
                 is_left = name in now.usual
+            if name == "tv":
+                is_left = name not in before  # `restore` asks for it, and goes on with the work of earlier releases
             if name == "stages" and all(one and one[-1][0] == "Interpolation" for one in (old, new)):
                 is_left = old[:-1] == after[name][:-1]  # a release may replace its weights
             if name == "model":

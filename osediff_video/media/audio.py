@@ -79,10 +79,12 @@ def trimmed(frame: AudioFrame, cut: Cut) -> AudioFrame | None:
 class AudioTranscoder(StreamCopy):
     """Decode audio and encode it again at a high bitrate."""
 
-    def __init__(self, stream: AudioStream, output: OutputContainer, cut: Cut, codec: str) -> None:
+    def __init__(
+        self, stream: AudioStream, output: OutputContainer, cut: Cut, codec: str, rate: int | None = None
+    ) -> None:
         self.decoder, self.cut = stream.codec_context, cut
         self.layout = encodable_layout(self.decoder.layout, codec)
-        self.rate = encodable_rate(self.decoder.sample_rate, codec)
+        self.rate = encodable_rate(rate or self.decoder.sample_rate, codec)
         added = output.add_stream(codec, rate=self.rate, layout=self.layout)
         assert isinstance(added, AudioStream)
         self.stream = self.encoder = added

@@ -38,9 +38,13 @@ def guess_matrix(height: int, width: int, rate: float) -> int:
 
     Of the rest, 625-line video is BT.470BG and others SMPTE 170M.
     """
-    if width >= 1280 or height > 576:
+    if is_hd(height, width):
         return BT709
     return BT470BG if height in (288, 576) and abs(rate - 25) < 0.1 else SMPTE170M
+
+
+def is_hd(height: int, width: int) -> bool:
+    return width >= 1280 or height > 576
 
 
 def is_rgb(pix_fmt: str) -> bool:

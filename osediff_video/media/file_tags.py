@@ -6,8 +6,7 @@ from fractions import Fraction
 from pathlib import Path
 
 import av
-from av.container import InputContainer, OutputContainer
-from av.stream import Disposition
+from av.container import OutputContainer
 from av.video.stream import VideoStream
 
 from image_core.storage.text import AS_WINDOWS
@@ -34,12 +33,14 @@ THREE_LETTERS: dict[str, str] = dict(
 QUICKTIME_LANGUAGE = {"deu": "ger", "nld": "dut", "zho": "chi", "ell": "gre", "ces": "cze", "ron": "rum", "fas": "per"}
 """QuickTime knows languages by their bibliographic codes only."""
 
-FREE_KEYS = "+use_metadata_tags"
-"""Makes FFmpeg write tags of any name to MP4 and MOV, but no cover, and none where players look for titles."""
-
 SAME_RATE = Fraction(1, 50)
 
-SHOWN_BY_PLAYERS = {"title", "artist", "album", "album_artist", "composer", "genre", "comment", "date", "track", "show"}
+MEANINGS = {
+    r"creation_?(?:time|date)": "the recording date",
+    "location": "the location",
+    r"(?:^|\.)(?:make|model|manufacturer)$": "the camera's name",
+}
+"""What users call the tags whose names match."""
 
 
 def carried_tags(tags: dict[str, str], container_format: str) -> dict[str, str]:
@@ -72,35 +73,27 @@ def find_made(path: Path) -> str | None:
         return find_record("\n".join(container.metadata.values()))
 
 
-def needs_free_keys(container: InputContainer, container_format: str) -> bool:
-    """Return whether tags of the file would be lost in MP4 or MOV under the names that players know, and none is such.
-
-    Where the file has a title or a cover, those come first.
-    """
-    if container_format not in ("mp4", "mov"):
-        return False
-    tags = carried_tags(container.metadata, container_format)
-    has_cover = any(stream.disposition & Disposition.attached_pic for stream in container.streams.video)
-    if has_cover or SHOWN_BY_PLAYERS & {key.lower() for key in tags}:
-        return False
-    return bool(set(missing_tags(tags, container_format, "")) - set(missing_tags(tags, container_format, FREE_KEYS)))
-
-
-def lost_tags(container: InputContainer, container_format: str) -> list[str]:
-    """Return the names of tags of the file that a result of this format will not have."""
+def lost_tags(tags: dict[str, str], source_format: str, container_format: str) -> list[str]:
+    """Return the tags of a file that a result of this format will not have, in words."""
+    if container_format in ("mp4", "mov"):  # they hold tags of any name
+        return []
+    tags = carried_tags(tags, container_format)
     if container_format == "gif":
-        kept = {"comment"} if container.format.name == "gif" else set()
-        return sorted(carried_tags(container.metadata, container_format).keys() - kept)
-    flags = FREE_KEYS if needs_free_keys(container, container_format) else ""
-    return missing_tags(carried_tags(container.metadata, container_format), container_format, flags)
+        keys = sorted(tags.keys() - ({"comment"} if source_format == "gif" else set()))
+    else:
+        keys = missing_tags(tags, container_format)
+    return list(dict.fromkeys(map(name_tag, keys)))
 
 
-def missing_tags(tags: dict[str, str], container_format: str, flags: str) -> list[str]:
+def name_tag(key: str) -> str:
+    return next((words for pattern, words in MEANINGS.items() if re.search(pattern, key.lower())), key)
+
+
+def missing_tags(tags: dict[str, str], container_format: str) -> list[str]:
     """Return which tags cannot be read back from a file of one black image with all of them."""
     written = io.BytesIO()
-    options = {"movflags": flags} if flags else {}
     try:
-        with av.open(written, "w", format=container_format, container_options=options) as output:
+        with av.open(written, "w", format=container_format) as output:
             write_image(output, tags)
         written.seek(0)
         with av.open(written, metadata_errors=AS_WINDOWS) as result:

@@ -7,13 +7,13 @@ from fractions import Fraction
 import av
 from av.container import OutputContainer
 from av.packet import Packet
-from av.stream import Stream
+from av.stream import Disposition, Stream
 from av.subtitles.stream import SubtitleStream
 from av.subtitles.subtitle import AssSubtitle, SubtitleSet
 
 from image_core.storage.text import decode_text
 from osediff_video.media.container import refine
-from osediff_video.media.cut import Cut
+from osediff_video.media.cut import WHOLE, Cut
 from osediff_video.media.image_subtitles import MOVERS
 from osediff_video.media.stream_plan import add_copy, codec_name
 from osediff_video.media.subtitle_lines import UNSAID_MS, Line, LineSplitter, in_letters, joined, text_of
@@ -40,7 +40,8 @@ class StreamCopy:
     """Number of lines of text that could not be converted."""
 
     def __init__(self, stream: Stream, output: OutputContainer, cut: Cut) -> None:
-        self.stream, self.cut = add_copy(output, stream), cut
+        self.stream = add_copy(output, stream)
+        self.cut = WHOLE if stream.disposition & Disposition.attached_pic else cut  # a cover has no time
         self.last_dts: int | None = None
         self.awaits_keyframe = cut.start_s is not None and codec_name(stream) in WITH_SYNC_FRAMES
 

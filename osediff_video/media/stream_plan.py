@@ -15,8 +15,10 @@ from image_core.errors import OutputError
 from image_core.storage.text import AS_WINDOWS
 from osediff_video.images.record import CREDENTIALS, CREDENTIALS_NAME
 from osediff_video.media.container import FILE, open_container, video_stream
+from osediff_video.media.file_metadata import list_metadata_losses, read_file_metadata
 from osediff_video.media.file_tags import lost_tags
 from osediff_video.media.matroska import unread_features
+from osediff_video.media.recording import NO_RECORDING, Recording
 from osediff_video.types import Window
 
 TEXT_SUBTITLE = {"mp4": "mov_text", "mov": "mov_text", "matroska": "srt", "webm": "webvtt"}
@@ -33,6 +35,8 @@ TRANSPORT_STREAM = {
 }
 """Decoders of what a transport stream can hold. FFmpeg's muxer takes anything, as private data nobody can read."""
 
+TV_SAMPLE_RATE = 48000
+
 HEAD_BYTES = 1 << 20
 """Of a file, in which its Content Credentials begin."""
 
@@ -47,7 +51,7 @@ class StreamPlan:
 
     action: "upscale", "copy", "convert" (to the codec `to`), "attach" (a cover as an attachment), "rewrite" (its
     content is written from elsewhere) or "drop". reason, remedy: why not a plain copy, and what would keep it.
-    window: the crop that image subtitles are rewritten for.
+    window: the crop that image subtitles are rewritten for. sample_rate: of converted audio, if not the source's.
     """
 
     index: int
@@ -58,6 +62,7 @@ class StreamPlan:
     reason: str = ""
     remedy: str = ""
     window: Window | None = None
+    sample_rate: int | None = None
 
     @property
     def lossy(self) -> bool:
@@ -87,12 +92,12 @@ class StreamPlan:
         return done + f": {self.reason}" * bool(self.reason) + f"; {self.remedy}" * bool(self.remedy)
 
 
-def plan_streams(path: Path, container_format: str) -> list[StreamPlan]:
+def plan_streams(path: Path, container_format: str, recording: Recording = NO_RECORDING) -> list[StreamPlan]:
     """Decide for every stream of the video `path` and a target of FFmpeg's `container_format`. Raises MediaError."""
     with open_container(path) as container:
         video = video_stream(container, path)
         titles = bool(container.chapters())
-        return plan_file(container, container_format) + [
+        return plan_file(container, container_format, recording) + [
             StreamPlan(stream.index, "video", codec_name(stream), "upscale")
             if stream is video
             else plan_stream(stream, container_format, titles)
@@ -100,10 +105,10 @@ def plan_streams(path: Path, container_format: str) -> list[StreamPlan]:
         ]
 
 
-def plan_sequence_streams(path: Path) -> list[StreamPlan]:
+def plan_sequence_streams(path: Path, recording: Recording = NO_RECORDING) -> list[StreamPlan]:
     """Do as `plan_streams` for an image sequence, which loses what a GIF does."""
     reason = "an image sequence holds frames only"
-    return [replace(plan, reason=reason) if plan.lossy else plan for plan in plan_streams(path, "gif")]
+    return [replace(plan, reason=reason) if plan.lossy else plan for plan in plan_streams(path, "gif", recording)]
 
 
 def plan_audio(plan: StreamPlan, audio: str, container_format: str) -> StreamPlan:
@@ -117,7 +122,25 @@ def plan_audio(plan: StreamPlan, audio: str, container_format: str) -> StreamPla
     return replace(plan, action="convert", to=audio, reason="every player decodes that", remedy="")
 
 
-def plan_file(container: InputContainer, target: str) -> list[StreamPlan]:
+def limit_sample_rates(path: Path, streams: list[StreamPlan], audio: str) -> tuple[list[StreamPlan], list[str]]:
+    """Return the plans with audio that a TV decodes, and notes on audio that is copied all the same.
+
+    audio: as in `VideoOptions`. Raises MediaError.
+    """
+    with open_container(path) as container:
+        rates = {one.index: one.sample_rate for one in container.streams.audio if has_parameters(one)}
+    plans, notes = [], []
+    for plan in streams:
+        is_too_high = rates.get(plan.index, 0) > TV_SAMPLE_RATE
+        if is_too_high and plan.action == "copy" and audio == "copy":
+            notes.append(f"{plan.name} keeps its {rates[plan.index]} Hz, which some TVs do not play; use --audio aac")
+        elif is_too_high and plan.action == "copy":
+            plan = replace(plan, action="convert", to=audio, reason="TVs play at most 48 kHz")
+        plans.append(replace(plan, sample_rate=TV_SAMPLE_RATE) if is_too_high and plan.action == "convert" else plan)
+    return plans, notes
+
+
+def plan_file(container: InputContainer, target: str, recording: Recording) -> list[StreamPlan]:
     """Return what of the file itself, besides its streams, is left out."""
     lost = []
     path = Path(container.name.removeprefix(FILE))
@@ -128,11 +151,28 @@ def plan_file(container: InputContainer, target: str) -> list[StreamPlan]:
             lost.append(StreamPlan(-1, CREDENTIALS_NAME, "", "drop", "", "it vouches for the file as it was"))
     if container.chapters() and target in ("mpegts", "gif"):
         lost.append(StreamPlan(-1, "chapters", "", "drop", "", f"{target} holds none", "write to .mkv or .mp4"))
-    if tags := lost_tags(container, target):
+    lost += [StreamPlan(-1, name, "", "drop", "", why) for name, why in recording.losses]
+    metadata = read_file_metadata(path, container.format.name)
+    lost += [
+        StreamPlan(-1, name, "", "drop", "", why, remedy)
+        for name, why, remedy in list_metadata_losses(metadata, target)
+    ]
+    if tags := lost_tags(container.metadata | dict(recording.tags), container.format.name, target):
         lost.append(
             StreamPlan(-1, "tags", "", "drop", "", f"{target} does not hold {', '.join(tags)}", "write to .mkv")
         )
     return lost
+
+
+def plan_cut_timecode(path: Path, streams: list[StreamPlan]) -> list[StreamPlan]:
+    """Return the plans for a part that begins later than the video, without its timecode. Raises MediaError."""
+    reason = "the cut begins at another timecode than the video"
+    if any(plan.kind == "timecode" for plan in streams):
+        return [replace(plan, action="drop", reason=reason) if plan.kind == "timecode" else plan for plan in streams]
+    with open_container(path, packets_only=True) as container:
+        keys = [*container.metadata, *video_stream(container, path).metadata]
+    is_tagged = "timecode" in map(str.lower, keys)  # as in Matroska, MXF and DV
+    return [*streams, StreamPlan(-1, "timecode", "", "drop", "", reason)] if is_tagged else streams
 
 
 def plan_stream(stream: Stream, target: str, has_chapters: bool) -> StreamPlan:
@@ -165,7 +205,8 @@ def plan_stream(stream: Stream, target: str, has_chapters: bool) -> StreamPlan:
         return planned("convert", AUDIO_CODECS[target], f"{target} does not hold {codec}", remedy)
     if stream.codec_context is None and kind in ("audio", "video", "subtitle"):
         return planned("drop", reason="FFmpeg does not know what it is")
-    return planned("drop", reason=f"{target} does not hold it", remedy=remedy)
+    what = "this timed metadata, such as a camera's GPS track or sensor readings" if kind == "data" else "it"
+    return planned("drop", reason=f"{target} does not hold {what}", remedy=remedy)
 
 
 def has_parameters(stream: Stream) -> bool:

@@ -84,7 +84,7 @@ class OtherStreams:
             else:
                 assert isinstance(stream, AudioStream)
                 transcoder = AudioStretcher if self.cut.slowdown > 1 else AudioTranscoder
-                self.remuxers[plan.index] = transcoder(stream, self.output, self.cut, plan.to)
+                self.remuxers[plan.index] = transcoder(stream, self.output, self.cut, plan.to, plan.sample_rate)
             added = self.remuxers[plan.index].stream
         elif plan.action == "attach":
             image = next((packet for packet in self.container.demux(stream) if packet.size), None)

@@ -6,7 +6,6 @@ import av
 import pytest
 from PIL import Image
 
-from image_core.errors import OutputError
 from osediff_video.encoding import Encoding
 from osediff_video.media.file_tags import carried_tags
 from osediff_video.media.stream_plan import plan_streams
@@ -74,13 +73,10 @@ def test_tags_of_any_name_stay(tmp_path, suffix):
     assert "location" in tags
 
 
-def test_titles_stay_where_players_look_and_other_tags_are_named(tmp_path):
+def test_titles_stay_where_players_look_beside_tags_of_other_names(tmp_path):
     source = write_file(tmp_path / "in.mkv", {"title": "A title", "rating": "5", "sort_album": "Album, The"})
-    plans = [str(plan) for plan in plan_streams(source, "mp4") if plan.lossy]
-    assert len(plans) == 1 and "RATING, SORT_ALBUM" in plans[0]
-    with pytest.raises(OutputError, match="RATING"):
-        copy(source, tmp_path / "out.mp4", strict=True)
-    copy(source, tmp_path / "out.mp4")
+    copy(source, tmp_path / "out.mp4", strict=True)
+    assert {"RATING": "5", "SORT_ALBUM": "Album, The"}.items() < tags_of(tmp_path / "out.mp4").items()
     assert b"\xa9nam" in (tmp_path / "out.mp4").read_bytes() and tags_of(tmp_path / "out.mp4")["title"] == "A title"
     copy(source, tmp_path / "out.mkv", strict=True)
 

@@ -18,14 +18,17 @@ from image_core.errors import MediaError, OutputError
 from osediff_video.images.record import with_sentence
 from osediff_video.media.container import ffmpeg_name, open_container, reason
 from osediff_video.media.cut import WHOLE, Cut
-from osediff_video.media.file_tags import FREE_KEYS, needs_free_keys
+from osediff_video.media.file_metadata import MOVIES, read_file_metadata
 from osediff_video.media.payload import PayloadDigest, Payloads, numbered
 from osediff_video.media.reading.timeline import LONGEST_REORDERING
 from osediff_video.media.stream_plan import StreamPlan, name_for_apple
 from osediff_video.media.streams import OtherStreams
 from osediff_video.media.writing.constant_rate import state_rate
 from osediff_video.media.writing.display_size import reserve_display_size, write_display_size
+from osediff_video.media.writing.movie_boxes import reserve_boxes, write_boxes
 from osediff_video.media.writing.segment import Segment
+from osediff_video.metadata.movie import MovieMetadata
+from osediff_video.metadata.xmp_geometry import resize_xmp, set_orientation
 from osediff_video.suffixes import CONTAINERS
 from osediff_video.types import Jump
 
@@ -41,6 +44,7 @@ class Assembly:
     display_matrix: written instead of turned images. jumps: where the times of the source start again.
     timecode: of the first frame, where the file itself says none. made: what was done, for the comment of the file.
     sample_aspect_ratio: of the encoded frames. view_aspect: as in `VideoInfo`. is_constant: `rate` is exact.
+    tags: of the file, in addition to the source's or in their place. factors: of the upscaling, across and down.
     """
 
     segments: list[Segment]
@@ -58,6 +62,8 @@ class Assembly:
     sample_aspect_ratio: Fraction = Fraction(1)
     view_aspect: Fraction | None = None
     is_constant: bool = False
+    tags: tuple[tuple[str, str], ...] = ()
+    factors: tuple[float, float] = (1, 1)
 
 
 @dataclass(frozen=True)
@@ -77,9 +83,8 @@ def assemble(assembly: Assembly, part: Path, suffix: str) -> Assembled:
     try:
         with ExitStack() as files:
             container_format = CONTAINERS[suffix.lower()]
-            free_keys = has_free_keys(assembly.source, container_format)
             longest_s = longest_step(assembly.segments) * assembly.time_base
-            output = files.enter_context(open_output(part, container_format, assembly.time_base, longest_s, free_keys))
+            output = files.enter_context(open_output(part, container_format, assembly.time_base, longest_s))
             first = files.enter_context(open_container(assembly.folder / "00000.mkv"))
             video, others = add_video_copy(output, first.streams.video[0], assembly), None
             if assembly.source is not None:
@@ -89,9 +94,7 @@ def assemble(assembly: Assembly, part: Path, suffix: str) -> Assembled:
                 others.tag_video(video)
                 if assembly.timecode:
                     video.metadata.setdefault("timecode", assembly.timecode)
-            if assembly.made:
-                key = next((key for key in output.metadata if key.lower() == "comment"), "comment")
-                output.metadata[key] = with_sentence(output.metadata.get(key, ""), assembly.made)
+            boxes = add_file_metadata(output, video, others, assembly)
             aspect = display_aspect(video, assembly) if container_format in ("matroska", "webm") else None
             if aspect:
                 reserve_display_size(video)
@@ -107,6 +110,8 @@ def assemble(assembly: Assembly, part: Path, suffix: str) -> Assembled:
                 others.mux_until(None)
             payloads = {numbered(output.streams, {video.index})[video.index]: payload.hexdigest()}
             assembled = Assembled(others.notes, payloads | others.payloads) if others else Assembled([], payloads)
+        if boxes:
+            write_boxes(part, boxes)
         if aspect:
             write_display_size(part, aspect)
         return assembled
@@ -124,11 +129,21 @@ def display_aspect(video: VideoStream, assembly: Assembly) -> Fraction | None:
     return assembly.sample_aspect_ratio * video.width / video.height
 
 
-def has_free_keys(source: Path | None, container_format: str) -> bool:
-    if source is None:
-        return False
-    with open_container(source, packets_only=True) as container:
-        return needs_free_keys(container, container_format)
+def add_file_metadata(
+    output: OutputContainer, video: VideoStream, others: OtherStreams | None, assembly: Assembly
+) -> MovieMetadata | None:
+    """Complete the tags of the output, and return the boxes that are left for `write_boxes`, if any."""
+    output.metadata.update(assembly.tags)
+    if assembly.made:
+        key = next((key for key in output.metadata if key.lower() == "comment"), "comment")
+        output.metadata[key] = with_sentence(output.metadata.get(key, ""), assembly.made)
+    if assembly.source is None or others is None or output.format.name not in MOVIES:
+        return None
+    boxes = read_file_metadata(assembly.source, others.container.format.name)
+    if boxes.xmp:
+        xmp = boxes.xmp if assembly.display_matrix else set_orientation(boxes.xmp, 1)
+        boxes.xmp = resize_xmp(xmp, (video.width, video.height), assembly.factors)
+    return boxes if reserve_boxes(output, boxes) else None
 
 
 def longest_step(segments: list[Segment]) -> int:
@@ -149,7 +164,7 @@ def track_scale(time_base: Fraction, longest_s: Fraction) -> int:
 
 
 def open_output(
-    file: Path | BinaryIO, container_format: str, time_base: Fraction, longest_s: Fraction, free_keys: bool = False
+    file: Path | BinaryIO, container_format: str, time_base: Fraction, longest_s: Fraction
 ) -> OutputContainer:
     """Open a new file for the result, or one in memory to try it. longest_s: of an image."""
     options = {}
@@ -157,8 +172,8 @@ def open_output(
         # in these units nearly every time of the source is a whole number, edit lists included
         scale = track_scale(time_base, longest_s)
         options["video_track_timescale"] = str(scale)
-        if flags := "+faststart" * isinstance(file, Path) + FREE_KEYS * free_keys:
-            options["movflags"] = flags
+        if isinstance(file, Path):
+            options["movflags"] = "+faststart"
         if (movie := math.lcm(1000, scale)) <= LARGEST_TIMESCALE:
             options["movie_timescale"] = str(movie)
     name = ffmpeg_name(file) if isinstance(file, Path) else file

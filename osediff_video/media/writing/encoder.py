@@ -26,7 +26,14 @@ from osediff_video.media.writing.losses import extras_losses, frames_losses, unu
 from osediff_video.media.writing.pixel_formats import check_pix_fmt, choose_pix_fmt, format_losses
 from osediff_video.media.writing.playback import level_option, playback_notes
 from osediff_video.media.writing.samples import planes_of, rgb_of
-from osediff_video.media.writing.tags import encoded_aspect, encoded_color, encoded_siting, light_options, matrix_name
+from osediff_video.media.writing.tags import (
+    adapt_to_tv,
+    encoded_aspect,
+    encoded_color,
+    encoded_siting,
+    light_options,
+    matrix_name,
+)
 from osediff_video.media.yuv import Repacker, depth_of, has_alpha, on_grid, planar_format, sampling_of
 from osediff_video.suffixes import FRAME_NAMES
 from osediff_video.types import ColorTags, Frame, Remark, VideoInfo
@@ -60,6 +67,7 @@ class EncoderPlan:
     frames: names of the frames where the result is a folder.
     siting: of the encoded chroma, as for 4:2:0.
     bitrate: bits a second; the segments of a job are then an `intermediate`, which is encoded as a whole at the end.
+    tv: as in `Encoding`.
     """
 
     codec: str
@@ -77,6 +85,7 @@ class EncoderPlan:
     frames: str = FRAME_NAMES
     siting: tuple[float, float] = LEFT
     bitrate: int | None = None
+    tv: bool = False
 
     @property
     def intermediate(self) -> "EncoderPlan":
@@ -141,13 +150,14 @@ def plan_encoder(info: VideoInfo, width: int, height: int, encoding: Encoding, s
         ours += ":ctu=16" * (codec == "libx265" and width < X265_CTU_PX)
         key = f"{codec.removeprefix('lib')}-params"
         options = prepend_parameter(options, key, ours)  # what the user says comes last and holds
+    color = encoded_color(info, codec, pix_fmt)
     return EncoderPlan(
         codec=codec,
         pix_fmt=pix_fmt,
         width=width,
         height=height,
         options=tuple(sorted(options.items())),
-        color=encoded_color(info, codec, pix_fmt),
+        color=adapt_to_tv(color, pix_fmt, width, height) if encoding.tv else color,
         alpha=alpha,
         rate=info.frame_rate,
         time_base=info.time_base,
@@ -157,6 +167,7 @@ def plan_encoder(info: VideoInfo, width: int, height: int, encoding: Encoding, s
         frames=encoding.frames or FRAME_NAMES,
         siting=encoded_siting(info, codec),
         bitrate=encoding.bitrate_for(codec),
+        tv=encoding.tv,
     )
 
 

@@ -16,6 +16,7 @@ def unused_settings(encoding: Encoding, suffix: str, codec: str) -> list[str]:
     """Return a sentence on settings that the encoder has no use for; images are written without one."""
     given = [f"--{name}" for name in ("codec", "crf", "bitrate", "preset") if getattr(encoding, name) is not None]
     given += ["--encoder-option"] if encoding.options else []
+    given += ["--tv"] if encoding.tv else []
     if suffix in ("", ".gif") and given:
         return [f"{', '.join(given)}: without effect on {'a GIF' if suffix else 'an image sequence'}"]
     if encoding.bitrate is not None and encoding.bitrate_for(codec) is None:

@@ -9,6 +9,8 @@ from osediff_video.media.writing.pixel_formats import is_delivery_codec, is_play
 H264_LEVELS = {"4.1": (8192, 245_760), "4.2": (8704, 522_240), "5.1": (36_864, 983_040), "5.2": (36_864, 2_073_600)}
 """The levels of HD and 4K players, with macroblocks per frame and per second (H.264, table A-1)."""
 
+TV_RATE = 60
+
 MANY_REFERENCES = ("slow", "slower", "veryslow", "placebo")
 """Presets of x264 whose reference frames raise the level, to 5.0 and more for 1080p, unless one is given."""
 
@@ -42,6 +44,8 @@ def playback_notes(encoding: Encoding, codec: str, pix_fmt: str, width: int, hei
         )
     elif codec == "libx264" and encoding.codec is None and count_blocks(width, height) * rate > H264_LEVELS["5.2"][1]:
         notes.append(f"{width} x {height} at {float(rate):g} fps is beyond most H.264 players; use --codec x265")
+    if encoding.tv and round(rate) > TV_RATE:
+        notes.append(f"{float(rate):g} fps: many TVs play at most {TV_RATE} fps, and stutter or refuse this video")
     if codec == "libsvtav1" and (encoding.preset or "").isdigit() and int(encoding.preset or 0) >= 10:
         notes.append(f"--preset {encoding.preset}: SVT-AV1 warns of visible artifacts from preset 10 on")
     return notes

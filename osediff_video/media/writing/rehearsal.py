@@ -20,7 +20,7 @@ from osediff_video.media.cut import Cut
 from osediff_video.media.payload import is_content, numbered
 from osediff_video.media.stream_plan import StreamPlan, accepts
 from osediff_video.media.streams import OtherStreams
-from osediff_video.media.writing.assemble import has_free_keys, open_output
+from osediff_video.media.writing.assemble import open_output
 from osediff_video.media.writing.encoder_log import words_of
 from osediff_video.media.yuv import black_frame
 from osediff_video.types import VideoInfo
@@ -39,8 +39,7 @@ def rehearse(source: Path, streams: list[StreamPlan], container_format: str, inf
     """
     written, sample = io.BytesIO(), Sample()
     try:
-        free_keys, longest_s = has_free_keys(source, container_format), 1 / info.frame_rate
-        with open_output(written, container_format, info.time_base, longest_s, free_keys) as output:
+        with open_output(written, container_format, info.time_base, 1 / info.frame_rate) as output:
             video = add_stand_in(output, info)
             with OtherStreams(source, streams, output, Cut(zero_s=info.zero_s), read=sample.read) as others:
                 others.tag_video(video)

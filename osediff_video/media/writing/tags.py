@@ -3,7 +3,7 @@
 from dataclasses import replace
 from fractions import Fraction
 
-from osediff_video.media.color import is_rgb
+from osediff_video.media.color import is_hd, is_rgb
 from osediff_video.media.yuv import sampling_of
 from osediff_video.types import ColorTags, VideoInfo
 from osediff_video.types.color import BT709, BT2020, RGB, SRGB, UNSAID
@@ -11,6 +11,9 @@ from osediff_video.types.planes import LEFT, TOP_LEFT
 
 STATES_RANGE = {"libx264", "libx265", "libsvtav1", "libvpx-vp9", "ffv1", "mjpeg"}
 """Encoders whose output can be marked as full range. All others, ProRes among them, get limited range."""
+
+UNSPECIFIED = 0, UNSAID, 3
+"""The values of primaries and transfer that are reserved, or say nothing."""
 
 ROUNDING = Fraction(1, 100)
 """An aspect ratio that differs by less comes from rounding the size, and is ignored."""
@@ -37,6 +40,23 @@ def encoded_color(info: VideoInfo, codec: str, pix_fmt: str) -> ColorTags:
     if codec not in STATES_RANGE or sampling_of(info.pix_fmt) is None:
         return replace(color, full_range=False)
     return color
+
+
+def adapt_to_tv(color: ColorTags, pix_fmt: str, width: int, height: int) -> ColorTags:
+    """Return the tags under which a TV that ignores some of them still shows these colours.
+
+    The samples are converted to the new range and matrix. Primaries and transfer are only filled in.
+    """
+    if color.matrix == RGB:
+        return color
+    usual = BT2020 if color.is_hdr else BT709
+    return ColorTags(
+        matrix=BT709 if is_hd(height, width) and not color.is_hdr else color.matrix,
+        primaries=usual if color.primaries in UNSPECIFIED else color.primaries,
+        transfer=BT709 if color.transfer in UNSPECIFIED else color.transfer,
+        full_range=pix_fmt.startswith("yuvj") or sampling_of(pix_fmt) is None,
+        guessed=color.guessed,
+    )
 
 
 def encoded_siting(info: VideoInfo, codec: str) -> tuple[float, float]:
