@@ -49,6 +49,7 @@ from osediff_video.workflow.batch.task import Task
 )
 @option(OUTPUT, "--json", "as_json", is_flag=True, help="Report results as JSON, one object per image.")
 @flag("record")
+@flag("strict")
 @on_done_option
 @size_options
 @model_options
@@ -109,7 +110,8 @@ def read_image_settings(output: Path | None, values: dict[str, Any]) -> Task:
     options = image_options(values)
     size = values["size"]
     check_size(size)
-    video = VideoOptions(size=size, record=values["record"], from_preset=preset_settings().get("from_preset"))
+    preset = preset_settings().get("from_preset")
+    video = VideoOptions(size=size, record=values["record"], strict=values["strict"], from_preset=preset)
     task = Task(Path(), Path(), True, values["model"], options, video, overwrite=values["overwrite"])
     if not values["as_published"]:
         return task

@@ -156,6 +156,7 @@ def upscale_image(
     record: bool = True,
     report: Callable[[str], None] | None = None,
     stages: Sequence[Stage] = (),
+    strict: bool = False,
 ) -> ImageArray | Path:
     """Upscale one image: an array gives an array, a file gives a file.
 
@@ -173,15 +174,16 @@ def upscale_image(
     record: write provenance metadata to the XMP.
     report: called with messages about the model, memory fallbacks and lost metadata.
     stages: as in `upscale`; they get the image as a video of one frame.
+    strict: refuse a file of which something would be lost.
 
     Returns an array of the same type, (H * scale, W * scale, 3) or of `size`, or the path of the file that was written.
-    Alpha, ICC profile, EXIF and 16 bits are kept where the target can hold them.
+    Alpha, ICC profile, metadata and 16 bits are kept where the target can hold them.
     Raises TypeError or ValueError for a wrong argument, and an `OseDiffError` for everything that the command refuses.
     """
     # not at the top: videos do not need the image formats
     from osediff_video.images.grey import keep_grey
     from osediff_video.images.image_file import read_image, write_image
-    from osediff_video.images.restore import check_size_fits, restore_color
+    from osediff_video.images.restore import check_nothing_is_lost, check_size_fits, restore_color
 
     settings = _settings(model, scale, options)
     stages = checked_stages(stages)
@@ -216,6 +218,8 @@ def upscale_image(
     )
     check_image_target(origin, output, overwrite)
     file = read_image(origin)
+    if strict:
+        check_nothing_is_lost(file, output, as_published is not None)
     shape = output_size(file.image.shape[0], file.image.shape[1], settings.scale, size)
     check_size_fits(output, shape)
     upscaler = _upscaler(model, settings, device, precision, report, engine, size)

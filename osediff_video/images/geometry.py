@@ -12,6 +12,7 @@ from osediff_video.images import png
 from osediff_video.images.decode import first_line, is_heic
 from osediff_video.images.embedded import find_turn, read_blocks
 from osediff_video.images.heic import is_turned
+from osediff_video.images.jpeg_metadata import drop_unreadable_segments
 from osediff_video.images.tiff_samples import HEIGHT, WIDTH
 from osediff_video.metadata.exif import parse_exif
 from osediff_video.metadata.tiff_block import SIGNATURES, TiffBlock
@@ -37,15 +38,18 @@ def parse_geometry(data: bytes) -> tuple[Orientation, tuple[int, int]]:
         turn = find_block_turn(opened.info.get("exif"), opened.info.get("xmp")) if is_turned(data) else UPRIGHT
         return turn, opened.size
     if data.startswith(SIGNATURES):
-        file = TiffBlock.view(data)
-        turn = find_turn(file, file.get_bytes("main", XMP))
-        size = file.get_integer("main", WIDTH), file.get_integer("main", HEIGHT)
-    else:
-        with Image.open(io.BytesIO(data)) as image:
-            chunks = list(png.chunks(data)) if image.format == "PNG" else []
-            block, _, metadata = read_blocks(image, data, chunks)
-            turn = find_block_turn(image.info.get("exif") if image.format == "AVIF" else block, metadata.xmp)
-            size = image.size
+        return read_tiff_geometry(TiffBlock.view(data))
+    data = drop_unreadable_segments(data)
+    with Image.open(io.BytesIO(data)) as image:
+        chunks = list(png.chunks(data)) if image.format == "PNG" else []
+        block, _, metadata = read_blocks(image, data, chunks)
+        turn = find_block_turn(image.info.get("exif") if image.format == "AVIF" else block, metadata.xmp)
+        return turn, image.size[::-1] if turn.transpose else image.size
+
+
+def read_tiff_geometry(file: TiffBlock) -> tuple[Orientation, tuple[int, int]]:
+    turn = find_turn(file, file.get_bytes("main", XMP))
+    size = file.get_integer("main", WIDTH), file.get_integer("main", HEIGHT)
     return turn, size[::-1] if turn.transpose else size
 
 

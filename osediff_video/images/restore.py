@@ -8,6 +8,7 @@ from image_core.device.free_memory import free_ram
 from image_core.errors import ImageError, NotFiniteError, OutputError
 from image_core.images import ImageArray, factor_between, scaled_size, with_depth
 from image_core.options import AsPublished, UpscaleOptions
+from image_core.remarks import Remark
 from image_core.upscalers.interface import Size, Upscaler
 from osediff_video.color.curves import apply_curves
 from osediff_video.color.fading import fit_curves, sample_tones
@@ -42,6 +43,14 @@ def check_size_fits(target: Path, size: Size) -> None:
             f"{target}: a result of {size[1]} x {size[0]} px takes {needed / 1e9:.0f} GB of memory, "
             f"{free / 1e9:.1f} GB are free; choose a smaller --scale, or cut the image into parts"
         )
+
+
+def check_nothing_is_lost(file: ImageFile, target: Path, as_published: bool = False) -> None:
+    """Refuse an image of which the result would lack something, before the work. Raises OutputError."""
+    lost = [note for note in file.notes if not isinstance(note, Remark)]
+    lost += list_published_losses(file) if as_published else file.fitted(target.suffix)[1]
+    if lost:
+        raise OutputError(f"{target}: with --strict nothing may be lost ({'; '.join(lost)})")
 
 
 def restore_file(
@@ -110,6 +119,11 @@ def published_file(upscaler: Upscaler, file: ImageFile, wish: AsPublished) -> tu
             f"{width} x {height} and not {plain[1]} x {plain[0]}: the published code upscales small images to "
             f"{wish.process_px} px and cuts sides to multiples of 8"
         )
-    if file.alpha is not None or file.icc or file.exif or file.image.dtype != result.dtype:
-        notes.append("transparency, colour profile, EXIF and 16 bits are left out, as the published code does")
-    return ImageFile(result), notes
+    return ImageFile(result), notes + list_published_losses(file)
+
+
+def list_published_losses(file: ImageFile) -> list[str]:
+    has_metadata = file.icc or file.exif or file.metadata.xmp or file.metadata.iptc
+    if file.alpha is not None or has_metadata or file.image.itemsize > 1:
+        return ["transparency, colour profile, EXIF, XMP, IPTC and 16 bits are left out, as the published code does"]
+    return []

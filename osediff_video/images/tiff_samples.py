@@ -34,6 +34,10 @@ def find_dtype(file: TiffBlock) -> str | None:
     return DTYPES.get((file.get_integer("main", SAMPLE_FORMAT, 1), file.get_integer("main", BITS)))
 
 
+def has_alpha(file: TiffBlock) -> bool:
+    return file.get_integer("main", EXTRA_SAMPLES) in (PREMULTIPLIED, STRAIGHT)
+
+
 def decode_samples(file: TiffBlock, dtype: str) -> Decoded:
     """Return the first image with 16 bits, as it is stored. Raises ValueError, or what Pillow's decoders meet."""
     photometric = file.get_integer("main", PHOTOMETRIC, BLACK_IS_ZERO)
@@ -42,19 +46,18 @@ def decode_samples(file: TiffBlock, dtype: str) -> Decoded:
     if photometric > RGB or count < colors:
         raise ValueError("holds 16 or more bits per sample, but neither RGB nor grey; save it as one of those")
     check_memory(file.get_integer("main", WIDTH), file.get_integer("main", HEIGHT))
-    extra = file.get_integer("main", EXTRA_SAMPLES)
-    has_alpha = count > colors and extra in (PREMULTIPLIED, STRAIGHT)
+    used = min(count, colors + has_alpha(file))
     if file.get_integer("main", PLANAR) == 2:
-        samples = np.dstack([read_plane(file, dtype, plane, count) for plane in range(colors + has_alpha)])
+        samples = np.dstack([read_plane(file, dtype, plane, count) for plane in range(used)])
     else:
-        samples = read_plane(file, dtype, 0, 1)[..., : colors + has_alpha]
+        samples = read_plane(file, dtype, 0, 1)[..., :used]
     notes = []
     if samples.dtype.kind == "f":
         samples, note = scale_floats(samples)
         notes.append(note)
     color = WHITE - samples[..., :colors] if photometric == WHITE_IS_ZERO else samples[..., :colors]
-    alpha = samples[..., colors] if has_alpha else None
-    if alpha is not None and extra == PREMULTIPLIED:
+    alpha = samples[..., colors] if used > colors else None
+    if alpha is not None and file.get_integer("main", EXTRA_SAMPLES) == PREMULTIPLIED:
         color = unpremultiplied(color, alpha)
     return Decoded(color if colors == 3 else color[..., 0], alpha, notes=notes)
 

@@ -58,7 +58,7 @@ def list_animation_losses(info: VideoInfo) -> list[str]:
         "the colour profile": icc and space_of(icc) and not is_srgb(icc),
     }
     names = [name for name, value in is_there.items() if value]
-    return [f"lost of the animation: {'; '.join(names)}"] if names else []
+    return [f"the animation's metadata is left out: {'; '.join(names)}"] if names else []
 
 
 def name_boxes(kinds: list[bytes]) -> str:

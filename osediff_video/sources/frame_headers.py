@@ -13,9 +13,13 @@ from PIL import Image
 
 from osediff_video.images import png, profiles
 from osediff_video.images.decode import first_line
+from osediff_video.images.geometry import read_tiff_geometry
 from osediff_video.images.jpeg_end import END, with_end
 from osediff_video.images.record import find_record
+from osediff_video.images.tiff_samples import find_dtype, has_alpha
 from osediff_video.metadata.exif import ORIENTATION
+from osediff_video.metadata.tiff_block import SIGNATURES, TiffBlock
+from osediff_video.metadata.tiff_tags import ICC
 from osediff_video.metadata.xmp_geometry import ORIENTATIONS
 from osediff_video.types import UPRIGHT
 
@@ -50,12 +54,24 @@ def read_header(path: Path) -> FrameHeader:
                 return FrameHeader(path, problem="the file is empty")
             head = file.read(256)
             file.seek(0)
-            with Image.open(file) as opened:
-                return parse_header(path, opened, head, file)
-    except Image.UnidentifiedImageError:
-        return FrameHeader(path, problem="not an image of a kind or layout that is known here")
+            try:
+                with Image.open(file) as opened:
+                    return parse_header(path, opened, head, file)
+            except Image.UnidentifiedImageError:
+                return read_float_header(path)
     except Exception as error:  # decoders of malformed files raise what they happen to meet
         return FrameHeader(path, problem=first_line(error))
+
+
+def read_float_header(path: Path) -> FrameHeader:
+    """Describe a file that Pillow does not know, which may be a TIFF of floats. Raises ValueError or OSError."""
+    with path.open("rb") as file:
+        tiff = TiffBlock.view(path.read_bytes()) if file.read(4) in SIGNATURES else None
+    if tiff is None or not find_dtype(tiff):
+        return FrameHeader(path, problem="not an image of a kind or layout that is known here")
+    icc = tiff.get_bytes("main", ICC)
+    in_srgb = profiles.space_of(icc) != "RGB" or profiles.is_srgb(icc)
+    return FrameHeader(path, read_tiff_geometry(tiff)[1], True, has_alpha(tiff), in_srgb)
 
 
 def parse_header(path: Path, opened: Image.Image, head: bytes, file: BinaryIO) -> FrameHeader:

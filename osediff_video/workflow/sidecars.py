@@ -11,6 +11,7 @@ from typing import NamedTuple
 
 import numpy as np
 
+from image_core.errors import OutputError
 from osediff_video.images.geometry import read_geometry
 from osediff_video.media.probe import probe
 from osediff_video.metadata.xmp_geometry import ORIENTATIONS, read_orientation, resize_xmp, set_orientation, turn_xmp
@@ -29,6 +30,7 @@ OF_CAMERAS = ".thm", "m01.xml"
 """Endings of the files in which cameras keep a video's date."""
 
 APPLE_EDITS = ".aae"
+FAT_TICK_S = 2
 WIDE_ENCODINGS = {codecs.BOM_UTF16_LE: "utf-16-le", codecs.BOM_UTF16_BE: "utf-16-be"}
 
 
@@ -40,26 +42,34 @@ class Change(NamedTuple):
     after: tuple[int, int]
 
 
-def copy_sidecars(source: Path, target: Path, is_video: bool, overwrite: bool = False) -> list[str]:
-    """Copy the sidecars of a source under the name of its result, and return notes on those that stay behind.
+def copy_sidecars(source: Path, target: Path, is_video: bool, overwrite: bool = False) -> None:
+    """Copy the sidecars of a source under the name of its result. Raises OSError or OseDiffError.
 
-    overwrite: replace those that are there, which their owner may have edited. Raises OSError or OseDiffError.
+    overwrite: replace earlier copies, except those that were edited since.
     """
     for sidecar, name in find_sidecars(source, target, is_video).items():
         copy = target.with_name(name)
-        if copy.exists() and (not overwrite or copy.samefile(sidecar)):
+        if copy.exists() and (not overwrite or copy.samefile(sidecar) or is_newer(copy, sidecar)):
             continue
         data = sidecar.read_bytes()
         if sidecar.suffix.lower() == ".xmp":
             data = adapt_xmp(data, measure_change(source, target, is_video))
         write_copy(copy, data, sidecar)
-    return list_unapplied_edits(source)
 
 
-def list_unapplied_edits(source: Path) -> list[str]:
-    """Return a note on the edits that Apple Photos keeps beside an original; they count its pixels."""
-    edits = find_neighbour(source, source.stem + APPLE_EDITS)
-    return [f"lost: the edits of Apple Photos in {edits.name}; export the edited version instead"] if edits else []
+def is_newer(copy: Path, original: Path) -> bool:
+    return copy.stat().st_mtime > original.stat().st_mtime + FAT_TICK_S
+
+
+def check_sidecars(source: Path, strict: bool) -> list[str]:
+    """Return a note on a sidecar that cannot follow its file. strict: raise OutputError instead."""
+    edits = find_neighbour(source, source.stem + APPLE_EDITS)  # they are valid for the original alone
+    if edits is None:
+        return []
+    note = f"the edits of Apple Photos in {edits.name} are left out; export the edited version to keep them"
+    if strict:
+        raise OutputError(f"{source}: with --strict nothing may be lost, but {note}")
+    return [note]
 
 
 def find_sidecars(source: Path, target: Path, is_video: bool) -> dict[Path, str]:

@@ -13,6 +13,7 @@ from osediff_video.images.geometry import read_geometry
 from osediff_video.images.image_file import read_image, write_image
 from osediff_video.metadata.exif import parse_exif
 from osediff_video.metadata.xmp_geometry import ORIENTATIONS, resize_xmp, turn_xmp
+from osediff_video.sources.frame_headers import read_header
 from osediff_video.types import UPRIGHT
 from tests.support.media_files import sample_image
 from tests.support.tagged_files import (
@@ -253,6 +254,8 @@ def test_deep_tiffs_are_read_in_every_layout(tmp_path, dtype, is_planar):
         file = read_image(tmp_path / "x.tif")
         found = np.dstack([file.image[..., : 1 if file.is_grey else 3], *[file.alpha] * (file.alpha is not None)])
         assert np.abs(found - pixels.astype(float) * (1 if dtype == "u2" else 65535)).max() < 0.51
+        header = read_header(tmp_path / "x.tif")
+        assert (header.size, header.deep, header.alpha) == ((21, 19), True, file.alpha is not None)
 
 
 def test_float_highlights_are_clipped_and_reported(tmp_path):

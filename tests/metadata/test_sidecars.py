@@ -1,6 +1,8 @@
 """Sidecars follow their file under its new name, and describe the result."""
 
+import os
 import re
+import time
 
 import pytest
 from PIL import Image
@@ -20,14 +22,14 @@ def folders(tmp_path):
 
 
 def copy(folders, source, target, sidecars, orientation=1, **arguments):
-    """Return the notes, and the content of each file beside the result."""
+    """Return the content of each file beside the result."""
     source, target = folders[0] / source, folders[1] / target
     source.write_bytes(make_photo(orientation=orientation))
     Image.new("RGB", (96, 128) if orientation > 4 else (128, 96)).save(target)
     for name, data in sidecars.items():
         source.with_name(name).write_bytes(data)
-    notes = copy_sidecars(source, target, is_video=False, **arguments)
-    return notes, {path.name: path.read_bytes() for path in folders[1].iterdir() if path != target}
+    copy_sidecars(source, target, is_video=False, **arguments)
+    return {path.name: path.read_bytes() for path in folders[1].iterdir() if path != target}
 
 
 @pytest.mark.parametrize(
@@ -48,34 +50,33 @@ def copy(folders, source, target, sidecars, orientation=1, **arguments):
 )
 def test_a_sidecar_follows_under_the_results_name(folders, source, sidecar, target, expected):
     others = dict.fromkeys(["ab.jpg.json", "a.png.xmp", "a.jpg(2).json", "metadata.json"], b"other")
-    assert copy(folders, source, target, others | {sidecar: b"K\xc3\xb6ln"}) == ([], {expected: b"K\xc3\xb6ln"})
+    assert copy(folders, source, target, others | {sidecar: b"K\xc3\xb6ln"}) == {expected: b"K\xc3\xb6ln"}
 
 
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
 @pytest.mark.parametrize(("stored", "stated", "left"), [(6, 6, 1), (7, 7, 1), (6, 1, 1), (1, 6, 6), (6, 3, 6)])
 def test_only_a_rotation_that_was_not_applied_stays(folders, encoding, stored, stated, left):
-    _, copies = copy(folders, "a.jpg", "a.jpg", {"a.xmp": (XMP % stated).decode().encode(encoding)}, stored)
+    copies = copy(folders, "a.jpg", "a.jpg", {"a.xmp": (XMP % stated).decode().encode(encoding)}, stored)
     text = copies["a.xmp"].decode(encoding)
     assert f'Orientation="{left}"' in text and "Zoë" in text
     if stored == 6:
         assert re.findall(r'st(?:Dim|Area):[xywh]="([^"]*)', text) == ["96", "128", "0.875", "0.25", "0.125", "0.25"]
 
 
-def test_a_sidecar_that_is_there_stays_unless_it_is_to_be_replaced(folders):
-    (folders[1] / "a.jpg.json").write_bytes(b"edited")
-    assert copy(folders, "a.jpg", "a.jpg", {"a.jpg.json": b"old"})[1] == {"a.jpg.json": b"edited"}
-    assert copy(folders, "a.jpg", "a.jpg", {}, overwrite=True)[1] == {"a.jpg.json": b"old"}
-
-
-def test_edits_of_apple_photos_are_named(folders):
-    notes, copies = copy(folders, "a.jpg", "a.jpg", {"a.AAE": b"<plist/>"})
-    assert "a.AAE" in notes[0] and not copies
+@pytest.mark.parametrize(
+    ("overwrite", "age_s", "expected"), [(False, 0, b"copy"), (True, 0, b"new"), (True, -99, b"copy")]
+)
+def test_an_earlier_copy_is_replaced_only_on_request_and_unedited(folders, overwrite, age_s, expected):
+    earlier = folders[1] / "a.jpg.json"
+    earlier.write_bytes(b"copy")
+    os.utime(earlier, (time.time() - age_s,) * 2)
+    assert copy(folders, "a.jpg", "a.jpg", {"a.jpg.json": b"new"}, overwrite=overwrite) == {"a.jpg.json": expected}
 
 
 def test_a_video_takes_the_files_of_its_camera_along(folders):
     source, target = write_video(folders[0] / "a.mov", [0]), write_video(folders[1] / "a.mp4", [0], size=(96, 128))
     for name in ("a.THM", "aM01.XML", "a.mov.xmp"):
         source.with_name(name).write_bytes(XMP % 1)
-    assert not copy_sidecars(source, target, is_video=True)
+    copy_sidecars(source, target, is_video=True)
     assert {path.name for path in folders[1].iterdir()} == {"a.mp4", "a.THM", "aM01.XML", "a.mp4.xmp"}
     assert b'stDim:w="128"' in target.with_name("a.mp4.xmp").read_bytes()

@@ -13,7 +13,7 @@ from image_core.upscalers.interface import Request, Upscaler
 from osediff_video.api import make_image_file
 from osediff_video.images import image_file
 from osediff_video.images.decode import first_line
-from osediff_video.images.restore import check_size_fits
+from osediff_video.images.restore import check_nothing_is_lost, check_size_fits
 from osediff_video.job.finalize import copy_date
 from osediff_video.job.identity import stamp_of
 from osediff_video.plan import output_size
@@ -51,6 +51,8 @@ class ImageWork:
         started = time.monotonic()
         stamp = stamp_of([task.source])
         file = image_file.read_image(task.source)
+        if task.video.strict:
+            check_nothing_is_lost(file, task.target, task.as_published is not None)
         planned = self._describe((file.image.shape[0], file.image.shape[1]))
         self.listener.show_size(planned)
         model = self._load()

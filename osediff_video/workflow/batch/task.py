@@ -22,7 +22,7 @@ class Task:
 
     source, target, model, options, encoding, overwrite, restart: as in `upscale`.
     is_image: the source is one image.
-    video: as in `upscale`; an image uses `size`, `record` and `keep_date`.
+    video: as in `upscale`; an image uses `size`, `record`, `strict` and `keep_date`.
     creates_folder: create the target's folder if it is missing.
     copies_subtitles: copy the subtitle files beside the source.
     accepts_damage: a truncated source is no failure.

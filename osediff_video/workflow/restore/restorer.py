@@ -25,6 +25,7 @@ from osediff_video.workflow.restore.item import RestoreItem
 from osediff_video.workflow.restore.photos import choose_for_photo
 from osediff_video.workflow.restore.settings import NO_PRESET, Settings
 from osediff_video.workflow.restore.videos import choose_for_video, list_losses
+from osediff_video.workflow.sidecars import check_sidecars, copy_sidecars
 
 
 @dataclass
@@ -124,6 +125,7 @@ class Restorer:
             if planned.state != "planned":
                 return self._apply(item, planned)
             item = self._describe(item, choice, planned)
+            item = replace(item, notes=(*item.notes, *check_sidecars(item.source, self.asked.video.strict)))
             if item.kind == "photo" and not quick:
                 item = replace(item, suggestions=suggest_for_photo(item, self.asked))
         except FILE_ERRORS as error:
@@ -190,6 +192,7 @@ class Restorer:
                 item = replace(item, suggestions=record.suggestions, notes=record.notes, duration_s=record.duration_s)
                 if self.output / record.target != task.target:
                     records.move_record(self.output, record, task.target)
+            item = replace(item, notes=(*item.notes, *self._copy_sidecars(task, outcome.state == "done")))
             records.write_pictures(self.output, item, task.target, self.asked.video)
             return replace(item, state=outcome.state, seconds=outcome.seconds, bytes=task.target.stat().st_size)
         except FILE_ERRORS as error:
@@ -201,6 +204,16 @@ class Restorer:
         items: those among them that have no result are listed with the reason.
         """
         return page.write_page(self.output, [item for item in items if not self._has_result(item)])
+
+    def _copy_sidecars(self, task: Task, is_new: bool) -> list[str]:
+        """Return a note if that fails; the result counts without them, unless nothing may be lost."""
+        try:
+            copy_sidecars(task.source, task.target, not task.is_image, overwrite=is_new and task.overwrite)
+        except OSError as error:
+            if task.video.strict:
+                raise
+            return [f"its sidecar files cannot be copied ({error.strerror}); run the same command again"]
+        return []
 
     def _check(self, item: RestoreItem) -> tuple[RestoreItem, Outcome]:
         item = replace(item, redo=self._list_redo(item))

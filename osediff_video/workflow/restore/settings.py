@@ -91,7 +91,7 @@ class Settings:
             words += ["--model", self.model_name]
         for name, value in self.values.items():
             spec = SPECS[name]
-            if is_photo and not spec.images:
+            if is_photo and not spec.images and name != "strict":
                 continue
             if name in ("scale", "options") or value != self.preset.given.get(name, spec.default):
                 words += list_words(name, value)

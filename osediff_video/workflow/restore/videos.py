@@ -102,9 +102,10 @@ def choose_format(info: VideoInfo, target: Path, asked: Settings) -> dict[str, A
     values: dict[str, Any] = {"keep_date": True}
     if sd_aspects(info):
         values["aspect"] = AUTO_ASPECT
-    if asked.video.strict:  # the conversions below are lossy
-        return values
     if target.suffix.lower() not in (".mp4", ".m4v"):  # the web UI lets users choose another file type
+        return values
+    values["tv"] = True
+    if asked.video.strict:  # the conversions below are lossy
         return values
     values["audio"] = "aac"
     if info.bit_depth > 8 and not info.color.is_hdr and not asked.names("codec"):
