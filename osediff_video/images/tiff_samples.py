@@ -23,6 +23,9 @@ TILE_WIDTH, TILE_HEIGHT, TILE_OFFSETS, TILE_BYTES, EXTRA_SAMPLES, SAMPLE_FORMAT 
 WHITE_IS_ZERO, BLACK_IS_ZERO, RGB = 0, 1, 2
 PREMULTIPLIED, STRAIGHT = 1, 2
 DIFFERENCES, FLOAT_DIFFERENCES = 2, 3
+PREDICTED = 5, 8, 32946, 34925, 50000
+"""The compressions to which a predictor applies: LZW, Deflate under both numbers, LZMA and Zstandard."""
+
 DTYPES = {(1, 16): "u2", (3, 16): "f2", (3, 32): "f4", (3, 64): "f8"}
 """By sample format and bits."""
 
@@ -72,7 +75,7 @@ def read_plane(file: TiffBlock, dtype: str, plane: int, planes: int) -> NDArray[
     tiles_across = -(-width // tile_width)
     rows = decompress_plane(file, plane, planes, row_bytes, tiles_across).reshape(-1, row_bytes)
 
-    predictor = file.get_integer("main", PREDICTOR) if file.get_integer("main", COMPRESSION, 1) != 1 else 1
+    predictor = file.get_integer("main", PREDICTOR) if file.get_integer("main", COMPRESSION) in PREDICTED else 1
     order = file.order
     if predictor == FLOAT_DIFFERENCES:  # of bytes, which are grouped by significance (Adobe's technical note 3)
         rows = rows.reshape(len(rows), -1, channels).cumsum(axis=1, dtype=np.uint8)
