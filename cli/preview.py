@@ -4,7 +4,7 @@ import tempfile
 from fractions import Fraction
 from functools import partial
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import click
 
@@ -18,6 +18,9 @@ from cli.units import clock, size_of
 from cli.video_options import check_named_files, encoding, job_options, overwrite_option, video_options
 from osediff_video.options import Order
 from osediff_video.suffixes import is_photo, split_pattern
+
+if TYPE_CHECKING:
+    from osediff_video.workflow.preview import Sample
 
 
 @command()
@@ -82,6 +85,10 @@ def preview(
         order = Order(file, target, 1.0, how, overwrite=overwrite, restart=True)
         plan = plan_opened(open_comparison(source, file, "side", sample.part), order, sources=(source,))
         upscale_planned(plan, Lanczos())
+    tell_sample(sample, target)
+
+
+def tell_sample(sample: "Sample", target: Path) -> None:
     begins_s = float(sample.part.start_s or 0)
     say(f"{target}: {sample.result.frames} frames from {clock(begins_s)}, the input on the left")
     if sample.whole_s is not None:

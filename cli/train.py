@@ -1,11 +1,15 @@
 """Define the command `osediff-video train`."""
 
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 import click
 
 from cli.help import OUTPUT, command, option
 from cli.printing import say, write
+
+if TYPE_CHECKING:
+    from train.runs import Run
 
 TRAINING, EXPORT = "Training", "Export"
 DEMO = Path("demo")
@@ -80,22 +84,13 @@ def train(
     from train.check import check as try_runs
     from train.demo.results import write_results
     from train.demo.runs import prepare_demo
-    from train.export import check_export, export_run
+    from train.export import export_run
     from train.runs import RUNS, plan_runs, train_runs
-    from train.settings.late_starts import describe_late_starts
 
     demo = prepare_demo(output or RUNS / DEMO, overrides) if _is_demo(recipes) else None
     runs = demo or plan_runs(recipes, overrides, output)
-    for run in runs:
-        for warning in describe_late_starts(run.recipe):
-            say(f"warning: {run.folder.name}: {warning}")
     more = read_card(card) if card else None
-    if export:
-        if check:
-            say("note: --check trains nothing that --export could write")
-        check_export(runs[-1].recipe, export)
-    elif commit or card:
-        say("note: --commit and --card go into what --export writes, and do nothing without it")
+    _check_runs(list(runs), check, export, bool(commit or card))
     if check:
         for line in try_runs(runs):
             write(line)
@@ -112,6 +107,21 @@ def train(
             write(line)
     if export:
         write(f"{export_run(runs[-1].folder, runs[-1].recipe, export, commit, more)}: written")
+
+
+def _check_runs(runs: "list[Run]", check: bool, export: Path | None, describes_export: bool) -> None:
+    from train.export import check_export
+    from train.settings.late_starts import describe_late_starts
+
+    for run in runs:
+        for warning in describe_late_starts(run.recipe):
+            say(f"warning: {run.folder.name}: {warning}")
+    if export:
+        if check:
+            say("note: --check trains nothing that --export could write")
+        check_export(runs[-1].recipe, export)
+    elif describes_export:
+        say("note: --commit and --card go into what --export writes, and do nothing without it")
 
 
 def _is_demo(recipes: tuple[Path, ...]) -> bool:

@@ -11,16 +11,20 @@ from image_core.errors import OutputError, StageError
 from image_core.images import factor_between, scaled_size
 from image_core.options import MAX_SCALE, MIN_SCALE
 from osediff_video.encoding import Encoding
+from osediff_video.media.container import open_container
 from osediff_video.media.file_metadata import list_animation_losses
 from osediff_video.media.image_subtitles import MOVERS
 from osediff_video.media.recording import NO_RECORDING, Recording, find_recording
 from osediff_video.media.slow_motion import plan_slowed
 from osediff_video.media.stream_plan import (
     StreamPlan,
+    codec_name,
     limit_sample_rates,
     plan_audio,
     plan_cut_timecode,
+    plan_file,
     plan_sequence_streams,
+    plan_stream,
     plan_streams,
 )
 from osediff_video.media.writing.encoder import MOST_GIF_RATE, EncoderPlan
@@ -276,7 +280,8 @@ def plan_other_streams(
     """Return what becomes of each stream in a video file, and notes. Raises MediaError or OutputError."""
     source, options = order.source, order.options
     container_format = CONTAINERS[ending(order.target)]
-    streams = plan_streams(source, container_format, recording)
+    is_converted = not trials and options.audio != "copy"
+    streams = (plan_without_audio_trials if is_converted else plan_streams)(source, container_format, recording)
     if options.start_s:
         streams = plan_cut_timecode(source, streams)
     streams = [with_window(stream, info) for stream in streams]
@@ -289,6 +294,14 @@ def plan_other_streams(
         streams = rehearse(source, streams, container_format, info)
     notes += [str(stream) for stream in streams if (stream.kind, stream.action) == ("video", "copy")]
     return streams, [*recording.notes, *notes]
+
+
+def plan_without_audio_trials(source: Path, container_format: str, recording: Recording) -> list[StreamPlan]:
+    """Do as `plan_streams` for the audio and the subtitles, without trying to copy audio that may be converted."""
+    with open_container(source) as container:
+        audio = [StreamPlan(stream.index, "audio", codec_name(stream), "copy") for stream in container.streams.audio]
+        subtitles = [plan_stream(stream, container_format, False) for stream in container.streams.subtitles]
+        return [*plan_file(container, container_format, recording), *audio, *subtitles]
 
 
 def with_window(stream: StreamPlan, info: VideoInfo) -> StreamPlan:

@@ -2,10 +2,12 @@
 
 import hashlib
 import json
+import os
 import re
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import asdict, dataclass
+from functools import lru_cache
 from pathlib import Path
 
 import platformdirs
@@ -38,7 +40,7 @@ class Finished:
 
     def has_source(self, sources: Sequence[Path]) -> bool:
         """Return whether it was made of this content. Raises MediaError for a missing source."""
-        if self.signature:
+        if self.signature and (os.name == "nt" or stamp_of(sources) != self.source.stamp):
             with suppress(OSError):
                 return compute_signature(sources) == self.signature
         return is_unchanged(sources, self.source)
@@ -107,14 +109,19 @@ def is_edited(target: Path) -> bool:
     return record_file(target).is_file() and find_finished(target) is None
 
 
+@lru_cache(8)  # a job asks several times, and a folder of frames is read whole
+def read_signature(target: Path, stamp: str) -> str:  # noqa: ARG001 - part of the key
+    return compute_signature([target])
+
+
 def find_finished(target: Path) -> Finished | None:
     """Return the record of `target` if the file holds what was written there, or anywhere else."""
     if not target.exists() or target.is_symlink():
         return None
     try:
         values = read_sealed(record_file(target)) or {}
-        if values.get("stamp") != stamp_of([target]):
-            content = compute_signature([target])
+        if values.get("stamp") != (stamp := stamp_of([target])):
+            content = read_signature(target, stamp)
             if values.get("content") != content:
                 values = read_sealed(locate_record(content)) or {}
         manifest = Manifest(**values["manifest"]) if "manifest" in values else str(values["settings"])

@@ -27,7 +27,7 @@ from osediff_video.types.color import UNSAID
 def open_source(path: Path, options: VideoOptions, sampled: Fields | None = None) -> tuple[Source, list[str]]:
     """Open what the user points at; return it with what the user should know of how it is read. Raises MediaError.
 
-    sampled: as in `choose_deinterlacer`.
+    sampled: as in `choose_deinterlacer`, for a plan that is only shown. Side data is then left to the job.
     """
     refuse_disc(path)
     if is_sequence(path):
@@ -60,7 +60,7 @@ def open_source(path: Path, options: VideoOptions, sampled: Fields | None = None
     info = as_coded(info) if options.keep_rotation else info
     info = deinterlaced_info(info, deinterlacer) if deinterlacer else info
     info = replace(info, frame_count_estimate=frames_within(info, options))
-    if path != PIPE:
+    if path != PIPE and (sampled is None or options.strict):
         extras, timecode = find_side_data(path)
         if DOLBY_VISION in extras and info.color.transfer == UNSAID:  # profile 5: what it holds is no YCbCr
             raise MediaError(

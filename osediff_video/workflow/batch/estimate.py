@@ -27,6 +27,7 @@ from osediff_video.suffixes import PIPE
 TRIAL_PX = 192
 START_S = 1.0
 DAMAGED = Controls(denoise=0.3)
+TYPICAL_FRAME_S = Fraction(2, 5)  # the first keyframe is cleaner, and a later place takes longer to reach
 VIDEO_SHARE = 0.8  # of an image's time: a video stays in YUV, and skips what does not move
 ANCHOR_SHARE = 0.55  # of the frames that `--detail-every auto` computes: 0.3 with little motion, 0.8 with much
 
@@ -102,9 +103,8 @@ def find_likely_damage(plan: VideoPlan, model: Upscaler) -> Controls | None:
         return None
     if isinstance(plan.source, VideoSource) and plan.path != PIPE and not plan.source.deinterlace:
         with suppress(MediaError):  # the job reports it
-            middle_s = plan.info.begins_s + Fraction(plan.info.duration_s or 0) / 2
-            if pair := glimpse(plan.source, middle_s, 2):
-                return damage.estimate(model.estimator, pair)
+            if pair := glimpse(plan.source, plan.info.begins_s + TYPICAL_FRAME_S, 2):
+                return damage.estimate(model.estimator, pair) or DAMAGED
     return DAMAGED
 
 

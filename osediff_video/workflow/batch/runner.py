@@ -191,6 +191,8 @@ class Runner:
 
     def _estimate_all(self, tasks: Sequence[Task]) -> float | None:
         """Return the seconds of the tasks, from the plans of a few and the file sizes of all."""
+        if all(task.planned_s for task in tasks):
+            return sum(task.planned_s for task in tasks)
         some = list(tasks)[:MOST_PLANNED_AT_PAUSE]
         with suppress(OSError, ZeroDivisionError):
             share = sum(one.source.stat().st_size for one in some) / sum(one.source.stat().st_size for one in tasks)

@@ -3,6 +3,7 @@
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
+from datetime import timedelta
 from pathlib import Path
 from typing import Any
 
@@ -45,7 +46,7 @@ class Callbacks(Listener):
             self.progress(task.item, progress)
 
     def show_pause(self, hours: Hours, left: int, seconds: float | None) -> None:
-        about = f", about {seconds / 3600:.1f} hours of work" if seconds else ""
+        about = f", about {timedelta(seconds=round(seconds))} of work" if seconds else ""
         self.show_message(f"waiting: --between {hours}; {left} left{about}")
 
     def show_outcome(self, outcome: Outcome) -> None:
