@@ -35,10 +35,11 @@ SERVER = "Address"
 def gui(
     folders: tuple[Path, ...], output: Path | None, host: str, port: int, open_browser: bool, shortcut: bool
 ) -> None:
-    """Start the web UI, to preview, upscale and queue videos and images.
+    """Start the web UI, to preview and restore videos and images.
 
-    It reads files below FOLDER, by default the current folder, and files that are dropped on it. It uses the network
-    only to download a model that you ask for. After an interruption, the queue resumes at the next start.
+    It reads files below FOLDER, and files that are dropped on it. Without FOLDER that is the current folder, and unless
+    you set --host, also your home folder and removable drives. It uses the network only to download a model that you
+    ask for. After an interruption, the queue resumes at the next start.
     """
     from image_core.device.installation import complaint, import_complaint
     from image_core.errors import ModelNotFoundError
@@ -63,7 +64,7 @@ def gui(
             click.launch(address)
 
     try:
-        serve(folders or (Path(),), output, host=host, port=port, ready=ready)
+        serve(folders, output, host=host, port=port, ready=ready)
     except RunsAlreadyError as error:
         if not open_browser:
             raise

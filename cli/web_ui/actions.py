@@ -4,7 +4,7 @@ import os
 import shutil
 import subprocess
 import sys
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field, fields, replace
 from pathlib import Path
@@ -18,11 +18,13 @@ from cli.web_ui.geometry import geometry_of
 from cli.web_ui.presets import SAVED, save_preset
 from cli.web_ui.queue import OPEN, Entry, Queue
 from cli.web_ui.request import NO_PRESET, Request
+from cli.web_ui.work import build_task
 from osediff_video import (
     ChosenModel,
     Damage,
     ImagePlan,
     OutputError,
+    Task,
     VideoPlan,
     chosen_model,
     estimate_damage,
@@ -95,12 +97,13 @@ def controls_from(values: dict[str, Any]) -> Controls:
 
 @dataclass(frozen=True)
 class Looked:
-    """Hold a request as it would be queued, its plan, its model, and why some controls do not apply."""
+    """Hold a request as it would be queued, its plan, its model, why some controls do not apply, and its settings."""
 
     request: Request
     plan: VideoPlan | ImagePlan
     model: ChosenModel
     disabled: dict[str, str]
+    task: Task
 
 
 @dataclass
@@ -156,7 +159,7 @@ class Actions:
             )
         model = chosen_model(plan, options, model=request.model)
         request = replace(request.without(model.lacks), target=str(plan.target), is_image=isinstance(plan, ImagePlan))
-        return Looked(request, plan, model, disabled_controls(request, model, plan))
+        return Looked(request, plan, model, disabled_controls(request, model, plan), build_task(request))
 
     def check(self, controls: Controls) -> dict[str, Any]:
         """Return the controls that do not apply, while no source is open. Raises OseDiffError."""
@@ -169,11 +172,7 @@ class Actions:
         """Save the settings that apply to the model and the codec, and return the new list. Raises OseDiffError."""
         with arguments_checked():
             request = self.request("", controls)
-            # which model an automatic name stands for depends on the source
-            lacks: tuple[str, ...] = ("fidelity",)  # none of those has it
-            if request.model not in AUTOMATIC.values():
-                lacks = chosen_model(None, request.image_options(), model=request.model).lacks
-            path = save_preset(name.strip(), request.without({*overridden(request), *lacks}), overwrite)
+            path = save_preset(name.strip(), request.without(list_unused(request)), overwrite)
         return describe_presets() | {"name": SAVED + path.stem}
 
     def target(self, usual: str, controls: Controls, source: str = "") -> Path:
@@ -191,22 +190,29 @@ class Actions:
     def inspect(self, words: str, controls: Controls) -> dict[str, Any]:
         """Return what the web UI shows of a source under these settings. Raises OseDiffError."""
         looked = self.look(words, controls)
-        request = looked.request
-        if Path(request.source).is_relative_to(self.folders.uploads):  # the user knows the original, not our copy
-            request = replace(request, source=Path(request.source).name)
-        facts = plan_facts(looked.plan, controls.preset, self.folders, looked.model.notes)
+        return self.describe(looked, controls.preset, looked.request.words())
+
+    def describe(self, looked: Looked, preset: str, command: Sequence[str]) -> dict[str, Any]:
+        """Return what the web UI shows of a plan. preset: the chosen one. command: the words that do the same."""
+        source = looked.task.source
+        if source.is_relative_to(self.folders.uploads):  # the user knows the original, not our copy
+            command = [source.name if word == str(source) else word for word in command]
+        facts = plan_facts(looked.plan, preset, self.folders, looked.model.notes)
         facts |= geometry_of(looked.plan, self.folders.uploads) if isinstance(looked.plan, VideoPlan) else {}
         settings = {"restoration": self.restoration(looked), "model": looked.model.name, "disabled": looked.disabled}
-        return facts | settings | {"command": command_of(request)}
+        return facts | settings | {"command": join_arguments(command)}
 
     def restoration(self, looked: Looked) -> dict[str, float] | None:
         """Return the values that the restoration controls will have. An estimate takes seconds, so the last is kept."""
-        one, options = looked.request, looked.request.image_options()
-        decisive = one.model, looked.model.name, one.crop, one.deinterlace, one.prefilter
-        key, estimated = (one.source, Path(one.source).stat().st_mtime_ns, *decisive), self.estimated
+        task = looked.task
+        decisive = task.model, looked.model.name, task.video.crop, task.video.deinterlace, task.options.prefilter
+        key = task.source, task.source.stat().st_mtime_ns, *decisive
+        estimated = self.estimated
         if estimated[0] != key:
-            self.estimated = estimated = key, estimate_damage(looked.plan, options, model=one.model)
-        return estimated[1].controls(options) if estimated[1] else (looked.model.controls | one.restoration) or None
+            self.estimated = estimated = key, estimate_damage(looked.plan, task.options, model=str(task.model))
+        if estimated[1]:
+            return estimated[1].controls(task.options)
+        return (looked.model.controls | looked.request.restoration) or None
 
     def sample(self) -> Path:
         """Return a copy of the bundled sample video, placed like an upload."""
@@ -245,6 +251,15 @@ class Actions:
         entries = self.queue.listed()
         first = next((entry for entry in entries if entry.state == "waiting"), None)
         return [entry_facts(entry, self.folders, is_local, entry is first) for entry in entries]
+
+
+def list_unused(request: Request) -> set[str]:
+    """Return the options that the model or the codec lacks, whatever the source. Raises OseDiffError or ValueError."""
+    # which model an automatic name stands for depends on the source
+    lacks: tuple[str, ...] = ("fidelity",)  # none of those has it
+    if request.model not in AUTOMATIC.values():
+        lacks = chosen_model(None, request.image_options(), model=request.model).lacks
+    return {*overridden(request), *lacks}
 
 
 def reveal(path: Path) -> None:

@@ -8,16 +8,16 @@ from cli.web_ui.folders import Folders
 from osediff_video import MediaError, RestoreItem, find_sources, is_album, list_videos, read_frame
 
 
-def open_path(folders: Folders, words: str) -> dict[str, Any]:
+def open_path(folders: Folders, words: str, as_photos: bool = False) -> dict[str, Any]:
     """Return a source or those below a folder as `files`; `source` and `label` repeat the first.
 
-    Raises OseDiffError.
+    as_photos: no folder is taken as the frames of a video. Raises OseDiffError.
     """
     path = folders.readable(words)
     skipped: list[str] = []
+    items = find_sources(path)
     if path.is_dir():
-        items = find_sources(path)
-        sources = list_sources(folders, path, items)  # each is read when it comes into view
+        sources = list_sources(folders, path, items, as_photos)  # each is read when it comes into view
         skipped = [f"{item.name}: {item.summary}" for item in items if item.kind == "other"]
     else:
         read_frame(path)
@@ -25,10 +25,18 @@ def open_path(folders: Folders, words: str) -> dict[str, Any]:
     if not sources:
         raise MediaError(skipped[0] if skipped else f"{path}: has no videos or images, apart from earlier results")
     files = [{"source": str(source), "label": label} for source, label in sources.items()]
-    return {**files[0], "files": files, "skipped": skipped}
+    photos = {item.source.resolve() for item in items if item.kind == "photo"}
+    kinds = [name_kind(source, photos) for source in sources]
+    return {**files[0], "files": files, "kinds": kinds, "skipped": skipped}
 
 
-def list_sources(folders: Folders, top: Path, items: list[RestoreItem]) -> dict[Path, str]:
+def name_kind(source: Path, photos: set[Path]) -> str:
+    if source in photos:
+        return "photo"
+    return "sequence" if source.is_dir() else "video"
+
+
+def list_sources(folders: Folders, top: Path, items: list[RestoreItem], as_photos: bool = False) -> dict[Path, str]:
     """Return the label of each source by its resolved path. A folder of frames is one source."""
     by_folder: dict[Path, list[RestoreItem]] = {}
     for item in items:
@@ -36,7 +44,8 @@ def list_sources(folders: Folders, top: Path, items: list[RestoreItem]) -> dict[
             by_folder.setdefault(item.source.parent, []).append(item)
     sources: dict[Path, str] = {}
     for folder, inner in sorted(by_folder.items()):
-        if len(inner) > 1 and all(item.kind == "photo" for item in inner) and not is_album(folder):
+        may_be_frames = not as_photos and len(inner) > 1 and all(item.kind == "photo" for item in inner)
+        if may_be_frames and not is_album(folder):
             sources[folder] = top.name if folder == top else folder.relative_to(top).as_posix()
         else:
             sources |= {item.source.resolve(): item.name for item in inner}
@@ -54,8 +63,8 @@ def describe_folder(folders: Folders, words: str) -> dict[str, Any]:
     inner = [one for one in sorted(path.iterdir()) if not one.name.startswith(".") and one.suffix != ".osediff"]
     links = [(one.name, one) for one in inner if one.is_dir() and folders.serves(one.resolve())]
     has_parent = path.parent != path and folders.serves(path.parent)
-    if not has_parent:
-        tops = dict.fromkeys((*folders.roots, folders.output))
+    if not has_parent or path in folders.roots:
+        tops = dict.fromkeys((*folders.roots, folders.output, *folders.own))
         links += [(str(top), top) for top in tops if not top.is_relative_to(path)]
     return {
         "path": str(path),

@@ -58,7 +58,7 @@ def setup_facts(folders: Folders, largest_upload: int) -> dict[str, Any]:
 def describe_presets() -> dict[str, Any]:
     """Return the bundled and the saved presets. `sets` names the controls that the file of one mentions."""
     saved, errors = read_saved_presets()
-    bundled = [Preset(NO_PRESET, "None"), *map(read_preset, preset_names())]
+    bundled = [Preset(NO_PRESET, "Auto"), *map(read_preset, preset_names())]
     named = [(one.name, one.summary.partition(":")[0], one) for one in bundled]
     named += [(SAVED + name, name, one) for name, one in saved.items()]
     special = {"model": "model", "auto_size": "size"}
@@ -174,13 +174,22 @@ def entry_facts(entry: Entry, folders: Folders, is_local: bool, is_next: bool = 
         "number": entry.number,
         "name": target.name,
         "place": str(target),
+        "source": entry.request.source,
         "state": entry.state,
         "share": share,
+        "seconds": estimate_rest(entry),
         "report": f"report/{entry.number}/{REPORT}" if entry.request.restore_into and entry.state == "done" else None,
         "detail": shortened(detail_of(entry), folders),
         "lines": [shortened(line, folders) for line in entry.lines],
         "actions": [*(actions or ["pause"]), "remove"] + ["next"] * (entry.state == "waiting" and not is_next),
     }
+
+
+def estimate_rest(entry: Entry) -> float | None:
+    """Return the seconds that a job still takes; None if it is not in line, or has no estimate."""
+    if entry.state == "running" and entry.progress and entry.progress.eta_s is not None:
+        return entry.progress.eta_s
+    return entry.request.seconds if entry.state in ("waiting", "running") and entry.request.seconds else None
 
 
 def detail_of(entry: Entry) -> str:

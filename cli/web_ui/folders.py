@@ -1,6 +1,8 @@
 """Decide which files the page may read, and where its results go."""
 
 import os
+import string
+import sys
 from collections.abc import Collection
 from dataclasses import dataclass, replace
 from itertools import count
@@ -24,15 +26,26 @@ class Folders:
     roots: folders whose files may be read, links resolved; a relative path begins in the first.
     output: folder that results are written to.
     uploads: folder of files that were dropped on the page.
+    own: the user's home folder and removable drives, which are served without their hidden folders.
     """
 
     roots: tuple[Path, ...]
     output: Path
     uploads: Path
+    own: tuple[Path, ...] = ()
 
     def serves(self, place: Path) -> bool:
-        """Return whether a resolved path lies in a root or in the output folder."""
-        return any(place.is_relative_to(root) for root in (*self.roots, self.output))
+        """Return whether a resolved path lies in a root, in the output folder, or in the user's own folders."""
+        if any(place.is_relative_to(root) for root in (*self.roots, self.output)):
+            return True
+        inside = (place.relative_to(top).parts for top in self.own if place.is_relative_to(top))
+        return any(not is_private(parts) for parts in inside)
+
+    def find_root(self, source: Path) -> Path | None:
+        """Return the folder whose layout the result of a source mirrors; None for a dropped file."""
+        if source.is_relative_to(self.uploads):
+            return None
+        return next((root for root in (*self.roots, *self.own) if source.is_relative_to(root)), None)
 
     def resolve_path(self, words: str) -> Path:
         """Return the absolute path that a user typed, links resolved. Raises MediaError."""
@@ -54,7 +67,7 @@ class Folders:
         """Return the file or folder that a user named, links resolved. Raises MediaError for one outside the roots."""
         place = self.resolve_path(words)
         if not (self.serves(place) or place.is_relative_to(self.uploads)):
-            shown = ", ".join(map(str, self.roots))
+            shown = ", ".join(map(str, (*self.roots, *self.own)))
             raise MediaError(
                 f"{words}: is outside the folders of this web UI ({shown}); drop the file here, or restart with "
                 "osediff-video gui FOLDER"
@@ -72,7 +85,7 @@ class Folders:
             return self
         place = self.resolve_path(words)
         if not self.serves(place):
-            shown = ", ".join(map(str, dict.fromkeys((*self.roots, self.output))))
+            shown = ", ".join(map(str, dict.fromkeys((*self.roots, self.output, *self.own))))
             raise OutputError(
                 f"{place}: is outside the folders of this web UI ({shown}); choose one inside them, or restart with "
                 "osediff-video gui -o FOLDER"
@@ -115,6 +128,23 @@ class Folders:
         """Return a path in the output folder with this name, numbered from 2 if it exists or is reserved."""
         places = (self.writable(f"{stem}{f'_{number}' * (number > 1)}{suffix}") for number in count(1))
         return next(place for place in places if not place.exists() and str(place) not in reserved)
+
+
+def is_private(parts: tuple[str, ...]) -> bool:
+    """Return whether a path below the home folder is one where programs keep their settings and keys."""
+    return any(part.startswith(".") for part in parts) or "".join(parts[:1]).lower() in ("appdata", "library")
+
+
+def list_own_folders() -> tuple[Path, ...]:
+    """Return the home folder, and where the system mounts this user's other drives."""
+    home = Path.home()
+    if sys.platform == "win32":
+        drives = [Path(f"{letter}:\\") for letter in string.ascii_uppercase if f"{letter}:" != home.drive.upper()]
+    else:
+        drives = [Path("/Volumes"), Path("/media", home.name), Path("/run/media", home.name)]
+    # a service may have / as its home
+    places = [home] * (home != home.parent) + drives
+    return tuple(place.resolve() for place in places if os.path.isdir(place))  # noqa: PTH112 - an empty drive raises
 
 
 def create_folder(folder: Path) -> None:

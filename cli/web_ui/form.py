@@ -68,9 +68,9 @@ def form() -> dict[str, Control]:
     made = {name: control_of(spec) for name, spec in offered_options().items()}
     flicker_help = "Blends each frame with the previous one. Lower it if you see ghosting."
     first = [
-        Control("preset", "Preset", "", help="Fills in the settings for one kind of source."),
+        Control("preset", "Preset", "", help="Settings for one kind of source. Auto chooses for each file."),
         replace(made["size"], label="Resolution", choices=tuple(CHOICES["size"].items()), media=None,
-                help="Auto makes 1080p of SD and 720p, and 4K of 1080p."),
+                help="Auto makes 1080p of smaller videos, and up to 4K of photographs."),
         Control("model", "Model", UPSCALING),
         replace(made["interpolate"], rare=False),
         replace(made["prefilter"], rare=True),

@@ -10,6 +10,12 @@ from cli.web_ui.queue import StoppedError
 from cli.web_ui.wording import reworded
 from osediff_video import DownloadError, ModelInfo, OseDiffError, UpscaleOptions, chosen_model, list_models, pull_model
 
+FRAME_S = {
+    "lite-x2-small": 0.16, "lite-x2-fast": 0.16, "lite-x2": 0.21, "lite-x2-faithful": 0.21, "lite": 0.42,
+    "lite-faithful": 0.42, "best": 0.56, "realesr-general": 0.90,
+}  # fmt: skip
+"""Of whole jobs, as in the manual's table of times. A variant has the time of the model whose networks it shares."""
+
 
 @dataclass
 class Download:
@@ -66,6 +72,12 @@ def list_prefilter_files(folders: Folders) -> list[str]:
     return usable
 
 
+def describe_speed(model: ModelInfo) -> str:
+    """Return the speed of a job relative to Standard. The catalogue gives others relative to realesr-general."""
+    frame_s = FRAME_S.get(model.name) or (model.speed and FRAME_S["realesr-general"] / model.speed)
+    return f"{FRAME_S['lite-x2'] / frame_s:.2g}" if frame_s else ""
+
+
 def model_facts(model: ModelInfo) -> dict[str, Any]:
     """Return one row of the list of models."""
     if model.damage:
@@ -77,6 +89,7 @@ def model_facts(model: ModelInfo) -> dict[str, Any]:
         "size": size_of(model.bytes),
         "licence": model.licence,
         "speed": "" if model.speed is None else f"{model.speed:g}",
+        "job_speed": describe_speed(model),
         "state": "unavailable" if model.unavailable else "installed" if model.installed else "absent",
         "reason": model.unavailable or "",
     }

@@ -217,6 +217,8 @@ class Queue:
                 self._end(entry, "failed", (f"{type(error).__name__}: {error}",))
             else:
                 entry.summary, entry.span_s = outcome.summary, outcome.span_s
+                if outcome.target:
+                    entry.request = replace(entry.request, target=str(outcome.target))
                 self._end(entry, "done" if outcome.ok else "failed", outcome.lines, outcome.ok)
 
     def _next(self) -> Entry | None:

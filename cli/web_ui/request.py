@@ -32,6 +32,8 @@ class Request:
     options: any other option that the web UI offers, by the name of its field; one left out is the preset's.
     restore_into: for a job of Restore, its output folder.
     chosen: for such a job, the options that the user has set; the others are automatic.
+    overwrite, is_named: for such a job, as in `restore` and `RestoreItem`.
+    seconds: the estimate that was shown before the start; 0 without one.
     """
 
     source: str
@@ -53,6 +55,9 @@ class Request:
     options: dict[str, Any] = field(default_factory=dict)
     restore_into: str = ""
     chosen: list[str] = field(default_factory=list)
+    overwrite: bool = False
+    is_named: bool = False
+    seconds: float = 0.0
 
     @property
     def base(self) -> Preset:

@@ -1,135 +1,123 @@
-"""Show what `restore` finds in each open file, and queue the files for it."""
+"""Queue the open files as they are planned, and ask first what to do with earlier results."""
 
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass, replace
+from contextlib import contextmanager
+from dataclasses import dataclass, field, replace
+from itertools import chain, count
 from pathlib import Path
 from typing import Any
 
-from cli.web_ui.actions import Actions, arguments_checked, controls_from
-from cli.web_ui.disabled import overridden
-from cli.web_ui.facts import settings_of, shortened
-from cli.web_ui.form import control_name, form, offered_options
-from cli.web_ui.request import NO_PRESET, Request, preset_values
-from cli.web_ui.work import create_restorer
-from osediff_video import MediaError, OseDiffError, OutputError, Preset, RestoreItem, find_sources, read_preset
+from cli.web_ui.actions import arguments_checked, controls_from
+from cli.web_ui.facts import shortened
+from cli.web_ui.folders import Folders
+from cli.web_ui.planning import OpenFile, Planner
+from cli.web_ui.queue import OPEN
+from cli.web_ui.request import Request
+from cli.web_ui.work import build_item, create_restorer, label_model
+from osediff_video import OseDiffError, Restorer, find_sources
 
-FOLDER = "Restored"
-OpenFile = dict[str, Any]
-"""As the browser sends it: `source`, `controls`, and `fixed`, the controls that count even at their default."""
+EARLIER = ("", "ask", "replace", "keep", "skip")
 
 
 @dataclass
-class Restoring:
-    """Apply `restore` to open files. The controls that the user has changed override its choices."""
+class Start:
+    """Carry out one click on the start button.
 
-    actions: Actions
+    earlier: what happens to results with other settings: "ask" queues nothing and returns them, "replace", "keep"
+    both, or "skip". Without it, as in earlier releases, their jobs fail, and a sequence is taken as photographs.
+    """
 
-    def describe(self, file: OpenFile) -> dict[str, Any]:
-        """Return the findings on a file, the controls as Restore would set them, and hints. Raises OseDiffError."""
-        request = self.build_request(file)
-        if Path(request.source).is_dir():
-            return {"state": "found", "summary": "image sequence: each image on its own; Upscale takes them as a video"}
-        # planned for a folder without results, so that the findings do not depend on earlier runs
-        (found,) = find_sources(request.source, self.actions.folders.uploads / FOLDER)
-        with arguments_checked():
-            item = create_restorer(request).plan(found, estimate=False)
-        if item.state != "planned":
-            return {"state": item.state, "summary": shortened(item.summary, self.actions.folders)}
-        return {
-            "state": item.state,
-            "summary": item.summary,
-            "findings": item.findings,
-            "controls": list_controls(item),
-            "fixed": list(map(control_name, item.settings)),
-            # the aspect ratio has a hint of its own
-            "hints": [describe_hint(flag, why) for flag, why in item.suggestions if not flag.startswith("--aspect")],
-        }
+    planner: Planner
+    earlier: str = ""
+    errors: list[str] = field(default_factory=list)
 
-    def add(self, files: Sequence[OpenFile]) -> list[str]:
-        """Queue the files, each to be planned when its turn comes, and return the errors."""
-        errors = []
-        requests: dict[Path, Request] = {}
+    def add(self, files: Sequence[OpenFile]) -> dict[str, Any]:
+        """Queue the files, each to be planned again when its turn comes. Returns the errors and the conflicts."""
+        if self.earlier not in EARLIER:
+            raise OseDiffError(f"earlier: expected one of {' '.join(EARLIER).strip()}, got {self.earlier!r:.40}")
+        sequences: list[OpenFile] = []
+        requests = list(self.name_results(self.collect(files, sequences)))
+        conflicts = self.find_conflicts(requests) if self.earlier else {}
+        if conflicts and self.earlier == "ask":
+            named = [f"{Path(target).name} {reason}" for target, reason in conflicts.items()]
+            return {"errors": [], "conflicts": named}
+        actions = self.planner.actions
+        for request in requests:
+            with self.noting_errors():
+                if request.target not in conflicts:
+                    actions.queue.add(request)
+                elif self.earlier == "replace":
+                    actions.queue.add(replace(request, overwrite=True))
+                elif self.earlier == "keep":
+                    actions.queue.add(self.name_second(request))
+        for file in sequences:
+            with self.noting_errors():
+                actions.add(file["source"], controls_from(file["controls"]))
+        return {"errors": [shortened(error, actions.folders) for error in dict.fromkeys(self.errors)]}
+
+    @contextmanager
+    def noting_errors(self) -> Iterator[None]:
+        """Let a file that is refused not stop the others."""
+        try:
+            yield
+        except OseDiffError as error:
+            self.errors.append(str(error))
+
+    def collect(self, files: Sequence[OpenFile], sequences: list[OpenFile]) -> dict[Path, tuple[Request, OpenFile]]:
+        """Return the request of each source, and add the image sequences to a list."""
+        requests: dict[Path, tuple[Request, OpenFile]] = {}
         for file in files:
-            try:
-                request = self.build_request(file)
-                requests |= dict.fromkeys(self.list_files(Path(request.source)), request)
-            except OseDiffError as error:
-                errors.append(str(error))
-        for item in self.name_results(requests):
-            try:
-                self.queue_item(item, replace(requests[item.source], source=str(item.source)))
-            except OseDiffError as error:
-                errors.append(str(error))
-        return [shortened(error, self.actions.folders) for error in dict.fromkeys(errors)]
+            with self.noting_errors():
+                if self.earlier and self.planner.is_sequence(file):
+                    sequences.append(file)
+                    continue
+                request = self.planner.build_request(file)
+                for path in list_images(self.planner.folders, Path(request.source)):
+                    requests[path] = replace(request, source=str(path)), file
+        return requests
 
-    def list_files(self, source: Path) -> list[Path]:
-        """Return a file itself, or the images of a sequence."""
-        if not source.is_dir():
-            return [source]
-        images = (item.source for item in find_sources(source) if item.state == "found")
-        return [path for path in images if path.parent == source and self.actions.folders.serves(path.resolve())]
-
-    def name_results(self, requests: dict[Path, Request]) -> Iterator[RestoreItem]:
-        """Yield each source with its target. Served files keep their subfolders; dropped ones have none."""
-        folders = self.actions.folders
+    def name_results(self, requests: dict[Path, tuple[Request, OpenFile]]) -> Iterator[Request]:
+        """Yield each request with its target. Served files keep their subfolders; dropped ones have none."""
         groups: dict[tuple[str, Path | None], list[Path]] = {}
-        for path, request in requests.items():
-            root = next((root for root in folders.roots if path.is_relative_to(root)), None)
-            if path.is_relative_to(folders.uploads):
-                root = None
-            groups.setdefault((request.restore_into, root), []).append(path)
+        for path, (request, _) in requests.items():
+            groups.setdefault((request.restore_into, self.planner.folders.find_root(path)), []).append(path)
+        taken = set[str]()
         for (output, root), paths in groups.items():
-            yield from find_sources(paths, output, root=root)
+            for item in find_sources(paths, output, root=root):
+                with self.noting_errors():
+                    request = self.planner.name_result(*requests[item.source], item)
+                    if request.target in taken:  # a.jpg and a.png, both as PNG
+                        target = Path(request.target)
+                        request = replace(request, target=str(target.with_stem(item.source.name)), is_named=True)
+                    taken.add(request.target)
+                    yield request
 
-    def queue_item(self, item: RestoreItem, request: Request) -> None:
-        if item.target is None:
-            raise MediaError(f"{item.name}: {item.summary}")
-        if not self.actions.folders.serves(item.target.resolve()):
-            raise OutputError(f"{item.target.parent}: is a link out of the folders of this web UI")
-        self.actions.queue.add(replace(request, target=str(item.target), is_image=item.kind == "photo"))
+    def find_conflicts(self, requests: Sequence[Request]) -> dict[str, str]:
+        """Return what is in the way of each target that has an earlier result."""
+        restorers: dict[str, Restorer] = {}  # each reads the records of the folder once
+        conflicts = {}
+        for request in requests:
+            settings = repr(replace(request, source="", target="", is_image=False, is_named=False, seconds=0))
+            with self.noting_errors(), arguments_checked():
+                restorers[settings] = restorers.get(settings) or create_restorer(request)
+                if (item := restorers[settings].check(build_item(request))).needs_overwrite:
+                    conflicts[request.target] = item.summary.removeprefix(f"{item.target}: ")
+        return conflicts
 
-    def build_request(self, file: OpenFile) -> Request:
-        """Return the request of a file, without a target. Raises OseDiffError."""
-        source = self.actions.folders.readable(file["source"])
-        with arguments_checked():
-            controls = controls_from(file["controls"])
-            request = self.actions.request(str(source), controls)
-            request = request.without(overridden(request))
-            chosen = list_chosen(request, file.get("fixed", ()))
-        output = self.actions.folders.choose_output(controls.folder).output / FOLDER
-        return replace(request, restore_into=str(output), chosen=chosen)
-
-
-def list_chosen(request: Request, fixed: Sequence[str]) -> list[str]:
-    """Return the options that the user has set. Raises ValueError."""
-    usual = preset_values(request.base)
-    values = request.values()
-    chosen = [name for name in values if values[name] != usual[name] or control_name(name) in fixed]
-    chosen = [name for name in chosen if name not in ("scale", "size")]
-    if request.size != "auto":
-        chosen.append("scale" if request.scale else "size")
-    return chosen
-
-
-def list_controls(item: RestoreItem) -> dict[str, Any]:
-    """Return the values with which the controls do what is planned."""
-    preset = read_preset(item.preset) if item.preset else Preset(NO_PRESET)
-
-    def apply(options: Any) -> Any:
-        return replace(options, **{name: value for name, value in item.settings.items() if hasattr(options, name)})
-
-    planned = replace(preset, image=apply(preset.image), video=apply(preset.video), encoding=apply(preset.encoding))
-    size = planned.video.size or f"x{planned.image.scale:g}"
-    return settings_of(planned) | {"preset": preset.name, "model": item.model, "size": size, "container": ".mp4"}
+    def name_second(self, request: Request) -> Request:
+        """Return the request under a free name that tells its model: a (Best).mp4."""
+        target = Path(request.target)
+        queued = {entry.request.target for entry in self.planner.actions.queue.listed() if entry.state in OPEN}
+        label = label_model(request.model)
+        marks = chain([label], (f"{label} {number}" for number in count(2)))
+        paths = (target.with_stem(f"{target.stem} ({mark})") for mark in marks)
+        free = next(path for path in paths if not path.exists() and str(path) not in queued)
+        return replace(request, target=str(free), is_named=True)
 
 
-def describe_hint(flag: str, reason: str) -> dict[str, Any]:
-    """Return a suggestion with the control and the value that follow it."""
-    spec = next(spec for spec in offered_options().values() if spec.flag == flag)
-    control = form()[control_name(spec.name)]
-    return {
-        "text": f"{reason[0].upper()}{reason[1:]}.",
-        "action": control.label,
-        "control": control.name,
-        "value": spec.bare or True,
-    }
+def list_images(folders: Folders, source: Path) -> list[Path]:
+    """Return a file itself, or the images of a sequence."""
+    if not source.is_dir():
+        return [source]
+    images = (item.source for item in find_sources(source) if item.state == "found")
+    return [path for path in images if path.parent == source and folders.serves(path.resolve())]

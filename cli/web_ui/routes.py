@@ -4,7 +4,6 @@ import json
 import mimetypes
 import re
 from collections.abc import Callable
-from dataclasses import replace
 from pathlib import Path
 from typing import Any
 from urllib.parse import parse_qsl
@@ -17,11 +16,12 @@ from starlette.routing import BaseRoute, Mount, Route
 from starlette.staticfiles import StaticFiles
 
 from cli.web_ui import uploads
-from cli.web_ui.actions import STATIC, Actions, controls_from
+from cli.web_ui.actions import STATIC, Actions, Looked, controls_from
 from cli.web_ui.browsing import describe_folder, open_path
 from cli.web_ui.facts import BROWSER_VIDEOS, REPORT, setup_facts, shortened
 from cli.web_ui.models import Models, list_prefilter_files
-from cli.web_ui.restoring import Restoring
+from cli.web_ui.planning import Planner
+from cli.web_ui.restoring import Start
 from cli.web_ui.views import Views, picture_of, read_poster
 from osediff_video import OseDiffError
 
@@ -68,28 +68,11 @@ def post(path: str, action: Callable[[Body], Any]) -> Route:
 def api_routes(actions: Actions, views: Views, is_local: bool) -> list[BaseRoute]:
     """Return the routes that answer in JSON. is_local: the browser runs on this machine."""
     models = Models()
-    restoring = Restoring(actions)
-
-    def jobs() -> Body:
-        return {"jobs": actions.listed(is_local)}
-
-    def add(body: Body) -> Body:
-        actions.add(body["source"], controls_from(body["controls"]))
-        return {} if body.get("brief") else jobs()  # a long list after each of many files would be slow
-
-    def act(body: Body) -> Body:
-        actions.act(body["number"], body["action"], is_local)
-        return jobs()
-
-    def cancel_waiting(_: Body) -> Body:
-        for entry in reversed(actions.queue.listed()):
-            if entry.state == "waiting":
-                actions.queue.remove(entry.number)
-        return jobs()
+    planner = Planner(actions)
 
     def status(request: Request) -> Response:
         previewing = views.progress(request.query_params.get("client", ""))
-        return answer(jobs() | {"preview": previewing, "downloads": models.progress()})
+        return answer({"jobs": actions.listed(is_local), "preview": previewing, "downloads": models.progress()})
 
     async def upload(request: Request) -> Response:
         try:
@@ -113,37 +96,69 @@ def api_routes(actions: Actions, views: Views, is_local: bool) -> list[BaseRoute
         post("folder", lambda body: describe_folder(actions.folders, body["path"])),
         post("output", lambda body: {"path": str(actions.folders.choose_output(body["path"], create=True).output)}),
         post("sample", lambda _: {"source": str(actions.sample())}),
-        post("open", lambda body: open_path(actions.folders, body["source"])),
+        post("open", lambda body: open_path(actions.folders, body["source"], bool(body.get("as_photos")))),
         post("inspect", lambda body: actions.inspect(body["source"], controls_from(body["controls"]))),
         post("settings", lambda body: actions.check(controls_from(body["controls"]))),
-        *list_view_routes(actions, views),
-        post("findings", restoring.describe),
-        post("restore", lambda body: {"errors": restoring.add(body["files"])} | jobs()),
+        *list_view_routes(actions, views, planner),
+        post("plan", planner.inspect),
+        post("findings", planner.describe),
+        *list_queue_routes(actions, planner, is_local),
+    ]
+
+
+def list_queue_routes(actions: Actions, planner: Planner, is_local: bool) -> list[BaseRoute]:
+    """Return the routes that change the queue."""
+
+    def jobs() -> Body:
+        return {"jobs": actions.listed(is_local)}
+
+    def add(body: Body) -> Body:
+        actions.add(body["source"], controls_from(body["controls"]))
+        return {} if body.get("brief") else jobs()  # a long list after each of many files would be slow
+
+    def act(body: Body) -> Body:
+        actions.act(body["number"], body["action"], is_local)
+        return jobs()
+
+    def cancel_waiting(_: Body) -> Body:
+        for entry in reversed(actions.queue.listed()):
+            if entry.state == "waiting":
+                actions.queue.remove(entry.number)
+        return jobs()
+
+    return [
+        post("restore", lambda body: Start(planner, body.get("earlier", "")).add(body["files"]) | jobs()),
         post("queue", add),
         post("queue/cancel", cancel_waiting),
         post("queue/{number:int}/{action}", act),
     ]
 
 
-def list_view_routes(actions: Actions, views: Views) -> list[BaseRoute]:
+def list_view_routes(actions: Actions, views: Views, planner: Planner) -> list[BaseRoute]:
     """Return the routes that make something for the viewer."""
 
+    def look(body: Body) -> Looked:
+        """Plan as the start button does, unless the request is one of an earlier release."""
+        return (
+            planner.look(body)
+            if body.get("automatic")
+            else actions.look(body["source"], controls_from(body["controls"]))
+        )
+
     def preview(body: Body) -> Body:
-        controls = controls_from(body["controls"])
-        return views.preview(actions.look(body["source"], controls), controls, body["client"])
+        return views.preview(look(body), controls_from(body["controls"]), body["client"])
 
     def preview_frame(body: Body) -> Body:
-        controls = controls_from(body["controls"])
-        upright = replace(controls, options=controls.options | {"keep_rotation": False, "strict": False})
-        return views.preview_frame(actions.look(body["source"], upright), controls.start or 0)
+        upright = body["controls"] | {"options.keep_rotation": False, "options.strict": False}
+        return views.preview_frame(look(body | {"controls": upright}), controls_from(upright).start or 0)
 
     def convert_source(body: Body) -> Body:
         return views.convert_source(actions.folders.readable(body["source"]), controls_from(body["controls"]))
 
     def still(body: Body) -> Body:
         controls = controls_from(body.get("controls", {}))
-        aspect = actions.request("", controls).video_options().aspect
-        return views.still(actions.folders.readable(body["source"]), body["at"], aspect, controls.folder)
+        video = look(body).task.video if body.get("automatic") else actions.request("", controls).video_options()
+        return views.still(actions.folders.readable(body["source"]), body["at"], video.aspect, controls.folder)
 
     return [
         post("preview", preview),

@@ -6,12 +6,13 @@ import socket
 import tempfile
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
+from dataclasses import replace
 from pathlib import Path
 
 import platformdirs
 
 from cli.web_ui.actions import Actions
-from cli.web_ui.folders import Folders, make_folders
+from cli.web_ui.folders import Folders, list_own_folders, make_folders
 from cli.web_ui.queue import Queue, is_locked
 from cli.web_ui.uploads import remove_unneeded
 from cli.web_ui.views import Views
@@ -41,11 +42,14 @@ def serve(
 ) -> None:
     """Serve the page until it is interrupted.
 
-    folders: whose files may be read. output: folder for results; None is the first of them. host: only this machine
-    unless another address is given. ready: called with the page's address. Raises OseDiffError, and ImportError without
+    folders: whose files may be read. Without any, the current folder, and on loopback the user's own too.
+    output: folder for results; None is the first of them. host: only this machine unless another address is given.
+    ready: called with the page's address. Raises OseDiffError, and ImportError without
     the extra gui.
     """
-    places = make_folders(folders, output, cache_folder() / "uploads")
+    places = make_folders(folders or (Path(),), output, cache_folder() / "uploads")
+    if not folders and host in LOOPBACK:
+        places = replace(places, own=list_own_folders())
     note = queue_folder(places) / "address"
     if is_locked(note.parent) and note.is_file():
         raise RunsAlreadyError(note.read_text(encoding="utf-8"))

@@ -79,7 +79,8 @@ class Views:
     def preview(self, looked: Looked, controls: Controls, client: str) -> dict[str, Any]:
         """Make a preview of the selection; the answer is empty if `stop_preview` ended it. Raises OseDiffError."""
         running = self.previews[client] = Running()
-        request, start, model = looked.request, controls.start or 0, looked.model.name
+        task = looked.task
+        start = controls.start or 0
 
         def report(progress: Progress) -> None:
             running.progress = progress
@@ -89,15 +90,15 @@ class Views:
         try:
             with self.new_view() as folder:
                 made = preview(
-                    request.source,
+                    task.source,
                     folder,
-                    model=request.model,
-                    options=request.image_options(),
-                    video=replace(request.video_options(), strict=False, keep_rotation=False),
-                    encoding=request.encoding(),
+                    model=task.model,
+                    options=task.options,
+                    video=replace(task.video, strict=False, keep_rotation=False),
+                    encoding=task.encoding,
                     at_s=Fraction(seconds(start) or 0),
                     seconds=min(LONGEST_PREVIEW_S, (controls.end or LONGEST_PREVIEW_S) - start),
-                    suffix=Path(request.target).suffix,
+                    suffix=task.target.suffix,
                     progress=report,
                 )
         except StoppedError:
@@ -107,24 +108,26 @@ class Views:
         pair = {
             "before": address(made.before),
             "after": address(made.after),
-            "slowdown": float(request.video_options().slowdown),
+            "slowdown": float(task.video.slowdown),
+            "model": looked.model.name,
         }
         pair["label"] = label_source(looked, made.after)
-        return pair | {"video": not request.is_image, "begins": start, "estimate": estimate_of(made), "model": model}
+        return pair | {"video": not task.is_image, "begins": start, "estimate": estimate_of(made)}
 
     def preview_frame(self, looked: Looked, at_s: float) -> dict[str, Any]:
         """Upscale one frame of a video, or the centre of an image. Raises OseDiffError."""
-        request, plan, options = looked.request, looked.plan, looked.request.image_options()
+        task = looked.task
+        plan = looked.plan
         shown: dict[str, Any] = {"begins": at_s, "model": looked.model.name}
         with self.new_view("frame") as folder:
-            model = load_upscaler(request.model, options, any_factor=not request.scale)
+            model = load_upscaler(str(task.model), task.options, any_factor=bool(task.video.effective_size))
             if isinstance(plan, VideoPlan):
                 paths = folder / "before.png", folder / "after.png"
                 for path, image in zip(paths, preview_frame(plan, model, Fraction(seconds(at_s) or 0)), strict=True):
                     Image.fromarray(image).save(path, compress_level=0)  # compressing would add most of a second
                 shown["size"] = [round(plan.width * plan.encoder.sample_aspect_ratio), plan.height]
             else:
-                made = preview(request.source, folder, model=model, video=request.video_options(), suffix=".bmp")
+                made = preview(task.source, folder, model=model, video=task.video, suffix=".bmp")
                 paths = made.before, made.after
                 shown["label"] = label_source(looked, made.after)
         return shown | {"before": address(paths[0]), "after": address(paths[1])}

@@ -7,6 +7,7 @@ from pathlib import Path
 
 import osediff_video
 from cli.units import clock, size_of
+from cli.web_ui.labels import MODEL_LABELS
 from cli.web_ui.request import NO_PRESET, Request
 from osediff_video import (
     Listener,
@@ -31,12 +32,14 @@ class Outcome:
 
     ok: it was finished and verified. lines: the log. summary: the result in one line.
     span_s: time of its first frame in the source, and its length.
+    target: where the result is, if an earlier one was renamed.
     """
 
     ok: bool
     lines: tuple[str, ...]
     summary: str = ""
     span_s: tuple[float, ...] = ()
+    target: Path | None = None
 
 
 Work = Callable[[Request, Callable[[Progress], None]], Outcome]
@@ -61,40 +64,17 @@ def carry_out(request: Request, progress: Callable[[Progress], None], model: str
 
     model: in place of the request's own.
     """
-    if request.restore_into:
-        return carry_out_restore(request, progress)
-    if request.is_image:
-        return carry_out_image(request, progress, model or request.model, [])
     log = Log(progress)
-    ended = Runner(MODELS, log).run(build_task(request, model))
-    if not (ended.result and ended.plan):
-        return describe_failure(ended)
-    plan = ended.plan
-    result = ended.result
-    outcome = outcome_of(result, log.lines)
-    if not outcome.ok:
-        return replace(outcome, summary=str(result.faults if not result.complete else result.verification))
-    if result.already_finished:
-        return replace(outcome, summary=size_on_disk(result.target))
-    summary = summarize(plan)
-    damage = "; the source is damaged, see the log" * bool(result.faults)
-    words = f"{summary.output}, {summary.codec}, {size_on_disk(result.target)}, took {clock(result.elapsed_s)}{damage}"
-    rate = plan.info.frame_rate
-    first = math.ceil((plan.options.start_s or 0) * rate)
-    return replace(outcome, summary=words, span_s=(float(first / rate), float(result.frames / plan.encoder.rate)))
+    if request.restore_into:
+        return carry_out_restore(request, log)
+    return describe_outcome(Runner(MODELS, log).run(build_task(request, model)), log.lines)
 
 
 def carry_out_image(
     request: Request, progress: Callable[[Progress], None], model: str | Upscaler, told: list[str]
 ) -> Outcome:
-    """Upscale one image; its progress is counted in hundredths. told: gets the messages."""
-    ended = Runner(MODELS, Log(progress, told)).run(build_task(request, model))
-    if ended.state == "finished":
-        return Outcome(True, ("finished by an earlier run",), size_on_disk(ended.task.target))
-    if ended.state != "done":
-        return describe_failure(ended)
-    summary = f"{ended.size[1]}x{ended.size[0]}, {size_of(ended.bytes)}, took {clock(ended.seconds)}"
-    return Outcome(True, (*told, *ended.notes), summary)
+    """Do as `carry_out`, for programs written against earlier releases. told: gets the messages."""
+    return describe_outcome(Runner(MODELS, Log(progress, told)).run(build_task(request, model)), told)
 
 
 def build_task(request: Request, model: str | Upscaler | None = None) -> Task:
@@ -102,39 +82,80 @@ def build_task(request: Request, model: str | Upscaler | None = None) -> Task:
     model = model or request.model
     options = request.image_options() if isinstance(model, str) else model.options
     paths = Path(request.source), Path(request.target)
-    return Task(*paths, request.is_image, model, options, request.video_options(), request.encoding())
+    return Task(
+        *paths, request.is_image, model, options, request.video_options(), request.encoding(), planned_s=request.seconds
+    )
 
 
-def describe_failure(ended: osediff_video.Outcome) -> Outcome:
-    reason = ended.reason + "; enter another file name" * ended.is_blocked
-    return Outcome(False, (reason,), reason)
+def create_restorer(request: Request, models: ModelCache | None = None, redoes: bool = False) -> Restorer:
+    """Return a restorer with the settings that the user has chosen. Raises ValueError.
 
-
-def create_restorer(request: Request) -> Restorer:
-    """Return a restorer with the settings that the user has chosen. Raises ValueError."""
+    redoes: it plans as if there were no earlier work.
+    """
     return Restorer(
         request.restore_into,
         settings={name: value for name, value in request.values().items() if name in request.chosen},
         preset=None if request.preset == NO_PRESET else request.preset,
         model=None if request.model == "auto" else request.model,
-        models=MODELS,
+        overwrite=request.overwrite or redoes,
+        restart=redoes,
+        models=models,
     )
 
 
-def carry_out_restore(request: Request, progress: Callable[[Progress], None]) -> Outcome:
-    """Plan and restore one file, and bring the report up to date. Raises OseDiffError."""
-    restorer = create_restorer(request)
+def build_item(request: Request) -> RestoreItem:
+    """Return a request of Restore as `find_sources` would."""
     source = Path(request.source)
     target = Path(request.target)
     name = target.relative_to(request.restore_into).with_name(source.name).as_posix()
-    found = RestoreItem(source, name, "photo" if request.is_image else "video", target)
-    item = restorer.run(restorer.plan(found, estimate=False, quick=True), progress)
+    return RestoreItem(source, name, "photo" if request.is_image else "video", target, is_named=request.is_named)
+
+
+def carry_out_restore(request: Request, log: Log) -> Outcome:
+    """Plan and restore one file, and bring the report up to date. Raises OseDiffError."""
+    restorer = create_restorer(request)
+    item = restorer.plan(build_item(request), estimate=False, quick=True)
+    outcome = Outcome(True, (), "finished earlier")
+    if item.state == "planned":
+        task = restorer.build_task(replace(item, seconds=request.seconds))
+        ended = Runner(MODELS, log, records=restorer.records).run(task)
+        outcome = describe_outcome(ended, log.lines)
+        item = restorer.finish(ended)
+    else:
+        item = restorer.run(item)
     if item.state not in ("done", "finished"):
-        return Outcome(False, (item.summary,), item.summary)
+        return Outcome(False, (item.summary, *log.lines), item.summary)
     restorer.write_page()
-    took = f"took {clock(item.seconds)}" if item.state == "done" else "finished earlier"
-    span_s = float(request.start or 0), item.duration_s
-    return Outcome(True, (item.summary, *item.notes), f"{size_of(item.bytes)}, {took}", span_s)
+    lines = dict.fromkeys(filter(None, (item.summary, item.replaces, *outcome.lines, *item.notes)))
+    span_s = outcome.span_s or (float(request.start or 0), item.duration_s)
+    return Outcome(True, tuple(lines), outcome.summary, span_s, item.target)
+
+
+def describe_outcome(ended: osediff_video.Outcome, told: list[str]) -> Outcome:
+    """Return what became of a task in words. told: its messages."""
+    lines = outcome_of(ended.result, told).lines if ended.result else tuple(told)
+    if ended.state not in ("done", "finished"):
+        reason = ended.reason.removeprefix(f"{ended.task.source}: ") if ended.result else ended.reason
+        reason += "; enter another file name" * ended.is_blocked
+        return Outcome(False, lines if ended.result else (reason,), reason)
+    size = size_on_disk(ended.task.target)
+    if ended.state == "finished":
+        return Outcome(True, lines, f"{size}, finished earlier")
+    made = f"{size}, {label_model(ended.task.model)}, took {clock(ended.seconds)}"
+    if not (ended.plan and ended.result):
+        return Outcome(True, (*lines, *ended.notes), f"{ended.size[1]}x{ended.size[0]}, {made}")
+    plan = ended.plan
+    summary = summarize(plan)
+    damage = "; the source is damaged, see the log" * bool(ended.result.faults)
+    first = math.ceil((plan.options.start_s or 0) * plan.info.frame_rate)
+    span_s = float(first / plan.info.frame_rate), float(ended.result.frames / plan.encoder.rate)
+    return Outcome(True, (*lines, *ended.notes), f"{summary.output}, {summary.codec}, {made}{damage}", span_s)
+
+
+def label_model(model: str | Upscaler) -> str:
+    """Return a model as the list names it."""
+    name = model if isinstance(model, str) else model.name
+    return MODEL_LABELS.get(name, Path(name).name)
 
 
 def size_on_disk(path: Path) -> str:

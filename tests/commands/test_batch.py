@@ -17,7 +17,8 @@ from PIL import Image
 
 import osediff_video.api
 from cli.web_ui.folders import make_folders
-from cli.web_ui.restoring import Restoring
+from cli.web_ui.planning import Planner
+from cli.web_ui.restoring import Start
 from cli.web_ui.serve import working
 from cli.web_ui.work import carry_out
 from osediff_video import Listener, Runner, Task, VideoOptions, find_sources, quoting, restore
@@ -71,7 +72,7 @@ def run_web_ui():
     folders = make_folders((Path("Family"),), Path("out"), Path("uploads"))
     with working(folders, carry_out) as (actions, _):
         sources = [item.source for item in find_sources("Family") if item.target]
-        Restoring(actions).add(
+        Start(Planner(actions), "ask").add(
             [{"source": str(one), "controls": {"model": "lite-x2-small", "size": "x1"}} for one in sources]
         )
         while any(entry.state in ("waiting", "running") for entry in actions.queue.listed()):

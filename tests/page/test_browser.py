@@ -6,7 +6,20 @@ from PIL import Image
 
 from osediff_video import probe
 from osediff_video.job.folder import job_folder
-from tests.support.browser import LONG_MS, box, button, clear, control, drag, job, looking, open_source, shown_in, until
+from tests.support.browser import (
+    LONG_MS,
+    box,
+    button,
+    clear,
+    control,
+    drag,
+    job,
+    looking,
+    open_source,
+    shown_in,
+    start,
+    until,
+)
 from tests.support.media_files import read, read_times, sample_image, write_video
 
 pytestmark = pytest.mark.browser
@@ -83,10 +96,10 @@ def test_the_sample_takes_two_clicks_and_everything_fits_the_screen(page, films)
     for name in ("denoise", "deblur", "dehalo", "deblock"):  # it has every kind of damage
         assert float(page.locator(f"[name={name}] + output").inner_text()) >= 0.2
     control(page, "Resolution").select_option("x1")
-    button(page, "Upscale").click()
+    start(page, "sample_x1")
     shown_in(job(page, "sample_x1.mp4"), "640x360, H.264, ", LONG_MS)
-    assert len(read_times(films / "sample_x1.mp4")) == 24
-    for selector in ("#view", "[name=name]", "#summary", "#upscale", "#queue li"):
+    assert len(read_times(films / "Restored/sample_x1.mp4")) == 24
+    for selector in ("#view", "[name=name]", "#summary", "#restore", "#queue li"):
         place = box(page, selector)
         assert place["y"] >= 0 and place["y"] + place["height"] <= 768, selector
     assert page.evaluate("document.documentElement.scrollHeight") == 768 and box(page, "#view")["height"] > 400
@@ -101,7 +114,7 @@ def test_the_sample_takes_two_clicks_and_everything_fits_the_screen(page, films)
 
 def test_a_job_is_paused_survives_a_reload_and_its_result_plays_beside_the_source(page, films):
     open_source(page, "clip.mp4")
-    button(page, "Upscale").click()
+    start(page, "clip_x2")
     row = job(page, "clip_x2.mp4")
     until(page, "/frame 1[01]\\d.*left, output about/.test(document.querySelector('#queue').textContent)", LONG_MS)
     button(page, "Pause clip_x2.mp4").click()
@@ -111,8 +124,10 @@ def test_a_job_is_paused_survives_a_reload_and_its_result_plays_beside_the_sourc
     shown_in(page.locator("#summary"), "128x72")  # the source and the settings are back
     button(page, "Resume clip_x2.mp4").click()
     button(page, "Log clip_x2.mp4").click(timeout=LONG_MS)
-    assert all(words in row.inner_text() for words in ("30 of them made", "130 of 130", str(films / "clip_x2.mp4")))
-    until(page, "document.querySelector('[name=name]').placeholder === 'clip_x2_2.mp4'")
+    assert all(
+        words in row.inner_text() for words in ("30 of them made", "130 of 130", str(films / "Restored/clip_x2.mp4"))
+    )
+    shown_in(page.locator("#total"), "1 file finished earlier")
     button(page, "Compare clip_x2.mp4").click()
     playing(page)
     assert page.evaluate(f"{VIDEOS}.map((video) => video.videoWidth)") == [128, 64]
@@ -120,9 +135,9 @@ def test_a_job_is_paused_survives_a_reload_and_its_result_plays_beside_the_sourc
     with page.expect_download() as download:
         row.get_by_role("link").click()
     assert download.value.suggested_filename == "clip_x2.mp4"
-    assert download.value.path().read_bytes() == (films / "clip_x2.mp4").read_bytes()
+    assert download.value.path().read_bytes() == (films / "Restored/clip_x2.mp4").read_bytes()
     clear(page, "clip_x2.mp4")
-    assert (films / "clip_x2.mp4").is_file()
+    assert (films / "Restored/clip_x2.mp4").is_file()
 
 
 def test_several_dropped_files_are_queued_in_a_codec_that_the_browser_cannot_play(page, films, tmp_path):
@@ -137,14 +152,14 @@ def test_several_dropped_files_are_queued_in_a_codec_that_the_browser_cannot_pla
     control(page, "Resolution").select_option("x2")
     control(page, "Codec").select_option("ffv1")
     control(page, "File type").select_option(".mkv")
-    button(page, "Upscale 2 files").click()
-    shown_in(job(page, "b_x2.mkv"), "128x72, FFV1", LONG_MS)
-    assert probe(films / "a_x2.mkv").info.codec == "ffv1"
-    button(page, "Compare a_x2.mkv").click()
+    button(page, "Restore 2 files").click()
+    shown_in(job(page, "b.mkv"), "128x72, FFV1", LONG_MS)
+    assert probe(films / "Restored/a.mkv").info.codec == "ffv1"
+    button(page, "Compare a.mkv").click()
     page.locator("#excerpt").wait_for(timeout=LONG_MS)
     playing(page)
-    clear(page, "a_x2.mkv")
-    clear(page, "b_x2.mkv")
+    clear(page, "a.mkv")
+    clear(page, "b.mkv")
 
 
 def test_the_handles_stand_on_the_strip_and_a_trimmed_result_lines_up_with_its_source(page, films):
@@ -154,30 +169,30 @@ def test_the_handles_stand_on_the_strip_and_a_trimmed_result_lines_up_with_its_s
     drag(page, selection["x"] - 5, middle, strip["x"] + strip["width"] * 1.5 / 5.2 - 5, middle)
     assert page.locator("#start-time").input_value() == "0:01.5"
     page.locator("#end-time").fill("0:02,1")
-    page.get_by_label("Upscale only the selection").check()
-    button(page, "Upscale").click()
+    page.get_by_label("Restore only the selection").check()
+    start(page, "clip_x1")
     button(page, "Compare clip_x1.mp4").click(timeout=LONG_MS)
     playing(page)
     after, before = paused_times(page)
-    assert before - after == pytest.approx(1.52, abs=0.001) and len(read_times(films / "clip_x1.mp4")) == 15
+    assert before - after == pytest.approx(1.52, abs=0.001) and len(read_times(films / "Restored/clip_x1.mp4")) == 15
     clear(page, "clip_x1.mp4")
 
 
 def test_a_job_is_cancelled_from_another_tab(page, chromium, served, films):
     open_source(page, "clip.mp4", "x3")
-    button(page, "Upscale").click()
+    start(page, "clip_x3")
     shown_in(job(page, "clip_x3.mp4"), "running")
-    button(page, "Upscale").click()
-    shown_in(page.locator("#answer"), "clip_x3.mp4: is in the queue already")
+    start(page)
+    shown_in(page.locator("#start-error"), "clip_x3.mp4: is in the queue already")
     with looking(chromium, served) as other:
         button(other, "Cancel clip_x3.mp4").click()
         job(other, "clip_x3.mp4").wait_for(state="detached")
     job(page, "clip_x3.mp4").wait_for(state="detached")
     for _ in range(600):  # the model may be loading: it stops at its first frame
-        if not job_folder(films / "clip_x3.mp4").exists():
+        if not job_folder(films / "Restored/clip_x3.mp4").exists():
             break
         page.wait_for_timeout(50)
-    assert not (films / "clip_x3.mp4").exists() and not job_folder(films / "clip_x3.mp4").exists()
+    assert not (films / "Restored/clip_x3.mp4").exists() and not job_folder(films / "Restored/clip_x3.mp4").exists()
 
 
 def test_the_keyboard_and_a_screen_reader_find_everything(page):
@@ -194,4 +209,4 @@ def test_the_keyboard_and_a_screen_reader_find_everything(page):
     for _ in range(45):
         page.keyboard.press("Tab")
         seen.add(page.evaluate("(e => e.ariaLabel || e.innerText)(document.activeElement)"))
-    assert {"End of the selection", "Preview", "Upscale"} <= seen
+    assert {"End of the selection", "Preview", "Restore 1 file"} <= seen

@@ -17,6 +17,7 @@ from tests.support.browser import (
     open_source,
     serving,
     shown_in,
+    start,
     type_custom,
     unfold,
     until,
@@ -65,14 +66,16 @@ def test_rare_settings_are_folded_and_tell_when_they_are_set(page):
     assert set(page.locator("#settings label:visible").all_text_contents()) == common and "Exact colours" not in common
     control(page, "Codec").select_option("x265")
     control(page, "Preset").select_option("film-scan")
-    command_has(page, "--preset-file film-scan --scale 2 --codec x265")
-    assert button(page, "More restoration settings").inner_text() == "More (3 set)"
+    for words in ("--preset-file film-scan", "--scale 2", "--codec x265"):
+        command_has(page, words)
+    planned = page.get_by_role("region", name="Restoration").locator(".automatic").count()
+    assert button(page, "More restoration settings").inner_text() == f"More ({3 + planned} set)"
     unfold(page, "restoration")
     control(page, "Exact colours").uncheck()
     command_has(page, "--no-keep-tones")
     control(page, "Preset").select_option("none")
-    command_lacks(page, "--preset-file")
-    assert page.locator("#command").input_value().endswith("--size auto --codec x265")
+    command_lacks(page, "film-scan")
+    assert "--codec x265" in page.locator("#command").input_value()
 
 
 def test_a_control_that_does_not_apply_is_disabled_with_the_reason(page, films):
@@ -88,7 +91,7 @@ def test_a_control_that_does_not_apply_is_disabled_with_the_reason(page, films):
     shown_in(page.locator(".reason:visible"), "Not available with mine.pth.", LONG_MS)  # before a file is open
     open_source(page, "clip.mp4")
     assert control(page, "Sharpening").is_disabled() and button(page, "Auto noise removal").is_disabled()
-    assert button(page, "Upscale").is_enabled() and "--deblur" not in page.locator("#command").input_value()
+    assert page.locator("#restore").is_enabled() and "--deblur" not in page.locator("#command").input_value()
     control(page, "Model").select_option("auto")
     command_has(page, "--deblur 0.4")
     shown_in(page.locator("#model-about"), "lite-x2 – Most video")
@@ -131,11 +134,11 @@ def test_a_new_option_field_gets_a_control(chromium, films, tmp_path, monkeypatc
         unfold(page, "picture")
         control(page, "Mirror").select_option(label="Off")
         command_has(page, "--glitter 2.5 --mood wild --no-mirror")
-        button(page, "Upscale").click()
+        start(page)
         page.locator("#queue li").wait_for()
         (stored,) = tmp_path.rglob("000001.json")
         assert '"glitter": "2.5", "mood": "wild", "mirror": false' in stored.read_text()
-        button(page, "Cancel clip_x2.mp4").click()
+        button(page, "Cancel clip.mp4").click()
         unfold(page, "restoration")
         control(page, "Flicker reduction").fill("0")
         shown_in(page.locator("[id='reason-options.glitter']"), "No effect while Flicker reduction is 0.")
@@ -146,7 +149,7 @@ def test_the_source_follows_a_result_in_slow_motion(page):
     unfold(page, "upscaling")
     control(page, "Slow motion").select_option("4")
     command_has(page, "--slow-motion 4")
-    button(page, "Upscale").click()
+    start(page)
     page.locator("#queue").get_by_role("button", name="Compare").last.click(timeout=LONG_MS)
     videos = "[...document.querySelectorAll('video')].filter((one) => one.duration)"
     until(page, f"{videos}.length === 2")

@@ -18,6 +18,7 @@ from tests.support.browser import (
     looking,
     open_source,
     shown_in,
+    start,
     type_custom,
     until,
 )
@@ -107,7 +108,7 @@ def test_a_cropped_job_lies_on_the_same_part_of_its_source(page, crop):
         assert_drawn(page, WIDTH - 2 * BAR, HEIGHT, BAR, 0)
     else:
         type_custom(page, "Crop", crop)
-    button(page, "Upscale").click()
+    start(page)
     button(page, f"Compare {name}").click(timeout=LONG_MS)
     until(page, "[...document.querySelectorAll('#view video')].every((video) => video.currentTime > 0)", LONG_MS)
     assert page.locator("#excerpt").is_hidden() and page.locator("#crop").is_hidden()
@@ -145,14 +146,14 @@ def test_the_picture_takes_the_shape_that_aspect_gives_it(page):
     shown_in(page.locator("#result"), "960x384", LONG_MS)
 
 
-def test_an_untagged_tape_capture_gets_a_hint_and_the_preset_can_be_overridden(page, films):
+def test_an_untagged_tape_capture_is_shown_as_planned_and_the_preset_can_be_overridden(page, films):
     write_clip(films / "tape.mkv", [np.full((480, 720, 3), 128, np.uint8)] * 2)
     open_source(page, "tape.mkv", "auto")
-    shown_in(page.locator("#output-format"), "1620x1080")
-    button(page, "Use 4:3").click()
     shown_in(page.locator("#output-format"), "1440x1080")
-    assert page.locator("#shape").is_hidden()
+    button(page, "Use 16:9").click()
+    shown_in(page.locator("#output-format"), "1920x1080")
+    assert page.locator("#hints").is_hidden()
     control(page, "Preset").select_option("vhs")
     control(page, "Aspect ratio").select_option(label="Same as source")
-    command_has(page, "--preset-file vhs --size auto --aspect none")
+    command_has(page, "--aspect none")
     shown_in(page.locator("#output-format"), "1620x1080")

@@ -6,7 +6,19 @@ from urllib.parse import urlsplit
 
 import pytest
 
-from tests.support.browser import LONG_MS, MARKUP, button, control, job, looking, open_source, serving, shown_in, until
+from tests.support.browser import (
+    LONG_MS,
+    MARKUP,
+    button,
+    control,
+    job,
+    looking,
+    open_source,
+    serving,
+    shown_in,
+    start,
+    until,
+)
 
 pytestmark = pytest.mark.browser
 
@@ -17,7 +29,7 @@ def test_what_cannot_be_opened_is_one_line_above_the_picture(page, films, tmp_pa
         page.get_by_label("Path of a file").fill(words)
         button(page, "Open").click()
         shown_in(notice, said)
-        assert button(page, "Upscale").is_disabled()
+        assert page.locator("#restore").is_disabled()
     (tmp_path / "large.mp4").write_bytes(bytes(2 << 20))
     page.locator("#file-input").set_input_files([films / "broken.mp4", tmp_path / "large.mp4", films / "clip.mp4"])
     shown_in(page.locator("#summary"), "64x36")
@@ -38,16 +50,16 @@ def test_wrong_settings_are_reported_beside_the_button(page):
     page.get_by_label("Custom resolution").fill("9x")
     page.get_by_label("Custom resolution").press("Tab")
     shown_in(page.locator("#answer"), "Resolution must be from 1 to 8")
-    assert 0 < page.locator("#upscale").bounding_box()["y"] - page.locator("#answer").bounding_box()["y"] < 100
-    assert button(page, "Upscale").is_disabled()
+    assert 0 < page.locator("#preview").bounding_box()["y"] - page.locator("#answer").bounding_box()["y"] < 100
+    assert page.locator("#restore").is_disabled()
     control(page, "Resolution").select_option("x2")
     shown_in(page.locator("#summary"), "128x72")
 
 
 def test_a_file_name_stays_text(page):
     open_source(page, MARKUP, "x1")
-    button(page, "Upscale").click()
-    name = MARKUP.replace(".mp4", "_x1.mp4")
+    start(page)
+    name = MARKUP
     button(page, f"Compare {name}").click(timeout=LONG_MS)
     shown_in(page.locator("#result"), name)
     assert page.locator("img[src=x]").count() == 0
@@ -75,7 +87,7 @@ def test_the_server_is_killed_during_a_job_and_the_open_tab_goes_on(chromium, fi
                 time.sleep(0.05)
         open_source(page, "clip.mp4")
         assert not list(tmp_path.rglob("half.mp4"))
-        button(page, "Upscale").click()
+        start(page, "clip_x2")
         until(page, "/frame 1[01]\\d/.test(document.querySelector('#queue').textContent)", LONG_MS)
         process.kill()
         page.locator("#offline").wait_for()

@@ -48,7 +48,9 @@ def test_a_model_is_downloaded_compared_and_chosen(chromium, tmp_path, monkeypat
             until(page, "[...document.querySelectorAll('#view video')].every((video) => video.currentTime > 0)")
             button(page, "Pause").click()
             page.locator("#seek").fill("0.5")
-            assert {picture.split(",")[1] for picture in page.evaluate(PICTURES)} == {"640"}  # at 100%
+            assert button(page, "Fit").get_attribute("aria-pressed") == "true"
+            button(page, "100%").click()
+            assert {picture.split(",")[1] for picture in page.evaluate(PICTURES)} == {"640"}
             button(page, "Fit").click()
             fitted = page.evaluate(PICTURES)
             button(page, "200%").click()

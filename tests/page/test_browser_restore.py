@@ -13,6 +13,7 @@ from tests.support.browser import (
     job,
     open_source,
     shown_in,
+    start,
     unfold,
     until,
 )
@@ -30,13 +31,72 @@ def open_folder(page, name, count):
 def test_a_hint_changes_only_its_file(page, films):
     write_video(films / "tape.mkv", [0, 512], size=(480, 720), codec="ffv1")
     open_source(page, "tape.mkv")
-    button(page, "Use 4:3").click()
-    command_has(page, "--aspect 4:3")
-    button(page, "Use preset").click()
-    command_has(page, "--preset-file vhs")
+    button(page, "Use 16:9").click()
+    command_has(page, "--aspect 16:9")
     open_source(page, "clip.mp4")
     command_has(page, "clip.mp4")
-    assert page.locator("#command").input_value().endswith("--scale 2")
+    assert "--aspect" not in page.locator("#command").input_value()
+
+
+def test_the_settings_the_summary_and_the_preview_show_the_one_plan(page, films):
+    write_video(films / "pal.mkv", [0, 512], size=(576, 720), codec="ffv1")
+    control(page, "Model").select_option(label="Fast")
+    open_source(page, "pal.mkv", "auto")
+    shown_in(page.locator("#plan-text"), "upscale to 1440x1080; save as Restored/pal.mp4")
+    shown_in(page.locator("#output-format"), "1440x1080")
+    shown_in(page.locator("#total"), "are free")
+    assert page.locator("#queue li", has_text="pal").count() == 0
+    assert page.locator("button.primary:visible").all_inner_texts() == ["Restore 1 file"]
+    chosen = page.locator("#settings option:checked").all_text_contents()
+    assert {"Auto: 1080p", "4:3 if SD and unknown", "Auto: MP4"} <= set(chosen)
+    assert chosen[0].startswith("Auto: Tape")
+    control(page, "Live preview").check()
+    until(page, "document.querySelector('.after img').naturalWidth === 1440", LONG_MS)
+    control(page, "Live preview").uncheck()
+
+    unfold(page, "output")
+    control(page, "Keep file date").uncheck()  # a choice of the plan, back to the option's default
+    until(page, "!document.querySelector('#command').value.includes('--keep-date')")
+    control(page, "Preset").select_option("dvd")
+    command_has(page, "--preset-file dvd --model lite-x2-small")
+    button(page, "Reset").click()
+    command_has(page, "--preset-file vhs")
+    assert control(page, "Keep file date").is_checked()
+
+
+def test_another_model_asks_to_replace_or_keep_both_and_failures_come_first(page, films):
+    (films / "two").mkdir()
+    Image.fromarray(sample_image(0)).save(films / "two/a.png")
+    (films / "two/z.mp4").write_bytes(b"no video" * 100)
+    result = films / "Restored/two/a.png"
+    open_folder(page, "two", 2)
+    shown_in(page.locator("#total"), "z.mp4 cannot be restored")
+    start(page)
+    shown_in(page.locator("#queue-failed"), "1 failed", LONG_MS)
+    assert page.locator("#queue li .name").first.inner_text() == "z.mp4"
+    first = result.read_bytes()
+    button(page, "Close z.mp4").click()
+    control(page, "Model").select_option(label="Fast")
+    start(page)
+    shown_in(page.locator("#earlier-list"), "a.png was restored earlier with other options (model standard")
+    button(page, "Keep both").click()
+    shown_in(job(page, "a (Fast).png"), "Fast, took", LONG_MS)
+    assert result.read_bytes() == first
+    start(page)
+    button(page, "Replace").click()
+    shown_in(job(page, "a.png").last, "Fast, took", LONG_MS)
+    assert result.read_bytes() == result.with_name("a (Fast).png").read_bytes()
+    assert (films / "Restored/restore-report.html").read_text().count("Model: lite-x2-small") == 2
+
+
+def test_a_folder_of_frames_can_be_opened_as_photographs(page, films):
+    (films / "burst").mkdir()
+    for number in range(3):
+        Image.fromarray(sample_image(0)).save(films / f"burst/{number}.png")
+    open_source(page, "burst")
+    shown_in(page.locator("#total"), "Makes 1 video")
+    button(page, "Open as photographs").click()
+    shown_in(page.locator("#total"), "Makes 3 photographs")
 
 
 def test_the_model_list_starts_with_three_choices(page):
@@ -60,7 +120,7 @@ def test_one_button_restores_videos_and_albums_and_results_are_not_reopened(page
     until(page, "[...document.querySelectorAll('#files img')].every((image) => image.naturalWidth > 4)")
     page.locator("#files .file", has_text="0.jpg").click()
     shown_in(page.locator("#plan-text"), "256x192")
-    button(page, "Adjust").click()
+    page.locator("#own-settings").check()
     control(page, "Resolution").select_option("x2")
     shown_in(page.locator("#plan-text"), "128x96")
     button(page, "Restore 3 files").click()

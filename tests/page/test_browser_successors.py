@@ -26,6 +26,6 @@ def test_both_run_and_only_pisa_sr_has_the_fidelity(chromium, tiny_bundle, tmp_p
             page.keyboard.press("Tab")
             browser.command_has(page, f"{model}.mp4")
             assert ("--fidelity 0.5" in page.locator("#command").input_value()) == (model == "pisa-sr")
-            browser.button(page, "Upscale").click()
+            browser.start(page)
             browser.shown_in(browser.job(page, f"{model}.mp4"), "128x72, H.264, ", browser.LONG_MS)
-            assert len(read_times(tmp_path / f"{model}.mp4")) == 3
+            assert len(read_times(tmp_path / f"Restored/{model}.mp4")) == 3

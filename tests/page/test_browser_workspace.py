@@ -6,8 +6,8 @@ import os
 import pytest
 from PIL import Image
 
-from osediff_video import Encoding, upscale
-from tests.support.browser import MARKUP, button, clear, command_has, control, job, open_source, shown_in, until
+from osediff_video import Encoding, probe, upscale
+from tests.support.browser import MARKUP, button, clear, command_has, control, job, open_source, shown_in, start, until
 
 pytestmark = pytest.mark.browser
 
@@ -32,7 +32,7 @@ def test_the_live_frame_follows_the_settings_and_nothing_outdated_looks_current(
     open_source(page, MARKUP)
     control(page, "Live preview").check()
     until(page, "document.querySelector('.before img').naturalWidth === 128")
-    plan, frame = hold(page, "inspect"), hold(page, "preview/frame")
+    plan, frame = hold(page, "api/plan"), hold(page, "preview/frame")
     control(page, "Resolution").select_option("x3")
     assert "128x72" not in page.locator("#summary").inner_text() and page.locator("#updating").is_visible()
     plan().continue_()
@@ -62,9 +62,9 @@ def test_a_source_that_the_browser_cannot_play_is_converted_and_blank_until_then
     open_source(page, "tape.mkv")
     button(page, "Play source").click()
     until(page, "document.querySelector('.after video').currentTime > 0")
-    button(page, "Upscale").click()
+    start(page)
     excerpt = hold(page, "excerpt")
-    button(page, "Compare tape_x2.mp4").click()
+    button(page, "Compare tape.mp4").click()
     excerpt()
     until(page, "document.querySelector('.after video').readyState > 1")
     view = Image.open(io.BytesIO(page.locator("#view").screenshot())).convert("L")
@@ -91,24 +91,20 @@ def test_a_folder_opens_and_is_queued_with_settings_by_file(page, films, count):
     button(page, "Open folder").click()
     button(page, folder.name).click()
     button(page, "Open this folder").click()
-    shown_in(page.locator("#upscale-all"), f"{count} files")
+    shown_in(page.locator("#restore"), f"{count} files")
     page.locator("#own-settings").check()
     page.locator("[name=size]").select_option("x2")
     page.locator("#files li:nth-child(2) button").first.click()
     assert page.locator("[name=size]").input_value() == "x1"
 
-    first = hold(page, "api/queue")
-    page.locator("#upscale-all").click()
-    first()
-    second = hold(page, "api/queue")
-    first().continue_()
-    second()
-    page.locator("#upscale-all").click()  # stops adding
-    second().continue_()
+    start(page)
     page.locator("#close-all").click()
-    shown_in(job(page, "001_x1.mp4"), "took")
-    assert sorted(path.name for path in (folder / "done").iterdir()) == ["000_x2.mp4", "001_x1.mp4"]
-    clear(page, "001_x1.mp4")
+    shown_in(job(page, "002.mp4"), "took")
+    results = folder / "done/Restored" / folder.name
+    assert [probe(results / f"00{number}.mp4").info.width for number in range(3)] == [128, 64, 64]
+    if count > 3:
+        button(page, "Cancel waiting").click()
+    clear(page, "001.mp4")
 
 
 def test_a_preset_changes_only_what_it_sets_and_a_saved_one_comes_back(page):
@@ -124,4 +120,7 @@ def test_a_preset_changes_only_what_it_sets_and_a_saved_one_comes_back(page):
     page.reload()
     control(page, "Preset").select_option(label="Mine &amp; yours")
     open_source(page, MARKUP)
-    command_has(page, "--model auto-crisp --deblur 0.4 --deinterlace off --interpolate 60 --crf 20")
+    for words in ("--deblur 0.4", "--interpolate 60", "--preset-file web"):
+        command_has(page, words)
+    assert control(page, "Deinterlace").input_value() == "off"
+    assert control(page, "Quality (CRF)").input_value() == "20"

@@ -144,6 +144,14 @@ def open_source(page, name, size="x2"):
     page.locator("#summary").wait_for()
 
 
+def start(page, name=None):
+    """Click the start button. name: of the result, since the tests of a file share one folder."""
+    if name:
+        control(page, "File name").fill(name)
+        control(page, "File name").press("Tab")
+    page.locator("#restore").click()
+
+
 def job(page, name):
     return page.locator("#queue li").filter(has=page.get_by_text(name, exact=True))
 

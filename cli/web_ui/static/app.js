@@ -1,5 +1,5 @@
 // The open files and what the buttons do with them. The server owns the queue; this tab remembers files and settings.
-import { $, Offline, api, clock, element, say } from './common.js';
+import { $, Offline, api, clock, duration, say, size } from './common.js';
 import * as crop from './crop.js';
 import * as fileList from './files.js';
 import * as folders from './folders.js';
@@ -8,6 +8,7 @@ import * as models from './models.js';
 import * as presets from './presets.js';
 import * as queue from './queue.js';
 import * as settings from './settings.js';
+import * as start from './start.js';
 import * as summary from './summary.js';
 import * as timeline from './timeline.js';
 import * as uploads from './uploads.js';
@@ -15,18 +16,18 @@ import * as viewer from './viewer.js';
 
 const POLL_MS = 1000, client = String(Math.random()).slice(2);
 const saved = JSON.parse(sessionStorage.getItem('workspace') ?? '{}');
-const files = saved.files ?? [];  // each {source, label, name, start, end, trim, preview, settings, fixed}; without settings, it has the shared ones
+const files = saved.files ?? [];  // each {source, label, kind, name, start, end, trim, preview, settings}; without settings, it has the shared ones
 let file = files[saved.current], plan = null, result = null, busy = false, inspections = 0, shownKey = null, finished = null, step = '';
 let drawing = false, general = null;  // the crop is being drawn; what the server says of the settings while no file is open
 let planning = false, playback = null;  // the plan is of earlier settings; the source as a video, while it is played
-let shared = saved.settings, output = saved.output ?? '', queueing = null;  // queueing: {done, total, stopped}
+let shared = saved.settings, output = saved.output ?? '';
 
 /** The form may be ahead of these while a slider is dragged or a value is typed. */
 const getSettings = (one) => one.settings ?? shared;
 const controlsOf = (one) => ({
   ...getSettings(one), folder: output, name: one.name ?? '', only_stretch: Boolean(one.trim), start: one.start, end: one.end,
 });
-const requestOf = (one) => ({ source: one.source, controls: controlsOf(one), fixed: one.fixed, client });
+const requestOf = (one) => ({ source: one.source, controls: controlsOf(one), fixed: getSettings(one).fixed, automatic: true, client });
 /** A preview of another part or shape of the frame gives way to the source, on which the crop is drawn. */
 const framingOf = () => JSON.stringify([getSettings(file).crop, getSettings(file)['options.aspect']]);
 /** Everything that a preview and its estimate depend on. A comparison of models does not depend on the chosen one. */
@@ -43,18 +44,13 @@ function render() {
   sessionStorage.setItem('workspace', JSON.stringify({ files, current: files.indexOf(file), settings: shared, output }));
   const stale = Boolean(file?.preview) && file.preview.key !== keyOf(file, file.preview.compared);
   const valid = plan && !plan.refused;
-  const chosen = file?.preview?.compared?.find((made) => made.value === settings.read().model);
-  summary.show(valid ? plan : null, stale ? null : (chosen ?? file?.preview)?.estimate, planning);
   models.showChosen(Boolean(valid) && !busy, plan?.model);
-  settings.show(plan ?? general);
+  settings.show(plan ?? general, planning);
   $('analyzing').hidden = !file || Boolean(plan);
   Object.assign($('crop-draw'), { disabled: !plan?.frame, ariaPressed: drawing });
   timeline.show(file, result ? null : plan?.timeline);
   $('result').hidden = !result;
   $('preview').disabled = $('still').disabled = !valid || busy;
-  $('upscale').disabled = !valid || Boolean(queueing);
-  $('upscale-all').hidden = Math.max(files.length, queueing?.total ?? 0) < 2;
-  $('upscale-all').textContent = queueing?.total > 1 ? `Stop adding (${queueing.done})` : `Upscale ${files.length} files`;
   renderFiles();
   $('own-settings').checked = Boolean(file?.settings);
   $('output-folder').textContent = `Output folder: ${output || setup.output}`;
@@ -62,31 +58,30 @@ function render() {
 }
 
 function renderFiles() {
-  const count = files.length === 1 ? '1 file' : `${files.length} files`;
-  $('file-count').textContent = count;
-  $('restore').textContent = `Restore ${count}`;
-  $('restore').disabled = !files.length || Boolean(queueing);
-  $('upscale').classList.toggle('primary', files.length < 2);
-  $('restore').classList.toggle('primary', files.length > 1);
+  $('file-count').textContent = files.length === 1 ? '1 file' : `${files.length} files`;
   fileList.show(files, file);
-  renderFindings();
+  renderPlan();
 }
 
-function renderFindings() {
-  const found = fileList.getFindings(file);
+/** Show the plan of the current file, and what the start button makes of all. */
+function renderPlan() {
+  const valid = plan && !plan.refused;
+  summary.show(valid ? plan : null, estimateOf(file), planning);
+  summary.showHints(valid ? plan.hints ?? [] : []);
   $('plan').hidden = !file || Boolean(result);
-  $('plan-text').textContent = found?.summary ?? 'analyzing…';
-  $('adopt').disabled = !found?.controls;
-  summary.showHints(found?.hints ?? []);
+  $('plan-text').textContent = valid ? `${plan.summary}; save as ${plan.place}` : plan?.refused ?? 'analyzing…';
+  start.show(files, files.some((one) => one.kind === 'sequence') ? 'the output folder' : 'the folder Restored', files.length === 1 && !valid);
 }
 
-/** Make the plan the file's own settings. Its choices become the user's, so that a repair can be turned off. */
-function adoptPlan() {
-  const { controls, fixed } = fileList.getFindings(file);
-  settings.write(controls);
-  file.settings = settings.read();
-  file.fixed = fixed;
-  inspect();
+/** Return the time and size of a file: as a current preview has measured them, else as planned. */
+function estimateOf(one) {
+  const made = one?.preview;
+  if (made && made.key === keyOf(one, made.compared)) {
+    const measured = (made.compared?.find(({ value }) => value === settings.read().model) ?? made).estimate;
+    if (measured) return measured;
+  }
+  const found = one && fileList.getFindings(one);
+  return found?.seconds === undefined ? null : `about ${duration(found.seconds)}, ${size(found.bytes)}`;
 }
 
 /** Show the first that exists: a result, the playing source, a current preview, an outdated one, a frame of the source. */
@@ -137,7 +132,7 @@ async function inspect(changed = true) {
   const turn = ++inspections;
   if (changed) { [planning, playback] = [true, null]; say('answer'); }
   render();
-  const asked = file ? api('inspect', requestOf(file)) : api('settings', { controls: settings.read() });
+  const asked = file ? api('plan', requestOf(file)) : api('settings', { controls: settings.read() });
   const answer = await asked.catch((error) => ({ ...plan, refused: error.message }));
   if (turn !== inspections) return;
   if (answer.refused || (plan ?? general)?.refused) say('answer', answer.refused);
@@ -145,9 +140,9 @@ async function inspect(changed = true) {
   render();
 }
 
-async function open(path, show = true) {
-  const opened = await api('open', { source: path }), known = new Set(files.map((one) => one.source));
-  files.push(...opened.files.filter((one) => !known.has(one.source)));
+async function open(path, show = true, asPhotos = false) {
+  const opened = await api('open', { source: path, as_photos: asPhotos }), known = new Set(files.map((one) => one.source));
+  files.push(...opened.files.map((one, index) => ({ ...one, kind: opened.kinds[index] })).filter((one) => !known.has(one.source)));
   complain(opened.skipped.join('\n'));
   if (show) select(files.find((one) => one.source === opened.source)); else render();
 }
@@ -243,44 +238,9 @@ async function compare(number) {
   showResult({ ...job, speed: 1 / job.slowdown, failed: job.video ? excerpt : unplayable });
 }
 
-/** Queue files with the settings that they have now. One that is refused does not stop the others. */
-async function upscale(list) {
-  const errors = [], requests = list.map(requestOf);
-  say('answer');
-  queueing = { done: 0, total: list.length };
-  for (const [number, { label }] of list.entries()) {
-    if (queueing.stopped) break;
-    queueing.done = number;
-    render();
-    try {
-      const { jobs } = await api('queue', { ...requests[number], brief: number < list.length - 1 });
-      if (jobs) { queue.show(jobs); $('queue').lastElementChild.scrollIntoView({ block: 'nearest' }); }
-    } catch (error) {
-      errors.push(list.length > 1 && !error.message.includes(label) ? `${label}: ${error.message}` : error.message);
-      queueing.stopped ||= error instanceof Offline;
-    }
-  }
-  queueing = null;
-  render();
-  say('answer', errors.join('\n'));
-}
-
-async function restoreAll() {
-  say('notice');
-  queueing = { done: 0, total: 1 };
-  render();
-  try {
-    const { jobs, errors } = await api('restore', { files: files.map(requestOf) });
-    queue.show(jobs);
-    say('notice', errors.join('\n'));
-  } catch (error) { complain(error.message); }
-  queueing = null;
-  render();
-}
-
 async function poll() {
   try {
-    const status = await api('status?client=' + client), done = status.jobs.filter((job) => job.state === 'done').length;
+    const status = await api('status?client=' + client), done = status.jobs.filter((job) => job.state === 'done');
     queue.show(status.jobs);
     models.showProgress(status.downloads);
     if (status.preview && busy) {
@@ -288,9 +248,11 @@ async function poll() {
       if (status.preview.share) $('busy-bar').value = status.preview.share;
     }
     // A finished job takes its file name, and a restart may have ended an error.
-    if (!$('offline').hidden || (done > (finished ?? done) && !planning)) inspect(false);
+    const ended = new Set(done.filter((job) => finished && !finished.has(job.number)).map((job) => job.source));
+    fileList.forget(ended);
+    if (!$('offline').hidden || (ended.has(file?.source) && !planning)) inspect(false); else if (ended.size) renderFiles();
     if (!$('offline').hidden) live.forgetFrame();
-    if (!planning) finished = done;
+    finished = new Set(done.map((job) => job.number));
     $('offline').hidden = true;
   } catch (error) { $('offline').hidden = !(error instanceof Offline); }
   setTimeout(poll, POLL_MS);
@@ -303,9 +265,9 @@ fileList.start({
     select(one === file ? files[0] : file);
   },
   requestOf,
-  keyOf,
+  keyOf: (one) => JSON.stringify([keyOf(one), one.name, output]),
   isBusy: () => planning || busy,
-  found: renderFindings,
+  found: renderPlan,
 });
 const setup = await api('setup');
 $('path').placeholder = `or enter a file or folder in ${setup.folder}`;
@@ -324,6 +286,11 @@ uploads.start(setup, {
   failed: complain,
 });
 summary.onHint((name, value) => {
+  if (!name) {  // the hint of an image sequence
+    const [{ source }] = files.splice(files.indexOf(file), 1);
+    open(source, true, true).catch((error) => complain(error.message));
+    return;
+  }
   file.settings ??= shared;  // a hint is about one file
   settings.set(name, value);
 });
@@ -344,12 +311,15 @@ $('output-change').onclick = () => folders.choose({
 $('close-all').onclick = () => { files.length = 0; select(undefined); };
 $('own-settings').onchange = (event) => {
   file.settings = event.target.checked ? shared : undefined;
-  file.fixed = undefined;
   settings.write(shared);
   inspect();
 };
-$('adopt').onclick = adoptPlan;
-$('restore').onclick = restoreAll;
+$('reset').onclick = () => {
+  settings.write(settings.listDefaults());
+  storeSettings();
+  inspect();
+};
+$('restore').onclick = () => start.restore(files, requestOf, renderPlan);
 $('play-source').onclick = playSource;
 $('open').onsubmit = (event) => { event.preventDefault(); openNamed($('path').value); };
 $('sample').onclick = () => openNamed(api('sample', {}).then((answer) => answer.source));
@@ -360,8 +330,6 @@ $('crop-draw').onclick = () => {
 };
 $('preview').onclick = preview;
 $('stop').onclick = () => api('preview/stop', { client }).catch(() => {});
-$('upscale').onclick = () => upscale([file]);
-$('upscale-all').onclick = () => { if (queueing) queueing.stopped = true; else upscale([...files]); };
 $('still').onclick = () => work('Merging frames', async () => showResult(await api('still', { ...requestOf(file), at: viewer.position() })));
 $('result-close').onclick = () => { result = null; render(); };
 addEventListener('pagehide', () => { if (busy) navigator.sendBeacon('api/preview/stop', JSON.stringify({ client })); });

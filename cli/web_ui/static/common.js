@@ -15,6 +15,20 @@ export function clock(seconds) {
   return hours ? `${hours}:${String(minutes % 60).padStart(2, '0')}:${rest}` : `${minutes}:${rest}`;
 }
 
+export const count = (number, noun) => `${number} ${noun}${number === 1 ? '' : 's'}`;
+
+/** Return an estimate of time in one unit. */
+export function duration(seconds) {
+  if (seconds >= 2 * 86400) return count(Math.round(seconds / 86400), 'day');
+  if (seconds >= 2 * 3600) return count(Math.round(seconds / 3600), 'hour');
+  return seconds >= 90 ? count(Math.round(seconds / 60), 'minute') : count(Math.max(1, Math.round(seconds)), 'second');
+}
+
+export function size(bytes) {
+  if (bytes >= 1e9) return `${(bytes / 1e9).toFixed(1)} GB`;
+  return bytes >= 1e6 ? `${(bytes / 1e6).toFixed(1)} MB` : `${Math.max(1, Math.round(bytes / 1e3))} kB`;
+}
+
 /** Show a message, or clear it, and scroll to it: on a phone it may be off screen. */
 export function say(id, text = '') {
   $(id).textContent = text;

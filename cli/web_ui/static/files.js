@@ -1,8 +1,9 @@
 // The list of open files, each with a thumbnail and what Restore would do with it.
-// Only rows in view are looked at, one at a time, so that thousands of files open at once.
+// Files are looked at one at a time, those in view first, so that thousands open at once.
 import { $, Offline, api } from './common.js';
 import { pictureOf } from './timeline.js';
 
+const MOST_ESTIMATED_PHOTOS = 30;  // the total is scaled up from them
 const rows = new Map();  // by file
 const findings = new WeakMap();  // by file: the server's answer, and the key of its request
 const inView = new Set();
@@ -24,6 +25,20 @@ export function start(callbacks) { app = callbacks; }
 export function getFindings(file) {
   const found = findings.get(file);
   return found && found.key === app.keyOf(file) ? found : null;
+}
+
+/** Return the files whose findings make up the estimate: every video, and photographs from all over the list. */
+export function listEstimated() {
+  const photos = [...rows.keys()].filter((file) => file.kind === 'photo');
+  const step = Math.ceil(photos.length / MOST_ESTIMATED_PHOTOS);
+  return [...photos.filter((_, index) => index % step === 0), ...[...rows.keys()].filter((file) => file.kind !== 'photo')];
+}
+
+/** Look at the files again: a finished job has changed what is left to do. sources: of those jobs. */
+export function forget(sources) {
+  for (const file of rows.keys()) {
+    if (sources.has(file.source) && findings.has(file)) findings.get(file).outdated = true;
+  }
 }
 
 export function show(files, current) {
@@ -69,7 +84,8 @@ function fillRow(file) {
   row.dataset.state = getFindings(file)?.state ?? 'waiting';
   Object.assign(row.querySelector('.file'), { ariaCurrent: file === selected, title: `${file.label}\n${found?.summary ?? ''}` });
   row.querySelector('.findings').textContent = found?.findings?.join(', ') ?? found?.summary ?? 'Analyzing…';
-  row.querySelector('.tip').textContent = (found?.hints ?? []).map((hint) => `${hint.action}?`).join(' ');
+  row.querySelector('.earlier').textContent = { finished: 'Restored', other: 'Restored with other settings' }[found?.earlier] ?? '';
+  row.querySelector('.tip').textContent = (found?.hints ?? []).filter((hint) => !hint.action.startsWith('Use ')).map((hint) => `${hint.action}?`).join(' ');
   row.querySelector('.own').hidden = !file.settings;
 }
 
@@ -83,7 +99,7 @@ async function fetchMissing() {
   if (fetching) return;
   const wanted = listWanted();
   const blank = wanted.find((file) => !rows.get(file).querySelector('img').src);
-  const unknown = !app.isBusy() && wanted.find((file) => !getFindings(file));
+  const unknown = !app.isBusy() && [...wanted, ...listEstimated()].find((file) => !getFindings(file) || getFindings(file).outdated);
   if (!blank && !unknown) return;
   fetching = true;
   try {
@@ -106,11 +122,11 @@ async function loadFindings(file) {
   fillRow(file);
   const answer = await api('findings', app.requestOf(file)).catch((error) => {
     if (error instanceof Offline) throw error;
-    return { state: 'skipped', summary: error.message };
+    return { state: 'failed', summary: error.message };
   });
   findings.set(file, { ...answer, key });
   fillRow(file);
-  if (file === selected) app.found();
+  app.found();
 }
 
 $('files').onkeydown = (event) => {

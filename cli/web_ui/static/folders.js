@@ -1,8 +1,7 @@
 // A dialog that chooses one of the server's folders. The browser's own picker would not tell the path.
-import { $, api, element, say } from './common.js';
+import { $, api, count, element, say } from './common.js';
 
 const dialog = $('folders');
-const count = (number, noun) => `${number} ${noun}${number === 1 ? '' : 's'}`;
 let turn = 0;
 
 /** accept: called with the path; the dialog stays open with the message if it throws. */

@@ -5,7 +5,7 @@ import * as settings from './settings.js';
 const MOST_COMPARED = 4, dialog = $('models'), rows = new Map();
 const AUTOMATIC = ['auto', 'auto-crisp', 'auto-faithful'];
 const CHOICES = { 'lite-x2-small': 'Fast', auto: 'Standard', best: 'Best' };
-const STANDARD = { name: 'auto', description: 'Most videos and images. Picks a bundled model for the source and the resolution.', state: 'installed' };
+const STANDARD = { name: 'auto', description: 'Most videos and images. Picks a bundled model for the source and the resolution.', job_speed: '1', state: 'installed' };
 let models = [], files = [], downloads = {}, canCompare = false, chosen = 'auto';
 const pulling = new Set();  // asked for by this tab, and perhaps not yet in the server's status
 
@@ -74,7 +74,7 @@ export function use(name) {
 
 /** Describe the chosen model below its field. ready: a file is open that can be previewed. runs: what Auto takes for it. */
 export function showChosen(ready, runs) {
-  chosen = settings.controls.model.read();
+  chosen = settings.read().model;
   const name = AUTOMATIC.includes(chosen) ? runs : chosen;
   const model = models.find((one) => one.name === name), terms = model?.licence?.includes('non-commercial') ? ` ${model.licence}.` : '';
   if (model) $('model-about').replaceChildren(element('strong', name), ` – ${model.description}${terms}`);
@@ -97,7 +97,7 @@ async function reload() {
 
 const boxOf = (name) => rows.get(name).querySelector('input');
 const ticked = () => listRows().filter((model) => rows.has(model.name) && boxOf(model.name).checked)
-  .map((model) => ({ value: model.name, label: model.label ?? model.name }));
+  .map((model) => ({ value: model.name, label: CHOICES[model.name] ?? model.label ?? model.name }));
 
 /** Split a description into its use, which is its first clause, and the rest. */
 function useOf(model) {
@@ -129,7 +129,7 @@ function render() {
 function fill(row, model) {
   const part = (selector) => row.querySelector(selector), label = model.label ?? model.name;
   const loading = model.state === 'absent' && (pulling.has(model.name) || model.name in downloads);
-  for (const [name, text] of Object.entries({ ...model, ...useOf(model), name: CHOICES[label] ? `${CHOICES[label]} (${label})` : label })) {
+  for (const [name, text] of Object.entries({ ...model, ...useOf(model), speed: model.job_speed ?? '', name: CHOICES[label] ? `${CHOICES[label]} (${label})` : label })) {
     const cell = part('.' + name);
     if (cell && cell.textContent !== text) cell.textContent = text;
   }

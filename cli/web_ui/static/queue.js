@@ -1,8 +1,9 @@
 // The list of jobs. Rows are updated in place, so that the keyboard focus survives the refresh every second.
-import { $, api, say } from './common.js';
+import { $, api, duration, say } from './common.js';
 
 const rows = new Map(), filled = new WeakMap();
 const OPEN = ['waiting', 'running', 'paused'];
+const ORDER = { failed: 0, running: 1, paused: 2, waiting: 2, done: 3 };
 let compare = () => {};
 
 export function onCompare(callback) { compare = callback; }
@@ -10,20 +11,31 @@ export function onCompare(callback) { compare = callback; }
 export function show(jobs) {
   const report = jobs.findLast((job) => job.report)?.report;
   Object.assign($('report'), { hidden: !report, href: report ?? '' });
-  const done = jobs.filter((job) => job.state === 'done').length;
-  $('queue-count').textContent = jobs.length > 1 ? `${done} of ${jobs.length} done` : '';
+  showCounts(jobs);
   $('cancel-waiting').hidden = jobs.filter((job) => job.state === 'waiting').length < 2;
   const numbers = new Set(jobs.map((job) => job.number));
   for (const [number, row] of rows) {
     if (!numbers.has(number)) { row.remove(); rows.delete(number); }
   }
-  for (const [place, job] of jobs.entries()) {
+  const failed = jobs.filter((job) => job.state === 'failed');
+  if (failed.some((job) => rows.get(job.number)?.dataset.state !== 'failed')) $('jobs').scrollTop = 0;
+  for (const [place, job] of jobs.toSorted((a, b) => ORDER[a.state] - ORDER[b.state]).entries()) {
     if (!rows.has(job.number)) rows.set(job.number, $('queue').appendChild($('job').content.firstElementChild.cloneNode(true)));
     const row = rows.get(job.number), there = $('queue').children[place], text = JSON.stringify(job);
     if (there !== row) there.before(row);
     if (filled.get(row) !== text) fill(row, job);  // a folder can make a thousand rows
     filled.set(row, text);
   }
+}
+
+function showCounts(jobs) {
+  const countOf = (state) => jobs.filter((job) => job.state === state).length;
+  const left = jobs.filter((job) => ['waiting', 'running'].includes(job.state));
+  const known = left.filter((job) => job.seconds !== null);
+  const seconds = known.reduce((total, job) => total + job.seconds, 0) * left.length / known.length;
+  const parts = ['done', 'running', 'waiting', 'paused'].filter(countOf).map((state) => `${countOf(state)} ${state}`);
+  $('queue-failed').textContent = countOf('failed') ? `${countOf('failed')} failed` : '';
+  $('queue-count').textContent = [...parts, ...known.length ? [`about ${duration(seconds)} left`] : []].join(', ');
 }
 
 function fill(row, job) {

@@ -5,7 +5,9 @@ import { build } from './controls.js';
 const form = $('settings'), groups = new Map();
 /** By name, as `build` returns them. */
 export const controls = {};
-let presets = {}, preset = 'none';
+let presets = {};
+let own = {};  // the user's values; `fixed` names those that override the plan even at their default
+let automatic = {};  // what the plan of the current file has set, which the form shows in their place
 
 /** Build the form from what the server offers, and restore saved values. changed: called after every change. */
 export function start(setup, saved, changed) {
@@ -20,28 +22,47 @@ export function start(setup, saved, changed) {
   controls.model.field.after($('models-open'));
   controls.model.row.append($('model-about'));
   controls.crop.field.after($('crop-draw'));
-  write({ ...presets.none.settings, ...saved });
+  write({ ...listDefaults(), ...saved });
   form.onsubmit = (event) => event.preventDefault();
   form.onchange = (event) => {
-    if (event.target === controls.preset.field) choosePreset();
+    const control = Object.values(controls).find((one) => one.row.contains(event.target));
+    if (control === controls.preset) choosePreset();
+    else if (control !== controls.name) take(control);
     changed();
   };
 }
 
 /** Fill the list of presets; the user's own have a heading. */
 export function listPresets(list) {
-  const own = Object.assign(element('optgroup'), { label: 'Your presets' }), { field } = controls.preset;
+  const group = Object.assign(element('optgroup'), { label: 'Your presets' }), { field } = controls.preset;
   presets = Object.fromEntries(list.map((one) => [one.name, one]));
   field.replaceChildren();
-  for (const one of list) (one.saved ? own : field).append(new Option(one.label, one.name));
-  if (own.children.length) field.append(own);
+  for (const one of list) (one.saved ? group : field).append(new Option(one.label, one.name));
+  if (group.children.length) field.append(group);
 }
 
-/** Fill in what a preset sets, and undo the previous one. Any other choice of the user stays. */
+/** Make the value of a control the user's own. */
+function take({ name, read: readValue }) {
+  const fixed = name in automatic ? [...new Set([...own.fixed, name])] : own.fixed;
+  own = { ...own, [name]: readValue(), fixed };
+  delete automatic[name];
+}
+
+/** Fill in what a preset sets, and undo the previous one. Any other choice of the user stays, and so does their model. */
 function choosePreset() {
-  const before = (presets[preset] ?? presets.none).settings, { settings, sets } = presets[controls.preset.read()];
-  const changes = ([name]) => sets.includes(name) || String(controls[name].read()) === String(before[name]);
-  write(Object.fromEntries(Object.entries(settings).filter(changes)));
+  const preset = controls.preset.read();
+  const before = (presets[own.preset] ?? presets.none).settings;
+  const { settings, sets, saved } = presets[preset];
+  const model = saved && own.model === 'auto' ? settings.model : own.model;  // the plan knows a bundled preset's
+  const isUntouched = (name) => String(own[name]) === String(before[name]);
+  const changes = Object.entries(settings).filter(([name]) => sets.includes(name) || isUntouched(name));
+  const fixed = saved ? sets : own.fixed.filter((name) => !sets.includes(name) && !presets[own.preset]?.sets.includes(name));
+  write({ ...own, ...Object.fromEntries(changes), preset, fixed, model });
+}
+
+/** Return the values with which the plan chooses everything. */
+export function listDefaults() {
+  return { container: '', image_format: '', ...presets.none.settings, preset: 'none', fixed: [] };
 }
 
 function groupOf(name) {
@@ -61,10 +82,8 @@ function unfold(name, open) {
   [folded.hidden, more.ariaExpanded] = [!open, open];
 }
 
-/** Return the values of all controls but the file name, which belongs to one file. */
-export function read() {
-  return Object.fromEntries(Object.values(controls).filter(({ name }) => name !== 'name').map((one) => [one.name, one.read()]));
-}
+/** Return the user's values, without the file name, which belongs to one file. */
+export function read() { return own; }
 
 export function set(name, value) {
   controls[name].write(value);
@@ -72,17 +91,41 @@ export function set(name, value) {
 }
 
 export function write(values) {
-  for (const [name, value] of Object.entries(values)) controls[name]?.write(value);
-  preset = controls.preset.read();
+  own = { fixed: [], ...values };
+  automatic = {};
+  for (const [name, value] of Object.entries(own)) controls[name]?.write(value);
 }
 
-/** plan: what the server says of the current file and settings, {is_image, restoration, crf, disabled, refused}, or null. */
-export function show(plan) {
+/** Show the plan's choices. Other controls are left alone, since the user may be typing in one. */
+function showAutomatic(plan) {
+  const chosen = plan?.automatic ?? {};
+  for (const name of new Set([...Object.keys(automatic), ...Object.keys(chosen)])) {
+    if (chosen[name] !== automatic[name]) controls[name]?.write(chosen[name] ?? own[name]);
+  }
+  automatic = { ...chosen };
+  const { preset, size } = plan?.controls ?? {};
+  nameAutomatic('preset', 'none', 'Auto', own.preset === 'none' && preset !== 'none' && presets[preset]?.label);
+  nameAutomatic('size', 'auto', 'Auto', own.size === 'auto' && size);
+  nameAutomatic('container', '', 'Auto', !own.container && plan?.controls?.container.slice(1).toUpperCase());
+}
+
+/** Let the entry of a list that means "choose for me" say what was chosen. */
+function nameAutomatic(name, value, label, choice) {
+  const option = [...controls[name].field.options].find((one) => one.value === value);
+  const text = choice ? `${label}: ${choice}` : label;
+  if (option.textContent !== text) option.textContent = text;
+}
+
+/** plan: what the server says of the current file and settings, {is_image, restoration, crf, disabled, refused, automatic}, or null.
+ * outdated: the settings have changed since. */
+export function show(plan, outdated) {
+  if (!outdated || !plan) showAutomatic(plan);
   const reasons = { ...!plan?.refused && plan?.disabled };  // after a refusal, any control may be the one to correct
-  const automatic = { ...plan?.restoration, crf: plan?.crf ?? undefined };
+  const found = { ...plan?.restoration, crf: plan?.crf ?? undefined };
   for (const control of Object.values(controls)) {
     control.row.hidden = control.media === (plan?.is_image ? 'video' : 'image');
-    control.showAutomatic?.(automatic[control.name]);
+    control.showAutomatic?.(found[control.name]);
+    control.row.classList.toggle('automatic', control.name in automatic);
     for (const part of control.parts) part.disabled = control.name in reasons;
     control.reason.textContent = reasons[control.name] ?? '';
     const wrong = Boolean(plan?.refused?.toLowerCase().startsWith(control.label.toLowerCase()));

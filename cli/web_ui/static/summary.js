@@ -1,4 +1,4 @@
-// What stands beside the Upscale button: formats, estimate, warnings; and the folded details above it.
+// What stands above the Preview button: formats, estimate, warnings; and the folded details above it.
 import { $, element } from './common.js';
 import * as settings from './settings.js';
 
@@ -9,7 +9,7 @@ let shownHints = '';
 export function onHint(callback) { applyHint = callback; }
 
 /**
- * plan: the server's answer for the current file, or null. estimate: of an up-to-date preview.
+ * plan: the server's answer for the current file, or null. estimate: of an up-to-date preview, else of the plan.
  * planning: the settings have changed since that answer.
  */
 export function show(plan, estimate, planning) {
@@ -24,7 +24,7 @@ export function show(plan, estimate, planning) {
   if (!plan) return;
   $('source-format').textContent = plan.source_format;
   $('output-format').textContent = planning ? 'Calculating…' : plan.output_format;
-  $('estimate').textContent = estimate ?? 'Preview measures time and size';
+  $('estimate').textContent = estimate ?? 'Calculating…';
   $('estimate').classList.toggle('dim', !estimate);
   $('streams').replaceChildren(...plan.streams.flatMap(([name, text]) => [element('dt', name), element('dd', text)]));
   $('command').value = plan.command;

@@ -41,7 +41,8 @@ export function show(media) {
   }
   for (const [number, name] of ['--x', '--y', '--w', '--h'].entries()) view.style.setProperty(name, (media.window ?? [0, 0, 1, 1])[number]);
   // Fitted to the window, a result looks much like its source; the source alone is for choosing a scene and a crop.
-  setZoom(media.keepsZoom ? zoom : media.before ? zoom || 1 : wasComparing ? 0 : zoom);
+  if (media.compared) setZoom(0);  // a quarter of the view at 100% shows too little to judge
+  else setZoom(media.keepsZoom ? zoom : media.before ? zoom || 1 : wasComparing ? 0 : zoom);
 }
 
 /** A browser shows the previous picture until the next has loaded, which would be under the wrong caption. */

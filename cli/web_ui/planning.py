@@ -1,0 +1,207 @@
+"""Make the one plan of an open file, which its settings, its preview and its job share."""
+
+import shutil
+from dataclasses import replace
+from pathlib import Path
+from typing import Any
+
+from cli.web_ui.actions import Actions, Looked, arguments_checked, controls_from, list_unused, split_name
+from cli.web_ui.disabled import disabled_controls
+from cli.web_ui.estimates import Estimates
+from cli.web_ui.facts import settings_of, shortened
+from cli.web_ui.form import control_name, form, offered_options
+from cli.web_ui.request import NO_PRESET, Request, preset_values
+from cli.web_ui.work import build_item, create_restorer
+from osediff_video import (
+    MediaError,
+    ModelCache,
+    OutputError,
+    Preset,
+    RestoreItem,
+    Runner,
+    chosen_model,
+    find_sources,
+    probe,
+    read_preset,
+)
+
+FOLDER = "Restored"
+SHOWN_OTHERWISE = ("model", "size", "crf", "preset", "container")
+"""Controls that keep the user's Auto, and show beside it what that stands for."""
+
+OpenFile = dict[str, Any]
+"""As the browser sends it: `source`, `controls`, and `fixed`, the controls that count even at their default.
+Without `automatic`, as in earlier releases, the typed name and file type are ignored."""
+
+
+class Planner:
+    """Plan open files as `restore` does. The controls that the user has changed override its choices."""
+
+    def __init__(self, actions: Actions) -> None:
+        self.actions = actions
+        self.folders = actions.folders
+        self.estimates = Estimates(actions.queue)
+
+    def is_sequence(self, file: OpenFile) -> bool:
+        """Return whether a file is a folder of frames, for which nothing is chosen automatically."""
+        return self.folders.readable(file["source"]).is_dir()
+
+    def look(self, file: OpenFile) -> Looked:
+        """Return what a preview is made of. Raises OseDiffError."""
+        if self.is_sequence(file):
+            return self.actions.look(file["source"], controls_from(file["controls"]))
+        return self._look_at(file)[0]
+
+    def inspect(self, file: OpenFile) -> dict[str, Any]:
+        """Return all that the web UI shows of the selected file. Raises OseDiffError."""
+        if self.is_sequence(file):
+            looked = self.look(file)
+            facts = self.actions.describe(looked, looked.request.preset, looked.request.words())
+            hint = {"text": "These images look like the frames of a video.", "action": "Open as photographs"}
+            return facts | describe_sequence(looked) | {"hints": [hint], "place": self.locate(looked.task.target)}
+        looked, item = self._look_at(file)
+        facts = self.actions.describe(looked, item.preset or "chosen", item.command)
+        automatic = list_automatic(looked.request, item)
+        return facts | describe_item(item) | {"automatic": automatic, "place": self.locate(looked.task.target)}
+
+    def describe(self, file: OpenFile) -> dict[str, Any]:
+        """Return the findings on a file, with its time and size and the free space. Raises OseDiffError."""
+        output = self.folders.choose_output(file["controls"].get("folder") or "").output
+        facts = {"free_bytes": shutil.disk_usage(output).free}
+        if self.is_sequence(file):
+            looked = self.look(file)
+            with self.estimates.lend() as models:
+                planned = Runner(models).plan(looked.task)
+            return facts | describe_sequence(looked) | {"seconds": planned.seconds, "bytes": planned.bytes}
+        request = self.build_request(file)
+        item = self._find(request)
+        earlier = ""
+        if item.target:
+            with self.estimates.lend() as models:
+                item, earlier = plan_request(self.name_result(request, file, item), models)
+        if item.state != "planned":
+            return facts | {"state": item.state, "summary": shortened(item.summary, self.folders)}
+        return facts | describe_item(item) | {"seconds": item.seconds, "bytes": item.bytes, "earlier": earlier}
+
+    def build_request(self, file: OpenFile) -> Request:
+        """Return the request of a file, without a target. Raises OseDiffError."""
+        source = self.folders.readable(file["source"])
+        with arguments_checked():
+            controls = controls_from(file["controls"])
+            request = self.actions.request(str(source), controls)
+            unused = list_unused(request)
+            request = request.without(unused)
+            chosen = [name for name in list_chosen(request, file.get("fixed") or []) if name not in unused]
+        output = self.folders.choose_output(controls.folder).output / FOLDER
+        return replace(request, restore_into=str(output), chosen=chosen, seconds=float(file.get("seconds") or 0))
+
+    def name_result(self, request: Request, file: OpenFile, item: RestoreItem) -> Request:
+        """Return the request with its target, under the typed name and type. item: as found. Raises OseDiffError."""
+        if item.target is None:
+            raise MediaError(f"{item.name}: {item.summary}")
+        controls = controls_from(file["controls"] if file.get("automatic") else {})
+        is_image = item.kind == "photo"
+        stem, typed_suffix = split_name(controls.name.strip())
+        suffix = (controls.image_format if is_image else controls.container) or typed_suffix or item.target.suffix
+        target = item.target.with_name(self.folders.writable((stem or item.target.stem) + suffix).name)
+        if not self.folders.serves(target.resolve()):
+            raise OutputError(f"{target.parent}: is a link out of the folders of this web UI")
+        return replace(request, target=str(target), is_image=is_image, is_named=target != item.target)
+
+    def locate(self, target: Path) -> str:
+        """Return where a result goes, as seen from the output folder."""
+        return shortened(str(target), self.folders)
+
+    def _find(self, request: Request) -> RestoreItem:
+        source = Path(request.source)
+        return find_sources(source, request.restore_into, root=self.folders.find_root(source))[0]
+
+    def _look_at(self, file: OpenFile) -> tuple[Looked, RestoreItem]:
+        request = self.build_request(file)
+        request = self.name_result(request, file, self._find(request))
+        item, _ = plan_request(request)
+        if item.state != "planned":
+            raise OutputError(item.summary)
+        task = create_restorer(request, redoes=True).build_task(item)
+        if task.is_image:
+            plan = probe(task.source, task.target, scale=task.options.scale, size=task.video.size, overwrite=True)
+        elif (planned := Runner().plan(task, estimate=False)).plan:
+            plan = planned.plan
+        else:
+            raise OutputError(planned.reason)
+        model = chosen_model(plan, task.options, model=item.model)
+        return Looked(request, plan, model, disabled_controls(request, model, plan), task), item
+
+
+def plan_request(request: Request, models: ModelCache | None = None) -> tuple[RestoreItem, str]:
+    """Return a file's plan even if it has a result, and "finished", "other" or "" for that. Raises OutputError.
+
+    models: for an estimate.
+    """
+    with arguments_checked():
+        found = build_item(request)
+        checked = create_restorer(request).check(found)
+        earlier = "other" if checked.needs_overwrite else "finished" * (checked.state == "finished")
+        restorer = create_restorer(request, models, redoes=bool(earlier))
+        return restorer.plan(found, estimate=models is not None), earlier
+
+
+def describe_item(item: RestoreItem) -> dict[str, Any]:
+    return {
+        "state": item.state,
+        "kind": item.kind,
+        "summary": item.summary,
+        "findings": item.findings,
+        "controls": list_controls(item),
+        "fixed": list(map(control_name, item.settings)),
+        "hints": [describe_hint(words, reason) for words, reason in item.suggestions],
+    }
+
+
+def describe_sequence(looked: Looked) -> dict[str, Any]:
+    summary = f"image sequence: upscale to {looked.plan.width}x{looked.plan.height}"
+    return {"state": "planned", "kind": "video", "summary": summary, "findings": ["image sequence"]}
+
+
+def list_chosen(request: Request, fixed: list[str]) -> list[str]:
+    """Return the options that the user has set. Raises ValueError."""
+    usual = preset_values(request.base)
+    values = request.values()
+    chosen = [name for name in values if values[name] != usual[name] or control_name(name) in fixed]
+    chosen = [name for name in chosen if name not in ("scale", "size")]
+    if request.size != "auto":
+        chosen.append("scale" if request.scale else "size")
+    return chosen
+
+
+def list_controls(item: RestoreItem) -> dict[str, Any]:
+    """Return the values with which the controls do what is planned."""
+    preset = read_preset(item.preset) if item.preset else Preset(NO_PRESET)
+
+    def apply(options: Any) -> Any:
+        return replace(options, **{name: value for name, value in item.settings.items() if hasattr(options, name)})
+
+    planned = replace(preset, image=apply(preset.image), video=apply(preset.video), encoding=apply(preset.encoding))
+    size = planned.video.size or f"x{planned.image.scale:g}"
+    container = item.target.suffix if item.target and item.kind == "video" else ".mp4"
+    return settings_of(planned) | {"preset": preset.name, "model": item.model, "size": size, "container": container}
+
+
+def list_automatic(request: Request, item: RestoreItem) -> dict[str, Any]:
+    """Return the controls that the plan has set, and not the user."""
+    usual = settings_of(request.base)
+    others = {*map(control_name, request.chosen), *SHOWN_OTHERWISE}
+    return {name: value for name, value in list_controls(item).items() if name not in others and value != usual[name]}
+
+
+def describe_hint(words: str, reason: str) -> dict[str, Any]:
+    """Return a suggestion with the control and the value that follow it. words: a flag, perhaps with a value."""
+    flag, _, value = words.partition(" ")
+    spec = next(spec for spec in offered_options().values() if spec.flag == flag)
+    control = form()[control_name(spec.name)]
+    return {
+        "text": f"{reason[0].upper()}{reason[1:]}.",
+        "action": f"Use {value}" if value else control.label,
+        "control": control.name,
+        "value": value or spec.bare or True,
+    }

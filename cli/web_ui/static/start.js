@@ -1,0 +1,83 @@
+// The start button, with what it will make, and the question about earlier results.
+import { $, api, count, duration, element, say, size } from './common.js';
+import * as fileList from './files.js';
+import * as queue from './queue.js';
+
+const MOST_CONFLICTS = 50;
+let queueing = false;
+
+/** Return the files that the button queues: all but those that need no work, such as 4K videos. */
+const listQueued = (files) => files.filter((file) => fileList.getFindings(file)?.state !== 'skipped');
+
+/** Return the count, time and size of one kind of file. Photographs that were not looked at count as the others do. */
+function sumKind(files, kind) {
+  const all = files.filter((file) => (file.kind === 'photo') === (kind === 'photo'));
+  const known = all.map(fileList.getFindings).filter(Boolean);
+  const made = known.filter((found) => found.state === 'planned' && found.earlier !== 'finished');
+  const factor = known.length ? all.length / known.length : 0;
+  const sum = (name) => factor * made.reduce((total, found) => total + found[name], 0);
+  return { count: all.length - known.length + made.length, seconds: sum('seconds'), bytes: sum('bytes') };
+}
+
+/** Return the lines above the button, the number of results, and whether the disk is too small. */
+function describeTotal(files, folder) {
+  const videos = sumKind(files, 'video');
+  const photos = sumKind(files, 'photo');
+  const known = files.map(fileList.getFindings).filter(Boolean);
+  const kinds = [videos.count && count(videos.count, 'video'), photos.count && count(photos.count, 'photograph')].filter(Boolean);
+  const bytes = videos.bytes + photos.bytes;
+  const free = known.findLast((found) => found.free_bytes !== undefined)?.free_bytes;
+  const missing = fileList.listEstimated().filter((file) => !fileList.getFindings(file)).length;
+  const cost = missing ? `Estimating time and disk space (${count(missing, 'file')} left)…`
+    : `About ${duration(videos.seconds + photos.seconds)} and ${size(bytes)}; ${size(free)} are free.`;
+  const failing = files.filter((file) => fileList.getFindings(file)?.state === 'failed');
+  const others = Object.entries({
+    'cannot be restored': failing.length > 1 ? failing : [],
+    'will be skipped': known.filter((found) => found.state === 'skipped'),
+    'finished earlier': known.filter((found) => found.earlier === 'finished'),
+    'restored earlier with other settings': known.filter((found) => found.earlier === 'other'),
+  }).filter(([, found]) => found.length).map(([words, found]) => `${count(found.length, 'file')} ${words}.`);
+  if (failing.length === 1) others.unshift(`${failing[0].label} cannot be restored.`);
+  const lines = kinds.length ? [`Makes ${kinds.join(' and ')} in ${folder}. The originals stay as they are.`, cost] : ['Nothing to make.'];
+  return { text: [...lines, ...others].join('\n'), made: videos.count + photos.count, isShort: bytes > free };
+}
+
+/** folder: where the results go. refused: the only file cannot be planned. */
+export function show(files, folder, refused) {
+  const { text, made, isShort } = describeTotal(files, folder);
+  $('total').textContent = isShort ? `${text}\nThe disk is too small.` : text;
+  $('total').classList.toggle('short', isShort);
+  $('restore').textContent = made ? `Restore ${count(made, 'file')}` : 'Restore';
+  $('restore').classList.toggle('primary', made > 0);
+  $('restore').disabled = !listQueued(files).length || refused || queueing;
+}
+
+/** Return what the user wants done with earlier results, or '' to cancel. */
+function ask(conflicts) {
+  const dialog = $('earlier');
+  const more = conflicts.length > MOST_CONFLICTS ? [`and ${conflicts.length - MOST_CONFLICTS} more`] : [];
+  $('earlier-title').textContent = conflicts.length > 1 ? `${conflicts.length} results exist already` : 'The result exists already';
+  $('earlier-list').replaceChildren(...[...conflicts.slice(0, MOST_CONFLICTS), ...more].map((line) => element('li', line)));
+  dialog.returnValue = '';
+  dialog.showModal();
+  return new Promise((resolve) => { dialog.onclose = () => resolve(dialog.returnValue); });
+}
+
+/** Queue the files with the settings that they have now. render: called when the button changes. */
+export async function restore(files, requestOf, render) {
+  const requests = listQueued(files).map((file) => ({ ...requestOf(file), seconds: fileList.getFindings(file)?.seconds }));
+  say('start-error');
+  queueing = true;
+  render();
+  let errors = [];
+  try {
+    let answer = await api('restore', { files: requests, earlier: 'ask' });
+    const earlier = answer.conflicts && await ask(answer.conflicts);
+    if (earlier) answer = await api('restore', { files: requests, earlier });
+    queue.show(answer.jobs);
+    ({ errors } = answer);
+  } catch (error) { errors = [error.message]; }
+  queueing = false;
+  render();
+  say('start-error', errors.join('\n'));
+}

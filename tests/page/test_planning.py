@@ -1,0 +1,75 @@
+"""The web UI's one plan, its own folders, and the speeds that it shows."""
+
+import re
+from dataclasses import replace
+from pathlib import Path
+
+import pytest
+
+from cli.web_ui import serve
+from cli.web_ui.actions import Actions
+from cli.web_ui.folders import make_folders
+from cli.web_ui.models import FRAME_S
+from cli.web_ui.planning import Planner
+from cli.web_ui.queue import Queue
+from cli.web_ui.restoring import Start
+from cli.web_ui.work import build_item, create_restorer
+from osediff_video import MediaError, OutputError
+from tests.support.media_files import write_video
+
+MANUAL = Path(__file__).parents[2] / "docs" / "results.md"
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("controls", [{}, {"container": ".webm", "size": "x2", "name": "mine"}, {"preset": "old-film"}])
+def test_the_preview_has_the_settings_of_the_queued_job(tmp_path, controls):
+    write_video(tmp_path / "tape.mkv", [0, 512], size=(576, 720), codec="ffv1")
+    queue = Queue(tmp_path / "queue", print)
+    planner = Planner(Actions(make_folders((tmp_path,), None, tmp_path / "uploads"), queue))
+    file = {"source": "tape.mkv", "controls": controls, "automatic": True}
+    previewed = planner.look(file).task
+    assert Start(planner, "ask").add([file]) == {"errors": []}
+    (entry,) = queue.listed()
+    restorer = create_restorer(entry.request)
+    queued = restorer.build_task(restorer.plan(build_item(entry.request), estimate=False))
+    for name in ("target", "model", "options", "video", "encoding"):
+        assert getattr(previewed, name) == getattr(queued, name), name
+    assert queued.video.aspect == "auto"
+
+
+def test_own_folders_are_served_without_hidden_ones_and_links_out_of_them(tmp_path):
+    home = tmp_path / "home"
+    for name in ("Videos", ".ssh", "AppData", "../checkout", "../other"):
+        (home / name).mkdir(parents=True, exist_ok=True)
+    (home / "link").symlink_to(tmp_path / "other")
+    folders = replace(make_folders((tmp_path / "checkout",), None, tmp_path / "uploads"), own=(home,))
+    assert folders.readable(str(home / "Videos")) == home / "Videos"
+    for name in (".ssh", "AppData", "link", "../other"):
+        with pytest.raises(MediaError, match="outside"):
+            folders.readable(str(home / name))
+        with pytest.raises(OutputError, match="outside"):
+            folders.choose_output(str(home / name))
+
+
+def test_own_folders_are_served_only_on_loopback_and_if_none_is_named(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    seen = []
+    find_queue = serve.queue_folder
+
+    def stop(folders):
+        seen.append((bool(folders.own), find_queue(folders)))
+        raise KeyboardInterrupt
+
+    monkeypatch.setattr(serve, "queue_folder", stop)
+    for folders, host in (((), "127.0.0.1"), ((), "0.0.0.0"), ((Path(),), "127.0.0.1")):
+        with pytest.raises(KeyboardInterrupt):
+            serve.serve(folders, host=host)
+    assert [has_own for has_own, _ in seen] == [True, False, False]
+    assert len({queue for _, queue in seen}) == 1  # the queue of an earlier release is found
+
+
+def test_the_speeds_are_those_of_the_manual():
+    rows = dict(re.findall(r"^\| ([\w-]+, x\d) \| (\d+\.\d+) \|", MANUAL.read_text(encoding="utf-8"), re.M))
+    names = {"fast, x2": "lite-x2-small", "standard, x2": "lite-x2", "standard, x4": "lite", "best, x2": "best"}
+    names["realesr-general, x2"] = "realesr-general"
+    assert {row: FRAME_S[name] for row, name in names.items()} == {row: float(rows[row]) for row in names}
