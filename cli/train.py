@@ -1,5 +1,6 @@
 """Define the command `osediff-video train`."""
 
+from collections.abc import Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -90,7 +91,7 @@ def train(
     demo = prepare_demo(output or RUNS / DEMO, overrides) if _is_demo(recipes) else None
     runs = demo or plan_runs(recipes, overrides, output)
     more = read_card(card) if card else None
-    _check_runs(list(runs), check, export, bool(commit or card))
+    _check_runs(runs, check, export, bool(commit or card))
     if check:
         for line in try_runs(runs):
             write(line)
@@ -109,7 +110,7 @@ def train(
         write(f"{export_run(runs[-1].folder, runs[-1].recipe, export, commit, more)}: written")
 
 
-def _check_runs(runs: "list[Run]", check: bool, export: Path | None, describes_export: bool) -> None:
+def _check_runs(runs: "Sequence[Run]", check: bool, export: Path | None, describes_export: bool) -> None:
     from train.export import check_export
     from train.settings.late_starts import describe_late_starts
 

@@ -12,16 +12,15 @@ KEPT_S = 30.0
 
 
 class Estimates:
-    def __init__(self, queue: Queue) -> None:
-        self.queue = queue
+    def __init__(self) -> None:
         self.models = ModelCache()
         self.lock = threading.Lock()
         self.timer = threading.Timer(KEPT_S, self.release)
 
     @contextmanager
-    def lend(self) -> Iterator[ModelCache]:
+    def lend(self, queue: Queue) -> Iterator[ModelCache]:
         """Yield the model's cache while the queue waits, since a running job would slow a trial down."""
-        with self.lock, self.queue.held():
+        with self.lock, queue.held():
             self.timer.cancel()
             try:
                 yield self.models

@@ -9,6 +9,7 @@ from cli.web_ui.actions import Actions, Looked, arguments_checked, controls_from
 from cli.web_ui.disabled import disabled_controls
 from cli.web_ui.estimates import Estimates
 from cli.web_ui.facts import settings_of, shortened
+from cli.web_ui.folders import Folders
 from cli.web_ui.form import control_name, form, offered_options
 from cli.web_ui.request import NO_PRESET, Request, preset_values
 from cli.web_ui.work import build_item, create_restorer
@@ -39,8 +40,11 @@ class Planner:
 
     def __init__(self, actions: Actions) -> None:
         self.actions = actions
-        self.folders = actions.folders
-        self.estimates = Estimates(actions.queue)
+        self.estimates = Estimates()
+
+    @property
+    def folders(self) -> Folders:
+        return self.actions.folders
 
     def is_sequence(self, file: OpenFile) -> bool:
         """Return whether a file is a folder of frames, for which nothing is chosen automatically."""
@@ -70,14 +74,14 @@ class Planner:
         facts = {"free_bytes": shutil.disk_usage(output).free}
         if self.is_sequence(file):
             looked = self.look(file)
-            with self.estimates.lend() as models:
+            with self.estimates.lend(self.actions.queue) as models:
                 planned = Runner(models).plan(looked.task)
             return facts | describe_sequence(looked) | {"seconds": planned.seconds, "bytes": planned.bytes}
         request = self.build_request(file)
         item = self._find(request)
         earlier = ""
         if item.target:
-            with self.estimates.lend() as models:
+            with self.estimates.lend(self.actions.queue) as models:
                 item, earlier = plan_request(self.name_result(request, file, item), models)
         if item.state != "planned":
             return facts | {"state": item.state, "summary": shortened(item.summary, self.folders)}

@@ -19,6 +19,7 @@ from cli.web_ui import uploads
 from cli.web_ui.actions import STATIC, Actions, Looked, controls_from
 from cli.web_ui.browsing import describe_folder, open_path
 from cli.web_ui.facts import BROWSER_VIDEOS, REPORT, setup_facts, shortened
+from cli.web_ui.form import PREFIX
 from cli.web_ui.models import Models, list_prefilter_files
 from cli.web_ui.planning import Planner
 from cli.web_ui.restoring import Start
@@ -32,6 +33,7 @@ HEADERS = [
     (b"cache-control", b"no-cache"),  # after an upgrade, old scripts must not meet a new server
 ]
 REPORT_PARTS = (".css", ".mp4", ".jpg", ".jpeg", ".png", ".webp", ".avif", ".bmp", ".tif", ".tiff")
+OF_LIVE_FRAME = {"keep_rotation": False, "strict": False}  # it is shown upright, and is not encoded
 Body = dict[str, Any]
 
 
@@ -149,7 +151,7 @@ def list_view_routes(actions: Actions, views: Views, planner: Planner) -> list[B
         return views.preview(look(body), controls_from(body["controls"]), body["client"])
 
     def preview_frame(body: Body) -> Body:
-        upright = body["controls"] | {"options.keep_rotation": False, "options.strict": False}
+        upright = body["controls"] | {PREFIX + name: value for name, value in OF_LIVE_FRAME.items()}
         return views.preview_frame(look(body | {"controls": upright}), controls_from(upright).start or 0)
 
     def convert_source(body: Body) -> Body:

@@ -357,6 +357,7 @@ def test_a_dry_run_writes_nothing_and_names_what_it_would_replace(family, comman
     assert plan["files"] == 1 and plan["bytes"] > 0
     assert not Path("out").exists()
     invoke(*words)
+    assert "repairing" not in invoke(command, family, "--dry-run").output
     assert "finished earlier" in invoke(*words, "--dry-run").stdout
     assert f"replaces {result}" in invoke(*words, "--dry-run", "--overwrite").stdout
 

@@ -221,7 +221,7 @@ def test_every_option_of_gui_reaches_the_page(tmp_path, monkeypatch):
     invoke = CliRunner().invoke
     assert invoke(cli, ["gui"]).exit_code == 0
     ready = calls[-1][2].pop("ready")
-    assert calls[-1] == ((Path(),), None, {"host": "127.0.0.1", "port": 7860})
+    assert calls[-1] == ((), None, {"host": "127.0.0.1", "port": 7860})
     ready("http://127.0.0.1:7860")
     assert len(calls) == 1  # no browser is opened unasked
     words = [str(tmp_path), "x", "-o", "out", "--host", "0.0.0.0", "--port", "0", "--open"]

@@ -61,6 +61,7 @@ class Estimator:
 
     def estimate_image(self, source_size: Size, size: Size, model: Upscaler) -> float:
         """Return the seconds of one image. model: as `for_factor` returns it."""
+        model = model.for_damage(DAMAGED, is_image=True)  # or it would report the damage of the trial's image
         model_s = math.prod(source_size) * self._time_model(model, factor_between(source_size, size))
         return model_s + math.prod(size) * OUTPUT_S
 

@@ -55,7 +55,11 @@ def check_file_size(plan: VideoPlan) -> list[str]:
     expected = estimate_video_bytes(plan)
     frames = plan.output_frames(plan.info.frame_count_estimate) or 0
     least = expected if plan.encoder.bitrate else frames * plan.width * plan.height * LEAST_BYTES_PER_PIXEL
-    problem = f"{plan.target}: about {expected / 1e9:.2g} GB are expected, and {cause.format(f'{limit / 1e9:.2g} GB')}"
+    problem = f"{plan.target}: about {format_size(expected)} are expected, and {cause.format(format_size(limit))}"
     if least > limit:
         raise OutputError(problem)
     return [problem] if expected * (1 if plan.encoder.bitrate else SIZE_MARGIN) > limit else []
+
+
+def format_size(count: int) -> str:
+    return f"{count / 1e9:.1f} GB" if count >= 1e9 else f"{count / 1e6:.1f} MB"
