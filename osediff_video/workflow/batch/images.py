@@ -26,6 +26,8 @@ from osediff_video.workflow.batch.planning import read_image_size
 from osediff_video.workflow.batch.records import Records, keep_edits
 from osediff_video.workflow.batch.task import Outcome, Task
 
+LONGEST_UNCHECKED_PX = 8192  # every format holds it, and asking for the free memory takes longer than the plan
+
 
 @dataclass(frozen=True)
 class ImageWork:
@@ -39,6 +41,8 @@ class ImageWork:
     def plan(self, estimate: bool, source_size: tuple[int, int]) -> Outcome:
         """Plan from the image's header, so that thousands take seconds."""
         planned = self._describe(source_size if all(source_size) else read_image_size(self.task.source))
+        if max(planned.size) > LONGEST_UNCHECKED_PX:
+            check_size_fits(self.task.target, planned.size)
         if not estimate:
             return planned
         factor = factor_between(planned.source_size, planned.size)
@@ -54,6 +58,7 @@ class ImageWork:
         if task.video.strict:
             check_nothing_is_lost(file, task.target, task.as_published is not None)
         planned = self._describe((file.image.shape[0], file.image.shape[1]))
+        check_size_fits(task.target, planned.size)
         self.listener.show_size(planned)
         model = self._load()
         planned = replace(planned, model=model.for_factor(factor_between(planned.source_size, planned.size)).name)
@@ -80,7 +85,6 @@ class ImageWork:
     def _describe(self, source_size: tuple[int, int]) -> Outcome:
         task = self.task
         size = output_size(*source_size, task.options.scale, task.video.size)
-        check_size_fits(task.target, size)
         size_bytes = estimate_image_bytes(size, task.target)
         return Outcome(task, "planned", source_size=source_size, size=size, bytes=size_bytes)
 

@@ -2,7 +2,6 @@
 
 from collections.abc import Callable
 from contextlib import AbstractContextManager, nullcontext
-from dataclasses import replace
 from typing import Any
 
 import osediff_video.api
@@ -54,7 +53,7 @@ class ModelCache:
             return task.model
         self._report = report
         arguments = self.backend | backend
-        fixed = replace(task.options, **{name: getattr(UpscaleOptions, name) for name in PER_FILE})
+        fixed = {name: value for name, value in vars(task.options).items() if name not in PER_FILE}
         key = task.model, fixed, arguments, bool(task.uncertainty)
         if self._loaded is None or self._loaded[0] != key:
             self.release()  # two large models may not fit

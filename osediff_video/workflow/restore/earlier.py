@@ -45,10 +45,10 @@ class FolderRecords(Records):
 
     def find(self, task: Task, load: Callable[[], Upscaler]) -> Earlier | None:  # noqa: ARG002 - as in Records
         check_name(task.target)
-        keep_sources([task.source], task.target)
         record, target, is_of_source = self.match(task)
         if not target.exists():
             return None
+        keep_sources([task.source], target)
         if record is None:
             return self._judge_unrecorded(task)
         is_edited = record.is_edited(target, reads_all=False) if task.overwrite else False

@@ -4,7 +4,7 @@ import hashlib
 import json
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
-from functools import cache
+from functools import cache, lru_cache
 from typing import Any, TypeVar
 
 from image_core.options import UpscaleOptions
@@ -19,6 +19,7 @@ DEFAULT_MODEL = "auto-crisp"  # unlike auto, it never takes a diffusion model th
 NO_PRESET = Preset("")
 
 read_bundled_preset = cache(read_preset)
+replace_once: Any = lru_cache(64, typed=True)(replace)  # options are checked when built, and photographs share them
 
 
 @dataclass(frozen=True)
@@ -33,9 +34,8 @@ class Settings:
         """Raise ValueError for an unknown option or a wrong value."""
         if unknown := sorted(self.values.keys() - SPECS.keys()):
             raise ValueError(f"settings: unknown option {unknown[0]!r}; option_specs() lists them")
-        self.apply_to(self.preset.image)
-        self.apply_to(self.preset.video)
-        self.apply_to(self.preset.encoding)
+        for base in (self.preset.image, self.preset.video, self.preset.encoding):
+            replace(base, **self.select_values(base))
 
     def names(self, option: str) -> bool:
         return option in self.values or option in self.preset.given
@@ -47,9 +47,14 @@ class Settings:
             return replace(self, values=values, preset=read_bundled_preset(preset))
         return replace(self, values=values)
 
+    def select_values(self, base: object) -> dict[str, Any]:
+        return {name: value for name, value in self.values.items() if SPECS[name].owner is type(base)}
+
     def apply_to(self, base: Options) -> Options:
-        own = {name: value for name, value in self.values.items() if SPECS[name].owner is type(base)}
-        return replace(base, **own)
+        own = self.select_values(base)
+        if isinstance(base, Encoding):  # it holds a dict, so it is no key
+            return replace(base, **own) if own else base
+        return replace_once(base, **own)
 
     @property
     def model_name(self) -> str:
@@ -62,7 +67,7 @@ class Settings:
     @property
     def video(self) -> VideoOptions:
         if self.values.keys() & {"scale", "size"}:
-            return self.apply_to(replace(self.preset.video, size=None, auto_size=False))
+            return self.apply_to(replace_once(self.preset.video, size=None, auto_size=False))
         return self.apply_to(self.preset.video)
 
     @property
