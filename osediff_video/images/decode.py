@@ -22,6 +22,7 @@ from osediff_video.images.phone import GAIN_MAP, PREVIEW, Attached, find_attache
 from osediff_video.images.record import CREDENTIALS, CREDENTIALS_NAME, find_record
 from osediff_video.images.tiff_samples import decode_samples, find_dtype
 from osediff_video.metadata.exif import ORIENTATION
+from osediff_video.metadata.gif import find_profile
 from osediff_video.metadata.tiff_block import SIGNATURES, TiffBlock
 from osediff_video.metadata.tiff_tags import ICC
 from osediff_video.metadata.xmp_geometry import ORIENTATIONS
@@ -159,7 +160,7 @@ def decode_pixels(opened: Image.Image, data: bytes, clear: bytes | None, notes: 
     clear: the tRNS chunk of a PNG.
     """
     opened.load()
-    icc = opened.info.get("icc_profile") or None
+    icc = find_profile(data) if opened.format == "GIF" else opened.info.get("icc_profile") or None
     if opened.format == "PPM" and (pixels := deep.read_pnm(data)) is not None:
         return Decoded(pixels, notes=notes)
     is_deep_png = opened.format == "PNG" and data[24] == 16

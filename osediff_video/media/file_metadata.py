@@ -7,6 +7,7 @@ from typing import Any
 from PIL import Image
 
 from osediff_video.images.profiles import is_srgb, space_of
+from osediff_video.metadata.gif import find_profile
 from osediff_video.metadata.movie import MovieMetadata, read_movie_metadata
 from osediff_video.metadata.xmp import find_packet
 from osediff_video.types import VideoInfo
@@ -15,7 +16,7 @@ MOVIES = "mp4", "mov"
 WITH_XMP = "avi", "asf", "flv", "mpeg", "gif"
 """Other containers in which editors store XMP, near the beginning or the end."""
 
-ANIMATIONS = "webp", "avif", "apng"
+ANIMATIONS = "webp", "avif", "apng", "gif"
 SCANNED_BYTES = 1 << 20
 
 
@@ -52,6 +53,9 @@ def list_animation_losses(info: VideoInfo) -> list[str]:
     with suppress(OSError, ValueError, SyntaxError), Image.open(info.path) as opened:  # the reader reports damage
         found = opened.info
     icc = found.get("icc_profile") if info.container != "apng" else None  # FFmpeg reports that of a PNG
+    if info.container == "gif":
+        with info.path.open("rb") as file:
+            icc = find_profile(file.read(SCANNED_BYTES))
     is_there = {
         "date, place and camera data (EXIF)": found.get("exif"),
         "captions, ratings and keywords (XMP)": found.get("xmp"),

@@ -19,6 +19,7 @@ DOLBY_VISION = "Dolby Vision metadata"
 SECOND_LAYER = "a second view or layer (MV-HEVC, SHVC)"
 STEREO = "the description of stereo 3D"
 STEREO_TAG = "the stereo mode of Matroska (3D)"
+FRAME_METADATA = "the metadata of the frames"
 UNNAMED = "side data of a kind unknown here"
 
 NAMES = {

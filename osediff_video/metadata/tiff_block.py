@@ -3,6 +3,7 @@
 Maker notes hold offsets that only their manufacturer documents, so they survive only where they are.
 """
 
+import mmap
 import struct
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
@@ -64,10 +65,10 @@ class TiffBlock:
     """
 
     def __init__(self, data: bytearray) -> None:
-        if not data.startswith(SIGNATURES):
+        if data[:4] not in SIGNATURES:
             raise ValueError("no TIFF header")
         self.data = data
-        self.order: Literal["<", ">"] = "<" if data.startswith(b"II") else ">"
+        self.order: Literal["<", ">"] = "<" if data[:2] == b"II" else ">"
         self.offset_bytes = 8 if b"+" in data[:4] else 4
         self.is_damaged = False
         self.directories: dict[Name, Directory] = {}
@@ -76,7 +77,7 @@ class TiffBlock:
             raise ValueError("the TIFF is cut off or damaged")
 
     @classmethod
-    def view(cls, data: bytes) -> "TiffBlock":
+    def view(cls, data: bytes | mmap.mmap) -> "TiffBlock":
         """Return a block that can only be read, without copying a whole file."""
         return cls(cast(bytearray, data))
 

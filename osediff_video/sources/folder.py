@@ -17,6 +17,7 @@ from image_core.errors import ImageError, MediaError
 from image_core.images import resize_bicubic, to_eight_bit
 from osediff_video.images.hdr_stills import stated_color, tagged_color, to_full_range
 from osediff_video.images.image_file import read_image
+from osediff_video.media.side_data import FRAME_METADATA
 from osediff_video.sources.frame_headers import FrameHeader, cite_frames, main_size, read_header
 from osediff_video.suffixes import IMAGES, frame_name, is_image, is_pattern, is_video, numbered, unreadable
 from osediff_video.types import Bookmark, ColorTags, Faults, Frame, ImageArray, Plane, VideoInfo
@@ -126,6 +127,7 @@ class FolderSource:
             self.notes.append(f"files of several formats are read as one sequence: {counts}")
         if not all(header.in_srgb or tagged_color(header.path) for header in headers):
             self.notes.append("frames are converted from their colour profile to sRGB")
+        kinds = sorted({kind for header in headers for kind in header.metadata})
         self.info = VideoInfo(
             path=folder,
             width=width,
@@ -138,6 +140,7 @@ class FolderSource:
             color=stated_color(headers[0].path),
             container="folder",
             alpha=any(header.alpha for header in headers),
+            extras=(f"{FRAME_METADATA} ({', '.join(kinds)})",) if kinds else (),
         )
 
     def readable(self, folder: Path, headers: list[FrameHeader]) -> list[FrameHeader]:

@@ -1,30 +1,39 @@
 """Look at every frame of a folder before work: size, depth, transparency, and whether the file is whole."""
 
+import io
+import mmap
 import os
 import re
 import warnings
 from collections import Counter
 from collections.abc import Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any, BinaryIO
+from typing import BinaryIO
 
 from PIL import Image
 
 from osediff_video.images import png, profiles
 from osediff_video.images.decode import first_line
+from osediff_video.images.embedded import find_turn, read_blocks
 from osediff_video.images.geometry import read_tiff_geometry
 from osediff_video.images.jpeg_end import END, with_end
+from osediff_video.images.jpeg_metadata import drop_unreadable_segments
+from osediff_video.images.multi_picture import START
 from osediff_video.images.record import find_record
 from osediff_video.images.tiff_samples import find_dtype, has_alpha
-from osediff_video.metadata.exif import ORIENTATION
+from osediff_video.metadata import photoshop
+from osediff_video.metadata.content import has_exif_content, has_xmp_content
+from osediff_video.metadata.exif import ORIENTATION, parse_exif
 from osediff_video.metadata.tiff_block import SIGNATURES, TiffBlock
-from osediff_video.metadata.tiff_tags import ICC
+from osediff_video.metadata.tiff_tags import ICC, IPTC, PHOTOSHOP, XMP
 from osediff_video.metadata.xmp_geometry import ORIENTATIONS
-from osediff_video.types import UPRIGHT
+from osediff_video.types import UPRIGHT, Orientation
 
 TAIL_BYTES = 1 << 16
 BITS = 258
+UNKNOWN_KIND = "not an image of a kind or layout that is known here"
 
 
 @dataclass(frozen=True)
@@ -34,6 +43,7 @@ class FrameHeader:
     size: width and height. deep: more than 8 bits per sample. alpha: has transparency. in_srgb: no profile, or sRGB.
     problem: why the file cannot be read, or None; the rest then says nothing.
     is_result: it has this program's provenance metadata.
+    metadata: which of EXIF, XMP and IPTC say something about the picture.
     """
 
     path: Path
@@ -43,6 +53,7 @@ class FrameHeader:
     in_srgb: bool = True
     problem: str | None = None
     is_result: bool = False
+    metadata: tuple[str, ...] = ()
 
 
 def read_header(path: Path) -> FrameHeader:
@@ -58,9 +69,17 @@ def read_header(path: Path) -> FrameHeader:
                 with Image.open(file) as opened:
                     return parse_header(path, opened, head, file)
             except Image.UnidentifiedImageError:
-                return read_float_header(path)
+                return read_jpeg_header(path) if head.startswith(START) else read_float_header(path)
     except Exception as error:  # decoders of malformed files raise what they happen to meet
         return FrameHeader(path, problem=first_line(error))
+
+
+def read_jpeg_header(path: Path) -> FrameHeader:
+    """Describe a JPEG that Pillow refuses, perhaps only for its metadata. Raises ValueError or OSError."""
+    file = io.BytesIO(drop_unreadable_segments(path.read_bytes()))
+    with suppress(Image.UnidentifiedImageError), Image.open(file) as opened:
+        return parse_header(path, opened, START, file)
+    return FrameHeader(path, problem=UNKNOWN_KIND)
 
 
 def read_float_header(path: Path) -> FrameHeader:
@@ -68,35 +87,63 @@ def read_float_header(path: Path) -> FrameHeader:
     with path.open("rb") as file:
         tiff = TiffBlock.view(path.read_bytes()) if file.read(4) in SIGNATURES else None
     if tiff is None or not find_dtype(tiff):
-        return FrameHeader(path, problem="not an image of a kind or layout that is known here")
+        return FrameHeader(path, problem=UNKNOWN_KIND)
     icc = tiff.get_bytes("main", ICC)
     in_srgb = profiles.space_of(icc) != "RGB" or profiles.is_srgb(icc)
-    return FrameHeader(path, read_tiff_geometry(tiff)[1], True, has_alpha(tiff), in_srgb)
+    return FrameHeader(
+        path, read_tiff_geometry(tiff)[1], True, has_alpha(tiff), in_srgb, metadata=list_tiff_kinds(tiff)
+    )
 
 
 def parse_header(path: Path, opened: Image.Image, head: bytes, file: BinaryIO) -> FrameHeader:
     """Return what the opened file says. Raises ValueError for one that is cut off."""
-    orientation: Any = 1
     icc = opened.info.get("icc_profile")
     in_srgb = not icc or opened.mode == "CMYK" or profiles.space_of(icc) != "RGB" or profiles.is_srgb(icc)
     alpha, deep, (width, height) = opened.has_transparency_data, is_deep(opened, head), opened.size
-    if opened.format == "PNG":
-        exif: Any = Image.Exif()
-        if block := exif_to_the_end(file):
-            exif.load(block)
-        orientation = exif.get(ORIENTATION, 1)
-    elif opened.format != "TIFF":  # whose size Pillow gives upright
-        orientation = opened.getexif().get(ORIENTATION, 1)
+    if opened.format == "TIFF":  # whose size Pillow gives upright
+        turn = UPRIGHT
+        with mmap.mmap(file.fileno(), 0, access=mmap.ACCESS_READ) as mapped:
+            kinds = list_tiff_kinds(TiffBlock.view(mapped))
+    else:
+        turn, kinds = read_turn_and_kinds(opened, file)
     if opened.format == "JPEG":
-        file.seek(max(0, os.fstat(file.fileno()).st_size - TAIL_BYTES))
+        file.seek(max(0, file.seek(0, os.SEEK_END) - TAIL_BYTES))
         if END not in file.read():
             file.seek(0)
             if not with_end(file.read()).endswith(END):
                 raise ValueError("the JPEG is cut off")
-    if ORIENTATIONS.get(orientation, UPRIGHT).transpose:
+    if turn.transpose:
         width, height = height, width
     is_result = find_record(str(opened.info.get("xmp", ""))) is not None
-    return FrameHeader(path, (width, height), deep, alpha, in_srgb, is_result=is_result)
+    return FrameHeader(path, (width, height), deep, alpha, in_srgb, is_result=is_result, metadata=kinds)
+
+
+def read_turn_and_kinds(opened: Image.Image, file: BinaryIO) -> tuple[Orientation, tuple[str, ...]]:
+    """Return how any file but a TIFF is turned upright, and the kinds of its metadata. Raises ValueError."""
+    chunks = read_ancillary_chunks(file) if opened.format == "PNG" else []
+    file.seek(0)
+    exif, resources, metadata = read_blocks(opened, file.read() if opened.format == "JPEG2000" else b"", chunks)
+    block = None
+    with suppress(ValueError):  # the picture does not depend on it
+        block = parse_exif(exif)
+    turn = find_turn(block, metadata.xmp)
+    if opened.format == "AVIF":  # whose own boxes count, which Pillow puts into EXIF
+        turn = ORIENTATIONS.get(opened.getexif().get(ORIENTATION, 1), UPRIGHT)
+    return turn, list_kinds(block, metadata.xmp, metadata.iptc, resources)
+
+
+def list_tiff_kinds(tiff: TiffBlock) -> tuple[str, ...]:
+    return list_kinds(tiff, *(tiff.get_bytes("main", tag) for tag in (XMP, IPTC, PHOTOSHOP)))
+
+
+def list_kinds(block: TiffBlock | None, xmp: bytes | None, iptc: bytes | None, resources: bytes) -> tuple[str, ...]:
+    """Return the names of the blocks that say something about the picture. resources: Photoshop's."""
+    is_there = {
+        "EXIF": block and has_exif_content(block),
+        "XMP": xmp and has_xmp_content(xmp),
+        "IPTC": iptc or photoshop.find_resource(photoshop.parse_resources(resources)[0], photoshop.IPTC),
+    }
+    return tuple(name for name, value in is_there.items() if value)
 
 
 def is_deep(opened: Image.Image, head: bytes) -> bool:
@@ -109,9 +156,11 @@ def is_deep(opened: Image.Image, head: bytes) -> bool:
     return max(bits) > 8 or opened.mode == "F" or opened.mode.startswith("I")
 
 
-def exif_to_the_end(file: BinaryIO) -> bytes | None:
-    """Return the EXIF block of a PNG, having gone from chunk to chunk. Raises ValueError where the end is missing."""
-    size, position, exif = os.fstat(file.fileno()).st_size, len(png.SIGNATURE), None
+def read_ancillary_chunks(file: BinaryIO) -> list[png.Chunk]:
+    """Return the chunks of a PNG besides its pixels. Raises ValueError where the end is missing."""
+    size = os.fstat(file.fileno()).st_size
+    position = len(png.SIGNATURE)
+    chunks: list[png.Chunk] = []
     while True:
         file.seek(position)
         head = file.read(8)
@@ -120,9 +169,9 @@ def exif_to_the_end(file: BinaryIO) -> bytes | None:
         if len(head) < 8 or position > size:
             raise ValueError("the PNG is cut off")
         if name == b"IEND":
-            return exif
-        if name == b"eXIf":
-            exif = file.read(length)
+            return chunks
+        if name[:1].islower() and name != b"fdAT":
+            chunks.append((name, file.read(length)))
 
 
 def main_size(headers: Sequence[FrameHeader]) -> tuple[int, int]:

@@ -4,7 +4,7 @@ from pathlib import Path
 
 from image_core.errors import OutputError
 from osediff_video.encoding import Encoding
-from osediff_video.media.side_data import CAPTIONS, STEREO, STEREO_TAG, TIME_CODE
+from osediff_video.media.side_data import CAPTIONS, FRAME_METADATA, STEREO, STEREO_TAG, TIME_CODE
 from osediff_video.media.writing.captions import caption_codec
 from osediff_video.suffixes import FRAME_SUFFIXES
 from osediff_video.types import VideoInfo
@@ -40,6 +40,8 @@ def extras_losses(info: VideoInfo, codec: str, suffix: str) -> list[str]:
         elif name in (STEREO, STEREO_TAG) and STEREO_TAG in info.extras:
             if name == STEREO_TAG and suffix not in (".mkv", ".webm"):
                 sentences.append(f"{name} is left out; write to .mkv or .webm to keep it")
+        elif name.startswith(FRAME_METADATA):
+            sentences.append(f"{name} is left out, such as dates, places and captions; osediff-video image keeps it")
         elif name.startswith(DYNAMIC):
             sentences.append(f"{name} is left out: players use the static HDR metadata")
         elif name.startswith("a second view"):
