@@ -49,13 +49,18 @@ from osediff_video.stages.restore.live import LiveRestore
 from osediff_video.stages.restore.stage import Restore
 from osediff_video.stages.restore_color import RestoreColor
 from osediff_video.stages.tape.dedot import Dedot
+from osediff_video.stages.temporal.anchors import LinkedAnchors
+from osediff_video.stages.temporal.filter import TemporalFilter
+from osediff_video.stages.temporal.latent import LatentBlend
+from osediff_video.stages.temporal.links import LinkFrames
+from osediff_video.stages.temporal.live import LiveFilter
 
 
 def list_stages(plan: VideoPlan, scenes: SceneOverrides, prompts: ScenePrompts | None = None) -> list[Stage]:
     """Return the stages up to `Motion`, then the later stages that the model and the options need."""
     model, options, source = scenes.usual.upscaler, plan.options, plan.source_format
     restore = build_restore(plan, scenes)
-    has_fresh_texture = model.has_detail or bool(restore and not restore.is_recurrent)
+    needs_blend = not model.generative if model.has_detail else bool(restore and not restore.is_recurrent)
     film = build_film_repairs(scenes, plan.info)
     later = [
         *film,  # plan the camera's path, and take flicker and dirt out of the source
@@ -63,7 +68,7 @@ def list_stages(plan: VideoPlan, scenes: SceneOverrides, prompts: ScenePrompts |
         restore,  # the compact network: removes damage and upscales, as a rule from several frames
         *(build_detail(plan, scenes, prompts) if model.has_detail else ()),  # a single-image model adds fine detail
         None if restore or model.has_detail else Resize(plan.upscaled_size),  # --model none
-        Blend(scenes) if has_fresh_texture and options.temporal != "off" else None,  # reduces flicker
+        Blend(scenes) if needs_blend and options.temporal != "off" else None,  # a generative model has its filter
         build_per_scene(scenes, "guard", Guard),  # puts back erased content; on by option or by the model's default
         build_video_faces(scenes, plan.source),  # after the guard, which would take their new detail for an error
         build_per_scene(scenes, "stabilize", lambda _: Stabilize()),  # moves the result onto that path
@@ -117,11 +122,20 @@ def build_restore(plan: VideoPlan, scenes: SceneOverrides) -> Restore | None:
 
 
 def build_detail(plan: VideoPlan, scenes: SceneOverrides, prompts: ScenePrompts | None) -> list[Stage]:
-    """Return the stages that choose anchor frames, run the model on them, and carry its detail to the other frames."""
-    source, size, encoder = plan.source_format, plan.upscaled_size, plan.encoder
-    anchors = Anchors(scenes, source, size, None if sampling_of(encoder.pix_fmt) == (1, 1) else encoder.siting)
-    detail = (LiveDetail if plan.options.realtime else Detail)(scenes, source, size, anchors.interval, prompts)
-    return [anchors, detail, *([Carry(anchors.interval, size)] if anchors.interval > 1 else [])]
+    """Return the stages that choose anchor frames, run the model on them, and spread its detail over time."""
+    source, size, options = plan.source_format, plan.upscaled_size, plan.options
+    siting = None if sampling_of(plan.encoder.pix_fmt) == (1, 1) else plan.encoder.siting
+    is_filtered = scenes.usual.upscaler.generative and options.temporal != "off"
+    anchors = (LinkedAnchors if is_filtered else Anchors)(scenes, source, size, siting)
+    stages = [anchors, (LiveDetail if options.realtime else Detail)(scenes, source, size, anchors.interval, prompts)]
+    if options.temporal == "latent":
+        stages.append(LatentBlend(scenes, uses_flow=not is_filtered))
+    if not is_filtered:
+        return [*stages, Carry(anchors.interval, size)] if anchors.interval > 1 else stages
+    if options.realtime:
+        return [*stages, LiveFilter(scenes)]
+    links = LinkFrames(source, size, uses_flow=options.flow != "dis")
+    return [links, *stages, TemporalFilter(scenes, anchors.interval)]
 
 
 def list_image_stages(model: Upscaler) -> list[Stage]:

@@ -91,11 +91,11 @@ class VideoOptions:
         False, help="Keep the rotation as metadata instead of rotating the frames.", group=READING, rare=True
     )
     temporal: Temporal = option(
-        "pixel", help="Flicker reduction after the model: pixel blends each frame with the previous one along the "
-        "optical flow, latent does so inside the model (slower).", group=TEMPORAL,
+        "pixel", help="Flicker reduction: pixel averages the model's results along the optical flow; latent also "
+        "blends inside the model (slower).", group=TEMPORAL,
     )
     temporal_strength: float = option(
-        0.7, help="Amount of flicker reduction: the weight of the previous frame in --temporal.",
+        0.7, help="Amount of flicker reduction: the weight of neighbouring frames in --temporal.",
         range=(0, 1), exclusive=True, group=TEMPORAL, per_scene=True, ignored_if=NO_TEMPORAL,
     )
     shots: str | None = option(

@@ -9,10 +9,8 @@ from collections.abc import Sequence
 from functools import partial
 from typing import Any, cast
 
-import numpy as np
 import torch
 from torch import Tensor, nn
-from torch.nn import functional as F
 
 from image_core.autoencoder import clamped
 from image_core.color import extract_low_frequencies
@@ -29,18 +27,14 @@ from image_core.device.strips import (
 )
 from image_core.device.strips import Step as Layer
 from image_core.device.transfer import download_images, upload, upload_images
+from image_core.engines.feature_blend import mix_features
 from image_core.engines.interface import Previous, Step
 from image_core.engines.runner import DECODING, Span
 from image_core.engines.torch_generator import TorchGenerator, report_share
 from image_core.engines.unet_tiles import predict_noise_in_tiles
 from image_core.generator import Generator, KLAutoencoder, dtype_of
-from image_core.images import LATENT_PX, Values, check_finite, pad_to_latent
+from image_core.images import LATENT_PX, Values, check_finite
 from image_core.step import Transform
-
-FEATURE_WEIGHT = 5 / 7
-"""Of the previous frame's features, relative to the temporal strength."""
-
-STRIP_ROWS, BICUBIC_ROWS = 64, 2
 
 STEPS_AFTER_BLEND = 3
 """Of the decoder, all at full size: in the VAE two residual blocks and the last layers, a tenth of the work."""
@@ -115,8 +109,7 @@ def copy_module(module: nn.Module) -> Any:
 class StableDiffusionGenerator(TorchGenerator):
     """Run a generator with this VAE. In place of the latent blend, its feature blend mixes the decoder's last features.
 
-    The layers that follow restore the contrast which averaging takes, so this costs less sharpness than a firmer pixel
-    blend. Coarser features, and the latent itself, are blurred by the warp.
+    Coarser features, and the latent itself, are blurred by the warp.
     """
 
     planner: StripPlanner
@@ -199,26 +192,3 @@ class StableDiffusionGenerator(TorchGenerator):
 def is_tiled(workload: Workload) -> bool:
     """Return whether an image takes several tiles; None stands for one that a single tile holds."""
     return workload.in_strips is False
-
-
-def mix_features(current: Tensor, previous: Previous, device: torch.device) -> Tensor:
-    """Mix the previous frame's warped features into `current`, (1, C, H, W). device: computes, a strip at a time."""
-    weight = previous.confidence * np.float32(FEATURE_WEIGHT * previous.strength)
-    fields, result = pad_to_latent(np.dstack([previous.flow, weight])), torch.empty_like(current)
-    for top in range(0, len(fields), STRIP_ROWS):
-        rows = slice(top, top + STRIP_ROWS)
-        warped = warp_strip(previous.features, fields[rows, :, :2], top, device)
-        mixture = torch.lerp(current[:, :, rows].to(device).float(), warped, upload([fields[rows, :, 2]], device))
-        result[:, :, rows] = mixture.to(result.dtype).to(result.device)
-    return result
-
-
-def warp_strip(features: Tensor, flow: Values, top: int, device: torch.device) -> Tensor:
-    """Warp the rows from `top` on, bicubically. Only the rows that the flow reaches go to the device."""
-    height, width = features.shape[2:]
-    x = np.arange(width, dtype=np.float32) + flow[..., 0]
-    y = np.arange(top, top + len(flow), dtype=np.float32)[:, None] + flow[..., 1]
-    first, last = np.clip([y.min() - BICUBIC_ROWS, y.max() + BICUBIC_ROWS], 0, height - 1).astype(int).tolist()
-    source = features[:, :, first : last + 1].to(device).float()
-    grid = np.dstack([(2 * x + 1) / width - 1, (2 * (y - first) + 1) / source.shape[2] - 1])
-    return F.grid_sample(source.contiguous(), upload([grid], device), "bicubic", "border", align_corners=False)

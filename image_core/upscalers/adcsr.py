@@ -24,7 +24,6 @@ from image_core.models.identity import weights_digest
 from image_core.options import UpscaleOptions
 from image_core.upscalers.image_network import predict_each, upscale_whole
 from image_core.upscalers.interface import Batch, Prediction, Request, Upscaler
-from image_core.upscalers.one_step import GENERATIVE_BLEND
 
 SCALE = 4
 TILE = 128
@@ -76,7 +75,6 @@ class AdcSRUpscaler(Upscaler):
     """Upscale by 4, and resample to any other size. Raises CheckpointError."""
 
     generative = True
-    blend = GENERATIVE_BLEND
 
     def __init__(self, spec: LoadSpec) -> None:
         bundle = spec.bundle

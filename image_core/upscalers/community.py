@@ -34,7 +34,7 @@ class CommunityUpscaler(Upscaler):
         planner.bytes_per_pixel = self.network.bytes_per_pixel
         planner.most_workers = 1 if engine.provider else None  # onnxruntime has its own threads
         # flicker is many small differences, while ghosts and lost detail are a few large ones
-        self.blend = BlendProfile(2, 2, min(BLEND_LIMIT_PER_SCALE * self.network.scale, MOST_BLEND_LIMIT))
+        self.blend = BlendProfile(2, min(BLEND_LIMIT_PER_SCALE * self.network.scale, MOST_BLEND_LIMIT))
 
     def choose_denoise(self, options: UpscaleOptions) -> float:
         """Return the share of the main weights."""

@@ -102,15 +102,14 @@ class Prediction:
 
 
 class BlendProfile(NamedTuple):
-    """Say how the temporal blend treats a model's results.
+    """Say how the temporal blend treats the results of a model that is not generative.
 
-    coarse_gain, fine_gain: at strength s, the previous result weighs 1 - (1 - s)^gain in low and in high frequencies.
+    gain: at strength s, the previous result weighs 1 - (1 - s)^gain.
     limit: the largest change, in 8-bit code values; no ghost can be stronger. chroma: it is blended too.
     holds_still: where the source is still, the previous result is kept, since the model shimmers with motion nearby.
     """
 
-    coarse_gain: float = 1.0
-    fine_gain: float = 1.0
+    gain: float = 1.0
     limit: float = 8
     chroma: bool = True
     holds_still: bool = False
@@ -135,7 +134,9 @@ class Upscaler:
     prefilter: "Upscaler | None" = None
     """The x1 model that the options name. `__call__` applies it; `predict` does not."""
     default_color_fix = "none"
-    has_latent = generative = is_cascade = can_skip_unet = False
+    has_latent = is_cascade = can_skip_unet = False
+    generative = False
+    """Whether it invents texture. A video then gets the temporal filter instead of the blend."""
     has_fidelity = False
     """Whether it takes `--fidelity`."""
     has_detail = True

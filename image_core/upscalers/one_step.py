@@ -19,7 +19,7 @@ from image_core.local_strength.detectors import find_fragile_detail
 from image_core.local_strength.structure import find_remaining_noise, weigh_noise
 from image_core.options import UpscaleOptions
 from image_core.upscalers.arrays import fix_colors, pull_back, quantize, upsample
-from image_core.upscalers.interface import Batch, BlendProfile, Prediction, Request, Size, Upscaler
+from image_core.upscalers.interface import Batch, Prediction, Request, Size, Upscaler
 
 if TYPE_CHECKING:
     from torch import Tensor
@@ -28,9 +28,6 @@ if TYPE_CHECKING:
     from image_core.generator import Generator
     from image_core.prompts.embedding import Prompts
     from image_core.prompts.prompter import Prompter
-
-GENERATIVE_BLEND = BlendProfile(coarse_gain=1.6, fine_gain=0.3, limit=255)
-"""Invented texture is not coherent in time, and would be averaged away. Measured on the VAE of Stable Diffusion."""
 
 
 class OneStepUpscaler(Upscaler):
@@ -72,7 +69,6 @@ class OneStepUpscaler(Upscaler):
         self.network, self.default_color_fix = cast(StepNetwork, generator), color_fix
         self.text, self.negative, self.prompter, self.prompts = embedding, negative, prompter, prompts
         self.generative, self.protects_detail, self.can_skip_unet = generative, not generative, self.network.sees_image
-        self.blend = GENERATIVE_BLEND if generative else BlendProfile()
 
     def with_torch_network(self) -> "OneStepUpscaler":
         """Return the same model with its network as torch modules."""

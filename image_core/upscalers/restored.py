@@ -47,8 +47,7 @@ class RestoredUpscaler(Upscaler):
         self.controls, self.defaults, self.estimator = compact.controls, compact.defaults, compact.estimator
         self.uses_torch, self.runtime = compact.uses_torch or model.uses_torch, compact.runtime
         self.has_fidelity = model.has_fidelity
-        gains = model.blend[:2] if model.generative else (1, 1)
-        self.blend = BlendProfile(gains[0], gains[1], chroma=False, holds_still=is_cascade)
+        self.blend = BlendProfile(chroma=False, holds_still=is_cascade)
         if is_cascade:
             self.can_skip_unet, self.carries_detail, self.spec = model.can_skip_unet, True, model.spec
             self.default_color_fix = model.default_color_fix

@@ -1,4 +1,4 @@
-"""Reduce flicker: blend each result with the previous one along the flow, as the model's `BlendProfile` says."""
+"""Blend each result with the previous one along the flow, for models that invent little; see `BlendProfile`."""
 
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
@@ -7,24 +7,20 @@ from typing import Any
 import cv2
 import numpy as np
 
-from image_core.engines.interface import Previous
 from image_core.images import with_depth
 from image_core.kernel.expression import read_plane
 from image_core.kernel.resampling import stretch
-from image_core.upscalers.arrays import restore_tones, upsample
-from image_core.upscalers.interface import BlendProfile, Prediction
+from image_core.upscalers.arrays import restore_tones
+from image_core.upscalers.interface import BlendProfile
 from osediff_video.flow.matching import SQUARE, Match
-from osediff_video.flow.warp import measure_length, resize_flow, resize_to_blocks, warp, warp_blocks
+from osediff_video.flow.warp import measure_length, resize_to_blocks, warp, warp_blocks
 from osediff_video.options import VideoOptions
 from osediff_video.planes.picture import Picture
 from osediff_video.planes.yuv import Floats, resize_plane
 from osediff_video.shots.overrides import SceneOverrides
 from osediff_video.stage import Stage
-from osediff_video.stages.motion import get_movement
+from osediff_video.stages.motion import get_match, get_movement
 from osediff_video.types import Frame, Planes
-
-BANDS_SIGMA_PX = 1.5
-"""Of the Gaussian that divides coarse from fine."""
 
 STILL_CHANGE, STILL_FLOW_PX, STILL_SIGMA_PX = 2.0, 0.5, 2.0
 """A place of the source is still below this change in 8-bit code values, in the mean around it, and this flow."""
@@ -48,23 +44,22 @@ class State:
     """Hold the last frame.
 
     result: its planes. blended: those that are blended, before rounding. source: its luma, blended in the same way.
-    features: what the model has kept for its latent blend.
     """
 
     result: Planes
     blended: list[Floats]
     source: Floats
-    features: Any = None
 
 
 class Blend(Stage):
     """Blend after `Carry` or `Restore`. A repeated frame repeats the result. Also applies `keep_tones`."""
 
+    uses_device = False
     context, uses_flow = 11, True
     """At the default strength, what is older weighs 0.7^11, less than 2 %."""
 
     def __init__(self, scenes: SceneOverrides) -> None:
-        self.scenes, self.uses_device = scenes, scenes.usual.options.temporal == "latent"
+        self.scenes = scenes
 
     def run(self, frames: Iterator[Frame]) -> Iterator[Frame]:
         state = None
@@ -75,48 +70,27 @@ class Blend(Stage):
                 pixels: Any = state.result.rgb if picture.is_rgb else state.result
                 if self.scenes.at(frame).upscaler.options.keep_tones:
                     pixels = restore_tones(state.result.rgb, with_depth(picture.read_source_rgb(), np.uint16))
-            side = {kind: data for kind, data in frame.side.items() if kind not in (Picture, Prediction)}
+            side = {kind: data for kind, data in frame.side.items() if kind is not Picture}
             yield replace(frame, pixels=pixels, side=side)
 
     def blend_frame(self, frame: Frame, picture: Picture, last: State | None) -> State:
         scene, match = self.scenes.at(frame), get_match(frame) if last else None
-        profile, strength, features = scene.upscaler.blend, scene.options.temporal_strength, None
-        if (deferred := frame.side.get(Prediction)) is not None:
-            decoded = deferred.decode(describe_previous(last, match, strength) if last and match else None)
-            frame, features = replace(frame, pixels=decoded.image), decoded.features
+        profile, strength = scene.upscaler.blend, scene.options.temporal_strength
         planes, source = picture.convert_result(frame), picture.read_source_luma()
         blended = [
             read_plane(plane).compute() for plane in (planes.y, planes.u, planes.v)[: 3 if profile.chroma else 1]
         ]
         if last is None or match is None:
-            return State(planes, blended, source + UNSETTLED * (frame.cut or frame.index == 0), features)
-        weight = np.float32(1 - (1 - strength) ** profile.coarse_gain)
+            return State(planes, blended, source + UNSETTLED * (frame.cut or frame.index == 0))
+        weight = np.float32(1 - (1 - strength) ** profile.gain)
         if profile.holds_still:  # not for invented texture, which would jump at the next segment
             match = hold_still(match, np.abs(source - last.source), strength)
             source += match.confidence * (warp(last.source, match.flow) - source)
         else:
             match = Match(match.flow, weight * match.confidence)
-        fine = (1 - (1 - strength) ** profile.fine_gain) / weight if profile.fine_gain != profile.coarse_gain else 1
-        blended = [blend_plane(*pair, match, fine, profile) for pair in zip(blended, last.blended, strict=True)]
+        blended = [blend_plane(*pair, match, profile) for pair in zip(blended, last.blended, strict=True)]
         rounded: Any = dict(zip("yuv", (read_plane(plane).compute(16) for plane in blended), strict=False))
-        return State(replace(planes, **rounded), blended, source, features)
-
-
-def get_match(frame: Frame) -> Match | None:
-    """Return the flow to the previous frame; None at the start of a scene."""
-    if frame.flow is not None and frame.flow_confidence is not None:
-        return Match(frame.flow, frame.flow_confidence)
-    if get_movement(frame).is_identical:  # the source stands still, but its restoration has changed
-        size = frame.source.size
-        return Match(np.zeros((*size, 2), np.float32), np.ones(size, np.float32))
-    return None
-
-
-def describe_previous(last: State, match: Match, strength: float) -> Previous:
-    """Return what the latent blend needs, at the output's size."""
-    height, width = last.result.y.shape
-    flow, confidence = resize_flow(match.flow, height, width), cv2.resize(match.confidence, (width, height))
-    return Previous(warp(upsample(last.result.rgb, (height, width)), flow), flow, confidence, strength, last.features)
+        return State(replace(planes, **rounded), blended, source)
 
 
 def hold_still(match: Match, difference: Floats, strength: float) -> Match:
@@ -142,16 +116,13 @@ def drop_vanished(weight: Floats, lag: Floats, own: Floats) -> Floats:
     return ((old * -1 / (new + FAINT_CONTRAST) + 2).clip(0, 1) * weight).compute()
 
 
-def blend_plane(own: Floats, previous: Floats, match: Match, fine_share: float, profile: BlendProfile) -> Floats:
+def blend_plane(own: Floats, previous: Floats, match: Match, profile: BlendProfile) -> Floats:
     """Mix the warped previous plane into `own`, both in 16-bit code values.
 
-    match: its confidence is the weight. fine_share: of that weight, for high frequencies.
+    match: its confidence is the weight.
     """
     weight = cv2.blur(match.confidence, (3, 3))
     change = warp_blocks(previous, resize_to_blocks([*cv2.split(match.flow), np.ones_like(weight)], own.shape), own)
-    if fine_share != 1:
-        coarse = cv2.GaussianBlur(change, (0, 0), BANDS_SIGMA_PX)
-        change = cv2.addWeighted(change, fine_share, coarse, 1 - fine_share, 0)
     cells = [-(-side // LIGHT_PX) for side in weight.shape]
     lag = cv2.resize(change, weight.shape[::-1])
     light = resize_plane(weight * lag, cells) / (resize_plane(weight, cells) + 1e-3)

@@ -11,7 +11,7 @@ from numpy.typing import NDArray
 from image_core.device.processor import default_threads
 from osediff_video.flow.duplicates import HELD_AHEAD, Change, Signature, compare_signatures, is_held, make_signature
 from osediff_video.flow.estimate import MOST_FLOW_THREADS, Estimator, estimate_flow, halve_luma
-from osediff_video.flow.matching import Smoothed, match_frames, smooth_planes
+from osediff_video.flow.matching import Match, Smoothed, match_frames, smooth_planes
 from osediff_video.flow.warp import resize_flow
 from osediff_video.planes.picture import convert_for_network, get_planes, get_unit
 from osediff_video.planes.yuv import resize_plane
@@ -149,3 +149,13 @@ def match_pair(work: tuple[Frame, tuple[Smoothed, Smoothed] | None]) -> Frame:
 def get_movement(frame: Frame) -> Movement:
     """Return what `Motion` has found; a single image has no movement."""
     return frame.side.get(Movement) or Movement()
+
+
+def get_match(frame: Frame) -> Match | None:
+    """Return the flow to the previous frame; None at the start of a scene."""
+    if frame.flow is not None and frame.flow_confidence is not None:
+        return Match(frame.flow, frame.flow_confidence)
+    if get_movement(frame).is_identical:  # the source stands still, but its restoration has changed
+        size = frame.source.size
+        return Match(np.zeros((*size, 2), np.float32), np.ones(size, np.float32))
+    return None

@@ -4,14 +4,13 @@ import numpy as np
 import pytest
 
 from image_core.upscalers.interface import BlendProfile
-from image_core.upscalers.one_step import GENERATIVE_BLEND
 from osediff_video.flow.matching import match_images
 from osediff_video.flow.warp import measure_length
 from osediff_video.shots.cuts import mark_cuts
 from tests.support.pans import frames, pan, scene, spread, view
 from tests.support.stages import blend_results
 
-HALF, LIMITED, STILL = BlendProfile(), BlendProfile(2, 2, 8), BlendProfile(holds_still=True)
+HALF, LIMITED, STILL = BlendProfile(), BlendProfile(2, 8), BlendProfile(holds_still=True)
 
 
 def run(images, blend=HALF, segment=1000, start=0):
@@ -19,13 +18,12 @@ def run(images, blend=HALF, segment=1000, start=0):
     return blend_results(frames(images), images, blend, segment=segment, start=start)
 
 
-@pytest.mark.parametrize("generative", [False, True])
-def test_noise_on_a_pan_is_calmed_and_the_image_stays_sharp(generative):
+def test_noise_on_a_pan_is_calmed_and_the_image_stays_sharp():
     clean, noisy = pan(5, 16, noise=6)
-    calm = run(noisy, GENERATIVE_BLEND if generative else HALF)
+    calm = run(noisy)
     inner = np.s_[16:-16, 32:-16]
     before, after = (spread([i[inner] for i in s], [i[inner] for i in clean]) for s in (noisy, calm))
-    assert after < (0.8 if generative else 0.55) * before
+    assert after < 0.55 * before
     error = [np.mean((i[inner].astype(float) - t[inner]) ** 2) for i, t in zip(calm[4:], clean[4:], strict=True)]
     noise = [np.mean((i[inner].astype(float) - t[inner]) ** 2) for i, t in zip(noisy[4:], clean[4:], strict=True)]
     assert np.mean(error) < 0.8 * np.mean(noise)

@@ -4,8 +4,8 @@ import numpy as np
 import pytest
 import torch
 
+from image_core.engines.feature_blend import FEATURE_WEIGHT, mix_features, restore_variance
 from image_core.engines.interface import Previous
-from image_core.engines.stable_diffusion import FEATURE_WEIGHT, mix_features
 from image_core.options import UpscaleOptions
 from image_core.upscalers.load import load_bundle
 from osediff_video.encoding import Encoding
@@ -46,9 +46,18 @@ def test_features_are_warped_in_strips_as_a_whole_map_is():
         [3, 90, 0]
     )
     moved = warp_tensor(previous, torch.from_numpy(fields[..., :2]).permute(2, 0, 1)[None])
-    expected = torch.lerp(current, moved, torch.from_numpy(fields[..., 2]) / 2)
+    expected = restore_variance(torch.lerp(current, moved, torch.from_numpy(fields[..., 2]) ** 3 / 2), current)
     result = mix_features(current, Previous(None, fields[..., :2], fields[..., 2], 0.5 / FEATURE_WEIGHT, previous), CPU)
     assert torch.allclose(result, expected, atol=1e-3)
+
+
+@pytest.mark.parametrize("confidence", [0, 1])
+def test_mixed_features_keep_their_variance(confidence):
+    current, previous = torch.randn(2, 1, 16, 80, 64, generator=torch.Generator().manual_seed(0))
+    flow, weight = np.zeros((80, 64, 2), np.float32), np.full((80, 64), confidence, np.float32)
+    result = mix_features(current, Previous(None, flow, weight, 0.7, previous), CPU)
+    assert result.std() == pytest.approx(1, abs=0.03)  # a plain mean would have 0.71
+    assert (result * previous).mean() == pytest.approx(0.7 * confidence, abs=0.03)
 
 
 @pytest.mark.parametrize("decoder", ["own", "tiny"])

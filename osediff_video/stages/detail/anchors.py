@@ -14,15 +14,12 @@ from osediff_video.shots.overrides import SceneOverrides, choose_detail_every
 from osediff_video.stage import Format, Stage
 from osediff_video.stages.detail.color_stats import STATS_SPAN, smooth_color_stats
 from osediff_video.stages.detail.coverage import choose_regions
-from osediff_video.stages.motion import get_movement
+from osediff_video.stages.detail.groups import Drawing, group_frames, split_drawings
 from osediff_video.types import Frame
 
 LONGEST_INTERVAL = 8
 
 MATCH_BYTES = 2 * 12
-
-Drawing = list[Frame]
-"""Consecutive frames with the same picture."""
 
 
 @dataclass(frozen=True)
@@ -63,7 +60,7 @@ class Anchors(Stage):
 
     def run(self, frames: Iterator[Frame]) -> Iterator[Frame]:
         placed: Iterator[Frame] = map(self.place, frames)
-        groups = self.group(smooth_color_stats(placed) if self.context else placed)
+        groups = group_frames(smooth_color_stats(placed) if self.context else placed, self.interval)
         yield from chain.from_iterable(parallel_map(groups, self.mark_group, self.threads))
 
     def place(self, frame: Frame) -> Frame:
@@ -74,37 +71,20 @@ class Anchors(Stage):
             return frame.with_side(replace(picture, grid=grid))
         return frame.with_side(Picture(planes, None, grid, self.model, frame.planes is None))
 
-    def group(self, frames: Iterator[Frame]) -> Iterator[list[Frame]]:
-        """Yield the first frame of each scene alone, then the frames from one anchor to the next, with both."""
-        group: list[Frame] = []
-        for frame in frames:
-            begins = frame.cut or not group
-            if begins and len(group) > 1:
-                yield group
-            group = [frame] if begins else [*group, frame]
-            if begins or frame.index % self.interval == 0:  # by number, so that a resumed job has the same groups
-                yield group
-                group = [frame]
-        if len(group) > 1:
-            yield group
-
     def mark_group(self, group: list[Frame]) -> list[Frame]:
         """Return the frames of a group that no earlier one has had."""
         if len(group) <= 2:
             return group[-1:]
-        drawings: list[Drawing] = []
-        for frame in group:
-            if drawings and get_movement(frame).is_repeated:
-                drawings[-1].append(frame)
-            else:
-                drawings.append([frame])
+        drawings = split_drawings(group)
         if len(drawings) == 1:
             return mark_anchor(drawings[0][1:])
-        smoothed = [smooth_picture(drawing[0].side[Picture]) for drawing in drawings]
-        return [*(one.with_side(Between(0)) for one in drawings[0][1:]), *self.divide(drawings, smoothed)]
+        return [*(one.with_side(Between(0)) for one in drawings[0][1:]), *self.mark_drawings(drawings)]
+
+    def mark_drawings(self, drawings: Sequence[Drawing]) -> list[Frame]:
+        """Return the frames of all but the first of some drawings, of which the model gets the first and the last."""
+        return self.divide(drawings, [smooth_picture(drawing[0].side[Picture]) for drawing in drawings])
 
     def divide(self, drawings: Sequence[Drawing], smoothed: Sequence[Smoothed]) -> list[Frame]:
-        """Return the frames of all but the first of some drawings, of which the model gets the first and the last."""
         found, last = {}, len(drawings) - 1
         for place in sorted(range(1, last), key=lambda place: abs(2 * place - last)):
             own = smoothed[place]

@@ -119,7 +119,7 @@ class Detail(Stage):
 
     def choose_model(self, frame: Frame) -> Upscaler:
         model = self.scenes.at(frame).upscaler
-        if model.options.keep_tones and self.video.temporal != "off":  # `Blend` restores them, after its mixing
+        if model.options.keep_tones and self.video.temporal != "off":  # they are restored after the temporal mixing
             return model.with_options(replace(model.options, keep_tones=False))
         return model
 

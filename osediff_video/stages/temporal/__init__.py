@@ -1,0 +1,1 @@
+"""Reduce the flicker of generated detail; docs/method.md has the equations."""
