@@ -188,6 +188,21 @@ def catalogue() -> str:
     return table(["model, author", "use", "licence", "scale"], body, text_columns=3)
 
 
+def tabulate_temporal_filter() -> str:
+    modes = {
+        "default": "default",
+        "auto": "`--detail-every auto`",
+        "crop default": "default, crops",
+        "crop strength 0.9": "`--temporal-strength 0.9`, crops",
+        "crop latent": "`--temporal latent`, crops",
+    }
+    body = []
+    for row in rows("temporal_filter"):
+        scores = (f"{row[name]['mean']:.2f} ({row[name]['median']:.2f})" for name in ("flicker", "detail"))
+        body.append([modes[row["mode"]], *scores, f"{row['calls']['mean']:.0%}"])
+    return table(["", "flicker", "detail", "model calls"], body)
+
+
 TABLES = {
     "models": models,
     "catalogue": catalogue,
@@ -201,6 +216,7 @@ TABLES = {
     "images": images,
     "text": text,
     "farm": farm,
+    "temporal_filter": tabulate_temporal_filter,
 }
 
 
