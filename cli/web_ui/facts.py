@@ -13,7 +13,7 @@ from cli.web_ui.form import OWN_CONTROLS, PREFIX, control_name, form, offered_op
 from cli.web_ui.presets import SAVED, get_presets_folder, read_saved_presets
 from cli.web_ui.queue import Entry
 from cli.web_ui.request import NO_PRESET, preset_values
-from cli.web_ui.wording import reworded
+from cli.web_ui.wording import add_hint, reworded
 from osediff_video import (
     ImagePlan,
     Preset,
@@ -212,8 +212,8 @@ def detail_of(entry: Entry) -> str:
 
 
 def shortened(message: str, folders: Folders) -> str:
-    """Return a message without the folder of the file that it names, and with controls in place of options."""
+    """Return a message without the folder of the file that it names, and with a hint at the controls it names."""
     message = re.sub(re.escape(f"{folders.uploads}{os.sep}") + r"\w+[/\\]", "", message)
     for folder in (folders.output, *folders.roots):
         message = message.removeprefix(f"{folder}{os.sep}")
-    return reworded(message)
+    return add_hint(message)

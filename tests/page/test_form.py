@@ -1,8 +1,7 @@
-"""The controls follow from the option fields, and so do the checks of a request and the words of an error."""
+"""The controls follow from the option fields, and so do the checks of a request and the hint after an error."""
 
-import ast
 import json
-import re
+import os
 import sys
 from pathlib import Path
 
@@ -15,7 +14,7 @@ from cli.web_ui.folders import make_folders
 from cli.web_ui.form import control_name, form
 from cli.web_ui.queue import Entry, Queue, read_entry, write_entry
 from cli.web_ui.request import Request
-from cli.web_ui.wording import reworded
+from cli.web_ui.wording import add_hint, reworded
 from osediff_video import OseDiffError, option_specs, preset_names, read_preset
 from tests.support.media_files import write_video
 
@@ -55,32 +54,31 @@ def test_the_controls_can_hold_a_preset_unchanged(actions, name):
 @pytest.mark.parametrize(
     ("values", "said"),
     [
-        ({"options.color_fix": "pink"}, "Colour correction must be one of"),
-        ({"options.keep_tones": 3}, "Exact colours must be true or false"),
-        ({"options.bitrate": "5"}, "Bitrate 5 needs its unit"),
-        ({"options.aspect": "0"}, "Aspect ratio must be"),
-        ({"denoise": "2"}, "Noise removal must be"),
-        ({"crf": "fine"}, "Quality (CRF) must be a number"),
-        ({"steadiness": "1"}, "Flicker reduction must be"),
-        ({"crop": "10x"}, "Crop must be like"),
+        ({"options.color_fix": "pink"}, 'color_fix is "Colour correction"'),
+        ({"options.keep_tones": 3}, 'keep_tones is "Exact colours"'),
+        ({"options.bitrate": "5"}, 'bitrate is "Bitrate"'),
+        ({"options.aspect": "0"}, 'aspect is "Aspect ratio"'),
+        ({"denoise": "2"}, 'denoise is "Noise removal"'),
+        ({"crf": "fine"}, 'crf is "Quality (CRF)"'),
+        ({"steadiness": "1"}, 'is "Flicker reduction"'),
+        ({"crop": "10x"}, 'crop is "Crop"'),
         ({"crop": "64x16+0+0"}, "in.mp4: is 24x16"),
-        ({"size": "4k"}, 'Resolution "4K (UHD)" is'),
+        ({"size": "4k"}, '--size is "Resolution"'),
         ({"options.pix_fmt": "pink"}, "pink"),
         ({"options.shots": "shots.toml"}, "the web UI has no option 'shots'"),
         ({"options.uncertainty": "maps"}, "the web UI has no option 'uncertainty'"),
         ({"options.prefilter": "../other.pth"}, "the web UI has no option 'prefilter'"),
     ],
 )
-def test_a_wrong_value_is_named_by_its_control(actions, values, said):
+def test_the_error_of_a_wrong_value_is_unchanged_and_followed_by_its_control(actions, values, said):
     with pytest.raises(OseDiffError) as caught:
         actions.add("in.mp4", controls_from(values))
     message = shortened(str(caught.value), actions.folders)
-    assert (
-        said in message and "--" not in message and "\n" not in message and str(actions.folders.output) not in message
-    )
+    assert message.startswith(str(caught.value).removeprefix(f"{actions.folders.roots[0]}{os.sep}"))
+    assert said in message and "\n" not in message and str(actions.folders.output) not in message
 
 
-def test_messages_name_controls_and_leave_other_words_alone():
+def test_help_names_controls_and_leaves_other_words_alone():
     assert reworded("use --codec x265 or --pix-fmt yuv420p") == 'use Codec "HEVC (H.265)" or Colour depth "8-bit"'
     assert (
         reworded("a smaller --scale or --size, or --tile 512")
@@ -88,18 +86,18 @@ def test_messages_name_controls_and_leave_other_words_alone():
     )
     for kept in ("run uv pip install --python python3 .", "my--crop.mp4: no such file", "a --size.mp4: is damaged"):
         assert reworded(kept) == kept
+        assert add_hint(kept) == kept
 
 
-def test_no_message_of_the_library_keeps_the_flag_of_a_control():
-    flags = "|".join(spec.flag for spec in option_specs() if spec.web)
-    checked = 0
-    for path in (ROOT / "osediff_video").rglob("*.py"):
-        source = path.read_text("utf-8")
-        for raised in (node for node in ast.walk(ast.parse(source * ("--" in source))) if isinstance(node, ast.Raise)):
-            for text in (node.value for node in ast.walk(raised) if isinstance(node, ast.Constant)):
-                checked += "--" in str(text)
-                assert not re.search(rf"({flags})(?![\w-])", reworded(str(text))), path
-    assert checked > 10
+def test_the_hint_names_each_control_once_and_no_option_without_one():
+    message = "use --codec x265, --codec av1 or --tile 512, and run the same command again"
+    assert add_hint(message) == f'{message} (Here, --codec is "Codec".)'
+
+
+def test_the_flag_of_every_control_gets_a_hint():
+    for spec in (spec for spec in option_specs() if spec.web):
+        message = f"try {spec.flag}"
+        assert add_hint(message).startswith(f"{message} (Here, {spec.flag} is ")
 
 
 def test_what_the_codec_or_the_source_lacks_is_disabled_and_left_out(actions):
