@@ -20,6 +20,15 @@ from tests.support.browser import (
 from tests.support.media_files import sample_image, write_video
 
 pytestmark = pytest.mark.browser
+SHOWS_WHOLE_CHOICE = """(list) => {
+  const copy = list.cloneNode();
+  copy.append(list.selectedOptions[0].cloneNode(true));
+  copy.style = 'position: absolute; width: auto';
+  list.after(copy);
+  const needed = copy.offsetWidth;
+  copy.remove();
+  return needed <= list.offsetWidth;
+}"""
 
 
 def open_folder(page, name, count):
@@ -50,6 +59,7 @@ def test_the_settings_the_summary_and_the_preview_show_the_one_plan(page, films)
     chosen = page.locator("#settings option:checked").all_text_contents()
     assert {"Auto: 1080p", "4:3 if SD and unknown", "Auto: MP4"} <= set(chosen)
     assert chosen[0].startswith("Auto: Tape")
+    assert control(page, "Preset").evaluate(SHOWS_WHOLE_CHOICE)
     control(page, "Live preview").check()
     until(page, "document.querySelector('.after img').naturalWidth === 1440", LONG_MS)
     control(page, "Live preview").uncheck()
