@@ -58,11 +58,16 @@ class Estimator:
     def __init__(self, clock: Callable[[], float] = time.monotonic) -> None:
         self.clock = clock
         self.pixel_s: dict[object, float] = {}
+        self.image_pixel_s: dict[object, float] = {}  # photographs share a few options, which are slow to apply
 
     def estimate_image(self, source_size: Size, size: Size, model: Upscaler) -> float:
         """Return the seconds of one image. model: as `for_factor` returns it."""
-        model = model.for_damage(DAMAGED, is_image=True)  # or it would report the damage of the trial's image
-        model_s = math.prod(source_size) * self._time_model(model, factor_between(source_size, size))
+        factor = factor_between(source_size, size)
+        key = model.identity, model.options, round(factor)
+        if key not in self.image_pixel_s:
+            model = model.for_damage(DAMAGED, is_image=True)  # or it would report the damage of the trial's image
+            self.image_pixel_s[key] = self._time_model(model, factor)
+        model_s = math.prod(source_size) * self.image_pixel_s[key]
         return model_s + math.prod(size) * OUTPUT_S
 
     def estimate_video(self, plan: VideoPlan, model: Upscaler) -> float:
@@ -86,8 +91,7 @@ class Estimator:
 
     def _time_model(self, model: Upscaler, factor: float) -> float:
         """Return the seconds that a model takes for each source pixel of a noisy image."""
-        first = get_first_stage(model)
-        key = model.identity, model.has_detail, first and first.restores, round(factor)
+        key = identify_networks(model), round(factor)
         if key not in self.pixel_s:
             image = np.random.default_rng(0).integers(100, 130, (TRIAL_PX, TRIAL_PX, 3), np.uint8)
             size = scaled_size(TRIAL_PX, TRIAL_PX, factor)
@@ -96,6 +100,14 @@ class Estimator:
             model([image], size)
             self.pixel_s[key] = (self.clock() - started) / TRIAL_PX**2
         return self.pixel_s[key]
+
+
+def identify_networks(model: Upscaler) -> object:
+    """Return a key that is equal for models of equal speed: several bundles hold the same restoration network."""
+    first = get_first_stage(model)
+    if first is model and first.restoration and first.restores and not first.prefilter:
+        return first.restoration.shape, type(first.runtime)
+    return model.identity, model.has_detail, first and first.restores
 
 
 def find_likely_damage(plan: VideoPlan, model: Upscaler) -> Controls | None:

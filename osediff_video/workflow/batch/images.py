@@ -46,7 +46,7 @@ class ImageWork:
         if not estimate:
             return planned
         factor = factor_between(planned.source_size, planned.size)
-        model = self._load().for_factor(factor)
+        model = self.models.load_for_factor(self.task, self.listener.show_message, factor)
         seconds = self.models.estimator.estimate_image(planned.source_size, planned.size, model)
         return replace(planned, model=model.name, seconds=seconds)
 

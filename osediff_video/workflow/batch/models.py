@@ -36,6 +36,7 @@ class ModelCache:
         self.backend: dict[str, Any] = {"device": device, "precision": precision, "engine": engine}
         self._report: Callable[[str], None] = lambda _: None
         self._loaded: tuple[object, UpscaleOptions, Upscaler] | None = None
+        self._chosen: tuple[object, Upscaler] | None = None
         self.estimator = Estimator()
         self.error: OseDiffError | None = None  # of the latest attempt to load a model in the usual way
 
@@ -66,9 +67,21 @@ class ModelCache:
         _, options, model = self._loaded
         return model if task.options == options else model.with_options(task.options)
 
+    def load_for_factor(self, task: Task, report: Callable[[str], None], factor: float) -> Upscaler:
+        """Return the model that plans an image. It is kept, since a camera's photographs all get the same.
+
+        task, report: as for `load`. factor: by which the image is upscaled.
+        """
+        self._report = report
+        key = task.model, task.options, bool(task.uncertainty), factor
+        if self._chosen is None or self._chosen[0] != key:
+            self._chosen = key, self.load(task, report).for_factor(factor)
+        return self._chosen[1]
+
     def release(self) -> None:
         """Give the model's memory back."""
         self._loaded = None
+        self._chosen = None
 
     def _load(self, name: str, task: Task, backend: dict[str, Any]) -> Upscaler:
         size = task.video.size if task.is_image else task.video.effective_size
