@@ -241,8 +241,10 @@ def test_the_architecture_names_every_folder_and_only_modules_that_exist():
         assert re.search(rf"`{PACKAGES}/[\w/]+\.py`", step), step
 
 
-def test_the_method_names_functions_in_at_most_four_files():
-    rows = re.findall(r"\| ([\w`., ]+) \| `([\w/]+\.py)` \|$", read(DOCS / "method.md"), re.MULTILINE)
+@pytest.mark.parametrize("part", [0, 1], ids=["OSEDiff", "temporal filter"])
+def test_each_method_names_functions_in_at_most_four_files(part):
+    text = read(DOCS / "method.md").split("\n## The temporal filter\n")[part]
+    rows = re.findall(r"\| ([\w`., ]+) \| `([\w/]+\.py)` \|$", text, re.MULTILINE)
     assert 0 < len({file for _, file in rows}) <= 4
     for functions, file in rows:
         for name in re.findall(r"(\w+)`", functions):
