@@ -24,7 +24,8 @@ def name_stages(tmp_path):
 
     def name(model, options):
         plan = plan_video(Order(source, tmp_path / "out.mkv", 4, options=options))
-        return [stage.name for stage in chain.list_stages(plan, SceneOverrides((), options, model))]
+        stages = chain.list_stages(plan, SceneOverrides((), options, model))
+        return [stage.name.replace("LinkedAnchors", "Anchors") for stage in stages]  # a subclass
 
     return name
 
@@ -42,11 +43,17 @@ def test_the_stages_without_brackets_are_the_default_chain(name_stages):
     assert name_stages(load_upscaler("lite", device="cpu"), VideoOptions()) == usual
 
 
-def test_the_diagram_has_the_order_of_the_longest_chain(name_stages, monkeypatch):
+@pytest.mark.parametrize(
+    ("generative", "temporal", "others"),
+    [(False, "pixel", {"LinkFrames", "LatentBlend", "TemporalFilter"}), (True, "latent", {"Carry", "Blend"})],
+)
+def test_the_diagram_has_the_order_of_the_longest_chains(name_stages, monkeypatch, generative, temporal, others):
     monkeypatch.setattr(faces, "load_models", lambda *_: (None, None))
     model = load_upscaler("lite", UpscaleOptions(restore_color=1, faces="auto"), device="cpu")
     model.prefilter = load_upscaler("none", UpscaleOptions(scale=1))
+    model.generative = generative
     options = VideoOptions(
+        temporal=temporal,
         deinterlace="fields",
         dedot=True,
         chroma_shift="1,0",
@@ -56,4 +63,4 @@ def test_the_diagram_has_the_order_of_the_longest_chain(name_stages, monkeypatch
         interpolate="2x",
         grain=1,
     )
-    assert name_stages(model, options) == [name for name in DRAWN if name != "Resize"]
+    assert name_stages(model, options) == [name for name in DRAWN if name not in {"Resize", "LiveFilter", *others}]
