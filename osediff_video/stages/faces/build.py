@@ -18,6 +18,8 @@ from osediff_video.stages.faces.detection import Detector
 from osediff_video.stages.faces.stage import Faces
 from osediff_video.types import UPRIGHT, Source
 
+LIKENESS_NOTE = "note: --faces invents detail, and can change a likeness; keep the original"
+
 IMAGE_PIXELS = 6e6
 VIDEO_PIXELS = 1e6
 """The largest copy in which faces are sought."""
@@ -61,7 +63,7 @@ def load_models(model: Upscaler, max_pixels: float) -> tuple[Detector, Restorer]
         name = str(find_file(RESTORER))
     modified_ns = Path(name).stat().st_mtime_ns if Path(name).exists() else 0
     restorer = load_restorer(name, str(model.planner.device), modified_ns)
-    model.report("note: --faces invents detail, and can change a likeness; keep the original")
+    model.report(LIKENESS_NOTE)
     return detector, restorer
 
 

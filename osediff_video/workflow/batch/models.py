@@ -10,6 +10,7 @@ from image_core.errors import OseDiffError
 from image_core.options import Engine, Precision, UpscaleOptions
 from image_core.upscalers.interface import Upscaler
 from osediff_video.chain import list_image_stages
+from osediff_video.stages.faces.build import LIKENESS_NOTE
 from osediff_video.workflow.batch.estimate import Estimator
 from osediff_video.workflow.batch.task import Task
 
@@ -37,6 +38,7 @@ class ModelCache:
         self._report: Callable[[str], None] = lambda _: None
         self._loaded: tuple[object, UpscaleOptions, Upscaler] | None = None
         self._chosen: tuple[object, Upscaler] | None = None
+        self._has_warned = False
         self.estimator = Estimator()
         self.error: OseDiffError | None = None  # of the latest attempt to load a model in the usual way
 
@@ -99,4 +101,8 @@ class ModelCache:
         return model
 
     def _pass_on(self, message: str) -> None:
+        if message == LIKENESS_NOTE:  # every file's stages give it, and once is enough for a batch
+            if self._has_warned:
+                return
+            self._has_warned = True
         self._report(message)
