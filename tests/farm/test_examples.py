@@ -66,7 +66,7 @@ def test_a_night_beside_a_media_server_is_a_command_that_cannot_touch_the_librar
     for service in services.values():
         name, *words = service["command"]
         options = cli.get_command(click.Context(cli), name).make_context(name, words).params
-        assert (options["only_below"], options["naming"], str(options["hours"])) == (
+        assert (options["only_below"], options["naming"], str(options["between"])) == (
             "720p", "media-server", "22:00-07:00",
         )  # fmt: skip
         mounts = dict(volume.rsplit(":/", 1) for volume in service["volumes"])

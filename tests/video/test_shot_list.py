@@ -174,8 +174,8 @@ def test_every_key_of_a_table_changes_its_shot_alone(video, model, key):
     few = video.parent / "few"
     few.mkdir()
     draw = np.random.default_rng(3)
-    for n in range(4):
-        noisy = np.clip(sample_image(n, 24, 32) + draw.integers(-20, 20, (24, 32, 3)), 0, 255).astype(np.uint8)
+    for n in range(5):  # the filter changes only frames between the first and the last of a scene
+        noisy = np.clip(sample_image(min(n, 2), 24, 32) + draw.integers(-20, 20, (24, 32, 3)), 0, 255).astype(np.uint8)
         write_image(few / f"{n}.png", ImageFile(noisy))
     (video.parent / "cuts.txt").write_text("0.08")
     results = []
