@@ -44,7 +44,7 @@ def serve(
 
     folders: whose files may be read. Without any, the current folder, and on loopback the user's own too.
     output: folder for results; None is the first of them. host: only this machine unless another address is given.
-    ready: called with the page's address. Raises OseDiffError, and ImportError without
+    ready: called with the web UI's address. Raises OseDiffError, and ImportError without
     the extra gui.
     """
     places = make_folders(folders or (Path(),), output, cache_folder() / "uploads")

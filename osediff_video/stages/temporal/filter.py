@@ -1,15 +1,14 @@
 """Filter a generative model's results between key frames, forward and backward along the optical flow."""
 
-from collections import deque
 from collections.abc import Iterator, Sequence
-from concurrent.futures import Future, ThreadPoolExecutor
+from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 
 import numpy as np
 from numpy.typing import NDArray
 
 from osediff_video.flow.estimate import count_flow_threads
-from osediff_video.prefetch import parallel_map
+from osediff_video.prefetch import look_ahead, parallel_map, submit_items
 from osediff_video.shots.overrides import SceneOverrides
 from osediff_video.stage import Stage
 from osediff_video.stages.detail.anchors import LONGEST_INTERVAL, Between
@@ -39,13 +38,9 @@ class TemporalFilter(Stage):
     def run(self, frames: Iterator[Frame]) -> Iterator[Frame]:
         """Filter a group in another thread while the model computes the next one."""
         with ThreadPoolExecutor(1) as pool:
-            waiting = deque[Future[list[Frame]]]()
-            for group in group_frames(frames, self.interval):
-                waiting.append(pool.submit(self.filter_group, group))
-                if len(waiting) > 1:
-                    yield from waiting.popleft().result()
-            while waiting:
-                yield from waiting.popleft().result()
+            started = submit_items(group_frames(frames, self.interval), self.filter_group, pool)
+            for filtered, _ in look_ahead(started, 1):
+                yield from filtered.result()
 
     def filter_group(self, group: list[Frame]) -> list[Frame]:
         """Return the frames of a group that no earlier one has had. Equal frames get one picture."""

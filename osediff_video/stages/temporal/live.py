@@ -3,6 +3,7 @@
 from collections.abc import Iterator
 
 from image_core.images import Values
+from osediff_video.flow.matching import Match
 from osediff_video.shots.overrides import SceneOverrides
 from osediff_video.stage import Stage
 from osediff_video.stages.motion import get_match, get_movement
@@ -31,17 +32,16 @@ class LiveFilter(Stage):
         for frame in frames:
             if previous is None or not get_movement(frame).is_repeated:
                 pixels: Pixels = frame.pixels
-                if previous is None or get_match(frame) is None:  # a resized frame has to cost nothing
+                match = get_match(frame)
+                if previous is None or match is None:  # a resized frame has to cost nothing
                     means = None
                 else:
-                    pixels, means = self.filter_frame(frame, means or extract_layers(SplitResult(previous)))
+                    pixels, means = self.filter_frame(frame, match, means or extract_layers(SplitResult(previous)))
                 previous = frame
             yield finish_frame(frame, pixels, self.scenes)
 
-    def filter_frame(self, frame: Frame, means: Layers) -> tuple[Pixels, Layers]:
+    def filter_frame(self, frame: Frame, match: Match, means: Layers) -> tuple[Pixels, Layers]:
         """Return the frame's picture, and the running means with it."""
-        match = get_match(frame)
-        assert match is not None
         share = self.scenes.at(frame).options.temporal_strength * match.confidence
         result = SplitResult(frame)
         mixed = [
