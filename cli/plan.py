@@ -43,13 +43,15 @@ def plan(
     from image_core.errors import OseDiffError
     from osediff_video.farm.planning import plan_job
     from osediff_video.job.resume import resumed_backend
+    from osediff_video.sources.kept_names import resolve_frame_names
     from osediff_video.target import check_target, create_folder
 
     is_created = creates_folders(pairs, sources, output)
     for source, target in pairs:
         if is_created:
             create_folder(target.parent)
-        check_target(source, target, overwrite)
+        order, kept = resolve_frame_names(Order(source, target, images.scale, how, options))
+        check_target(source, target, overwrite, order.encoding.frames, kept=kept)
     upscaler, failed = build_upscaler(images, options.effective_size, **values), 0
     for source, target in pairs:
         teller = (JsonTeller if as_json else Teller)(source)

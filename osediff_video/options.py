@@ -242,6 +242,11 @@ class VideoOptions:
         "copy", help="Audio: copy keeps it wherever the container can hold it; aac converts it for any TV or browser.",
         label="Audio format", group=ENCODING, rare=True, commands=(*WRITE_FILES, "probe"), recorded=False,
     )
+    keep_names: bool = option(
+        False, help="Give the frames of an image sequence the names and the format of their sources. A pattern as "
+        "output sets another format.", group=OUTPUT, rare=True, web=False, commands=("upscale", "plan"),
+        in_presets=False,
+    )
     # fmt: on
 
     @property

@@ -36,12 +36,13 @@ from osediff_video.media.writing.stdout import MUXER
 from osediff_video.options import Order, VideoOptions, parse_size, torch_settings
 from osediff_video.sources.animation import AnimationSource
 from osediff_video.sources.cropping import CroppedSource
+from osediff_video.sources.kept_names import resolve_frame_names
 from osediff_video.sources.open import open_source
 from osediff_video.stage import Format, Stage, compute_output_format
 from osediff_video.stages.interpolation.retiming import retime_format
 from osediff_video.stages.interpolation.stage import Interpolation
 from osediff_video.stages.interpolation.timing import PAUSE_S
-from osediff_video.suffixes import CONTAINERS, PIPE, ending, split_pattern
+from osediff_video.suffixes import CONTAINERS, PIPE, ending
 from osediff_video.target import check_target, find_existing
 from osediff_video.types import Remark, Source, VideoInfo
 
@@ -66,6 +67,7 @@ class VideoPlan:
     stages: the user's own, which follow the model.
     model_size: height and width of the model's result, where a later stage changes the size.
     recording: what a camcorder's stream says about when and where it was made.
+    kept_names: with `--keep-names`, the name of the result of each frame in the source's folder.
     """
 
     source: Source
@@ -84,6 +86,7 @@ class VideoPlan:
     stages: tuple[Stage, ...] = ()
     model_size: tuple[int, int] | None = None
     recording: Recording = NO_RECORDING
+    kept_names: tuple[str, ...] = ()
 
     @property
     def info(self) -> VideoInfo:
@@ -192,13 +195,26 @@ def plan_video(order: Order, *, room: bool = True, creates_folder: bool = False)
 
     room: the whole result has to fit on the disk. creates_folder: as in `check_target`.
     """
-    target, names = split_pattern(order.target)
-    order = replace(order, target=target, encoding=replace(order.encoding, frames=names or order.encoding.frames))
-    check_target(order.source, target, order.overwrite, order.encoding.frames, creates_folder)
+    order, kept = resolve_frame_names(order)
+    check_target(order.source, order.target, order.overwrite, order.encoding.frames, creates_folder, kept)
     for flag in torch_settings(order.options):
         require_torch(flag, "leave it out")
     opened, notes = open_source(order.source, order.options)
-    return plan_opened(opened, order, notes, room=room)
+    if order.options.keep_names and not kept:
+        notes.append("--keep-names: without effect, it is for an image sequence that is written as one")
+    plan = plan_opened(opened, order, [*notes, *describe_rate(opened.info, order)], room=room)
+    if kept and (plan.is_retimed or plan.encoder.time_base != plan.info.time_base):
+        raise OutputError(f"{order.source}: --keep-names has no names for new frames; leave it out, or keep the rate")
+    return replace(plan, kept_names=tuple(kept))
+
+
+def describe_rate(info: VideoInfo, order: Order) -> list[str]:
+    """Return a note if an image sequence becomes a video at the default frame rate."""
+    is_timed = order.target == PIPE or ending(order.target)
+    if info.container != "folder" or not is_timed or order.options.fps != VideoOptions.fps:
+        return []
+    note = f"an image sequence has no frame rate: it is read at {VideoOptions.fps} fps; --fps sets another"
+    return [Remark(note, f"note: {note}")]
 
 
 def plan_opened(

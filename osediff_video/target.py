@@ -8,7 +8,7 @@ is there already, also when it appeared while the work was done.
 import os
 import re
 import secrets
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from contextlib import suppress
 from pathlib import Path
 
@@ -52,6 +52,7 @@ def check_target(
     overwrite: bool,
     names: str | None = None,
     creates_folder: bool = False,
+    kept: Collection[str] = (),
 ) -> None:
     """Refuse a target of a video that cannot or must not be written.
 
@@ -59,6 +60,7 @@ def check_target(
     target: a video, a folder, or a pattern such as out/%06d.png.
     names: names of frames in a folder, if that is not said by `target`; None is frame_%08d.png.
     creates_folder: the folder of the target may still be missing.
+    kept: the names that frames take over from the source.
 
     Raises MediaError for a missing source, OutputError for the target.
     """
@@ -83,7 +85,7 @@ def check_target(
         raise OutputError(f"{target}: cannot write {target.suffix}; expected one of {' '.join(CONTAINERS)}")
     if target.is_dir() != (not ending(target)) and target.exists():
         raise OutputError(f"{target}: is already a {'folder' if target.is_dir() else 'file'}; choose another output")
-    check_replaceable(target, overwrite, names)
+    check_replaceable(target, overwrite, names, kept)
     check_parent(target, creates_folder)
 
 
@@ -133,21 +135,24 @@ def keep_sources(sources: Sequence[Path], target: Path) -> None:
             raise OutputError(f"{target}: lies in the source {source}, which is never touched; choose another output")
 
 
-def check_replaceable(target: Path, overwrite: bool, names: str | None = None) -> None:
+def check_replaceable(target: Path, overwrite: bool, names: str | None = None, kept: Collection[str] = ()) -> None:
     """Refuse to replace what stands at `target` if it must not be replaced. Raises OutputError.
 
     names: those of frames in a folder; where the user gave them, the folder may be there already, if it is empty.
+    kept: as in `check_target`.
     """
     if target.is_symlink():
         raise OutputError(f"{target}: is a link, which is never written through; name the file itself")
-    if not target.exists() or (names not in (None, FRAME_NAMES) and target.is_dir() and not any(target.iterdir())):
+    is_named = bool(kept) or names not in (None, FRAME_NAMES)
+    if not target.exists() or (is_named and target.is_dir() and not any(target.iterdir())):
         return
     if not overwrite:
         raise TargetExistsError(f"{target}: already exists")
-    if target.is_dir() and (foreign := next((p for p in sorted(target.iterdir()) if not is_ours(p, names)), None)):
+    if target.is_dir() and (foreign := min(set(target.iterdir()) - list_ours(target, names, kept), default=None)):
+        ours = "frames with the source's names" if kept else names or "frame_NNNNNNNN.png"
         raise OutputError(
             f"{target}: holds {foreign.name}, which this program did not write; --overwrite replaces only folders of "
-            f"{names or 'frame_NNNNNNNN.png'}; choose another output"
+            f"{ours}; choose another output"
         )
 
 
@@ -164,9 +169,12 @@ def check_not_in_use(target: Path) -> None:
         raise OutputError(f"{target}: {IN_USE}")
 
 
-def is_ours(path: Path, names: str | None) -> bool:
-    """Return whether a file in a folder of frames has a name that this program writes, and is a plain file."""
-    return bool(matcher(names or FRAME_NAMES).fullmatch(path.name)) and path.is_file() and not path.is_symlink()
+def list_ours(folder: Path, names: str | None, kept: Collection[str]) -> set[Path]:
+    """Return the plain files in a folder of frames that have a name which this program writes."""
+    pattern = matcher(names or FRAME_NAMES)
+    taken = set(kept)
+    named = (path for path in folder.iterdir() if path.name in taken or pattern.fullmatch(path.name))
+    return {path for path in named if path.is_file() and not path.is_symlink()}
 
 
 def find_existing(folder: Path) -> Path:
@@ -193,16 +201,18 @@ def check_parent(target: Path, creates_folder: bool = False) -> None:
         raise OutputError(f"{folder}: not writable; choose another output")
 
 
-def put_in_place(part: Path, target: Path, overwrite: bool, names: str | None = None) -> None:
+def put_in_place(
+    part: Path, target: Path, overwrite: bool, names: str | None = None, kept: Collection[str] = ()
+) -> None:
     """Rename the finished `part`, a file or a folder of frames on the same disk, to `target`, without a gap.
 
-    Without `overwrite` nothing that appeared at `target` meanwhile is replaced. names: those of frames in a folder.
+    Without `overwrite` nothing that appeared at `target` meanwhile is replaced. names, kept: as in `check_target`.
     Raises OutputError; `part` then stays.
     """
-    check_replaceable(target, overwrite, names)
+    check_replaceable(target, overwrite, names, kept)
     try:
         if part.is_dir():
-            _place_folder(part, target, names)
+            _place_folder(part, target, names, kept)
         elif overwrite:
             part.replace(target)
         else:
@@ -230,7 +240,7 @@ def _place_new_file(part: Path, target: Path) -> None:
         part.unlink()
 
 
-def _place_folder(part: Path, target: Path, names: str | None) -> None:
+def _place_folder(part: Path, target: Path, names: str | None, kept: Collection[str]) -> None:
     """Give the folder `part` the name `target`; a folder of our frames there is moved aside first and then removed.
 
     Raises FileExistsError, OSError.
@@ -256,9 +266,8 @@ def _place_folder(part: Path, target: Path, names: str | None) -> None:
             aside.rename(target)
         raise
     if aside is not None:
-        for path in aside.iterdir():
-            if is_ours(path, names):
-                path.unlink()
+        for path in list_ours(aside, names, kept):
+            path.unlink()
         with suppress(OSError):  # what somebody put there meanwhile stays
             aside.rmdir()
 

@@ -15,6 +15,7 @@ from osediff_video.options import Order
 from osediff_video.parsing import AUTO_ASPECT
 from osediff_video.plan import VideoPlan, plan_video
 from osediff_video.sources.animation import is_animation
+from osediff_video.sources.kept_names import resolve_frame_names
 from osediff_video.suffixes import split_pattern
 from osediff_video.target import check_not_in_use, check_target, check_video_name
 
@@ -22,7 +23,8 @@ from osediff_video.target import check_not_in_use, check_target, check_video_nam
 def check_order(order: Order, creates_folder: bool = False) -> None:
     """Refuse a target as `check_target` does, except one that may be the finished result of the same order."""
     replaceable = order.overwrite or find_earlier(order) is not None
-    check_target(order.source, order.target, replaceable, order.encoding.frames, creates_folder)
+    order, kept = resolve_frame_names(order)
+    check_target(order.source, order.target, replaceable, order.encoding.frames, creates_folder, kept)
 
 
 def plan_run(order: Order) -> tuple[VideoPlan, Finished | None]:

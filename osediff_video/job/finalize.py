@@ -93,7 +93,7 @@ def export_images(plan: VideoPlan, folder: Path, segments: list[Segment], part: 
     if plan.suffix:
         export_gif(folder, segments, plan.encoder, part, with_record(gif_tags(plan.path), made))
     else:
-        export_folder(folder, segments, plan.encoder, part)
+        export_folder(folder, segments, plan.encoder, part, plan.kept_names)
 
 
 def assembly_of(plan: VideoPlan, track: Track, cut: Cut, jumps: tuple[Jump, ...], made: str | None) -> Assembly:
@@ -177,6 +177,6 @@ def copy_date(source: Path, part: Path) -> list[str]:
 def rename_to_target(plan: VideoPlan, part: Path) -> None:
     """Give the finished `part` the name of the target. Raises OutputError; the work stays."""
     try:
-        put_in_place(part, plan.target, plan.overwrite, plan.encoder.frames)
+        put_in_place(part, plan.target, plan.overwrite, plan.encoder.frames, plan.kept_names)
     except OutputError as error:
         raise OutputError(f"{error}; the work is kept in {part.parent}") from error

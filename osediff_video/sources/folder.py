@@ -1,6 +1,5 @@
 """Read a folder of frames as a source."""
 
-import itertools
 import math
 import re
 from collections import Counter
@@ -19,6 +18,7 @@ from osediff_video.images.hdr_stills import stated_color, tagged_color, to_full_
 from osediff_video.images.image_file import read_image
 from osediff_video.media.side_data import FRAME_METADATA
 from osediff_video.sources.frame_headers import FrameHeader, cite_frames, main_size, read_header
+from osediff_video.sources.frame_order import order_frames
 from osediff_video.suffixes import IMAGES, frame_name, is_image, is_pattern, is_video, numbered, unreadable
 from osediff_video.types import Bookmark, ColorTags, Faults, Frame, ImageArray, Plane, VideoInfo
 
@@ -41,15 +41,17 @@ def is_sequence(path: Path) -> bool:
 
 
 def list_frames(folder: Path) -> list[Path]:
-    """Return the image files of a folder in natural order, or those of a pattern such as in/%06d.png by their numbers.
+    """Return the image files of a folder, or of a pattern such as in/%06d.png, in order. Raises MediaError."""
+    return list(order_frames(find_frames(folder))[0])
 
-    Raises MediaError when there are none.
-    """
+
+def find_frames(folder: Path) -> tuple[Path, ...]:
+    """Return the image files of a folder or a pattern. Raises MediaError when there are none."""
     if is_pattern(folder):
         if paths := numbered(folder):
-            return paths
+            return tuple(paths)
         raise MediaError(f"{folder}: no frames of this pattern; expected names such as {frame_name(folder.name, 1)}")
-    paths = sorted((p for p in folder.iterdir() if is_visible_image(p) and p.is_file()), key=natural_order)
+    paths = tuple(path for path in folder.iterdir() if is_visible_image(path) and path.is_file())
     if not paths:
         if not any(folder.iterdir()):
             raise MediaError(f"{folder}: is empty, it holds no videos and no frames")
@@ -58,32 +60,16 @@ def list_frames(folder: Path) -> list[Path]:
         raise MediaError(
             f"{folder}: holds no frames; expected images ({' '.join(IMAGES)}){unreadable(folder.iterdir())}"
         )
-    refuse_twins(folder, paths)
     return paths
 
 
-def refuse_twins(folder: Path, paths: list[Path]) -> None:
-    """Refuse a folder that holds the same frame in two formats, or two numbered sequences. Raises MediaError."""
-    first: dict[str | int, Path] = {}
-    are_numbered = all(len(re.findall(r"\d+", path.stem)) == 1 for path in paths)
-    for path in paths:
-        other = first.setdefault(int(re.sub(r"\D", "", path.stem)) if are_numbered else path.stem, path)
-        if other != path and (other.stem == path.stem or other.suffix.lower() != path.suffix.lower()):
-            patterns = [re.sub(r"\d+(?=\D*$)", lambda n: f"%0{len(n[0])}d", p.stem) + p.suffix for p in (other, path)]
-            choice = f"name one sequence, {' or '.join(str(folder / name) for name in patterns)}"
-            raise MediaError(
-                f"{folder}: {other.name} and {path.name} would be the same frame; "
-                f"{choice if '%' in patterns[0] else 'move one kind to another folder'}"
-            )
-
-
 class FolderSource:
-    """Read a folder of frames as a video: in natural order, one tick of the time base each, converted to sRGB.
+    """Read a folder of frames as a video: in order, one tick of the time base each, converted to sRGB.
 
     start_s, end_s: the part that is read, in seconds from the first frame at `fps`; None is the beginning and the end.
     mixed_sizes: frames of other sizes are fitted into the size that most have, on black; else they are an error.
     allow_damaged: the frame before stands in for one that cannot be read; else that is an error.
-    notes: sentences on what is done to frames that are not alike.
+    notes: sentences on the order, and on what is done to frames that are not alike.
     """
 
     last_sign = math.inf
@@ -100,15 +86,19 @@ class FolderSource:
         allow_damaged: bool = False,
     ) -> None:
         """Look at the header of every frame. Raises MediaError for frames that cannot be read or are not alike."""
-        paths, self.faults = list_frames(folder), Faults()
+        paths, notes = order_frames(find_frames(folder))
+        self.notes = list(notes)
+        if is_pattern(folder) and (negative := folder.with_name(frame_name(folder.name, -1))).exists():
+            self.notes.append(f"a pattern leaves out negative numbers, such as {negative.name}; name the folder")
+        self.faults = Faults()
         self.first = math.ceil((start_s or 0) * fps)
-        self.paths = paths[self.first : None if end_s is None else math.ceil(end_s * fps)]
+        self.paths = list(paths[self.first : None if end_s is None else math.ceil(end_s * fps)])
         if not self.paths:
             raise MediaError(
                 f"{folder}: holds {len(paths)} frames, {float(len(paths) / fps):g} s at {float(fps):g} per second; "
                 f"nothing from {float(start_s or 0):g} s on"
             )
-        self.allow_damaged, self.notes = allow_damaged, list[str]()
+        self.allow_damaged = allow_damaged
         headers = self.readable(folder, [read_header(path) for path in self.paths])
         width, height = main_size(headers)
         odd = [header for header in headers if header.size != (width, height)]
@@ -205,16 +195,3 @@ def on_black(image: ImageArray, alpha: Plane | None, height: int, width: int) ->
     margins = ((top, height - inner_height - top), (left, width - inner_width - left))
     framed = cast(ImageArray, np.pad(resize_bicubic(image, inner_height, inner_width), (*margins, (0, 0))))
     return framed, None if alpha is None else np.pad(resize_bicubic(alpha, inner_height, inner_width), margins)
-
-
-def gaps(paths: list[Path]) -> str | None:
-    """Describe the numbers that are missing between the frames' names; None when there are none."""
-    numbers = [[int(n) for n in re.findall(r"\d+", path.stem)] for path in paths]
-    if not all(numbers) or len({len(row) for row in numbers}) != 1:
-        return None
-    last = [row[-1] for row in numbers]
-    missing = [n for a, b in itertools.pairwise(last) for n in range(a + 1, min(b, a + 1000))]
-    if not missing:
-        return None
-    shown = ", ".join(map(str, missing[:5])) + (", ..." if len(missing) > 5 else "")
-    return f"{len(missing)} numbers are missing between the frames ({shown}); the rest is taken as one sequence"

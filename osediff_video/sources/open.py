@@ -16,7 +16,7 @@ from osediff_video.options import VideoOptions
 from osediff_video.sources.animation import AnimationSource, is_animation
 from osediff_video.sources.aspect import aspect_notes, with_aspect
 from osediff_video.sources.cropping import choose_window, crop_notes, cropped_images, cropped_info
-from osediff_video.sources.folder import FolderSource, gaps, is_sequence
+from osediff_video.sources.folder import FolderSource, is_sequence
 from osediff_video.sources.interlacing import choose_deinterlacer, deinterlaced_info, follows_combs
 from osediff_video.sources.no_effect import without_effect
 from osediff_video.suffixes import PIPE, is_photo
@@ -35,9 +35,8 @@ def open_source(path: Path, options: VideoOptions, sampled: Fields | None = None
         source = FolderSource(
             path, options.fps, options.start_s, options.end_s, mixed_sizes=mixed, allow_damaged=damaged
         )
-        missing = gaps(source.paths)
         whole = replace(source.info, duration_s=float((source.first + len(source.paths)) / options.fps))
-        notes = [*source.notes, *([missing] if missing else []), *without_effect(whole, options, of_images=True)]
+        notes = [*source.notes, *without_effect(whole, options, of_images=True)]
         return with_geometry(source, notes, options)
     if is_animation(path):
         animation = AnimationSource(path, options.start_s, options.end_s)

@@ -1,5 +1,6 @@
 """Numbered frames, as FFmpeg names them, go in and come out: names, depth, order, resumption and refusals."""
 
+from dataclasses import replace
 from fractions import Fraction
 
 import numpy as np
@@ -130,3 +131,44 @@ def test_frames_resume_where_they_were_stopped(tmp_path):
     made(source, tmp_path / "whole" / "%04d.tif")
     for path in sorted((tmp_path / "whole").iterdir()):
         assert path.read_bytes() == (tmp_path / "out" / path.name).read_bytes()
+
+
+def test_frames_keep_their_names_through_a_resumption(tmp_path):
+    source = write_frames(tmp_path / "in", "shot.%04d.tif", range(-3, 30)).parent
+    options = replace(OFF, keep_names=True, start_s=Fraction(1, 6))
+
+    def make(target, **settings):
+        return upscale_video(source, tmp_path / target, PlainResize(), Encoding(), options, **settings)
+
+    def stop(progress):
+        if progress.frames == 28:
+            raise KeyboardInterrupt
+
+    with pytest.raises(KeyboardInterrupt):
+        make("out", progress=stop)
+    assert make("out").resumed == 24
+    assert make("out").already_finished
+    make("out", overwrite=True)
+    names = {path.name for path in (tmp_path / "out").iterdir()}
+    assert names == {f"shot.{number:04d}.tif" for number in range(-2, 30)}
+    for name in names:
+        assert np.array_equal(read_image(tmp_path / "out" / name).image, read_image(source / name).image)
+    (tmp_path / "out" / "shot.0500.tif").touch()
+    with pytest.raises(OutputError, match=r"holds shot\.0500\.tif"):
+        make("out", overwrite=True)
+
+
+def test_kept_names_take_the_format_of_a_pattern_and_refuse_new_frames(tmp_path):
+    source = write_frames(tmp_path / "in", "a%d.png", [7, 8]).parent
+    words = ["upscale", source, "--model", "none", "--keep-names", "-o"]
+    run(*words, tmp_path / "out" / "%d.jpg")
+    assert sorted(path.name for path in (tmp_path / "out").iterdir()) == ["a7.jpg", "a8.jpg"]
+    assert "--keep-names" in run(*words, tmp_path / "more", "--interpolate", "2x", code=1)
+    assert "--keep-names: without effect" in run(*words, tmp_path / "out.mp4")
+
+
+def test_the_assumed_frame_rate_of_a_video_is_printed(tmp_path):
+    words = ["upscale", write_frames(tmp_path / "in", "%d.png", [1, 2]), "--model", "none", "-o"]
+    assert "25 fps; --fps" in run(*words, tmp_path / "assumed.mp4")
+    assert "--fps" not in run(*words, tmp_path / "given.mp4", "--fps", 24)
+    assert "--fps" not in run(*words, tmp_path / "frames")

@@ -1,7 +1,7 @@
 """Export finished segments as something other than a video: a folder of frames, or a GIF."""
 
 import shutil
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from fractions import Fraction
 from pathlib import Path
 from typing import cast
@@ -46,15 +46,18 @@ def choose_layout(plan: EncoderPlan) -> str:
     return rgb_layout("16" in plan.pix_fmt, plan.alpha)
 
 
-def export_folder(folder: Path, segments: list[Segment], plan: EncoderPlan, target: Path) -> None:
-    """Write the numbered frames, from 1, into `target`, which must not exist. Raises OutputError."""
+def export_folder(folder: Path, segments: list[Segment], plan: EncoderPlan, target: Path, kept: Sequence[str]) -> None:
+    """Write the frames into `target`, which must not exist. Raises OutputError.
+
+    kept: their names, by timestamp; without any they are numbered from 1.
+    """
     shutil.rmtree(target, ignore_errors=True)
     try:
         target.mkdir()
-        for number, (frame, _) in enumerate(stored_frames(folder, segments), 1):
+        for number, (frame, pts) in enumerate(stored_frames(folder, segments), 1):
             pixels = frame.to_ndarray(format=choose_layout(plan))
             alpha = cast(Plane, pixels[..., 3]) if plan.alpha else None
-            path = target / frame_name(plan.frames, number)
+            path = target / (kept[pts] if kept else frame_name(plan.frames, number))
             image = convert_frame(cast(ImageArray, pixels[..., :3]), alpha, plan.color, path.suffix)
             write_image(path, image.fitted(path.suffix)[0])  # what is lost is noted in the plan
     except (OSError, av.FFmpegError) as error:
