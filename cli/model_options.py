@@ -21,12 +21,7 @@ if TYPE_CHECKING:
 
 size_options = together([preset_option, flag("scale"), flag("size")])
 
-choice_options = together([
-    option(
-        MODEL, "--model", default="auto", show_default=True, metavar="NAME|FOLDER|FILE",
-        help="Model: fast, standard, best (after `models pull best`), or one from `models list`. fast is "
-        "lite-x2-small, standard is auto, and none only resizes. A file may be .safetensors, .pth or .onnx.",
-    ),
+device_options = together([
     option(MODEL, "--device", default="auto", show_default=True, help="Hardware: cpu, cuda, cuda:1, mps or xpu."),
     option(
         MODEL, "--precision", type=click.Choice(PRECISIONS), default="auto", show_default=True,
@@ -41,6 +36,15 @@ choice_options = together([
         "auto is what bench --tune found fastest, else vulkan where a GPU is discrete or was timed faster, "
         "else kernel or torch.",
     ),
+])  # fmt: skip
+
+choice_options = together([
+    option(
+        MODEL, "--model", default="auto", show_default=True, metavar="NAME|FOLDER|FILE",
+        help="Model: fast, standard, best (after `models pull best`), or one from `models list`. fast is "
+        "lite-x2-small, standard is auto, and none only resizes. A file may be .safetensors, .pth or .onnx.",
+    ),
+    device_options,
 ])  # fmt: skip
 
 model_options = together([choice_options, flags(spec for spec in specs_of(UpscaleOptions) if spec.name != "scale")])

@@ -2,16 +2,15 @@
 
 import dataclasses
 import shutil
-import sys
 import tempfile
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 
-import psutil
 import torch
 from accelerate import PartialState
 from accelerate.utils import broadcast_object_list
 
+from image_core.device.peak_memory import peak_ram, peak_vram
 from image_core.errors import RecipeError
 from train.data.material import held_out, open_material
 from train.loop import run
@@ -81,7 +80,8 @@ def _two_steps(recipe: Recipe, out: Path, trial: Path) -> Iterator[str]:
     yield f"a step: {images / pace[-1]:.2f} s ({pace[-1]:.2f} images per second, once warm)"
     total = format_duration(recipe.loop.steps * images / pace[-1])
     yield f"total: about {total} for {recipe.loop.steps} steps at this rate, without validation"
-    yield f"memory, measured: {peak_memory() / GB:.2f} GB at most"
+    peak = peak_vram(str(PartialState().device)) or peak_ram()
+    yield f"memory, measured: {peak / GB:.2f} GB at most"
     required, free = checkpoint * (recipe.loop.keep + 1), shutil.disk_usage(_existing(out)).free
     yield f"disk: {required / GB:.2f} GB for {recipe.loop.keep} checkpoints and one on the way, {free / GB:.1f} GB free"
     if required > free:
@@ -92,18 +92,6 @@ def _two_steps(recipe: Recipe, out: Path, trial: Path) -> Iterator[str]:
 
 def format_duration(seconds: float) -> str:
     return f"{seconds / 3600:.1f} h" if seconds >= 3600 else f"{max(1, round(seconds / 60))} min"
-
-
-def peak_memory() -> int:
-    """Return the peak memory in bytes, of the GPU if there is one, else of this process."""
-    if torch.cuda.is_available():
-        return torch.cuda.max_memory_allocated()
-    if sys.platform == "win32":
-        return psutil.Process().memory_info().peak_wset
-    import resource  # not on Windows
-
-    unit = 1 if sys.platform == "darwin" else 1024
-    return resource.getrusage(resource.RUSAGE_SELF).ru_maxrss * unit
 
 
 def _existing(path: Path) -> Path:

@@ -111,6 +111,7 @@ def test_nothing_is_downloaded_unasked(site):
 
 def test_a_pulled_model_runs_by_name_until_it_is_removed(site):
     said = command("pull", "tiny")
+    assert "warning: tiny failed the test" in said and "kept" in said  # its weights are random
     assert said.index("non-commercial") < said.index("downloading") < said.index("--model tiny")
     assert np.array_equal(load_upscaler("tiny")([IMAGE])[0], load_upscaler(str(site.main))([IMAGE])[0])
     assert [(one.installed, one.speed) for one in list_models() if one.name == "tiny"] == [(True, 2.5)]

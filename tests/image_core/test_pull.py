@@ -72,7 +72,8 @@ def test_authors_and_licences_are_shown_before_the_download(hub, models, name):
         assert KNOWN[name].author in text and "Apache-2.0" in text and "RAIL++-M" in text
     assert all(KNOWN["adcsr"].download.revision in path for _, path, _ in hub.seen if "AdcSR" in path)
     assert name in [model.name for model in list_models() if model.installed]
-    assert "installed already" in run("pull", name)
+    again = run("pull", name)
+    assert "installed already" in again and f"models verify --run {name}" in again and "failed" not in again
 
 
 @pytest.mark.slow

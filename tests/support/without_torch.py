@@ -66,6 +66,7 @@ def automatic_choice():
         assert re.search(rf" {model}( on cpu|$)", said := run(words), re.MULTILINE), f"{words}: {said}"
     assert read_frame("clip_x4.mp4").shape == (192, 256, 3)
     assert upscale_image(read_frame("clip.mp4")[:24, :32]).shape == (96, 128, 3)
+    assert "passed" in run("models verify --run lite -o checked")
     assert re.search(r"model lite +OK", run("doctor"))
 
 

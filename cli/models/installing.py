@@ -1,0 +1,93 @@
+"""Define `models pull` and `models remove`."""
+
+import sys
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import click
+
+from cli.help import command, option
+from cli.models.options import BUNDLE, FORMER, PARTS, bundle_options
+from cli.models.verifying import check_pulled_model
+from cli.printing import has_terminal, printable, say
+from image_core.errors import ModelNotFoundError
+
+if TYPE_CHECKING:
+    from image_core.bundle import Bundle
+    from image_core.community.catalogue import Entry
+
+
+@command(former=FORMER)
+@click.argument("name")
+@option(PARTS, "--tagger", is_flag=True, help="Add RAM and DAPE, which tag images, to a new or installed sd21.")
+@option(PARTS, "--offline", is_flag=True, help="Use only files that were downloaded before.")
+@bundle_options
+def pull(name: str, tagger: bool, offline: bool, output: Path | None, merge: bool, prompts: tuple[str, ...]) -> None:
+    """Download the model NAME: from its author's address, or from the Hugging Face Hub and its mirrors.
+
+    The licence is shown first, and every file is checked against its hash. Interrupted at any time, the same command
+    resumes; an installed model is only checked. HF_HUB_OFFLINE, HF_ENDPOINT and HF_TOKEN are honoured.
+    An upscaler is then tested as by `models verify --run`, unless it is large and there is no GPU. A failed test is a
+    warning: the model stays installed, and the exit code is 0.
+    """
+    from huggingface_hub.utils import disable_progress_bars
+
+    from image_core.community.catalogue import entries
+    from image_core.device.installation import require_torch
+    from image_core.models import faces
+    from image_core.models.catalogue import EMBEDDED, TIERS, models_folder
+    from image_core.models.downloads import pull as pull_model
+    from image_core.models.published import KNOWN
+
+    if not has_terminal():
+        disable_progress_bars()
+    name = name.lower()
+    if name in TIERS or any(name == folder.name for folder in EMBEDDED.iterdir()):
+        raise ModelNotFoundError(f"{name} is bundled and needs no download; use it with --model {name}")
+    if (entry := entries().get(name)) and not output:
+        entry = entries()[entry.installed_as]
+    target = output or models_folder() / (entry.name if entry else name)
+    if entry and (tagger or merge or prompts):
+        raise click.UsageError(f"--tagger, --merge and --prompt are for sd21; leave them out for {name}")
+    if name == faces.NAME and (tagger or merge or prompts or output):
+        raise click.UsageError(f"--tagger, --merge, --prompt and --output are for upscalers; leave them out for {name}")
+    if (entry and entry.needs_torch) or name in (*KNOWN, faces.NAME):
+        require_torch(f"the model {name}")
+    try:
+        if name == faces.NAME:
+            say(f"{faces.pull_files(offline, say)}: ready, use it with --faces")
+            return
+        if entry:
+            bundle = pull_entry(entry, target, offline)
+        else:
+            bundle = pull_model(name, target, tagger=tagger, merge=merge, prompts=prompts, offline=offline, report=say)
+    except KeyboardInterrupt:
+        say("stopped; downloaded files are kept. Run the same command again to resume.")
+        raise SystemExit(1) from None
+    say(f"{bundle.path}: ready, use it with --model {bundle.path if output else name}")
+    check_pulled_model(str(bundle.path) if output else target.name)
+
+
+def pull_entry(entry: "Entry", target: Path, offline: bool) -> "Bundle":
+    say(f"{entry.title} by {entry.author}, {entry.page}")
+    say(f"licence: {entry.terms}")
+    from image_core.community.install import install
+
+    for file in () if offline or target.exists() else entry.files.values():
+        say(f"downloading {file.download_bytes / 1e6:.1f} MB from {file.url}")
+    with click.progressbar(length=entry.download_bytes, file=sys.stderr, hidden=not has_terminal()) as bar:
+        return install(entry, target, offline, lambda done, _: bar.update(done - bar.pos))
+
+
+@command()
+@click.argument("name")
+@option(BUNDLE, "--yes", is_flag=True, help="Do not ask first.")
+def remove(name: str, yes: bool) -> None:
+    """Delete the model NAME, which you pulled or imported, from this machine."""
+    from image_core.models import faces
+    from image_core.models.catalogue import models_folder, remove_model
+
+    folder = faces.get_folder() if faces.is_named(name) else models_folder() / name
+    if not yes:
+        click.confirm(f"Delete {printable(str(folder))}?", abort=True, err=True)
+    say(f"{faces.remove_files() if faces.is_named(name) else remove_model(name)}: removed")

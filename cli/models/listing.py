@@ -1,0 +1,102 @@
+"""Define `models list` and `models show`."""
+
+from collections.abc import Iterator, Mapping
+from dataclasses import asdict
+from pathlib import Path
+
+import click
+
+from cli.help import command
+from cli.printing import say, write
+
+
+@command("list")
+def list_models() -> None:
+    """Show what each model is for, its scale, size, speed and licence: those installed, then those to download."""
+    from image_core.device.installation import is_small, pip_install
+    from image_core.models import faces
+    from image_core.models.catalogue import models_folder
+    from image_core.models.published import KNOWN
+    from osediff_video.workflow.models import list_models as listed
+
+    infos = listed()
+    for installed, title in ((True, "Installed"), (False, "To download with osediff-video models pull NAME")):
+        write(title)
+        for model in (one for one in infos if one.installed == installed):
+            if model.damage:
+                write(f"{model.name}: damaged. {model.damage}")
+                continue
+            speed = "" if model.speed is None else f"speed {model.speed:g}"
+            terms = f"{model.licence}{'; needs torch' if model.unavailable else ''}"
+            write(f"{model.name + ':':19} x{model.scale:<2g} {model.bytes / 1e6:6.1f} MB  {speed:11}  {terms}")
+            write(f"    {model.description}")
+        if faces.is_installed() == installed:
+            terms = f"{faces.CARD['licence']}{'; needs torch' if is_small() else ''}"
+            write(f"{faces.NAME + ':':19} {faces.CARD['download']}. {terms}")
+            write(f"    {faces.CARD['summary']}")
+        click.echo("\n" * installed, nl=False)
+    for name, known in KNOWN.items():
+        if name not in (model.name for model in infos):
+            terms = f"{known.licence}{'; needs torch' if is_small() else ''}"
+            write(f"{name + ':':19} {known.describe_size()}. {terms}")
+            write(f"    {known.summary}")
+    say("Speed is the frame rate on a CPU relative to realesr-general; ours are slower where they remove damage.")
+    say(f"Models are kept in {models_folder()}")
+    if is_small():
+        say(f"This installation has no torch. To add it, run {pip_install('.')} in a copy of the repository.")
+
+
+@command()
+@click.argument("name")
+def show(name: str) -> None:
+    """Show the model card of NAME: data, recipe, measurements, limits."""
+    from image_core.community.catalogue import entries
+    from image_core.models import faces
+    from image_core.models.catalogue import find_model, needs_torch, usable_names
+    from image_core.models.published import KNOWN
+
+    if faces.is_named(name):
+        for line in _lines(faces.CARD | {"installed": "yes" if faces.is_installed() else "no"}, ""):
+            write(line)
+        return
+    if name not in usable_names() and not Path(name).exists() and (known := KNOWN.get(name)):
+        about = {"name": name, **known.card, "licence": known.licence, "download": known.describe_size()}
+        for line in _lines(about | {"installed": "no"}, ""):
+            write(line)
+        return
+    if name not in usable_names() and (entry := entries().get(name)):
+        for line in _lines(
+            asdict(entry) | {"licence": entry.terms, "grain": "auto" if entry.grain else None, "installed": "no"}, ""
+        ):
+            write(line)
+        return
+    bundle = find_model(name)
+    config = bundle.config
+    facts: dict[str, object] = {"name": config.name, "licence": config.licence, "kind": config.kind}
+    controls = find_model(config.prefilter).config.controls if config.prefilter else config.controls
+    stated = {"networks": config.networks, "controls": controls, "partner up to x3": config.partner}
+    stated |= {"setting of": config.setting_of, "prefilter": config.prefilter, "grain": "auto" * config.grain}
+    facts |= {key: value for key, value in stated.items() if value}
+    if config.defaults:
+        facts["in place of auto"] = " ".join(f"--{name} {value:g}" for name, value in config.defaults.items())
+    facts |= {
+        "precision": config.precision,
+        "needs PyTorch": "yes" if needs_torch(bundle) else "not on a CPU",
+    }
+    if config.timestep:
+        facts |= {"timestep": config.timestep}
+    if bundle.tiny_decoder:
+        facts["decoder"] = f"the AutoencoderTiny in {bundle.tiny_decoder}"
+    for line in _lines(facts | config.card, ""):
+        write(line)
+
+
+def _lines(facts: Mapping[str, object], indent: str) -> Iterator[str]:
+    for name, value in facts.items():
+        if isinstance(value, dict):
+            yield f"{indent}{name}:"
+            yield from _lines(value, indent + "  ")
+        elif isinstance(value, list | tuple):
+            yield f"{indent}{name}: {', '.join(map(str, value))}"
+        elif value is not None:
+            yield f"{indent}{name}: {value}"

@@ -1,0 +1,1 @@
+"""Check that a model gives a plausible picture on this machine: `models verify --run`."""
