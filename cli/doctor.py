@@ -28,7 +28,6 @@ def doctor() -> None:
     from image_core.device.choice import may_have_gpu, processor_features
     from image_core.device.free_memory import free_ram
     from image_core.device.processor import cores
-    from image_core.vulkan.gpus import find_gpu, free_vram
 
     write(f"{'ffmpeg':24} libavcodec {'.'.join(map(str, av.library_versions['libavcodec']))}")
     memory = psutil.virtual_memory()
@@ -40,8 +39,7 @@ def doctor() -> None:
     found = gpus() if may_have_gpu() or not (is_small() or problems) else {}
     for name, facts in (found or {"gpu": "none that torch can use"}).items():
         write(f"{name:24} {facts}")
-    if card := find_gpu():
-        write(f"{'vulkan':24} {card.name}, {card.kind}, {free_vram(card) / 1e9:.1f} GB free")
+    check_vulkan()
     encoders = [name for name in ENCODERS if is_encoder(name)]
     write(f"{'encoders':24} {' '.join(encoders)}")
     if "libx264" not in encoders:
@@ -61,6 +59,22 @@ FEATURES = ("avx2", "avx512f", "avx512_vnni", "avx512_bf16", "amx_bf16", "amx_in
 """Of a processor: what the speed of a model hangs on."""
 
 HARDWARE = ("nvenc", "qsv", "amf", "videotoolbox")
+
+
+def check_vulkan() -> None:
+    """Try the drivers again, and print the GPU or their failure. That is no problem of the installation."""
+    from image_core.vulkan.gpus import find_driver_failure, find_gpu, free_vram
+    from image_core.vulkan.probe import forget_probe
+
+    forget_probe()
+    if failure := find_driver_failure():
+        write(
+            f"{'vulkan':24} {failure} when it was started, so Vulkan is not used. Update the drivers of all GPUs, "
+            "integrated ones too, or select a working one with VK_DRIVER_FILES. They are tried again after an update "
+            "or a restart, and by this command. --device cpu skips them."
+        )
+    elif card := find_gpu():
+        write(f"{'vulkan':24} {card.name}, {card.kind}, {free_vram(card) / 1e9:.1f} GB free")
 
 
 def check_models() -> list[str]:

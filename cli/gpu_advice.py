@@ -8,7 +8,7 @@ from image_core.device.installation import complaint, is_small, pip_install
 from image_core.engines.choice import find_gpu_problem
 from image_core.engines.tuned import gpu_speed_file, read_gpu_speedup, read_tuned, tuned_file
 from image_core.models.choice import choose_model
-from image_core.vulkan.gpus import SOFTWARE, find_gpu
+from image_core.vulkan.gpus import SOFTWARE, find_driver_failure, find_gpu
 
 TORCH_INDEX = "https://download.pytorch.org/whl"
 
@@ -26,6 +26,8 @@ def describe_hardware() -> str:
 
 def explain_vulkan() -> str:
     """Return why Vulkan is not chosen."""
+    if failure := find_driver_failure():
+        return failure
     gpu = find_gpu()
     if gpu is None and (missing := complaint("vulkan")):
         return f"any GPU can be used through Vulkan, but {missing}"

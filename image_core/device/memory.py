@@ -68,7 +68,7 @@ class Planner:
     bytes_per_pixel: peak memory of the model for each output pixel, in one pass of the UNet. gate: of those who use the
     model. most_workers: as many are fastest here, where that was measured. most_bytes: what is free where the model
     computes, if that is not the device of its tensors. reported: what has been said once.
-    is_on_gpu: also where the tensors stay on the CPU, as with Vulkan.
+    is_on_gpu: also where the tensors stay on the CPU, as with Vulkan. leave_gpu: see `Engine.leave_gpu`.
     """
 
     def __init__(self, device: object, bytes_per_pixel: int) -> None:
@@ -78,6 +78,7 @@ class Planner:
         self.lock, self.gate = threading.RLock(), Gate()
         self.most_workers: int | None = None
         self.most_bytes: int | None = None
+        self.leave_gpu: Callable[[], bool] = lambda: False
         self._room_bytes: int | None = None
         self._most_pixels: int | None = None
         self._fixed: dict[Size, Workload] = {}
@@ -153,6 +154,15 @@ class Planner:
             pixels = lighter.pixels(*size)
             self._most_pixels = min(pixels, self._most_pixels or pixels)
             return self.completed(lighter, size)
+
+    def move_to_cpu(self) -> bool:
+        """Plan anew for the RAM if the engine can leave its GPU, and return whether it did."""
+        if not self.leave_gpu():
+            return False
+        with self.lock:
+            self.most_bytes = self._room_bytes = self._most_pixels = None
+            self._fixed.clear()
+        return True
 
     @property
     def _other_device(self) -> str:

@@ -10,7 +10,7 @@ from typing import Generic, TypeVar
 from image_core.device.memory import Planner, Size, Workload, attempt, empty_cache
 from image_core.device.precision import with_more_precision
 from image_core.device.workers import WorkerLayout, Workers
-from image_core.errors import NotFiniteError
+from image_core.errors import NotFiniteError, OutOfMemoryError
 from image_core.options import UpscaleOptions
 
 T = TypeVar("T")
@@ -105,7 +105,12 @@ class Scheduler:
 
     def _lower(self, size: Size, failed: Workload) -> Workload:
         empty_cache(self.planner.device_type)
-        workload = self.planner.lower(size, failed)
+        try:
+            workload = self.planner.lower(size, failed)
+        except OutOfMemoryError:
+            if not self.planner.move_to_cpu():
+                raise
+            return self.workload_for(*size)
         self.report(f"out of memory: retrying with batches of {workload.batch}, {workload.division}")
         return workload
 

@@ -5,7 +5,7 @@ from image_core.engines.tuned import read_gpu_speedup, read_tuned
 from image_core.errors import ModelNotFoundError
 from image_core.kernel.choice import find_kernel
 from image_core.options import ENGINES, Engine, Precision
-from image_core.vulkan.gpus import DISCRETE, find_gpu, free_vram
+from image_core.vulkan.gpus import DISCRETE, find_driver_failure, find_gpu, free_vram
 
 LEAST_VRAM_BYTES = 256 << 20
 """With less, the tiles would be mostly margins."""
@@ -22,14 +22,18 @@ def preferred_engine(engine: Engine, device: str, covered: bool, fast: bool = Fa
         return engine
     if (tuned := read_tuned(fast)) is not None and (allow_gpu or tuned.engine != "vulkan"):
         return tuned.engine
-    gpu = find_gpu() if allow_gpu else None
-    if gpu is None:
+    if not allow_gpu:
         return "auto"
+    gpu = find_gpu()
+    if gpu is None:
+        return "vulkan" if find_driver_failure() else "auto"  # so that `find_gpu_problem` is reported
     return "vulkan" if gpu.kind == DISCRETE or (read_gpu_speedup(gpu) or 0) > 1 else "auto"
 
 
 def find_gpu_problem() -> str | None:
     """Return why Vulkan cannot compute now; None if it can."""
+    if failure := find_driver_failure():
+        return f"{failure}, see osediff-video doctor"
     gpu = find_gpu()
     if gpu is None:
         return complaint("vulkan") or "no Vulkan driver finds a GPU"

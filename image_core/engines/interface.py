@@ -138,6 +138,15 @@ class Engine:
         self.most_bytes: int | None = None
         self.is_on_gpu = not spec.device.startswith("cpu")
 
+    @property
+    def has_left_gpu(self) -> bool:
+        """Return whether the CPU has taken over from a GPU that failed."""
+        return False
+
+    def leave_gpu(self) -> bool:
+        """Let the CPU take over from a GPU whose memory is too small, and return whether that changes anything."""
+        return False
+
     def load_doubler(self, weights: CompactWeights) -> Doubler:
         """Return a compact network, with the step around it."""
         raise NotImplementedError

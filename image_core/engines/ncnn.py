@@ -6,7 +6,9 @@ the kernel needs it.
 
 import copy
 from collections.abc import Callable, Sequence
-from functools import partial
+from dataclasses import replace
+from functools import cache, partial
+from typing import ParamSpec, TypeVar
 
 from image_core.compact.doubler import Doubler
 from image_core.compact.on_kernel import KernelDoubler
@@ -16,6 +18,7 @@ from image_core.engines.interface import Convolutions, ImageNetwork, LoadSpec, S
 from image_core.engines.kernel import KernelEngine, run_in_tiles
 from image_core.images import Values
 from image_core.kernel.binding import Binding
+from image_core.kernel.choice import has_int16
 from image_core.kernel.feedforward import Conv, Feedforward
 from image_core.kernel.generator import ArrayGenerator
 from image_core.vulkan.bundled import State, pack_controls, write_compact, write_conv_unet, write_decoder, write_encoder
@@ -32,13 +35,37 @@ COMPACT_TOLERANCE = 0.03
 VRAM_FACTOR = 2
 """Estimated from the kernel's memory: ncnn also holds whole images of Winograd's products."""
 
+P = ParamSpec("P")
+T = TypeVar("T")
+
 
 class NcnnEngine(KernelEngine):
+    """Compute on a GPU, checked against the kernel in float32. successor: what `--device cpu` would have run."""
+
     def __init__(self, spec: LoadSpec, threads: Callable[[], int]) -> None:
         super().__init__(spec, threads)
         gpu = find_gpu()
         assert gpu is not None, "the engine was chosen with it"
         self.status = open_gpu(gpu)
+        self.successor = KernelEngine(replace(spec, engine="kernel", int16=spec.half and has_int16()), threads)
+
+    @property
+    def has_left_gpu(self) -> bool:
+        return self.status.is_lost
+
+    def leave_gpu(self) -> bool:
+        was_used = not self.status.is_lost
+        self.status.give_up("its memory is full even with the smallest tiles", self.spec.report)
+        return was_used
+
+    def hand_over(self, on_gpu: Callable[P, T], load: Callable[[], Callable[P, T]]) -> Callable[P, T]:
+        """Return a function that calls `on_gpu` until the GPU fails, and from then on what `load` returns."""
+        load = cache(load)
+
+        def call(*args: P.args, **kwargs: P.kwargs) -> T:
+            return (load() if self.status.is_lost else on_gpu)(*args, **kwargs)
+
+        return call
 
     def load_graph(self, written: GraphWriter, tolerance: float = IMAGE_TOLERANCE) -> GpuNetwork:
         """Return a network of the model, which from now on counts as running on a GPU."""
@@ -46,20 +73,27 @@ class NcnnEngine(KernelEngine):
         self.is_on_gpu = True
         self.version = describe_version(gpu, self.spec.half)
         self.most_bytes = free_vram(gpu) // VRAM_FACTOR
-        return GpuNetwork(written, self.status, self.spec.report, self.spec.half, tolerance)
+        return GpuNetwork(written, self.status, self.spec.report, self.spec.half, tolerance, is_scheduled=True)
 
     def load_doubler(self, weights: CompactWeights) -> Doubler:
         on_cpu = super().load_doubler(weights)
-        return move_doubler(on_cpu, self.load_graph(write_compact(weights), COMPACT_TOLERANCE))
+        on_gpu = move_doubler(on_cpu, self.load_graph(write_compact(weights), COMPACT_TOLERANCE))
+        return self.hand_over(on_gpu, partial(self.successor.load_doubler, weights))
 
     def load_restoration(self, weights: CompactWeights) -> Callable[[Controls], Doubler]:
         build_on_cpu = super().load_restoration(weights)
         network = self.load_graph(write_compact(weights), COMPACT_TOLERANCE)
-        return lambda controls: move_doubler(build_on_cpu(controls), network, controls)
+
+        def build(controls: Controls) -> Doubler:
+            on_gpu = move_doubler(build_on_cpu(controls), network, controls)
+            return self.hand_over(on_gpu, lambda: self.successor.load_restoration(weights)(controls))
+
+        return build
 
     def load_convolutions(self, weights: CompactWeights) -> Convolutions:
         network = GpuNetwork(write_compact(weights), self.status, self.spec.report, False, IMAGE_TOLERANCE)
-        return partial(run_compact, network, super().load_convolutions(weights), None)
+        on_gpu = partial(run_compact, network, super().load_convolutions(weights), None)
+        return self.hand_over(on_gpu, partial(self.successor.load_convolutions, weights))
 
     def prepare_array_generator(self, autoencoder: State, unet: State) -> Callable[[Binding], ArrayGenerator]:
         build_on_cpu = super().prepare_array_generator(autoencoder, unet)
@@ -80,6 +114,12 @@ class NcnnEngine(KernelEngine):
         moved = move_modules(on_cpu, self.load_graph)
         use_kernel_for_generator(on_cpu, self.spec.report)  # only now: it replaces the layers
         return wrap_generator(moved, self.spec.device)
+
+    def load_image_network(self, denoise: float) -> ImageNetwork:
+        network = super().load_image_network(denoise)
+        if not self.is_on_gpu:
+            return network
+        return network._replace(run=self.hand_over(network.run, lambda: self.successor.load_image_network(denoise).run))
 
     def wrap_feedforward(self, network: Feedforward, convs: Sequence[Conv]) -> ImageNetwork:
         on_cpu = super().wrap_feedforward(network, convs)

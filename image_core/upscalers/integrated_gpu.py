@@ -24,6 +24,9 @@ TURNS = 3
 def move_to_faster_device(model: Upscaler) -> Upscaler:
     """Return the model for a long job. Whatever the user chose, or `bench --tune` found, stays."""
     asked = model.loaded_as
+    if asked is not None and model.runtime is not None and model.runtime.has_left_gpu:  # in an earlier job
+        precision = "fp32" if asked["precision"] == "fp32" else "auto"
+        return reload_upscaler(model, device="cpu", engine="auto", precision=precision)
     if asked is None or model.is_on_gpu or {asked["device"], asked["engine"], asked["precision"]} != {"auto"}:
         return model
     if not runs_on_vulkan(find_model(str(asked["model"]))) or read_tuned(model.options.fast):

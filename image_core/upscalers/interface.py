@@ -178,6 +178,7 @@ class Upscaler:
         self.kernel, self.provider, self.uses_torch = engine.version, engine.provider, engine.uses_torch
         self.identity, self.planner.most_bytes = self.identity + engine.identity, engine.most_bytes
         self.planner.is_on_gpu = engine.is_on_gpu
+        self.planner.leave_gpu = engine.leave_gpu
         self.runtime = engine
 
     def forward(self, batch: Batch) -> list[Prediction]:

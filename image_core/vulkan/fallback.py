@@ -10,7 +10,7 @@ import numpy as np
 from image_core.kernel.binding import Floats
 from image_core.vulkan.gpus import Gpu
 from image_core.vulkan.graph import GraphWriter
-from image_core.vulkan.runtime import GpuError, Graph
+from image_core.vulkan.runtime import FullMemoryError, GpuError, Graph
 
 IMAGE_TOLERANCE = 0.004
 """The RMS difference from the CPU that is allowed: half an 8-bit code value. Latents are about as large as images."""
@@ -51,11 +51,21 @@ def open_gpu(gpu: Gpu) -> GpuStatus:
 
 
 class GpuNetwork:
-    """Run a network from any thread. The GPU gets it at the first call."""
+    """Run a network from any thread. The GPU gets it at the first call.
+
+    is_scheduled: a `Scheduler` calls it, which answers a MemoryError with smaller tiles.
+    """
 
     def __init__(
-        self, written: GraphWriter, status: GpuStatus, report: Callable[[str], None], half: bool, tolerance: float
+        self,
+        written: GraphWriter,
+        status: GpuStatus,
+        report: Callable[[str], None],
+        half: bool,
+        tolerance: float,
+        is_scheduled: bool = False,
     ) -> None:
+        self.is_scheduled = is_scheduled
         self.written = written
         self.status = status
         self.report = report
@@ -71,26 +81,29 @@ class GpuNetwork:
         """Do as `Graph.run`. on_cpu: computes the same. clamp: limit the result to [-1, 1]."""
         on_cpu = cache(on_cpu)
         with self.status.lock:
-            self.calls += 1
-            needs_check = self.calls == self.next_check
-            if needs_check:
-                self.next_check *= CHECK_SPACING
+            needs_check = self.calls + 1 == self.next_check
             while not self.status.is_lost:
                 try:
                     self.graph = self.graph or Graph(self.written, self.status.gpu, self.half)
                     result = self.graph.run(planes, text)
                 except GpuError as error:
+                    if self.is_scheduled and isinstance(error, FullMemoryError):
+                        raise
                     self.status.give_up(str(error), self.report)
                     break
                 needs_check |= not is_plausible(result)
                 if clamp:
                     result.clip(-1, 1, out=result)
-                if not needs_check:
-                    return result
-                if np.sqrt(np.square(result - on_cpu(), dtype=np.float64).mean()) <= self.tolerance:
+                if not needs_check or np.sqrt(np.square(result - on_cpu(), dtype=np.float64).mean()) <= self.tolerance:
+                    self.count_call()
                     return result
                 self.step_down()
         return on_cpu()
+
+    def count_call(self) -> None:
+        self.calls += 1
+        if self.calls == self.next_check:
+            self.next_check *= CHECK_SPACING
 
     def step_down(self) -> None:
         if not self.half:

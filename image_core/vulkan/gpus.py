@@ -5,6 +5,7 @@ from functools import cache
 from typing import NamedTuple
 
 from image_core.device.silence import silence
+from image_core.vulkan.probe import Probe, load_probe
 
 DISCRETE = "discrete GPU"
 SOFTWARE = "software"
@@ -24,27 +25,38 @@ class Gpu(NamedTuple):
 
 
 @cache
-def find_gpu() -> Gpu | None:
-    """Return the best GPU that a driver for Vulkan finds; None where there is none, or ncnn is not installed."""
-    if importlib.util.find_spec("ncnn") is None:
-        return None
-    try:
-        with silence():
-            import ncnn
+def get_probe() -> Probe:
+    return load_probe() if importlib.util.find_spec("ncnn") else Probe([])
 
-            found = []
-            for number in range(ncnn.get_gpu_count()):
-                facts = ncnn.get_gpu_info(number)
-                found.append(Gpu(number, facts.device_name(), KINDS[min(facts.type(), len(KINDS) - 1)]))
-            favourite = ncnn.get_default_gpu_index()
-    except (ImportError, AttributeError):  # damaged, or built without Vulkan
+
+def find_gpu() -> Gpu | None:
+    """Return the best GPU that a working Vulkan driver finds; None where there is none, or ncnn is not installed."""
+    devices = get_probe().devices
+    if not devices:
         return None
-    return min(found, key=lambda gpu: (KINDS.index(gpu.kind), gpu.number != favourite), default=None)
+    best = devices[0]
+    return Gpu(best["number"], best["name"], KINDS[min(best["type"], len(KINDS) - 1)])
+
+
+def find_driver_failure() -> str | None:
+    """Return how a Vulkan driver failed when it was started; None if none did."""
+    failure = get_probe().failure
+    return failure and f"a Vulkan driver {failure}"
 
 
 def free_vram(gpu: Gpu) -> int:
     """Return how many bytes of its memory the driver says that a program may take."""
+    start_drivers()
     import ncnn
 
     device = ncnn.get_gpu_device(gpu.number)
     return int(device.get_heap_budget()) << 20 if device else 0
+
+
+@cache
+def start_drivers() -> None:
+    """Start the drivers in this process, without their list of features on the terminal."""
+    with silence():
+        import ncnn
+
+        ncnn.get_gpu_count()

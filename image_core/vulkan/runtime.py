@@ -25,6 +25,10 @@ class GpuError(RuntimeError):
     """Report that a GPU has not computed."""
 
 
+class FullMemoryError(GpuError, MemoryError):
+    """Report that a GPU has too little memory for an input of this size."""
+
+
 class Weights(ncnn.DataReader):
     """Give weights to ncnn as it asks for them; handed over as a whole it would read them later, when they are gone."""
 
@@ -67,7 +71,7 @@ class Graph:
                 extractor.input("in1", ncnn.Mat(text).clone())
             failure, result = extractor.extract(self.output)
         if failure == NO_MEMORY:
-            raise GpuError("its memory is full")
+            raise FullMemoryError("its memory is full")
         if failure or result.empty():
             raise GpuError(f"it stopped computing (error {failure})")
         return np.array(result)

@@ -64,7 +64,8 @@ def pytest_runtest_protocol(item):
 
 def describe_process(_, command=(), *__):
     is_ours = isinstance(command, list | tuple) and (command[0] == sys.executable or "osediff" in Path(command[0]).name)
-    return "starts a Python process" if is_ours else None
+    is_probe = is_ours and str(command[-1]).endswith("list_devices.py")  # once a session, by whichever test is first
+    return "starts a Python process" if is_ours and not is_probe else None
 
 
 @pytest.hookimpl(wrapper=True)

@@ -11,12 +11,17 @@ from image_core.engines.tuned import Tuned, write_tuned
 from image_core.errors import ModelNotFoundError
 from image_core.models.choice import choose_model
 from image_core.upscalers import integrated_gpu
+from image_core.vulkan import gpus
 from image_core.vulkan.gpus import find_gpu
+from image_core.vulkan.list_devices import list_devices
+from image_core.vulkan.probe import Probe
 from osediff_video import Encoding, load_upscaler, probe, upscale
 from osediff_video.job.resume import backend_changes, backend_in
 from osediff_video.processes.layout import can_share
 from osediff_video.shots.scenes import Scenes
+from tests.support.community_models import compact, write_model
 from tests.support.motion import pan
+from tests.support.tiny_lite import sample_images
 from tests.video.test_interpolation import clip
 
 ncnn = pytest.importorskip("ncnn", reason="the extra vulkan is not installed")
@@ -38,12 +43,12 @@ def plug_in(monkeypatch, tmp_path):
         monkeypatch.setattr(ncnn, "get_default_gpu_index", lambda: 0)
         monkeypatch.setattr(ncnn, "get_gpu_info", describe)
         monkeypatch.setattr(ncnn, "get_gpu_device", lambda _: SimpleNamespace(get_heap_budget=lambda: free_mb))
-        find_gpu.cache_clear()
+        monkeypatch.setattr(gpus, "start_drivers", lambda: None)
+        monkeypatch.setattr(gpus, "get_probe", lambda: Probe(list_devices()))
 
     monkeypatch.setattr(tuned, "tuned_file", lambda fast=False: tmp_path / f"tuned-{fast}.json")
     monkeypatch.setattr("image_core.device.choice.may_have_gpu", lambda: False)
-    yield set_gpus
-    find_gpu.cache_clear()
+    return set_gpus
 
 
 @pytest.fixture
@@ -175,3 +180,49 @@ def test_a_failure_in_mid_job_costs_no_frame_and_the_job_resumes_without_the_gpu
     plug_in()
     result = upscale(source, **settings)
     assert (result.frames, result.resumed) == (60, 48)
+
+
+def fail_above(monkeypatch, pixels, error):
+    """Let the driver fail for inputs of more pixels, and return the list of the sizes that it computed."""
+    if find_gpu() is None:
+        pytest.skip("no driver for Vulkan")
+    run = fallback.Graph.run
+    computed = []
+
+    def run_if_small(graph, planes, text):
+        if planes[0][0].size > pixels:
+            raise error("failed")
+        computed.append(planes[0][0].size)
+        return run(graph, planes, text)
+
+    monkeypatch.setattr(fallback.Graph, "run", run_if_small)
+    return computed
+
+
+@pytest.mark.integration
+def test_full_vram_leads_to_smaller_tiles_on_the_gpu(monkeypatch):
+    image = sample_images(1, 160, 200)[0]
+    computed = fail_above(monkeypatch, 80 * 100 - 1, fallback.FullMemoryError)
+    notes = []
+    [result] = load_upscaler("lite-x2-fast", engine="vulkan", report=notes.append)([image])
+    assert len(computed) > 1 and "tiles" in notes[-1] and not any("on the CPU" in note for note in notes)
+    assert np.abs(result.astype(int) - load_upscaler("lite-x2-fast", device="cpu")([image])[0]).max() <= 2
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("error", ["GpuError", "FullMemoryError"])
+@pytest.mark.parametrize(
+    "name", [*(pytest.param(name, marks=pytest.mark.slow) for name in ("lite-x2", "lite")), "compact.safetensors"]
+)
+def test_a_failed_gpu_hands_over_to_what_the_cpu_would_have_run(monkeypatch, tmp_path, name, error):
+    monkeypatch.chdir(tmp_path)
+    write_model(tmp_path / "compact.safetensors", compact())
+    images = sample_images(1, 48, 80)
+    fail_above(monkeypatch, 0, getattr(fallback, error))
+    notes = []
+    model = load_upscaler(name, engine="vulkan", report=notes.append)
+    model(images)
+    on_cpu = load_upscaler(name, device="cpu")
+    assert np.array_equal(model(images), on_cpu(images))
+    assert sum("on the CPU" in note for note in notes) == 1
+    assert integrated_gpu.move_to_faster_device(model).kernel == on_cpu.kernel

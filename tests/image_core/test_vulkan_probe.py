@@ -1,0 +1,83 @@
+"""Vulkan drivers are tried in a child process. A stand-in for ncnn crashes, hangs or answers."""
+
+import json
+
+import pytest
+
+from cli.doctor import check_vulkan
+from image_core.models.choice import choose_model
+from image_core.vulkan import gpus, probe
+from image_core.vulkan.probe import load_probe
+from osediff_video import load_upscaler
+
+pytestmark = pytest.mark.integration
+
+WORKING = """
+from types import SimpleNamespace
+print("[driver] ready")
+get_gpu_count = lambda: 1
+get_default_gpu_index = lambda: 0
+get_gpu_info = lambda _: SimpleNamespace(device_name=lambda: "card", type=lambda: 1)
+get_gpu_device = lambda _: None
+"""
+KILLED = "import os; os.kill(os.getpid(), 9)"
+
+
+@pytest.fixture
+def install(tmp_path, monkeypatch):
+    """Return what installs a stand-in, which counts its starts in a file."""
+
+    def write(code):
+        (tmp_path / "ncnn.py").write_text(f"open({str(tmp_path / 'starts')!r}, 'a').write('.')\n{code}")
+        monkeypatch.syspath_prepend(tmp_path)
+        gpus.get_probe.cache_clear()
+
+    monkeypatch.setattr(probe, "probe_file", lambda: tmp_path / "cache" / "vulkan.json")
+    monkeypatch.setattr("image_core.device.choice.may_have_gpu", lambda: False)
+    yield write
+    gpus.get_probe.cache_clear()
+
+
+@pytest.mark.parametrize(
+    ("code", "words"),
+    [(KILLED, "crashed"), ("import os; os._exit(0)", "crashed"), ("import time; time.sleep(60)", "did not answer")],
+)
+def test_after_a_failure_the_cpu_computes_with_one_note(install, code, words, monkeypatch, capsys):
+    install(code)
+    if "sleep" in code:
+        monkeypatch.setattr(probe, "TIMEOUT_S", 0.5)
+    messages = []
+    assert not load_upscaler(report=messages.append).is_on_gpu
+    [note] = [message for message in messages if message.startswith("note:")]
+    assert words in note and "doctor" in note
+    assert choose_model("lite") == choose_model("lite", "cpu", report=pytest.fail)
+    check_vulkan()
+    assert words in capsys.readouterr().out
+
+
+def test_the_answer_is_remembered_until_the_driver_changes(install, tmp_path, monkeypatch):
+    library = tmp_path / "driver.so"
+    library.write_text("1")
+    (tmp_path / "icd.json").write_text(json.dumps({"ICD": {"library_path": "./driver.so"}}))
+    monkeypatch.setenv("VK_DRIVER_FILES", str(tmp_path / "icd.json"))
+    install(KILLED)
+    assert load_probe().failure and load_probe().failure
+    assert (tmp_path / "starts").read_text() == "."
+    library.write_text("updated")
+    load_probe()
+    assert (tmp_path / "starts").read_text() == ".."
+
+
+def test_doctor_tries_the_drivers_again(install, tmp_path):
+    install(KILLED)
+    load_probe()
+    check_vulkan()
+    assert (tmp_path / "starts").read_text() == ".."
+
+
+@pytest.mark.parametrize("blocker", ["cache", "cache/vulkan.json"])
+def test_an_unwritable_or_damaged_cache_is_no_obstacle(install, tmp_path, blocker):
+    install(WORKING)
+    (tmp_path / blocker).parent.mkdir(exist_ok=True)
+    (tmp_path / blocker).write_text("{")
+    assert gpus.find_gpu() == (0, "card", "integrated GPU")
