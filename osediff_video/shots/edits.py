@@ -30,6 +30,9 @@ CUT_NOVELTY = 0.3
 CUT_EXCESS = 0.2
 """At a cut, at least this share of the structure is new, and so much more than in the steps nearby."""
 
+UNRELATED_NOVELTY = 0.5
+"""Pictures have nothing in common if more than this share of their structure is new, whatever the steps nearby."""
+
 LEAP = 0.03
 LEAP_RATIO = 6
 """It is also a cut if the view leaps by this share of its diagonal, and so many times as far as in any step nearby."""
@@ -108,6 +111,11 @@ def compare_thumbnails(early: NDArray[np.float32], late: NDArray[np.float32]) ->
     # optical flow loses a fast pan
     (right, down), _ = cv2.phaseCorrelate(after - np.float32(128), before - np.float32(128))
     return min(difference, compare_structures(before, after, (round(right), round(down))))
+
+
+def is_unrelated(early: NDArray[np.float32], late: NDArray[np.float32]) -> bool:
+    """Return whether two thumbnails show different things, as at a cut, or at every step of a fast slide show."""
+    return compare_thumbnails(early, late).novelty > UNRELATED_NOVELTY
 
 
 def compare_structures(before: NDArray[np.uint8], after: NDArray[np.uint8], pan: tuple[int, int]) -> Difference:

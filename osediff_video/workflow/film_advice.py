@@ -1,42 +1,101 @@
-"""Decide from the evidence which of `--deflicker`, `--despot` and `--stabilize` would help a video."""
+"""Decide from the evidence which repairs a video gets, and which are only suggested.
 
+A repair removes content, so it needs strong evidence. Each sign of film has a harmless cause too: a lamp flickers,
+birds and snow make spots, a time lapse jitters, and a night camera is monochrome.
+"""
+
+from typing import NamedTuple
+
+from osediff_video.parsing import AUTO_SHIFT
 from osediff_video.plan import VideoPlan
-from osediff_video.workflow.film_evidence import Evidence, measure_samples
+from osediff_video.workflow.film_evidence import Evidence, Signs, measure_samples
 from osediff_video.workflow.film_samples import sample_source
 
+FAINT_FLICKER = 0.6  # a codec alone causes up to about 0.5
 CLEAR_FLICKER = 0.9
+FAINT_DIRT = 0.15
+CLEAR_DIRT = 0.4
+FAINT_SHAKE = 0.1
 CLEAR_SHAKE = 0.3
-CLEAR_DARK_SPOTS = 2
-SHARE_FOR_FILM = 0.3
-"""Where a source is film, so much of the clear flicker or shake is enough."""
+LASTING_SHARE = 0.8
+"""Shake lasts if this share of the samples, and at least two, have half of the clear amount."""
+CLEAR_DELAY_PX = 1.0
 
 ADVICE = {
-    "deflicker": "the brightness flickers: try --deflicker, or --preset-file old-film",
-    "despot": "the film has dirt: try --despot",
-    "stabilize": "the picture shakes: try --stabilize",
+    "deflicker": ("--deflicker", "the brightness seems to flicker"),
+    "despot": ("--despot", "spots may be dirt, if this is film"),
+    "stabilize": ("--stabilize", "the picture shakes"),
+    "chroma_shift": (f"--chroma-shift {AUTO_SHIFT}", "the colour lies beside its edges"),
 }
+"""The option and the reason for each repair."""
 
 
-def is_film(evidence: Evidence) -> bool:
-    """Return whether a source is a transfer of film. Bright spots alone may be snow, and flicker alone a lamp."""
-    if evidence.dark_spots >= CLEAR_DARK_SPOTS:
-        return True
-    return evidence.flicker > CLEAR_FLICKER and (evidence.spots > 0 or evidence.is_grey)
+class Verdict(NamedTuple):
+    """Hold the repairs, by the names of their options, that the evidence calls for and that it leaves in doubt."""
+
+    is_film: bool
+    needed: frozenset[str]
+    doubtful: frozenset[str]
 
 
-def choose_repairs(evidence: Evidence) -> dict[str, bool]:
-    """Return whether each repair would help, by the name of its option."""
-    share = SHARE_FOR_FILM if is_film(evidence) else 1
+def count_signs(signs: Signs, least_dirt: float = CLEAR_DIRT) -> int:
+    """Count the independent signs of film."""
+    weaves = signs.is_jittery and signs.shake > FAINT_SHAKE
+    return sum((signs.flicker > FAINT_FLICKER, signs.dirt >= least_dirt, weaves, signs.is_monochrome))
+
+
+def shows_film(signs: Signs) -> bool:
+    return count_signs(signs) >= (2 if signs.flicker > CLEAR_FLICKER else 3)
+
+
+def is_shake_lasting(evidence: Evidence) -> bool:
+    shaky_count = sum(part.shake > CLEAR_SHAKE / 2 for part in evidence.parts)
+    return evidence.whole.shake > CLEAR_SHAKE and shaky_count >= max(2, LASTING_SHARE * len(evidence.parts))
+
+
+def find_needed(evidence: Evidence, is_film: bool) -> dict[str, bool]:
+    signs = evidence.whole
+    if is_film:  # weave is small, so removing it crops little
+        return {
+            "deflicker": signs.flicker > FAINT_FLICKER,
+            "despot": signs.dirt >= CLEAR_DIRT,
+            "stabilize": signs.shake > FAINT_SHAKE,
+        }
+    if signs.is_drawn:  # whatever flashes, flies or shakes may be drawn so
+        return {}
+    return {"deflicker": signs.flicker > CLEAR_FLICKER, "stabilize": is_shake_lasting(evidence)}
+
+
+def find_plausible(evidence: Evidence) -> dict[str, bool]:
+    signs = evidence.whole
+    has_film = any(map(shows_film, (signs, *evidence.parts)))
+    if signs.is_drawn and not has_film:
+        return {}
+    is_worn = signs.dirt > 0 or signs.flicker > FAINT_FLICKER / 2
+    may_be_film = has_film or (is_worn and count_signs(signs, FAINT_DIRT) >= 2)
     return {
-        "deflicker": evidence.flicker > share * CLEAR_FLICKER,
-        "despot": is_film(evidence),
-        "stabilize": evidence.shake > share * CLEAR_SHAKE,
+        "deflicker": may_be_film or signs.flicker > FAINT_FLICKER,
+        "despot": may_be_film or signs.dark_dirt >= CLEAR_DIRT,
+        "stabilize": signs.shake > (FAINT_SHAKE if may_be_film else CLEAR_SHAKE),
     }
 
 
+def judge_evidence(evidence: Evidence) -> Verdict:
+    is_film = shows_film(evidence.whole) and not evidence.whole.is_drawn
+    repairs = find_needed(evidence, is_film) | {"chroma_shift": max(evidence.chroma_delay) >= CLEAR_DELAY_PX}
+    needed = frozenset(name for name, is_needed in repairs.items() if is_needed)
+    plausible = frozenset(name for name, may_help in find_plausible(evidence).items() if may_help)
+    return Verdict(is_film, needed, plausible - needed)
+
+
 def advise_repairs(plan: VideoPlan) -> list[str]:
-    """Return a sentence for each repair that would help and is off."""
+    """Return a sentence for each repair that may help and is off."""
     evidence = measure_samples(sample_source(plan.source))
-    repairs = choose_repairs(evidence)
-    repairs["despot"] &= evidence.spots > 0  # the advice on flicker names the preset for film already
-    return [ADVICE[name] for name, helps in repairs.items() if helps and not getattr(plan.options, name)]
+    verdict = judge_evidence(evidence)
+    names = {name for name in verdict.needed | verdict.doubtful if not getattr(plan.options, name)}
+    if evidence.whole.dirt == 0:  # the preset for film, which is named below, removes dirt too
+        names.discard("despot")
+    hints = {name: f"{reason}: try {option}" for name, (option, reason) in ADVICE.items() if name in names}
+    if verdict.is_film and "deflicker" in hints:
+        hints["deflicker"] += ", or --preset-file old-film"
+    return list(hints.values())

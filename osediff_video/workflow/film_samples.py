@@ -5,13 +5,12 @@ from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 from itertools import islice
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 import av
 import cv2
 from av.video.frame import VideoFrame
 from av.video.reformatter import VideoReformatter
-from numpy.typing import NDArray
 
 from image_core.device.processor import default_threads
 from image_core.images import ImageArray, to_eight_bit
@@ -26,14 +25,12 @@ from osediff_video.media.reading.fields import (
     judged_closely,
 )
 from osediff_video.media.reading.frame_converter import FrameConverter
-from osediff_video.media.reading.luma import LumaReader, read_gray
+from osediff_video.media.reading.luma import LumaReader
 from osediff_video.media.reading.reader import VideoSource
 from osediff_video.prefetch import parallel_map
 from osediff_video.runner.samples import read_samples
 from osediff_video.suffixes import PIPE
-from osediff_video.types import Faults, Source, VideoInfo
-
-Luma = NDArray[Any]
+from osediff_video.types import Faults, Frame, Source, VideoInfo
 
 MOST_PLACES = 5
 RUN_FRAMES = 20
@@ -45,10 +42,10 @@ SHORTEST_SIDE_PX = 32
 
 
 class Sample(NamedTuple):
-    """Hold small copies of the luma of consecutive frames, the last frame in RGB, and what their fields are."""
+    """Hold small RGB copies of consecutive frames, the last one in full, and what their fields are."""
 
-    frames: list[Luma]
-    still: ImageArray
+    frames: list[ImageArray]
+    still: Frame
     fields: Place | None = None
 
 
@@ -56,8 +53,8 @@ def sample_source(source: Source) -> list[Sample]:
     """Sample a video or an image sequence; nothing of a pipe or an animation. Raises MediaError."""
     if isinstance(source, VideoSource) and source.info.path != PIPE:
         return sample_video(source.info)
-    runs = ([to_eight_bit(frame.image) for frame in run] for run in read_samples(source, LEAST_FRAMES))
-    return [Sample([shrink_image(image[..., 1]) for image in run], run[-1]) for run in runs]
+    runs = read_samples(source, LEAST_FRAMES)
+    return [Sample([shrink_image(to_eight_bit(frame.image)) for frame in run], run[-1]) for run in runs]
 
 
 def sample_video(info: VideoInfo) -> list[Sample]:
@@ -94,16 +91,26 @@ def build_sample(run: Sequence[VideoFrame], info: VideoInfo) -> Sample:
         if fields is None and info.height <= TALLEST_SD:
             fields = judged_closely(rows, info.interlaced)
     reformatter = VideoReformatter()
-    lumas = (read_gray(reformatter, frame) for frame in run)
-    if fields and fields.kind != "whole":  # one field shows one moment
-        lumas = (luma[::2].repeat(2, axis=0) for luma in lumas)
+    is_interlaced = fields is not None and fields.kind != "whole"
+    images = [read_small_image(reformatter, frame, is_interlaced) for frame in run]
     converter = FrameConverter(replace(info, alpha=False), Faults(), False, Aspects())
-    return Sample(list(map(shrink_image, lumas)), to_eight_bit(converter.convert(run[-1], 0, 1).image), fields)
+    return Sample(images, converter.convert(run[-1], 0, 1), fields)
 
 
-def shrink_image(image: NDArray[Any]) -> NDArray[Any]:
-    while max(image.shape) >= 2 * LONG_SIDE_PX and min(image.shape[:2]) > 1:  # halving is several times faster
-        image = cv2.resize(image, None, fx=0.5, fy=0.5, interpolation=cv2.INTER_AREA)
-    factor = min(1.0, LONG_SIDE_PX / max(image.shape))
-    height, width = (max(SHORTEST_SIDE_PX, round(side * factor)) for side in image.shape[:2])
-    return cv2.resize(image, (width, height), interpolation=cv2.INTER_AREA)
+def read_small_image(reformatter: VideoReformatter, frame: VideoFrame, is_interlaced: bool) -> ImageArray:
+    """Return a frame in RGB, or one of its fields, which shows one moment."""
+    height, width = choose_small_size(frame.height, frame.width)
+    # the matrix hardly matters here, and FFmpeg refuses some
+    image = reformatter.reformat(
+        frame, width, frame.height if is_interlaced else height, "rgb24", "ITU601", "ITU601", "AREA", threads=1
+    ).to_ndarray()
+    return cv2.resize(image[::2], (width, height), interpolation=cv2.INTER_AREA) if is_interlaced else image
+
+
+def choose_small_size(height: int, width: int) -> tuple[int, int]:
+    factor = min(1.0, LONG_SIDE_PX / max(height, width))
+    return max(SHORTEST_SIDE_PX, round(height * factor)), max(SHORTEST_SIDE_PX, round(width * factor))
+
+
+def shrink_image(image: ImageArray) -> ImageArray:
+    return cv2.resize(image, choose_small_size(*image.shape[:2])[::-1], interpolation=cv2.INTER_AREA)

@@ -19,7 +19,7 @@ from osediff_video.stages.film.stabilize import Stabilize, TrackCamera
 from osediff_video.stages.pictures import Pictures, get_showing
 from osediff_video.types import Frame
 from tests.support.motion import pan, scene
-from tests.video.test_film import STABILIZE, draw_wall, film, make_frames, read_luma, repair, subtract
+from tests.video.test_film import STABILIZE, draw_wall, film, make_frames, read_luma, repair, run_stages, subtract
 
 SIZE = 144, 192
 
@@ -77,6 +77,25 @@ def test_stage_lights_and_several_flashes_stay(kind):
     gains = {"stage": np.repeat([1, 0.5, 0.9, 0.6], 10), "flashes": np.where(np.arange(40) % 14 == 6, 1.2, 0.6)}[kind]
     source = (film(count=40)[:, :48, :64] * gains[:, None, None]).astype(np.uint8)
     assert np.abs(subtract(repair(source, Deflicker()), source)).mean((1, 2)).max() < 1
+
+
+@pytest.mark.parametrize("kind", ["coloured", "strobe"])
+def test_lighting_stays_however_often_it_changes(kind):
+    times = np.arange(30)[:, None]
+    colours = 0.7 + 0.2 * np.sin(2 * np.pi * (times / 12 + np.arange(3) / 3))
+    gains = colours if kind == "coloured" else np.where(times % 4 < 2, (1, 1, 1), 0.3)
+    source = (film(count=30)[:, :48, :64, None] * gains[:, None, None]).astype(np.uint8)
+    result = np.stack([255 * frame.values for frame in run_stages(list(map(Frame, source)), Deflicker())])
+    assert np.abs(result - source).mean((1, 2, 3)).max() < 1
+
+
+def test_unrelated_pictures_keep_their_exposure():
+    noise = np.random.default_rng(0).normal(size=(8, *SIZE))
+    levels = 120 + 10 * (-1) ** np.arange(8)
+    source = np.uint8(
+        [level + 200 * cv2.GaussianBlur(one, (0, 0), 3) for level, one in zip(levels, noise, strict=True)]
+    )
+    assert np.array_equal(repair(source, Deflicker()), source)
 
 
 def test_a_limb_that_moves_in_the_last_picture_stays():

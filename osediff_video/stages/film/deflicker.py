@@ -16,7 +16,9 @@ from numpy.typing import NDArray
 from image_core.images import scaled_size
 from osediff_video.flow.warp import resize_flow, warp
 from osediff_video.planes.yuv import Floats, read_yuv, resize_plane
+from osediff_video.shots.edits import is_unrelated
 from osediff_video.stage import Stage
+from osediff_video.stages.film.lighting import weigh_flicker
 from osediff_video.stages.film.window import (
     USUAL_RATE,
     Window,
@@ -48,16 +50,23 @@ FLASH = 30.0
 """A difference in exposure of so many times the usual flicker is real, as when a lamp is switched on. A brief
 one must also exceed so many 8-bit code values."""
 
+POOR_FIT = 3.0
+"""A step that leaves a mean error of more 8-bit code values may lead to an unrelated picture."""
+
 Terms = NDArray[np.float64]
 """(3, N): for Y, U and V, the coefficients of `list_terms`."""
 
 
 class Exposure(NamedTuple):
-    """Hold a picture. planes: Y, U and V in 8 bits. small, flow: on the grid of the fit."""
+    """Hold a picture.
+
+    planes: Y, U and V in 8 bits. small, flow: on the grid of the fit. is_new: it is unrelated to the previous one.
+    """
 
     planes: list[NDArray[np.uint8]]
     small: Floats
     flow: Floats
+    is_new: bool = False
 
 
 class Deflicker(Stage):
@@ -122,6 +131,8 @@ def measure_step(window: Window[Exposure]) -> tuple[Exposure, Terms]:
         step = fit_terms(used, changes[0], weights)
         errors = np.abs(changes[0] - np.einsum("in,i->n", used, step.astype(np.float32)))
         weights = trust / (1 + np.square(errors / (OUTLIER * np.median(errors[trust >= trust.max() / 2]) + 0.1))) ** 2
+    if errors.mean() > POOR_FIT and is_unrelated(previous.small[..., 0], own.small[..., 0]):
+        own = own._replace(is_new=True)
     return own, np.stack([step, *(fit_terms(list_terms(middle, one), changes[one], weights) for one in (1, 2))])
 
 
@@ -157,7 +168,9 @@ def find_correction(window: Window[tuple[Exposure, Terms]], reach: int) -> Terms
         return levels[own]
     distances = np.maximum(measure(lasting - lasting[own]), flicker)
     weights = window.weigh(reach) / (1 + (distances / tolerance) ** 8)
-    return window.fit_line(levels.reshape(len(levels), -1), weights).reshape(3, -1)
+    samples = small[::2, ::2].reshape(-1, 3)[::67].T
+    strength = weigh_flicker(effects.reshape(len(effects), 3, -1), samples, max(2, window.count_pictures(reach)))
+    return strength * window.fit_line(levels.reshape(len(levels), -1), weights).reshape(3, -1)
 
 
 def filter_running_median(series: NDArray[np.float64], side: int) -> NDArray[np.float64]:
@@ -167,7 +180,16 @@ def filter_running_median(series: NDArray[np.float64], side: int) -> NDArray[np.
     return np.sort(windows)[..., side].T
 
 
+def keep_related(window: Window[tuple[Exposure, Terms]]) -> Window[tuple[Exposure, Terms]]:
+    """Return the pictures that show the same as the present one. Scene detection misses cuts that come in a row."""
+    starts = [place for place, (exposure, _) in enumerate(window.items) if exposure.is_new]
+    first = max((place for place in starts if place <= window.own), default=0)
+    end = min((place for place in starts if place > window.own), default=len(window.items))
+    return window.narrow(first, end - 1)
+
+
 def compute_changes(window: Window[tuple[Exposure, Terms]], reach: int) -> list[Floats]:
+    window = keep_related(window)
     if len(window.items) < 4:
         return []
     own, changes = window.own, list[Floats]()

@@ -7,17 +7,18 @@ from functools import lru_cache
 from pathlib import Path
 from typing import Any
 
+from image_core.images import to_eight_bit
 from osediff_video.job.identity import stamp_of
 from osediff_video.media.probe import probe
 from osediff_video.media.reading.fields import Fields
-from osediff_video.parsing import AUTO_ASPECT, MOST_AUTO_SCALE, parse_size, standard_size
+from osediff_video.parsing import AUTO_ASPECT, AUTO_SHIFT, MOST_AUTO_SCALE, parse_size, standard_size
 from osediff_video.plan import VideoPlan, square_size
 from osediff_video.sources.animation import AnimationSource, is_animation
 from osediff_video.sources.aspect import sd_aspects, with_aspect
 from osediff_video.sources.open import open_source
 from osediff_video.types import VideoInfo
-from osediff_video.workflow.film_advice import choose_repairs, is_film
-from osediff_video.workflow.film_evidence import Evidence, measure_samples
+from osediff_video.workflow.film_advice import ADVICE, Verdict, judge_evidence
+from osediff_video.workflow.film_evidence import measure_samples
 from osediff_video.workflow.film_samples import sample_video
 from osediff_video.workflow.look_advice import suggest_look_options
 from osediff_video.workflow.restore.choice import Choice
@@ -33,7 +34,6 @@ KINDS = {
     None: "video",
 }  # fmt: skip
 REPAIRS = {"deflicker": "remove flicker", "despot": "remove dirt", "stabilize": "stabilize"}
-SYMPTOMS = {"deflicker": "the brightness flickers", "stabilize": "the camera shakes"}
 
 
 def choose_for_video(source: Path, target: Path, asked: Settings) -> Choice | None:
@@ -43,7 +43,7 @@ def choose_for_video(source: Path, target: Path, asked: Settings) -> Choice | No
         return None
     settings = asked.complete(choose_format(stored, target, asked) | {"deinterlace": "auto"})
     video = settings.video
-    evidence, fields, looks = inspect_pictures(stored, stamp_of([source]))
+    verdict, fields, looks = inspect_pictures(stored, stamp_of([source]))
     opened, notes = open_source(source, video, fields)
     is_interlaced = getattr(opened, "deinterlace", None) is not None
     settings = choose_size(opened.info, settings)
@@ -51,13 +51,11 @@ def choose_for_video(source: Path, target: Path, asked: Settings) -> Choice | No
         notes.append(f"--size {video.size} is not used, since videos are never made smaller")
     notes += warn_of_stretching(stored, video.aspect)
 
-    preset = choose_preset(opened.info, evidence, is_interlaced)
-    repairs = choose_repairs(evidence)
-    suggestions = list(looks)
-    if is_hd(stored) and not is_film(evidence):  # changing light and a moving camera are then part of the shot
-        suggestions += [(f"--{name}", reason) for name, reason in SYMPTOMS.items() if repairs[name]]
-        repairs = {}
+    preset = choose_preset(opened.info, verdict, is_interlaced)
+    repairs = choose_repairs(stored, verdict)
     settings = settings.complete(repairs, preset)
+    unused = (verdict.needed | verdict.doubtful) - {name for name in ADVICE if getattr(settings.video, name)}
+    suggestions = [*looks, *(advice for name, advice in ADVICE.items() if name in unused)]
 
     steps = [words for name, words in REPAIRS.items() if getattr(settings.video, name)]
     if is_interlaced:
@@ -66,6 +64,15 @@ def choose_for_video(source: Path, target: Path, asked: Settings) -> Choice | No
         steps.insert(0, f"show as {usual[0]}")
         suggestions.append((f"--aspect {usual[1]}", "if people look too thin, it is widescreen"))
     return Choice(settings, KINDS[preset], opened=(opened, notes), steps=tuple(steps), suggestions=tuple(suggestions))
+
+
+def choose_repairs(info: VideoInfo, verdict: Verdict) -> dict[str, Any]:
+    """Return the settings of the repairs. Those that are off override the preset for film, which has them all."""
+    is_modern = is_hd(info) and not verdict.is_film  # changing light and a moving camera are then part of the shot
+    repairs: dict[str, Any] = {name: name in verdict.needed and not is_modern for name in REPAIRS}
+    if "chroma_shift" in verdict.needed:
+        repairs["chroma_shift"] = AUTO_SHIFT
+    return repairs
 
 
 def warn_of_stretching(stored: VideoInfo, aspect: str | None) -> list[str]:
@@ -89,12 +96,12 @@ def is_large_enough(info: VideoInfo, asked: Settings) -> bool:
 def inspect_pictures(
     info: VideoInfo,
     stamp: str,  # noqa: ARG001 - part of the key
-) -> tuple[Evidence, Fields, tuple[tuple[str, str], ...]]:
-    """Return the evidence for repairs and interlacing, and the suggestions that change the look. Raises MediaError."""
+) -> tuple[Verdict, Fields, tuple[tuple[str, str], ...]]:
+    """Return the repairs, the kinds of fields, and the suggestions that change the look. Raises MediaError."""
     samples = [] if is_animation(info.path) else sample_video(info)
     fields = Fields(Counter(sample.fields.kind for sample in samples if sample.fields))
-    stills = [] if info.color.is_hdr else [sample.still for sample in samples]
-    return measure_samples(samples), fields, tuple(suggest_look_options(stills))
+    stills = [] if info.color.is_hdr else [to_eight_bit(sample.still.image) for sample in samples]
+    return judge_evidence(measure_samples(samples)), fields, tuple(suggest_look_options(stills))
 
 
 def choose_format(info: VideoInfo, target: Path, asked: Settings) -> dict[str, Any]:
@@ -128,14 +135,14 @@ def choose_size(info: VideoInfo, settings: Settings) -> Settings:
     return replace(settings, values={**settings.values, "size": size})
 
 
-def choose_preset(info: VideoInfo, evidence: Evidence, is_interlaced: bool) -> str | None:
-    if is_film(evidence):
+def choose_preset(info: VideoInfo, verdict: Verdict, is_interlaced: bool) -> str | None:
+    if verdict.is_film:
         return "old-film"
     if preset := fitting_preset(info, info.path)[0]:
         return preset
     if is_hd(info):
         return None
-    return "vhs" if is_interlaced else "web"
+    return "vhs" if is_interlaced or "chroma_shift" in verdict.needed else "web"
 
 
 def is_hd(info: VideoInfo) -> bool:
