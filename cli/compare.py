@@ -48,9 +48,8 @@ def compare(first: Path, second: Path, output: Path | None, layout: Layout, over
 
         for source in (first, second):
             check_image_target(source, target, overwrite)
-        write_image(
-            target, ImageFile(compose(read_image(first).image, read_image(second).image, layout)), overwrite=overwrite
-        )
+        both = compose(read_image(first).flattened, read_image(second).flattened, layout)
+        write_image(target, ImageFile(both), overwrite=overwrite)
         write(target)
         return
 

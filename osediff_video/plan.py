@@ -35,6 +35,7 @@ from osediff_video.media.writing.room import check_room
 from osediff_video.media.writing.stdout import MUXER
 from osediff_video.options import Order, VideoOptions, parse_size, torch_settings
 from osediff_video.sources.animation import AnimationSource
+from osediff_video.sources.background import plan_background
 from osediff_video.sources.cropping import CroppedSource
 from osediff_video.sources.kept_names import resolve_frame_names
 from osediff_video.sources.open import open_source
@@ -245,6 +246,7 @@ def plan_opened(
         raise OutputError(f"{target}: a file can wait; --realtime is for standard output (--output -): leave it out")
     output, height, width = after_stages(info, order, *size)
     encoder = choose_encoder(output, width, height, encoding, suffix, CONTAINERS.get(suffix))
+    encoder = plan_background(encoder, opened, suffix)
     notes += encoder.notes
     streams: list[StreamPlan] = []
     recording = NO_RECORDING
@@ -340,6 +342,7 @@ def plan_pipe(source: Source, order: Order, height: int, width: int, notes: Sequ
     size = height, width
     output, height, width = after_stages(source.info, order, *size)
     encoder = choose_encoder(output, width, height, replace(encoding, codec=codec), ".mkv", muxer)
+    encoder = plan_background(encoder, source, ".mkv")
     if options.pipe_format == "y4m":
         encoder = replace(encoder, time_base=1 / encoder.rate)
         notes.append("y4m knows a frame rate but no times: a video of varying rate plays at its average")
@@ -348,8 +351,10 @@ def plan_pipe(source: Source, order: Order, height: int, width: int, notes: Sequ
         encoder = replace(encoder, notes=(*encoder.notes, lost), losses=(*encoder.losses, lost))
     notes += encoder.notes
     notes += try_encoder(encoder, muxer, encoding)
-    if options.strict and encoder.losses:
-        raise OutputError(f"standard output: with --strict nothing may be lost, but {'; '.join(encoder.losses)}")
+    unheld = list_animation_losses(source.info) if source.info.path.is_file() else []
+    notes += unheld
+    if options.strict and (lost := [*encoder.losses, *unheld]):
+        raise OutputError(f"standard output: with --strict nothing may be lost, but {'; '.join(lost)}")
     plan = VideoPlan(
         source, source.info.path, PIPE, height, width, encoder, (), tuple(notes), options, (source.info.path,)
     )

@@ -1,7 +1,6 @@
 """Decode the bytes of an image file into colour, alpha and what the file says of itself; or refuse it."""
 
 import io
-import re
 import struct
 from contextlib import suppress
 from dataclasses import replace
@@ -14,12 +13,14 @@ from image_core.remarks import Remark
 from osediff_video.images import deep, png, profiles
 from osediff_video.images.decoded import Decoded, check_memory
 from osediff_video.images.embedded import find_turn, parse_block, read_embedded, read_tiff_tags, turn_metadata
-from osediff_video.images.heic import HLG, PQ, decode_heic
+from osediff_video.images.hdr_stills import read_avif_hdr
+from osediff_video.images.heic import decode_heic
 from osediff_video.images.jpeg_end import with_end
 from osediff_video.images.jpeg_metadata import drop_unreadable_segments
 from osediff_video.images.multi_picture import MP_ENTRIES
 from osediff_video.images.phone import GAIN_MAP, PREVIEW, Attached, find_attached
 from osediff_video.images.record import CREDENTIALS, CREDENTIALS_NAME, find_record
+from osediff_video.images.sampling import read_sampling
 from osediff_video.images.tiff_samples import decode_samples, find_dtype
 from osediff_video.metadata.exif import ORIENTATION
 from osediff_video.metadata.gif import find_profile
@@ -90,6 +91,7 @@ def decode_by_pillow(data: bytes) -> Decoded:
     with open_image(data) as opened:
         more_images = first_of_many(opened)
         result = decode_pixels(opened, data, dict(chunks).get(b"tRNS"), [])
+        result.sampling = read_sampling(opened, data)
         read_embedded(opened, data, chunks, result)
         if result.icc is None and opened.info.get("icc_profile"):  # the colours were converted
             result.metadata = replace(result.metadata, colors=())
@@ -226,17 +228,6 @@ def reduced_depth(opened: Image.Image, data: bytes) -> list[str]:
     elif opened.format == "JPEG2000" and (place := data.find(b"\xff\x4f\xff\x51")) >= 0 and len(data) > place + 42:
         bits = (struct.unpack_from(">B", data, place + 42)[0] & 127) + 1
     return [f"its {bits} bits are read as 8; convert it to a 16-bit PNG to keep them"] if bits > 8 else []
-
-
-def read_avif_hdr(data: bytes) -> tuple[png.Chunk, ...]:
-    """Return the PNG chunk that states the colours of an HDR AVIF. Pillow does not report them."""
-    box = re.search(rb"colrnclx(.{4})", data, re.DOTALL)
-    if box is None:
-        return ()
-    primaries, transfer = struct.unpack("xBxB", box[1])
-    if transfer not in (PQ, HLG):
-        return ()
-    return ((b"cICP", bytes((primaries, transfer, 0, 1))),)
 
 
 def first_line(error: Exception) -> str:

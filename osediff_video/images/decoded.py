@@ -4,6 +4,7 @@ from dataclasses import dataclass, field
 
 from image_core.device.free_memory import free_ram
 from osediff_video.images.metadata import Metadata
+from osediff_video.images.sampling import Sampling
 from osediff_video.types import ImageArray, Plane
 
 BYTES_PER_PIXEL = 12
@@ -23,6 +24,7 @@ class Decoded:
     exif: bytes | None = None
     metadata: Metadata = field(default_factory=Metadata)
     notes: list[str] = field(default_factory=list)
+    sampling: Sampling = "lossless"
 
 
 def check_memory(width: int, height: int) -> None:

@@ -12,15 +12,15 @@ from osediff_video.images.jpeg_metadata import insert_segments
 from osediff_video.images.metadata import JPEG, TIFF, Metadata
 from osediff_video.images.multi_picture import joined
 from osediff_video.images.png_metadata import make_chunks
+from osediff_video.images.sampling import Sampling, choose_quality
 from osediff_video.metadata.exif import ORIENTATION, add_resolution, pack_exif, parse_exif
 
-LOSSY_QUALITY = 95
 SIXTEEN_BIT = {".png", ".tif", ".tiff"}
 
 
 def encode(
-    pixels: NDArray[Any], suffix: str, icc: bytes | None, exif: bytes | None, metadata: Metadata
-) -> bytes:  # fmt: skip
+    pixels: NDArray[Any], suffix: str, icc: bytes | None, exif: bytes | None, metadata: Metadata, sampling: Sampling
+) -> bytes:
     """Encode (H, W, C) of uint8 or uint16: grey, grey with alpha, RGB or RGBA. Raises ValueError or OSError."""
     suffix = suffix.lower()
     if pixels.dtype == np.uint16 and suffix not in SIXTEEN_BIT:
@@ -32,7 +32,7 @@ def encode(
         return png.with_chunks(plain, make_chunks(icc, exif, metadata))
     if suffix == ".bmp":
         return by_pillow(pixels, suffix, {"dpi": metadata.dpi})
-    carried: dict[str, Any] = {"quality": LOSSY_QUALITY, "icc_profile": icc}
+    carried: dict[str, Any] = choose_quality(suffix, sampling) | {"icc_profile": icc}
     if suffix in JPEG:
         carried["dpi"] = metadata.dpi if metadata.dpi and max(metadata.dpi) < 65535 else None
         plain = insert_segments(by_pillow(pixels, suffix, carried), exif, metadata)

@@ -1,5 +1,8 @@
-"""Make images of HDR and wide-gamut video: PNG states their colours (cICP), other formats get them in sRGB."""
+"""Read and write the tags of HDR and wide-gamut images, and map their colours to sRGB."""
 
+import re
+import struct
+from collections.abc import Iterable
 from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
@@ -8,11 +11,13 @@ from typing import Any, cast
 import numpy as np
 from numpy.typing import NDArray
 
+from image_core.images import strips
 from osediff_video.images import png
-from osediff_video.images.image_file import ImageFile
-from osediff_video.images.metadata import Metadata
-from osediff_video.types import ColorTags, ImageArray, Plane
+from osediff_video.types import ColorTags, ImageArray
 from osediff_video.types.color import BT709, BT2020, HLG, PQ, RGB, SRGB, UNSAID
+
+SRGB_TAGS = ColorTags(RGB, BT709, SRGB, True)
+AVIF_HEAD_BYTES = 1 << 16
 
 LINEAR = 8
 TRANSFERS = {PQ: "HDR (PQ)", HLG: "HDR (HLG)", LINEAR: "linear light"}
@@ -34,41 +39,46 @@ def is_like_srgb(color: ColorTags) -> bool:
     return color.transfer not in TRANSFERS and color.primaries not in WIDE
 
 
-def color_note(color: ColorTags, suffix: str) -> str | None:
-    """Return what becomes of the colours in an image format; None for ordinary ones."""
+def tag_color(color: ColorTags) -> tuple[png.Chunk, ...]:
+    """Return the PNG chunk that states the colours of a frame; none for those that pass for sRGB."""
     if is_like_srgb(color):
-        return None
-    what = TRANSFERS.get(color.transfer, "wide-gamut colour")
-    if suffix.lower() == ".png":
-        return f"{what} is kept and tagged in the PNG (cICP); for viewers that ignore the tag write .jpg"
-    done = "tone-mapped to SDR" if color.is_hdr else "converted to sRGB"
-    return f"{what} is {done}: {suffix} cannot state it; write .png or a video to keep it"
-
-
-def convert_frame(image: ImageArray, alpha: Plane | None, color: ColorTags, suffix: str) -> ImageFile:
-    """Return a frame of a video as an image for the format of `suffix`."""
-    if is_like_srgb(color) or suffix.lower() != ".png":
-        return ImageFile(to_srgb(image, color), alpha)
+        return ()
     transfer = BT709 if color.transfer == UNSAID else color.transfer
-    chunk = b"cICP", bytes((choose_primaries(color), transfer, 0, 1))
-    return ImageFile(image, alpha, metadata=Metadata(colors=(chunk,)))
+    return ((b"cICP", bytes((choose_primaries(color), transfer, 0, 1))),)
+
+
+def parse_color(chunks: Iterable[png.Chunk]) -> ColorTags | None:
+    """Return what a cICP chunk says, which overrides a profile (PNG, third edition, 4.3); None without one."""
+    body = next((body for kind, body in chunks if kind == b"cICP" and len(body) == 4), None)
+    return None if body is None else ColorTags(RGB, body[0], body[1], bool(body[3]))
+
+
+def read_avif_hdr(data: bytes) -> tuple[png.Chunk, ...]:
+    """Return the PNG chunk that states the colours of an HDR AVIF. Pillow does not report them."""
+    box = re.search(rb"colrnclx(.{4})", data, re.DOTALL)
+    if box is None:
+        return ()
+    primaries, transfer = struct.unpack("xBxB", box[1])
+    if transfer not in (PQ, HLG):
+        return ()
+    return ((b"cICP", bytes((primaries, transfer, 0, 1))),)
 
 
 def stated_color(path: Path) -> ColorTags:
-    """Return the colours of an image file as a frame: sRGB, unless it is a PNG whose cICP says HDR or wide gamut."""
+    """Return the colours of an image file as a frame: sRGB, unless a PNG or an AVIF says HDR or wide gamut."""
     color = tagged_color(path)
-    return (
-        ColorTags(RGB, BT709, SRGB, True) if color is None or is_like_srgb(color) else replace(color, full_range=True)
-    )
+    return SRGB_TAGS if color is None or is_like_srgb(color) else replace(color, full_range=True)
 
 
 def tagged_color(path: Path) -> ColorTags | None:
-    """Return what the cICP chunk of a PNG says, which overrides a profile (PNG, third edition, 4.3); None without."""
+    """Return the colours that a PNG or an HDR AVIF states; None for other files."""
     with suppress(OSError), path.open("rb") as file:  # damage is reported when the frame is read
-        is_png = file.read(len(png.SIGNATURE)) == png.SIGNATURE
-        while is_png and (head := file.read(8))[4:] not in (b"", b"IDAT"):
-            if head == b"\0\0\0\4cICP" and len(chunk := file.read(4)) == 4:
-                return ColorTags(RGB, chunk[0], chunk[1], bool(chunk[3]))
+        start = file.read(len(png.SIGNATURE))
+        if start[4:] == b"ftyp":
+            return parse_color(read_avif_hdr(file.read(AVIF_HEAD_BYTES)))
+        while start == png.SIGNATURE and (head := file.read(8))[4:] not in (b"", b"IDAT"):
+            if head == b"\0\0\0\4cICP":
+                return parse_color([(b"cICP", file.read(4))])
             file.seek(int.from_bytes(head[:4]) + 4, 1)
     return None
 
@@ -91,7 +101,15 @@ def to_srgb(image: ImageArray, color: ColorTags) -> ImageArray:
     if is_like_srgb(color):
         return image
     top = np.iinfo(image.dtype).max
-    light = decode_transfer(np.arange(top + 1) / top, color.transfer).astype(np.float32)[image]
+    table = decode_transfer(np.arange(top + 1) / top, color.transfer).astype(np.float32)
+    result = np.empty_like(image, order="C")
+    for rows in strips(*image.shape[:2]):
+        result[rows] = np.rint(map_light(table[image[rows]], color) * top)
+    return cast(ImageArray, result)
+
+
+def map_light(light: NDArray[Any], color: ColorTags) -> NDArray[Any]:
+    """Return linear light of these colours as the signal of sRGB, from 0 to 1."""
     if color.transfer == HLG:  # the system gamma of 1.2 on a display of 1000 nits (ITU-R BT.2100)
         light *= (light @ np.array([0.2627, 0.6780, 0.0593], np.float32))[..., None] ** 0.2 * (1000 / WHITE_NITS)
     gamut = np.linalg.solve(to_xyz(NARROW), to_xyz(WIDE.get(choose_primaries(color), NARROW)))
@@ -100,8 +118,7 @@ def to_srgb(image: ImageArray, color: ColorTags) -> ImageArray:
         over = np.maximum(light.max(axis=-1, keepdims=True) - KNEE, 0)
         light *= (KNEE + over * (1 - KNEE) / (over + 1 - KNEE)) / (KNEE + over)
     light = np.minimum(light, 1)
-    signal = np.where(light < 0.0031308, 12.92 * light, 1.055 * light ** (1 / 2.4) - 0.055)
-    return cast(ImageArray, np.rint(signal * top).astype(image.dtype))
+    return np.where(light < 0.0031308, 12.92 * light, 1.055 * light ** (1 / 2.4) - 0.055)
 
 
 def decode_transfer(signal: NDArray[Any], transfer: int) -> NDArray[Any]:

@@ -14,6 +14,7 @@ from osediff_video.images.edges import unpremultiplied
 from osediff_video.images.embedded import find_turn, parse_block, turn_metadata
 from osediff_video.images.metadata import Metadata
 from osediff_video.images.phone import GAIN_MAP, MOVING_PART, find_attached
+from osediff_video.images.sampling import OF_HEIC
 from osediff_video.types import UPRIGHT, ImageArray, Plane
 
 PQ, HLG = 16, 18
@@ -42,6 +43,7 @@ def decode_heic(data: bytes) -> Decoded:
         pixels = whole_range(pixels, info["bit_depth"])
     alpha = cast(Plane, pixels[..., -1]) if opened.has_alpha else None
     result = Decoded(cast(ImageArray, pixels[..., :-1] if opened.has_alpha else pixels), alpha)
+    result.sampling = OF_HEIC.get(info.get("chroma", 420), "4:2:0")
     if alpha is not None and opened.premultiplied_alpha:
         result.color = cast(ImageArray, unpremultiplied(result.color, alpha))
     if len(opened) > 1:

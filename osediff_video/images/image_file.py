@@ -7,25 +7,35 @@ import warnings
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from pathlib import Path
-from typing import Any, cast
+from typing import Any, Literal, cast
 
 import numpy as np
 from numpy.typing import NDArray
 
 from image_core.errors import ImageError, OutputError
-from image_core.images import resize_bicubic, to_eight_bit
+from image_core.images import get_white, resize_bicubic, to_eight_bit
 from osediff_video.images import profiles
+from osediff_video.images.conversion import (
+    Background,
+    choose_background,
+    convert_picture,
+    describe_colors,
+    describe_compositing,
+    flatten_picture,
+)
 from osediff_video.images.decode import RAW, decode, first_line
 from osediff_video.images.edges import extend_colors
 from osediff_video.images.encode import SIXTEEN_BIT, encode
+from osediff_video.images.hdr_stills import SRGB_TAGS, is_like_srgb, parse_color, tag_color, to_full_range
 from osediff_video.images.metadata import JPEG, TIFF, XMP_ROOM, Metadata, describe_losses
 from osediff_video.images.phone import NOTHING, without_claims
 from osediff_video.images.record import Record, with_record
+from osediff_video.images.sampling import Sampling
 from osediff_video.metadata.exif import HEADER, JPEG_ROOM, pack_exif, parse_exif, replace_thumbnail, resize_exif
 from osediff_video.metadata.xmp import strip_padding
 from osediff_video.suffixes import RAW_IMAGES, is_video
 from osediff_video.target import put_in_place
-from osediff_video.types import ImageArray, Plane
+from osediff_video.types import ColorTags, ImageArray, Plane
 
 OPAQUE = (*JPEG, ".bmp")
 """Formats without transparency: a BMP has bits for it that hardly a program reads."""
@@ -43,6 +53,7 @@ class ImageFile:
     metadata: resolution, XMP, texts.
     notes: sentences on what differs from the file.
     record: what was done with it, written where the format has room for it.
+    sampling: how much colour detail the source had, which a JPEG, WebP or AVIF keeps.
     """
 
     image: ImageArray
@@ -53,6 +64,18 @@ class ImageFile:
     metadata: Metadata = field(default_factory=Metadata)
     notes: tuple[str, ...] = ()
     record: Record | None = None
+    sampling: Sampling = "4:2:0"
+
+    @property
+    def color(self) -> ColorTags:
+        """Return what its tags say of its colours; sRGB where a profile describes them as well."""
+        tags = parse_color(self.metadata.colors)
+        return SRGB_TAGS if tags is None or (self.icc and not tags.is_hdr) else tags
+
+    @property
+    def flattened(self) -> ImageArray:
+        """Return the image for display: tone-mapped, and on a background."""
+        return flatten_picture(self.convert_colors().image, self.alpha)
 
     @property
     def model_input(self) -> ImageArray:
@@ -76,9 +99,40 @@ class ImageFile:
         image = profiles.to_srgb(self.image, self.icc)
         return replace(self, image=image, icc=None, metadata=replace(self.metadata, colors=()))
 
-    def fitted(self, suffix: str) -> tuple["ImageFile", list[str]]:
-        """Return what a file with this suffix can hold, and describe what is lost."""
-        suffix, result, lost = suffix.lower(), self, list[str]()
+    def convert_colors(self) -> "ImageFile":
+        """Return the image in sRGB and full range, for a format without colour tags."""
+        color = self.color
+        image = self.image if color.full_range else to_full_range(self.image)
+        if is_like_srgb(color):
+            return replace(self, image=image)
+        image = convert_picture(image, None, color, None)
+        return replace(self, image=image, icc=None, metadata=replace(self.metadata, colors=()))
+
+    def convert(self, suffix: str, background: Background | Literal["auto"] | None) -> tuple["ImageFile", list[str]]:
+        """Return the image with the colours and the transparency that a format holds, and notes."""
+        result = self
+        notes = []
+        if suffix != ".png":
+            result = self.convert_colors()
+            notes += [note] if (note := describe_colors(self.color, suffix)) else []
+        if (alpha := result.alpha) is not None and suffix in OPAQUE:
+            chosen = choose_background([(result.image, alpha)]) if background == "auto" else background
+            result = replace(result, image=convert_picture(result.image, alpha, SRGB_TAGS, chosen), alpha=None)
+            if alpha.min() < get_white(alpha):
+                notes.append(describe_compositing(chosen, "JPEG" if suffix in JPEG else "BMP", ".png"))
+        if result.exif and result.image is not self.image:
+            result = replace(result, exif=redraw_exif(result.exif, result.image, (1, 1)))
+        return result, notes
+
+    def fitted(
+        self, suffix: str, background: Background | Literal["auto"] | None = "auto"
+    ) -> tuple["ImageFile", list[str]]:
+        """Return what a file with this suffix can hold, and describe what is lost.
+
+        background: for a frame, that of its video.
+        """
+        suffix = suffix.lower()
+        result, lost = self.convert(suffix, background)
         # 16-bit grey with alpha in a TIFF is read by hardly a program
         rare = suffix in TIFF and result.alpha is not None and result.image.dtype == np.uint16
         if result.is_grey and (suffix in NO_GREY or rare):
@@ -90,10 +144,6 @@ class ImageFile:
             alpha = None if result.alpha is None else to_eight_bit(result.alpha)
             result = replace(result, image=to_eight_bit(result.image), alpha=alpha)
             lost.append(f"16 bits become 8, {suffix} holds no more; write .png or .tif to keep them")
-        if result.alpha is not None and suffix in OPAQUE:
-            result = replace(result, alpha=None)
-            kind = "JPEG holds none" if suffix in JPEG else "hardly a program reads it in a BMP"
-            lost.append(f"transparency is lost, {kind}; write .png to keep it")
         attached = result.metadata.attached
         if attached.names and not (attached.data and suffix in JPEG):
             metadata = replace(result.metadata, attached=NOTHING, xmp=without_claims(result.metadata.xmp))
@@ -107,6 +157,11 @@ class ImageFile:
         elif result.exif and suffix in JPEG and len(result.exif.removeprefix(HEADER)) > JPEG_ROOM:
             lost.append("its EXIF block of over 64 KB is kept in parts, of which some programs read only the first")
         return result, lost + describe_losses(unheld)
+
+
+def wrap_frame(image: ImageArray, alpha: Plane | None, color: ColorTags, sampling: Sampling) -> ImageFile:
+    """Return a frame of a video as an image with the same colours."""
+    return ImageFile(image, alpha, metadata=Metadata(colors=tag_color(color)), sampling=sampling)
 
 
 def redraw_exif(exif: bytes, image: ImageArray, factors: tuple[float, float]) -> bytes:
@@ -140,7 +195,7 @@ def read_image(path: Path) -> ImageFile:
     image = cast(ImageArray, np.repeat(color[..., None], 3, axis=-1) if is_grey else np.ascontiguousarray(color))
     alpha = None if result.alpha is None else cast(Plane, np.ascontiguousarray(result.alpha))
     notes = tuple(dict.fromkeys(result.notes))
-    return ImageFile(image, alpha, result.icc, result.exif, is_grey, result.metadata, notes)
+    return ImageFile(image, alpha, result.icc, result.exif, is_grey, result.metadata, notes, sampling=result.sampling)
 
 
 def write_image(path: Path, image: ImageFile, *, overwrite: bool = False) -> None:
@@ -152,7 +207,7 @@ def write_image(path: Path, image: ImageFile, *, overwrite: bool = False) -> Non
     try:
         with part.open("wb") as file:
             metadata = written_metadata(image, path.suffix)
-            file.write(encode(pixels_of(image), path.suffix, image.icc, image.exif, metadata))
+            file.write(encode(pixels_of(image), path.suffix, image.icc, image.exif, metadata, image.sampling))
             file.flush()
             os.fsync(file.fileno())
         put_in_place(part, path, overwrite)

@@ -14,7 +14,7 @@ TEXTS = (b"tEXt", b"zTXt", b"iTXt")
 ORDINARY_COLORS = {b"gAMA": (45455, 45454), b"cICP": (0x010D0001,)}
 """Values that mean sRGB, which need not be named when they go."""
 
-COLOR_NAMES = {b"gAMA": "its gamma (gAMA)", b"cICP": "the tag that marks it as HDR or wide gamut (cICP)"}
+COLOR_NAMES = {b"gAMA": "its gamma (gAMA)", b"cICP": "its colour space tag (cICP)"}
 SEGMENT_BYTES = 65533
 """What one segment of a JPEG can hold."""
 

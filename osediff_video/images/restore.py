@@ -19,7 +19,6 @@ from osediff_video.images.parts import upscale_in_parts
 from osediff_video.images.record import Record, describe
 from osediff_video.stage import Stage
 from osediff_video.types import Plane
-from osediff_video.types.color import HLG, PQ
 from osediff_video.warmup import filter_image
 
 LONGEST_SIDE_PX = {".jpg": 65500, ".jpeg": 65500, ".webp": 16383, ".avif": 65536}
@@ -90,8 +89,7 @@ def restore_file(
 
 def check_dynamic_range(file: ImageFile, options: UpscaleOptions, where: str) -> None:
     """Refuse the options that would misread an HDR image. Raises ImageError."""
-    is_hdr = any(kind == b"cICP" and set(data[1:2]) & {PQ, HLG} for kind, data in file.metadata.colors)
-    if is_hdr and (options.faces or options.restore_color):
+    if file.color.is_hdr and (options.faces or options.restore_color):
         flag = "--faces" if options.faces else "--restore-color"
         raise ImageError(f"{where}: {flag} is for SDR pictures, and this is HDR; leave it out")
 

@@ -25,6 +25,7 @@ from osediff_video.media.writing.headers import decoding_differences
 from osediff_video.media.writing.reencode import PassProgress
 from osediff_video.media.writing.segment import Segment
 from osediff_video.plan import VideoPlan
+from osediff_video.sources.sampling import find_sampling
 from osediff_video.suffixes import PIPE
 from osediff_video.target import put_in_place
 from osediff_video.types import Faults, Jump
@@ -93,7 +94,7 @@ def export_images(plan: VideoPlan, folder: Path, segments: list[Segment], part: 
     if plan.suffix:
         export_gif(folder, segments, plan.encoder, part, with_record(gif_tags(plan.path), made))
     else:
-        export_folder(folder, segments, plan.encoder, part, plan.kept_names)
+        export_folder(folder, segments, plan.encoder, part, plan.kept_names, find_sampling(plan.info))
 
 
 def assembly_of(plan: VideoPlan, track: Track, cut: Cut, jumps: tuple[Jump, ...], made: str | None) -> Assembly:
@@ -136,7 +137,8 @@ def verify_result(
         )
     source, result = plan.source, probe(part)
     result = as_coded(result) if plan.options.keep_rotation else result
-    differences = [*tag_differences(plan.info, result), *decoding_differences(part, track.segments, track.folder)]
+    expected = replace(plan.info, color=plan.encoder.color) if plan.encoder.is_tone_mapped else plan.info
+    differences = [*tag_differences(expected, result), *decoding_differences(part, track.segments, track.folder)]
     finer = plan.info.time_base * cut.slowdown / plan.encoder.time_base
     coarse = (
         [replace(one, order=tuple(round(pts / finer) for pts in one.order)) for one in segments]

@@ -27,7 +27,8 @@ from osediff_video.stage import Stage
 if TYPE_CHECKING:
     from image_core.upscalers.interface import Upscaler
 
-UNDECISIVE = {"notes", "losses", "siting"} | {spec.name for spec in option_specs() if not spec.recorded}
+UNDECISIVE = {"notes", "losses", "siting", "source_color", "background"}
+UNDECISIVE |= {spec.name for spec in option_specs() if not spec.recorded}
 """Settings that say what is reported, follow from others, or are recorded as `computation` or with the model."""
 
 BEFORE_IT_EXISTED: dict[str, Any] = {"from_preset": None} | {

@@ -112,6 +112,8 @@ def level_differences(
     """
     if sampling_of(encoder.pix_fmt) is None:  # grey of a coloured source has no right luma in another matrix
         return
+    if encoder.is_tone_mapped:  # a segment's change by the model was measured in HDR
+        return
     count, base = len(segments), source.info.time_base * slowdown
     unslowed = replace(encoder, rate=encoder.rate * slowdown)
     for index in (0,) if count < MANY_SEGMENTS else (count // 4, count // 2, 3 * count // 4):
@@ -149,7 +151,7 @@ def compare_cell_means(
         reach = float(reach_s(source) / info.time_base)
         fields += [slice(0, None, 2), slice(1, None, 2)] if source.deinterlace and info.height > 8 else []
     known, is_grey = [], True
-    for frame in before:
+    for frame in map(encoder.convert_frame, before):
         seen = Frame(frame.image) if encoder.color.matrix == RGB else frame
         known += [(frame.pts, levels(seen, cells, rows)) for rows in fields]
         is_grey = is_grey and saturation(frame) == 0

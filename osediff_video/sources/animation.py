@@ -9,7 +9,7 @@ import numpy as np
 from PIL import Image, ImageSequence, UnidentifiedImageError
 
 from image_core.errors import MediaError
-from osediff_video.sources.folder import SRGB
+from osediff_video.images.hdr_stills import stated_color
 from osediff_video.types import MILLISECOND, Bookmark, Faults, Frame, VideoInfo
 
 UNREADABLE = (OSError, ValueError, EOFError, UnidentifiedImageError, Image.DecompressionBombError)
@@ -56,7 +56,7 @@ class AnimationSource:
             frame_count_estimate=len(durations),
             duration_s=total_s,
             bit_depth=8,
-            color=SRGB,
+            color=stated_color(path),
             codec=str(kind).lower(),
             container=str(kind).lower(),
             alpha=alpha,

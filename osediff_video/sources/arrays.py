@@ -8,7 +8,7 @@ import numpy as np
 
 from image_core.errors import MediaError
 from image_core.images import ImageArray
-from osediff_video.sources.folder import SRGB
+from osediff_video.images.hdr_stills import SRGB_TAGS
 from osediff_video.suffixes import PIPE
 from osediff_video.types import Bookmark, Faults, Frame, VideoInfo
 
@@ -39,7 +39,7 @@ class ArraySource:
             frame_count_estimate=None,
             duration_s=None,
             bit_depth=16 if self.first.dtype == np.uint16 else 8,
-            color=SRGB,
+            color=SRGB_TAGS,
             container="arrays",
         )
 

@@ -14,7 +14,9 @@ import numpy as np
 from image_core.errors import MediaError
 from image_core.images import to_eight_bit
 from osediff_video.compat.deinterlace import FORMER_AUTO
+from osediff_video.images.conversion import convert_picture
 from osediff_video.options import Layout, VideoOptions
+from osediff_video.sources.background import find_background
 from osediff_video.sources.open import open_source
 from osediff_video.types import MILLISECOND, Bookmark, Faults, Frame, ImageArray, Jump, Source, VideoInfo
 
@@ -73,6 +75,8 @@ class Comparison:
         self.is_interpolated = (
             b.frame_rate * slowdown > HIGHER_RATE * a.frame_rate and counts[1] > HIGHER_RATE * counts[0]
         )
+        transparent = next((source for source in (first, second) if source.info.alpha), None)
+        self.background = transparent and find_background(transparent)
         height, width = common_size((a.height, a.width), (b.height, b.width), layout)
         self.info: VideoInfo = replace(
             b,
@@ -103,8 +107,11 @@ class Comparison:
         else:
             pairs = zip(self.first.frames(skip), self.second.frames(skip), strict=False)
         for a, b in pairs:
-            image = compose(a.image, b.image, self.layout, float(b.pts * self.info.time_base))
+            image = compose(self.flatten(a), self.flatten(b), self.layout, float(b.pts * self.info.time_base))
             yield Frame(image, b.pts, b.duration)
+
+    def flatten(self, frame: Frame) -> ImageArray:
+        return convert_picture(frame.image, frame.alpha, self.info.color, self.background, keeps_color=True)
 
     def paired_by_time(self) -> Iterator[tuple[Frame, Frame]]:
         firsts, shown, left_s = self.first.frames(), None, Fraction(0)

@@ -20,9 +20,7 @@ from osediff_video.media.side_data import FRAME_METADATA
 from osediff_video.sources.frame_headers import FrameHeader, cite_frames, main_size, read_header
 from osediff_video.sources.frame_order import order_frames
 from osediff_video.suffixes import IMAGES, frame_name, is_image, is_pattern, is_video, numbered, unreadable
-from osediff_video.types import Bookmark, ColorTags, Faults, Frame, ImageArray, Plane, VideoInfo
-
-SRGB = ColorTags(matrix=0, primaries=1, transfer=13, full_range=True)
+from osediff_video.types import Bookmark, Faults, Frame, ImageArray, Plane, VideoInfo
 
 
 def natural_order(path: Path) -> list[tuple[bool, int, str]]:

@@ -9,7 +9,7 @@ from image_core.errors import MediaError
 from image_core.images import ImageArray, resize_bicubic, to_eight_bit
 from image_core.upscalers.interface import Upscaler
 from osediff_video.chain import build_pipeline
-from osediff_video.images.hdr_stills import to_srgb
+from osediff_video.images.conversion import choose_background, convert_picture
 from osediff_video.job.resume import choose_job_model
 from osediff_video.media.writing.samples import rgb_of
 from osediff_video.options import VideoOptions
@@ -53,7 +53,10 @@ def preview_frame(plan: VideoPlan, model: Upscaler, at_s: Fraction) -> tuple[Ima
         source, result = upscale_first_frame(plan, model, replace(alone, start_s=at_s, end_s=at_s + READ_S))
     except MediaError:  # no frame may begin there
         source, result = upscale_first_frame(plan, model, select_part(plan.path, alone, at_s, READ_S))
-    before, after = (to_eight_bit(to_srgb(image, plan.info.color)) for image in (source.image, rgb_of(result)))
+    color = plan.info.color
+    background = None if source.alpha is None else choose_background([(source.image, source.alpha)], color)
+    before = to_eight_bit(convert_picture(source.image, source.alpha, color, background))
+    after = to_eight_bit(convert_picture(rgb_of(result), result.alpha, color, background))
     return resize_bicubic(before, *after.shape[:2]), after
 
 

@@ -18,6 +18,7 @@ from osediff_video.chain import list_image_stages
 from osediff_video.encoding import Encoding
 from osediff_video.images.grey import keep_grey
 from osediff_video.images.image_file import ImageFile, read_image, write_image
+from osediff_video.images.metadata import Metadata
 from osediff_video.images.restore import restore_color
 from osediff_video.job.resume import choose_job_model
 from osediff_video.options import Order, VideoOptions
@@ -254,11 +255,13 @@ def preview_image(source: Path, folder: Path, upscaler: Upscaler, size: str | No
     started = time.monotonic()
     after = keep_grey(corrected, filter_image(corrected, upscaler([corrected], shape)[0], stages))
     elapsed_s = time.monotonic() - started
+    alpha = None if file.alpha is None else resize_bicubic(file.alpha[middle], *shape)
+    shown = ImageFile(after, alpha, file.icc, metadata=Metadata(colors=file.metadata.colors), sampling=file.sampling)
     for name, image in (("before.png", resize_bicubic(crop, *shape)), ("after.png", after)):
-        write_image(folder / name, ImageFile(image, icc=file.icc).fitted(".png")[0], overwrite=True)
+        write_image(folder / name, replace(shown, image=image).fitted(".png")[0], overwrite=True)
     share = whole[0] * whole[1] / (shape[0] * shape[1])
     written = folder / f"sample{suffix}"
-    write_image(written, ImageFile(after, icc=file.icc).fitted(suffix)[0], overwrite=True)
+    write_image(written, shown.fitted(suffix)[0], overwrite=True)
     whole_bytes = round(written.stat().st_size * share)
     written.unlink()
     return Preview(folder / "before.png", folder / "after.png", 1, elapsed_s, elapsed_s * share, whole_bytes)

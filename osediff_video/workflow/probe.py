@@ -13,7 +13,7 @@ from image_core.models.catalogue import advised_scale, usable_names
 from image_core.options import UpscaleOptions
 from osediff_video.api import AnyPath, as_path
 from osediff_video.encoding import Encoding
-from osediff_video.images.hdr_stills import to_srgb
+from osediff_video.images.conversion import flatten_picture
 from osediff_video.images.image_file import read_image
 from osediff_video.options import Order, VideoOptions
 from osediff_video.plan import VideoPlan, output_size, plan_video, square_size
@@ -133,7 +133,7 @@ def read_frame(source: AnyPath, at_s: float = 0.0) -> ImageArray:
     """
     path = as_path(source, "source")
     if is_single_image(path):
-        return to_eight_bit(read_image(path).image)
+        return to_eight_bit(read_image(path).flattened)
     if not path.exists():
         raise MediaError(f"{path}: no such file")
     start_s = Fraction(at_s).limit_denominator(1_000_000)
@@ -152,7 +152,8 @@ def frames_from(path: Path, start_s: Fraction) -> Iterator[ImageArray]:
     source = open_source(path, VideoOptions(start_s=start_s, deinterlace="off"))[0]
     info = source.info
     size = square_size(info.height, info.width, info.sample_aspect_ratio)
-    return (resize_bicubic(to_eight_bit(to_srgb(frame.image, info.color)), *size) for frame in source.frames())
+    images = (flatten_picture(frame.image, frame.alpha, info.color) for frame in source.frames())
+    return (resize_bicubic(to_eight_bit(image), *size) for image in images)
 
 
 def model_names() -> list[str]:

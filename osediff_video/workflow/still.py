@@ -14,14 +14,15 @@ from image_core.images import ImageArray
 from image_core.options import MAX_SCALE, UpscaleOptions, check_range
 from image_core.upscalers.interface import Request, Upscaler
 from osediff_video.api import AnyPath, as_path, load_upscaler
+from osediff_video.images.conversion import choose_background, convert_picture, describe_colors
 from osediff_video.images.grey import keep_grey
-from osediff_video.images.hdr_stills import color_note, convert_frame
-from osediff_video.images.image_file import write_image
+from osediff_video.images.image_file import wrap_frame, write_image
 from osediff_video.images.record import Record, describe
 from osediff_video.options import VideoOptions, parse_crop
 from osediff_video.plan import square_size
 from osediff_video.sources.aspect import with_aspect
 from osediff_video.sources.open import open_source
+from osediff_video.sources.sampling import find_sampling
 from osediff_video.stages.deinterlace import Deinterlace
 from osediff_video.target import check_image_target
 from osediff_video.types import Frame, VideoInfo
@@ -96,6 +97,8 @@ def still(
             f"{size[1]}x{size[0]} is more than {MOST_PX // 10**6} megapixels: choose a part by --crop, or a lower scale"
         )
     report(f"the moment at {time_s:.3f} s, and {len(frames) - 1} frames around it")
+    if info.alpha:
+        report("transparency is lost: the still is put on a plain background; upscale to .png frames to keep it")
     upscaler = load_upscaler(model, UpscaleOptions(scale), report=report) if isinstance(model, str) else model
     if upscaler is not None:
         upscaler = upscaler.require_latent("--model for a still")
@@ -113,8 +116,8 @@ def still(
     edges = zip((top - y, left - x), factors, larger, size, strict=True)
     first, begin = (min(round(edge * factor), all_ - own) for edge, factor, all_, own in edges)
     image = cut(keep_grey(seen[at], image), first, begin, first + size[0], begin + size[1])
-    file, lost = replace(convert_frame(image, None, info.color, output.suffix), record=record).fitted(output.suffix)
-    for note in filter(None, (color_note(info.color, output.suffix), *lost)):
+    file, lost = replace(wrap_frame(image, None, info.color, find_sampling(info)), record=record).fitted(output.suffix)
+    for note in filter(None, dict.fromkeys((describe_colors(info.color, output.suffix), *lost))):
         report(note)
     write_image(output, file, overwrite=overwrite)
     return Still(output, size[1], size[0], used, time_s)
@@ -161,4 +164,7 @@ def near(path: Path, start_s: Fraction, at_s: Fraction) -> tuple[list[ImageArray
             del frames[0], times[0]
     if at_s > end_s:
         raise MediaError(f"{path}: ends at {float(end_s):.3f} s, and shows nothing at {float(at_s):g} s")
-    return [frame.image for frame in Deinterlace().run(iter(frames))], times, info
+    frames = list(Deinterlace().run(iter(frames)))
+    background = choose_background([(one.image, one.alpha) for one in frames if one.alpha is not None], info.color)
+    images = [convert_picture(one.image, one.alpha, info.color, background, keeps_color=True) for one in frames]
+    return images, times, info

@@ -16,7 +16,7 @@ from av.video.stream import VideoStream
 from image_core.device.processor import default_threads, processor_features
 from image_core.errors import OutputError
 from osediff_video.encoding import Encoding
-from osediff_video.images.hdr_stills import color_note
+from osediff_video.images.conversion import Background, convert_picture, describe_colors
 from osediff_video.media.color import ColorConverter
 from osediff_video.media.writing.captions import caption_codec, with_captions
 from osediff_video.media.writing.encoder_priority import keeping_priority
@@ -36,8 +36,8 @@ from osediff_video.media.writing.tags import (
 )
 from osediff_video.media.yuv import Repacker, depth_of, has_alpha, on_grid, planar_format, sampling_of
 from osediff_video.suffixes import FRAME_NAMES
-from osediff_video.types import ColorTags, Frame, Remark, VideoInfo
-from osediff_video.types.color import PQ, RGB
+from osediff_video.types import ColorTags, Frame, Light, Remark, VideoInfo
+from osediff_video.types.color import BT709, PQ, RGB
 from osediff_video.types.planes import LEFT, TOP_LEFT
 
 MOST_GIF_RATE = 50
@@ -51,6 +51,9 @@ EXTENDED = {"yuv4mpegpipe": {"strict": "-1"}}
 """Options of a container without which it takes less than programs read: y4m of 10 bits."""
 
 HOLDS_ALPHA = {"prores_ks", "ffv1", "libvpx-vp9", "qtrle", "png", "gif"}
+
+SDR = ColorTags(BT709, BT709, BT709, False)
+KEEPS_HDR = "--codec x265 or av1 with --pix-fmt yuv420p10le keeps it"
 
 os.environ.setdefault("SVT_LOG", "1")  # SVT-AV1 greets on standard error otherwise
 
@@ -68,6 +71,8 @@ class EncoderPlan:
     siting: of the encoded chroma, as for 4:2:0.
     bitrate: bits a second; the segments of a job are then an `intermediate`, which is encoded as a whole at the end.
     tv: as in `Encoding`.
+    source_color: of the frames that are handed over.
+    background: on which transparent frames are put, where the result holds no transparency.
     """
 
     codec: str
@@ -86,6 +91,21 @@ class EncoderPlan:
     siting: tuple[float, float] = LEFT
     bitrate: int | None = None
     tv: bool = False
+    source_color: ColorTags | None = None
+    background: Background | None = None
+
+    @property
+    def is_tone_mapped(self) -> bool:
+        return self.source_color is not None and self.source_color.is_hdr and not self.color.is_hdr
+
+    def convert_frame(self, frame: Frame) -> Frame:
+        """Return a frame without the HDR and the transparency that the video cannot hold."""
+        background = None if self.alpha or frame.alpha is None else self.background
+        if background is None and not self.is_tone_mapped:
+            return frame
+        color = self.source_color or self.color
+        image = convert_picture(rgb_of(frame), frame.alpha, color, background, keeps_color=not self.is_tone_mapped)
+        return Frame(image, frame.pts, frame.duration, frame.alpha)
 
     @property
     def intermediate(self) -> "EncoderPlan":
@@ -115,19 +135,22 @@ def plan_encoder(info: VideoInfo, width: int, height: int, encoding: Encoding, s
         options |= level_option(codec, options, width, height, info.frame_rate)
     notes = unused_settings(encoding, suffix, codec)
     losses: list[str] = []
-    alpha = info.alpha and codec in HOLDS_ALPHA and (encoding.pix_fmt is None or "a" in encoding.pix_fmt)
-    if info.alpha and not alpha:
-        losses.append(
-            f"transparency is lost: {codec} in {suffix} cannot hold it; write .mov (ProRes 4444), .mkv (FFV1) or .webm"
-        )
+    alpha = info.alpha and codec in HOLDS_ALPHA
     pix_fmt = encoding.pix_fmt or choose_pix_fmt(info, codec, alpha, width, height)
     check_pix_fmt(pix_fmt)
+    alpha = alpha and has_alpha(pix_fmt)
+    source_color = info.color
+    if hdr and info.bit_depth > 8 >= depth_of(pix_fmt) and suffix not in ("", ".gif"):
+        losses.append(f"HDR is tone-mapped to SDR, with dimmer highlights: {pix_fmt} has only 8 bits; {KEEPS_HDR}")
+        info = replace(info, color=SDR, bit_depth=8, light=Light())
+    if suffix == ".gif" and alpha and info.container != "gif":
+        notes.append("a GIF has no partial transparency: each pixel becomes opaque or clear; .webm keeps soft edges")
     if suffix not in ("", ".gif"):  # images are made of what is stored in RGB
         losses += format_losses(info, codec, pix_fmt)
     if suffix == "":
         losses += frames_losses(info, encoding.frames or FRAME_NAMES)
     picture_suffix = suffix or Path(encoding.frames or FRAME_NAMES).suffix.lower()
-    if suffix in ("", ".gif") and (note := color_note(info.color, picture_suffix)):
+    if suffix in ("", ".gif") and (note := describe_colors(info.color, picture_suffix)):
         (notes if picture_suffix == ".png" else losses).append(note)
     losses += extras_losses(info, codec, suffix)
     notes += playback_notes(encoding, codec, pix_fmt, width, height, info.frame_rate)
@@ -138,7 +161,7 @@ def plan_encoder(info: VideoInfo, width: int, height: int, encoding: Encoding, s
         notes.append(Remark(f"the source names no colour standard: {standard} is assumed, as usual for its size"))
     if info.blank_alpha:
         notes.append(Remark("transparency is 0 everywhere, by which nothing would be seen: taken as unused"))
-    if hdr:
+    if info.color.is_hdr:
         kind = "PQ" if info.color.transfer == PQ else "HLG"
         notes.append(Remark(f"HDR ({kind}): the image is restored in its own signal, not in linear light"))
     if info.light.mastering or info.light.content:
@@ -168,6 +191,7 @@ def plan_encoder(info: VideoInfo, width: int, height: int, encoding: Encoding, s
         siting=encoded_siting(info, codec),
         bitrate=encoding.bitrate_for(codec),
         tv=encoding.tv,
+        source_color=source_color,
     )
 
 
@@ -236,6 +260,7 @@ class Encoder:
     def converted(self, frame: Frame) -> av.VideoFrame:
         """Return a frame in the encoder's format; planes do not go through RGB."""
         plan = self.plan
+        frame = plan.convert_frame(frame)
         alpha = frame.alpha if plan.alpha else None
         if planar_format(plan.pix_fmt, alpha is not None) is None:
             return self.convert.from_rgb(rgb_of(frame), plan.pix_fmt, alpha)

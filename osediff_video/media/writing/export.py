@@ -14,8 +14,10 @@ from av.video.frame import VideoFrame
 from av.video.stream import VideoStream
 
 from image_core.errors import OutputError
-from osediff_video.images.hdr_stills import convert_frame, is_like_srgb, to_srgb
-from osediff_video.images.image_file import write_image
+from osediff_video.images.conversion import convert_picture
+from osediff_video.images.hdr_stills import is_like_srgb
+from osediff_video.images.image_file import wrap_frame, write_image
+from osediff_video.images.sampling import Sampling
 from osediff_video.media.color import rgb_layout
 from osediff_video.media.container import ffmpeg_name, open_container, reason
 from osediff_video.media.gif_tags import GifTags, write_comment
@@ -46,10 +48,12 @@ def choose_layout(plan: EncoderPlan) -> str:
     return rgb_layout("16" in plan.pix_fmt, plan.alpha)
 
 
-def export_folder(folder: Path, segments: list[Segment], plan: EncoderPlan, target: Path, kept: Sequence[str]) -> None:
+def export_folder(
+    folder: Path, segments: list[Segment], plan: EncoderPlan, target: Path, kept: Sequence[str], sampling: Sampling
+) -> None:
     """Write the frames into `target`, which must not exist. Raises OutputError.
 
-    kept: their names, by timestamp; without any they are numbered from 1.
+    kept: their names, by timestamp; without any they are numbered from 1. sampling: of the source.
     """
     shutil.rmtree(target, ignore_errors=True)
     try:
@@ -58,8 +62,8 @@ def export_folder(folder: Path, segments: list[Segment], plan: EncoderPlan, targ
             pixels = frame.to_ndarray(format=choose_layout(plan))
             alpha = cast(Plane, pixels[..., 3]) if plan.alpha else None
             path = target / (kept[pts] if kept else frame_name(plan.frames, number))
-            image = convert_frame(cast(ImageArray, pixels[..., :3]), alpha, plan.color, path.suffix)
-            write_image(path, image.fitted(path.suffix)[0])  # what is lost is noted in the plan
+            image = wrap_frame(cast(ImageArray, pixels[..., :3]), alpha, plan.color, sampling)
+            write_image(path, image.fitted(path.suffix, plan.background)[0])  # what is lost is noted in the plan
     except (OSError, av.FFmpegError) as error:
         raise OutputError(
             f"{target}: writing the frames failed ({reason(error)}); run the same command again to resume"
@@ -99,7 +103,7 @@ def in_srgb(frame: VideoFrame, plan: EncoderPlan) -> VideoFrame:
         return frame
     layout = choose_layout(plan)
     pixels = frame.to_ndarray(format=layout).copy()
-    pixels[..., :3] = to_srgb(cast(ImageArray, pixels[..., :3]), plan.color)
+    pixels[..., :3] = convert_picture(cast(ImageArray, pixels[..., :3]), None, plan.color, None)
     mapped = VideoFrame.from_ndarray(pixels, layout).reformat(format=plan.pix_fmt)
     mapped.pts, mapped.time_base = frame.pts, frame.time_base
     return mapped

@@ -59,6 +59,4 @@ def frames_losses(info: VideoInfo, names: str) -> list[str]:
     lost = []
     if info.bit_depth > 8 and suffix not in (".png", ".tif", ".tiff"):
         lost.append(f"{info.bit_depth} bits become 8, {suffix} holds no more; write .png or .tif to keep them")
-    if info.alpha and suffix in (".jpg", ".jpeg"):
-        lost.append("transparency is lost, JPEG holds none; write .png to keep it")
     return lost

@@ -45,7 +45,8 @@ def choose_pix_fmt(info: VideoInfo, codec: str, alpha: bool, width: int, height:
     """Return a pixel format as deep as the source, as far as the encoder goes."""
     deep = info.bit_depth > 8 or codec == "libsvtav1"  # which bands in 8 bits; every AV1 decoder takes 10
     if codec == "prores_ks":
-        return "yuva444p10le" if alpha else "yuv422p10le"
+        is_full = alpha or sampling_of(info.pix_fmt) == (1, 1)
+        return f"yuv{'a' * alpha}444p10le" if is_full else "yuv422p10le"
     if codec in ("qtrle", "png"):
         return {"qtrle": ("rgb24", "argb"), "png": ("rgb24", "rgba")}[codec][alpha]
     if codec == "ffv1":

@@ -95,7 +95,7 @@ def encode(
     segments: Sequence[Segment], folder: Path, plan: EncoderPlan, into: Path, progress: Callable[[int], None]
 ) -> Segment:
     """Make one pass over all frames. progress: called with the number of those that are encoded."""
-    writer = SegmentWriter(into, 0, plan)
+    writer = SegmentWriter(into, 0, replace(plan, source_color=None))  # the segments are converted already
     try:
         times = sorted(pts for segment in segments for pts in segment.order)
         ends = dict(zip(times, [*times[1:], times[-1] + segments[-1].last_duration], strict=True))
