@@ -5,6 +5,7 @@ import struct
 from collections.abc import Iterable
 from contextlib import suppress
 from dataclasses import replace
+from functools import reduce
 from pathlib import Path
 from typing import Any, cast
 
@@ -115,7 +116,7 @@ def map_light(light: NDArray[Any], color: ColorTags) -> NDArray[Any]:
     gamut = np.linalg.solve(to_xyz(NARROW), to_xyz(WIDE.get(choose_primaries(color), NARROW)))
     light = np.maximum(light @ gamut.T.astype(np.float32), 0)
     if color.is_hdr:  # by the largest channel, which keeps the hue
-        over = np.maximum(light.max(axis=-1, keepdims=True) - KNEE, 0)
+        over = np.maximum(reduce(np.maximum, np.split(light, 3, axis=-1)) - KNEE, 0)
         light *= (KNEE + over * (1 - KNEE) / (over + 1 - KNEE)) / (KNEE + over)
     light = np.minimum(light, 1)
     return np.where(light < 0.0031308, 12.92 * light, 1.055 * light ** (1 / 2.4) - 0.055)

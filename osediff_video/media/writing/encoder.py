@@ -96,7 +96,8 @@ class EncoderPlan:
 
     @property
     def is_tone_mapped(self) -> bool:
-        return self.source_color is not None and self.source_color.is_hdr and not self.color.is_hdr
+        is_from_hdr = self.source_color is not None and self.source_color.is_hdr
+        return is_from_hdr and not self.color.is_hdr and depth_of(self.pix_fmt) <= 8
 
     def convert_frame(self, frame: Frame) -> Frame:
         """Return a frame without the HDR and the transparency that the video cannot hold."""
