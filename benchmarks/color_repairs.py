@@ -1,7 +1,7 @@
 """Measure --restore-color, --chroma-shift and --dedot: one JSON line a row. Colour differences are CIE76.
 
-The limits of the fading were chosen on the training data and the faded prints, those of the delay and the dots on the
-real clips. The Kodak pictures are held out.
+The limits were chosen on the training data, the faded prints and the real clips. `faded_pictures` measures simulated
+fading on pictures that are held out.
 """
 
 import argparse
@@ -64,10 +64,6 @@ def measure_fading(data: Path, folder: Path) -> Rows:
         yield {"print": path.stem, "before": damage.measure_difference(faded, graded), "after": compare(faded, graded)}
     kodak = [read_image(path).image for path in sorted((data / "val" / "kodak24").glob("*.png"))]
     yield {"unfaded photographs": summarize([compare(image, image) for image in kodak])}
-    for stock in damage.STOCKS:
-        pairs = [(damage.fade_image(image, stock), image) for image in kodak]
-        before = summarize([damage.measure_difference(*pair) for pair in pairs])
-        yield {"drawn": stock, "before": before, "after": summarize([compare(*pair) for pair in pairs])}
     moved = {}
     for clip in list_clips(data, "real", "old", "clips"):
         lasts = [decoded(run_plain(clip, folder, strength, end_s="0.3"))[-1] for strength in (0, 1)]

@@ -62,7 +62,9 @@ def draw_cases(pictures: list[np.ndarray]) -> Iterator[Case]:
         fade = (bend_curves, bleach_dyes)[random.integers(2)]
         loss = STRENGTHS[strength] * np.array(CASTS[cast])
         faded = 255 * fade(truth / 255, loss, random) + random.normal(0, GRAIN, truth.shape)
-        yield Case(("all", strength, exposure, cast, fade.__name__), np.rint(faded).clip(0, 255).astype(np.uint8), truth)
+        yield Case(
+            ("all", strength, exposure, cast, fade.__name__), np.rint(faded).clip(0, 255).astype(np.uint8), truth
+        )
 
 
 def main() -> None:

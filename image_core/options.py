@@ -148,6 +148,10 @@ class UpscaleOptions:
         1.0, help="Amount of --faces.", range=(0, 1),
         group=RESTORATION, rare=True, per_scene=True, ignored_if={"faces": None},
     )
+    force_color: bool = option(
+        False, help="Apply --restore-color also to pictures that do not look faded, such as sepia or lamplight.",
+        label="Force colour restoration", group=RESTORATION, rare=True, per_scene=True, ignored_if={"restore_color": 0},
+    )
     # fmt: on
 
     def __post_init__(self) -> None:

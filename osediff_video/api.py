@@ -204,7 +204,7 @@ def upscale_image(
             return upscale_as_published(upscaler, image, as_published)
         shape = output_size(image.shape[0], image.shape[1], settings.scale, size)
         upscaler = _upscaler(model, settings, device, precision, report, engine, size)
-        image, notes = restore_color(image, settings.restore_color)
+        image, notes = restore_color(image, settings.restore_color, force=settings.force_color)
         for note in notes:
             upscaler.report(f"note: {note}")
         return keep_grey(

@@ -18,6 +18,7 @@ HELP = {
     "guard": "Puts back small things that the model took for noise, such as rain and stars.",
     "stabilize": "Removes camera shake and keeps pans. Zooms in by up to 15%. Only a video preview shows it.",
     "restore_color": "Corrects faded colour, a colour cast and grey blacks. 0 is off.",
+    "force_color": "Restores colour also where it does not look faded, as in sepia or lamplight.",
     "faces": "Redraws blurred faces, which can change a likeness. Run osediff-video models pull faces first.",
     "chroma_shift": "Moves the colour of a tape back onto its outlines.",
     "dedot": "Removes the crawling dots and rainbows of tapes. Only a video preview shows it.",

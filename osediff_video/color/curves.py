@@ -11,6 +11,9 @@ from image_core.images import ImageArray, get_white, strips
 NEW_BLACK = 0.02
 """Leaves room for the grain below a picture's black."""
 
+HARDLY = 0.5
+"""A correction of a smaller amount gets a note on how to force it."""
+
 
 class Curves(NamedTuple):
     """Map a faded picture to a neutral one. Levels run from 0 to 1.

@@ -1,4 +1,4 @@
-"""Tell a faded picture from one in coloured light, and fit the curves that undo the fading.
+"""Measure the signs of fading in a picture, and fit the curves that undo it.
 
 Dyes that have faded no longer block the light, so shadows turn pale and tinted. Coloured light leaves black black.
 """
@@ -16,6 +16,7 @@ from image_core.upscalers.added_detail import ramp
 from osediff_video.color.curves import Curves
 
 THUMBNAIL = (128, 96)
+PATCHES = (20, 15)
 MARGIN = 1 / 16
 """Of each side: the gate's edge, sprocket holes and a tape's head switch."""
 BAR_LEVEL = 0.15
@@ -25,32 +26,35 @@ NEUTRAL = 0.02
 
 # Each pair is where a sign starts to count, and where it counts fully.
 TINTED_BLACK = (0.05, 0.09)
-MAGENTA_BLACK = (0.02, 0.05)
 RAISED_BLACK = (0.08, 0.13)
 VIOLET_SHADOWS = (0.12, 0.2)
 COOL_CAST = (0.05, 0.09)
 UNIFORM_CAST = (0.85, 0.92)
 
-# A faded photograph meets all of these.
-SHADING = (0.015, 0.03)
-CONTRAST = (0.12, 0.25)
-CHANNEL_BALANCE = (0.35, 0.5)
-CORRELATION = (0.45, 0.7)
-TOE = (0.2, 0.12)
-MIDTONE_CAST = (0.38, 0.28)
-ORANGE = (0.14, 0.1)
-BLUE_BLACK = (0.25, 0.15)
-LIGHTEST_BLACK = (0.45, 0.33)
+# A picture beyond one of these limits is corrected only by force.
+LEAST_CONTRAST = 0.06
+LIGHTEST_BLACK = 0.6
+MONOCHROME = 0.04
+"""See `measure_hues`. Tinted film has up to 0.03 after compression, and faded prints have over 0.05."""
+
+WHITE_TRUST = 0.5
+"""The share of the highlights' cast that is put down to fading; the rest may be the subject's colour."""
 
 NEAR_GREY = 0.15
-MAX_GAMMA = 1.6
+DEEP_TINT = (0.2, 0.35)
+MAX_GAMMA = (1.6, 2.4)
+"""At these two tints of black: a dye that is nearly gone bends its curve further."""
 
 
 @dataclass(frozen=True, eq=False)
 class Tones:
-    """Hold sampled colours of one or more pictures: RGB (N, 3) from 0 to 1."""
+    """Hold sampled colours of one or more pictures: RGB (N, 3) from 0 to 1.
+
+    patches: the same, averaged over areas in which grain and the errors of compression cancel out; None is `pixels`.
+    """
 
     pixels: Values
+    patches: Values | None = None
 
     @cached_property
     def ranked(self) -> Values:
@@ -71,6 +75,10 @@ class Tones:
     def is_grey(self) -> bool:
         return bool(np.ptp(self.pixels, axis=1).mean() < NEUTRAL)
 
+    @property
+    def is_flat(self) -> bool:
+        return bool((self.white - self.black).max() < 1 / 255)
+
     def stretch(self, colors: Values) -> Values:
         """Return colours with this picture's black at 0 and its white at 1."""
         stretched: Values = (colors - self.black) / np.maximum(self.white - self.black, 1e-3)
@@ -85,7 +93,8 @@ def sample_tones(image: ImageArray, alpha: NDArray | None = None) -> Tones:
     inside = find_picture_rows(green), find_picture_rows(green.T)
     if alpha is not None and (visible := cv2.resize(alpha, THUMBNAIL)[inside] > 0).any():
         return Tones(small[inside][visible])
-    return Tones(small[inside].reshape(-1, 3))
+    patches = cv2.resize(small[inside], PATCHES, interpolation=cv2.INTER_AREA)
+    return Tones(small[inside].reshape(-1, 3), patches.reshape(-1, 3))
 
 
 def find_picture_rows(plane: Values) -> slice:
@@ -102,7 +111,8 @@ def find_picture_rows(plane: Values) -> slice:
 
 
 def pool_tones(pictures: Sequence[Tones]) -> Tones:
-    return Tones(np.concatenate([picture.pixels for picture in pictures]))
+    patches = [picture.pixels if picture.patches is None else picture.patches for picture in pictures]
+    return Tones(np.concatenate([picture.pixels for picture in pictures]), np.concatenate(patches))
 
 
 def measure_correlation(tones: Tones) -> float:
@@ -119,9 +129,8 @@ def measure_cool_cast(color: Values) -> float:
 
 
 def measure_tint(tones: Tones) -> float:
-    """Return how far black is from neutral. Green does not count: that is foliage."""
-    red, green, blue = tones.black
-    return float(max(red, blue) - min(red, green, blue))
+    """Return how far black is from neutral."""
+    return float(np.ptp(tones.black))
 
 
 def measure_magenta(color: Values) -> float:
@@ -130,9 +139,17 @@ def measure_magenta(color: Values) -> float:
     return float((red + blue) / 2 - green)
 
 
-def measure_orange(color: Values) -> float:
-    red, green, blue = color
-    return float(min(red - green, green - blue))
+def measure_hues(tones: Tones) -> float:
+    """Return how much colour varies at equal brightness, relative to the contrast; near 0 for tinted monochrome."""
+    colors = tones.pixels if tones.patches is None else tones.patches
+    grey = colors.mean(1, keepdims=True)
+    chroma = (colors - grey)[grey[:, 0].argsort(kind="stable")]
+    steps = np.diff(chroma, axis=0, prepend=chroma[:1])
+    return float(np.sqrt(np.square(steps).mean() / 2) / (tones.pixels.mean(1).std() + 1e-6))
+
+
+def is_tinted_monochrome(tones: Tones, limit: float = MONOCHROME) -> bool:
+    return not tones.is_grey and measure_hues(tones) < limit
 
 
 def rate_signs(tones: Tones) -> float:
@@ -150,46 +167,41 @@ def rate_signs(tones: Tones) -> float:
     return float(max(signs))
 
 
-def rate_plausibility(tones: Tones) -> float:
-    """Return from 0 to 1 whether fading can explain a picture, rather than its subject."""
-    ranges = tones.white - tones.black + 1e-6
-    shading = min((tones.get_quantile(share + 0.65) - tones.get_quantile(share)).max() for share in (0.05, 0.3))
-    cast = max(np.ptp(tones.stretch(tones.get_quantile(share))) for share in (0.5, 0.8))
-    toe = tones.stretch(tones.get_quantile(0.05)).mean()
-    is_magenta = ramp(measure_magenta(tones.black), MAGENTA_BLACK)
-    conditions = (
-        ramp(shading, SHADING),  # a title card
-        ramp(ranges.max(), CONTRAST),  # a wall, or leader
-        ramp(ranges.min() / ranges.max(), CHANNEL_BALANCE),  # a stage in red light
-        max(is_magenta, ramp(measure_correlation(tones), CORRELATION)),  # vivid colours
-        max(is_magenta, ramp(toe, TOE)),  # a texture without shadows, such as a field
-        ramp(cast, MIDTONE_CAST),  # coloured light
-        ramp(max(measure_orange(tones.get_quantile(share)) for share in (0.5, 0.9)), ORANGE),  # a sunset
-        ramp(tones.black[2] - tones.black[0], BLUE_BLACK),  # sky or sea
-        ramp(tones.black.min(), LIGHTEST_BLACK),  # snow or fog
-    )
-    return float(min(conditions))
+def find_obstacle(tones: Tones) -> str | None:
+    """Return why a picture's black says nothing about fading; None where it does."""
+    if (tones.white - tones.black).max() < LEAST_CONTRAST or tones.black.min() > LIGHTEST_BLACK:
+        return "it has no shadows to judge by"
+    return "it has a single tint, like sepia or a tinted film" if is_tinted_monochrome(tones) else None
 
 
 def rate_fading(tones: Tones) -> float:
-    return rate_signs(tones) * rate_plausibility(tones)
+    return 0.0 if find_obstacle(tones) else rate_signs(tones)
 
 
-def fit_curves(tones: Tones) -> Curves:
-    """Return the curves that make black, white and the nearly grey midtones neutral."""
+def fit_curves(tones: Tones, force: bool = False) -> Curves:
+    """Return the curves that make black and the nearly grey midtones neutral. force: also if it does not look faded."""
     if tones.is_grey:
         tones = Tones(tones.pixels.mean(1, keepdims=True).repeat(3, 1))
-    amount = round(rate_fading(tones), 2)
-    if not amount:
+    amount = 1.0 if force else round(rate_fading(tones), 2)
+    if not amount or tones.is_flat:
         return Curves()
+    gamma = fit_gamma(tones.stretch(tones.pixels), float(np.interp(measure_tint(tones), DEEP_TINT, MAX_GAMMA)))
+    return Curves(round_levels(tones.black), round_levels(fit_white(tones)), round_levels(gamma), amount)
+
+
+def fit_white(tones: Tones) -> Values:
+    """Return the colour that is to become neutral in the highlights."""
     red, green, blue = tones.white
     # highlights are often yellow by nature, so half of that stays
     white = np.array([red, green, max(blue, (blue + min(red, green)) / 2)])
-    gamma = fit_gamma(tones.stretch(tones.pixels))
-    return Curves(round_levels(tones.black), round_levels(white), round_levels(gamma), amount)
+    room = 1 - tones.black
+    contrast = (white - tones.black) / (room + 1e-6)
+    # one hue over all tones is a cast, whatever the subject
+    trust = 1.0 if is_tinted_monochrome(tones) else WHITE_TRUST
+    return np.asarray(tones.black + room * contrast.max() * (contrast / contrast.max()) ** trust)
 
 
-def fit_gamma(stretched: Values) -> Values:
+def fit_gamma(stretched: Values, limit: float) -> Values:
     """Return the exponents that balance the midtones. Which of them are grey shows only as the cast goes."""
     gamma = np.ones(3, np.float32)
     for _ in range(3):
@@ -197,7 +209,7 @@ def fit_gamma(stretched: Values) -> Values:
         grey = colors.mean(1)
         weights = grey * (1 - grey) * np.exp(-np.square(np.ptp(colors, axis=1) / NEAR_GREY)) + 1e-9
         logarithms = np.log(np.average(colors, 0, weights).clip(0.01, 0.99))
-        gamma = (gamma * logarithms[1] / logarithms).clip(1 / MAX_GAMMA, MAX_GAMMA)
+        gamma = (gamma * logarithms[1] / logarithms).clip(1 / limit, limit)
     red, _, blue = gamma.tolist()
     # midtones are green, yellow or brown by nature, so only red, magenta and blue are removed
     return np.array([max(1, red * min(blue, 1)), 1, max(1, blue)], np.float32)

@@ -10,8 +10,8 @@ from image_core.images import ImageArray, factor_between, scaled_size, with_dept
 from image_core.options import AsPublished, UpscaleOptions
 from image_core.remarks import Remark
 from image_core.upscalers.interface import Size, Upscaler
-from osediff_video.color.curves import apply_curves
-from osediff_video.color.fading import fit_curves, sample_tones
+from osediff_video.color.curves import HARDLY, apply_curves
+from osediff_video.color.fading import find_obstacle, fit_curves, sample_tones
 from osediff_video.images.alpha import upscale_alpha
 from osediff_video.images.grey import keep_grey
 from osediff_video.images.image_file import ImageFile
@@ -74,7 +74,8 @@ def restore_file(
             return published_file(upscaler, file, wish)
         upscaler = upscaler.for_factor(factor_between(file.image.shape, size))
         check_dynamic_range(file, upscaler.options, where)
-        source, notes = restore_color(file.model_input, upscaler.options.restore_color, file.alpha)
+        options = upscaler.options
+        source, notes = restore_color(file.model_input, options.restore_color, file.alpha, options.force_color)
         upscaled = filter_image(source, upscale_in_parts(upscaler, source, size), stages)
         if not file.is_grey:  # which is written with one channel
             upscaled = keep_grey(source, upscaled)
@@ -94,14 +95,22 @@ def check_dynamic_range(file: ImageFile, options: UpscaleOptions, where: str) ->
         raise ImageError(f"{where}: {flag} is for SDR pictures, and this is HDR; leave it out")
 
 
-def restore_color(image: ImageArray, strength: float, alpha: Plane | None = None) -> tuple[ImageArray, list[str]]:
-    """Return an image without its fading, and a note if it has none."""
+def restore_color(
+    image: ImageArray, strength: float, alpha: Plane | None = None, force: bool = False
+) -> tuple[ImageArray, list[str]]:
+    """Return an image without its fading, and a note if it has little or none. force: correct it in any case."""
     if not strength:
         return image, []
-    curves = fit_curves(sample_tones(image, alpha))
+    tones = sample_tones(image, alpha)
+    if tones.is_flat:
+        return image, ["--restore-color: it does not look faded: it is one flat colour"]
+    curves = fit_curves(tones, force)
     if not curves.amount:
-        return image, ["--restore-color: it does not look faded, and keeps its colours"]
-    return with_depth(apply_curves(image, curves._replace(amount=strength * curves.amount)), image.dtype), []
+        reason = find_obstacle(tones) or "its black is nearly neutral"
+        return image, [f"--restore-color: it does not look faded: {reason}; add --force-color to correct it anyway"]
+    slight = "--restore-color: it looks hardly faded, and changes little; add --force-color for a full correction"
+    corrected = apply_curves(image, curves._replace(amount=strength * curves.amount))
+    return with_depth(corrected, image.dtype), [slight] if curves.amount < HARDLY else []
 
 
 def published_file(upscaler: Upscaler, file: ImageFile, wish: AsPublished) -> tuple[ImageFile, list[str]]:

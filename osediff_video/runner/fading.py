@@ -5,7 +5,7 @@ from functools import cached_property
 from itertools import pairwise
 
 from image_core.errors import MediaError
-from osediff_video.color.curves import Curves
+from osediff_video.color.curves import HARDLY, Curves
 from osediff_video.color.fading import Tones, pool_tones, sample_tones
 from osediff_video.color.reel import Reel
 from osediff_video.job.folder import Job
@@ -30,17 +30,13 @@ class FadingTracker:
         self.plan = plan
         self.scenes = scenes
         self.job = job
+        self.has_reported = False
         fitting = OPENING_PIXELS / (plan.info.height * plan.info.width)
         self.opening_frames = max(1, int(min(OPENING_S * float(plan.info.frame_rate), fitting)))
 
     @cached_property
     def reel(self) -> Reel:
-        reel = Reel([sample_tones(frame.image, frame.alpha) for (frame,) in read_samples(self.plan.source, 1)])
-        if reel.usual and not reel.usual.amount:
-            self.scenes.usual.upscaler.report(
-                "note: --restore-color: most of the video does not look faded, and keeps its colours"
-            )
-        return reel
+        return Reel([sample_tones(frame.image, frame.alpha) for (frame,) in read_samples(self.plan.source, 1)])
 
     def mark_frames(self, frames: Iterator[Frame], start: int) -> Iterator[Frame]:
         """Yield the frames from number `start` on, which is a segment boundary."""
@@ -60,9 +56,17 @@ class FadingTracker:
         return stored.get(segment)
 
     def choose_curves(self, opening: Sequence[Frame]) -> Curves:
-        curves = self.reel.choose_curves(sample_opening(opening, self.reel.usual))
-        strength = self.scenes.at(opening[0]).upscaler.options.restore_color
-        return curves._replace(amount=strength * curves.amount)
+        options = self.scenes.at(opening[0]).upscaler.options
+        tones = sample_opening(opening, self.reel.usual)
+        curves = self.reel.choose_curves(tones, options.force_color)
+        is_declined = options.restore_color and curves.amount < HARDLY and not options.force_color
+        if is_declined and not tones.is_flat and not self.has_reported:
+            self.has_reported = True
+            self.scenes.usual.upscaler.report(
+                "note: --restore-color: a scene does not look faded, and keeps all or most of its colours; "
+                "add --force-color to correct every scene"
+            )
+        return curves._replace(amount=options.restore_color * curves.amount)
 
 
 def sample_opening(frames: Sequence[Frame], usual: Curves | None) -> Tones:

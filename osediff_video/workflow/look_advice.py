@@ -6,17 +6,14 @@ from image_core.errors import OseDiffError
 from image_core.images import ImageArray, to_eight_bit
 from image_core.models.faces import DETECTOR, find_file
 from image_core.options import UpscaleOptions
-from osediff_video.color.fading import Tones, measure_magenta, measure_tint, rate_fading, sample_tones
+from osediff_video.color.clear_fading import is_clearly_faded
+from osediff_video.color.fading import sample_tones
 from osediff_video.images.image_file import read_image
 from osediff_video.plan import VideoPlan
 from osediff_video.runner.samples import read_samples
 from osediff_video.stages.faces.detection import Detector
 from osediff_video.stages.faces.suitability import weigh_faces
 from osediff_video.workflow.probe import ImagePlan
-
-CLEAR_TINT = 0.14
-CLEAR_MAGENTA = 0.05
-"""Of black. One that is only raised, or slightly brown, may belong to the subject."""
 
 SEARCHED_PIXELS = 3e5
 
@@ -51,8 +48,3 @@ def has_soft_faces(images: Sequence[ImageArray]) -> bool:
         return False
     faces = (face for image in map(to_eight_bit, images) for face in weigh_faces(image, detect(image, 1, 1), 1))
     return any(face.weight == 1 for face in faces)
-
-
-def is_clearly_faded(tones: Tones) -> bool:
-    is_tinted = measure_tint(tones) > CLEAR_TINT or measure_magenta(tones.black) > CLEAR_MAGENTA
-    return is_tinted and rate_fading(tones) == 1

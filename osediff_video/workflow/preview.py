@@ -249,7 +249,8 @@ def preview_image(source: Path, folder: Path, upscaler: Upscaler, size: str | No
     middle = slice(top, top + LARGEST_CROP_PX), slice(left, left + LARGEST_CROP_PX)
     image = file.model_input
     crop = image[middle]
-    corrected = restore_color(image, upscaler.options.restore_color, file.alpha)[0][middle]
+    options = upscaler.options
+    corrected = restore_color(image, options.restore_color, file.alpha, options.force_color)[0][middle]
     stages = list_image_stages(upscaler)
     shape = round(crop.shape[0] * whole[0] / height), round(crop.shape[1] * whole[1] / width)
     started = time.monotonic()

@@ -9,7 +9,16 @@ from PIL import Image
 from benchmarks.color_damage import STOCKS, fade_image, measure_difference
 from image_core.controls import Controls
 from image_core.images import to_eight_bit
-from osediff_video import Encoding, Frame, MediaError, UpscaleOptions, upscale, upscale_frames, upscale_image
+from osediff_video import (
+    Encoding,
+    Frame,
+    MediaError,
+    UpscaleOptions,
+    read_frame,
+    upscale,
+    upscale_frames,
+    upscale_image,
+)
 from osediff_video.color.curves import Curves, parse_curves
 from osediff_video.color.fading import fit_curves, sample_tones
 from osediff_video.color.reel import Reel
@@ -60,6 +69,13 @@ def test_real_prints_come_near_their_manual_correction(shared):
         assert measure_difference(correct(faded), graded) < 10
 
 
+def test_a_deep_red_print_gets_a_neutral_black_and_loses_most_of_its_cast(shared):
+    faded = read_image(shared / "cases/albums/red_print.jpg").image
+    result = correct(faded)
+    assert np.ptp(sample_tones(result).black) < 0.02
+    assert np.ptp(result.mean((0, 1))) < 0.3 * np.ptp(faded.mean((0, 1)))
+
+
 def test_half_the_strength_goes_half_the_way():
     assert np.abs(correct(FADED, 0.5) - (correct(FADED) / 2 + FADED / 2)).max() <= 1
 
@@ -81,6 +97,50 @@ def test_what_is_not_faded_stays_and_gets_no_suggestion(name):
     assert np.array_equal(result, UNFADED[name])
     assert "does not look faded" in notes[0]
     assert not suggest_look_options([UNFADED[name]])
+
+
+@pytest.mark.parametrize("black", [(95, 23, 15), (115, 20, 80), (15, 45, 110), (30, 100, 45), (110, 65, 15)])
+@pytest.mark.parametrize("exposure", [1, 0.3])
+def test_any_strong_cast_of_black_is_corrected(black, exposure):
+    truth = np.uint8(PHOTO * exposure)
+    faded = np.uint8(black + truth * (1 - np.divide(black, 255)))
+    assert measure_difference(correct(faded), truth) < 0.3 * measure_difference(faded, truth)
+    assert Reel([sample_tones(faded)] * 3).choose_curves(sample_tones(faded)).amount == 1
+
+
+@pytest.mark.parametrize("tint", [((45, 25, 8), (250, 215, 150)), ((10, 20, 60), (70, 120, 200), (220, 235, 255))])
+def test_a_tinted_film_stays_unless_it_is_forced(tint):
+    grain = np.random.default_rng(0).normal(0, 1.5, PHOTO.shape)
+    film = np.uint8((paint(*tint) + grain).clip(0, 255))
+    result, notes = restore_color(film, 1)
+    assert np.array_equal(result, film)
+    assert "--force-color" in notes[0]
+    reel = Reel([sample_tones(film)] * 3)
+    night = np.uint8((paint(*tint) * 0.3 + np.multiply(tint[0], 0.7) + grain).clip(0, 255))
+    assert reel.choose_curves(sample_tones(night)) == Curves()
+    assert reel.choose_curves(sample_tones(film), force=True).amount == 1
+    forced, notes = restore_color(film, 1, force=True)
+    assert np.ptp(forced, axis=2).mean() < 0.5 * np.ptp(film, axis=2).mean()
+    assert not notes
+
+
+@pytest.mark.parametrize("name", UNFADED)
+def test_force_takes_any_picture(name):
+    assert np.isfinite(fit_curves(sample_tones(UNFADED[name]), force=True)[:3]).all()
+
+
+@pytest.mark.integration
+def test_the_note_names_a_flag_that_corrects_images_and_videos(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    sepia = paint((45, 25, 8), (250, 215, 150))
+    Image.fromarray(sepia).save("in.png")
+    write_clip(tmp_path / "in.mkv", [sepia] * 2, "bgr0")
+    for command, suffix in (("image", ".png"), ("upscale", ".mkv")):
+        words = [command, f"in{suffix}", "--model", "none", "--scale", "1", "--restore-color", "-o"]
+        assert "add --force-color" in call([*words, f"kept{suffix}"])
+        assert "note: --restore-color" not in call([*words, f"forced{suffix}", "--force-color"])
+        kept, forced = (np.ptp(read_frame(name + suffix), axis=2).mean() for name in ("kept", "forced"))
+        assert forced < 0.5 * kept
 
 
 def test_grey_stays_grey_and_gets_its_black_back():
