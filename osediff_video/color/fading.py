@@ -141,11 +141,17 @@ def measure_magenta(color: Values) -> float:
 
 def measure_hues(tones: Tones) -> float:
     """Return how much colour varies at equal brightness, relative to the contrast; near 0 for tinted monochrome."""
-    colors = tones.pixels if tones.patches is None else tones.patches
+    # averaging removes noise, but mixes the two hues of a film that is both toned and tinted
+    scatter = min(measure_scatter(colors) for colors in (tones.pixels, tones.patches) if colors is not None)
+    return scatter / float(tones.pixels.mean(1).std() + 1e-6)
+
+
+def measure_scatter(colors: Values) -> float:
+    """Return the standard deviation of chroma among colours of nearly the same brightness."""
     grey = colors.mean(1, keepdims=True)
     chroma = (colors - grey)[grey[:, 0].argsort(kind="stable")]
     steps = np.diff(chroma, axis=0, prepend=chroma[:1])
-    return float(np.sqrt(np.square(steps).mean() / 2) / (tones.pixels.mean(1).std() + 1e-6))
+    return float(np.sqrt(np.square(steps).mean() / 2))
 
 
 def is_tinted_monochrome(tones: Tones, limit: float = MONOCHROME) -> bool:
