@@ -353,8 +353,8 @@ def plan_pipe(source: Source, order: Order, height: int, width: int, notes: Sequ
     notes += try_encoder(encoder, muxer, encoding)
     unheld = list_animation_losses(source.info) if source.info.path.is_file() else []
     notes += unheld
-    if options.strict and (lost := [*encoder.losses, *unheld]):
-        raise OutputError(f"standard output: with --strict nothing may be lost, but {'; '.join(lost)}")
+    if options.strict and (losses := [*encoder.losses, *unheld]):
+        raise OutputError(f"standard output: with --strict nothing may be lost, but {'; '.join(losses)}")
     plan = VideoPlan(
         source, source.info.path, PIPE, height, width, encoder, (), tuple(notes), options, (source.info.path,)
     )

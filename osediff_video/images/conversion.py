@@ -70,7 +70,7 @@ def composite(image: ImageArray, alpha: Plane, level: float) -> ImageArray:
     for rows in strips(*alpha.shape):
         opacity = alpha[rows, :, None] * np.float32(1 / get_white(alpha))
         result[rows] = np.rint(level + opacity * (image[rows] - np.float32(level)))
-    return cast(ImageArray, result)
+    return result
 
 
 def encode_level(level: float, color: ColorTags) -> float:
@@ -110,7 +110,7 @@ def measure_hidden(image: ImageArray, alpha: Plane, color: ColorTags) -> NDArray
         places = np.random.default_rng(0).choice(places, MOST_OUTLINE_PX)
     outline = np.unravel_index(places, alpha.shape)
     weights = alpha[outline] / top * (1 - thinnest[outline] / top)
-    colors = to_lab(to_srgb(cast(ImageArray, image[outline][None]), color)[0] / get_white(image))
+    colors = to_lab(to_srgb(image[outline][None], color)[0] / get_white(image))
     greys = to_lab(np.array([[background.level] * 3 for background in BACKGROUNDS]))
     distances = np.linalg.norm((colors[:, None] - greys) * (1, CHROMA_WEIGHT, CHROMA_WEIGHT), axis=2)
     return cast(NDArray[np.float64], np.average(ramp(distances, LEGIBLE), axis=0, weights=weights))

@@ -106,7 +106,7 @@ def to_srgb(image: ImageArray, color: ColorTags) -> ImageArray:
     result = np.empty_like(image, order="C")
     for rows in strips(*image.shape[:2]):
         result[rows] = np.rint(map_light(table[image[rows]], color) * top)
-    return cast(ImageArray, result)
+    return result
 
 
 def map_light(light: NDArray[Any], color: ColorTags) -> NDArray[Any]:

@@ -5,6 +5,10 @@ No XML parser is involved: all other bytes stay as they are, in any encoding, an
 
 import re
 from collections.abc import Callable
+from contextlib import suppress
+from typing import Concatenate, ParamSpec
+
+P = ParamSpec("P")
 
 NAMESPACES = {
     "tiff": "http://ns.adobe.com/tiff/1.0/",
@@ -87,6 +91,32 @@ class Names:
     def remove(self, xmp: bytes, name: str) -> bytes:
         xmp = self.change_element(xmp, name, lambda _: b"")
         return re.sub(rb"\s%s\s*=\s*(?:\"[^\"]*\"|'[^']*')" % self._spell(name), b"", xmp)
+
+
+def find_encoding(xmp: bytes) -> str | None:
+    """Return the codec of a valid packet in UTF-16 or UTF-32, which older programs wrote; None for any other."""
+    if b"\0" not in xmp[:8]:
+        return None
+    for codec in ("utf-32-le", "utf-32-be", "utf-16-le", "utf-16-be"):
+        with suppress(UnicodeError):
+            if xmp.decode(codec).lstrip("\ufeff \t\r\n").startswith("<"):
+                return codec
+    return None
+
+
+def to_utf8(xmp: bytes) -> bytes:
+    codec = find_encoding(xmp)
+    return xmp.decode(codec).encode() if codec else xmp
+
+
+def in_any_encoding(change: Callable[Concatenate[bytes, P], bytes]) -> Callable[Concatenate[bytes, P], bytes]:
+    """Let a function that changes UTF-8 packets take the other encodings too, which stay."""
+
+    def change_packet(xmp: bytes, /, *args: P.args, **kwargs: P.kwargs) -> bytes:
+        changed = change(to_utf8(xmp), *args, **kwargs)
+        return changed.decode().encode(codec) if (codec := find_encoding(xmp)) else changed
+
+    return change_packet
 
 
 def parse_number(text: bytes) -> float | None:

@@ -2,7 +2,7 @@
 
 from functools import partial
 
-from osediff_video.metadata.xmp import Names, format_number, parse_number
+from osediff_video.metadata.xmp import Names, format_number, in_any_encoding, parse_number, to_utf8
 from osediff_video.types import UPRIGHT, Orientation
 
 ORIENTATIONS = {
@@ -37,13 +37,16 @@ Box = tuple[float, float, float, float]
 
 def read_orientation(xmp: bytes) -> int:
     """Return the orientation that a packet states, or 0."""
+    xmp = to_utf8(xmp)
     return round(Names(xmp).get_number(xmp, "tiff:Orientation") or 0)
 
 
+@in_any_encoding
 def set_orientation(xmp: bytes, value: int) -> bytes:
     return Names(xmp).set_number(xmp, "tiff:Orientation", value)
 
 
+@in_any_encoding
 def turn_xmp(xmp: bytes, turn: Orientation, stored: tuple[int, int]) -> bytes:
     """Return the packet for an image that was turned upright. stored: its width and height before."""
     xmp = set_orientation(xmp, 1)
@@ -118,6 +121,7 @@ def turn_boundary(names: Names, turn: Orientation, stored: tuple[int, int], boun
     return b"<rdf:li".join(turn_properties(names, part, keys, turn, extent, False) for part in parts)
 
 
+@in_any_encoding
 def resize_xmp(xmp: bytes, size: tuple[int, int], factors: Size) -> bytes:
     """Return the packet for an image that was scaled to this width and height. factors: across and down."""
     names = Names(xmp)

@@ -76,7 +76,7 @@ class Comparison:
             b.frame_rate * slowdown > HIGHER_RATE * a.frame_rate and counts[1] > HIGHER_RATE * counts[0]
         )
         transparent = next((source for source in (first, second) if source.info.alpha), None)
-        self.background = transparent and find_background(transparent)
+        self.background = None if transparent is None else find_background(transparent)
         height, width = common_size((a.height, a.width), (b.height, b.width), layout)
         self.info: VideoInfo = replace(
             b,

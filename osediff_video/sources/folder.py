@@ -46,8 +46,8 @@ def list_frames(folder: Path) -> list[Path]:
 def find_frames(folder: Path) -> tuple[Path, ...]:
     """Return the image files of a folder or a pattern. Raises MediaError when there are none."""
     if is_pattern(folder):
-        if paths := numbered(folder):
-            return tuple(paths)
+        if paths := tuple(numbered(folder)):
+            return paths
         raise MediaError(f"{folder}: no frames of this pattern; expected names such as {frame_name(folder.name, 1)}")
     paths = tuple(path for path in folder.iterdir() if is_visible_image(path) and path.is_file())
     if not paths:

@@ -10,6 +10,9 @@ from osediff_video.images.conversion import choose_background, convert_picture, 
 from osediff_video.images.hdr_stills import to_srgb
 from osediff_video.images.image_file import ImageFile, read_image, wrap_frame, write_image
 from osediff_video.media.probe import probe
+from osediff_video.options import Order
+from osediff_video.plan import plan_video
+from osediff_video.suffixes import PIPE
 from osediff_video.types import ColorTags
 from tests.support.media_files import read
 from tests.support.photographs import draw_photograph
@@ -182,3 +185,10 @@ def test_frames_of_a_lossless_animation_stay_lossless(tmp_path):
     pictures = [draw_photograph(seed) for seed in range(2)]
     upscale(write_animation(tmp_path / "in.webp", pictures), tmp_path / "out" / "%d.webp", **PLAIN)
     assert np.array_equal(read_image(tmp_path / "out" / "2.webp").image, pictures[1])
+
+
+def test_a_pipe_reports_the_lost_metadata_of_an_animation(tmp_path):
+    first, second = (Image.fromarray(draw_photograph(seed)) for seed in range(2))
+    first.save(tmp_path / "in.webp", save_all=True, append_images=[second], xmp=b"<x:xmpmeta/>")
+    plan = plan_video(Order(tmp_path / "in.webp", PIPE, 1, Encoding(), VideoOptions()))
+    assert any("(XMP)" in note for note in plan.notes)
