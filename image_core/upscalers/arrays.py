@@ -5,11 +5,12 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from image_core.color import ColorStats, fix_plane_colors
+from image_core.color import ColorStats, match_tones
 from image_core.device.memory import Size
 from image_core.images import LUMA, ImageArray, Values, peak, resize_bicubic, strips
 from image_core.kernel.expression import Expression, list_channels, read_plane, sum_weighted
 from image_core.kernel.resampling import read_bicubic
+from image_core.upscalers.color_fix import apply_adain, apply_wavelet
 
 
 def upsample(image: ImageArray, size: Size) -> Values:
@@ -36,9 +37,14 @@ def pull_back(result: Values, reference: Values, share: Values | float) -> None:
 
 def fix_colors(result: Values, reference: Values, fix: str, keeps_tones: bool, stats: ColorStats | None = None) -> None:
     """Apply a colour fix in place."""
-    for channel, change in enumerate(zip(*stats, strict=True) if stats else 3 * [(0.0, 1.0)]):
-        own, wanted = ((image[..., channel] + 1) * np.float32(127.5) for image in (result, reference))
-        result[..., channel] = fix_plane_colors(own, wanted, fix, keeps_tones, change) / 127.5 - 1
+    if fix == "adain":
+        apply_adain(result, reference, stats)
+    elif fix == "wavelet":
+        apply_wavelet(result, reference)
+    if keeps_tones:
+        for channel in range(3):
+            own, wanted = ((image[..., channel] + 1) * np.float32(127.5) for image in (result, reference))
+            result[..., channel] = match_tones(own, wanted) / 127.5 - 1
 
 
 def quantize(values: Values, white: int) -> ImageArray:
