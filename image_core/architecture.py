@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any
 import torch
 
 from image_core.autoencoder import LATENT_PX, LiteAutoencoder, LiteAutoencoderConfig
+from image_core.device.attention import bound_attention
 from image_core.errors import CheckpointError
 from image_core.storage.json_rules import FLAG, NOTHING, Rule, check, either, list_of, number, one_of, shown, whole
 from image_core.unets.conv import ConvUNet, ConvUNetConfig
@@ -125,7 +126,9 @@ def build_vae(settings: Mapping[str, Any], where: str, tensors: int) -> "Autoenc
 
     used = known_settings(settings, VAE, read_defaults(AutoencoderKL), where, ALWAYS_GIVEN["vae"])
     _refuse_more_layers(4 * used.get("layers_per_block", 1), tensors, where)
-    return built(AutoencoderKL, used, where)
+    vae = built(AutoencoderKL, used, where)
+    bound_attention(vae)
+    return vae
 
 
 def build_lite(settings: Mapping[str, Any], where: str, tensors: int) -> LiteAutoencoder:

@@ -4,9 +4,14 @@ For heads as wide as a VAE's, MPS has no fused kernel and holds all scores, and 
 them (pytorch/pytorch#179592). ROCm's fused kernel has corrupted such heads (pytorch/pytorch#189849).
 """
 
+from typing import TYPE_CHECKING
+
 import torch
-from torch import Tensor
+from torch import Tensor, nn
 from torch.nn import functional as F
+
+if TYPE_CHECKING:
+    from diffusers.models.attention_processor import Attention
 
 CHUNK_SCORES = 1 << 25
 """How many scores are computed at once: 128 MiB, and as much again for their softmax."""
@@ -33,3 +38,37 @@ def attend_in_chunks(query: Tensor, key: Tensor, value: Tensor) -> Tensor:
     values = value.float()
     chunks = [((chunk.float() @ keys).softmax(-1) @ values).to(query.dtype) for chunk in query.split(rows, -2)]
     return torch.cat(chunks, -2)
+
+
+def count_attention_bytes(device_type: str, tokens: int, width: int) -> int:
+    """Return the memory that `attend` takes for one head, beyond its inputs and its result."""
+    if has_fused_attention(device_type):
+        return 0
+    return torch.float32.itemsize * (2 * min(tokens**2, CHUNK_SCORES) + 3 * tokens * width)
+
+
+def bound_attention(network: nn.Module) -> None:
+    """Let the middle blocks of a diffusers VAE, or of its decoder, compute their attention with `attend`."""
+    for module in network.modules():
+        if hasattr(module, "set_processor"):
+            module.set_processor(MiddleAttention())  # type: ignore[operator]
+
+
+class MiddleAttention:
+    """Stand in for diffusers' own attention processor in the middle block of a VAE."""
+
+    def __call__(
+        self,
+        attn: "Attention",
+        hidden_states: Tensor,
+        encoder_hidden_states: Tensor | None = None,
+        attention_mask: Tensor | None = None,
+        temb: Tensor | None = None,
+    ) -> Tensor:
+        """Add a feature map's attention to itself, (B, C, h, w)."""
+        assert encoder_hidden_states is None and attention_mask is None and temb is None
+        tokens = attn.group_norm(hidden_states.flatten(2)).mT
+        projections = (layer(tokens) for layer in (attn.to_q, attn.to_k, attn.to_v))
+        result = attend(*(one.unflatten(-1, (attn.heads, -1)).transpose(1, 2) for one in projections))
+        change = attn.to_out[0](result.transpose(1, 2).flatten(2)).mT.reshape(hidden_states.shape)
+        return (change + hidden_states) / attn.rescale_output_factor

@@ -97,11 +97,12 @@ def graphics_drivers() -> list[str]:
     return drivers + (["ROCm"] if Path("/dev/kfd").exists() else [])
 
 
-def choose_precision(precision: Precision, device: str, alpha_bar: float) -> Precision:
+def choose_precision(precision: Precision, device: str, alpha_bar: float, is_large: bool = False) -> Precision:
     """Choose the type of numbers; "auto" is fp16 on a GPU quick at it, and on a CPU fp32 or, if good enough, bf16.
 
     The one step divides rounding errors by sqrt(alpha_bar): 14.65 times at t = 999, where bf16 shows. At 1.27 times the
     embedded model's images differ from fp32 by one 8-bit code value at most and take half the time.
+    is_large: the weights take gigabytes, which an Apple GPU shares with all other programs; they are fp16 there too.
     """
     if precision not in PRECISIONS:
         raise ValueError(f"precision must be one of {', '.join(PRECISIONS)}, got {precision!r}")
@@ -109,6 +110,8 @@ def choose_precision(precision: Precision, device: str, alpha_bar: float) -> Pre
         return precision
     if device.startswith("cuda"):
         return "fp16" if has_quick_half(device) else "fp32"
+    if device.startswith("mps") and is_large:
+        return "fp16"
     forgiving = device == "cpu" and alpha_bar > LEAST_FORGIVING
     return "bf16" if forgiving and "avx512_bf16" in processor_features() else "fp32"
 

@@ -20,6 +20,7 @@ from torch.nn import functional as F
 
 from image_core.architecture import MAX_WIDTH, built
 from image_core.bundle import WITHOUT_DIFFUSION, Bundle, BundleConfig, new_bundle, write_config
+from image_core.device.attention import bound_attention
 from image_core.errors import CheckpointError
 from image_core.generator import dtype_of
 from image_core.kinds import DISTILLED
@@ -66,6 +67,7 @@ class AdcSR(nn.Module):
         self.unet = build_pruned_unet(config)
         self.decoder = Decoder(up_block_types=LEVELS * ("UpDecoderBlock2D",), block_out_channels=config.decoder_widths)
         del self.decoder.conv_in  # the UNet writes the decoder's features, not a latent
+        bound_attention(self.decoder)
         for module in self.modules():
             if isinstance(module, nn.SiLU):
                 module.inplace = True  # each follows a norm, whose output nothing else reads
@@ -80,10 +82,32 @@ class AdcSR(nn.Module):
 
     def set_precision(self, dtype: torch.dtype) -> None:
         """Cast the weights, except those of the layers that overflow in half precision."""
-        decoder = self.decoder
         self.to(dtype)
-        for layer in (*decoder.up_blocks[FIRST_FLOAT32_BLOCK:], decoder.conv_norm_out, decoder.conv_out):
+        for layer in self.list_float32_layers():
             layer.float()
+
+    def list_float32_layers(self) -> list[nn.Module]:
+        decoder = self.decoder
+        return [*decoder.up_blocks[FIRST_FLOAT32_BLOCK:], decoder.conv_norm_out, decoder.conv_out]
+
+    def allow_tensor_cores(self) -> None:
+        """Let the layers that stay in float32 multiply in TF32, which has its range and the mantissa of float16."""
+        for part in self.list_float32_layers():
+            for layer in part.modules():
+                if type(layer) is nn.Conv2d:
+                    layer.__class__ = TF32Convolution
+
+
+class TF32Convolution(nn.Conv2d):
+    """Allow TF32 for this layer alone. torch's public switch would change the networks in other threads too."""
+
+    def forward(self, features: Tensor) -> Tensor:
+        cudnn = torch.backends.cudnn
+        return torch.ops.aten._convolution(
+            features, self.weight, self.bias, self.stride, self.padding, self.dilation,
+            transposed=False, output_padding=self.output_padding, groups=self.groups,
+            benchmark=cudnn.benchmark, deterministic=cudnn.deterministic, cudnn_enabled=cudnn.enabled, allow_tf32=True,
+        )  # fmt: skip
 
 
 def build_pruned_unet(config: AdcSRConfig) -> Any:

@@ -2,10 +2,12 @@
 
 import pytest
 import torch
+from diffusers.models.attention_processor import AttnProcessor2_0
 from torch.nn import functional as F
 
 from image_core.device import attention
 from image_core.device.attention import attend, attend_in_chunks, has_fused_attention
+from image_core.models.base import load_vae
 
 
 def draw_inputs(queries, keys):
@@ -41,3 +43,24 @@ def test_transposed_inputs_do_not_make_the_cpu_hold_all_scores():
     inputs = [one.mT.contiguous().mT for one in draw_inputs(20, 20)]
     with torch.nn.attention.sdpa_kernel(torch.nn.attention.SDPBackend.FLASH_ATTENTION):
         assert torch.allclose(attend(*inputs), attend_in_chunks(*inputs), atol=1e-5)
+
+
+@torch.no_grad()
+def test_a_vae_computes_as_diffusers_does_fused_and_in_chunks(tiny_base, monkeypatch):
+    image = torch.rand(2, 3, 40, 56, generator=torch.Generator().manual_seed(0))
+    vae = load_vae(tiny_base)
+    fused = vae(image).sample
+    chunked_calls = use_chunks(monkeypatch, 500)
+    chunked = vae(image).sample
+    vae.set_attn_processor(AttnProcessor2_0())
+    assert torch.equal(fused, vae(image).sample)
+    assert len(chunked_calls) == 2 and torch.allclose(chunked, fused, atol=1e-4)
+
+
+def use_chunks(monkeypatch, scores):
+    """Let the CPU compute as a Mac does. Returns a list that grows with each call."""
+    calls = []
+    monkeypatch.setattr(attention, "has_fused_attention", lambda _: False)
+    monkeypatch.setattr(attention, "CHUNK_SCORES", scores)
+    monkeypatch.setattr(attention, "attend_in_chunks", lambda *inputs: calls.append(0) or attend_in_chunks(*inputs))
+    return calls

@@ -11,6 +11,8 @@ from image_core.device.choice import choose_precision, processor_features
 from image_core.device.precision import in_float32
 from image_core.errors import NotFiniteError
 from image_core.generator import set_precision
+from image_core.models.catalogue import find_model
+from image_core.models.choice import choose_without_vulkan
 from image_core.options import UpscaleOptions
 from image_core.upscalers.one_step import OneStepUpscaler
 from tests.support.tiny_lite import sample_images
@@ -135,6 +137,13 @@ def test_the_choice_of_a_precision_agrees_with_torch():
     expected = "bf16" if "avx512_bf16" in features else "fp32"
     assert choose_precision("auto", "cpu", 0.6) == expected
     assert choose_precision("auto", "cpu", 0.01) == choose_precision("auto", "mps", 0.6) == "fp32"
+
+
+def test_an_apple_gpu_runs_only_the_large_models_in_half_precision(tiny_bundle):
+    def choose(bundle, precision="auto"):
+        return choose_without_vulkan(bundle, "mps", precision, print, "auto", False).precision
+
+    assert [choose(tiny_bundle), choose(tiny_bundle, "fp32"), choose(find_model("lite"))] == ["fp16", "fp32", "fp32"]
 
 
 @pytest.mark.parametrize(("maker", "capability", "name", "auto"), [

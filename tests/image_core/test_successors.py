@@ -12,7 +12,7 @@ from image_core.device import memory
 from image_core.errors import CheckpointError
 from image_core.kernel.layers import Convolution
 from image_core.lora import merge_lora
-from image_core.models.adcsr import AdcSR, AdcSRConfig, load_adcsr
+from image_core.models.adcsr import AdcSR, AdcSRConfig, TF32Convolution, load_adcsr
 from image_core.models.load_generator import load_generator, read_lora
 from image_core.options import UpscaleOptions
 from image_core.prompts.embedding import Prompts
@@ -136,6 +136,17 @@ def test_adcsr_in_half_precision_bears_large_activations(bundles):
             results.append(network(torch.linspace(-1, 1, 3 * 16 * 32).view(1, 3, 16, 32)))
     assert network.unet.dtype == torch.float16 and min(peaks) > 72_372
     assert (results[0] - results[1]).square().mean().sqrt() < 1 / 127.5
+
+
+def test_adcsr_allows_tf32_in_its_float32_layers_alone(bundles):
+    network = load_adcsr(bundles["adcsr"])
+    image = torch.linspace(-1, 1, 3 * 16 * 32).view(1, 3, 16, 32)
+    expected = network(image)
+    network.allow_tensor_cores()
+    assert torch.equal(network(image), expected)  # a CPU has no TF32
+    network.set_precision(torch.float16)
+    layers = [layer for layer in network.modules() if isinstance(layer, nn.Conv2d)]
+    assert all(isinstance(layer, TF32Convolution) == (layer.weight.dtype == torch.float32) for layer in layers)
 
 
 class Tinted(nn.Module):
