@@ -155,7 +155,7 @@ def tensors(_: Path, __: Path) -> None:
         whole = KLAutoencoder(random_vae(), 1.0)
         unet = UNet2DConditionModel(attention_head_dim=(5, 10, 20, 20), cross_attention_dim=1024)
         image, latent, text = torch.empty(1, 3, 1080, 1920), torch.empty(1, 4, 135, 240), torch.empty(1, 77, 1024)
-    strips = split_into_strips(whole, Strips(64, meta, meta))
+    strips = split_into_strips(whole, Strips(64, meta))
     parts = {
         "encoder": lambda: whole.encode(image), "UNet": lambda: unet(latent, 999, text),
         "decoder": lambda: whole.decode(latent, image), "decoder in strips": lambda: strips.decode(latent, image),

@@ -92,6 +92,16 @@ def parallel_map(items: Iterable[S], work: Callable[[S], T], count: int) -> Gene
         pool.shutdown(cancel_futures=True)
 
 
+def map_ahead(items: Iterable[S], work: Callable[[S], T]) -> Generator[T, None, None]:
+    """Yield `work` of every item, in order. A thread does it while the reader's own thread gets the next item."""
+    pool = ThreadPoolExecutor(1)
+    try:
+        for future, _ in look_ahead(submit_items(items, work, pool), 1):
+            yield future.result()
+    finally:
+        pool.shutdown(cancel_futures=True)
+
+
 def submit_items(items: Iterable[S], work: Callable[[S], T], pool: Executor) -> Iterator[Future[T]]:
     """Yield a future for every item; an exception of the iterator becomes the last future."""
     try:

@@ -52,9 +52,11 @@ class Stage:
     own_thread: False lets a cheap stage share the thread of the previous one.
     restarts: False calls `run` once. It must then ignore what lies before its context or before a scene change.
     frame_bytes: the memory that it adds to a frame, beyond the picture. This limits the queues after it.
+    queued_frames: how many may wait before it and after it, memory permitting; default 1.
     """
 
     context = lookahead = frame_bytes = 0
+    queued_frames = 1
     files: Sequence[Path] = ()
     uses_flow = False
     uses_device = own_thread = restarts = True

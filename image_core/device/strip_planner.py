@@ -2,12 +2,14 @@
 
 from collections.abc import Callable
 from dataclasses import replace
-from functools import cached_property
+from functools import cached_property, partial
 
 import torch
 
+from image_core.device.attention import count_attention_bytes
 from image_core.device.free_memory import free_ram
 from image_core.device.memory import SHARE_OF_FREE, SMALLEST_TILE_PX, Planner, Size, Workload
+from image_core.device.strip_store import Store
 from image_core.device.strips import Strips
 from image_core.images import LATENT_PX
 
@@ -20,14 +22,20 @@ MOST_PX = 4096 * 2304
 STRIP_SHARE = 0.25
 """Of a tile's memory, for the strip that is computed. The rest may hold the feature map."""
 
+MAP_SHARE_OF_FREE = 0.7
+"""Of a card's memory, for the feature map. It exceeds `SHARE_OF_FREE`, since these bytes are counted, not estimated."""
+
+OFFLOADING = "the GPU has no room for all strips: some wait in RAM, which is slow; a smaller output avoids that"
+
 LEAST_ROWS, MOST_ROWS = 16, 64
 ATTENTION_HEADS = 5
-"""Of the UNet's finest level. The VAE has one."""
+"""Of the UNet's finest level."""
 
 UNET_TILE = 96
 """The side of the tiles that the UNet always runs in, in latent positions."""
 
-MIDDLE_VALUES = 6 * 512
+MIDDLE_WIDTH = 512
+MIDDLE_VALUES = 6 * MIDDLE_WIDTH
 """For each latent position, of the VAE's middle block, which runs whole: six feature maps around its attention."""
 
 
@@ -44,6 +52,15 @@ class StripPlanner(Planner):
         """Return how much main memory a GPU's feature map may take."""
         return int(free_ram() * SHARE_OF_FREE)
 
+    @property
+    def map_bytes(self) -> int:
+        """Return how much of a card's memory the feature map may take."""
+        return int(self.room_bytes / SHARE_OF_FREE * MAP_SHARE_OF_FREE)
+
+    @property
+    def can_offload(self) -> bool:
+        return self.device_type == "cuda"
+
     def completed(self, workload: Workload, size: Size) -> Workload:
         if workload.in_strips is not None or workload.tile_px is None or max(size) <= workload.tile_px:
             return workload
@@ -51,9 +68,7 @@ class StripPlanner(Planner):
 
     def strips_fit(self, pixels: int) -> bool:
         held = pixels * HELD_VALUES * self.value_bytes
-        room = self.room_bytes * (1 - STRIP_SHARE)
-        if self.device_type == "cuda":
-            room = max(room, self.host_bytes)
+        room = max(self.map_bytes, self.host_bytes) if self.can_offload else self.room_bytes * (1 - STRIP_SHARE)
         return pixels <= MOST_PX and held <= room and self.count_unsplit_bytes(pixels) <= self.room_bytes
 
     def count_unsplit_bytes(self, pixels: int) -> int:
@@ -61,29 +76,36 @@ class StripPlanner(Planner):
         positions = pixels // LATENT_PX**2
         tile_positions = min(positions, UNET_TILE**2)
         unet = tile_positions * LATENT_PX**2 * UNET_VALUES
-        middle = positions * MIDDLE_VALUES
-        if self.device_type == "mps":  # where attention may hold all of its scores at once
+        if self.device_type == "mps":  # where the UNet's attention may hold all of its scores at once
             unet += ATTENTION_HEADS * tile_positions**2
-            middle = max(middle, positions**2)
-        return max(unet, middle) * self.value_bytes
+        attention_bytes = count_attention_bytes(self.device_type, positions, MIDDLE_WIDTH)
+        return max(unet * self.value_bytes, positions * MIDDLE_VALUES * self.value_bytes + attention_bytes)
 
     def lower(self, size: Size, failed: Workload) -> Workload:
-        """After strips try the thinnest, and only then tiles: those change the result."""
+        """After strips try the thinnest, all offloaded, and only then tiles: those change the result."""
         if not failed.in_strips or failed.batch > 1:
             return super().lower(size, failed)
         with self.lock:
+            could_offload = self.can_offload and size not in self._first_failed
             first = self._first_failed.setdefault(size, failed)
-            is_thinnest = failed.tile_px is None or failed.tile_px <= SMALLEST_TILE_PX
-            lighter = replace(first, in_strips=False) if is_thinnest else replace(failed, tile_px=SMALLEST_TILE_PX)
+            thinnest = replace(failed, tile_px=min(failed.tile_px or SMALLEST_TILE_PX, SMALLEST_TILE_PX))
+            lighter = thinnest if thinnest != failed or could_offload else replace(first, in_strips=False)
             self.fix(size, lighter)
             return lighter
 
-    def strips(self, workload: Workload, size: Size, progress: Callable[[float], None] = lambda _: None) -> Strips:
-        """Return strips that keep within the memory of the workload."""
-        device, (height, width) = torch.device(self.device), size
+    def strips(
+        self,
+        workload: Workload,
+        size: Size,
+        progress: Callable[[float], None] = lambda _: None,
+        report: Callable[[str], None] = lambda _: None,
+    ) -> Strips:
+        """Return strips that keep within the memory of the workload. report: told of each that is offloaded."""
+        device = torch.device(self.device)
         if workload.tile_px is None:
-            return Strips(MOST_ROWS, device, device, progress)
-        area = workload.tile_px**2
-        rows = min(MOST_ROWS, max(LEAST_ROWS, int(area * STRIP_SHARE / width) // 2 * 2))
-        stays = height * width * HELD_VALUES * self.value_bytes <= area * self.bytes_per_pixel * (1 - STRIP_SHARE)
-        return Strips(rows, device, device if stays or self.device_type != "cuda" else torch.device("cpu"), progress)
+            return Strips(MOST_ROWS, device, Store(), progress)
+        rows = min(MOST_ROWS, max(LEAST_ROWS, int(workload.tile_px**2 * STRIP_SHARE / size[1]) // 2 * 2))
+        if not self.can_offload:
+            return Strips(rows, device, Store(), progress)
+        room_bytes = 0 if self._first_failed else self.map_bytes  # a shortage shows that less is free than was measured
+        return Strips(rows, device, Store(room_bytes, partial(report, OFFLOADING)), progress)

@@ -1,11 +1,10 @@
 """Run the VAE of Stable Diffusion layer by layer over horizontal strips: the result of the whole image in less memory.
 
 Separate tiles differ in tone, since each group normalization and the attention see only their own tile. Here a layer
-finishes all strips before the next begins, so the statistics are the image's. Only one feature map is held, and it may
-be held in main memory while a GPU computes. The middle block, at an eighth of the size, runs whole.
+finishes all strips before the next begins, so the statistics are the image's. Only one feature map is held, and what a
+GPU has no room for waits in main memory. The middle block, at an eighth of the size, runs whole.
 """
 
-from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from functools import partial
@@ -13,6 +12,8 @@ from typing import Any
 
 import torch
 from torch import Tensor, nn
+
+from image_core.device.strip_store import Store, StripQueue
 
 Layer = Callable[[Tensor], Tensor]
 
@@ -24,22 +25,22 @@ TINY_BLOCK_ROWS = 3
 class Strips:
     """Say how feature maps are cut. rows: of a strip, at every size of map; even.
 
-    device: computes. store: where strips wait. progress: called with the share of the steps that is done.
+    device: computes. store: decides where strips wait. progress: called with the share of the steps that is done.
     """
 
     rows: int
     device: torch.device
-    store: torch.device
+    store: Store = field(default_factory=Store)
     progress: Callable[[float], None] = lambda _: None
 
 
-@dataclass
 class FeatureMap:
     """Hold (B, C, H, W) as strips from top to bottom, with the statistics of each. Reading it frees the strips."""
 
-    layout: Strips
-    parts: deque[Tensor] = field(default_factory=deque)
-    moments: list[tuple[int, Tensor, Tensor]] = field(default_factory=list)
+    def __init__(self, layout: Strips) -> None:
+        self.layout = layout
+        self.parts = StripQueue(layout.store)
+        self.moments: list[tuple[int, Tensor, Tensor]] = []
 
     @staticmethod
     def of(parts: Iterable[Tensor], layout: Strips) -> "FeatureMap":
@@ -54,18 +55,18 @@ class FeatureMap:
             strip = strip.to(self.layout.device)
             mean = strip.mean((2, 3), keepdim=True, dtype=torch.float32)
             self.moments.append((strip.shape[2], mean, (strip - mean).square_().mean((2, 3), keepdim=True)))
-            stored = strip.to(self.layout.store)
-            is_short = self.parts and self.parts[-1].shape[2] < self.layout.rows
-            self.parts.append(torch.cat([self.parts.pop(), stored], 2) if is_short else stored)
+            if self.parts and self.parts[-1].shape[2] < self.layout.rows:
+                strip = torch.cat([self.parts.pop(-1).to(strip.device), strip], 2)
+            self.parts.append(strip)
 
     def windows(self, reach: int) -> Iterator[tuple[Tensor, slice]]:
         """Yield each strip with up to `reach` rows of its neighbours, and where its own rows are in that."""
         above: list[Tensor] = []
         while self.parts:
-            strip = self.parts.popleft()
-            below = [self.parts[0][:, :, :reach]] if self.parts else []
+            strip = self.parts.pop(0).to(self.layout.device)
+            below = [self.parts[0][:, :, :reach].to(strip.device)] if self.parts else []
             top = reach if above else 0
-            window = torch.cat([*above, strip, *below], 2).to(self.layout.device)
+            window = torch.cat([*above, strip, *below], 2)
             yield window.contiguous(memory_format=torch.channels_last), slice(top, top + strip.shape[2])
             above = [strip[:, :, -reach:].clone()]
 
@@ -76,9 +77,9 @@ class FeatureMap:
             start, stop = (row * result.shape[2] // window.shape[2] for row in (own.start, own.stop))
             yield result[:, :, start:stop]
 
-    def whole(self) -> Tensor:
-        """Return the map as one tensor, where it is stored."""
-        strips = [self.parts.popleft() for _ in range(len(self.parts))]
+    def whole(self, device: torch.device | str | None = None) -> Tensor:
+        """Return the map as one tensor, by default on the device that computes."""
+        strips = [self.parts.pop(0).to(device or self.layout.device) for _ in range(len(self.parts))]
         return torch.cat(strips, 2).contiguous(memory_format=torch.channels_last)
 
     def normalization(self, norm: nn.GroupNorm) -> Layer:
@@ -136,7 +137,7 @@ def local(layer: Layer, reach: int = 1) -> Step:
 
 
 def at_once(layer: Layer) -> Step:
-    return lambda features: FeatureMap.of([layer(features.whole().to(features.layout.device))], features.layout)
+    return lambda features: FeatureMap.of([layer(features.whole())], features.layout)
 
 
 def last_layers(network: Any, features: FeatureMap) -> FeatureMap:
@@ -147,11 +148,11 @@ def last_layers(network: Any, features: FeatureMap) -> FeatureMap:
 def residual(block: Any, features: FeatureMap) -> FeatureMap:
     """Do as a `ResnetBlock2D`. The shortcut is taken first, so that a wide input is freed while it is read."""
     layout, norm = features.layout, features.normalization(block.norm1)
-    inner, shortcuts = FeatureMap(layout), deque[Tensor]()
+    inner, shortcuts = FeatureMap(layout), StripQueue(layout.store)
     for window, own in features.windows(1):
         inner.append(block.conv1(block.nonlinearity(norm(window)))[:, :, own])
         shortcut = window if block.conv_shortcut is None else block.conv_shortcut(window)
-        shortcuts.append(shortcut[:, :, own].to(layout.store))
+        shortcuts.append(shortcut[:, :, own])
     norm = inner.normalization(block.norm2)
     changes = inner.through(lambda strip: block.conv2(block.nonlinearity(norm(strip))))
-    return FeatureMap.of((change + shortcuts.popleft().to(change.device) for change in changes), layout)
+    return FeatureMap.of((change + shortcuts.pop(0).to(change.device) for change in changes), layout)

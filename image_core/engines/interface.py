@@ -77,6 +77,7 @@ class Step:
     starts: upsampled images, padded to whole latent positions. strengths: (H/8, W/8) each; None is the option's.
     embedding: (B or 1, L, D). negative: the same, for guidance. noise: standard normal, of the latent's shape, to
     sample the encoder's posterior instead of taking its mode. is_serial: no other frame is computed beside it.
+    report: told when strips are offloaded.
     """
 
     starts: Sequence[Values]
@@ -88,6 +89,7 @@ class Step:
     negative: "Tensor | None" = None
     noise: "Tensor | None" = None
     is_serial: bool = False
+    report: Callable[[str], None] = lambda _: None
 
 
 class Previous(NamedTuple):

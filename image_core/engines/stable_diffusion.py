@@ -74,7 +74,7 @@ class InStrips(nn.Module):
         return run_steps(steps, FeatureMap.of(strips, self.layout))
 
     def compute(self, steps: list[Layer], values: Tensor) -> Tensor:
-        return self.compute_features(steps, values).whole().to(self.layout.device)
+        return self.compute_features(steps, values).whole()
 
 
 def list_vae_decoding(vae: Any, latent_scale: float = 1.0) -> list[Layer]:
@@ -121,7 +121,8 @@ class StableDiffusionGenerator(TorchGenerator):
 
     def split_autoencoder(self, step: Step, image: Tensor, span: Span = None) -> KLAutoencoder:
         """Return the autoencoder in strips for a padded image, (B, C, H, W)."""
-        layout = self.planner.strips(step.workload, (image.shape[2], image.shape[3]), partial(report_share, step, span))
+        size = image.shape[2], image.shape[3]
+        layout = self.planner.strips(step.workload, size, partial(report_share, step, span), step.report)
         return split_into_strips(cast(KLAutoencoder, self.generator.autoencoder), layout)
 
     def select_generator(self, step: Step, image: Tensor, span: Span = None) -> Generator:
@@ -175,7 +176,7 @@ class StableDiffusionGenerator(TorchGenerator):
             features = autoencoder.vae.compute_features(list_decoding(autoencoder)[:-STEPS_AFTER_BLEND], latent)
             check_finite(torch.cat([mean for _, mean, _ in features.moments], 2).float().cpu().numpy(), index)
             # several of these are held at once: by the queue, the blend and its warm-up
-            found.append(features.whole().cpu() if step.workload.in_strips else features.whole())
+            found.append(features.whole("cpu" if step.workload.in_strips else None))
         return found
 
     @torch.inference_mode()

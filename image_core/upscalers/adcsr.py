@@ -1,29 +1,32 @@
 """Upscale with AdcSR: overlapping tiles of its training size, in batches, and one colour fix after stitching."""
 
 import math
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from dataclasses import replace
 from functools import partial
 
-import numpy as np
 import torch
 from torch import Tensor
 
 from image_core.bundle import verify_bundle
-from image_core.color import ColorStats, match_statistics
 from image_core.device.memory import MAX_BATCH, Size, TilePlanner, Workload
-from image_core.device.tiling import run_tiled
-from image_core.device.transfer import download_images, upload_images
+from image_core.device.precision import check_result
+from image_core.device.tiling import Tiling
+from image_core.device.transfer import upload_images
 from image_core.device.workers import WorkerLayout
-from image_core.engines.interface import ImageNetwork, LoadSpec, Networks, Progress, open_engine
-from image_core.images import LATENT_PX, ImageArray, Values, crop, pad_to_multiple
+from image_core.engines.interface import LoadSpec, Networks, open_engine
+from image_core.errors import NotFiniteError
+from image_core.images import LATENT_PX, Values, crop, pad_to_multiple
 from image_core.kernel.replace_layers import use_kernel_for_narrow_layers
 from image_core.models.adcsr import load_adcsr
 from image_core.models.fold import can_pack, fold_products, pack_convolutions
 from image_core.models.identity import weights_digest
 from image_core.options import UpscaleOptions
-from image_core.upscalers.image_network import predict_each, upscale_whole
+from image_core.upscalers.arrays import upsample
+from image_core.upscalers.color_fix import apply_adain
+from image_core.upscalers.image_network import choose_tiles, finish_whole
 from image_core.upscalers.interface import Batch, Prediction, Request, Upscaler
+from image_core.upscalers.stitching import stitch_tiles
 
 SCALE = 4
 TILE = 128
@@ -37,7 +40,7 @@ BYTES_PER_PIXEL = 3000
 """Of a tile's output, with room to spare. The peak lies in the layers that stay in float32 at any precision."""
 
 STITCHING_BYTES = 28
-"""Of each pixel of a frame at x4, in main memory: the sum of the tiles, their weights, and the result."""
+"""Of each pixel of a frame at x4, in main memory: the sum of the tiles, and the result while it is resampled."""
 
 LEAST_VARIANCE = 1e-12
 """Only prevents a division by zero: the makers add none, so a flat frame stays flat."""
@@ -94,49 +97,59 @@ class AdcSRUpscaler(Upscaler):
             self.kernel = use_kernel_for_narrow_layers(self.network, spec.report)
         if can_pack(self.network):
             pack_convolutions(self.network.unet)
+        if self.device_type == "cuda" and spec.dtype != "float32":
+            self.network.allow_tensor_cores()
 
     @property
     def networks(self) -> Networks:
         return ("decoder", self.network.decoder), ("UNet", self.network.unet)
 
+    def prepare(self, request: Request, size: Size) -> Request:  # noqa: ARG002
+        return replace(request, prepared=read_source(request))
+
     def forward(self, batch: Batch) -> list[Prediction]:
-        # AdaIN has to come before the clamp and the resampling, so `run_network` applies it
-        rest = self.with_options(replace(self.options, color_fix="none")) if self.color_fix == "adain" else self
+        predictions = []
+        for index, request in enumerate(batch.requests):
+            try:
+                predictions.append(self.upscale_request(batch, request))
+            except NotFiniteError as error:
+                raise NotFiniteError(index) from error
+        return predictions
 
-        def upscale(request: Request) -> ImageArray:
-            network = ImageNetwork(partial(self.run_network, request.color_stats), SCALE)
-            return upscale_whole(rest, batch, network, request)
-
-        return predict_each(batch, upscale)
+    def upscale_request(self, batch: Batch, request: Request) -> Prediction:
+        """Compute the tiles. They are stitched in main memory, so VRAM does not grow with the frame."""
+        source = read_source(request) if request.prepared is None else request.prepared
+        planned_side, overlap = choose_tiles(self, batch, SCALE)
+        side = min(TILE, planned_side)
+        tiling = Tiling(len(source), source.shape[1], side, min(overlap, side // 2))
+        inputs = [(upload_images([source], torch.device("cpu")), 1)]
+        tiles: Iterable[Tensor] = tiling.compute(self.run_tiles, inputs, self.progress, planned_side**2 // side**2)
+        if request.prepared is not None:  # otherwise each is freed as soon as it is stitched
+            tiles = list(tiles)
+        return Prediction.defer(request, partial(self.finish, batch, request, source, tiling, tiles))
 
     @torch.inference_mode()
-    def run_network(
-        self, stats: ColorStats | None, image: Values, planned_side: int, overlap: int, progress: Progress
-    ) -> Values:
-        """Implement `ImageNetwork.run`. Tiles are stitched in main memory, so VRAM does not grow with the frame."""
-        tile = min(TILE, planned_side)
-        source = upload_images([image], torch.device("cpu"))
-        stitched = run_tiled(
-            self.run_tiles, [(source, 1)], SCALE, tile, min(overlap, tile // 2), progress,
-            batch=planned_side**2 // tile**2,
-        )  # fmt: skip
-        [result] = download_images(stitched)
-        if self.color_fix == "adain":
-            match_source_colors(result, image, stats)
-        return result.clip(-1, 1, out=result)
-
     def run_tiles(self, tiles: Tensor) -> Tensor:
+        """Upscale (B, 3, h, w) to (B, 4h, 4w, 3), both in main memory. Raises NotFiniteError."""
         height, width = tiles.shape[2:]
         result = self.network(pad_to_multiple(tiles, MULTIPLE).to(self.device))
-        return crop(result, SCALE * height, SCALE * width).cpu()
+        check_result(result)
+        return crop(result, SCALE * height, SCALE * width).permute(0, 2, 3, 1).contiguous().cpu()
+
+    def finish(
+        self, batch: Batch, request: Request, source: Values, tiling: Tiling, tiles: Iterable[Tensor]
+    ) -> Prediction:
+        """Stitch the tiles. As in the makers' code, AdaIN reads the small source and comes before the clamp."""
+        result = stitch_tiles(tiling, (tile[0].numpy() for tile in tiles), SCALE)
+        rest: Upscaler = self
+        if self.color_fix == "adain":
+            apply_adain(result, source, request.color_stats, LEAST_VARIANCE)
+            rest = self.with_options(replace(self.options, color_fix="none"))
+        return Prediction(finish_whole(rest, batch, request, result.clip(-1, 1, out=result)))
 
 
-def match_source_colors(result: Values, source: Values, stats: ColorStats | None) -> None:
-    """Apply the makers' AdaIN in place: against the source at its own size. stats: smooth it over a scene."""
-    for channel in range(3):
-        change = (stats.shift[channel], stats.gain[channel]) if stats else (0.0, 1.0)
-        own, wanted = (image[..., channel] * np.float32(127.5) for image in (result, source))
-        result[..., channel] = match_statistics(own, wanted, change, LEAST_VARIANCE) / 127.5
+def read_source(request: Request) -> Values:
+    return upsample(request.image, (len(request.image), request.image.shape[1]))
 
 
 load = AdcSRUpscaler

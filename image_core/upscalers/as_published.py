@@ -57,7 +57,8 @@ def upscale_as_published(
 
     @torch.inference_mode()
     def work(load: Workload) -> Values:
-        network, step = cast(TorchGenerator, upscaler.network), Step([], upscaler.options, load, upscaler.progress)
+        network = cast(TorchGenerator, upscaler.network)
+        step = Step([], upscaler.options, load, upscaler.progress, report=upscaler.scheduler.report_once)
 
         def encode(tile: Tensor, noise: Tensor) -> Tensor:
             return network.select_generator(step, guide).encode_draw(tile, noise).float()

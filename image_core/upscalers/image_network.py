@@ -50,8 +50,21 @@ def predict_each(batch: Batch, upscale: Callable[[Request], ImageArray]) -> list
 
 
 def upscale_whole(upscaler: Upscaler, batch: Batch, network: ImageNetwork, request: Request) -> ImageArray:
+    source = upsample(request.image, (len(request.image), request.image.shape[1]))
+    result = network.run(source, *choose_tiles(upscaler, batch, network.scale), upscaler.progress)
+    return finish_whole(upscaler, batch, request, result)
+
+
+def choose_tiles(upscaler: Upscaler, batch: Batch, scale: int) -> tuple[int, int]:
+    """Return the side and the overlap of tiles, in pixels of a network's input."""
+    return (batch.workload.tile_px or SMALLEST_TILE_PX) // scale, max(1, upscaler.options.tile_overlap_px // scale)
+
+
+def finish_whole(upscaler: Upscaler, batch: Batch, request: Request, result: Values) -> ImageArray:
+    """Resize a network's result to the output, and apply the strength and the colour fix."""
     image, options = request.image, upscaler.options
-    result = run_network(upscaler, batch, network, image, batch.size)
+    if result.shape[:2] != batch.size:
+        result = resample_bicubic(result, batch.size).clip(-1, 1)
     if upscaler.adjusts_output:
         reference = upsample(image, batch.size)
         pull_back(result, reference, 1 - map_strength(image, batch.size, options))
@@ -86,10 +99,3 @@ def widen_region(region: Region, size: Size) -> Region:
         length = min(side, -((part.start - part.stop) // quarter) * quarter)
         parts.append(slice(start := min(part.start, side - length), start + length))
     return parts[0], parts[1]
-
-
-def run_network(upscaler: Upscaler, batch: Batch, network: ImageNetwork, image: ImageArray, size: Size) -> Values:
-    tile_px, overlap_px = batch.workload.tile_px or SMALLEST_TILE_PX, upscaler.options.tile_overlap_px
-    source = upsample(image, (len(image), image.shape[1]))
-    result = network.run(source, tile_px // network.scale, max(1, overlap_px // network.scale), upscaler.progress)
-    return result if result.shape[:2] == size else resample_bicubic(result, size).clip(-1, 1)

@@ -46,6 +46,7 @@ class Request:
     regions: only these parts are needed; see `Upscaler.computes_regions`. defers_decoding: see `Prediction`.
     deep: the result may have 16 bits whatever the image has, for a later stage.
     noise: the amount found in a single image that was restored, from 0 to 1.
+    prepared: set by `Upscaler.prepare`, for that model alone.
     """
 
     image: ImageArray
@@ -59,6 +60,7 @@ class Request:
     deep: bool = False
     mix: Callable[[Values, Values], None] | None = None
     noise: float = 0.0
+    prepared: Any = None
 
 
 @dataclass(frozen=True)
@@ -90,11 +92,27 @@ class Prediction:
 
     decode: set where the model has stopped at its latent blend. The image is then only a placeholder, and this
     function blends and returns the result. features: what the next frame's blend needs of this one.
+    finish: set where the request was prepared. The image is then a placeholder too, and this function, which does not
+    use the device, returns the result.
     """
 
     image: ImageArray
     decode: "Callable[[Previous | None], Prediction] | None" = None
     features: Any = None
+    finish: "Callable[[], Prediction] | None" = None
+
+    @staticmethod
+    def defer(request: Request, finish: "Callable[[], Prediction]") -> "Prediction":
+        """Leave the CPU's last steps to whoever has prepared a request; without that, take them now."""
+        return finish() if request.prepared is None else Prediction(request.image, finish=finish)
+
+    def complete(self) -> "Prediction":
+        """Return the prediction after its `finish`, which may run only once."""
+        return self.finish() if self.finish else self
+
+    def download(self) -> "Prediction":
+        """Return the prediction with an array as its image, which any thread may read."""
+        return replace(self, image=self.array())
 
     def array(self) -> ImageArray:
         """Return the image as an array; a user's model may have put a tensor there."""
@@ -184,6 +202,10 @@ class Upscaler:
     def forward(self, batch: Batch) -> list[Prediction]:
         """Run the model once. The scheduler retries what runs out of memory or is not finite."""
         raise NotImplementedError
+
+    def prepare(self, request: Request, size: Size) -> Request:  # noqa: ARG002
+        """Do in advance what `forward` needs no device for, so that a GPU need not wait. See `Prediction.finish`."""
+        return request
 
     def __call__(self, images: Sequence[ImageArray], size: Size | None = None) -> list[ImageArray]:
         """Upscale images; each is processed independently, without temporal filtering.

@@ -4,7 +4,7 @@ import copy
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 from functools import partial
-from typing import TYPE_CHECKING, Any, cast
+from typing import TYPE_CHECKING, Any, NamedTuple, cast
 
 import numpy as np
 
@@ -28,6 +28,14 @@ if TYPE_CHECKING:
     from image_core.generator import Generator
     from image_core.prompts.embedding import Prompts
     from image_core.prompts.prompter import Prompter
+
+
+class Inputs(NamedTuple):
+    """Hold what the CPU prepares of a request. start: the upsampled image. strength: an adaptive one, on the latent."""
+
+    start: Values
+    padded: Values
+    strength: Values | None
 
 
 class OneStepUpscaler(Upscaler):
@@ -110,23 +118,42 @@ class OneStepUpscaler(Upscaler):
                 other.text, other.prompter = other.prompts(options.prompt), None
         return other
 
+    def prepare(self, request: Request, size: Size) -> Request:
+        if type(self).forward is not OneStepUpscaler.forward:  # a user's subclass expects finished predictions
+            return request
+        return replace(request, prepared=self.make_inputs(request, size))
+
+    def make_inputs(self, request: Request, size: Size, start: Values | None = None) -> Inputs:
+        """Return the network's inputs. start: in place of the upsampled image."""
+        if start is None:
+            start = upsample(request.image if request.start is None else request.start, size)
+        strength = self.map_latent_strength(request.image, size) if self.options.adaptive else None
+        return Inputs(start, pad_to_latent(start), strength)
+
     def forward(self, batch: Batch) -> list[Prediction]:
-        starts = [upsample(one.image if one.start is None else one.start, batch.size) for one in batch.requests]
-        step = self.prepare_step(batch, starts)
+        inputs = [request.prepared or self.make_inputs(request, batch.size) for request in batch.requests]
+        step = self.prepare_step(batch, inputs)
         if batch.requests[0].defers_decoding:
             if (latents := self.network.predict_latents(step)) is not None:
                 return [self.defer_decoding(batch, step, *each) for each in enumerate(latents)]
             self.scheduler.report_once("note: in tiles, --temporal latent has no feature map and blends as pixel does")
-        results = zip(batch.requests, starts, self.network.generate(step), strict=True)
-        return [Prediction(quantize(self.finish(*each), batch.white)) for each in results]
+        white = batch.white
 
-    def prepare_step(self, batch: Batch, starts: Sequence[Values]) -> Step:
-        """Return the network's input for the upsampled images of a batch."""
-        strengths = None
-        if self.options.adaptive:
-            strengths = [self.map_latent_strength(request.image, batch.size) for request in batch.requests]
-        embedding, padded = self.choose_embedding(batch.requests, starts), list(map(pad_to_latent, starts))
-        return Step(padded, self.options, batch.workload, self.progress, strengths, embedding, self.negative)
+        def finish(request: Request, start: Values, decoded: Values) -> Prediction:
+            return Prediction(quantize(self.finish(request, start, decoded), white))
+
+        results = zip(batch.requests, inputs, self.network.generate(step), strict=True)
+        return [Prediction.defer(one, partial(finish, one, own.start, decoded)) for one, own, decoded in results]
+
+    def prepare_step(self, batch: Batch, inputs: Sequence[Inputs]) -> Step:
+        """Return the network's input for a batch."""
+        padded = [one.padded for one in inputs]
+        strengths = [one.strength for one in inputs if one.strength is not None] or None
+        embedding = self.choose_embedding(batch.requests, [one.start for one in inputs])
+        report = self.scheduler.report_once
+        return Step(
+            padded, self.options, batch.workload, self.progress, strengths, embedding, self.negative, report=report
+        )
 
     def map_latent_strength(self, image: ImageArray, size: Size) -> Values:
         local = measure_degradation_of_image(image) if self.options.adaptive else np.ones((1, 1), np.float32)

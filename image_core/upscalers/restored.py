@@ -105,17 +105,24 @@ class RestoredUpscaler(Upscaler):
         # below x4 the start is sharper than those of the training, and would be overdone
         return replace(request, share=min(1.0, max(LEAST_SHARE, factor_between(request.image.shape, size) / 2 - 1)))
 
+    def prepare(self, request: Request, size: Size) -> Request:
+        if request.start is None:  # the compact network has to run first
+            return request
+        return replace(request, prepared=self.model.prepare(self.make_model_request(request, size), size))
+
     def forward(self, batch: Batch) -> list[Prediction]:
         model, restored = copy.copy(self.model), [self.restore(request, batch.size) for request in batch.requests]
         model.progress = self.progress
-        requests = [self.make_model_request(request, batch.size) for _, request in restored]
+        requests = [request.prepared or self.make_model_request(request, batch.size) for _, request in restored]
         predictions = model.forward(replace(batch, requests=requests))
         if self.is_cascade:
             return predictions
-        return [own.add_prediction(request, one) for (own, request), one in zip(restored, predictions, strict=True)]
+        pairs = zip(restored, map(Prediction.download, predictions), strict=True)
+        return [Prediction.defer(request, partial(own.add_prediction, request, one)) for (own, request), one in pairs]
 
     def add_prediction(self, request: Request, drawn: Prediction) -> Prediction:
         """Add the detail of the model's result to the start. Controls that are still at auto count as 0."""
+        drawn = drawn.complete()
         if drawn.decode is not None:
             return replace(drawn, decode=partial(self.decode_and_add, request, drawn))
         image, size = request.image, (len(drawn.image), drawn.image.shape[1])

@@ -97,7 +97,8 @@ def draw_noise(
 def run_draw(
     model: OneStepUpscaler, request: Request, start: Values, noise: torch.Tensor | None, workload: Workload
 ) -> Values:
-    step = model.prepare_step(Batch([request], (len(start), start.shape[1]), workload), [start])
+    size = len(start), start.shape[1]
+    step = model.prepare_step(Batch([request], size, workload), [model.make_inputs(request, size, start)])
     return model.finish(request, start, model.network.generate(replace(step, noise=noise))[0]).clip(-1, 1)
 
 

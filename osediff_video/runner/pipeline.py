@@ -26,8 +26,8 @@ T = TypeVar("T")
 Numbered = tuple[int, Frame]
 """A frame and the number of its segment."""
 
-MOST_QUEUED, MOST_FOR_ENCODER = 1, 2
-"""Each thread holds one more frame. Longer queues only fill up before the slowest stage."""
+MOST_FOR_ENCODER = 2
+"""Each thread holds one more frame. Longer queues only fill up before the slowest stage, unless it takes batches."""
 
 MOST_KEPT = 4
 """The context of a stage is kept, which saves its warm-up where a scene or the video ends, up to so many results."""
@@ -98,7 +98,7 @@ class Pipeline:
                 and stage.own_thread
                 and not (on_device[0] < number <= on_device[-1] and self.upscaler.device_type == "mps")
             ):
-                frames = self.enqueue(frames, before)
+                frames = self.enqueue(frames, before, max(stage.queued_frames, self.stages[number - 1].queued_frames))
             current = stage.output(current)
             is_retimed = current.frame_rate != source.frame_rate
             keeps_context = stage.context * before <= MOST_KEPT * after
@@ -107,12 +107,12 @@ class Pipeline:
         bit_depth = max(current.bit_depth, depth_of(self.plan.encoder.pix_fmt))
         if for_encoder and bit_depth == 8 and planar_format(self.plan.encoder.pix_fmt):
             bit_depth = 16
-        queued = self.enqueue(frames, count_frame_bytes(self.stages, source))
+        queued = self.enqueue(frames, count_frame_bytes(self.stages, source), self.stages[-1].queued_frames)
         finished = map_and_close(partial(finish_frame, bit_depth=bit_depth), queued)
         result_bytes = count_picture_bytes(source, source.bit_depth) + count_picture_bytes(current, bit_depth)
         return self.enqueue(finished, result_bytes, MOST_FOR_ENCODER)
 
-    def enqueue(self, items: Iterator[T], item_bytes: int, most: int = MOST_QUEUED) -> Generator[T, None, None]:
+    def enqueue(self, items: Iterator[T], item_bytes: int, most: int) -> Generator[T, None, None]:
         """Compute items in a thread of their own, unless a queue has no room for one."""
 
         def compute() -> Generator[T, None, None]:

@@ -14,6 +14,9 @@ from PIL import Image
 
 from image_core.bundle import read_bundle
 from image_core.device.memory import Workload
+from image_core.device.strips import Strips
+from image_core.engines.stable_diffusion import split_into_strips
+from image_core.generator import KLAutoencoder
 from image_core.images import to_images, to_tensor
 from image_core.kernel.replace_layers import count_kernel_bytes
 from image_core.kernel.usable import kernel
@@ -26,6 +29,7 @@ from osediff_video.encoding import Encoding
 from osediff_video.flow.matching import Match
 from osediff_video.options import VideoOptions
 from osediff_video.run import upscale_video
+from tests.image_core.test_attention import use_chunks
 from tests.support import real_vae
 from tests.support.media_files import read
 from tests.support.pans import lossless_video
@@ -111,6 +115,19 @@ def test_a_tile_size_changes_no_tone_even_where_the_unet_shifts_it(shifting, kin
     image = photograph(kind, *size)
     whole, parts = shifting([image])[0], shifting.with_options(replace(shifting.options, tile_px=128))([image])[0]
     assert tone_error(parts, whole)[1] < 0.1 and np.abs(parts.astype(int) - whole).max() <= 1
+
+
+@torch.no_grad()
+def test_attention_in_chunks_equals_the_whole(base, monkeypatch):
+    autoencoder = KLAutoencoder(load_vae(base), 0.18215)
+    image = to_tensor([photograph("sky", 136, 200)])
+    latent = autoencoder.encode(image)
+    decoded = autoencoder.decode(latent, image)
+    calls = use_chunks(monkeypatch, 20_000)
+    for way in (autoencoder, split_into_strips(autoencoder, Strips(16, torch.device("cpu")))):
+        errors = (way.encode(image) - latent).abs().max(), (way.decode(latent, image) - decoded).abs().max()
+        assert max(errors) < 1e-4
+    assert len(calls) == 4
 
 
 def test_tiles_of_nothing_but_sky_leave_no_step(shifting):

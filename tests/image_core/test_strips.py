@@ -7,11 +7,17 @@ import numpy as np
 import pytest
 import torch
 
+from benchmarks.sd21 import Peak
+from benchmarks.tiny_decoder import random_vae
 from image_core.device import memory, strip_planner
+from image_core.device.attention import bound_attention
 from image_core.device.memory import Workload
 from image_core.device.strip_planner import StripPlanner
+from image_core.device.strip_store import Store
 from image_core.device.strips import FeatureMap, Strips
 from image_core.device.tiling import run_tiled
+from image_core.engines.stable_diffusion import split_into_strips
+from image_core.generator import KLAutoencoder
 from image_core.options import AsPublished, Draws, UpscaleOptions
 from image_core.upscalers.as_published import upscale_as_published
 from image_core.upscalers.interface import Request
@@ -65,7 +71,7 @@ def test_as_published_short_of_memory_is_as_with_enough(tagging_bundle):
 
 def test_half_precision_normalizes_large_values_without_overflow():
     values, norm = torch.randn(2, 8, 40, 16) * 3000 + 500, torch.nn.GroupNorm(2, 8).requires_grad_(False)
-    features = FeatureMap.of([values.half()], Strips(16, CPU, CPU))
+    features = FeatureMap.of([values.half()], Strips(16, CPU))
     result = torch.cat(list(features.through(features.normalization(norm))), 2)
     assert result.dtype == torch.float16 and torch.allclose(result.float(), norm(values), atol=0.01)
 
@@ -109,8 +115,8 @@ def test_neither_strips_nor_tiles_cover_over_a_quarter_more_than_the_frame(monke
     planner, seen = planner_for(monkeypatch, "cuda", free_gb), []
     workload = planner.plan(size, UpscaleOptions())
     layout = planner.strips(workload, size)
-    assert workload.in_strips and layout.store.type == ("cuda" if size == FULL_HD else "cpu")
-    features = FeatureMap.of([torch.zeros(1, 1, size[0], 1)], replace(layout, device=CPU, store=CPU))
+    assert workload.in_strips
+    features = FeatureMap.of([torch.zeros(1, 1, size[0], 1)], replace(layout, device=CPU))
     assert sum(window.shape[2] for window, _ in features.windows(3)) <= 1.25 * size[0]
     cells = torch.zeros(1, 1, size[0] // 8, size[1] // 8)
     run_tiled(lambda tile: seen.append(tile.numel()) or tile, [(cells, 1)], 1, workload.tile_px // 8, 8, even=True)
@@ -119,7 +125,7 @@ def test_neither_strips_nor_tiles_cover_over_a_quarter_more_than_the_frame(monke
 
 @pytest.mark.parametrize(
     ("device", "size", "free_gb", "host_gb"),
-    [("cuda", UHD, 4, 4), ("cuda", (4320, 7680), 24, 99), ("cpu", UHD, 6, 6), ("mps", UHD, 20, 20)],
+    [("cuda", UHD, 4, 4), ("cuda", (4320, 7680), 24, 99), ("cpu", UHD, 6, 6), ("mps", UHD, 10, 10)],
 )
 def test_tiles_are_planned_where_strips_do_not_fit(monkeypatch, device, size, free_gb, host_gb):
     said = []
@@ -131,12 +137,75 @@ def test_tiles_are_planned_where_strips_do_not_fit(monkeypatch, device, size, fr
 
 @pytest.mark.parametrize(
     ("device", "size", "free_gb", "value_bytes"),
-    [("mps", FULL_HD, 7, 4), ("mps", FULL_HD, 20, 4), ("cuda", UHD, 3.5, 2)],
+    [
+        ("mps", FULL_HD, 6, 2),
+        ("mps", UHD, 20, 2),
+        ("mps", FULL_HD, 7, 4),
+        ("mps", FULL_HD, 20, 4),
+        ("cuda", UHD, 3.5, 2),
+    ],
 )
 def test_strips_need_room_for_only_one_tile_of_the_unet(monkeypatch, device, size, free_gb, value_bytes):
     planner_for(monkeypatch, device, free_gb)
     planner = StripPlanner(device, BYTES_PER_PIXEL["kl"] * value_bytes // 4, value_bytes)
     assert planner.plan(size, UpscaleOptions()).in_strips
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("device", "size", "free_gb", "offloads"),
+    [("cuda", (1920, 2560), 5, False), ("cuda", FULL_HD, 4, False), ("mps", FULL_HD, 6, False), ("cuda", UHD, 4, True)],
+)
+@torch.no_grad()
+def test_the_vae_at_its_real_shapes_stays_within_the_free_memory(monkeypatch, device, size, free_gb, offloads):
+    """Tensors are counted without computing. Attention is in chunks, as on a Mac or with ROCm."""
+    planner = planner_for(monkeypatch, device, free_gb)
+    workload = planner.plan(size, UpscaleOptions())
+    said = []
+    with torch.device("meta"):
+        whole = KLAutoencoder(random_vae(), 1.0).half()
+        image = torch.empty(1, 3, *size, dtype=torch.float16)
+    bound_attention(whole)
+    split = split_into_strips(whole, replace(planner.strips(workload, size, report=said.append), device=image.device))
+    monkeypatch.setattr(torch.Tensor, "cpu", lambda strip: strip.new_empty(1).expand(strip.shape))
+    with Peak() as count:
+        split.decode(split.encode(image), image)
+    assert workload.in_strips and bool(said) == offloads and count.peak < 0.9 * free_gb * 10**9
+
+
+def test_only_what_has_no_room_is_offloaded_and_that_is_said_once(tiny_bundle, monkeypatch):
+    said = []
+    model = load_bundle(
+        tiny_bundle, UpscaleOptions(scale=1, **TILES), device=CPU, dtype=torch.float32, report=said.append
+    )
+    images = sample_images(1, 136, 64)
+    [expected] = model(images)
+    monkeypatch.setattr(StripPlanner, "can_offload", True)
+    place = Store.place
+    offloaded = []
+
+    def count(store, strip):
+        placed, size = place(store, strip)
+        offloaded[-1] += not size
+        assert store.held_bytes <= store.room_bytes
+        return placed, size
+
+    monkeypatch.setattr(Store, "place", count)
+    for room_bytes in (10**9, 10**5, 0):
+        assert bool(said) == any(offloaded)
+        monkeypatch.setattr(StripPlanner, "map_bytes", room_bytes)
+        offloaded.append(0)
+        assert apart(model(images)[0], expected) <= 1
+    assert 0 == offloaded[0] < offloaded[1] < offloaded[2] and said == [strip_planner.OFFLOADING]
+
+
+def test_a_shortage_on_a_card_offloads_all_strips_before_it_takes_tiles(monkeypatch):
+    planner = planner_for(monkeypatch, "cuda", 5)
+    first = planner.plan(FULL_HD, UpscaleOptions(tile_px=256))
+    assert planner.strips(first, FULL_HD).store.room_bytes > 3 * 10**9
+    second = planner.lower(FULL_HD, first)
+    assert second.in_strips and planner.strips(second, FULL_HD).store.room_bytes == 0
+    assert planner.lower(FULL_HD, second).in_strips is False
 
 
 def test_progress_in_strips_goes_from_nothing_to_all(tiny_bundle):

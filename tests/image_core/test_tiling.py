@@ -7,8 +7,9 @@ import pytest
 import torch
 from torch.nn import functional as F
 
-from image_core.device.tiling import run_tiled, starts
+from image_core.device.tiling import Tiling, run_tiled, starts
 from image_core.images import resize_bicubic, to_tensor
+from image_core.upscalers.stitching import stitch_tiles
 from osediff_video.images import parts
 from tests.support.colors import tones
 from tests.support.tiny_lite import random_generator, sample_images, upscaler
@@ -97,3 +98,12 @@ def test_parts_cover_all_rows_and_share_some(rows, size):
     assert found[0][0].start == 0 and found[-1] == (slice(found[-1][0].start, rows), slice(found[-1][1].start, size[0]))
     assert all(target.start * rows == source.start * size[0] for source, target in found)
     assert all(before.stop - after.start >= 64 for (_, before), (_, after) in itertools.pairwise(found))
+
+
+@pytest.mark.parametrize("grid", [(5, 7), (8, 30), (21, 9), (40, 33)])
+def test_stitching_in_main_memory_equals_the_blend(grid):
+    tiling = Tiling(*grid, tile=8, overlap=3)
+    random = torch.Generator().manual_seed(0)
+    tiles = [torch.rand(1, 3, 4 * height, 4 * width, generator=random) for *_, height, width in tiling.boxes]
+    stitched = stitch_tiles(tiling, (tile[0].permute(1, 2, 0).numpy() for tile in tiles), 4)
+    assert torch.allclose(torch.from_numpy(stitched), tiling.blend(tiles, 4)[0].permute(1, 2, 0), atol=1e-6)

@@ -12,7 +12,7 @@ from torchvision.models.optical_flow import raft_small
 from osediff_video.flow.estimate import estimate_image_flow
 from osediff_video.flow.raft import MOST_SIDE_PX, Raft, fitting_size
 from osediff_video.prefetch import QUEUE_BYTES
-from osediff_video.runner.pipeline import MOST_QUEUED, Pipeline
+from osediff_video.runner.pipeline import Pipeline
 from osediff_video.stages.blend import Blend
 from osediff_video.stages.motion import Motion
 from osediff_video.types import Frame
@@ -33,11 +33,11 @@ def test_a_frame_with_its_flow_is_as_large_as_counted():
     assert frame.flow.nbytes + frame.flow_confidence.nbytes == stage.frame_bytes
 
 
-@pytest.mark.parametrize(("item_bytes", "most"), [(1000, MOST_QUEUED + 1), (QUEUE_BYTES, 2), (QUEUE_BYTES + 1, 0)])
+@pytest.mark.parametrize(("item_bytes", "most"), [(1000, 2), (QUEUE_BYTES, 2), (QUEUE_BYTES + 1, 0)])
 def test_small_frames_are_worked_on_ahead_and_large_ones_one_at_a_time(item_bytes, most):
     """most: items beyond the reader's, in the queue and in the hand of its thread."""
     begun, runner = [], Pipeline(None, None, (), PlainResize())
-    with closing(runner.enqueue((begun.append(number) or number for number in range(9)), item_bytes)) as reader:
+    with closing(runner.enqueue((begun.append(number) or number for number in range(9)), item_bytes, 1)) as reader:
         assert next(reader) == 0
         deadline = time.monotonic() + 30
         while len(begun) <= most and time.monotonic() < deadline:

@@ -1,14 +1,14 @@
 """Filter a generative model's results between key frames, forward and backward along the optical flow."""
 
 from collections.abc import Iterator, Sequence
-from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
 from functools import partial
 
 import numpy as np
 from numpy.typing import NDArray
 
 from osediff_video.flow.estimate import count_flow_threads
-from osediff_video.prefetch import look_ahead, parallel_map, submit_items
+from osediff_video.prefetch import map_ahead, parallel_map
 from osediff_video.shots.overrides import SceneOverrides
 from osediff_video.stage import Stage
 from osediff_video.stages.detail.anchors import LONGEST_INTERVAL, Between
@@ -37,10 +37,9 @@ class TemporalFilter(Stage):
 
     def run(self, frames: Iterator[Frame]) -> Iterator[Frame]:
         """Filter a group in another thread while the model computes the next one."""
-        with ThreadPoolExecutor(1) as pool:
-            started = submit_items(group_frames(frames, self.interval), self.filter_group, pool)
-            for filtered, _ in look_ahead(started, 1):
-                yield from filtered.result()
+        with closing(map_ahead(group_frames(frames, self.interval), self.filter_group)) as groups:
+            for group in groups:
+                yield from group
 
     def filter_group(self, group: list[Frame]) -> list[Frame]:
         """Return the frames of a group that no earlier one has had. Equal frames get one picture."""
