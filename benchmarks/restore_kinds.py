@@ -31,7 +31,7 @@ BACKGROUNDS = (
     "wheat", "arm_hall",
 )  # fmt: skip
 """Clips of steady cameras. Each side of the split draws on the first of those that belong to it."""
-DRAWN_ON = {"tuning": 6, "aside": 5}
+DRAWN_ON = {"tuning": 6, "aside": 9}
 SLIDES = 16
 
 

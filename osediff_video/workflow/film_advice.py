@@ -13,13 +13,14 @@ from osediff_video.workflow.film_samples import sample_source
 
 FAINT_FLICKER = 0.6  # a codec alone causes up to about 0.5
 CLEAR_FLICKER = 0.9
-FAINT_DIRT = 0.15
 CLEAR_DIRT = 0.4
 FAINT_SHAKE = 0.1
 CLEAR_SHAKE = 0.3
 LASTING_SHARE = 0.8
 """Shake lasts if this share of the samples, and at least two, have half of the clear amount."""
 CLEAR_DELAY_PX = 1.0
+NEAR_MISS = 0.4
+"""This share of the flicker or dirt that makes a sign is enough for a suggestion."""
 
 ADVICE = {
     "deflicker": ("--deflicker", "the brightness seems to flicker"),
@@ -38,10 +39,14 @@ class Verdict(NamedTuple):
     doubtful: frozenset[str]
 
 
-def count_signs(signs: Signs, least_dirt: float = CLEAR_DIRT) -> int:
-    """Count the independent signs of film."""
+def count_signs(signs: Signs, share: float = 1) -> int:
+    """Count the independent signs of film. share: of the usual flicker and dirt, that is enough."""
+    flickers = signs.flicker > share * FAINT_FLICKER
+    is_dirty = signs.dirt >= share * CLEAR_DIRT
     weaves = signs.is_jittery and signs.shake > FAINT_SHAKE
-    return sum((signs.flicker > FAINT_FLICKER, signs.dirt >= least_dirt, weaves, signs.is_monochrome))
+    if not flickers and not is_dirty:
+        return 0
+    return sum((flickers, is_dirty, weaves, signs.is_monochrome))
 
 
 def shows_film(signs: Signs) -> bool:
@@ -71,11 +76,10 @@ def find_plausible(evidence: Evidence) -> dict[str, bool]:
     has_film = any(map(shows_film, (signs, *evidence.parts)))
     if signs.is_drawn and not has_film:
         return {}
-    is_worn = signs.dirt > 0 or signs.flicker > FAINT_FLICKER / 2
-    may_be_film = has_film or (is_worn and count_signs(signs, FAINT_DIRT) >= 2)
+    may_be_film = has_film or count_signs(signs, NEAR_MISS) >= 2
     return {
         "deflicker": may_be_film or signs.flicker > FAINT_FLICKER,
-        "despot": may_be_film or signs.dark_dirt >= CLEAR_DIRT,
+        "despot": may_be_film or signs.dirt >= CLEAR_DIRT,
         "stabilize": signs.shake > (FAINT_SHAKE if may_be_film else CLEAR_SHAKE),
     }
 

@@ -24,6 +24,8 @@ LEAST_TEXTURE = 1.5  # in 8-bit code values, as the next two
 SPOT_CONTRAST = 12
 BLACK = 8  # keeps ratios of dark pixels finite
 BORDER_PX = 12
+FLIGHT = 0.1
+"""A small object moves by up to this share of the long side from one picture to the next."""
 
 
 class Light(NamedTuple):
@@ -52,12 +54,11 @@ class Move(NamedTuple):
 
 
 class Change(NamedTuple):
-    """Describe one picture. spots, dark_spots: their number."""
+    """Describe one picture. spots: their number."""
 
     light: Light
     move: Move
     spots: int
-    dark_spots: int
 
 
 def measure_changes(frames: Sequence[ImageArray]) -> list[Change]:
@@ -104,7 +105,7 @@ def measure_picture(before: ImageArray, picture: ImageArray, after: ImageArray) 
     return Change(
         measure_light(*(average_cells(image)[is_textured] for image in aligned)),
         measure_move(*(average_cells(flow)[is_textured] / unit for flow in (backward, forward))),
-        *count_spots(*map(read_luma, aligned)),
+        count_spots(*map(read_luma, aligned)),
     )
 
 
@@ -134,20 +135,27 @@ def average_cells(values: NDArray[Any]) -> NDArray[Any]:
     return cv2.resize(values, CELLS, interpolation=cv2.INTER_AREA)
 
 
-def count_spots(earlier: Floats, current: Floats, later: Floats) -> tuple[int, int]:
-    """Count the spots that neither aligned neighbour has anywhere near, and the dark ones among them."""
+def count_spots(earlier: Floats, current: Floats, later: Floats) -> int:
+    """Count the spots of one picture only. A small object that the flow misses makes one nearby in a neighbour too."""
     light = cv2.blur(current, (31, 31)) + BLACK
     earlier, later = ((one + BLACK) * light / (cv2.blur(one, (31, 31)) + BLACK) - BLACK for one in (earlier, later))
+    spots = find_spots(current, earlier, later)
+    if not spots.any():
+        return 0
+    others = find_spots(earlier, current, later) | find_spots(later, current, earlier)
+    side = 2 * round(FLIGHT * max(current.shape)) + 1
+    is_followed = cv2.dilate(others, np.ones((side, side), np.uint8))
+    lone = (spots > is_followed).any(2)[BORDER_PX:-BORDER_PX, BORDER_PX:-BORDER_PX]  # at the border new things come in
+    return int(cv2.connectedComponents(cv2.dilate(lone.astype(np.uint8), np.ones((5, 5), np.uint8)))[0]) - 1
+
+
+def find_spots(picture: Floats, first: Floats, second: Floats) -> NDArray[np.uint8]:
+    """Return masks, (H, W, 2), of the bright and the dark spots that two aligned pictures have nowhere near."""
     near = np.ones((15, 15), np.uint8)
-    mismatch = cv2.blur(np.abs(earlier - later), near.shape)
+    mismatch = cv2.blur(np.abs(first - second), near.shape)
     # warping softens fine detail, so a spot must also stand out from the texture under it
-    texture = cv2.morphologyEx((earlier + later) / 2, cv2.MORPH_GRADIENT, np.ones((5, 5), np.uint8))
+    texture = cv2.morphologyEx((first + second) / 2, cv2.MORPH_GRADIENT, np.ones((5, 5), np.uint8))
     least = np.maximum(SPOT_CONTRAST, np.maximum(3 * mismatch, 1.5 * texture))
-    is_bright = current > cv2.dilate(np.maximum(earlier, later), near) + least
-    is_dark = current < cv2.erode(np.minimum(earlier, later), near) - least
-    return count_regions(is_bright | is_dark), count_regions(is_dark)
-
-
-def count_regions(mask: NDArray[np.bool_]) -> int:
-    inner = mask[BORDER_PX:-BORDER_PX, BORDER_PX:-BORDER_PX].astype(np.uint8)  # at the border new things come in
-    return int(cv2.connectedComponents(cv2.dilate(inner, np.ones((5, 5), np.uint8)))[0]) - 1
+    is_bright = picture > cv2.dilate(np.maximum(first, second), near) + least
+    is_dark = picture < cv2.erode(np.minimum(first, second), near) - least
+    return np.dstack([is_bright, is_dark]).astype(np.uint8)

@@ -19,7 +19,8 @@ LEAST_PICTURES = 4
 FASTEST = 10
 """In thousandths of the diagonal a picture. A faster pan changes the exposure, and its flow is too poor for spots."""
 COLOR_SHARE = 0.6
-"""Light is coloured if its colour changes by more than this share of its brightness."""
+COLOR_NOISE = 0.005
+"""Light is coloured if its colour changes by more than this share of its brightness, and more than by a codec."""
 
 
 class Run(NamedTuple):
@@ -32,13 +33,12 @@ class Run(NamedTuple):
 class Signs(NamedTuple):
     """Hold what is typical of some pictures.
 
-    flicker: in 8-bit code values. dirt, dark_dirt: the share of the pictures with spots.
+    flicker: in 8-bit code values. dirt: the share of the pictures with spots.
     shake: in thousandths of the diagonal. is_jittery: it is faster than a hand moves, like the weave of a film gate.
     """
 
     flicker: float = 0.0
     dirt: float = 0.0
-    dark_dirt: float = 0.0
     shake: float = 0.0
     is_jittery: bool = False
     is_monochrome: bool = False
@@ -82,7 +82,6 @@ def find_signs(runs: Sequence[Run]) -> Signs:
     return signs._replace(
         flicker=measure_flicker([changes for changes in calm_runs if changes]),
         dirt=fmean(change.spots > 0 for change in calm),
-        dark_dirt=fmean(change.dark_spots > 0 for change in calm),
     )
 
 
@@ -103,7 +102,7 @@ def measure_flicker(runs: Sequence[Sequence[Change]]) -> float:
     flicker = max(find_typical(steps), find_typical(light.jump for light in lights))
     is_noise = flicker < find_typical(light.scatter for light in lights) / 2  # two standard errors of the median
     color = find_typical(light.color for light in lights)
-    is_colored = color > COLOR_SHARE * find_typical(light.gain for light in lights)
+    is_colored = color > max(COLOR_NOISE, COLOR_SHARE * find_typical(light.gain for light in lights))
     return 0.0 if is_noise or is_colored or median(swings) > LARGE_SWING else flicker
 
 

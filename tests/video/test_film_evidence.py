@@ -42,8 +42,15 @@ def shoot(positions=STILL, scene=None):
 def add_spots(frames, value):
     rng = np.random.default_rng(1)
     for frame in frames:
-        for centre in rng.integers(15, 85, (3, 2)).tolist():
+        for centre in rng.integers(15, (113, 81), (2, 2)).tolist():
             cv2.circle(frame, centre, 1, (value,) * 3, -1)
+    return frames
+
+
+def add_flakes(frames):
+    for time, frame in enumerate(frames):
+        for x in (30, 90):
+            cv2.circle(frame, (x + time, (x + 12 * time) % 96), 1, (255,) * 3, -1)
     return frames
 
 
@@ -76,8 +83,9 @@ CASES = {
     "strobe": (lambda: expose(shoot(), 0.3 + 0.7 * (TIMES % 2)), ""),
     "coloured light": (lambda: expose(shoot(), 0.7 + 0.2 * np.sin(TIMES[:, None] / 2 + (0, 2, 4))), ""),
     "slides": (lambda: flicker(np.stack([draw_scene(seed) for seed in TIMES])), ""),
-    "snow": (lambda: add_spots(shoot(), 255), ""),
-    "birds or dirt": (lambda: add_spots(shoot(), 0), "despot?"),
+    "snow": (lambda: add_flakes(shoot()), ""),
+    "snow under a flickering lamp": (lambda: flicker(add_flakes(shoot())), "deflicker"),
+    "spots alone": (lambda: add_spots(shoot(), 0), "despot?"),
     "cartoon with leaves": (lambda: add_spots(shoot(scene=draw_cartoon()), 0), ""),
     "scanned cartoon": (lambda: flicker(add_spots(shoot(scene=draw_cartoon()), 0)), "deflicker? despot?"),
     "slow pulse": (lambda: expose(shoot(), 1 + 0.1 * np.sin(TIMES / 1.5)), "deflicker"),
