@@ -50,8 +50,11 @@ FLASH = 30.0
 """A difference in exposure of so many times the usual flicker is real, as when a lamp is switched on. A brief
 one must also exceed so many 8-bit code values."""
 
+SPARSE = slice(None, None, 67)
+"""The samples of the fit on which exposures are compared."""
+
 POOR_FIT = 3.0
-"""A step that leaves a mean error of more 8-bit code values may lead to an unrelated picture."""
+"""A step that leaves a mean error above so many 8-bit code values may lead to an unrelated picture."""
 
 Terms = NDArray[np.float64]
 """(3, N): for Y, U and V, the coefficients of `list_terms`."""
@@ -152,7 +155,7 @@ def find_correction(window: Window[tuple[Exposure, Terms]], reach: int) -> Terms
     levels, small = steps.cumsum(0), window.items[own][0].small
     levels -= levels[own]
     # what each exposure would do to some samples of this picture
-    effects = np.hstack([np.einsum("ti,in->tn", levels[:, one], list_terms(small, one)[:, ::67]) for one in range(3)])
+    effects = np.hstack([np.einsum("ti,in->tn", levels[:, one], list_terms(small, one)[:, SPARSE]) for one in range(3)])
 
     def measure(differences: NDArray[np.float64]) -> NDArray[np.float64]:
         return np.sqrt(3 * np.square(differences).mean(-1))
@@ -168,7 +171,7 @@ def find_correction(window: Window[tuple[Exposure, Terms]], reach: int) -> Terms
         return levels[own]
     distances = np.maximum(measure(lasting - lasting[own]), flicker)
     weights = window.weigh(reach) / (1 + (distances / tolerance) ** 8)
-    samples = small[::2, ::2].reshape(-1, 3)[::67].T
+    samples = small[::2, ::2].reshape(-1, 3)[SPARSE].T
     strength = weigh_flicker(effects.reshape(len(effects), 3, -1), samples, max(2, window.count_pictures(reach)))
     return strength * window.fit_line(levels.reshape(len(levels), -1), weights).reshape(3, -1)
 
