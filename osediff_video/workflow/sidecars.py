@@ -1,6 +1,5 @@
 """Copy the files that describe a photograph or a video to its result: XMP, Google Takeout's JSON and cameras' own."""
 
-import codecs
 import os
 import re
 import secrets
@@ -14,6 +13,7 @@ import numpy as np
 from image_core.errors import OutputError
 from osediff_video.images.geometry import read_geometry
 from osediff_video.media.probe import probe
+from osediff_video.metadata.xmp import in_any_encoding
 from osediff_video.metadata.xmp_geometry import ORIENTATIONS, read_orientation, resize_xmp, set_orientation, turn_xmp
 from osediff_video.sources.animation import AnimationSource, is_animation
 from osediff_video.types import UPRIGHT, Orientation
@@ -31,7 +31,6 @@ OF_CAMERAS = ".thm", "m01.xml"
 
 APPLE_EDITS = ".aae"
 FAT_TICK_S = 2
-WIDE_ENCODINGS = {codecs.BOM_UTF16_LE: "utf-16-le", codecs.BOM_UTF16_BE: "utf-16-be"}
 
 
 class Change(NamedTuple):
@@ -128,10 +127,9 @@ def measure_change(source: Path, target: Path, is_video: bool) -> Change:
     return Change(old.orientation if is_turned else UPRIGHT, (old.width, old.height), (result.width, result.height))
 
 
+@in_any_encoding
 def adapt_xmp(data: bytes, change: Change) -> bytes:
     """Return an XMP sidecar for the upright, upscaled picture."""
-    if encoding := WIDE_ENCODINGS.get(data[:2]):
-        return adapt_xmp(data.decode(encoding, "replace").encode(), change).decode().encode(encoding)
     turn, before, after = change
     stated = read_orientation(data)
     xmp = turn_xmp(data, turn, before[::-1] if turn.transpose else before)
