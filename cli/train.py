@@ -1,11 +1,14 @@
 """Define the command `osediff-video train`."""
 
-from collections.abc import Sequence
+import os
+from collections.abc import Callable, Sequence
+from contextlib import nullcontext
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 import click
 
+from cli.activity import clear_activity, showing_activity
 from cli.help import OUTPUT, command, option
 from cli.printing import say, write
 
@@ -77,6 +80,22 @@ def train(
     it finds the earlier recipes of the same command under any --output. On several GPUs or machines:
     accelerate launch -m osediff_video train RECIPES.
     """
+    is_first = os.environ.get("RANK", "0") == "0"  # accelerate would tell too, but takes seconds to import
+    with showing_activity("loading torch") if is_first else nullcontext(lambda _: None) as activity:
+        run_recipes(recipes, output, overrides, minutes, check, export, commit, card, activity)
+
+
+def run_recipes(
+    recipes: tuple[Path, ...],
+    output: Path | None,
+    overrides: tuple[str, ...],
+    minutes: float | None,
+    check: bool,
+    export: Path | None,
+    commit: str,
+    card: Path | None,
+    activity: Callable[[str], None],
+) -> None:
     import math
 
     from accelerate import PartialState
@@ -88,26 +107,33 @@ def train(
     from train.export import export_run
     from train.runs import RUNS, plan_runs, train_runs
 
+    activity("reading the recipes")
     demo = prepare_demo(output or RUNS / DEMO, overrides) if _is_demo(recipes) else None
     runs = demo or plan_runs(recipes, overrides, output)
     more = read_card(card) if card else None
     _check_runs(runs, check, export, bool(commit or card))
     if check:
-        for line in try_runs(runs):
-            write(line)
+        for line in try_runs(runs, activity):
+            write_line(line)
         return
     finished = 0
-    for run, step in train_runs(runs, lambda values: write(_line(values)), minutes or math.inf):
+    for run, step in train_runs(runs, lambda values: write_line(_line(values)), minutes or math.inf, activity):
         finished += step >= run.recipe.loop.steps
         if PartialState().is_main_process:
-            write(_reached(run.folder, step, run.recipe.loop.steps))
+            write_line(_reached(run.folder, step, run.recipe.loop.steps))
     if finished < len(runs) or not PartialState().is_main_process:
         return
+    activity("writing the results")
     if demo:
         for line in write_results(demo):
-            write(line)
+            write_line(line)
     if export:
-        write(f"{export_run(runs[-1].folder, runs[-1].recipe, export, commit, more)}: written")
+        write_line(f"{export_run(runs[-1].folder, runs[-1].recipe, export, commit, more)}: written")
+
+
+def write_line(line: str) -> None:
+    clear_activity()
+    write(line)
 
 
 def _check_runs(runs: "Sequence[Run]", check: bool, export: Path | None, describes_export: bool) -> None:

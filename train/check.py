@@ -14,6 +14,7 @@ from image_core.device.peak_memory import peak_ram, peak_vram
 from image_core.errors import RecipeError
 from train.data.material import held_out, open_material
 from train.loop import run
+from train.progress import ReportActivity
 from train.runs import Run
 from train.settings.recipe import Recipe
 from train.stage import Stage, build_stage
@@ -23,7 +24,7 @@ from train.state import find_checkpoint, read_run, trainable, with_starts
 GB = 1e9
 
 
-def check(runs: Sequence[Run]) -> Iterator[str]:
+def check(runs: Sequence[Run], activity: ReportActivity = lambda _: None) -> Iterator[str]:
     """Yield what was found of each, a line at a time: data, weights, memory, disk, and the time.
 
     A run that starts from one before it, which is not trained yet, starts from the two steps that were tried of that.
@@ -35,16 +36,19 @@ def check(runs: Sequence[Run]) -> Iterator[str]:
         for one in runs:
             if len(runs) > 1:
                 yield f"{one.folder.name}:"
-            yield from _check_one(one.recipe, one.folder, trials)
+            yield from _check_one(one.recipe, one.folder, trials, activity)
 
 
-def _check_one(recipe: Recipe, out: Path, trials: Path) -> Iterator[str]:
+def _check_one(recipe: Recipe, out: Path, trials: Path, activity: ReportActivity) -> Iterator[str]:
+    activity("preparing a training sample")
     recipe = with_start_shape(with_starts(recipe, out.parent, trials), trials / out.name)
     _, high, caption = open_material(recipe.data, recipe.loop.seed, 1)[0]
     prompt = f", caption {caption!r}" if recipe.model == "sd21" else ""  # the other models read no text
     yield f"data: items of {high.shape[0]} x {high.shape[-1]} x {high.shape[-2]} px{prompt}"
     if recipe.loop.validate_every or recipe.loop.sample_every:
-        yield f"validation: {len(held_out(recipe.data))} samples; data.holdout reserves {recipe.data.holdout} files"
+        count = len(held_out(recipe.data, activity))
+        yield f"validation: {count} samples; data.holdout reserves {recipe.data.holdout} files"
+    activity("loading the model")
     stage = build_stage(recipe, torch.device("cpu"))
     for name, module in stage.modules.items():
         learnt = sum(p.numel() for p in trainable(module).values())
@@ -53,7 +57,7 @@ def _check_one(recipe: Recipe, out: Path, trials: Path) -> Iterator[str]:
     weights, learning = memory(stage, recipe)
     yield f"memory before activations: {weights / GB:.2f} GB of weights, {learning / GB:.2f} GB to move them"
     del stage
-    yield from _two_steps(recipe, out, trials / out.name)
+    yield from _two_steps(recipe, out, trials / out.name, activity)
 
 
 def memory(stage: Stage, recipe: Recipe) -> tuple[int, int]:
@@ -63,7 +67,7 @@ def memory(stage: Stage, recipe: Recipe) -> tuple[int, int]:
     return weights, 3 * sum(learnt) + (learnt[0] if recipe.loop.ema else 0)
 
 
-def _two_steps(recipe: Recipe, out: Path, trial: Path) -> Iterator[str]:
+def _two_steps(recipe: Recipe, out: Path, trial: Path, activity: ReportActivity) -> Iterator[str]:
     vsd = dataclasses.replace(recipe.vsd, from_step=0)  # what a later step needs is needed
     short = dataclasses.replace(
         recipe.loop, steps=2, log_every=1, sample_every=0, validate_every=0, checkpoint_every=2, keep=1
@@ -71,7 +75,8 @@ def _two_steps(recipe: Recipe, out: Path, trial: Path) -> Iterator[str]:
     pace: list[float] = []
     if torch.cuda.is_available():
         torch.cuda.reset_peak_memory_stats()
-    run(dataclasses.replace(recipe, loop=short, vsd=vsd), trial, lambda values: pace.append(values["images_per_s"]))
+    tried = dataclasses.replace(recipe, loop=short, vsd=vsd)
+    run(tried, trial, lambda values: pace.append(values["images_per_s"]), activity=activity)
     if not PartialState().is_main_process:  # the first alone tells
         return
     file = find_checkpoint(trial)
@@ -81,6 +86,8 @@ def _two_steps(recipe: Recipe, out: Path, trial: Path) -> Iterator[str]:
     total = format_duration(recipe.loop.steps * images / pace[-1])
     yield f"total: about {total} for {recipe.loop.steps} steps at this rate, without validation"
     peak = peak_vram(str(PartialState().device)) or peak_ram()
+    if recipe.data.shots.count:
+        yield "this rate includes making new shots; steps get faster as the cache of shots fills"
     yield f"memory, measured: {peak / GB:.2f} GB at most"
     required, free = checkpoint * (recipe.loop.keep + 1), shutil.disk_usage(_existing(out)).free
     yield f"disk: {required / GB:.2f} GB for {recipe.loop.keep} checkpoints and one on the way, {free / GB:.1f} GB free"

@@ -23,6 +23,7 @@ from image_core.models.catalogue import find_model
 from image_core.models.official import import_official
 from image_core.models.official_layout import OfficialWeights, write_official
 from image_core.models.write_bundle import write_bundle
+from train.card import choose_name, provenance
 from train.data.shots.doubled import find_doubler
 from train.networks.adapters import UNET_PREFIX, VAE_PREFIX, adapters_below, merge_adapters
 from train.networks.lite import build_generator
@@ -33,18 +34,9 @@ from train.settings.recipe import Recipe
 from train.start import is_run
 from train.state import averaged, load_partial, read_run, with_starts
 
-LITE_SUMMARY = "Small, faithful and quick; invents no texture. For the full model: osediff-video models pull sd21."
+LITE_SUMMARY = "A small one-step model, trained with this program."
 COMPACT_SUMMARY = "A compact network for factors up to 3; one pass, not a diffusion step."
 SD21_SUMMARY = "OSEDiff, trained with this program: invents plausible detail; wants a GPU."
-PATHS = (
-    ("data", "folder"),
-    ("data", "clips"),
-    ("data", "latent"),
-    ("loss", "lpips_backbone"),
-    ("sd21", "base"),
-    ("start", "generator"),
-    ("start", "prior"),
-)
 RESTORATION_PARENT = "lite-x2"
 """Gives a restoration network that started elsewhere its estimator and its network for clean sources."""
 
@@ -62,13 +54,14 @@ def export_run(run: Path, recipe: Recipe, out: Path, commit: str = "", card: Map
     content = read_run(run)
     weights = averaged(content)
     recipe = dataclasses.replace(recipe, lite=build(LiteShape, content["recipe"]["lite"], f"{run}: lite"))
-    facts = provenance(recipe, content, commit) | dict(card or {})
+    parent = None if recipe.model == "sd21" else find_parent(recipe, run)
+    facts = provenance(recipe, content, commit, parent) | dict(card or {})
     if recipe.lora.freeze_base:
         weights = merge_adapters(weights)
     if recipe.model == "compact":
-        return _compact_bundle(recipe, weights, out, facts, find_parent(recipe, run)).path
+        return _compact_bundle(recipe, weights, out, facts, parent).path
     if recipe.model in ("lite", "cascade"):
-        return _lite_bundle(recipe, weights, out, facts, find_parent(recipe, run)).path
+        return _lite_bundle(recipe, weights, out, facts, parent).path
     official = official_weights(weights)
     if out.suffix == ".pkl":
         write_official(official, out, facts)
@@ -114,28 +107,10 @@ def _sd21_bundle(recipe: Recipe, weights: OfficialWeights, out: Path, card: dict
         write_official(weights, pickle, card)
         imported = import_official(Path(recipe.sd21.base), pickle, Path(folder) / "bundle", merge=False)
         card = {**imported.config.card, "summary": SD21_SUMMARY, **card}
-        config = dataclasses.replace(imported.config, name=recipe.name, licence=SD21_LICENCE, card=card)
+        config = dataclasses.replace(imported.config, name=choose_name(recipe, out), licence=SD21_LICENCE, card=card)
         save_config(imported.path, config)
         imported.path.rename(out)
     return out
-
-
-def provenance(recipe: Recipe, content: Mapping[str, Any], commit: str) -> dict[str, Any]:
-    """Record what made these weights. Paths are shortened to their last part: they are of one machine only."""
-    settings = dataclasses.asdict(recipe)
-    for section, key in PATHS:
-        settings[section][key] = Path(settings[section][key]).name
-    shots = recipe.data.shots
-    names = {name: Path(getattr(shots, name)).name for name in ("fonts", "doubler", "faces")}
-    settings["data"]["shots"] |= {"folder": "", **names}
-    settings["data"]["lists"] = [Path(name).name for name in recipe.data.lists]
-    return {
-        "data": recipe.data.licence,
-        "recipe": settings,
-        "seed": recipe.loop.seed,
-        "commit": commit,
-        "samples_seen": content["step"] * content["items_per_step"],
-    }
 
 
 def official_weights(tensors: dict[str, Tensor]) -> OfficialWeights:
@@ -157,7 +132,7 @@ def _compact_bundle(
     if controls and not (parent and RESTORATION in parent.config.networks):
         parent = find_model(RESTORATION_PARENT)
     return write_compact(
-        out, network, recipe.name, LITE_LICENCE, {"summary": COMPACT_SUMMARY, **card}, parent, controls
+        out, network, choose_name(recipe, out), LITE_LICENCE, {"summary": COMPACT_SUMMARY, **card}, parent, controls
     )
 
 
@@ -167,7 +142,7 @@ def _lite_bundle(
     generator = build_generator(recipe.lite, recipe.model == "cascade")
     load_partial(Restorer(generator), weights, "checkpoint")
     config = BundleConfig(
-        name=recipe.name,
+        name=choose_name(recipe, out),
         autoencoder="lite",
         timestep=generator.timestep,
         alpha_bar=generator.alpha_bar,
@@ -178,7 +153,7 @@ def _lite_bundle(
         card={"summary": LITE_SUMMARY, **card},
         kind=CASCADE if recipe.model == "cascade" else LITE,
     )
-    described = inherit_description(parent.config) if parent else describe_by_name(config.name, config.kind)
+    described = inherit_description(parent.config) if parent else describe_by_name(recipe.name, config.kind)
     config = dataclasses.replace(config, **described)
     if recipe.data.shots.damaged:  # the generator never sees the fusion's result, so it needs no sharpened one
         config = dataclasses.replace(config, controls=CONTROLS)

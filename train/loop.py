@@ -18,7 +18,7 @@ from train.batch import Batch
 from train.data.material import held_out, open_material
 from train.data.samples import training_batches
 from train.item_random import ItemRandom
-from train.progress import Journal, ReportStep, TrainingProgress
+from train.progress import Journal, ReportActivity, ReportStep, TrainingProgress
 from train.schedule import learning_rate_share
 from train.settings.recipe import Recipe
 from train.stage import build_stage
@@ -31,7 +31,9 @@ class DivergedError(OseDiffError):
     pass
 
 
-def run(recipe: Recipe, out: Path, report: ReportStep, deadline: float = math.inf) -> int:
+def run(
+    recipe: Recipe, out: Path, report: ReportStep, deadline: float = math.inf, activity: ReportActivity = lambda _: None
+) -> int:
     """Train until `recipe.loop.steps`, going on from the newest checkpoint in `out` if there is one.
 
     report: told the mean losses, images per second and seconds left. deadline: of time.monotonic(); the first step that
@@ -52,6 +54,7 @@ def run(recipe: Recipe, out: Path, report: ReportStep, deadline: float = math.in
     saved = read_progress(out, recipe, per_step)
     if saved and saved["step"] >= config.steps:
         return saved["step"]
+    activity("loading the data and the model")
     samples = open_material(recipe.data, config.seed, config.steps * per_step)
     torch.manual_seed(config.seed)  # new weights are the same in every process
     # a checkpoint holds all of a lite model, whose start may have been replaced since; freeze_base requires a start
@@ -69,7 +72,9 @@ def run(recipe: Recipe, out: Path, report: ReportStep, deadline: float = math.in
 
     journal = Journal(out, report, silent=not accelerator.is_main_process)
     progress = TrainingProgress(config.steps, per_step, state.step, lambda value: accelerator.reduce(value, "mean"))
-    validation = Validation(held_out(recipe.data), device) if config.validate_every or config.sample_every else None
+    is_validated = any(0 < every <= config.steps for every in (config.validate_every, config.sample_every))
+    validation = Validation(held_out(recipe.data, activity), device) if is_validated else None
+    activity(f"step {state.step + 1} of {config.steps}")
     first_pass = state.step * config.accumulate
     stream = training_batches(samples, config.batch, first_pass, recipe.data.workers, rank, world)
     for number, sample in enumerate(stream, first_pass):
@@ -102,7 +107,11 @@ def run(recipe: Recipe, out: Path, report: ReportStep, deadline: float = math.in
         state.step += 1
         state.update_average()
 
-        if state.step % config.log_every == 0:
+        if time.monotonic() >= deadline:
+            accelerator.set_trigger()
+        late = deadline < math.inf and accelerator.check_trigger()  # in all processes or in none: their clocks differ
+        is_last = state.step == config.steps or late
+        if due(state.step, config.log_every) or is_last:
             journal.write(progress.tell(state.step))
         if validation:
             with state.averaged():  # in every process, though one writes it down: wrapped modules talk to each other
@@ -110,15 +119,13 @@ def run(recipe: Recipe, out: Path, report: ReportStep, deadline: float = math.in
                     journal.write({"step": state.step, **stage.scores(validation)})
                 if due(state.step, config.sample_every):
                     journal.show(state.step, stage.samples(validation))
-        if time.monotonic() >= deadline:
-            accelerator.set_trigger()
-        late = deadline < math.inf and accelerator.check_trigger()  # in all processes or in none: their clocks differ
-        if due(state.step, config.checkpoint_every) or state.step == config.steps or late:
+        if due(state.step, config.checkpoint_every) or is_last:
             content = state.content(recipe)
             if accelerator.is_main_process:
                 save_checkpoint(content, out, config.keep)
         if late:
             break
+        activity(f"step {min(state.step + 1, config.steps)} of {config.steps}")
     journal.close()
     accelerator.wait_for_everyone()  # whoever reads the checkpoint next finds it
     return state.step

@@ -10,6 +10,8 @@ from torch import Tensor
 from torch.utils.tensorboard import SummaryWriter
 
 ReportStep = Callable[[dict[str, float]], None]
+ReportActivity = Callable[[str], None]
+"""Is told what begins now, such as "step 3 of 2000"."""
 
 
 class TrainingProgress:

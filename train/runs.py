@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 from image_core.errors import RecipeError
 from train.loop import run
-from train.progress import ReportStep
+from train.progress import ReportActivity, ReportStep
 from train.settings.read import find_recipe, load_recipe
 from train.settings.recipe import Recipe
 from train.state import find_checkpoint, with_starts
@@ -53,7 +53,9 @@ def _check_starts(recipe: Recipe, folder: Path, earlier: set[str]) -> None:
             )
 
 
-def train_runs(runs: Sequence[Run], report: ReportStep, minutes: float = math.inf) -> Iterator[tuple[Run, int]]:
+def train_runs(
+    runs: Sequence[Run], report: ReportStep, minutes: float = math.inf, activity: ReportActivity = lambda _: None
+) -> Iterator[tuple[Run, int]]:
     """Train each to its end and yield it with the step reached. One that is at its end already takes no time.
 
     minutes: after so many, the run in progress stops at the end of a step, with a checkpoint, and is the last that is
@@ -61,7 +63,7 @@ def train_runs(runs: Sequence[Run], report: ReportStep, minutes: float = math.in
     """
     deadline = time.monotonic() + 60 * minutes
     for one in runs:
-        step = run(one.recipe, one.folder, report, deadline)
+        step = run(one.recipe, one.folder, report, deadline, activity=activity)
         yield one, step
         if step < one.recipe.loop.steps:
             return

@@ -101,12 +101,12 @@ def test_every_option_of_train_reaches_the_library(here, monkeypatch):
     def call(*words):
         calls = {}
 
-        def train_runs(runs, report, minutes):  # noqa: ARG001
+        def train_runs(runs, report, minutes, activity):  # noqa: ARG001
             calls.update(folder=runs[-1].folder, steps=runs[-1].recipe.loop.steps, minutes=minutes)
             return [(run, run.recipe.loop.steps) for run in runs]
 
         monkeypatch.setattr("train.runs.train_runs", train_runs)
-        monkeypatch.setattr("train.check.check", lambda runs: [f"checked {len(runs)}"])
+        monkeypatch.setattr("train.check.check", lambda runs, _: [f"checked {len(runs)}"])
         monkeypatch.setattr("train.export.check_export", recorder(calls, "check", ("recipe", "path")))
         export = recorder(calls, "export", ("run", "recipe", "path", "commit", "card"), result="there")
         monkeypatch.setattr("train.export.export_run", export)

@@ -94,7 +94,7 @@ def test_a_start_takes_the_average(averaged_run, tmp_path, images):
 def test_minutes_are_minutes(monkeypatch):
     deadlines, started = [], 1000.0
     monkeypatch.setattr(runs.time, "monotonic", lambda: started)
-    monkeypatch.setattr(runs, "run", lambda *words: deadlines.append(words[-1]) or 9)
+    monkeypatch.setattr(runs, "run", lambda *words, **_: deadlines.append(words[-1]) or 9)
     one = SimpleNamespace(recipe=SimpleNamespace(loop=SimpleNamespace(steps=9)), folder="run")
     assert list(runs.train_runs([one], quiet, minutes=3)) == [(one, 9)] and deadlines == [started + 180]
     assert list(runs.train_runs([one], quiet)) == [(one, 9)] and deadlines[-1] == math.inf

@@ -75,7 +75,8 @@ def test_the_lite_bundle_runs_like_the_trained_model(lite_runs, tmp_path):
     bundle = read_bundle(path)
     verify_bundle(bundle)
     card = bundle.config.card
-    assert (card["samples_seen"], card["commit"], card["data"], card["table"]) == (8, "abc", "CC0", [1, 2])
+    assert (card["samples_seen"], card["commit"], card["table"]) == (8, "abc", [1, 2])
+    assert card["data"].endswith("; CC0") and "images from" in card["data"]
     assert card["recipe"]["start"] == {"generator": "autoencoder", "prior": "prior"}
     assert str(folder) not in json.dumps(card)  # no path of this machine
     generator, embedding = load_generator(bundle), Prompts(bundle)(None)
@@ -155,7 +156,7 @@ def test_the_full_model_becomes_a_bundle_and_the_published_layout(sd21_recipe, t
     bundle = read_bundle(export_run(tmp_path / "run", recipe, tmp_path / "mine", commit="abc"))
     pickle = export_run(tmp_path / "run", recipe, tmp_path / "mine.pkl", commit="abc")
     imported = import_official(tiny_base, pickle, tmp_path / "imported", merge=True)
-    assert bundle.config.card["commit"] == "abc" and bundle.config.name == recipe.name
+    assert bundle.config.card["commit"] == "abc" and bundle.config.name == "mine"
     assert torch.load(pickle, weights_only=True)["provenance"]["samples_seen"] == 8
     image, embedding = a_image(), Prompts(bundle)("a cat")
     trained = averaged(tmp_path / "run", build_sd21(recipe.sd21))

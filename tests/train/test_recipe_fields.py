@@ -121,6 +121,16 @@ def test_the_field_decides_the_shape(field):
         assert shapes[0] != shapes[1]
 
 
+def test_a_short_run_reports_its_steps_and_its_last_loss(places):
+    folder, images, _ = places
+    reports = []
+    activities = []
+    recipe = tiny(folder, images, "loop.steps=2", "loop.log_every=50")
+    run(recipe, folder / "short", reports.append, activity=activities.append)
+    assert [report["step"] for report in reports if "generator/pixel" in report] == [2]
+    assert {"step 1 of 2", "step 2 of 2"} <= set(activities)
+
+
 def test_what_is_written_and_when(places):
     folder, images, _ = places
     changes = ("loop.steps=6", "loop.checkpoint_every=1", "loop.keep=3", "loop.log_every=3")

@@ -1,5 +1,7 @@
 """Open what a recipe learns from and is checked on."""
 
+from collections.abc import Callable
+
 from torch import Tensor
 from torch.utils.data import Dataset
 
@@ -18,11 +20,16 @@ def open_material(data: DataConfig, seed: int, length: int) -> Dataset[Sample[st
     return PoolSamples(data, seed, length) if data.pool.shards else open_samples(data, seed, length)
 
 
-def held_out(data: DataConfig) -> list[tuple[Tensor, Tensor]]:
+def held_out(data: DataConfig, activity: Callable[[str], None] = lambda _: None) -> list[tuple[Tensor, Tensor]]:
     """Return low and high of what is held out, each (3, H, W) in [-1, 1], the same on every call.
 
     Raises RecipeError when nothing can be used.
     """
+
+    def progress(number: int, total: int) -> None:
+        activity(f"preparing validation sample {number + 1} of {total}")
+
+    activity("preparing the validation samples")
     if data.shots.count:
-        return held_out_doubled(data) if data.shots.doubler else held_out_shots(data)
+        return (held_out_doubled if data.shots.doubler else held_out_shots)(data, progress)
     return samples.held_out(data)

@@ -20,6 +20,7 @@ FORMER_DAMAGES = {"film": "video"}
 """Words of 0.1.0 for degradations in data.mixture."""
 
 SHIPPED = Path(__file__).parents[1] / "recipes"
+DATA_SOURCES = {"data.folder", "data.lists", "data.clips"}
 
 
 def find_recipe(path: Path) -> Path:
@@ -42,6 +43,9 @@ def load_recipe(path: Path, overrides: tuple[str, ...] = ()) -> Recipe:
     """Read a recipe. overrides: `section.key=value`, the value in TOML. Raises RecipeError for anything unknown."""
     path = find_recipe(path)
     tables = read_tables(path)
+    keys = {override.partition("=")[0] for override in overrides}
+    if (path.resolve().parent == SHIPPED.resolve() or keys & DATA_SOURCES) and isinstance(tables.get("data"), dict):
+        tables["data"].pop("licence", None)  # it describes other files than this run reads
     for override in overrides:
         _override(tables, override)
     return build(Recipe, tables, str(path))

@@ -1,5 +1,6 @@
 """Cut the training samples of a cascade from its shots: short sequences, and single degraded images."""
 
+from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
@@ -170,7 +171,13 @@ def pad_planes(frames: Tensor, count: int) -> Tensor:
     return F.pad(frames, (0, 0, 0, 0, 0, 0, count - len(frames), 0))
 
 
-def held_out_doubled(data: DataConfig) -> list[tuple[Tensor, Tensor]]:
+def held_out_doubled(
+    data: DataConfig, progress: Callable[[int, int], None] = lambda *_: None
+) -> list[tuple[Tensor, Tensor]]:
     """Return low and high of samples of the held-out photographs and videos."""
     samples = DoubledSamples(data, 0, 2 * min(HELD_OUT_SHOTS, data.shots.count), held_out=True)
-    return [samples[number][:2] for number in range(len(samples))]
+    pairs = []
+    for number in range(len(samples)):
+        progress(number, len(samples))
+        pairs.append(samples[number][:2])
+    return pairs

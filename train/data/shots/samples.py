@@ -1,5 +1,7 @@
 """Cut training samples from shots: crops that follow the motion, mirrored, transposed and recoloured."""
 
+from collections.abc import Callable
+
 import numpy as np
 import torch
 from numpy.random import Generator
@@ -75,17 +77,21 @@ def keeps_grain(is_measurable: bool, noise: float) -> bool:
     return not is_measurable and noise == 0
 
 
-def held_out_shots(data: DataConfig) -> list[tuple[Tensor, Tensor]]:
+def held_out_shots(
+    data: DataConfig, progress: Callable[[int, int], None] = lambda *_: None
+) -> list[tuple[Tensor, Tensor]]:
     """Return low and high of whole shots of the held-out photographs and videos."""
     pool, visible = open_pool(data, held_out=True), torch.ones(FRAMES, dtype=torch.bool)
-    shots = (pool[number] for number in range(min(HELD_OUT_SHOTS, data.shots.count)))
+    total = min(HELD_OUT_SHOTS, data.shots.count)
 
-    def packed(shot: Shot) -> tuple[Tensor, Tensor]:
+    def packed(number: int) -> tuple[Tensor, Tensor]:
+        progress(number, total)
+        shot = pool[number]
         low, high = (tensors(*planes(frames)) for frames in (shot.low, shot.high))
         controls = None if shot.controls is None else told(shot, shot.controls)
         return pack(low, high, tensors(shot.flow)[0], visible, controls)
 
-    return [packed(shot) for shot in shots]
+    return [packed(number) for number in range(total)]
 
 
 def draw_times(count: int, rng: Generator) -> NDArray[np.int64]:

@@ -1,0 +1,69 @@
+"""Describe a trained model by what its run really did, not by what its recipe was written for."""
+
+import dataclasses
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Any
+
+from image_core.bundle import EMBEDDED, Bundle
+from image_core.errors import RecipeError
+from train.data.files import find_sources
+from train.settings.data import DataConfig
+from train.settings.read import SHIPPED, build
+from train.settings.recipe import Recipe
+
+PATHS = (
+    ("data", "folder"),
+    ("data", "clips"),
+    ("data", "latent"),
+    ("loss", "lpips_backbone"),
+    ("sd21", "base"),
+    ("start", "generator"),
+    ("start", "prior"),
+)
+
+
+def choose_name(recipe: Recipe, out: Path) -> str:
+    """Return the name that outputs are tagged with: the export's, unless the user has named the recipe."""
+    is_ours = (SHIPPED / f"{recipe.name}.toml").is_file() or (EMBEDDED / recipe.name).is_dir()
+    return "-".join(out.name.removesuffix(".pkl").split()) if is_ours else recipe.name
+
+
+def provenance(recipe: Recipe, content: Mapping[str, Any], commit: str, parent: Bundle | None = None) -> dict[str, Any]:
+    """Record what made these weights. Paths are shortened to their last part: they are of one machine only."""
+    settings = dataclasses.asdict(recipe)
+    for section, key in PATHS:
+        settings[section][key] = Path(settings[section][key]).name
+    shots = recipe.data.shots
+    names = {name: Path(getattr(shots, name)).name for name in ("fonts", "doubler", "faces")}
+    settings["data"]["shots"] |= {"folder": "", **names}
+    settings["data"]["lists"] = [Path(name).name for name in recipe.data.lists]
+    data = describe_data(build(DataConfig, content["recipe"]["data"], "checkpoint: data"))
+    card: dict[str, Any] = {"data": f"{data}; {recipe.data.licence}" if recipe.data.licence else data}
+    if parent is not None:
+        card["fine_tuned_from"] = {"name": parent.config.name, "data": parent.config.card.get("data")}
+    return card | {
+        "recipe": settings,
+        "seed": recipe.loop.seed,
+        "commit": commit,
+        "samples_seen": content["step"] * content["items_per_step"],
+    }
+
+
+def describe_data(data: DataConfig) -> str:
+    """Return the folders and lists of a run, with the numbers of training files if they are still there."""
+    try:
+        training, _ = find_sources(data)
+        images = f"{len(training.images)} images"
+        videos = f"{sum(video.name not in data.shots.holdout for video in training.videos)} videos"
+    except RecipeError:
+        images = "images"
+        videos = "videos"
+    parts = []
+    if places := [Path(place).resolve().name for place in (data.folder, *data.lists) if place]:
+        parts.append(f"{images} from {' and '.join(places)}")
+    if data.clips:
+        parts.append(f"{videos} from {Path(data.clips).resolve().name}")
+    if data.drawn:
+        parts.append("generated drawings")
+    return ", ".join(parts)
