@@ -11,8 +11,11 @@ NAME = catalogue.FACES
 DETECTOR = "face_detection_yunet_2023mar.onnx"
 RESTORER = "RestoreFormer.pth"
 
+ZOO = "https://media.githubusercontent.com/media/opencv/opencv_zoo/47534e27c9851bb1128ccc0102f1145e27f23f98"
+"""At a commit: the zoo has replaced and removed models before."""
+
 URLS = {
-    DETECTOR: f"https://media.githubusercontent.com/media/opencv/opencv_zoo/main/models/face_detection_yunet/{DETECTOR}",
+    DETECTOR: f"{ZOO}/models/face_detection_yunet/{DETECTOR}",
     RESTORER: f"https://github.com/TencentARC/GFPGAN/releases/download/v1.3.4/{RESTORER}",
 }
 HASHES = {

@@ -24,11 +24,15 @@ class Detector:
 
     def __init__(self, path: Path, max_pixels: float) -> None:
         self.max_pixels = max_pixels
+        level = cv2.utils.logging.getLogLevel()
+        cv2.utils.logging.setLogLevel(min(level, cv2.utils.logging.LOG_LEVEL_ERROR))  # OpenCV 5 warns about targets
         try:
             weights = np.fromfile(path, np.uint8)  # on Windows, OpenCV opens only ASCII paths
             self.network = cv2.FaceDetectorYN.create("onnx", weights, weights[:0], (32, 32), MIN_SCORE, MAX_OVERLAP)
         except (OSError, cv2.error) as error:
             raise CheckpointError(f"{path}: cannot be read; osediff-video models pull faces replaces it") from error
+        finally:
+            cv2.utils.logging.setLogLevel(level)
 
     def __call__(self, image: ImageArray, aspect: float, factor: float) -> list[Face]:
         """Return the faces in 8-bit RGB, each with its score as the weight. factor: by which it was upscaled."""
