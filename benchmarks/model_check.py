@@ -60,7 +60,7 @@ def check_recorded(folder: Path) -> Iterator[Row]:
 
 def read_frames(path: Path) -> list[ImageArray]:
     with av.open(path) as video:
-        return [frame.to_ndarray(format="rgb24") for frame in islice(video.decode(video=0), RECORDED_FRAMES)]
+        return [np.array(frame.to_image()) for frame in islice(video.decode(video=0), RECORDED_FRAMES)]
 
 
 def write_random_models(folder: Path, seeds: int) -> Iterator[str]:

@@ -28,6 +28,7 @@ INT8_FILE = "int8.json"
 
 MIN_SCALE, MAX_SCALE = 1.0, 8.0
 MAX_DRAWS = 256
+MAX_STRENGTH = 2.0
 NO_STRENGTH = {"strength": 0}
 
 
@@ -67,8 +68,9 @@ class UpscaleOptions:
         group=RESTORATION, rare=True, web=False, diffusion=True, per_scene=True, ignored_if=NO_STRENGTH,
     )
     strength: float = option(
-        1.0, help="Amount of restoration; 0 is the least. With best and pisa-sr, the amount of added detail.",
-        range=(0, 1), group=RESTORATION, short_help=True, per_scene=True,
+        1.0, help="Amount of restoration; 0 is the least. With best and pisa-sr, the amount of added detail. "
+        "Only pisa-sr takes more than 1.", range=(0, MAX_STRENGTH),
+        group=RESTORATION, short_help=True, per_scene=True,
     )
     adaptive: bool = option(
         False, help="Lower the strength automatically in areas that are already sharp and clean.",
@@ -245,9 +247,15 @@ def refuse_missing_controls(options: UpscaleOptions, model: str, controls: Colle
 
 
 def refuse_fidelity(options: UpscaleOptions, model: str) -> None:
-    """Refuse `--fidelity` for a model with only one dial. Raises CheckpointError."""
+    """Refuse `--fidelity`, and a strength above 1, for a model with only one dial. Raises CheckpointError."""
     if options.fidelity != 1:
         raise CheckpointError(f"{model} has no control --fidelity; use --strength, or --model pisa-sr")
+    refuse_high_strength(options, model)
+
+
+def refuse_high_strength(options: UpscaleOptions, model: str) -> None:
+    if options.strength > 1:
+        raise CheckpointError(f"{model} takes --strength from 0 to 1, got {options.strength:g}; more needs pisa-sr")
 
 
 def with_defaults(options: UpscaleOptions, defaults: Mapping[str, float] | None) -> UpscaleOptions:

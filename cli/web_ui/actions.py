@@ -144,7 +144,7 @@ class Actions:
         """Find a source and plan for it, without the settings that its model or codec lacks. Raises OseDiffError."""
         source = self.folders.readable(words)
         with arguments_checked():
-            request = self.request(str(source), controls)
+            request = limit_strength(self.request(str(source), controls))
             request = request.without(overridden(request))
             options, video = request.image_options(), request.video_options()
             usual = output_name(source, options.scale, video.size, video.crop, aspect=video.aspect)
@@ -166,13 +166,13 @@ class Actions:
         with arguments_checked():
             request = self.request("", controls)
             model = chosen_model(None, request.image_options(), model=request.model)
-            return {"disabled": disabled_controls(request, model, None)}
+            return {"disabled": disabled_controls(request, model, None), "max_strength": model.max_strength}
 
     def save_preset(self, name: str, controls: Controls, overwrite: bool = False) -> dict[str, Any]:
         """Save the settings that apply to the model and the codec, and return the new list. Raises OseDiffError."""
         with arguments_checked():
             request = self.request("", controls)
-            path = save_preset(name.strip(), request.without(list_unused(request)), overwrite)
+            path = save_preset(name.strip(), limit_strength(request).without(list_unused(request)), overwrite)
         return describe_presets() | {"name": SAVED + path.stem}
 
     def target(self, usual: str, controls: Controls, source: str = "") -> Path:
@@ -200,6 +200,7 @@ class Actions:
         facts = plan_facts(looked.plan, preset, self.folders, looked.model.notes)
         facts |= geometry_of(looked.plan, self.folders.uploads) if isinstance(looked.plan, VideoPlan) else {}
         settings = {"restoration": self.restoration(looked), "model": looked.model.name, "disabled": looked.disabled}
+        facts |= {"max_strength": looked.model.max_strength}
         return facts | settings | {"command": join_arguments(command)}
 
     def restoration(self, looked: Looked) -> dict[str, float] | None:
@@ -260,6 +261,14 @@ def list_unused(request: Request) -> set[str]:
     if request.model not in AUTOMATIC.values():
         lacks = chosen_model(None, request.image_options(), model=request.model).lacks
     return {*overridden(request), *lacks}
+
+
+def limit_strength(request: Request) -> Request:
+    """Return the request with a strength that its model takes: the slider may still stand where another left it."""
+    if request.strength <= 1:
+        return request
+    model = chosen_model(None, request.image_options(), model=request.model)
+    return replace(request, strength=min(request.strength, model.max_strength))
 
 
 def reveal(path: Path) -> None:

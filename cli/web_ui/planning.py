@@ -5,7 +5,15 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
-from cli.web_ui.actions import Actions, Looked, arguments_checked, controls_from, list_unused, split_name
+from cli.web_ui.actions import (
+    Actions,
+    Looked,
+    arguments_checked,
+    controls_from,
+    limit_strength,
+    list_unused,
+    split_name,
+)
 from cli.web_ui.disabled import disabled_controls
 from cli.web_ui.estimates import Estimates
 from cli.web_ui.facts import settings_of, shortened
@@ -92,7 +100,7 @@ class Planner:
         source = self.folders.readable(file["source"])
         with arguments_checked():
             controls = controls_from(file["controls"])
-            request = self.actions.request(str(source), controls)
+            request = limit_strength(self.actions.request(str(source), controls))
             unused = list_unused(request)
             request = request.without(unused)
             chosen = [name for name in list_chosen(request, file.get("fixed") or []) if name not in unused]

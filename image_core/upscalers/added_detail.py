@@ -75,7 +75,7 @@ def weigh_detail(
     weight *= np.float32(np.interp(need, (0, 1), SHARES))
     sigma_px = min(np.interp(need, (0, 1), SIGMAS_PX), np.interp(controls.denoise, DENOISE, NOISY_SIGMAS_PX))
     # in a damaged video, bicubic would be a patch of moving noise
-    plain = text * np.float32(options.strength * (1 - damage if is_multi_frame else 1))
+    plain = text * np.float32(min(1, options.strength) * (1 - damage if is_multi_frame else 1))
     return DetailWeights(weight, plain, float(sigma_px))
 
 

@@ -15,7 +15,15 @@ from image_core.kinds import ONNX
 from image_core.models.catalogue import NO_MODEL, find_model
 from image_core.models.choice import Choice, automatic_models, choose_model, runs_on_vulkan
 from image_core.models.prefilters import find_prefilters
-from image_core.options import Engine, Precision, UpscaleOptions, checked, refuse_missing_controls, with_defaults
+from image_core.options import (
+    Engine,
+    Precision,
+    UpscaleOptions,
+    checked,
+    refuse_fidelity,
+    refuse_missing_controls,
+    with_defaults,
+)
 from image_core.remarks import Remark
 from image_core.upscalers.auto import AutoUpscaler, Candidates
 from image_core.upscalers.interface import Upscaler
@@ -79,6 +87,8 @@ def load_upscaler(
             upscaler, announcement = load_choice(choice, settings, report)
         else:
             refuse_missing_controls(settings, restorer.config.name, restorer.config.controls)
+            if not choice.bundle.kind.has_fidelity:  # the strength is the chain's, so the model does not see it
+                refuse_fidelity(settings, choice.bundle.config.name)
             same_precision = "fp32" if precision == "fp32" else "auto"
             same_engine = choice.engine if engine == "torch" or choice.engine == "vulkan" else "auto"
             compact = cast(CompactUpscaler, load_before(str(restorer.path), choice.device, same_precision, same_engine))

@@ -7,7 +7,7 @@ from image_core.kinds import COMPACT
 from image_core.models.catalogue import NO_MODEL, find_model
 from image_core.models.choice import model_for_factor
 from image_core.models.prefilters import find_prefilters
-from image_core.options import UpscaleOptions
+from image_core.options import MAX_STRENGTH, UpscaleOptions
 from osediff_video.options import option_specs
 from osediff_video.plan import VideoPlan
 from osediff_video.workflow.damage import compute_factor
@@ -22,12 +22,14 @@ class ChosenModel:
     lacks: names of the options that it refuses or ignores.
     controls: the values of its restoration controls at auto where no damage is estimated.
     notes: sentences on why a better model does not run.
+    max_strength: the highest `strength` that it takes.
     """
 
     name: str
     lacks: tuple[str, ...]
     controls: dict[str, float]
     notes: tuple[str, ...]
+    max_strength: float = 1.0
 
 
 def chosen_model(
@@ -54,4 +56,6 @@ def chosen_model(
     lacks += ["detail_every"] * (bundle.config.kind == COMPACT)
     unestimated = 0.0 if controlled.restoration else USUAL_DENOISE
     controls = dict.fromkeys(config.controls, unestimated) | (config.defaults or {})
-    return ChosenModel(bundle.config.name, tuple(lacks), controls, tuple(note.removeprefix("note: ") for note in notes))
+    sentences = tuple(note.removeprefix("note: ") for note in notes)
+    max_strength = MAX_STRENGTH if bundle.kind.has_fidelity else 1.0
+    return ChosenModel(bundle.config.name, tuple(lacks), controls, sentences, max_strength)

@@ -9,7 +9,14 @@ from image_core.images import factor_between
 from image_core.models.catalogue import find_model
 from image_core.models.choice import model_for_factor, refuse_without_torch
 from image_core.models.prefilters import find_prefilters
-from image_core.options import Engine, Precision, UpscaleOptions, refuse_missing_controls, with_defaults
+from image_core.options import (
+    Engine,
+    Precision,
+    UpscaleOptions,
+    refuse_high_strength,
+    refuse_missing_controls,
+    with_defaults,
+)
 from osediff_video.images.image_file import read_image
 from osediff_video.plan import VideoPlan, deciding_factor
 from osediff_video.runner.damage import find_damage
@@ -78,6 +85,8 @@ def estimate_damage(
         model_for_factor(model, compute_factor(plan), options, device, precision, engine), device=device
     )
     refuse_without_torch(bundle, precision, engine)
+    if not bundle.kind.has_fidelity:
+        refuse_high_strength(options, bundle.config.name)
     x1, restorer = find_prefilters(bundle, options.prefilter)
     bundle = restorer or bundle
     refuse_missing_controls(options, bundle.config.name, bundle.config.controls)

@@ -111,7 +111,7 @@ def test_a_scale_in_python_overrides_the_size_of_a_preset(tmp_path):
         ('[image]\nmodel = "lite"\n', "it belongs at the top of the file"),
         ("[image]\ntile = 256\n", "write tile_px under [image]"),
         ("[video]\ntemporal-strength = 0.5\n", "write temporal_strength under [video]"),
-        ("[image]\nstrength = 2\n", "[image]: strength must be from 0 to 1, got 2"),
+        ("[image]\nstrength = 3\n", "[image]: strength must be from 0 to 2, got 3"),
         ("[image]\nstrength = true\n", "strength must be a number, got True"),
         ("[image]\nprompt = 3\n", "prompt must be a string, got 3"),
         ("[image]\nadaptive = 1\n", "adaptive must be true or false, got 1"),

@@ -42,7 +42,7 @@ def texture(height=96, width=128, seed=0):
         {"guidance": 21.0},
         {"guidance": float("inf")},
         {"strength": -0.1},
-        {"strength": 1.1},
+        {"strength": 2.1},
         {"lora_scale": -1.0},
         {"lora_scale": float("nan")},
     ],

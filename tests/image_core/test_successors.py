@@ -83,6 +83,21 @@ def test_only_pisa_sr_takes_fidelity(bundles):
     assert chain.with_options(UpscaleOptions(prefilter="lite-x2", fidelity=0.5)).model.options.fidelity == 0.5
 
 
+def test_only_pisa_sr_takes_a_strength_above_one(bundles, models):
+    images = sample_images(1, 9, 17)
+    for prefilter in (None, "lite-x2"):
+        options = UpscaleOptions(strength=1.5, prefilter=prefilter)
+        for name in ("auto", str(bundles["adcsr"].path)):
+            with pytest.raises(CheckpointError, match="--strength"):
+                load_upscaler(name, options)
+        strong = load_upscaler(str(bundles["pisa-sr"].path), options)
+        usual = strong.with_options(UpscaleOptions(prefilter=prefilter))
+        assert measure_difference(strong(images), usual(images)) > 0
+    with pytest.raises(CheckpointError, match="--strength"):
+        models["adcsr"].with_options(UpscaleOptions(strength=1.5))
+    assert [chosen_model(None, model=str(bundles[name].path)).max_strength for name in ("adcsr", "pisa-sr")] == [1, 2]
+
+
 def test_the_dials_weigh_two_predictions_and_the_default_needs_one(bundles):
     bundle = bundles["pisa-sr"]
     generator, restorer = (load_generator(bundle) for _ in range(2))

@@ -20,12 +20,16 @@ def test_both_run_and_only_pisa_sr_has_the_fidelity(chromium, tiny_bundle, tmp_p
         browser.unfold(page, "restoration")
         browser.control(page, "Model").select_option("pisa-sr")
         browser.control(page, "Fidelity").fill("0.5")
+        strength = browser.control(page, "Strength")
+        strength.and_(page.locator("[max='2']")).fill("1.5")
         for model in ("pisa-sr", "adcsr"):
             browser.control(page, "Model").select_option(model)
             browser.control(page, "File name").fill(model)
             page.keyboard.press("Tab")
             browser.command_has(page, f"{model}.mp4")
             assert ("--fidelity 0.5" in page.locator("#command").input_value()) == (model == "pisa-sr")
+            assert ("--strength 1.5" in page.locator("#command").input_value()) == (model == "pisa-sr")
+            assert strength.input_value() == ("1.5" if model == "pisa-sr" else "1")
             browser.start(page)
             browser.shown_in(browser.job(page, f"{model}.mp4"), "128x72, H.264, ", browser.LONG_MS)
             assert len(read_times(tmp_path / f"Restored/{model}.mp4")) == 3

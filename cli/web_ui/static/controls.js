@@ -51,7 +51,12 @@ const KINDS = {
     return {
       parts: auto ? [input, output, toggle] : [input, output],
       read: () => (isAuto ? autoValue : input.value),
-      write(value) { isAuto = value === autoValue; if (!isAuto) input.value = value; show(); },
+      write(value) {
+        isAuto = value === autoValue;
+        if (!isAuto) Object.assign(input, { max: Math.max(input.max, Number(value) || max), value });  // or it would be clamped
+        show();
+      },
+      setMaximum(value) { input.max = value; show(); },
       showAutomatic(value) { found = value; show(); },
     };
   },

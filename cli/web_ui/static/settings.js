@@ -127,6 +127,7 @@ export function show(plan, outdated) {
     control.showAutomatic?.(found[control.name]);
     control.row.classList.toggle('automatic', control.name in automatic);
     for (const part of control.parts) part.disabled = control.name in reasons;
+    if (control.name === 'strength' && plan?.max_strength) control.setMaximum(plan.max_strength);
     control.reason.textContent = reasons[control.name] ?? '';
     const wrong = Boolean(plan?.refused?.toLowerCase().startsWith(control.label.toLowerCase()));
     if (wrong && control.rare && control.field.ariaInvalid !== 'true') unfold(control.group, true);
