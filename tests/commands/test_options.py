@@ -51,6 +51,9 @@ SHARED = {
     "--keep-grid": Row(["--model", "other", "--keep-grid"], model("keep_grid", True) | {"load.model": "other"}),
     "--chroma-shift": Row(["--chroma-shift", "-2.5,0"], video("chroma_shift", "-2.5,0")),
     "--face-strength": Row(["--faces", "--face-strength", "0.5"], model("face_strength", 0.5) | model("faces", "auto")),
+    "--force-color": Row(
+        ["--restore-color", "1", "--force-color"], model("force_color", True) | model("restore_color", 1)
+    ),
     "--tile": Row(["--tile", "256"], model("tile_px", 256)),
     "--tiny-decoder": Row(["--tiny-decoder", "TINY"], model("tiny_decoder", "TINY")),
     "--crop": Row(["--crop", "16x8+2+2"], video("crop", "16x8+2+2")),

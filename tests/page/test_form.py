@@ -102,11 +102,11 @@ def test_the_flag_of_every_control_gets_a_hint():
 
 def test_what_the_codec_or_the_source_lacks_is_disabled_and_left_out(actions):
     facts = actions.inspect("in.mp4", controls_from({"codec": "ffv1", "container": ".mkv", "crf": "20", "size": "x2"}))
-    options = "bitrate", "preset", "keep_rotation", "detail_every", "fidelity", "face_strength"
+    options = "bitrate", "preset", "keep_rotation", "detail_every", "fidelity", "face_strength", "force_color"
     assert facts["disabled"].keys() == {"crf", *(f"options.{name}" for name in options)}
     assert "--crf" not in facts["command"] and not facts["warnings"] and facts["model"] == "lite-x2"
     disabled = actions.check(controls_from({"model": "lite", "strength": 0}))["disabled"]
-    assert disabled.keys() == {"options.adaptive", "options.fidelity", "options.face_strength"}
+    assert disabled.keys() == {"options.adaptive", "options.fidelity", "options.face_strength", "options.force_color"}
     Image.new("RGB", (24, 16)).save(actions.folders.output / "in.gif", append_images=[Image.new("RGB", (24, 16), 99)])
     assert actions.inspect("in.gif", controls_from({}))["disabled"].keys() >= {"deinterlace", "codec", "crf"}
 

@@ -141,7 +141,7 @@ def plan_encoder(info: VideoInfo, width: int, height: int, encoding: Encoding, s
     check_pix_fmt(pix_fmt)
     alpha = alpha and has_alpha(pix_fmt)
     source_color = info.color
-    if hdr and info.bit_depth > 8 >= depth_of(pix_fmt) and suffix not in ("", ".gif"):
+    if hdr and encoding.pix_fmt and info.bit_depth > 8 >= depth_of(pix_fmt) and suffix not in ("", ".gif"):
         losses.append(f"HDR is tone-mapped to SDR, with dimmer highlights: {pix_fmt} has only 8 bits; {KEEPS_HDR}")
         info = replace(info, color=SDR, bit_depth=8, light=Light())
     if suffix == ".gif" and alpha and info.container != "gif":
