@@ -1,7 +1,8 @@
 """Compare what `restore` chooses with the true kinds of videos: `python -m benchmarks.restore_kinds DATA CACHE`.
 
 The cases are every clip of DATA/video, model-labelled, and videos that are drawn on some of them and kept in CACHE.
-A third of the footage is set aside: choose no constant by it. Prints a JSON line a case, then a table.
+A third of the footage is set aside, for `--side aside`: choose no constant by it. What was drawn on the first five
+backgrounds of that side has been looked at. Prints a JSON line a case, then a table.
 """
 
 import argparse
@@ -67,6 +68,7 @@ def judge_case(case: Case) -> dict[str, Any] | None:
     applied = {name for name in REPAIRS if getattr(choice.settings.video, name)}
     suggested = {words.split()[0][2:].replace("-", "_") for words, _ in choice.suggestions} & set(REPAIRS)
     needs = set(case.needs.split())
+    # the preset for tape measures the delay itself, and may find none
     harmless = {"chroma_shift"} if choice.settings.preset.name == "vhs" and case.kind == "broadcast" else set()
     return {
         "case": case.path.name,

@@ -51,6 +51,6 @@ def measure_look(image: ImageArray) -> Look:
 def measure_colors(image: ImageArray) -> float:
     pixels = np.ascontiguousarray(image[::4, ::4])
     luma = read_luma(pixels).reshape(-1, 1).astype(np.float64)
-    chroma = pixels.reshape(-1, 3) - luma
+    chroma = pixels.reshape(-1, 3).astype(np.float64) - luma
     terms = (luma / 255) ** np.arange(4)
     return float((chroma - terms @ np.linalg.lstsq(terms, chroma, rcond=None)[0]).std())

@@ -5,7 +5,7 @@ from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 from itertools import islice
-from typing import NamedTuple
+from typing import Any, NamedTuple, cast
 
 import av
 import cv2
@@ -101,9 +101,9 @@ def read_small_image(reformatter: VideoReformatter, frame: VideoFrame, is_interl
     """Return a frame in RGB, or one of its fields, which shows one moment."""
     height, width = choose_small_size(frame.height, frame.width)
     # the matrix hardly matters here, and FFmpeg refuses some
-    image = reformatter.reformat(
-        frame, width, frame.height if is_interlaced else height, "rgb24", "ITU601", "ITU601", "AREA", threads=1
-    ).to_ndarray()
+    options: dict[str, Any] = {"src_colorspace": "ITU601", "dst_colorspace": "ITU601", "interpolation": "AREA"}
+    rows = frame.height if is_interlaced else height
+    image = cast(ImageArray, reformatter.reformat(frame, width, rows, "rgb24", threads=1, **options).to_ndarray())
     return cv2.resize(image[::2], (width, height), interpolation=cv2.INTER_AREA) if is_interlaced else image
 
 
