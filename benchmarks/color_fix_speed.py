@@ -23,7 +23,7 @@ SIZES = (1080, 1440), (1080, 1920), (1920, 2560)
 def compare_fix(fix: str, size: tuple[int, int], turns: int) -> dict[str, object]:
     reference = upsample(np.asarray(Image.open(PHOTOGRAPH).convert("RGB")), size)
     noise = np.random.default_rng(0).standard_normal(reference.shape, np.float32)
-    drawn = (0.9 * reference + 0.03 * noise + np.float32([0.04, 0, -0.03])).clip(-1, 1)
+    drawn = (0.9 * reference + 0.03 * noise + np.array([0.04, 0, -0.03], np.float32)).clip(-1, 1)
     ways = {"planes": fix_each_plane, "image": fix_colors}
     seconds: dict[str, list[float]] = {name: [] for name in ways}
     results: dict[str, Values] = {}

@@ -22,8 +22,8 @@ def attend(query: Tensor, key: Tensor, value: Tensor) -> Tensor:
     if not has_fused_attention(query.device.type):
         return attend_in_chunks(query, key, value)
     # with another stride, torch falls back to holding all scores
-    inputs = (one if one.stride(-1) == 1 else one.contiguous() for one in (query, key, value))
-    return F.scaled_dot_product_attention(*inputs)
+    query, key, value = (one if one.stride(-1) == 1 else one.contiguous() for one in (query, key, value))
+    return F.scaled_dot_product_attention(query, key, value)
 
 
 def has_fused_attention(device_type: str) -> bool:
