@@ -1,6 +1,8 @@
 """Load the upscaler of a bundle, whatever its kind."""
 
+import threading
 from collections.abc import Callable
+from contextlib import nullcontext
 from importlib import import_module
 from typing import TYPE_CHECKING
 
@@ -21,6 +23,9 @@ from image_core.upscalers.interface import Upscaler
 
 if TYPE_CHECKING:
     import torch
+
+_LOADING_LARGE = threading.RLock()
+"""diffusers replaces its own module while it is imported, so a second thread would get one without its classes."""
 
 
 def load_bundle(
@@ -57,8 +62,9 @@ def load_bundle(
         raise ModelNotFoundError(
             f"engine {engine!r} is not compiled by torch; leave out --compile, or use --engine torch"
         )
-    load: Callable[[LoadSpec], Upscaler] = import_module(kind.module).load
-    upscaler, _ = attempt(lambda: load(spec))
+    with _LOADING_LARGE if kind.is_large else nullcontext():
+        load: Callable[[LoadSpec], Upscaler] = import_module(kind.module).load
+        upscaler, _ = attempt(lambda: load(spec))
     if upscaler is None:
         empty_cache(device_type)
         lighter = "--model lite" if device_type == "cpu" else "--precision fp16, --device cpu or --model lite"
