@@ -16,6 +16,7 @@ from osediff_video.workflow.film_look import Look, measure_look
 from osediff_video.workflow.film_samples import Sample
 
 LEAST_PICTURES = 4
+SD_WIDTH_PX = 720  # a tape's delay is a time, so it grows with the capture's size
 FASTEST = 10
 """In thousandths of the diagonal a picture. A faster pan changes the exposure, and its flow is too poor for spots."""
 COLOR_SHARE = 0.6
@@ -46,7 +47,7 @@ class Signs(NamedTuple):
 
 
 class Evidence(NamedTuple):
-    """Hold the signs of a whole video and of each sample. chroma_delay: right and down, in pixels."""
+    """Hold the signs of a whole video and of each sample. chroma_delay: right and down, in pixels of SD."""
 
     whole: Signs
     parts: tuple[Signs, ...]
@@ -55,7 +56,9 @@ class Evidence(NamedTuple):
 
 def measure_samples(samples: Sequence[Sample]) -> Evidence:
     runs = list(parallel_map(samples, measure_run, default_threads()))
-    return collect_evidence(runs, find_chroma_delay([get_planes(sample.still) for sample in samples]))
+    right, down = find_chroma_delay([get_planes(sample.still) for sample in samples])
+    enlargement = max([SD_WIDTH_PX, *(max(sample.still.size) for sample in samples)]) / SD_WIDTH_PX
+    return collect_evidence(runs, (right / enlargement, down / enlargement))
 
 
 def measure_run(sample: Sample) -> Run:
