@@ -21,6 +21,7 @@ class Kind:
     guarded: the fidelity guard is on by default.
     has_fidelity: it weighs its restoration apart from its detail, by `--fidelity`.
     relative_cost: of a large model, its time as a share of the published OSEDiff's.
+    reads_clips: its upscaler is a `ClipUpscaler`.
     """
 
     module: str
@@ -36,6 +37,7 @@ class Kind:
     guarded: bool = False
     has_fidelity: bool = False
     relative_cost: float = 1.0
+    reads_clips: bool = False
 
     @property
     def files(self) -> list[str]:
@@ -48,6 +50,7 @@ COMPACT, LITE, CASCADE, STABLE_DIFFUSION, COMMUNITY = "compact", "lite", "cascad
 PULLED, ONNX = "community-bundle", "onnx"
 DUAL_LORA = "dual-lora"
 DISTILLED = "distilled"
+SEEDVR2 = "seedvr2"
 ONE_STEP, GENERATOR = "image_core.upscalers.load_one_step", ("unet", "autoencoder")
 
 KINDS = {
@@ -66,4 +69,8 @@ KINDS = {
     ONNX: Kind("image_core.upscalers.community", "none", (), precision="fp32", is_folder=False),
     DUAL_LORA: Kind(ONE_STEP, "kl", GENERATOR, is_diffusion=True, is_large=True, has_fidelity=True),
     DISTILLED: Kind("image_core.upscalers.adcsr", "none", ("model",), is_large=True, relative_cost=0.26),
+    SEEDVR2: Kind(
+        "image_core.upscalers.seedvr2", "causal", ("transformer", "autoencoder"), is_large=True, relative_cost=2.8,
+        reads_clips=True,
+    ),
 }  # fmt: skip

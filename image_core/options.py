@@ -85,7 +85,8 @@ class UpscaleOptions:
         group=RESTORATION, rare=True, per_scene=True,
     )
     batch: int | None = option(
-        None, help="Frames per model call.", unset="as many as fit in memory; 1 on a CPU", range=(1, math.inf),
+        None, help="Frames per model call; with seedvr2, the length of a clip.",
+        unset="as many as fit in memory; 1 on a CPU", range=(1, math.inf),
         group=LOADING, rare=True, web=False, recorded=False,
     )
     tile_px: int | None = option(
@@ -236,7 +237,7 @@ def diffusion_settings(options: UpscaleOptions) -> list[str]:
 def refuse_diffusion_settings(options: UpscaleOptions, model: str) -> None:
     """Refuse the settings that only a one-step model has. Raises CheckpointError."""
     for flag in diffusion_settings(options):
-        raise CheckpointError(f"{model} is not a diffusion model and does not support {flag}; leave it out")
+        raise CheckpointError(f"{model} does not support {flag}, which needs a model like sd21; leave it out")
 
 
 def refuse_missing_controls(options: UpscaleOptions, model: str, controls: Collection[str]) -> None:

@@ -9,8 +9,9 @@ from pathlib import Path
 
 from image_core.errors import CheckpointError
 from image_core.upscalers.by_name import load_recurrence
+from image_core.upscalers.clips import ClipUpscaler
 from image_core.upscalers.interface import Upscaler
-from image_core.upscalers.restored import get_first_stage, get_start_size
+from image_core.upscalers.restored import RestoredUpscaler, get_first_stage, get_start_size
 from osediff_video.flow.estimate import Estimator, count_flow_threads
 from osediff_video.job.folder import Job
 from osediff_video.media.reading.reader import VideoSource
@@ -28,6 +29,7 @@ from osediff_video.shots.prompts import ScenePrompts
 from osediff_video.shots.scenes import Scenes
 from osediff_video.stage import Stage
 from osediff_video.stages.blend import Blend
+from osediff_video.stages.clips import Clips
 from osediff_video.stages.deinterlace import Deinterlace, uses_network
 from osediff_video.stages.detail.anchors import Anchors
 from osediff_video.stages.detail.carry import Carry
@@ -124,6 +126,8 @@ def build_restore(plan: VideoPlan, scenes: SceneOverrides) -> Restore | None:
 def build_detail(plan: VideoPlan, scenes: SceneOverrides, prompts: ScenePrompts | None) -> list[Stage]:
     """Return the stages that choose anchor frames, run the model on them, and spread its detail over time."""
     source, size, options = plan.source_format, plan.upscaled_size, plan.options
+    if isinstance(scenes.usual.upscaler, ClipUpscaler):  # it is steady by itself
+        return [Clips(scenes, source, size)]
     siting = None if sampling_of(plan.encoder.pix_fmt) == (1, 1) else plan.encoder.siting
     is_filtered = scenes.usual.upscaler.generative and options.temporal != "off"
     anchors = (LinkedAnchors if is_filtered else Anchors)(scenes, source, size, siting)
@@ -151,7 +155,7 @@ def build_pipeline(plan: VideoPlan, model: Upscaler, job: Job | None = None) -> 
     if model.estimator and plan.upscaled_size == plan.source_format.size:  # --size counts as --scale 1 for auto
         model = model.with_options(replace(model.options, scale=1))
     needs_cuts = bool(plan.stages or options.interpolates) or (model.estimator is not None and not options.realtime)
-    scenes = Scenes(options, known, model.report, needs_cuts)
+    scenes = Scenes(options, known, model.report, needs_cuts or isinstance(model, ClipUpscaler))
     overrides = SceneOverrides(scenes.shots, options, model)
     scenes.marks_cuts |= overrides.needs_cuts
     stages = list_stages(plan, overrides, prepare_prompts(plan, model, scenes, job))
@@ -162,6 +166,8 @@ def build_pipeline(plan: VideoPlan, model: Upscaler, job: Job | None = None) -> 
 
 def check_chain(options: VideoOptions, model: Upscaler) -> None:
     """Refuse options that the model cannot serve, and report those without effect. Raises CheckpointError."""
+    if isinstance(model.model if isinstance(model, RestoredUpscaler) else model, ClipUpscaler):
+        check_clip_chain(options, model)
     if options.uncertainty:
         model.require_latent("--uncertainty")
     if options.fuse and model.has_detail and get_first_stage(model) is None:
@@ -174,6 +180,20 @@ def check_chain(options: VideoOptions, model: Upscaler) -> None:
         model.report("note: --detail-every, --fuse, --realtime and --temporal do nothing without a model")
     elif skips_frames and not model.has_detail:
         model.report(f"note: --detail-every has no effect with {model.name}, which runs on every frame")
+
+
+def check_clip_chain(options: VideoOptions, model: Upscaler) -> None:
+    """Do as `check_chain` for a model that reads clips."""
+    if options.realtime:
+        raise CheckpointError(f"{model.name} reads whole clips, so it cannot run with --realtime; use --model lite-x2")
+    if isinstance(model, RestoredUpscaler):
+        raise CheckpointError(
+            f"{model.name} restores a video by itself; leave out --prefilter {model.options.prefilter}"
+        )
+    if options.detail_every not in (None, 1):
+        model.report(f"note: --detail-every has no effect with {model.name}, which runs on every frame")
+    if options.temporal_strength != VideoOptions.temporal_strength:
+        model.report(f"note: --temporal-strength has no effect with {model.name}, which needs no temporal filter")
 
 
 def load_flow_estimator(options: VideoOptions, model: Upscaler) -> Estimator | None:

@@ -4,7 +4,8 @@ import queue
 import threading
 from collections import deque
 from collections.abc import Callable, Generator, Iterable, Iterator
-from concurrent.futures import Executor, Future, ThreadPoolExecutor
+from concurrent.futures import CancelledError, Executor, Future, ThreadPoolExecutor
+from contextvars import ContextVar
 from itertools import islice
 from typing import TypeVar
 
@@ -15,6 +16,9 @@ T = TypeVar("T")
 
 QUEUE_BYTES = 256 << 20
 """What may wait in one queue: a frame may have a thousand pixels or millions."""
+
+_STOPS: ContextVar[tuple[threading.Event, ...]] = ContextVar("stops", default=())
+"""One event for each reader that waits for this thread, directly or through other threads."""
 
 
 class StageHangsError(MediaError):
@@ -37,6 +41,7 @@ def prefetch(items: Iterable[T], depth: int, watch: Callable[[], None] = lambda:
     """
     ready: queue.Queue[T | _End] = queue.Queue(depth)
     stopped = threading.Event()
+    stops = (*_STOPS.get(), stopped)
 
     def put(item: T | _End) -> None:
         while not stopped.is_set():
@@ -47,6 +52,7 @@ def prefetch(items: Iterable[T], depth: int, watch: Callable[[], None] = lambda:
                 continue
 
     def work() -> None:
+        _STOPS.set(stops)
         iterator, error = iter(items), None
         try:
             for item in iterator:
@@ -74,6 +80,12 @@ def prefetch(items: Iterable[T], depth: int, watch: Callable[[], None] = lambda:
     finally:
         stopped.set()
         thread.join(patience_s)
+
+
+def raise_if_stopped() -> None:
+    """Raise CancelledError in a thread of `prefetch` whose items are no longer wanted. For items that take long."""
+    if any(stopped.is_set() for stopped in _STOPS.get()):
+        raise CancelledError
 
 
 def parallel_map(items: Iterable[S], work: Callable[[S], T], count: int) -> Generator[T, None, None]:

@@ -36,6 +36,10 @@ class Format:
         return self.height, self.width
 
 
+class Dropped:
+    """Mark, in `Frame.side`, a frame that is only context or lookahead: the runner drops the stage's result."""
+
+
 class Stage:
     """Filter the frames of a video. A subclass implements `run`, and overrides what differs from the defaults.
 

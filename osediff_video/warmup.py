@@ -9,7 +9,7 @@ from fractions import Fraction
 
 from image_core.errors import OseDiffError, StageError
 from image_core.images import ImageArray, with_depth
-from osediff_video.stage import Format, Stage, compute_output_format
+from osediff_video.stage import Dropped, Format, Stage, compute_output_format
 from osediff_video.types import Frame
 from osediff_video.types.frame import SpreadCaptions
 
@@ -183,6 +183,8 @@ class Driver:
                 if self.link.keeps_side:
                     self.sides[frame.index] = frame.side
             frame = replace(frame, boundary=self.span.is_boundary(frame.index))
+            if not self.span.start <= frame.index < self.span.end:
+                frame = frame.with_side(Dropped())
             for run in tuple(self.runs):
                 run.waiting.append(frame)
             self.newest = frame.index

@@ -71,6 +71,9 @@ class Planner:
     is_on_gpu: also where the tensors stay on the CPU, as with Vulkan. leave_gpu: see `Engine.leave_gpu`.
     """
 
+    batch_changes_result = False
+    """Whether a resumed job must keep its batch on a CPU too."""
+
     def __init__(self, device: object, bytes_per_pixel: int) -> None:
         self.device, self.bytes_per_pixel = str(device), bytes_per_pixel
         self.device_type = self.device.partition(":")[0]

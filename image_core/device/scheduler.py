@@ -60,7 +60,7 @@ class Scheduler:
 
     def use_workload(self, height: int, width: int, workload: Workload) -> None:
         """Use the workload of a resumed job, whatever memory is free; a shortage still lowers it."""
-        if self.workers.is_active:  # how many images they compute at once changes no bit
+        if self.workers.is_active and not self.planner.batch_changes_result:
             workload = replace(workload, batch=self.workload_for(height, width).batch)
         self.planner.fix((height, width), workload)
 

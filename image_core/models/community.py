@@ -78,5 +78,7 @@ def read_network(path: Path) -> "CompactState | TorchNetwork":
         return compact
     require_torch(f"{path} is damaged or not a Compact model; any other architecture", "leave it out")
     from image_core.community.torch_network import TorchNetwork, read_state
+    from image_core.seedvr2.files import refuse_as_model
 
+    refuse_as_model(path)
     return TorchNetwork(read_state(path), str(path))

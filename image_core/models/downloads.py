@@ -75,7 +75,7 @@ def pull_new(name: str, out: Path, fetcher: Fetcher, tagger: bool, merge: bool, 
     announce_model(name, out, fetcher, tagger, base)
     with keep_downloads(fetcher):
         smallest = next(iter(known.files.values()))
-        folder = fetcher.fetch(known.download, [smallest])
+        folder = fetcher.fetch(known.find_download(smallest), [smallest])
         files = ModelFiles(name, **{role: folder / path for role, path in known.files.items()})
         if known.base is None:
             check_small_file(files, None)
@@ -166,7 +166,7 @@ def pulled_before(name: str, out: Path) -> Bundle | None:
 def announce_model(name: str, out: Path, fetcher: Fetcher, tagger: bool, base: Path | None) -> None:
     """Report the sizes, authors and licence of a pull. base: from `find_base`. Raises OutputError without room."""
     known = KNOWN[name]
-    downloads = [known.download, *(TAGGER if tagger else ())]
+    downloads = [*known.downloads, *(TAGGER if tagger else ())]
     gigabytes = known.gigabytes[tagger]
     if base:
         gigabytes -= BASE_GB

@@ -6,21 +6,25 @@ from pathlib import Path
 
 from image_core.bundle import Bundle
 from image_core.errors import CheckpointError, OutputError
-from image_core.kinds import DISTILLED, DUAL_LORA
-from image_core.models import adcsr, official, pisa_sr
+from image_core.kinds import DISTILLED, DUAL_LORA, SEEDVR2
+from image_core.models import adcsr, official, pisa_sr, seedvr2
 from image_core.models.base import build_empty_networks
 from image_core.models.official_layout import UNET_KEYS, read_official, refuse_namesake
 from image_core.models.published import KNOWN, refuse_options
-from image_core.storage.tensors import is_safetensors, read_torch
+from image_core.seedvr2.files import find_role
+from image_core.storage.files import refuse_stand_ins
+from image_core.storage.tensors import TensorFile, is_safetensors, load_torch, read_torch
 
 
 @dataclass(frozen=True)
 class ModelFiles:
-    """Hold the published files of a model. name: a key of `KNOWN`. decoder: the second file, where it has one."""
+    """Hold the published files of a model. name: a key of `KNOWN`. The other fields are the roles there."""
 
     name: str
     weights: Path
     decoder: Path | None = None
+    autoencoder: Path | None = None
+    text: Path | None = None
 
 
 def recognize_files(paths: Sequence[Path]) -> ModelFiles:
@@ -33,18 +37,22 @@ def recognize_files(paths: Sequence[Path]) -> ModelFiles:
     if len(names) != 1:
         raise CheckpointError(f"--weights names files of {' and '.join(names)}; import one model at a time")
     name = names[0]
-    known = KNOWN[name]
-    for role, file in known.files.items():
-        if (name, role) not in found:
-            raise CheckpointError(
-                f"{paths[0]}: {name} also needs {Path(file).name}; add it with a second --weights, "
-                f"or run osediff-video models pull {name}"
-            )
-    return ModelFiles(name, found[name, "weights"], found.get((name, "decoder")))
+    roles = {role: path for (_, role), path in found.items()}
+    if "weights" in roles and seedvr2.holds_text(roles["weights"]):
+        roles.setdefault("text", roles["weights"])
+    if missing := [Path(file).name for role, file in KNOWN[name].files.items() if role not in roles]:
+        how = "it with a second" if len(roles) == len(missing) == 1 else "each file with its own"
+        raise CheckpointError(
+            f"{paths[0]}: {name} also needs {' and '.join(missing)}; add {how} --weights, "
+            f"or run osediff-video models pull {name}"
+        )
+    return ModelFiles(name, **roles)
 
 
 def identify_file(path: Path) -> tuple[str, str]:
     """Return the model that a file belongs to, and its role there. Raises CheckpointError."""
+    if role := identify_seedvr2(path):
+        return "seedvr2", role
     content = {} if is_safetensors(path) else read_torch(path)
     refuse_namesake(content, path)
     if adcsr.is_network(content):
@@ -56,14 +64,31 @@ def identify_file(path: Path) -> tuple[str, str]:
     if UNET_KEYS.entries & content.keys():
         return "sd21-face" if official.is_face_model(path) else "sd21", "weights"
     raise CheckpointError(
-        f"{path}: not the published weights of OSEDiff, PiSA-SR or AdcSR; "
+        f"{path}: not the published weights of OSEDiff, PiSA-SR, AdcSR or SeedVR2; "
         f"another upscaler needs no import, use --model {path}"
     )
+
+
+def identify_seedvr2(path: Path) -> str | None:
+    """Return the role of a file of SeedVR2; None for another. Raises CheckpointError for an unsupported version."""
+    refuse_stand_ins(path)
+    seedvr2.refuse_gguf(path)
+    content = TensorFile(path).shapes if is_safetensors(path) else load_torch(path)
+    if not isinstance(content, dict):
+        return "text" if seedvr2.is_text(content) else None
+    role = find_role(content)
+    if role == "weights":
+        seedvr2.infer_config(seedvr2.open_weights(path))
+    return role
 
 
 def check_small_file(files: ModelFiles, base: Path | None) -> None:
     """Raise CheckpointError if a model's smallest file cannot be imported. Of `base`, only the settings are read."""
     kind = KNOWN[files.name].kind
+    if kind == SEEDVR2:
+        assert files.text is not None
+        seedvr2.read_text(files.text)
+        return
     if kind == DISTILLED:
         assert files.decoder is not None
         adcsr.read_decoder(files.decoder)
@@ -96,6 +121,9 @@ def import_files(
     except OSError as error:
         raise OutputError(f"{out.parent}: the folder cannot be created: {error}") from error
     kind = KNOWN[files.name].kind
+    if kind == SEEDVR2:
+        assert files.autoencoder is not None and files.text is not None
+        return seedvr2.make_bundle(files.weights, files.autoencoder, files.text, out, half=half)
     if kind == DISTILLED:
         assert files.decoder is not None
         return adcsr.make_bundle(files.weights, files.decoder, out, half=half)

@@ -4,7 +4,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 
 from image_core.errors import CheckpointError
-from image_core.kinds import DISTILLED, DUAL_LORA, STABLE_DIFFUSION
+from image_core.kinds import DISTILLED, DUAL_LORA, SEEDVR2, STABLE_DIFFUSION
 from image_core.models.licences import BASE_LICENCES, LICENCE
 from image_core.models.sources import SPACE, Download, Link
 
@@ -98,6 +98,7 @@ class Known:
     gigabytes: to download, without and with the tagger. installed_gb: of the bundle, likewise.
     options: those of `models pull` and `models import` that it takes, beside the common ones.
     half: its large files are published in float16, and a pull stores them so.
+    companion: holds those of its files that are published elsewhere.
     """
 
     summary: str
@@ -113,6 +114,14 @@ class Known:
     base: Download | None = SD21_BASE
     options: tuple[str, ...] = ("base", "vae", "tokenizer", "tagger", "dape", "tiny_decoder", "merge", "prompt")
     half: bool = True
+    companion: Download | None = None
+
+    @property
+    def downloads(self) -> list[Download]:
+        return [download for download in (self.companion, self.download) if download]
+
+    def find_download(self, path: str) -> Download:
+        return next(download for download in self.downloads if path in download.files)
 
     @property
     def card(self) -> dict[str, str]:
@@ -173,6 +182,44 @@ PISA_SR = Known(
     options=("base", "tokenizer", "tiny_decoder"),
 )
 
+SEEDVR2_3B = Known(
+    summary="SeedVR2-3B, one-step diffusion with a video prior: redraws much, also in clean sources; wants a GPU.",
+    download=Download(
+        folder="seedvr2",
+        sources=("numz/SeedVR2_comfyUI",),  # the makers' first weights in float16; their later ones flicker more
+        revision="09ced71023636e9bc8cdf9cdecfb2625d1e691e8",
+        files={
+            "ema_vae_fp16.safetensors": "20678548f420d98d26f11442d3528f8b8c94e57ee046ef93dbb7633da8612ca1",
+            "seedvr2_ema_3b_fp16.safetensors": "2fd0e03a3dad24e07086750360727ca437de4ecd456f769856e960ae93e2b304",
+        },
+        by_hand="download {missing} from https://huggingface.co/numz/SeedVR2_comfyUI into {folder}, and run the same "
+        "command again.",
+    ),
+    companion=Download(
+        folder="seedvr2",
+        sources=("ByteDance-Seed/SeedVR2-3B",),
+        revision="37255ff8cccfb01071b87f635a5948ca8d53117c",
+        files={"pos_emb.pt": "fa07a14844314772266b66c3b95deb0027696d8fe7065721263db5176f45d799"},
+        by_hand="download pos_emb.pt from https://huggingface.co/ByteDance-Seed/SeedVR2-3B into {folder}, and run the "
+        "same command again.",
+    ),
+    files={
+        "text": "pos_emb.pt",
+        "autoencoder": "ema_vae_fp16.safetensors",
+        "weights": "seedvr2_ema_3b_fp16.safetensors",
+    },
+    gigabytes=(7.285, 7.285),
+    installed_gb=(7.3, 7.3),
+    title="SeedVR2-3B",
+    author="Jianyi Wang et al., ByteDance Seed",
+    page="https://github.com/ByteDance-Seed/SeedVR, in float16 from https://huggingface.co/numz/SeedVR2_comfyUI",
+    licence="SeedVR2 weights: Apache-2.0",
+    kind=SEEDVR2,
+    base=None,
+    options=(),
+    half=False,
+)
+
 KNOWN: Mapping[str, Known] = {
     "sd21": Known(
         "The published OSEDiff, for any image; wants a GPU.", OSEDIFF["osediff.pkl"], {"weights": "osediff.pkl"}
@@ -184,6 +231,7 @@ KNOWN: Mapping[str, Known] = {
     ),
     "adcsr": ADCSR,
     "pisa-sr": PISA_SR,
+    "seedvr2": SEEDVR2_3B,
 }
 
 

@@ -191,7 +191,13 @@ class Decoder(nn.Module):
         self.conv_out = CausalConv(last, 3)
 
     def forward(self, features: Tensor, history: History) -> Tensor:
-        for layer in (self.conv_in, self.mid_block, *self.up_blocks):
+        for layer in (self.conv_in, self.mid_block, *self.up_blocks[:2]):
+            features = layer(features, history)
+        return torch.cat([self.finish_frame(frame, history) for frame in features.split(1)])
+
+    def finish_frame(self, features: Tensor, history: History) -> Tensor:
+        """Run the large levels, which keep the number of frames. One frame at a time takes a third less memory."""
+        for layer in self.up_blocks[2:]:
             features = layer(features, history)
         return self.conv_out(F.silu(self.conv_norm_out(features), inplace=True), history)
 
@@ -207,5 +213,6 @@ class Autoencoder(nn.Module):
 
     def __init__(self, widths: Sequence[int]) -> None:
         super().__init__()
+        self.widths = widths
         self.encoder = Encoder(widths)
         self.decoder = Decoder(widths)

@@ -92,7 +92,15 @@ def read_safetensors(path: Path) -> dict[str, Tensor]:
 
 
 def read_torch(path: Path) -> dict[str, Any]:
-    """Read the dictionary in a file of `torch.save`, mapped rather than read where its format allows.
+    """Do as `load_torch` for a file that must hold a dictionary."""
+    content = load_torch(path)
+    if not isinstance(content, dict):
+        raise CheckpointError(f"{path}: holds a {type(content).__name__}, expected a dictionary of tensors")
+    return content
+
+
+def load_torch(path: Path) -> Any:
+    """Read the object in a file of `torch.save`, mapped rather than read where its format allows.
 
     Objects of other libraries become inert placeholders. Raises CheckpointError for any other file.
     """
@@ -110,8 +118,6 @@ def read_torch(path: Path) -> dict[str, Any]:
         raise CheckpointError(
             f"{path}: not a file of weights, or damaged, or with more in it than tensors ({type(error).__name__})"
         ) from error
-    if not isinstance(content, dict):
-        raise CheckpointError(f"{path}: holds a {type(content).__name__}, expected a dictionary of tensors")
     return content
 
 
@@ -186,6 +192,15 @@ def fill(
     finite numbers.
     """
     expected = module.state_dict()
+    for key in check_shapes(module, tensors, where, strict):
+        tensor = _usable(tensors[key], expected[key], key, where, dtype, change)
+        form = torch.channels_last if channels_last and tensor.ndim == 4 else torch.preserve_format
+        _put(module, key, tensor.to(device, memory_format=form))
+
+
+def check_shapes(module: nn.Module, tensors: Mapping[str, Tensor], where: str, strict: bool = True) -> list[str]:
+    """Return the names of the tensors that `fill` takes. Raises CheckpointError for a wrong name or shape."""
+    expected = module.state_dict()
     keys = [key for key in tensors if strict or key in expected]
     for key in sorted(expected.keys() ^ set(keys)):
         raise CheckpointError(f"{where}: {'missing' if key in expected else 'unexpected'} tensor {key}")
@@ -195,10 +210,7 @@ def fill(
     for key in keys:
         if shapes[key] != tuple(expected[key].shape):
             raise CheckpointError(f"{where}: {key} has shape {shapes[key]}, expected {tuple(expected[key].shape)}")
-    for key in keys:
-        tensor = _usable(tensors[key], expected[key], key, where, dtype, change)
-        form = torch.channels_last if channels_last and tensor.ndim == 4 else torch.preserve_format
-        _put(module, key, tensor.to(device, memory_format=form))
+    return keys
 
 
 def _usable(

@@ -169,9 +169,11 @@ def load_choice(choice: Choice, options: UpscaleOptions, report: Callable[[str],
         from image_core.kernel.replace_layers import use_kernel
 
         is_tiny = bundle.chosen_tiny_decoder(options.tiny_decoder) is not None
-        minutes = cpu_minutes_per_megapixel(dtype, other, is_tiny, None if choice.engine == "torch" else use_kernel)
+        on_torch = choice.engine == "torch" or bundle.kind.reads_clips
+        minutes = cpu_minutes_per_megapixel(dtype, other, is_tiny, None if on_torch else use_kernel)
         minutes *= bundle.kind.relative_cost
-        output = "the output" if bundle.kind.is_diffusion else f"an output at x{bundle.config.scale:g}"
+        has_any_scale = bundle.kind.is_diffusion or bundle.kind.reads_clips
+        output = "the output" if has_any_scale else f"an output at x{bundle.config.scale:g}"
         report(
             f"note: {bundle.config.name} wants a GPU, and none is used: about {minutes:.1f} minutes for each million "
             f"pixels of {output}; --model lite is made for CPUs"

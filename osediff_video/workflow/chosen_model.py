@@ -54,6 +54,7 @@ def chosen_model(
     if bundle is NO_MODEL:
         lacks += ["strength", "adaptive", "color_fix", "keep_tones", "prefilter", "temporal_strength", "detail_every"]
     lacks += ["detail_every"] * (bundle.config.kind == COMPACT)
+    lacks += ["detail_every", "temporal_strength", "fuse"] * bundle.kind.reads_clips
     unestimated = 0.0 if controlled.restoration else USUAL_DENOISE
     controls = dict.fromkeys(config.controls, unestimated) | (config.defaults or {})
     sentences = tuple(note.removeprefix("note: ") for note in notes)

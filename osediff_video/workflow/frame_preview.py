@@ -16,6 +16,7 @@ from osediff_video.options import VideoOptions
 from osediff_video.plan import VideoPlan
 from osediff_video.sources.open import open_source
 from osediff_video.stage import Stage
+from osediff_video.stages.clips import Clips
 from osediff_video.stages.temporal.filter import TemporalFilter
 from osediff_video.types import Frame
 from osediff_video.workflow.preview import select_part
@@ -66,7 +67,7 @@ def upscale_first_frame(plan: VideoPlan, model: Upscaler, part: VideoOptions) ->
     with model.scheduler.running(*plan.upscaled_size):
         pipeline = build_pipeline(plan, model)
         for stage in pipeline.stages:
-            if isinstance(stage, TemporalFilter):  # the first frame is a key frame, which needs no later one
+            if isinstance(stage, TemporalFilter | Clips):  # the frame is a scene by itself
                 stage.lookahead = 0
         with closing(replace(pipeline, stages=[first, *pipeline.stages]).frames(0, 1)) as results:
             _, result = next(results)

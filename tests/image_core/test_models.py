@@ -107,13 +107,14 @@ def test_a_pull_that_fails_leaves_no_model(published, tmp_path):
 
 
 def test_what_the_program_knows_is_well_formed():
-    for download in (known.SD21_BASE, *(model.download for model in KNOWN.values()), *known.TAGGER):
+    for download in (known.SD21_BASE, *(one for model in KNOWN.values() for one in model.downloads), *known.TAGGER):
         assert download.sources or download.links.keys() == download.files.keys()
         assert all("://" in source or source.count("/") == 1 for source in download.sources)
         assert all(digest is None or len(bytes.fromhex(digest)) in (20, 32) for digest in download.files.values())
         assert "{folder}" in download.by_hand
     for model in KNOWN.values():
-        assert list(model.files.values()) == list(model.download.files) and all(model.download.files.values())
+        digests = {path: digest for download in model.downloads for path, digest in download.files.items()}
+        assert list(model.files.values()) == list(digests) and all(digests.values())
 
 
 def test_import_knows_faces_takes_every_part_and_half_precision(

@@ -29,11 +29,11 @@ LIGHTNING = "pytorch_lightning.callbacks.model_checkpoint"
 
 
 def draw_tensor(key: str, shape) -> torch.Tensor:
-    """Return the seeded tensor for this key, by the rule that the reference outputs of AdcSR were computed with."""
+    """Return the seeded tensor for this key, by the rule that the reference outputs were computed with."""
     uniform = np.random.RandomState(zlib.crc32(key.encode())).uniform(-1, 1, shape)
     if len(shape) > 1:
         values = uniform * math.sqrt(3 / math.prod(shape[1:]))
-    elif key.endswith("weight"):
+    elif key.endswith(("weight", "scale", "gate")):
         values = 1 + uniform / 10
     else:
         values = uniform / 10
@@ -113,7 +113,8 @@ def serve_base(root: Path, base: Path) -> None:
 
 def serve_file(root: Path, name: str, file: Path, role: str = "weights") -> None:
     """Serve `file` as a published file of the model `name`."""
-    target = locate_served(root, KNOWN[name].download) / KNOWN[name].files[role]
+    path = KNOWN[name].files[role]
+    target = locate_served(root, KNOWN[name].find_download(path)) / path
     target.parent.mkdir(parents=True, exist_ok=True)
     shutil.copyfile(file, target)
 
@@ -151,7 +152,8 @@ def redirect_downloads(patch: pytest.MonkeyPatch, root: Path, address: str, fold
 
     base = redirect(SD21_BASE)
     for name, model in KNOWN.items():
-        patch.setitem(KNOWN, name, replace(model, download=redirect(model.download), base=model.base and base))
+        local = {"download": redirect(model.download), "companion": model.companion and redirect(model.companion)}
+        patch.setitem(KNOWN, name, replace(model, base=model.base and base, **local))
     patch.setattr(downloads, "TAGGER", tuple(map(redirect, TAGGER)))
     patch.setattr(downloads, "downloads_folder", lambda: folder)
     # a pull checks for the real models' gigabytes, which the tiny ones do not need

@@ -16,6 +16,7 @@ from osediff_video.options import Order
 from osediff_video.plan import plan_video
 from tests.support.media_files import packets
 from tests.support.ray_nodes import ENVIRONMENT, PATIENCE_S, finished, wait_until
+from tests.support.seedvr2_files import write_seedvr2
 from tests.support.tiny_successors import write_adcsr, write_pisa_sr
 
 pytestmark = pytest.mark.integration
@@ -53,6 +54,7 @@ FIXED = {
     "adcsr after the restoration": ["--model", "distilled", "--prefilter", "lite-x2", "--detail-every", "auto"],
     "pisa-sr": ["--model", "dual", "--fidelity", "0.7", "--temporal", "latent", "--tile", "128"],
     "pisa-sr after the restoration": ["--model", "dual", "--prefilter", "lite-x2", "--detail-every", "auto"],
+    "seedvr2": ["--model", "clips", "--batch", "17", "--scale", "1", *OPTIONS[2], "--guard"],
 }
 """Chains that are easy to get wrong."""
 
@@ -78,6 +80,7 @@ def folder(tmp_path_factory):
     write_models(folder)
     write_adcsr(folder / "distilled")
     write_pisa_sr(folder / "dual", folder / "sd")
+    write_seedvr2(folder / "clips")
     (folder / "cuts.txt").write_text("3\n4.67\n7.5\n")
     (folder / "shots.toml").write_text("[[shot]]\nstart = 3.5\nstrength = 0.5\ngrain = 3\n[[shot]]\nstart = 8.5\n")
     return folder
@@ -142,7 +145,7 @@ def test_a_split_job_gives_the_bits_of_a_whole_run(words, tmp_path):
 @pytest.mark.filterwarnings("ignore")
 @chains(
     range(5),
-    ["no cuts for the blend", "after the restoration", "deinterlaced", "adcsr", "pisa-sr"],
+    ["no cuts for the blend", "after the restoration", "deinterlaced", "adcsr", "pisa-sr", "seedvr2"],
     gating=["after the restoration"],
 )
 def test_every_kind_of_run_gives_the_same_bits(words, tmp_path):

@@ -25,6 +25,7 @@ from osediff_video.stages.deinterlace import uses_network
 from osediff_video.suffixes import PIPE
 
 TRIAL_PX = 192
+LARGE_TRIAL_PX = 256  # of the output, for a generative model on a CPU, which would take minutes for the usual trial
 START_S = 1.0
 DAMAGED = Controls(denoise=0.3)
 TYPICAL_FRAME_S = Fraction(2, 5)  # the first keyframe is cleaner, and a later place takes longer to reach
@@ -93,12 +94,13 @@ class Estimator:
         """Return the seconds that a model takes for each source pixel of a noisy image."""
         key = identify_networks(model), round(factor)
         if key not in self.pixel_s:
-            image = np.random.default_rng(0).integers(100, 130, (TRIAL_PX, TRIAL_PX, 3), np.uint8)
-            size = scaled_size(TRIAL_PX, TRIAL_PX, factor)
+            side = round(LARGE_TRIAL_PX / factor) if model.generative and not model.is_on_gpu else TRIAL_PX
+            image = np.random.default_rng(0).integers(100, 130, (side, side, 3), np.uint8)
+            size = scaled_size(side, side, factor)
             model([image], size)  # the first call prepares the network
             started = self.clock()
             model([image], size)
-            self.pixel_s[key] = (self.clock() - started) / TRIAL_PX**2
+            self.pixel_s[key] = (self.clock() - started) / side**2
         return self.pixel_s[key]
 
 

@@ -1,0 +1,131 @@
+"""Feed a model that reads clips, and cross-fade the latents where two clips of a scene overlap.
+
+Clips lie on a grid of frame numbers and end at scene changes, so a resumed or distributed job computes the same ones.
+A clip is decoded to its end, fading into the next. The next decodes the shared frames too, to warm up, and drops them.
+"""
+
+import copy
+from collections.abc import Iterator
+from dataclasses import dataclass, replace
+from functools import partial
+from typing import cast
+
+import numpy as np
+
+from image_core.device.memory import Size, trim_heap
+from image_core.errors import NotFiniteError
+from image_core.images import Values
+from image_core.step import lerp
+from image_core.upscalers.clips import Clip, ClipUpscaler
+from osediff_video.prefetch import look_ahead, raise_if_stopped
+from osediff_video.shots.overrides import SceneOverrides
+from osediff_video.stage import Dropped, Format, Stage, describe_place
+from osediff_video.types import Frame
+
+MOST_FADED = 3
+"""Latents that two clips share. A difference between the clips is then spread over four steps."""
+
+
+@dataclass
+class Section:
+    """Hold the frames of one clip.
+
+    shared: so many at its start are the previous clip's to yield. continues: the scene goes on in another clip.
+    """
+
+    frames: list[Frame]
+    shared: int = 0
+    continues: bool = False
+    latents: Values | None = None
+
+
+class Clips(Stage):
+    """Upscale to `size` with a `ClipUpscaler`. Raises NotFiniteError or OutOfMemoryError."""
+
+    restarts = False  # clips reach across segments
+
+    def __init__(self, scenes: SceneOverrides, source: Format, size: Size) -> None:
+        self.scenes = scenes
+        self.source = source
+        self.size = size
+        model = cast(ClipUpscaler, scenes.usual.upscaler)
+        length = model.scheduler.workload_for(*size).batch
+        self.step = model.planner.frames_per_latent
+        self.faded = 0 if scenes.usual.options.temporal == "off" else min(MOST_FADED, length // (2 * self.step))
+        self.overlap = self.faded * self.step + 1
+        self.stride = length - self.overlap
+        self.context = length - 1
+        self.lookahead = length
+
+    def output(self, source: Format) -> Format:
+        return replace(source, height=self.size[0], width=self.size[1])
+
+    def run(self, frames: Iterator[Frame]) -> Iterator[Frame]:
+        for section, following in look_ahead(self.split_sections(frames), 1):
+            try:
+                yield from self.upscale_section(section, following[0] if section.continues else None)
+            except NotFiniteError as error:
+                raise NotFiniteError(0, f"the clip from {describe_place(section.frames[0], self.source)}") from error
+            trim_heap()
+
+    def split_sections(self, frames: Iterator[Frame]) -> Iterator[Section]:
+        section = Section([])
+        for frame in frames:
+            if section.frames and frame.cut:
+                yield section
+                section = Section([])
+            elif section.frames and frame.index > self.find_end(section):
+                yield replace(section, continues=True)
+                section = Section(section.frames[-self.overlap :], shared=self.overlap)
+            section.frames.append(frame)
+        if section.frames:
+            yield section
+
+    def find_end(self, section: Section) -> int:
+        """Return the number of the last frame that a clip may have."""
+        return section.frames[0].index // self.stride * self.stride + self.context
+
+    def upscale_section(self, section: Section, following: Section | None) -> Iterator[Frame]:
+        """Yield the frames that are this clip's own. Those that the runner will drop cost nothing."""
+        own = list(enumerate(section.frames, self.count_lead(section)))[section.shared :]
+        needed = [place for place, frame in own if Dropped not in frame.side]
+        model = self.get_model(section)
+        decoded = self.decode_section(section, following, needed[-1]) if needed else []
+        blank = np.broadcast_to(np.uint16(0), (*self.size, 3))
+        for place, frame in own:
+            image = model.finish_frame(decoded[place], frame.image, 65535) if place in needed else blank
+            yield replace(frame, image=image)
+
+    def decode_section(self, section: Section, following: Section | None, last_place: int) -> Values:
+        latents = self.restore_section(section).copy()
+        count = -(-last_place // self.step) + 1
+        first_faded = len(latents) - self.faded
+        if following and count > first_faded:
+            later = self.restore_section(following)
+            for number in range(1, self.faded + 1):
+                place = first_faded + number - 1
+                # the last step is half as large, since the decoder's history changes there too
+                latents[place] = lerp(latents[place], later[number], number / (self.faded + 0.5))
+        model = self.get_model(section)
+        return model.scheduler.run(partial(model.decode_latents, latents[:count], self.size), self.size)
+
+    def restore_section(self, section: Section) -> Values:
+        """Return the latents of a clip, which are computed once. Its first and last frames are repeated to fill it."""
+        if section.latents is None:
+            lead = self.count_lead(section)
+            images = [frame.image for frame in section.frames]
+            images = images[:1] * lead + images
+            images += images[-1:] * (-(len(images) - 1) % self.step)
+            clip = Clip(images, self.size, section.frames[0].index - lead)
+            model = self.get_model(section)
+            section.latents = model.scheduler.run(partial(model.restore_clip, clip), self.size)
+        return section.latents
+
+    def count_lead(self, section: Section) -> int:
+        """Return how often the first frame is repeated, so that the latents line up with those of the next clip."""
+        return section.frames[0].index % self.step if section.continues else 0
+
+    def get_model(self, section: Section) -> ClipUpscaler:
+        model = copy.copy(self.scenes.at(section.frames[0]).upscaler)
+        model.progress = lambda _: raise_if_stopped()  # a clip can take minutes
+        return cast(ClipUpscaler, model)
