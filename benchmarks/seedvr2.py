@@ -11,21 +11,19 @@ import os
 import subprocess
 import sys
 import time
-import weakref
 from collections.abc import Iterator
 from contextlib import contextmanager
 from fractions import Fraction
 from functools import partial
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import NamedTuple
 from unittest.mock import patch
 
 import numpy as np
 import torch
-from torch import Tensor
-from torch.utils._python_dispatch import TorchDispatchMode
 from torch.utils.flop_counter import FlopCounterMode
 
+from benchmarks.sd21 import Peak
 from image_core.device.memory import Size, Workload
 from image_core.device.offload import place_weights
 from image_core.device.tiling import even_tile, starts
@@ -53,23 +51,6 @@ OTHER_RAM = 4.5 * GB
 
 META = torch.device("meta")
 Networks = tuple[Transformer, Autoencoder]
-
-
-class Peak(TorchDispatchMode):
-    """Count the most bytes that new tensors hold at once. Workspaces of convolutions and attention are not seen."""
-
-    def __init__(self) -> None:
-        super().__init__()
-        self.live: dict[int, int] = {}
-        self.peak = 0
-
-    def __torch_dispatch__(self, function: Any, types: Any, args: Any = (), kwargs: Any = None) -> Any:
-        result = function(*args, **kwargs or {})
-        if isinstance(result, Tensor) and not function.is_view and id(own := result.untyped_storage()) not in self.live:
-            self.live[id(own)] = own.nbytes()
-            weakref.finalize(own, self.live.pop, id(own))
-            self.peak = max(self.peak, sum(self.live.values()))
-        return result
 
 
 class Plan(NamedTuple):

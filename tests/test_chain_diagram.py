@@ -63,4 +63,6 @@ def test_the_diagram_has_the_order_of_the_longest_chains(name_stages, monkeypatc
         interpolate="2x",
         grain=1,
     )
-    assert name_stages(model, options) == [name for name in DRAWN if name not in {"Resize", "LiveFilter", *others}]
+    assert name_stages(model, options) == [
+        name for name in DRAWN if name not in {"Clips", "Resize", "LiveFilter", *others}
+    ]

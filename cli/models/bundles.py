@@ -24,7 +24,7 @@ from cli.printing import say
     type=HERE,
     multiple=True,
     help="The published osediff.pkl, osediff_face.pkl or pisa_sr.pkl; for AdcSR, twice: net_params_200.pkl and "
-    "halfDecoder.ckpt.",
+    "halfDecoder.ckpt; for SeedVR2, once for each of its files.",
 )
 @option(PARTS, "--vae", type=HERE, help="Another autoencoder: a folder or file.  [default: the base's]")
 @option(PARTS, "--tokenizer", type=HERE, help="Folder of the tokenizer, which a base in a single file lacks.")
@@ -52,15 +52,15 @@ def import_model(
     merge: bool,
     prompts: tuple[str, ...],
 ) -> None:
-    """Make a bundle from local weights of OSEDiff, PiSA-SR or AdcSR, which are recognized by their content.
+    """Make a bundle from local weights of OSEDiff, PiSA-SR, AdcSR or SeedVR2, which are recognized by their content.
 
     The base is the Stable Diffusion 1.x or 2.x that the weights were trained on: 2.1-base for the published ones.
-    AdcSR needs none.
+    AdcSR and SeedVR2 need none.
     """
     if file:
         raise click.UsageError(f"a model in one file needs no import: name it where you use it, --model {file}")
     if not weights:
-        raise click.UsageError("expected both --base and --weights; only --weights for AdcSR or a pulled base")
+        raise click.UsageError("expected both --base and --weights; only --weights for AdcSR, SeedVR2 or a pulled base")
 
     from image_core.device.installation import require_torch
 

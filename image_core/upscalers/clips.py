@@ -10,10 +10,9 @@ from image_core.device.memory import Planner, Size, Workload
 from image_core.device.workers import THREADS, WorkerLayout
 from image_core.errors import CheckpointError, OutOfMemoryError
 from image_core.images import ImageArray, Values, check_finite, with_depth
-from image_core.local_strength.degradation import map_strength
 from image_core.options import UpscaleOptions
-from image_core.upscalers.arrays import fix_colors, pull_back, quantize, upsample
-from image_core.upscalers.image_network import predict_each
+from image_core.upscalers.arrays import upsample
+from image_core.upscalers.image_network import finish_whole, predict_each
 from image_core.upscalers.interface import Batch, Prediction, Request, Upscaler
 
 USUAL_LATENTS = 16
@@ -95,15 +94,10 @@ class ClipUpscaler(Upscaler):
         """Return the frames, (N, H, W, 3) of float32 in [-1, 1]. No frame may depend on a later latent."""
         return latents
 
-    def finish_frame(self, result: Values, source: ImageArray, white: int) -> ImageArray:
+    def finish_frame(self, result: Values, request: Request) -> ImageArray:
         """Apply the strength and the colour fix to a decoded frame, and round it. Raises NotFiniteError."""
-        result = check_finite(result, 0).clip(-1, 1)
-        if self.adjusts_output or self.options.strength < 1:
-            size = len(result), result.shape[1]
-            reference = Clip([source], size).upsample(0)
-            pull_back(result, reference, 1 - map_strength(source, size, self.options))
-            fix_colors(result, reference, self.color_fix, self.options.keep_tones)
-        return quantize(result, white)
+        batch = Batch([request], (len(result), result.shape[1]), Workload(1, None))
+        return finish_whole(self, batch, request, np.ascontiguousarray(check_finite(result).clip(-1, 1)))
 
     def forward(self, batch: Batch) -> list[Prediction]:
         return predict_each(batch, partial(self.upscale_image, batch))
@@ -111,7 +105,7 @@ class ClipUpscaler(Upscaler):
     def upscale_image(self, batch: Batch, request: Request) -> ImageArray:
         latents = self.restore_clip(Clip([request.image], batch.size), batch.workload)
         [result] = self.decode_latents(latents, batch.size, batch.workload)
-        return self.finish_frame(result, request.image, batch.white)
+        return self.finish_frame(result, request)
 
     def require_latent(self, feature: str) -> Upscaler:
         raise CheckpointError(f"{self.name} reads clips, and does not support {feature}; leave it out")

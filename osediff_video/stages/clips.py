@@ -17,6 +17,7 @@ from image_core.errors import NotFiniteError
 from image_core.images import Values
 from image_core.step import lerp
 from image_core.upscalers.clips import Clip, ClipUpscaler
+from image_core.upscalers.interface import Request
 from osediff_video.prefetch import look_ahead, raise_if_stopped
 from osediff_video.shots.overrides import SceneOverrides
 from osediff_video.stage import Dropped, Format, Stage, describe_place
@@ -93,7 +94,7 @@ class Clips(Stage):
         decoded = self.decode_section(section, following, needed[-1]) if needed else []
         blank = np.broadcast_to(np.uint16(0), (*self.size, 3))
         for place, frame in own:
-            image = model.finish_frame(decoded[place], frame.image, 65535) if place in needed else blank
+            image = model.finish_frame(decoded[place], Request(frame.image, deep=True)) if place in needed else blank
             yield replace(frame, image=image)
 
     def decode_section(self, section: Section, following: Section | None, last_place: int) -> Values:

@@ -23,6 +23,8 @@ from tests.support.published_files import redirect_downloads
 from tests.support.recorded_calls import invoke
 from tests.support.seedvr2_files import serve_files, write_files, write_seedvr2
 
+pytestmark = pytest.mark.integration
+
 IMAGE = sample_image(0, 9, 17)
 
 
@@ -181,7 +183,7 @@ def test_too_little_ram_for_the_weights_is_one_line(bundle, monkeypatch):
         load(bundle)
 
 
-@pytest.mark.integration
+@pytest.mark.slow
 def test_1080p_fits_8_gb_of_vram_and_16_of_ram():
     plan = make_plan((1080, 1920), 8 * 10**9, 16 * 10**9)
     assert plan.workload.batch >= 53  # or the overlap adds more than a third
@@ -189,7 +191,7 @@ def test_1080p_fits_8_gb_of_vram_and_16_of_ram():
     assert count_ram((1080, 1920), plan) < 16e9 - OTHER_RAM
 
 
-@pytest.mark.integration
+@pytest.mark.slow
 def test_a_job_records_the_length_of_its_clips_and_resumes_with_it(bundle, tmp_path):
     def stop(progress):
         if progress.frames > 24:

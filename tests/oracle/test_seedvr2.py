@@ -21,6 +21,7 @@ from image_core.seedvr2.windows import list_cuts
 from image_core.storage.tensors import fill
 from image_core.upscalers.by_name import load_upscaler
 from image_core.upscalers.clips import Clip
+from image_core.upscalers.interface import Request
 from tests.conftest import SHARED
 from tests.support.published_files import draw_tensor, redirect_downloads
 from tests.support.seedvr2_files import draw_normal, list_layout, serve_files, write_files, write_seedvr2
@@ -86,7 +87,8 @@ def compare_pipeline(case, upscaler):
     raw = upscaler.decode(clean, WHOLE)
     case.compare("raw", raw.transpose(0, 1))
     results = raw[: case.get_shape("final_u8")[0]].permute(0, 2, 3, 1).numpy()
-    levels = case.subtract("final_u8", np.stack([upscaler.finish_frame(one, None, 255) for one in results]))
+    request = Request(np.zeros((1, 1, 3), np.uint8))
+    levels = case.subtract("final_u8", np.stack([upscaler.finish_frame(one, request) for one in results]))
     assert levels.max() <= 1 and levels.mean() < 0.01
 
 

@@ -33,6 +33,7 @@ from image_core.models.catalogue import EMBEDDED  # noqa: E402
 from osediff_video import run as video_run  # noqa: E402
 from tests.support.community_models import compact, write_model  # noqa: E402
 from tests.support.media_files import read  # noqa: E402
+from tests.support.seedvr2_files import write_seedvr2
 from tests.support.tiny_successors import write_adcsr, write_pisa_sr  # noqa: E402
 from tests.support.train_recipes import tiny, tiny_sd21  # noqa: E402
 from train.loop import run as train  # noqa: E402
@@ -244,6 +245,8 @@ def compare_one_step_models() -> dict[str, object]:
     pisa_sr = write_pisa_sr(Path(f"pisa-{KIND}"), Path("tiny")).path.name
     for words in ([adcsr, "--tile", "128"], [pisa_sr, "--fidelity", "0.7", "--temporal", "latent"]):
         results[f"video {words[0]}"] = differing(*(video(["--model", *words], device) for device in ("cpu", KIND)))
+    words = ["--model", write_seedvr2(Path(f"seedvr2-{KIND}")).path.name, "--scale", "1"]
+    results["image seedvr2"] = differing(*(image(words, device) for device in ("cpu", KIND)))
     for name in ("lite", "tiny", adcsr, pisa_sr):
         pipe = OSEDiffPipeline.from_pretrained(name)
         outputs = (pipe.to(device)(Image.open("in.png"), strength=0.5).images[0] for device in ("cpu", KIND))

@@ -96,7 +96,7 @@ def refusals():
         message = run(f"{command} {option} -o refused/", code=1)
         assert all(words in message for words in ("needs torch", "pip install", "leave it out")), message
         assert "models pull" not in message, message
-    pulls = [f"models pull {name}" for name in ("deh264", "sd21", "adcsr", "pisa-sr")]
+    pulls = [f"models pull {name}" for name in ("deh264", "sd21", "adcsr", "pisa-sr", "seedvr2")]
     for words in ("train lite-x2 -o run", "models import --weights frame.png", *pulls):
         assert "needs torch" in run(words, code=1)
 
