@@ -8,6 +8,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 
 from image_core.errors import OutputError
+from image_core.upscalers.clips import ClipUpscaler
 from image_core.upscalers.integrated_gpu import move_to_faster_device
 from image_core.upscalers.interface import Upscaler
 from osediff_video.chain import build_pipeline
@@ -164,8 +165,18 @@ def upscale_planned(
     if is_long(plan):
         upscaler = move_to_faster_device(upscaler)
     planned(plan)
+    if isinstance(upscaler, ClipUpscaler):
+        report_clip_time(plan, upscaler)
     with staying_awake(upscaler.report):
         return (run_pipe if plan.is_piped else run_job)(plan, upscaler, progress)
+
+
+def report_clip_time(plan: VideoPlan, model: Upscaler) -> None:
+    """Report the time of a job on a CPU, whose progress is silent until the first clip is finished."""
+    megapixels = (plan.info.frame_count_estimate or 0) * math.prod(plan.upscaled_size) / 1e6
+    if minutes := model.minutes_per_megapixel * megapixels:
+        amount = f"{minutes / 60:.0f} hours" if minutes >= 120 else f"{math.ceil(minutes)} min"
+        model.report(f"note: this video takes about {amount} on this CPU")
 
 
 def is_long(plan: VideoPlan) -> bool:
@@ -199,7 +210,8 @@ def run_job(plan: VideoPlan, upscaler: Upscaler, progress: Callable[[Progress], 
             kept = count(job.segments)
             total = plan.output_frames(job.first_pass.frames if job.first_pass else plan.info.frame_count_estimate)
             elapsed_s, size = time.monotonic() - started, forecast.whole_bytes(job.segments, total)
-            startup_s = startup_s or elapsed_s
+            if not isinstance(upscaler, ClipUpscaler):  # whose first frame comes with a whole clip
+                startup_s = startup_s or elapsed_s
             progress(Progress(kept + frames, total, elapsed_s, resumed, kept, startup_s, size))
 
         make_segments(plan, upscaler, job, report)

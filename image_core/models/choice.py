@@ -140,7 +140,7 @@ def choose_without_vulkan(
     if precision == "auto" and bundle.config.precision == "fp32":
         precision = "fp32"
     chosen = choose_precision(precision, device_name, bundle.config.alpha_bar, kind.is_large)
-    how = choose_engine(engine, preferred, device_name, chosen, covered, in_parts=not covered)
+    how = choose_engine(engine, preferred, device_name, chosen, covered, in_parts=not (covered or kind.reads_clips))
     if engine == "auto" and device_name == "cpu" and covered and how == "torch" and find_kernel() is None:
         require_torch("this CPU, for which no kernel was built,")
         report("note: the kernel was not built for this CPU, so torch computes, more slowly")

@@ -164,13 +164,13 @@ def load_prefilter(
 def load_choice(choice: Choice, options: UpscaleOptions, report: Callable[[str], None]) -> tuple[Upscaler, str]:
     """Return the model, and the line that says where it runs."""
     bundle, dtype, other = choice.bundle, DTYPE_NAMES[choice.precision], AUTOENCODER_NAMES[choice.precision]
+    minutes = 0.0
     if bundle.kind.is_large and choice.device == "cpu":
         from image_core.device.runtime_estimate import cpu_minutes_per_megapixel
         from image_core.kernel.replace_layers import use_kernel
 
         is_tiny = bundle.chosen_tiny_decoder(options.tiny_decoder) is not None
-        on_torch = choice.engine == "torch" or bundle.kind.reads_clips
-        minutes = cpu_minutes_per_megapixel(dtype, other, is_tiny, None if on_torch else use_kernel)
+        minutes = cpu_minutes_per_megapixel(dtype, other, is_tiny, None if choice.engine == "torch" else use_kernel)
         minutes *= bundle.kind.relative_cost
         has_any_scale = bundle.kind.is_diffusion or bundle.kind.reads_clips
         output = "the output" if has_any_scale else f"an output at x{bundle.config.scale:g}"
@@ -182,6 +182,7 @@ def load_choice(choice: Choice, options: UpscaleOptions, report: Callable[[str],
         bundle, options, device=choice.device, dtype=dtype, autoencoder_dtype=other, report=report,
         engine=choice.engine, gpu=choice.gpu, int16=choice.int16, half=choice.half,
     )  # fmt: skip
+    upscaler.minutes_per_megapixel = minutes
     if upscaler.provider:
         place = f"{upscaler.provider} through onnxruntime"
         return upscaler, f"model: {upscaler.name} on {place}. {bundle.config.description}"

@@ -176,6 +176,8 @@ class Upscaler:
     """The numbers that its bundle takes for controls at auto."""
     estimator: "DamageEstimator | None" = None
     """Finds the values of the controls that are at auto."""
+    minutes_per_megapixel = 0.0
+    """The estimated time of a large model on this CPU; 0 for other models and devices."""
     uses_torch = True
     prompter: "Prompter | None" = None
 

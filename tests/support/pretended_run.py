@@ -33,7 +33,7 @@ from image_core.models.catalogue import EMBEDDED  # noqa: E402
 from osediff_video import run as video_run  # noqa: E402
 from tests.support.community_models import compact, write_model  # noqa: E402
 from tests.support.media_files import read  # noqa: E402
-from tests.support.seedvr2_files import write_seedvr2
+from tests.support.seedvr2_files import write_seedvr2  # noqa: E402
 from tests.support.tiny_successors import write_adcsr, write_pisa_sr  # noqa: E402
 from tests.support.train_recipes import tiny, tiny_sd21  # noqa: E402
 from train.loop import run as train  # noqa: E402
