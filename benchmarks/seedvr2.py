@@ -30,9 +30,9 @@ from image_core.device.tiling import even_tile, starts
 from image_core.images import LATENT_PX
 from image_core.options import UpscaleOptions
 from image_core.seedvr2.autoencoder import FRAMES_PER_LATENT, Autoencoder
-from image_core.seedvr2.planner import SeedVR2Planner, pad_size
 from image_core.seedvr2.transformer import Transformer, TransformerConfig
 from image_core.upscalers.seedvr2 import RESIDENT_SHARE
+from image_core.upscalers.seedvr2_planner import SeedVR2Planner, pad_size
 from osediff_video import Format, Frame, VideoOptions
 from osediff_video.shots.overrides import SceneOverrides
 from osediff_video.stages.clips import Clips
@@ -71,7 +71,7 @@ def make_plan(size: Size, vram: int, ram: int) -> Plan:
     free_ram = ram - OTHER_RAM - WEIGHT_BYTES * (not is_resident)
     with (
         patch("image_core.device.memory.free_bytes", lambda _: free_vram),
-        patch("image_core.seedvr2.planner.free_ram", lambda: free_ram),
+        patch("image_core.upscalers.seedvr2_planner.free_ram", lambda: free_ram),
     ):
         planner = SeedVR2Planner("cuda", TransformerConfig.width, WIDTHS[0], 2)
         return Plan(planner.plan(size, UpscaleOptions()), is_resident)

@@ -139,7 +139,7 @@ def imported_modules(path):
 CORE_LAYERS = [
     "errors remarks option_spec options images color storage kinds controls step compat.former compat.bundles",
     "device bundle architecture autoencoder generator pisa_sr unets lora perceptual models.identity",
-    "kernel prompts",
+    "kernel prompts seedvr2",
     "local_strength compact.doubler compact.shape compact.estimator compact.weights engines.interface",
     "compact vulkan engines.choice engines.tuned",
     "models community",

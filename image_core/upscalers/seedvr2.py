@@ -20,10 +20,10 @@ from image_core.images import LATENT_PX, Values
 from image_core.models.identity import weights_digest
 from image_core.models.seedvr2 import count_weight_bytes, load_seedvr2
 from image_core.seedvr2.autoencoder import FRAMES_PER_LATENT, LATENT_CHANNELS, LATENT_SCALE
-from image_core.seedvr2.planner import BLACK_ROWS, SeedVR2Planner, pad_size
 from image_core.seedvr2.step import SeedVR2Step
 from image_core.step import Conditioning
 from image_core.upscalers.clips import Clip, ClipUpscaler
+from image_core.upscalers.seedvr2_planner import BLACK_ROWS, SeedVR2Planner, pad_size
 
 RESIDENT_SHARE = 1 / 3
 """The weights stay on a GPU if they take at most so much of its free memory. Otherwise they wait in RAM."""

@@ -91,11 +91,12 @@ class Clips(Stage):
         own = list(enumerate(section.frames, self.count_lead(section)))[section.shared :]
         needed = [place for place, frame in own if Dropped not in frame.side]
         model = self.get_model(section)
-        decoded = self.decode_section(section, following, needed[-1]) if needed else []
-        blank = np.broadcast_to(np.uint16(0), (*self.size, 3))
+        decoded = self.decode_section(section, following, needed[-1]) if needed else None
         for place, frame in own:
-            image = model.finish_frame(decoded[place], Request(frame.image, deep=True)) if place in needed else blank
-            yield replace(frame, image=image)
+            if decoded is None or place not in needed:
+                yield replace(frame, image=np.broadcast_to(np.uint16(0), (*self.size, 3)))
+            else:
+                yield replace(frame, image=model.finish_frame(decoded[place], Request(frame.image, deep=True)))
 
     def decode_section(self, section: Section, following: Section | None, last_place: int) -> Values:
         latents = self.restore_section(section).copy()
