@@ -78,7 +78,11 @@ def test_memory_and_the_user_limit_the_processes(source, monkeypatch):
 
 @integration
 @pytest.mark.parametrize(
-    ("scale", "video"), [(4, VideoOptions()), (2, VideoOptions(start_s=1, stabilize=True, interpolate="8"))]
+    ("scale", "video"),
+    [
+        (4, VideoOptions()),
+        pytest.param(2, VideoOptions(start_s=1, stabilize=True, interpolate="8"), marks=pytest.mark.slow),
+    ],
 )
 def test_the_bits_are_those_of_one_process(scale, video, source, tmp_path, monkeypatch):
     whole, said, states = upscale(source, scale=scale, video=video), [], []
@@ -103,7 +107,7 @@ for count in (1, 2):
 """
 
 
-@integration
+@pytest.mark.slow
 def test_processes_share_a_gpu_with_the_same_bits(source):
     said = subprocess.check_output([sys.executable, "-c", ON_GPU, source], env=ENVIRONMENT, text=True)
     assert "2 processes share" in said and "worker stopped" not in said
