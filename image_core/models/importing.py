@@ -38,7 +38,7 @@ def recognize_files(paths: Sequence[Path]) -> ModelFiles:
         raise CheckpointError(f"--weights names files of {' and '.join(names)}; import one model at a time")
     name = names[0]
     roles = {role: path for (_, role), path in found.items()}
-    if "weights" in roles and seedvr2.holds_text(roles["weights"]):
+    if name == "seedvr2" and "weights" in roles and seedvr2.holds_text(roles["weights"]):
         roles.setdefault("text", roles["weights"])
     if missing := [Path(file).name for role, file in KNOWN[name].files.items() if role not in roles]:
         how = "it with a second" if len(roles) == len(missing) == 1 else "each file with its own"

@@ -2,6 +2,7 @@
 
 from dataclasses import replace
 from pathlib import Path
+from typing import Any
 
 from image_core.storage.sealed import read_sealed
 from osediff_video.compat.deinterlace import read_decision, translate_auto
@@ -50,8 +51,7 @@ def as_released(order: Order, finished: Finished | None = None) -> Order:
     if order.restart:
         return order
     if finished is None:
-        path = resumable_folder(split_pattern(order.target)[0]) / MANIFEST
-        record = read_sealed(path) or read_manifest(path) or {}
+        record = read_unfinished(order.target)
     else:
         manifest = finished.manifest
         record = {"settings": {"deinterlace": "auto"} if isinstance(manifest, str) else manifest.settings}
@@ -67,6 +67,12 @@ def as_released(order: Order, finished: Finished | None = None) -> Order:
     if record and "aspect" not in settings and options.from_preset and options.aspect == AUTO_ASPECT:
         options = replace(options, aspect=None)  # up to 0.5.0 no preset assumed one
     return replace(order, options=options)
+
+
+def read_unfinished(target: Path) -> dict[str, Any]:
+    """Return the record of the job that a run for this target would resume; empty if there is none."""
+    path = resumable_folder(split_pattern(target)[0]) / MANIFEST
+    return dict(read_sealed(path) or read_manifest(path) or {})
 
 
 def is_video(source: Path) -> bool:

@@ -399,7 +399,9 @@ def test_a_folder_that_release_0_8_0_half_restored_goes_on(family):
     states = list_states(family, progress=lambda item, progress: resumed.add((item.name, progress.resumed)))
     assert states == {"a.jpg": "finished", "b.mkv": "finished", "c.mkv": "done", "d.png": "done"}
     assert ("c.mkv", 24) in resumed
-    assert Path("Family_restored/restore-report.html").read_text().count("<img") == 8
+    report = Path("Family_restored/restore-report.html").read_text()
+    assert report.count("<img") == 8
+    assert "goes on with the repairs that it was started with" in report  # 0.8.0 chose to deflicker it
 
 
 def test_memory_does_not_grow_with_the_files_that_a_runner_has_planned(family):

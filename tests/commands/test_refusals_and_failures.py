@@ -188,7 +188,7 @@ def test_train_hands_on_what_was_asked(tmp_path, monkeypatch):
     planned, trained, exported = [], [], []
     one = SimpleNamespace(folder=tmp_path / "run", recipe=load_recipe(Path("lite-one-stage"), ("loop.steps=9",)))
 
-    def train_runs(runs, _, minutes):
+    def train_runs(runs, _, minutes, __):
         trained.append((runs, minutes))
         yield one, reached
 

@@ -110,16 +110,18 @@ def test_the_gates_can_renew_the_samples_and_keep_the_detail_between_them(monkey
 
 @pytest.mark.parametrize("size", [(1, 1), (17, 23)])
 @pytest.mark.parametrize("engine", ["kernel", "vulkan"])
-def test_engines_give_the_images_of_torch(model, engine, size):
+def test_engines_give_the_images_of_torch(model, engine, size, monkeypatch):
     if engine == "vulkan" and find_gpu() is None:
         pytest.skip("no Vulkan driver")
+    on_gpu = []
+    monkeypatch.setattr("image_core.vulkan.fallback.GpuNetwork.count_call", lambda network: on_gpu.append(network))
     said, image = [], pan(1, *size)
     upscaler = load_upscaler(model, engine=engine, report=said.append)
     made = upscaler(image)[0]
     expected = load_upscaler(model, engine="torch")(image)[0]
     assert made.shape == (2 * size[0], 2 * size[1], 3) and np.abs(made.astype(int) - expected).max() <= 1
     assert len(said) == 1, "the backend was not given up"
-    assert engine != "vulkan" or upscaler.doubler.external is not None, "the GPU was not used"
+    assert bool(on_gpu) == (engine == "vulkan"), "only that engine uses the GPU"
 
 
 @pytest.mark.integration

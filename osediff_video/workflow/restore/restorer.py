@@ -225,7 +225,7 @@ class Restorer:
     def _choose(self, task: Task) -> Choice | None:
         if task.is_image:
             return choose_for_photo(task.source, self.asked)
-        return choose_for_video(task.source, task.target, self.asked)
+        return choose_for_video(task.source, task.target, self.asked, self.restart)
 
     def _has_result(self, item: RestoreItem) -> bool:
         if item.state == "skipped" and item.target:

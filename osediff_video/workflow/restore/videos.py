@@ -2,12 +2,14 @@
 
 import math
 from collections import Counter
+from collections.abc import Mapping
 from dataclasses import replace
 from functools import lru_cache
 from pathlib import Path
 from typing import Any
 
 from image_core.images import to_eight_bit
+from osediff_video.job.begin import read_unfinished
 from osediff_video.job.identity import stamp_of
 from osediff_video.media.probe import probe
 from osediff_video.media.reading.fields import Fields
@@ -36,8 +38,11 @@ KINDS = {
 REPAIRS = {"deflicker": "remove flicker", "despot": "remove dirt", "stabilize": "stabilize"}
 
 
-def choose_for_video(source: Path, target: Path, asked: Settings) -> Choice | None:
-    """Look at a video and choose what the user left open; None for one that is 4K already. Raises OseDiffError."""
+def choose_for_video(source: Path, target: Path, asked: Settings, restart: bool = False) -> Choice | None:
+    """Look at a video and choose what the user left open; None for one that is 4K already. Raises OseDiffError.
+
+    An unfinished job keeps its preset and repairs, which a release may choose otherwise, unless it is to restart.
+    """
     stored = AnimationSource(source).info if is_animation(source) else probe(source)
     if is_large_enough(stored, asked):
         return None
@@ -53,6 +58,11 @@ def choose_for_video(source: Path, target: Path, asked: Settings) -> Choice | No
 
     preset = choose_preset(opened.info, verdict, is_interlaced)
     repairs = choose_repairs(stored, verdict)
+    if begun := None if restart else read_unfinished(target).get("settings"):
+        kept = recall_choices(begun)
+        if settings.complete(*kept).video != settings.complete(repairs, preset).video:
+            notes.append("it goes on with the repairs that it was started with; --restart chooses them anew")
+            repairs, preset = kept
     settings = settings.complete(repairs, preset)
     unused = (verdict.needed | verdict.doubtful) - {name for name in ADVICE if getattr(settings.video, name)}
     suggestions = [*looks, *(advice for name, advice in ADVICE.items() if name in unused)]
@@ -73,6 +83,15 @@ def choose_repairs(info: VideoInfo, verdict: Verdict) -> dict[str, Any]:
     if "chroma_shift" in verdict.needed:
         repairs["chroma_shift"] = AUTO_SHIFT
     return repairs
+
+
+def recall_choices(begun: Mapping[str, Any]) -> tuple[dict[str, Any], str | None]:
+    """Return the repairs and the preset in the settings of a job."""
+    repairs: dict[str, Any] = {name: bool(begun.get(name)) for name in REPAIRS}
+    if begun.get("chroma_shift") == AUTO_SHIFT:
+        repairs["chroma_shift"] = AUTO_SHIFT
+    preset = (begun.get("from_preset") or {}).get("name")
+    return repairs, preset if preset in KINDS else None
 
 
 def warn_of_stretching(stored: VideoInfo, aspect: str | None) -> list[str]:
