@@ -182,7 +182,7 @@ def run_full_size(folder: Path) -> None:
     writer.join()
     files = [word for path in sorted(folder.iterdir()) for word in ("--weights", path)]
     measure_command("models", "import", *files, "--output", folder / "model")
-    options = "--model", folder / "model", "--size", "256x192", "--end", "0.35", "--device", "cpu"
+    options = "--model", folder / "model", "--scale", "1", "--end", "0.2", "--device", "cpu"
     measure_command("upscale", "samples/clip.mp4", "-o", folder / "clip.mkv", *options)
 
 
