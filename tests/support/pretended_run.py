@@ -170,7 +170,10 @@ def images_and_videos() -> dict[str, object]:
         kind = "cascade" if "lite" in words else "image"
         results[f"{kind} {name}"] = differing(of_the_cpu(image, words), image(words, KIND))
     for name, words in HALF_WAYS.items():
-        results[f"half {name}"] = differing(of_the_cpu(image, words), image(words, KIND))
+        # in 16 bits the chunked attention rounds otherwise than the fused one, so the CPU takes the device's
+        with patch("image_core.device.attention.has_fused_attention", lambda _: KIND == "cuda"):
+            expected = image(words, "cpu")
+        results[f"half {name}"] = differing(expected, image(words, KIND))
     for name, words in VIDEO_WAYS.items():
         results[f"video {name}"] = differing(of_the_cpu(video, words), video(words, KIND))
     call("preview", "in.mkv", "-o", "preview.mp4", "--model", "tiny", "--seconds", "0.1", "--scale", "2", *FP32,
