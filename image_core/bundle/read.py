@@ -88,7 +88,7 @@ class Bundle:
         """Return the path of a file that is listed. Raises CheckpointError for any other."""
         if not self.kind.is_folder or not (self.kind.is_diffusion or self.holds(name)):
             raise CheckpointError(
-                f"{self.path / self.names[-1]}: is not a diffusion model; this needs a model such as lite"
+                f"{self.path / self.names[-1]}: is not a diffusion model like lite or sd21, which this needs"
             )
         if not self.holds(name):
             raise CheckpointError(f"{self.path / 'bundle.json'}: does not list {name}; only files with a hash are used")
