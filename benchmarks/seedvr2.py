@@ -26,7 +26,7 @@ from torch.utils.flop_counter import FlopCounterMode
 from benchmarks.sd21 import Peak
 from image_core.device.memory import Size, Workload
 from image_core.device.offload import place_weights
-from image_core.device.tiling import even_tile, starts
+from image_core.device.tiling import Tiling
 from image_core.images import LATENT_PX
 from image_core.options import UpscaleOptions
 from image_core.seedvr2.autoencoder import FRAMES_PER_LATENT, Autoencoder
@@ -82,8 +82,8 @@ def find_tiles(size: Size, workload: Workload) -> tuple[Size, int]:
     overlap = UpscaleOptions.tile_overlap_px // LATENT_PX
     grid = [side // LATENT_PX for side in pad_size(size)]
     most = (workload.tile_px or max(pad_size(size))) // LATENT_PX
-    rows, columns = (even_tile([side], most, overlap) for side in grid)
-    return (rows, columns), len(starts(grid[0], rows, overlap)) * len(starts(grid[1], columns, overlap))
+    boxes = Tiling(grid[0], grid[1], most, overlap, even=True).boxes
+    return boxes[0][2:], len(boxes)
 
 
 @contextmanager

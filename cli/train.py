@@ -81,21 +81,9 @@ def train(
     accelerate launch -m osediff_video train RECIPES.
     """
     is_first = os.environ.get("RANK", "0") == "0"  # accelerate would tell too, but takes seconds to import
-    with showing_activity("loading torch") if is_first else nullcontext(lambda _: None) as activity:
-        run_recipes(recipes, output, overrides, minutes, check, export, commit, card, activity)
+    showing = showing_activity("loading torch") if is_first else nullcontext(lambda _: None)
+    activity: Callable[[str], None] = click.get_current_context().with_resource(showing)
 
-
-def run_recipes(
-    recipes: tuple[Path, ...],
-    output: Path | None,
-    overrides: tuple[str, ...],
-    minutes: float | None,
-    check: bool,
-    export: Path | None,
-    commit: str,
-    card: Path | None,
-    activity: Callable[[str], None],
-) -> None:
     import math
 
     from accelerate import PartialState

@@ -75,7 +75,7 @@ def form() -> dict[str, Control]:
         replace(made["interpolate"], rare=False),
         replace(made["prefilter"], rare=True),
         *(made[name] for name in RESTORATION_CONTROLS),
-        replace(made["strength"], range=(0, 1, 0.05), rare=True),  # the page extends it for a model that takes more
+        replace(made["strength"], range=(0, 1, 0.05), rare=True),  # the web UI extends it for a model that takes more
         Control("steadiness", "Flicker reduction", RESTORATION, "slider", flicker_help, range=(0, 0.95, 0.05),
                 rare=True, media="video"),
         replace(made["guard"], rare=True),

@@ -13,7 +13,7 @@ from image_core.models.official_layout import UNET_KEYS, read_official, refuse_n
 from image_core.models.published import KNOWN, refuse_options
 from image_core.seedvr2.files import find_role
 from image_core.storage.files import refuse_stand_ins
-from image_core.storage.tensors import TensorFile, is_safetensors, load_torch, read_torch
+from image_core.storage.tensors import TensorFile, check_dictionary, is_safetensors, load_torch
 
 
 @dataclass(frozen=True)
@@ -51,9 +51,17 @@ def recognize_files(paths: Sequence[Path]) -> ModelFiles:
 
 def identify_file(path: Path) -> tuple[str, str]:
     """Return the model that a file belongs to, and its role there. Raises CheckpointError."""
-    if role := identify_seedvr2(path):
+    refuse_stand_ins(path)
+    seedvr2.refuse_gguf(path)
+    is_pickle = not is_safetensors(path)
+    loaded = load_torch(path) if is_pickle else {}
+    if seedvr2.is_text(loaded):
+        return "seedvr2", "text"
+    content = check_dictionary(loaded, path)
+    if role := find_role(content if is_pickle else TensorFile(path).shapes):
+        if role == "weights":
+            seedvr2.infer_config(seedvr2.open_weights(path))  # an unsupported version is named before a missing file
         return "seedvr2", role
-    content = {} if is_safetensors(path) else read_torch(path)
     refuse_namesake(content, path)
     if adcsr.is_network(content):
         return "adcsr", "weights"
@@ -67,19 +75,6 @@ def identify_file(path: Path) -> tuple[str, str]:
         f"{path}: not the published weights of OSEDiff, PiSA-SR, AdcSR or SeedVR2; "
         f"another upscaler needs no import, use --model {path}"
     )
-
-
-def identify_seedvr2(path: Path) -> str | None:
-    """Return the role of a file of SeedVR2; None for another. Raises CheckpointError for an unsupported version."""
-    refuse_stand_ins(path)
-    seedvr2.refuse_gguf(path)
-    content = TensorFile(path).shapes if is_safetensors(path) else load_torch(path)
-    if not isinstance(content, dict):
-        return "text" if seedvr2.is_text(content) else None
-    role = find_role(content)
-    if role == "weights":
-        seedvr2.infer_config(seedvr2.open_weights(path))
-    return role
 
 
 def check_small_file(files: ModelFiles, base: Path | None) -> None:

@@ -93,7 +93,11 @@ def read_safetensors(path: Path) -> dict[str, Tensor]:
 
 def read_torch(path: Path) -> dict[str, Any]:
     """Do as `load_torch` for a file that must hold a dictionary."""
-    content = load_torch(path)
+    return check_dictionary(load_torch(path), path)
+
+
+def check_dictionary(content: object, path: Path) -> dict[str, Any]:
+    """Return the content of a file. Raises CheckpointError unless it is a dictionary."""
     if not isinstance(content, dict):
         raise CheckpointError(f"{path}: holds a {type(content).__name__}, expected a dictionary of tensors")
     return content

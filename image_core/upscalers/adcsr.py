@@ -15,7 +15,6 @@ from image_core.device.tiling import Tiling
 from image_core.device.transfer import upload_images
 from image_core.device.workers import WorkerLayout
 from image_core.engines.interface import LoadSpec, Networks, open_engine
-from image_core.errors import NotFiniteError
 from image_core.images import LATENT_PX, Values, crop, pad_to_multiple
 from image_core.kernel.replace_layers import use_kernel_for_narrow_layers
 from image_core.models.adcsr import load_adcsr
@@ -24,7 +23,7 @@ from image_core.models.identity import weights_digest
 from image_core.options import UpscaleOptions
 from image_core.upscalers.arrays import upsample
 from image_core.upscalers.color_fix import apply_adain
-from image_core.upscalers.image_network import choose_tiles, finish_whole
+from image_core.upscalers.image_network import choose_tiles, finish_whole, map_requests
 from image_core.upscalers.interface import Batch, Prediction, Request, Upscaler
 from image_core.upscalers.stitching import stitch_tiles
 
@@ -108,13 +107,7 @@ class AdcSRUpscaler(Upscaler):
         return replace(request, prepared=read_source(request))
 
     def forward(self, batch: Batch) -> list[Prediction]:
-        predictions = []
-        for index, request in enumerate(batch.requests):
-            try:
-                predictions.append(self.upscale_request(batch, request))
-            except NotFiniteError as error:
-                raise NotFiniteError(index) from error
-        return predictions
+        return map_requests(batch, partial(self.upscale_request, batch))
 
     def upscale_request(self, batch: Batch, request: Request) -> Prediction:
         """Compute the tiles. They are stitched in main memory, so VRAM does not grow with the frame."""

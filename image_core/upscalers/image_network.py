@@ -39,11 +39,16 @@ def upscale_batch(upscaler: Upscaler, batch: Batch, network: ImageNetwork) -> li
 
 
 def predict_each(batch: Batch, upscale: Callable[[Request], ImageArray]) -> list[Prediction]:
-    """Upscale one request after another. Raises NotFiniteError with the index of the request."""
+    """Do as `map_requests` for a function that returns an image."""
+    return map_requests(batch, lambda request: Prediction(upscale(request)))
+
+
+def map_requests(batch: Batch, predict: Callable[[Request], Prediction]) -> list[Prediction]:
+    """Predict one request after another. Raises NotFiniteError with the index of the request."""
     predictions = []
     for index, request in enumerate(batch.requests):
         try:
-            predictions.append(Prediction(upscale(request)))
+            predictions.append(predict(request))
         except NotFiniteError as error:
             raise NotFiniteError(index) from error
     return predictions
