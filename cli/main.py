@@ -26,7 +26,7 @@ SECTIONS = {
         "image": "Upscale images.",
         "gui": "Open the web UI to preview, upscale and queue files.",
         "preview": "Upscale a few seconds and show them beside the source.",
-        "probe": "Show what a file contains and what upscale would make of it.",
+        "probe": "Show what a file contains, and the plan for upscaling it.",
         "still": "Export one frame, with detail from the frames around it.",
         "watch": "Upscale files as they arrive in a folder.",
     },
@@ -41,7 +41,7 @@ SECTIONS = {
         "bench": "Measure the speed of a model on this machine.",
     },
     "Clusters and training": {
-        "plan": "Split a job into segments for several processes or machines.",
+        "plan": "Split a job for several machines; for a dry run, see probe.",
         "assemble": "Join the segments of a split job.",
         "train": "Train a model from a recipe.",
     },

@@ -31,10 +31,10 @@ device_options = together([
     option(
         LOADING, "--engine", type=click.Choice(ENGINES), default="auto", show_default=True,
         metavar=f"[{'|'.join(name for name in ENGINES if not name.startswith('openvino'))}]",  # those are retired
-        help="Backend that runs the model when --device is the CPU: kernel is built in, vulkan uses any GPU, "
-        "and both match torch within about one 8-bit code value; onnxruntime runs ONNX files. "
-        "auto is what bench --tune found fastest, else vulkan where a GPU is discrete or was timed faster, "
-        "else kernel or torch.",
+        help="Backend that runs the model. torch runs on --device, the built-in kernel on the CPU, and vulkan on any "
+        "GPU with a Vulkan driver; they agree within about one 8-bit code value. onnxruntime runs ONNX files. "
+        "auto is torch on a GPU that torch supports. Otherwise it is what bench --tune found fastest, else vulkan on "
+        "a GPU that is discrete or was timed faster, else kernel or torch.",
     ),
 ])  # fmt: skip
 
@@ -42,7 +42,8 @@ choice_options = together([
     option(
         MODEL, "--model", default="auto", show_default=True, metavar="NAME|FOLDER|FILE",
         help="Model: fast, standard, best (after `models pull best`), or one from `models list`. fast is "
-        "lite-x2-small, standard is auto, and none only resizes. A file may be .safetensors, .pth or .onnx.",
+        "lite-x2-small, which repairs damage; lite-x2-fast is a smaller model for clean video. standard is auto, and "
+        "none only resizes. A file may be .safetensors, .pth or .onnx.",
     ),
     device_options,
 ])  # fmt: skip

@@ -31,9 +31,11 @@ def plan(
 ) -> None:
     """Split the job for each SOURCE into segments that several processes or machines can work on.
 
-    The plan is stored beside the output, in a folder ending in .osediff. Run `upscale --segments A-B` with the same
-    options on any machine that shares the folder or has a copy of it, then `assemble` once all segments are in one
-    folder. To see what a job would do, use `probe`.
+    This is not a dry run: to see what a job would do, use `probe` or `upscale --dry-run`.
+
+    The split job is stored beside the output, in a folder ending in .osediff. Run `upscale --segments A-B` with the
+    same options on any machine that shares the folder or has a copy of it, then `assemble` once all segments are in
+    one folder.
     """
     images, options, how = image_options(values), video_options(values), encoding(values)
     pairs = jobs(sources, output, options.size or f"x{images.scale:g}", options)

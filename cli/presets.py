@@ -53,8 +53,8 @@ def preset_settings() -> dict[str, Any]:
 
 preset_option: Any = option(
     PRESET, "--preset-file", metavar="NAME|FILE", is_eager=True, expose_value=False, callback=take_defaults,
-    help="Settings for a kind of source, such as dvd or vhs (see `presets list`), or a TOML file. Other options "
-    "override them.",
+    help="Preset for a kind of source: a name such as dvd or vhs (see `presets list`), or a TOML file. Other options "
+    "override it. For the encoder's speed, see --preset.",
 )  # fmt: skip
 
 

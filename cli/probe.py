@@ -79,7 +79,7 @@ def probe(
     engine: Any,
     **values: Any,
 ) -> None:
-    """Show what SOURCE contains and what `upscale` or `image` would make of it with the same options.
+    """Show what SOURCE contains, and the plan that `upscale` or `image` would follow with the same options.
 
     SOURCE is a video, a folder of videos, an image sequence or an image. No output is written. To see the picture, use
     `preview`.

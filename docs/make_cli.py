@@ -1,47 +1,71 @@
 """Write docs/cli.md, the reference of all commands, from click: `python docs/make_cli.py`."""
 
+import copy
 from pathlib import Path
 
 import click
 
-from cli.help import full_help
+from cli.help import OTHER, GroupedOption, full_help, place_in_help
 from cli.main import COMMANDS, cli
 
 WIDTH = 100
 INTRODUCTION = (
     "Made by `python docs/make_cli.py`. `osediff` is an alias of `osediff-video`. For commands with many options, "
-    "`--help` shows the common ones and `--help-all` what is listed here. Groups of options that equal those of "
-    "`upscale` are only named."
+    "`--help` shows the common ones and `--help-all` all of them. Options that a command shares with "
+    "[`upscale`](#osediff-video-upscale) are described only there."
 )
+Groups = dict[str, list[tuple[str, str]]]
+"""The help of options, as names and text, under each heading."""
 
 
 def reference() -> str:
     """Return the help of every command as Markdown."""
     pages = ["# Commands", "", INTRODUCTION, ""]
     root = context(cli, "osediff-video", None)
-    seen: set[str] = set()
-    for name in COMMANDS:
-        command = cli.get_command(root, name)
-        assert command is not None
-        pages += section(command, context(command, name, root), seen)
+    commands = {name: command for name in COMMANDS if (command := cli.get_command(root, name))}
+    described = group_options(context(commands["upscale"], "upscale", root))
+    for name, command in commands.items():
+        pages += section(command, context(command, name, root), {} if name == "upscale" else described)
     return "\n".join(pages).rstrip() + "\n"
 
 
-def section(command: click.Command, here: click.Context, seen: set[str]) -> list[str]:
-    """Return the heading and help of one command, and those of its subcommands. seen: the paragraphs of `upscale`."""
-    paragraphs = {" ".join(paragraph.split()): paragraph for paragraph in full_help(here).split("\n\n")}
-    own = "\n\n".join(paragraph for words, paragraph in paragraphs.items() if words not in seen)
-    lines = [f"## {here.command_path}", "", "```text", own, "```", ""]
-    if shared := [words.partition(":")[0] for words in paragraphs if words in seen and not words.startswith("Other:")]:
-        lines += [f"Options as for [`upscale`](#osediff-video-upscale): {'; '.join(shared)}.", ""]
-    if command.name == "upscale":
-        seen.update(paragraphs)
+def section(command: click.Command, here: click.Context, described: Groups) -> list[str]:
+    """Return the heading and help of one command, and those of its subcommands. described: options to only name."""
+    records = {record for group in described.values() for record in group}
+    own = copy.copy(command)
+    own.params = [parameter for parameter in command.params if parameter.get_help_record(here) not in records]
+    text = full_help(context(own, here.info_name or "", here.parent))
+    paragraphs = [paragraph for paragraph in text.split("\n\n") if not paragraph.startswith(f"{OTHER}:")]
+    lines = [f"## {here.command_path}", "", "```text", "\n\n".join(paragraphs), "```", ""]
+    if shared := list_shared(group_options(here), described):
+        lines += ["Options as for [`upscale`](#osediff-video-upscale):", "", *shared, ""]
     if isinstance(command, click.Group):
         for name in command.list_commands(here):
             inner = command.get_command(here, name)
             assert inner is not None
-            lines += section(inner, context(inner, name, here), seen)
+            lines += section(inner, context(inner, name, here), described)
     return lines
+
+
+def group_options(here: click.Context) -> Groups:
+    """Return the help of a command's visible options."""
+    groups: Groups = {}
+    options = [parameter for parameter in here.command.params if isinstance(parameter, GroupedOption)]
+    for option in sorted(options, key=place_in_help):
+        if record := option.get_help_record(here):
+            groups.setdefault(option.group, []).append(record)
+    return groups
+
+
+def list_shared(groups: Groups, described: Groups) -> list[str]:
+    """Return a Markdown list of the flags that both have with the same help, one item for each heading."""
+    items = []
+    for heading, records in described.items():
+        shared = [names for names, text in records if (names, text) in groups.get(heading, ())]
+        flags = [next(word for word in names.split() if word.startswith("--")) for names in shared]
+        if flags:
+            items.append(f"- {heading}: `{'`, `'.join(flags)}`")
+    return items
 
 
 def context(command: click.Command, name: str, parent: click.Context | None) -> click.Context:

@@ -4,7 +4,7 @@ import ast
 import inspect
 import re
 import textwrap
-from dataclasses import fields, is_dataclass
+from dataclasses import MISSING, fields, is_dataclass
 from pathlib import Path
 
 import osediff_video
@@ -43,6 +43,8 @@ MEMBERS = {
     "Listener": ("show_message", "show_progress", "show_outcome"),
 }  # fmt: skip
 """Methods and properties that are public too."""
+CONSTRUCTED = ("Restorer", "Runner", "ModelCache")
+"""Classes that are no dataclasses, and whose constructor is public."""
 NAMES = r"\w+(?:, \w+)*"
 """What a line of a docstring explains."""
 
@@ -65,9 +67,9 @@ def described(name: str) -> list[str]:
     if inspect.isfunction(thing):
         return [*signature(name, thing), *documented(thing)]
     assert isinstance(thing, type)
-    if name in ("Stage", "Frame"):  # users subclass the one, and are given the other
+    if name in ("Stage", "Listener", "Frame"):  # users subclass the first two, and are given the last
         return [*documented(thing), *members(thing)]
-    if name == "Restorer":
+    if name in CONSTRUCTED:
         return [*signature(name, vars(thing)["__init__"]), *documented(thing), *members(thing)]
     if is_dataclass(thing):
         defaults = {field.name: default_of(thing, field.name) for field in fields(thing)}
@@ -75,6 +77,7 @@ def described(name: str) -> list[str]:
     if issubclass(thing, Exception):
         base = thing.__bases__[0].__name__
         return [f"Subclass of `{base}`.", "", *documented(thing)]
+    assert name == "Upscaler", name
     return [*first_sentence(thing), "Made by [`load_upscaler`](#load_upscaler).", "", *members(thing)]
 
 
@@ -117,7 +120,11 @@ def default_of(owner: type, name: str) -> str | None:
     known = {argument.name: argument for argument in inspect.signature(owner).parameters.values()}[name]
     if known.default is inspect.Parameter.empty:
         return None
-    return "{}" if "factory" in repr(known.default) else repr(known.default)
+    factory = vars(owner)["__dataclass_fields__"][name].default_factory
+    if factory is MISSING:
+        return repr(known.default)
+    value = factory()
+    return f"{type(value).__name__}()" if is_dataclass(value) else repr(value)
 
 
 def documented(thing: object, defaults: dict[str, str | None] | None = None) -> list[str]:

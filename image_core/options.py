@@ -105,7 +105,7 @@ class UpscaleOptions:
     )
     fast: bool = option(
         False, help="Skip the UNet, as --strength 0 does: lite looks softer and is hardly faster. For speed, use "
-        "--model lite-x2 or lite-x2-fast.", group=LOADING, rare=True, web=False, diffusion=True,
+        "--model fast.", group=LOADING, rare=True, web=False, diffusion=True,
     )
     tiny_decoder: str | None = option(
         None, help="Folder of an AutoencoderTiny (such as TAESD) that replaces sd21's decoder: half the work, less "
@@ -134,8 +134,9 @@ class UpscaleOptions:
         group=MODEL, rare=True, web=False,
     )
     fidelity: float = option(
-        1.0, help="With pisa-sr, how strongly noise, blur and blocks are removed; --strength adds detail on top. "
-        "If the two differ, the UNet runs twice.", range=(0, 2), group=RESTORATION, rare=True, per_scene=True,
+        1.0, help="With pisa-sr only, how strongly noise, blur and blocks are removed; --strength adds detail on top. "
+        "If the two differ, the UNet runs twice. Unrelated to the fidelity guard.",
+        range=(0, 2), group=RESTORATION, rare=True, per_scene=True,
     )
     restore_color: float = option(
         0.0, help="Undo faded colour, a colour cast and raised blacks, at a strength of up to 1. Pictures that do not "

@@ -72,11 +72,12 @@ def upscale(
     options: settings for each image. Their scale is 4 unless set, whatever the model.
     video: input and temporal settings.
     encoding: settings of the encoder.
-    device: "auto", "cpu", "cuda", "cuda:1" or "mps".
+    device: "auto", "cpu", "cuda", "cuda:1", "mps" or "xpu".
     precision: "auto", "fp32", "fp16", "bf16", or "mixed": the autoencoder in bf16, the UNet in fp32.
-    engine: backend when the device is the CPU: "torch", "kernel" (built in), "vulkan" (a GPU that torch does not
-        support), "onnxruntime" (ONNX files), or "auto": what `bench --tune` found fastest, else "vulkan" or "kernel"
-        where they can be used. "openvino" and "openvino-int8" are former names, which choose "kernel".
+    engine: the backend: "torch" (on `device`), "kernel" (built in, on the CPU), "vulkan" (any GPU with a Vulkan
+        driver), "onnxruntime" (ONNX files), or "auto": torch on a GPU that it supports, otherwise what `bench --tune`
+        found fastest, else "vulkan" or "kernel" where they can be used. "openvino" and "openvino-int8" are former
+        names, which choose "kernel".
     restart: discard the unfinished work of an earlier call.
     planned: called with the plan (size, encoder, streams, notes) before the work begins.
     report: called with messages about the model and memory fallbacks.

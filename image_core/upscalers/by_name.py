@@ -43,9 +43,9 @@ def load_upscaler(
 ) -> Upscaler:
     """Load a model once, for many calls.
 
-    model: a name, a bundle folder, or a community model (PyTorch weights or ONNX); "auto" is sd21 where it is
-        installed and has a GPU, else lite-x2 up to a factor of 3 and lite above. "auto-crisp" never takes sd21, and
-        "auto-faithful" takes the faithful models.
+    model: a name such as "fast", "standard" or "best", a bundle folder, or a community model (PyTorch weights or
+        ONNX). "auto", which is "standard", is sd21 where it is installed and has a GPU, else lite-x2 up to a factor
+        of 3 and lite above. "auto-crisp" never takes sd21, and "auto-faithful" takes the faithful models.
     options: settings for each image. Without them the scale is the model's; with them it is theirs, 4 unless set, so
         write `UpscaleOptions(scale=2, strength=0.9)` for an x2 model.
     device: as in `upscale`.

@@ -40,7 +40,7 @@ class Preset:
 
     name: the name of one that comes with the package, or the path of the file.
     summary: what it is for, in a sentence.
-    model: name or folder of the model; "auto" is the best one installed that is quick here.
+    model: name or folder of the model, as in `load_upscaler`.
     image: settings for each image.
     video: input and temporal settings.
     encoding: settings of the encoder.
