@@ -29,6 +29,7 @@ PAGES = [ROOT / "README.md", ROOT / "CONTRIBUTING.md", ROOT / "benchmarks" / "RE
 NAMES = ("osediff", "osediff-video")
 PACKAGES = r"(?:image_core|osediff_video|train|cli|tests|benchmarks|docs|samples|examples)"
 CODE = ("image_core", "osediff_video", "train", "cli")
+MAX_MANUAL_WORDS = 21_000
 FOREIGN_OPTIONS = {
     "--peer",
     "--cache",
@@ -282,6 +283,26 @@ def test_every_page_is_in_the_index():
     listed = {page for tree in trees for page in tree.split()}
     pages = {str(path.relative_to(DOCS).with_suffix("")) for path in DOCS.rglob("*.md")}
     assert listed == pages - {"index"}
+
+
+def test_the_manual_is_within_its_word_limit():
+    """Words are counted as by `wc -w`, without the two generated references."""
+    pages = [path for path in DOCS.glob("*.md") if path.name not in ("cli.md", "python.md")]
+    assert sum(len(read(path).split()) for path in pages) <= MAX_MANUAL_WORDS
+
+
+def test_the_reference_of_commands_describes_an_option_of_upscale_once():
+    page = read(DOCS / "cli.md")
+    for flag in ("--size", "--engine", "--codec", "--denoise", "--preset-file"):
+        assert len(re.findall(rf"^  {flag} ", page, re.MULTILINE)) == 1, flag
+
+
+def test_every_release_has_a_date_and_opens_with_a_summary():
+    releases = read(ROOT / "CHANGELOG.md").split("\n## ")[1:]
+    if re.match(r".*unreleased", releases[0], re.IGNORECASE):
+        del releases[0]
+    for release in releases:
+        assert re.match(r"\d+\.\d+\.\d+ - \d{4}-\d\d-\d\d\n\n[^#-]", release), release.splitlines()[0]
 
 
 def test_uv_leaves_out_what_the_small_installation_lacks():

@@ -3,8 +3,8 @@
 python -P -m train.small_networks.small_faces IMAGES FACES.csv OUT.safetensors [--pages 11000] [--steps 35000]
 
 FACES.csv has the columns file, x, y and width: the middle of each face in an image of that name and how wide it is, in
-pixels. Images that it does not name show what is no face. faces.csv beside this file is that of the images which the
-embedded models learnt from, model-labelled: by MediaPipe's BlazeFace, without its false alarms.
+pixels. Images that it does not name show what is no face. faces.csv beside this file lists the 86 faces that the
+bundled weights learnt from, model-labelled: by MediaPipe's BlazeFace, without its false alarms.
 The result takes the place of image_core/local_strength/small_faces.safetensors.
 """
 

@@ -2,7 +2,8 @@
 
 python -P -m train.small_networks.small_print IMAGES FONTS OUT.safetensors [--pages 12000] [--steps 20000]
 
-Words are written on paper and on the images, in every TrueType and OpenType font below the folder FONTS.
+Words are written on paper and on the images, in every TrueType and OpenType font below the folder FONTS. The bundled
+weights used Caladea, Carlito, Comic Neue, DejaVu, Liberation and Open Sans.
 The result takes the place of image_core/local_strength/small_print.safetensors.
 """
 
