@@ -1,7 +1,7 @@
 """Measure SeedVR2 at its published size, without its published weights.
 
 python -m benchmarks.seedvr2 plans          # the plans for 1080p, and their peaks counted on shapes alone
-python -m benchmarks.seedvr2 work           # what overlap adds, for a whole job and for single segments
+python -m benchmarks.seedvr2 work           # what overlap adds, for a whole job and for --workers
 python -m benchmarks.seedvr2 run FOLDER     # write 7 GB of random weights there, import them, upscale a clip
 """
 
@@ -11,10 +11,12 @@ import os
 import subprocess
 import sys
 import time
+from collections import Counter
 from collections.abc import Iterator
 from contextlib import contextmanager
 from fractions import Fraction
 from functools import partial
+from itertools import product
 from pathlib import Path
 from typing import NamedTuple
 from unittest.mock import patch
@@ -34,6 +36,7 @@ from image_core.seedvr2.transformer import Transformer, TransformerConfig
 from image_core.upscalers.seedvr2 import RESIDENT_SHARE
 from image_core.upscalers.seedvr2_planner import SeedVR2Planner, pad_size
 from osediff_video import Format, Frame, VideoOptions
+from osediff_video.farm.board import choose_run_length
 from osediff_video.shots.overrides import SceneOverrides
 from osediff_video.stages.clips import Clips
 from osediff_video.warmup import Driver, Link, Span
@@ -41,6 +44,7 @@ from tests.support.seedvr2_files import list_layout, write_files
 from tests.support.toned_clips import TonedClips
 
 GB = 10**9
+SEGMENT_FRAMES = 100
 WIDTHS = (128, 256, 512, 512)
 WEIGHT_BYTES = 7_284_343_622
 OTHER_VRAM = 1.3 * GB
@@ -153,16 +157,24 @@ def show_work() -> None:
         gmac[name] = round(counter.get_total_flops() / 2e9 / (65 * 512**2 / 1e6))
     show(gmac_per_megapixel=gmac)
     decoding = gmac["decoder"] / sum(gmac.values())
+    for count, workers in product((400, 1500, 3300, 7500, 15000), (1, 2, 4, 8)):
+        length = SEGMENT_FRAMES * choose_run_length(count // SEGMENT_FRAMES, SEGMENT_FRAMES, workers)
+        work = count_work(count, length)
+        frames = (1 - decoding) * work["restored"] + decoding * work["decoded"]
+        show(frames=count, workers=workers, frames_per_task=length, work=round(frames / count, 2))
+
+
+def count_work(count: int, task_frames: int) -> Counter[str]:
+    """Return how many frames are restored and decoded for a video of one scene that is split into tasks."""
     source = Format(2, 2, 8, Fraction(25), Fraction(1, 25))
-    frames = [Frame(np.zeros((2, 2, 3), np.uint8), index, index=index) for index in range(2600)]
-    for length in (len(frames), 1300, 100):
-        model = TonedClips()
-        stage = Clips(SceneOverrides((), VideoOptions(), model), source, source.size)
-        for start in range(0, len(frames), length):
-            needed = frames[max(0, start - stage.context) : start + length + stage.lookahead]
-            list(Driver(Link(stage, Span(start, start + length, 100), source), iter(needed)).results())
-        work = (1 - decoding) * model.work["restored"] + decoding * model.work["decoded"]
-        show(frames_per_task=length, work=round(work / len(frames), 2))
+    frames = [Frame(np.zeros((2, 2, 3), np.uint8), index, index=index) for index in range(count)]
+    model = TonedClips()
+    stage = Clips(SceneOverrides((), VideoOptions(), model), source, source.size)
+    for start in range(0, count, task_frames):
+        needed = frames[max(0, start - stage.context) : start + task_frames + stage.lookahead]
+        span = Span(start, start + task_frames, SEGMENT_FRAMES)
+        list(Driver(Link(stage, span, source), iter(needed)).results())
+    return model.work
 
 
 def measure_command(*words: object) -> None:

@@ -1,5 +1,6 @@
 """Keep account of what is to be done, longest first, by whom it is being done, and where it failed."""
 
+import math
 import statistics
 import time
 from collections import Counter
@@ -20,6 +21,9 @@ BAD_NODE = 3
 
 SLOW, LEAST_SLOW_S = 3.0, 20.0
 """A piece that takes so many times as long as usual is begun once more by a worker that would be idle."""
+
+MOST_RUN_FRAMES = 2000
+"""Of consecutive segments in one task, for a model that reads clips. Each task computes about 50 frames in vain."""
 
 
 @dataclass(frozen=True)
@@ -42,7 +46,11 @@ class Piece:
 
 @dataclass
 class Board:
-    """Hold all pieces that are known and not done. Workers and nodes are known by their names."""
+    """Hold all pieces that are known and not done. Workers and nodes are known by their names.
+
+    run_lengths: by video, how many consecutive segments a worker takes at once; else one. reserved: by worker, those
+    that follow its running one.
+    """
 
     waiting: list[Piece] = field(default_factory=list)
     running: dict[str, tuple[Piece, float]] = field(default_factory=dict)
@@ -50,6 +58,8 @@ class Board:
     losses: Counter[Piece] = field(default_factory=Counter)
     in_a_row: Counter[str] = field(default_factory=Counter)
     rates: list[float] = field(default_factory=list)
+    run_lengths: dict[int, int] = field(default_factory=dict)
+    reserved: dict[str, list[Piece]] = field(default_factory=dict)
 
     def add(self, piece: Piece, *, first: bool = False) -> None:
         """Add a piece to do. first: before others of the same cost."""
@@ -63,11 +73,16 @@ class Board:
         piece = next((one for one in self.waiting if self.failures[one, node] < MOST_ON_A_NODE), None)
         if piece is not None:
             self.waiting.remove(piece)
+            self.reserved[worker] = self._take_following(piece, node)
         else:
             piece = self.slowest()
         if piece is not None:
             self.running[worker] = (piece, time.monotonic())
         return piece
+
+    def count_run(self, worker: str) -> int:
+        """Return how many consecutive segments a worker has taken and not finished."""
+        return 1 + len(self.reserved.get(worker, ()))
 
     def slowest(self) -> Piece | None:
         """Return the segment that takes far longer than usual, if it is made only once."""
@@ -84,11 +99,16 @@ class Board:
         return max(late, key=lambda pair: pair[0])[1] if late else None
 
     def done(self, worker: str, node: str) -> tuple[Piece, list[str]]:
-        """Count the piece of a worker as done; return it, and the workers that do it too, in vain."""
+        """Count the piece of a worker as done; return it, and the workers that do it too, in vain.
+
+        The worker goes on with the next segment of its run.
+        """
         piece, begun = self.running.pop(worker)
         self.in_a_row[node] = 0
         if piece.kind == "segment":
             self.rates.append((time.monotonic() - begun) / piece.cost)
+        if self.reserved.get(worker):
+            self.running[worker] = (self.reserved[worker].pop(0), time.monotonic())
         return piece, self._take_away(lambda one: one == piece)
 
     def lost(self, worker: str) -> tuple[Piece | None, bool]:
@@ -109,8 +129,9 @@ class Board:
 
     def drop(self, video: int) -> list[str]:
         """Forget everything of a video, and return the workers that were busy with it."""
+        busy = self._take_away(lambda piece: piece.video == video)
         self.waiting = [piece for piece in self.waiting if piece.video != video]
-        return self._take_away(lambda piece: piece.video == video)
+        return busy
 
     @property
     def bad(self) -> set[str]:
@@ -118,7 +139,7 @@ class Board:
         return {node for node, count in self.in_a_row.items() if count >= BAD_NODE}
 
     def _back(self, worker: str, given_up: bool, *, first: bool = False) -> bool:
-        piece, _ = self.running.pop(worker)
+        piece = self._release(worker)
         if given_up:
             self.drop(piece.video)
         elif not any(one == piece for one, _ in self.running.values()):
@@ -128,5 +149,29 @@ class Board:
     def _take_away(self, which: Callable[[Piece], bool]) -> list[str]:
         busy = [worker for worker, (piece, _) in self.running.items() if which(piece)]
         for worker in busy:
-            del self.running[worker]
+            self._release(worker)
         return busy
+
+    def _release(self, worker: str) -> Piece:
+        """Put back the segments that a worker has not begun, and return the piece that it was working on."""
+        for piece in reversed(self.reserved.pop(worker, [])):
+            self.add(piece, first=True)
+        return self.running.pop(worker)[0]
+
+    def _take_following(self, first: Piece, node: str) -> list[Piece]:
+        """Remove the waiting segments that continue a run, and return them."""
+        indices = range(first.index + 1, first.index + self.run_lengths.get(first.video, 1))
+        near = {one.index: one for one in self.waiting if one.video == first.video and one.index in indices}
+        following = []
+        for index in indices:
+            if index not in near or self.failures[near[index], node] >= MOST_ON_A_NODE:
+                break
+            self.waiting.remove(near[index])
+            following.append(near[index])
+        return following
+
+
+def choose_run_length(segments: int, segment_frames: int, workers: int) -> int:
+    """Return the number of consecutive segments in a task: as many as possible while all workers get equal shares."""
+    rounds = math.ceil(segments * segment_frames / (workers * MOST_RUN_FRAMES))
+    return math.ceil(segments / (workers * rounds)) if segments else 1

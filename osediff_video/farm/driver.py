@@ -1,5 +1,6 @@
 """Drive a batch of videos that workers make: hand out what is to be done, and take notice of how it went."""
 
+import math
 import time
 from collections.abc import Callable
 from concurrent.futures import Future, ThreadPoolExecutor
@@ -10,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 
 from image_core.device.installation import record
 from image_core.errors import OseDiffError, OutputError
-from osediff_video.farm.board import Board, Piece
+from osediff_video.farm.board import Board, Piece, choose_run_length
 from osediff_video.farm.incoming import Incoming, expect
 from osediff_video.farm.machines import Machines
 from osediff_video.farm.options import CORES_EACH, FarmOptions
@@ -52,6 +53,7 @@ class Driver:
         self.hand = held.enter_context(ThreadPoolExecutor(1, "finish"))
         self.errors: dict[Piece, str] = {}
         self.told: set[str] = set()
+        self.reads_clips = False
         self.lonely_since: float | None = None
         self.started = 0.0  # when the first segment was there to be made: what comes before is no measure of speed
         for number, video in enumerate(videos):
@@ -93,8 +95,7 @@ class Driver:
             self.on_failure(member, str(error))
             return
         if piece.kind == "segment":
-            self.incoming[member.name] = expect(video.job.folder)
-            self.pool.make(member, video.task, video.files, piece.index)
+            self.pool.make(member, video.task, video.files, piece.index, self.board.count_run(member.name))
         else:
             self.pool.call(member, piece.kind, video.task)
 
@@ -112,12 +113,13 @@ class Driver:
         elif event.kind == "failed":
             self.on_failure(member, event.value)
         elif event.kind == "news":
-            self.on_news(name, event.value)
+            self.on_news(member, event.value)
         else:
             self.accept(member, event.value)
 
     def on_ready(self, member: "Member", facts: dict[str, Any]) -> None:
         """Judge the machine of a worker that has loaded the model."""
+        self.reads_clips = facts["reads_clips"]
         for sentence in facts["said"]:
             if sentence not in self.told:
                 self.told.add(sentence)
@@ -130,13 +132,17 @@ class Driver:
         self.machines.leave_out(node, why)
         self.tell.note(f"{node}: left out: {why}")
 
-    def on_news(self, name: str, item: Any) -> None:
-        """Take what a worker sends of its segment."""
-        if name in self.incoming:
-            try:
-                self.incoming[name].take(item)
-            except OSError as error:
-                self.disk_fails(self.board.running[name][0], error)
+    def on_news(self, member: "Member", item: Any) -> None:
+        """Take what a worker sends of its segment, which is finished when its record arrives."""
+        piece = self.board.running[member.name][0]
+        came = self.incoming.setdefault(member.name, expect(self.videos[piece.video].job.folder))
+        try:
+            came.take(item)
+        except OSError as error:
+            self.disk_fails(piece, error)
+            return
+        if came.record is not None:
+            self.accept(member, self.incoming.pop(member.name))
 
     def on_loss(self, member: "Member", why: str) -> None:
         """Let others do the work of a worker that is no more."""
@@ -170,7 +176,7 @@ class Driver:
                 video.take_first_pass(value)
                 self.hand_out(piece.video)
             else:
-                self.adopt(piece, self.incoming.pop(member.name))
+                self.adopt(piece, value)
         except OseDiffError as error:
             self.end(piece.video, str(error))
         except OSError as error:
@@ -195,7 +201,12 @@ class Driver:
         video.resumed = video.done
         video.files = self.pool.shared(video.plan_files())
         self.started = self.started or time.monotonic()
-        for index, cost in video.missing():
+        missing = list(video.missing())
+        if self.reads_clips:
+            unfinished = sum(not one.is_over for one in self.videos)
+            workers = math.ceil(len(self.pool.members) / unfinished) or 1
+            self.board.run_lengths[number] = choose_run_length(len(missing), video.plan.segment_frames, workers)
+        for index, cost in missing:
             self.board.add(Piece(number, "segment", index, cost))
         self.finish_if_whole(number)
 

@@ -24,6 +24,7 @@ from image_core.models.catalogue import find_model
 from image_core.options import Engine, Precision, UpscaleOptions
 from image_core.storage.files import sha256
 from image_core.storage.sealed import read_sealed
+from image_core.upscalers.clips import ClipUpscaler
 from osediff_video.api import load_upscaler
 from osediff_video.farm.planning import plan_job
 from osediff_video.farm.segment_range import make_planned
@@ -31,7 +32,7 @@ from osediff_video.farm.shipping import Shelf
 from osediff_video.job.folder import job_folder
 from osediff_video.job.manifest import Manifest, build_manifest, describe_computation
 from osediff_video.job.resume import backend_changes, choose_job_model
-from osediff_video.media.writing.segment import segment_file
+from osediff_video.media.writing.segment import load_segment, segment_file
 from osediff_video.options import Order
 from osediff_video.plan import VideoPlan, plan_video
 
@@ -129,7 +130,8 @@ class Worker:
         if self.choice.cores and "torch" in sys.modules:
             sys.modules["torch"].set_num_threads(self.choice.cores)
         facts = describe_computation(model, model.uses_torch)
-        return {**facts, "model": model.identity, "pid": os.getpid(), "said": self.said}
+        reads_clips = isinstance(model, ClipUpscaler)
+        return {**facts, "model": model.identity, "reads_clips": reads_clips, "pid": os.getpid(), "said": self.said}
 
     def loaded(self, how: dict[str, Any]) -> Any:
         """Return the model, newly loaded. how: precision and engine, where they are not those that were asked for."""
@@ -171,11 +173,13 @@ class Worker:
             plan_job(order, self.upscaler_for(task), room=False)
             return files_in(job_folder(order.target))
 
-    def make(self, task: Task, files: Files, index: int) -> Iterator[Any]:
-        """Make one segment; yield frames done (int), then its file in chunks (bytes), then its record (dict).
+    def make(self, task: Task, files: Files, index: int, count: int = 1) -> Iterator[Any]:
+        """Make `count` consecutive segments, and send each when it is finished.
 
-        Raises OseDiffError or OSError.
+        Yields for each its frames done (int), then its file in chunks (bytes), then its record (dict). Raises
+        OseDiffError or OSError.
         """
+        segments = range(index, index + count)
         with tempfile.TemporaryDirectory(dir=self.scratch) as name:
             plan = replace(self.plan(task), target=Path(name) / task.order.target.name)
             folder = job_folder(plan.target)
@@ -184,7 +188,6 @@ class Worker:
                 (folder / file).write_bytes(content)
 
             def work(tell: Callable[[int], None]) -> None:
-                segments = range(index, index + 1)
                 make_planned(
                     plan,
                     self.upscaler_for(task),
@@ -193,18 +196,30 @@ class Worker:
                     progress=lambda progress: tell(progress.frames),
                 )
 
-            yield from told(work)
-            made = segment_file(folder, index)
-            with made.open("rb") as stream:
-                while chunk := stream.read(CHUNK_BYTES):
-                    yield chunk
-            record = read_sealed(made.with_suffix(".json"))
-            assert record is not None
-            yield record
+            unsent = deque(segments)
+            sent_frames = 0
+            for frames in told(work):
+                while len(unsent) > 1 and (segment := load_segment(folder, unsent[0])):
+                    yield from send_segment(folder, unsent.popleft())
+                    sent_frames += len(segment.order)
+                yield max(0, frames - sent_frames)
+            for number in unsent:
+                yield from send_segment(folder, number)
 
     def close(self) -> None:
         """Remove the scratch folder."""
         shutil.rmtree(self.scratch, ignore_errors=True)
+
+
+def send_segment(folder: Path, index: int) -> Iterator[Any]:
+    """Yield the file of a finished segment in chunks, then its record. Raises OSError."""
+    made = segment_file(folder, index)
+    with made.open("rb") as stream:
+        while chunk := stream.read(CHUNK_BYTES):
+            yield chunk
+    record = read_sealed(made.with_suffix(".json"))
+    assert record is not None
+    yield record
 
 
 def told(work: Callable[[Callable[[int], None]], None]) -> Iterator[int]:
