@@ -1,8 +1,8 @@
-"""Measure fast, standard, best and the peer, for the README's table: one JSON line a method.
+"""Measure the quality of fast, standard, best and the peer: one JSON line a method.
 
 Sources and scores are those of `benchmarks.restoration`, without grain. To save time, only the most detailed crop of
 each clip's first frames is upscaled, with the controls of the whole clip, and every method is scored on the same two
-frames. Times are those of `benchmarks.whole_run`, with the defaults; the one in ncnn needs the extra vulkan.
+frames.
 """
 
 import argparse
@@ -17,17 +17,15 @@ import numpy as np
 
 from benchmarks.blind_sheets import rgb
 from benchmarks.encoded_clips import CLIPS, decoded, ground_truth, planes, scaled
-from benchmarks.methods import PEER, peers_installed
+from benchmarks.methods import chain_stamp, peers_installed
 from benchmarks.restoration import SOURCES, scores, summary, write_damaged
 from benchmarks.small_factors import Frames
-from benchmarks.whole_run import timed
 from osediff_video import Encoding, UpscaleOptions, Upscaler, VideoOptions, load_upscaler, upscale
 from osediff_video.runner.damage import find_damage
 from osediff_video.sources.open import open_source
 
 METHODS = {2: ["lite-x2-small", "lite-x2", "best", "realesr-general"], 4: ["lite", "best", "realesr-general"]}
 SIDE, FRAMES, SCORED = 208, 8, slice(5, 7)
-TIMED, TIMED_FRAMES = "video/real/web_baseball.avi", 16
 
 
 def cropped(frames: Frames, top: int, left: int, side: int) -> Frames:
@@ -85,12 +83,9 @@ def main() -> None:
     with peers_installed(given.data):
         models = {name: load_upscaler(name, UpscaleOptions(given.scale)) for name in METHODS[given.scale]}
         gains = quality({clip: given.data / path for clip, path in CLIPS.items()}, given.sources, models, given.scale)
-        *rows, ncnn = timed(
-            given.data / TIMED, list(models), given.scale, TIMED_FRAMES, given.data / f"peers/{PEER}.safetensors", 1
-        )
-    rows[-1]["ncnn_cpu_s"] = ncnn["cpu_s"]
-    for row in rows:
-        print(json.dumps(row | {"gains": gains[row["model"]]}))
+        for name in models:
+            stamp = chain_stamp(name, scale=given.scale)
+            print(json.dumps({"scale": given.scale, "model": name, **stamp, "gains": gains[name]}))
 
 
 if __name__ == "__main__":

@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import Any
 
 from image_core.community.catalogue import entries
+from image_core.models.published import KNOWN
 
 ROOT = Path(__file__).parent.parent
 RESULTS = ROOT / "benchmarks" / "results"
@@ -22,6 +23,13 @@ METHODS = {"bicubic": "bicubic", PEER: "realesr-general", "x4plus": "x4plus", "O
 GAINS = {"luma": "+.2f", "chroma": "+.2f", "lpips": "+.0f", "flicker": ".2f"}
 GAIN_TITLES = ["luma, dB", "chroma, dB", "LPIPS, %", "flicker"]
 REAL = "real pairs"
+ONE_STEP = {
+    "adcsr": ("a faster OSEDiff", "GPU, 6 GB", "0.03 s/frame†"),
+    "sd21": ("OSEDiff itself", "GPU, 4 GB", "0.11 s/frame†"),
+    "pisa-sr": ("adjustable detail", "GPU, 4 GB", "0.09 s/frame†"),
+    "seedvr2": ("a video prior; redraws", "GPU, 8 GB", "7 s/frame‡"),
+}
+"""Use, hardware, and the time that others report; docs/sd21.md has the sources."""
 
 Row = dict[str, Any]
 
@@ -76,7 +84,10 @@ def choice_scores() -> dict[tuple[str, str], str]:
 
 def choice_costs() -> dict[str, tuple[float, float]]:
     """Return the CPU seconds per frame and the peak GB of each choice, on one clip of 320x240."""
-    return {choice_name(r["model"], r["scale"]): (r["cpu_s"] / r["frames"], r["peak_gb"]) for r in rows("choices")}
+    return {
+        choice_name(row["model"], row["scale"]): (row["cpu_s"] / row["frames"], row["peak_gb"])
+        for row in rows("model_times")
+    }
 
 
 def choices() -> str:
@@ -84,23 +95,22 @@ def choices() -> str:
     return grid("model", choice_scores())
 
 
-def describe_gain(lpips_change: float) -> str:
-    """Put a change of LPIPS, in percent, into words."""
-    direction = "closer" if lpips_change <= 0 else "further"
-    return f"{abs(lpips_change):.0f}% {direction}"
+def tabulate_model_choice() -> str:
+    """The README's answer to "which model?"."""
+    costs = choice_costs()
 
+    def format_minutes(name: str, *scales: int) -> str:
+        return ", ".join(f"x{scale}: {24 * costs[f'{name}, x{scale}'][0]:.1f} min" for scale in scales)
 
-def headlines() -> str:
-    """The README's summary of the three choices at x2, for readers who know no quality metric."""
-    sources = {"noisy": "noisy video", "tape": "tape", "clean": "clean video"}
-    body = []
-    for row in rows("choices"):
-        if row["scale"] != 2 or row["model"] not in CHOICES:
-            continue
-        cells = [describe_gain(row["gains"][source]["lpips"]["median"]) for source in sources]
-        minutes = 24 * row["cpu_s"] / row["frames"]
-        body.append([f"`{CHOICES[row['model']]}`", *cells, f"{minutes:.0f} min"])
-    return table(["model", *sources.values(), "one minute of video takes"], body)
+    best_download = f"{entries()['best'].download_bytes / 1e6:.0f} MB"
+    body = [
+        ["`fast`", "long videos; smoother", "CPU", "none", format_minutes("fast", 2), "yes"],
+        ["`standard`, the default", "most videos", "CPU", "none", format_minutes("standard", 2, 4), "yes"],
+        ["`best`", "more detail", "CPU", best_download, format_minutes("best", 2, 4), "yes"],
+    ]
+    for name, (use, hardware, time) in ONE_STEP.items():
+        body.append([f"`{name}`", use, hardware, f"{KNOWN[name].gigabytes[0]:.1f} GB", time, "**no**"])
+    return table(["`--model`", "for", "needs", "download", "time", "run with real weights"], body, text_columns=6)
 
 
 def film_time() -> str:
@@ -211,7 +221,7 @@ TABLES = {
     "restoration": restoration,
     "choices": choices,
     "blind": tabulate_blind_counts,
-    "headlines": headlines,
+    "model_choice": tabulate_model_choice,
     "film_time": film_time,
     "images": images,
     "text": text,

@@ -11,8 +11,8 @@ from cli.web_ui.wording import reworded
 from osediff_video import DownloadError, ModelInfo, OseDiffError, UpscaleOptions, chosen_model, list_models, pull_model
 
 FRAME_S = {
-    "lite-x2-small": 0.16, "lite-x2-fast": 0.16, "lite-x2": 0.21, "lite-x2-faithful": 0.21, "lite": 0.42,
-    "lite-faithful": 0.42, "best": 0.56, "realesr-general": 0.90,
+    "lite-x2-small": 0.07, "lite-x2-fast": 0.07, "lite-x2": 0.10, "lite-x2-faithful": 0.10, "lite": 0.38,
+    "lite-faithful": 0.38, "best": 0.45, "realesr-general": 0.84,
 }  # fmt: skip
 """Of whole jobs, as in the manual's table of times. A variant has the time of the model whose networks it shares."""
 
