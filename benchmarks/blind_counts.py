@@ -1,4 +1,4 @@
-"""Count the wins, ties and losses against realesr-general on the sheets of `benchmarks.blind_sheets`.
+"""Count the wins, ties and losses against one method on the sheets of `benchmarks.blind_sheets` or `photos`.
 
 Each judge's file has a line for each sheet: its name, the ranking and a reason, as in `cctv_shop B>A=C B is sharpest`.
 """
@@ -22,9 +22,9 @@ def read_ranks(verdicts: Path, key: dict[str, dict[str, str]]) -> list[dict[str,
     return sheets
 
 
-def count_outcomes(sheets: list[dict[str, int]], method: str) -> tuple[int, int, int]:
-    wins = sum(ranks[method] < ranks[PEER] for ranks in sheets)
-    losses = sum(ranks[method] > ranks[PEER] for ranks in sheets)
+def count_outcomes(sheets: list[dict[str, int]], method: str, rival: str) -> tuple[int, int, int]:
+    wins = sum(ranks[method] < ranks[rival] for ranks in sheets)
+    losses = sum(ranks[method] > ranks[rival] for ranks in sheets)
     return wins, len(sheets) - wins - losses, losses
 
 
@@ -33,12 +33,13 @@ def main() -> None:
     parser.add_argument("key", type=Path)
     parser.add_argument("verdicts", type=Path, nargs="+", help="one file for each judge")
     parser.add_argument("--scale", type=int, choices=(2, 4), required=True, help="of the sheets")
+    parser.add_argument("--against", default=PEER)
     arguments = parser.parse_args()
     key = json.loads(arguments.key.read_text(encoding="utf-8"))
     judges = [read_ranks(path, key) for path in arguments.verdicts]
     methods = {method for labels in key.values() for method in labels.values()}
-    for method in sorted(methods - {PEER}):
-        counts = [count_outcomes(sheets, method) for sheets in judges]
+    for method in sorted(methods - {arguments.against}):
+        counts = [count_outcomes(sheets, method, arguments.against) for sheets in judges]
         row = {"method": method, "scale": arguments.scale, "counts": counts}
         print(json.dumps(row | stamp_of(method, arguments.scale)))
 

@@ -2,7 +2,8 @@
 
 `gains` prints luma PSNR over Lanczos on the Kodak pictures, reduced and then damaged. To measure another version,
 run this file by its path with PYTHONPATH set to that checkout. `sheets` shows the middle of each source beside the
-results of `osediff-video image` in several folders, as A, B, shuffled anew. The reader must not see KEY.
+results of `osediff-video image` or `restore` in several folders, as A, B, shuffled anew. The reader must not see KEY.
+Name each folder after its model, and count the verdicts with `benchmarks.blind_counts`.
 """
 
 import argparse
@@ -91,7 +92,7 @@ def write_sheets(arguments: argparse.Namespace) -> None:
     key = {}
     for number, path in enumerate(sorted(arguments.sources.iterdir()), 1):
         order = random.sample(arguments.results, len(arguments.results))
-        key[number] = {"picture": path.name, "order": [folder.name for folder in order]}
+        key[f"{number:02}"] = {label: folder.name for label, folder in zip("ABCDE", order, strict=False)}
         results = [read_picture(next(folder.glob(f"{path.stem}[._]*"))) for folder in order]
         source = read_picture(path)
         pictures = [resize(source, len(results[0]) / len(source)), *results]

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from cli.jobs.batch import explain_failure, raise_failure
+from cli.jobs.best_hint import suggest_best_once
 from cli.jobs.image_size import list_size_warnings
 from cli.jobs.progress import ImageProgress, JsonTeller, Teller
 from cli.printing import say, write
@@ -96,6 +97,8 @@ class Printer(Listener):
             self.show_skipped(outcome)
         elif outcome.state == "finished" and task.is_image:
             self.show_finished_image(task)
+        elif outcome.state == "done" and not self.as_json:
+            suggest_best_once(outcome.model)
 
     def show_image(self, outcome: Outcome) -> None:
         task = outcome.task

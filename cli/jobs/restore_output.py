@@ -10,6 +10,7 @@ from cli.jobs.progress import ImageProgress, JsonTeller, Teller
 from cli.printing import say, write
 from cli.units import clock, format_count, size_of
 from cli.verbosity import create_reporter
+from image_core.models.catalogue import advise_best
 from image_core.remarks import Remark
 from osediff_video.quoting import join_arguments
 from osediff_video.workflow.restore.settings import DEFAULT_MODEL
@@ -90,8 +91,8 @@ class Printer:
         write("")
         write(f"{files} -> {plan.output}" + f", replacing {format_count(replaced, 'earlier result')}" * bool(replaced))
         show_costs([(item.seconds, item.bytes) for item in waiting], plan.free_bytes)
-        if all(item.model == DEFAULT_MODEL for item in waiting):
-            write("For more detail, which takes longer: osediff-video models pull best, and add --model best")
+        if any(item.model == DEFAULT_MODEL for item in waiting):
+            write(f"For more detail, which takes longer, {advise_best()}")
         if self.dry_run:
             show_commands(waiting)
 

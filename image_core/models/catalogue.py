@@ -27,6 +27,8 @@ AUTOMATIC = {"auto-crisp": "lite", "auto-faithful": "lite-faithful"}
 TIERS = {"fast": "lite-x2-small", "standard": "auto"}
 """The manual's names for the choices beside best, which is a model of the catalogue."""
 
+BEST = "best"
+
 ALIASES = {"lite-cascade": "lite"}
 """Former models whose names stand for a bundled one, unless the user has installed a model of that name."""
 
@@ -117,7 +119,7 @@ def find_model(name: str, report: Callable[[str], None] = lambda _: None, device
             f"{name}: is not on this machine; osediff-video models pull {name.lower()} downloads it "
             f"({KNOWN[name.lower()].gigabytes[0]:.1f} GB)"
         )
-    names = dict.fromkeys(["auto", *usable_names(), *TIERS, "best", *KNOWN])
+    names = dict.fromkeys(["auto", *usable_names(), *TIERS, BEST, *KNOWN])
     raise ModelNotFoundError(
         f"there is no model {name!r} here: expected one of {', '.join(names)}, none, the folder "
         "of a bundle, or a file of weights (osediff-video models list shows what is here and what osediff-video models "
@@ -136,6 +138,14 @@ def usable_names() -> list[str]:
     """Return the installed models, and the chains whose weights are among them."""
     known = installed()
     return [*known, *(name for name, entry in entries().items() if entry.weights in known and name not in known)]
+
+
+def advise_best() -> str:
+    """Return what a user has to do to run the model `best`."""
+    if BEST in usable_names():
+        return f"add --model {BEST}"
+    megabytes = entries()[BEST].download_bytes / 1e6
+    return f"run `osediff-video models pull {BEST}` once ({megabytes:.0f} MB) and add --model {BEST}"
 
 
 def require_torch_for_model(name: str) -> None:

@@ -1,12 +1,14 @@
 """Write the report: a local HTML page without scripts, with each result before and after."""
 
 import os
+import re
 from collections.abc import Iterator, Sequence
 from html import escape
 from pathlib import Path
 from urllib.parse import quote
 
 from image_core.errors import OutputError
+from image_core.models.catalogue import advise_best
 from image_core.storage.files import replacing
 from osediff_video.quoting import join_arguments
 from osediff_video.sources.folder import natural_order
@@ -47,9 +49,8 @@ HEAD = """\
 <header>
 <h1>{title}</h1>
 <p>{count} restored. Click a name to open the result; the sources are unchanged.</p>
-<p>A suggested command redoes one file; run it in this folder, or accept the same hint in the web UI. After a download,
-the model <em>best</em> adds more detail.</p>
-</header>
+<p>A suggested command redoes one file; run it in this folder, or accept the same hint in the web UI.</p>
+{advice}</header>
 """
 
 
@@ -60,17 +61,26 @@ def write_page(output: Path, others: Sequence[RestoreItem]) -> Path | None:
     if not records:
         return None
     count = "1 file" if len(records) == 1 else f"{len(records)} files"
+    advice = format_advice(records)
     try:
         (output / FOLDER / "style.css").write_text(STYLE, encoding="utf-8")
         # a name may not be valid UTF-8
         with replacing(output / NAME) as part, part.open("w", encoding="utf-8", errors="replace") as file:
-            file.write(HEAD.format(title=escape(output.name), folder=FOLDER, count=count))
+            file.write(HEAD.format(title=escape(output.name), folder=FOLDER, count=count, advice=advice))
             file.writelines(format_others(others))
             for record in records:
                 file.writelines(format_record(output, record))
         return output / NAME
     except OSError as error:
         raise OutputError(f"{output / NAME}: cannot be written ({error.strerror})") from error
+
+
+def format_advice(records: Sequence[Record]) -> str:
+    """Return a paragraph that names the model `best`, if the standard model made a result."""
+    if not any(record.model.startswith("standard") for record in records):
+        return ""
+    steps = re.sub("`(.*)`", r"<code>\1</code>", escape(advise_best()))
+    return f"<p>For more detail than the standard model gives, {steps} --overwrite, or choose Best in the web UI.</p>\n"
 
 
 def format_others(items: Sequence[RestoreItem]) -> Iterator[str]:
