@@ -67,6 +67,7 @@ def test_restore_takes_best_for_photographs_unless_something_else_is_asked(tmp_p
     item = plan_file(photo)
     assert item.model == "best"
     assert "best" in item.command
+    assert "best" in item.summary
     assert plan_file(photo, model="fast").model == "fast"
     assert plan_file(photo, preset="old-film").model == "auto-crisp"
     assert plan_file(photo, settings={"fast": True}).model == "auto-crisp"  # which best would refuse

@@ -3,6 +3,7 @@
 from collections.abc import Iterable
 from dataclasses import dataclass
 
+from image_core.models.catalogue import BEST
 from osediff_video.workflow.batch.planning import Opened
 from osediff_video.workflow.batch.task import Outcome
 from osediff_video.workflow.restore.settings import SPECS, Settings
@@ -36,7 +37,9 @@ class Choice:
     def describe(self, planned: Outcome) -> str:
         """Return a line such as "tape, 720x480: deinterlace, clean up, upscale to 1440x1080"."""
         steps = self.list_steps()
-        if self.settings.model_name != "none":
+        if self.settings.model_name == BEST:
+            steps.append(f"clean up with the model {BEST}")
+        elif self.settings.model_name != "none":
             steps.append("clean up")
         size = planned.size
         steps.append("keep the size" if size == planned.source_size else f"upscale to {format_size(size)}")
