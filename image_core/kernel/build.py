@@ -4,6 +4,8 @@ Needs the package ziglang, of the extra `kernel`: a compiler for every system in
 bytes. Who installs osediff-video gets them ready.
 """
 
+import hashlib
+import json
 import subprocess
 import sys
 from collections.abc import Mapping
@@ -12,6 +14,9 @@ from pathlib import Path
 from image_core.kernel.choice import BUILT
 
 HERE = Path(__file__).parent
+RECORD = HERE / "built.json"
+"""The hash of each committed library, and of the source that it was built from."""
+
 SOURCES = sorted(path.name for path in HERE.glob("*.c") if path.name != "windows.c")
 SYSTEMS: Mapping[str, tuple[str, str, tuple[str, ...]]] = {
     "linux-x86_64": ("x86_64-linux-gnu", "so", ("-fPIC",)),
@@ -42,21 +47,43 @@ ALONE = ("-shared", "-nostdlib", "-fno-builtin", "-g0", "-s")
 """No C library is needed, so that one file serves every Linux."""
 
 
+def list_arguments(systems: tuple[str, ...] = tuple(SYSTEMS)) -> dict[str, list[str]]:
+    """Return the compiler's arguments for each library of these systems, by its file name."""
+    arguments = {}
+    for system in systems:
+        target, ending, more = SYSTEMS[system]
+        for kind, options in KINDS[target.partition("-")[0]].items():
+            flags = ["-target", target, *options, *FLAGS, *WARNINGS, *ALONE]
+            arguments[f"{system}-{kind}.{ending}"] = [*flags, *SOURCES, *more]
+    return arguments
+
+
 def build(folder: Path, systems: tuple[str, ...] = tuple(SYSTEMS)) -> list[Path]:
     """Build the libraries of some systems into a folder. Raises subprocess.CalledProcessError."""
     folder.mkdir(exist_ok=True)
     made = []
-    for system in systems:
-        target, ending, more = SYSTEMS[system]
-        for kind, options in KINDS[target.partition("-")[0]].items():
-            made.append(folder / f"{system}-{kind}.{ending}")
-            compiler = [sys.executable, "-m", "ziglang", "cc", "-target", target, *options, *FLAGS, *WARNINGS, *ALONE]
-            subprocess.run([*compiler, *SOURCES, *more, "-o", str(made[-1].absolute())], cwd=HERE, check=True)
+    for name, arguments in list_arguments(systems).items():
+        made.append(folder / name)
+        command = [sys.executable, "-m", "ziglang", "cc", *arguments, "-o", str(made[-1].absolute())]
+        subprocess.run(command, cwd=HERE, check=True)
     for beside in (*folder.glob("*.pdb"), *folder.glob("*.lib")):  # for those who would link against them
         beside.unlink()
     return made
 
 
+def hash_libraries() -> dict[str, dict[str, str]]:
+    """Return the SHA-256 of each library in `BUILT`, and of its source: C files, headers and compiler arguments."""
+    # read as text, since Git may check out other line endings
+    files = {path.name: path.read_text(encoding="utf-8") for path in HERE.glob("*.[ch]")}
+    hashes = {}
+    for name, arguments in list_arguments().items():
+        source = json.dumps([files, arguments], sort_keys=True).encode()
+        library = (BUILT / name).read_bytes()
+        hashes[name] = {"source": hashlib.sha256(source).hexdigest(), "library": hashlib.sha256(library).hexdigest()}
+    return hashes
+
+
 if __name__ == "__main__":
     for path in build(BUILT):
         print(f"{path.name}: {path.stat().st_size:,} bytes")
+    RECORD.write_text(json.dumps(hash_libraries(), indent=1) + "\n", encoding="utf-8")
