@@ -64,7 +64,7 @@ def _own_cache(tmp_path_factory):
 @pytest.fixture(scope="session")
 def shared():
     if not SHARED.is_dir():
-        pytest.skip("no ../shared beside this checkout")
+        pytest.skip("no ../shared beside this checkout; see CONTRIBUTING.md")
     return SHARED
 
 

@@ -1,4 +1,4 @@
-name: release checks
+name: weekly checks
 on:
   schedule:
     - cron: "0 5 * * 1"
@@ -20,7 +20,7 @@ jobs:
           python-version: "3.13"
       - uses: mamba-org/setup-micromamba@v2 # for the emulated platforms
       - run: sudo apt-get update && sudo apt-get install -y --no-install-recommends wine wine64 binutils qemu-user libc6-arm64-cross
-      - run: .ci/${{ matrix.checks }}
+      - run: .ci/${{ matrix.checks }} --without-shared # which cannot be published; see CONTRIBUTING.md
         env:
           PIP_EXTRA_INDEX_URL: https://download.pytorch.org/whl/cpu
           UV_TORCH_BACKEND: cpu
