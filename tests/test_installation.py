@@ -1,16 +1,21 @@
 """An installation that lacks something says in one line what, and how to mend it."""
 
+import importlib
 import os
 import re
+import runpy
 import shlex
+import shutil
 import subprocess
 import sys
 import tomllib
+import venv
+import zipfile
 from pathlib import Path
 
 import pytest
 
-from image_core.device.installation import WITH_TORCH, complaint, import_complaint, pip_install, record
+from image_core.device.installation import WITH_TORCH, complaint, import_complaint, pip_install
 from image_core.kernel.choice import find_kernel
 
 pytestmark = pytest.mark.integration
@@ -51,10 +56,41 @@ def test_a_library_of_another_version_or_half_installed_is_named(tmp_path, name,
         assert re.search(rf"{found} \(versions that work: [^)]*[<>]=?\d[^)]*\): {command}$", line), line
 
 
-def test_a_damaged_library_is_installed_anew():
-    said = import_complaint(ImportError("no such symbol", name="PIL._imaging"), "")
-    assert said.startswith("no such symbol; pillow")
-    assert said.endswith(f'--force-reinstall --no-deps "pillow=={record("pillow")["Version"]}"')
+def write_wheel(folder, version):
+    """Write a wheel of the library `brittle`, whose dependency cannot be installed."""
+    info = f"brittle-{version}.dist-info"
+    files = {
+        "brittle/__init__.py": f"VERSION = {version!r}",
+        f"{info}/METADATA": f"Metadata-Version: 2.1\nName: brittle\nVersion: {version}\nRequires-Dist: absent\n",
+        f"{info}/WHEEL": "Wheel-Version: 1.0\nRoot-Is-Purelib: true\nTag: py3-none-any\n",
+    }
+    files[f"{info}/RECORD"] = "".join(f"{name},,\n" for name in (*files, f"{info}/RECORD"))
+    path = folder / f"brittle-{version}-py3-none-any.whl"
+    with zipfile.ZipFile(path, "w") as wheel:
+        for name, text in files.items():
+            wheel.writestr(name, text)
+    return path
+
+
+def test_a_damaged_library_is_installed_anew(tmp_path, monkeypatch):
+    """The advice is followed in an empty environment: it repairs that version, and touches nothing else."""
+    pip = pytest.importorskip("pip")
+    venv.create(tmp_path / "venv", symlinks=True)
+    [site] = tmp_path.glob("venv/lib/*/site-packages")
+    (site / "pip").symlink_to(Path(pip.__file__).parent)
+    write_wheel(tmp_path, "2.0")
+    shutil.unpack_archive(write_wheel(tmp_path, "1.0"), site, "zip")
+    (site / "brittle" / "__init__.py").write_text("raise ImportError('no such symbol')")
+    monkeypatch.syspath_prepend(site)
+    monkeypatch.setattr(sys, "executable", str(tmp_path / "venv" / "bin" / "python"))
+    with pytest.raises(ImportError) as failure:
+        importlib.import_module("brittle")
+
+    cause, _, command = import_complaint(failure.value, "").rpartition(": ")
+    assert "no such symbol" in cause and "brittle" in cause
+    offline = {"PIP_NO_INDEX": "1", "PIP_FIND_LINKS": str(tmp_path), "PIP_CONFIG_FILE": os.devnull}
+    subprocess.run(command, shell=True, env=offline, check=True)
+    assert runpy.run_path(site / "brittle" / "__init__.py")["VERSION"] == "1.0"
 
 
 def test_this_installation_has_what_its_metadata_asks_for():

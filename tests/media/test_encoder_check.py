@@ -6,6 +6,8 @@ import sys
 import threading
 
 import av.logging
+import cv2
+import numpy as np
 import pytest
 
 from image_core.errors import OutputError
@@ -13,7 +15,7 @@ from osediff_video.encoding import Encoding
 from osediff_video.media.writing.encoder import plan_encoder
 from osediff_video.media.writing.encoder_check import try_encoder
 from osediff_video.media.writing.encoder_log import refusing_ignored
-from tests.support.media_files import copy, info, write_video
+from tests.support.media_files import HEIGHT, WIDTH, copy, info, read, read_times, write_video
 
 FORMATS = {".mp4": "mp4", ".mkv": "matroska", ".mov": "mov", ".webm": "webm"}
 
@@ -109,9 +111,17 @@ def test_ten_bits_go_through_a_pipe_as_y4m():
 def test_two_frames_of_hevc_are_written_whatever_memory_held(tmp_path):
     """glibc fills what it hands out, where it is told to."""
     source = write_video(tmp_path / "in.mkv", [0, 512])
-    command = [sys.executable, "-m", "cli", "upscale", source, "--codec", "libx265"]
+    target = tmp_path / "out.mkv"
+    command = [sys.executable, "-m", "cli", "upscale", source, "-o", target, "--codec", "libx265"]
     dirty = os.environ | {"MALLOC_PERTURB_": "1"}
     subprocess.run(command, env=dirty, check=True)
+    with av.open(target) as container:
+        assert container.streams.video[0].codec_context.name == "hevc"
+    assert read_times(target) == read_times(source)
+    originals = np.stack([frame.image for frame in read(source)]).astype(float)
+    reduced = [cv2.resize(frame.image, (WIDTH, HEIGHT), interpolation=cv2.INTER_AREA) for frame in read(target)]
+    errors = np.array([np.abs(originals - image).mean((1, 2, 3)) for image in reduced])
+    assert errors.argmin(1).tolist() == [0, 1] and errors.diagonal().max() < 4, errors
 
 
 def test_overlapping_trials_restore_the_log_level():
