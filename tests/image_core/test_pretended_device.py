@@ -13,6 +13,7 @@ from PIL import Image
 from safetensors.torch import save_file
 from torchvision.models.optical_flow import raft_small
 
+from image_core.device.processor import processor_features
 from image_core.models.catalogue import EMBEDDED
 from image_core.models.official import Ingredients, import_official, make_bundle
 from tests.support.media_files import sample_image, write_video
@@ -39,8 +40,10 @@ def folder(tmp_path_factory):
     draw = np.random.default_rng(5)
     Image.fromarray(draw.integers(0, 256, (40, 56, 3), dtype=np.uint8)).save(folder / "in.png")
     images = [np.clip(sample_image(n, 48, 64) + draw.integers(-20, 20, (48, 64, 3)), 0, 255) for n in range(5)]
+    # x264's AVX-512 code reads memory that nobody wrote, and would make another clip in each run
+    options = {"x264-params": "asm=avx2"} if "avx512f" in processor_features() else None
     write_video(folder / "in.mkv", [40 * n for n in range(5)], time_base=Fraction(1, 1000), last_duration=40,
-                images=[image.astype(np.uint8) for image in images], size=(48, 64))  # fmt: skip
+                images=[image.astype(np.uint8) for image in images], size=(48, 64), options=options)  # fmt: skip
     torch.manual_seed(0)
     save_file(raft_small(weights=None, progress=False).state_dict(), folder / "raft.safetensors")
     write_images(folder / "images")
