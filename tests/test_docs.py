@@ -31,6 +31,7 @@ PACKAGES = r"(?:image_core|osediff_video|train|cli|tests|benchmarks|docs|samples
 CODE = ("image_core", "osediff_video", "train", "cli")
 MAX_MANUAL_WORDS = 21_000
 FOREIGN_OPTIONS = {
+    "--without-shared",
     "--peer",
     "--cache",
     "--cases",
