@@ -64,10 +64,11 @@ def test_two_processes_stop_together_and_follow_the_chain(group):
     """Precision changes between the stages, and each begins from what the first process alone has written."""
     assert group.said["chain checked"].count("a step: ") == 3
     assert "step 1 of 2" in group.said["chain stopped"].splitlines()[-1]
-    for name in ("first", "prior", "last"):
+    logged_steps = {"first": [1, 2], "prior": [2], "last": [2]}  # a run logs the step at which it stops
+    for name, steps in logged_steps.items():
         content = read_run(group.folder / "runs" / name)
         assert (content["step"], content["items_per_step"]) == (2, 2)
-        assert [line["step"] for line in log(group.folder / "runs" / name)] == [2]
+        assert [line["step"] for line in log(group.folder / "runs" / name)] == steps
 
 
 def test_two_processes_with_batch_2_are_one_with_batch_4(group):
