@@ -6,7 +6,6 @@ Mesa's software driver (package mesa-vulkan-drivers of Debian) stands for a card
 import os
 import sys
 from collections import Counter
-from types import SimpleNamespace
 
 import numpy as np
 import pytest
@@ -17,6 +16,7 @@ from torch import nn
 from image_core.autoencoder import LiteAutoencoder, LiteAutoencoderConfig
 from image_core.device.silence import silence
 from image_core.device.workers import WorkerLayout
+from image_core.engines.interface import LoadSpec
 from image_core.generator import Generator
 from image_core.kernel.feedforward import Conv, candidates
 from image_core.kernel.usable import shared_binding
@@ -57,7 +57,8 @@ def on_card(driver):  # noqa: ARG001
     from image_core.engines.ncnn import NcnnEngine
     from image_core.vulkan.modules import move_modules
 
-    engine = NcnnEngine(SimpleNamespace(report=pytest.fail, device="cpu", half=False), lambda: 1)
+    spec = LoadSpec(None, UpscaleOptions(), "cpu", "float32", "float32", "vulkan", report=pytest.fail)
+    engine = NcnnEngine(spec, lambda: 1)
     return move_modules(made(), engine.load_graph)
 
 
