@@ -229,16 +229,21 @@ def test_a_full_disk_is_said_and_the_work_is_kept(video, tmp_path):
 
 
 @pytest.mark.slow
-def test_a_disk_that_takes_no_more_is_said_and_the_work_is_kept(video, tmp_path):
-    """A file-size limit stands for the full disk: the same failed write, in any environment."""
+@pytest.mark.parametrize(
+    ("is_full", "words"), [(True, ("failed", "again")), (False, ("too large", "out.mkv.osediff", "another disk"))]
+)
+def test_a_disk_that_takes_no_more_is_said_and_the_work_is_kept(video, tmp_path, is_full, words):
+    """A file-size limit also stands for the full disk: the same failed write, if its number is not recognised."""
     target = tmp_path / "out.mkv"
-    code = """
-import resource, sys
+    code = f"""
+import errno, resource, sys
 from pathlib import Path
 from image_core.errors import OutputError
 from osediff_video.encoding import Encoding
 from tests.support.plain_resize import PlainResize
 from osediff_video.run import upscale_video
+if {is_full}:
+    errno.EFBIG = -1
 resource.setrlimit(resource.RLIMIT_FSIZE, (40_000, 40_000))
 try:
     upscale_video(Path(sys.argv[1]), Path(sys.argv[2]), PlainResize(), Encoding("ffv1"))
@@ -248,7 +253,7 @@ except OutputError as error:
     environment = {**os.environ, "PYTHONPATH": str(ROOT)}
     command = [sys.executable, "-c", code, str(video), str(target)]
     output = subprocess.run(command, cwd=ROOT, env=environment, capture_output=True, text=True, check=True).stdout
-    assert "failed" in output and "again" in output and not target.exists()
+    assert all(word in output for word in words) and not target.exists()
     assert copy(video, target, Encoding("ffv1"), temporal="pixel").verification.ok
 
 
