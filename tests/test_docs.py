@@ -29,7 +29,8 @@ PAGES = [ROOT / "README.md", ROOT / "CONTRIBUTING.md", ROOT / "benchmarks" / "RE
 NAMES = ("osediff", "osediff-video")
 PACKAGES = r"(?:image_core|osediff_video|train|cli|tests|benchmarks|docs|samples|examples)"
 CODE = ("image_core", "osediff_video", "train", "cli")
-MAX_MANUAL_WORDS = 21_000
+MAX_PAGE_WORDS = 2_500
+LONGER_PAGES = {"results.md": 4_000}
 FOREIGN_OPTIONS = {
     "--without-shared",
     "--peer",
@@ -286,10 +287,11 @@ def test_every_page_is_in_the_index():
     assert listed == pages - {"index"}
 
 
-def test_the_manual_is_within_its_word_limit():
+def test_every_page_of_the_manual_is_within_its_word_limit():
     """Words are counted as by `wc -w`, without the two generated references."""
     pages = [path for path in DOCS.glob("*.md") if path.name not in ("cli.md", "python.md")]
-    assert sum(len(read(path).split()) for path in pages) <= MAX_MANUAL_WORDS
+    for path in pages:
+        assert len(read(path).split()) <= LONGER_PAGES.get(path.name, MAX_PAGE_WORDS), path.name
 
 
 def test_the_reference_of_commands_describes_an_option_of_upscale_once():
