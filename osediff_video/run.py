@@ -7,7 +7,6 @@ from contextlib import closing
 from dataclasses import dataclass, replace
 from pathlib import Path
 
-from image_core.errors import OutputError
 from image_core.upscalers.clips import ClipUpscaler
 from image_core.upscalers.integrated_gpu import move_to_faster_device
 from image_core.upscalers.interface import Upscaler
@@ -15,7 +14,6 @@ from osediff_video.chain import build_pipeline
 from osediff_video.encoding import Encoding
 from osediff_video.job.awake import staying_awake
 from osediff_video.job.begin import plan_run
-from osediff_video.job.encoder_pace import could_use_hardware, with_encoder_hint
 from osediff_video.job.finalize import count, finish_job
 from osediff_video.job.finished import Finished
 from osediff_video.job.folder import Job
@@ -25,12 +23,10 @@ from osediff_video.job.other_container import take_over
 from osediff_video.job.resume import choose_job_model, running_job
 from osediff_video.media.verify import Verification
 from osediff_video.media.writing.stdout import write_pipe
+from osediff_video.missing_segments import make_segments
 from osediff_video.options import Order, VideoOptions
 from osediff_video.plan import VideoPlan
-from osediff_video.processes.pool import share_segments
 from osediff_video.runner.pipeline import Numbered
-from osediff_video.runner.segments import write_segments
-from osediff_video.sources.bookmarks import Bookmarks
 from osediff_video.stages.pace import InTime
 from osediff_video.suffixes import PIPE
 from osediff_video.target import TargetExistsError
@@ -38,9 +34,6 @@ from osediff_video.types import Faults, Frame
 
 DEFAULTS = VideoOptions()
 LONG_JOB_PIXELS = 2e8  # 20 seconds of a DVD
-
-MOST_ATTEMPTS = 3
-"""How often segments are made before a disk that gives back something else is given up."""
 LONGEST_START_S = 120
 
 
@@ -232,34 +225,6 @@ def job_result(
     check, notes, faults = finish_job(plan, job, report)
     elapsed_s = time.monotonic() - started
     return Result(plan.target, frames, resumed, elapsed_s, (*plan.notes, *notes), faults, check)
-
-
-def make_segments(plan: VideoPlan, upscaler: Upscaler, job: Job, report: Callable[[int], None]) -> None:
-    """Encode the segments that the job lacks, again where the disk does not return what was written.
-
-    report: called with the number of frames encoded after those of finished segments. Raises OutputError where that
-    is so time and again.
-    """
-    for upgrade in job.notes:
-        upscaler.report(f"note: {upgrade}")
-    length, first_pass, pipeline = plan.segment_frames, job.first_pass, build_pipeline(plan, upscaler, job)
-    for _ in range(MOST_ATTEMPTS):
-        for first, after in () if share_segments(pipeline, upscaler, job, report) else job.gaps():
-            begin, end = first * length, None if after is None else after * length
-            if first_pass is None:
-                bookmark = job.segments[first - 1].bookmark if first else None
-            else:
-                bookmark = first_pass.bookmarks[first]
-            bookmarks = Bookmarks(length, pipeline.lead_frames, bookmark)
-            with closing(pipeline.frames(begin, end, bookmarks, for_encoder=True)) as results:
-                hints = could_use_hardware(plan, upscaler.is_on_gpu)
-                frames = with_encoder_hint(results, upscaler.report) if hints else results
-                write_segments(frames, job.folder, plan, bookmarks, report, job.add, job.begin)
-        damaged = job.drop_damaged()
-        if damaged is None:
-            return
-        upscaler.report(f"segment {damaged} does not match its hash: it is encoded again")
-    raise OutputError(f"{job.folder}: finished segments are damaged each time they are read; check the disk")
 
 
 def run_pipe(plan: VideoPlan, upscaler: Upscaler, progress: Callable[[Progress], None]) -> Result:

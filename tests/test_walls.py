@@ -103,7 +103,7 @@ def test_train_reaches_into_video_only_for_media_flow_and_metrics():
 
 
 VIDEO_LAYERS = [
-    "suffixes quoting disc types encoding parsing prefetch search_path",
+    "suffixes quoting disc types encoding parsing prefetch search_path litter",
     "target stage flow color",
     "warmup fields metadata",
     "images",
@@ -118,6 +118,7 @@ VIDEO_LAYERS = [
     "runner",
     "chain",
     "processes",
+    "missing_segments",
     "run",
     "api",
     "workflow farm",

@@ -12,9 +12,10 @@ from osediff_video.job.finalize import count
 from osediff_video.job.folder import Job
 from osediff_video.job.manifest import build_manifest
 from osediff_video.job.resume import choose_job_model, running_job
+from osediff_video.missing_segments import make_segments
 from osediff_video.options import Order
 from osediff_video.plan import VideoPlan, plan_video
-from osediff_video.run import Progress, make_segments
+from osediff_video.run import Progress
 
 
 @dataclass(frozen=True)

@@ -55,7 +55,7 @@ def finish_job(plan: VideoPlan, job: Job, progress: PassProgress) -> tuple[Verif
         check = verify_result(plan, part, assembled.payloads, track, segments, cut, faults)
         notes += assembled.notes
     else:
-        export_images(plan, job.folder, segments, part, made)
+        export_images(plan, job.folder, segments, part, made, progress)
         check, notes = None, []
     notes += copy_date(plan.path, part) if plan.options.keep_date else []
     job.check_sources()
@@ -89,12 +89,14 @@ def cut_of(plan: VideoPlan, segments: list[Segment]) -> Cut:
     return Cut(min(segments[0].order) * plan.encoder.time_base / options.slowdown, end_s, slowdown=options.slowdown)
 
 
-def export_images(plan: VideoPlan, folder: Path, segments: list[Segment], part: Path, made: str | None) -> None:
+def export_images(
+    plan: VideoPlan, folder: Path, segments: list[Segment], part: Path, made: str | None, progress: PassProgress
+) -> None:
     """Decode the segments to a GIF or a folder of frames. made: what was done. Raises OutputError or MediaError."""
     if plan.suffix:
         export_gif(folder, segments, plan.encoder, part, with_record(gif_tags(plan.path), made))
     else:
-        export_folder(folder, segments, plan.encoder, part, plan.kept_names, find_sampling(plan.info))
+        export_folder(folder, segments, plan.encoder, part, plan.kept_names, find_sampling(plan.info), progress)
 
 
 def assembly_of(plan: VideoPlan, track: Track, cut: Cut, jumps: tuple[Jump, ...], made: str | None) -> Assembly:

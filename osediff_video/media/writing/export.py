@@ -23,6 +23,7 @@ from osediff_video.media.container import ffmpeg_name, open_container, reason
 from osediff_video.media.gif_tags import GifTags, write_comment
 from osediff_video.media.interlace.frames import pulled
 from osediff_video.media.writing.encoder import EncoderPlan
+from osediff_video.media.writing.reencode import PassProgress
 from osediff_video.media.writing.segment import Segment
 from osediff_video.suffixes import frame_name
 from osediff_video.types import ImageArray, Plane
@@ -49,7 +50,13 @@ def choose_layout(plan: EncoderPlan) -> str:
 
 
 def export_folder(
-    folder: Path, segments: list[Segment], plan: EncoderPlan, target: Path, kept: Sequence[str], sampling: Sampling
+    folder: Path,
+    segments: list[Segment],
+    plan: EncoderPlan,
+    target: Path,
+    kept: Sequence[str],
+    sampling: Sampling,
+    progress: PassProgress,
 ) -> None:
     """Write the frames into `target`, which must not exist. Raises OutputError.
 
@@ -64,6 +71,7 @@ def export_folder(
             path = target / (kept[pts] if kept else frame_name(plan.frames, number))
             image = wrap_frame(cast(ImageArray, pixels[..., :3]), alpha, plan.color, sampling)
             write_image(path, image.fitted(path.suffix, plan.background)[0])  # what is lost is noted in the plan
+            progress(1, number)
     except (OSError, av.FFmpegError) as error:
         raise OutputError(
             f"{target}: writing the frames failed ({reason(error)}); run the same command again to resume"
