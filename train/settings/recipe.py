@@ -56,11 +56,12 @@ class Recipe:
     """Hold all settings of one run.
 
     model: "cascade" is a small one-step generator that starts from the output of a compact model.
+    "miniature" is the tiny base of the demo, in the folder sd21.base.
     stage: what is learnt; "autoencoder" and "prior" are steps on the way of the lite model.
     """
 
     name: str = "lite"
-    model: Literal["lite", "sd21", "compact", "cascade"] = "lite"
+    model: Literal["lite", "sd21", "compact", "cascade", "miniature"] = "lite"
     stage: Literal["generator", "autoencoder", "prior"] = "generator"
     start: StartConfig = field(default_factory=StartConfig)
     lite: LiteShape = field(default_factory=LiteShape)

@@ -6,13 +6,12 @@ from torch import Tensor
 
 from train.batch import Batch
 from train.losses import vsd
-from train.schedule import LEVELS
 from train.settings.losses import VsdConfig
 
 
 @dataclass(frozen=True)
 class Distillation:
-    """Draw the noise and the timesteps of both VSD losses. alpha_bars: (1000,), on the device of the latents."""
+    """Draw the noise and the timesteps of both VSD losses. alpha_bars: (timesteps,), on the latents' device."""
 
     config: VsdConfig
     alpha_bars: Tensor
@@ -36,7 +35,7 @@ class Distillation:
             score,
             batch.made_latent,
             noise=batch.normal("critic/noise", batch.made_latent.shape[1:]),
-            timesteps=batch.integers("critic/t", 0, LEVELS),
+            timesteps=batch.integers("critic/t", 0, len(self.alpha_bars)),
             alpha_bars=self.alpha_bars,
             embedding=batch.embedding,
         )
