@@ -63,17 +63,16 @@ def load_lpips(network: Literal["vgg", "alex"], backbone: Path | None = None) ->
     """Load LPIPS on VGG16 (for training) or AlexNet (for the published tables), on the CPU.
 
     backbone: torchvision's state dict of that network; by default the one in torch's hub cache. Nothing is downloaded:
-    raises CheckpointError with the manual steps when the file is missing, and when it holds another network.
+    raises CheckpointError with a command that downloads it when the file is missing, and when it holds another network.
     """
     if network not in BACKBONES:
         raise ValueError(f"network must be one of {', '.join(BACKBONES)}, got {network!r}")
     url = BACKBONES[network]
     path = backbone or Path(torch.hub.get_dir()) / "checkpoints" / url.rpartition("/")[2]
     if not path.is_file():
-        hint = "" if backbone else ", or give its path"
         raise CheckpointError(
-            f"{path}: no such file. LPIPS ({network}) needs torchvision's ImageNet weights: download {url} on any "
-            f"machine and put it there{hint}"
+            f"{path}: no such file. LPIPS ({network}) needs torchvision's ImageNet weights; download them with "
+            f'`curl -fL --create-dirs -o "{path}" {url}`'
         )
     with warnings.catch_warnings():
         # the package asks torchvision for an empty network in words of an older version

@@ -42,6 +42,7 @@ NOT_RUN = {
     r"^bench": "takes minutes: see tests/commands/test_bench.py",
     r"^eval .*--(paper|also)": "downloads the weights of its metrics",
     r"^train (?!.*(lite-one-stage|generator=lite ))": "needs data sets or earlier stages: see tests/train",
+    r"--model my-osediff": "needs the fine-tuned model: see tests/train/test_guide.py",
 }
 """Commands that are only parsed, by `test_docs.py`, and why."""
 

@@ -7,7 +7,9 @@ from typing import Any
 
 from image_core.bundle import EMBEDDED, Bundle
 from image_core.errors import RecipeError
+from train.compat.runs import is_older_run
 from train.data.files import find_sources
+from train.prompts import with_negative_prompt
 from train.settings.data import DataConfig
 from train.settings.read import SHIPPED, build
 from train.settings.recipe import Recipe
@@ -18,6 +20,7 @@ PATHS = (
     ("data", "latent"),
     ("loss", "lpips_backbone"),
     ("sd21", "base"),
+    ("sd21", "tagger"),
     ("start", "generator"),
     ("start", "prior"),
 )
@@ -31,7 +34,7 @@ def choose_name(recipe: Recipe, out: Path) -> str:
 
 def provenance(recipe: Recipe, content: Mapping[str, Any], commit: str, parent: Bundle | None = None) -> dict[str, Any]:
     """Record what made these weights. Paths are shortened to their last part: they are of one machine only."""
-    settings = dataclasses.asdict(recipe)
+    settings = dataclasses.asdict(as_trained(recipe, content))
     for section, key in PATHS:
         settings[section][key] = Path(settings[section][key]).name
     shots = recipe.data.shots
@@ -40,6 +43,8 @@ def provenance(recipe: Recipe, content: Mapping[str, Any], commit: str, parent: 
     settings["data"]["lists"] = [Path(name).name for name in recipe.data.lists]
     data = describe_data(build(DataConfig, content["recipe"]["data"], "checkpoint: data"))
     card: dict[str, Any] = {"data": f"{data}; {recipe.data.licence}" if recipe.data.licence else data}
+    if recipe.model == "sd21" and not is_older_run(content):
+        card["trained_with_prompts"] = " and ".join(content["prompts"]) or "none"
     if parent is not None:
         card["fine_tuned_from"] = {"name": parent.config.name, "data": parent.config.card.get("data")}
     return card | {
@@ -50,11 +55,19 @@ def provenance(recipe: Recipe, content: Mapping[str, Any], commit: str, parent: 
     }
 
 
+def as_trained(recipe: Recipe, content: Mapping[str, Any]) -> Recipe:
+    """Return the recipe with the sampling and the negative prompt that the run of a checkpoint has used."""
+    if not is_older_run(content):
+        return with_negative_prompt(recipe, content["prompts"])
+    stored = build(Recipe, content["recipe"], "checkpoint: recipe")
+    return dataclasses.replace(recipe, data=stored.data, vsd=stored.vsd)
+
+
 def describe_data(data: DataConfig) -> str:
     """Return the folders and lists of a run, with the numbers of training files if they are still there."""
     try:
         training, _ = find_sources(data)
-        images = f"{len(training.images)} images"
+        images = f"{len(set(training.images))} images"
         videos = f"{sum(video.name not in data.shots.holdout for video in training.videos)} videos"
     except RecipeError:
         images = "images"

@@ -13,8 +13,11 @@ from accelerate.utils import broadcast_object_list
 from image_core.device.peak_memory import peak_ram, peak_vram
 from image_core.errors import RecipeError
 from train.data.material import held_out, open_material
+from train.data.samples import Sample
 from train.loop import run
+from train.preflight import check_weights
 from train.progress import ReportActivity
+from train.prompts import choose_prompts
 from train.runs import Run
 from train.settings.recipe import Recipe
 from train.stage import Stage, build_stage
@@ -42,9 +45,9 @@ def check(runs: Sequence[Run], activity: ReportActivity = lambda _: None) -> Ite
 def _check_one(recipe: Recipe, out: Path, trials: Path, activity: ReportActivity) -> Iterator[str]:
     activity("preparing a training sample")
     recipe = with_start_shape(with_starts(recipe, out.parent, trials), trials / out.name)
-    _, high, caption = open_material(recipe.data, recipe.loop.seed, 1)[0]
-    prompt = f", caption {caption!r}" if recipe.model == "sd21" else ""  # the other models read no text
-    yield f"data: items of {high.shape[0]} x {high.shape[-1]} x {high.shape[-2]} px{prompt}"
+    samples = open_material(recipe.data, recipe.loop.seed, 1)
+    check_weights(recipe)
+    yield _describe_sample(recipe, samples[0])
     if recipe.loop.validate_every or recipe.loop.sample_every:
         count = len(held_out(recipe.data, activity))
         yield f"validation: {count} samples; data.holdout reserves {recipe.data.holdout} files"
@@ -58,6 +61,15 @@ def _check_one(recipe: Recipe, out: Path, trials: Path, activity: ReportActivity
     yield f"memory before activations: {weights / GB:.2f} GB of weights, {learning / GB:.2f} GB to move them"
     del stage
     yield from _two_steps(recipe, out, trials / out.name, activity)
+
+
+def _describe_sample(recipe: Recipe, sample: Sample[str]) -> str:
+    frames, _, height, width = sample.high.shape
+    line = f"data: items of {frames} x {width} x {height} px"
+    if recipe.model != "sd21":  # the other models read no text
+        return line
+    prompts, _ = choose_prompts(recipe, torch.device("cpu"))
+    return f"{line}, caption {prompts([sample.high], [sample.caption])[0]!r}"
 
 
 def memory(stage: Stage, recipe: Recipe) -> tuple[int, int]:

@@ -1,5 +1,6 @@
 """Train, read top to bottom: from a recipe to checkpoints, for every model and stage, on one machine or many."""
 
+import logging
 import math
 import time
 from collections.abc import Mapping
@@ -15,10 +16,13 @@ from torch.distributed.tensor import DTensor
 
 from image_core.errors import OseDiffError
 from train.batch import Batch
-from train.data.material import held_out, open_material
+from train.compat.runs import describe_update
+from train.data.material import held_out_samples, open_material
 from train.data.samples import training_batches
 from train.item_random import ItemRandom
+from train.preflight import check_weights, describe_holdout
 from train.progress import Journal, ReportActivity, ReportStep, TrainingProgress
+from train.prompts import TrainingPrompts, choose_prompts, with_negative_prompt
 from train.schedule import learning_rate_share
 from train.settings.recipe import Recipe
 from train.stage import build_stage
@@ -56,11 +60,18 @@ def run(
         return saved["step"]
     activity("loading the data and the model")
     samples = open_material(recipe.data, config.seed, config.steps * per_step)
+    check_weights(recipe)
+    prompts, notes = choose_prompts(recipe, device, saved.get("prompts") if saved else None)
+    notes += describe_holdout(recipe.data)
+    if saved:
+        notes += describe_update(saved, recipe.data.enlarge, recipe.data.whole)
+    for note in notes if accelerator.is_main_process else ():
+        logging.getLogger(__name__).error(note)  # the command hides the warnings of libraries
     torch.manual_seed(config.seed)  # new weights are the same in every process
     # a checkpoint holds all of a lite model, whose start may have been replaced since; freeze_base requires a start
     is_complete = saved and recipe.model == "lite" and not recipe.lora.freeze_base
     started = replace(recipe, start=replace(recipe.start, generator="")) if is_complete else recipe
-    stage = build_stage(with_starts(started, out.parent), device)
+    stage = build_stage(with_negative_prompt(with_starts(started, out.parent), prompts.sources), device)
     state = TrainState(stage.modules, stage.learning_rates, config, per_step)
     for turn in stage.modules:
         if accelerator.distributed_type == DistributedType.FSDP:  # it cuts memory into rows: not channels last
@@ -72,8 +83,8 @@ def run(
 
     journal = Journal(out, report, silent=not accelerator.is_main_process)
     progress = TrainingProgress(config.steps, per_step, state.step, lambda value: accelerator.reduce(value, "mean"))
-    is_validated = any(0 < every <= config.steps for every in (config.validate_every, config.sample_every))
-    validation = Validation(held_out(recipe.data, activity), device) if is_validated else None
+    is_validated = config.validate_every or config.sample_every
+    validation = prepare_validation(recipe, prompts, device, activity) if is_validated else None
     activity(f"step {state.step + 1} of {config.steps}")
     first_pass = state.step * config.accumulate
     stream = training_batches(samples, config.batch, first_pass, recipe.data.workers, rank, world)
@@ -81,7 +92,7 @@ def run(
         items = range(number * per_pass + rank * config.batch, number * per_pass + (rank + 1) * config.batch)
         low, high = (frames.flatten(0, 1).to(device, non_blocking=True) for frames in (sample.low, sample.high))
         draws = ItemRandom(config.seed, items, device)
-        batch = Batch(low, high, sample.caption, len(low) // config.batch, draws, state.step)
+        batch = Batch(low, high, prompts(sample.high, sample.caption), len(low) // config.batch, draws, state.step)
         with accelerator.accumulate(*stage.modules.values()), accelerator.autocast():
             for turn, module in stage.modules.items():
                 optimizer = state.optimizers[turn]
@@ -110,17 +121,16 @@ def run(
         if time.monotonic() >= deadline:
             accelerator.set_trigger()
         late = deadline < math.inf and accelerator.check_trigger()  # in all processes or in none: their clocks differ
-        is_last = state.step == config.steps or late
-        if due(state.step, config.log_every) or is_last:
+        if due(state.step, config.log_every, config.steps) or late:
             journal.write(progress.tell(state.step))
         if validation:
             with state.averaged():  # in every process, though one writes it down: wrapped modules talk to each other
-                if due(state.step, config.validate_every):
+                if due(state.step, config.validate_every, config.steps):
                     journal.write({"step": state.step, **stage.scores(validation)})
-                if due(state.step, config.sample_every):
+                if due(state.step, config.sample_every, config.steps):
                     journal.show(state.step, stage.samples(validation))
-        if due(state.step, config.checkpoint_every) or is_last:
-            content = state.content(recipe)
+        if due(state.step, config.checkpoint_every, config.steps) or late:
+            content = state.content(recipe, prompts.sources)
             if accelerator.is_main_process:
                 save_checkpoint(content, out, config.keep)
         if late:
@@ -131,8 +141,17 @@ def run(
     return state.step
 
 
-def due(step: int, every: int) -> bool:
-    return every > 0 and step % every == 0
+def due(step: int, every: int, last_step: int) -> bool:
+    return every > 0 and (step % every == 0 or step == last_step)
+
+
+def prepare_validation(
+    recipe: Recipe, prompts: TrainingPrompts, device: torch.device, activity: ReportActivity
+) -> Validation:
+    """Return the held-out images, with prompts from the same source as in training."""
+    samples = held_out_samples(recipe.data, activity)
+    texts = prompts([sample.high[None] for sample in samples], [sample.caption for sample in samples])
+    return Validation([(sample.low, sample.high) for sample in samples], device, texts)
 
 
 def keep_batch(out: Path, turn: str, batch: Batch, losses: Mapping[str, Tensor]) -> str:

@@ -8,6 +8,7 @@ from typing import NamedTuple
 
 from image_core.errors import RecipeError
 from train.loop import run
+from train.preflight import check_lpips
 from train.progress import ReportActivity, ReportStep
 from train.settings.read import find_recipe, load_recipe
 from train.settings.recipe import Recipe
@@ -62,6 +63,9 @@ def train_runs(
     yielded. At least one step is done. Raises what `run` of train/loop.py raises.
     """
     deadline = time.monotonic() + 60 * minutes
+    for later in runs[1:]:  # now, not after hours of the runs before
+        if not find_checkpoint(later.folder):
+            check_lpips(later.recipe.loss)
     for one in runs:
         step = run(one.recipe, one.folder, report, deadline, activity=activity)
         yield one, step

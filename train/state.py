@@ -13,6 +13,7 @@ from torch.distributed.checkpoint.state_dict import StateDictOptions, get_state_
 
 from image_core.errors import OutputError, RecipeError
 from image_core.storage.files import replacing
+from train.compat.runs import is_older_run, list_updated_keys
 from train.muon import Muon
 from train.settings.loop import LoopConfig
 from train.settings.model import StartConfig
@@ -22,6 +23,7 @@ from train.settings.recipe import Recipe
 RUN_FORMAT = 1
 FREE = {
     "name",
+    "sd21.tagger",
     *(f"data.{name}" for name in ("folder", "latent", "licence", "workers", "pool.folder")),
     *(f"data.shots.{name}" for name in ("folder", "fonts", "faces")),
     *(f"loop.{name}" for name in ("batch", "accumulate", "device", "keep")),
@@ -76,8 +78,11 @@ class TrainState:
             for name, weight in live.items():
                 current[name].data = weight
 
-    def content(self, recipe: Recipe) -> dict[str, Any]:
-        """Return all of it on the CPU, without the names that wrappers add. In a group every process must call this."""
+    def content(self, recipe: Recipe, prompts: list[str]) -> dict[str, Any]:
+        """Return all of it on the CPU, without the names that wrappers add. In a group every process must call this.
+
+        prompts: where the run's prompts come from, as `TrainingPrompts.sources`.
+        """
         keeps_frozen = recipe.lora.freeze_base  # that base is small, and its own run may be trained further
         options = StateDictOptions(full_state_dict=True, cpu_offload=True, ignore_frozen_params=not keeps_frozen)
         idle = [optimizer for optimizer in map(_plain, self.optimizers.values()) if not optimizer.state]
@@ -91,6 +96,7 @@ class TrainState:
         return {
             "format": RUN_FORMAT,
             "recipe": dataclasses.asdict(recipe),
+            "prompts": prompts,
             "step": self.step,
             "items_per_step": self.items_per_step,
             "modules": {name: model for name, (model, _) in states.items()},
@@ -216,6 +222,8 @@ def _check_continues(content: dict[str, Any], recipe: Recipe, items_per_step: in
     then = build(Recipe, content["recipe"], f"{where}: recipe")  # settings younger than the file get their defaults
     old, new = _flat(dataclasses.asdict(then)), _flat(dataclasses.asdict(recipe))
     free = FREE | ({"loop.steps"} if recipe.loop.schedule == "constant" else set())  # else it shapes the learning rate
+    if is_older_run(content):
+        free |= list_updated_keys(new)
     changed = [
         f"{key} was {old.get(key)!r}, is {new.get(key)!r}"
         for key in sorted(old.keys() | new.keys())

@@ -15,26 +15,27 @@ SHOWN = 4
 Pair = tuple[Tensor, Tensor]
 
 
-Restore = Callable[[Tensor], Tensor]
-"""From (B, 3, H, W) in [-1, 1], enlarged, sides multiples of 64, to the like."""
+Restore = Callable[[Tensor, str], Tensor]
+"""From (B, 3, H, W) in [-1, 1], enlarged, sides multiples of 64, and a prompt, to the like."""
 
 
 class Validation:
     """Score held-out images.
 
-    pairs: (low, high), each (3, H, W) in [-1, 1], low already enlarged.
+    pairs: (low, high), each (3, H, W) in [-1, 1], low already enlarged. prompts: one for each pair; empty by default.
     """
 
-    def __init__(self, pairs: Sequence[Pair], device: torch.device) -> None:
+    def __init__(self, pairs: Sequence[Pair], device: torch.device, prompts: Sequence[str] = ()) -> None:
         self.pairs, self.device = pairs, device
+        self.prompts = prompts or [""] * len(pairs)
         self.lpips = _lpips_if_here()
 
     @torch.no_grad()
     def scores(self, restore: Restore) -> dict[str, float]:
         """Return mean PSNR and SSIM on luma (osediff_video/metrics/image.py), and LPIPS (Alex) if it has weights."""
         rows = []
-        for low, high in self.pairs:
-            result = self._restore(restore, low)
+        for (low, high), prompt in zip(self.pairs, self.prompts, strict=True):
+            result = self._restore(restore, low, prompt)
             (a,), (b,) = to_images(result[None], np.uint8), to_images(high[None], np.uint8)
             row = {"psnr": psnr(luma(a), luma(b)), "ssim": ssim(luma(a), luma(b))}
             if self.lpips is not None:
@@ -45,11 +46,12 @@ class Validation:
     @torch.no_grad()
     def shown(self, restore: Restore) -> list[list[Tensor]]:
         """Return low, result and high of the first few."""
-        return [[low, self._restore(restore, low), high] for low, high in self.pairs[:SHOWN]]
+        first = zip(self.pairs[:SHOWN], self.prompts[:SHOWN], strict=True)
+        return [[low, self._restore(restore, low, prompt), high] for (low, high), prompt in first]
 
-    def _restore(self, restore: Restore, low: Tensor) -> Tensor:
+    def _restore(self, restore: Restore, low: Tensor, prompt: str) -> Tensor:
         padded = pad_to_multiple(low[None], 64).to(self.device)
-        return crop(restore(padded).cpu(), *low.shape[-2:])[0]
+        return crop(restore(padded, prompt).cpu(), *low.shape[-2:])[0]
 
 
 def _lpips_if_here() -> nn.Module | None:

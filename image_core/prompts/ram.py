@@ -13,6 +13,8 @@ from image_core.errors import CheckpointError
 from image_core.prompts.tagger import Tagger, TaggerConfig, build_tagger
 from image_core.storage.tensors import plain_tensors, read_torch
 
+RAM_FILE = "ram_swin_large_14m.pth"
+
 ADAPTER_SCALE = 1 / 8
 """Of the adapters: alpha 1 over rank 8, in the published code; the file does not store it."""
 
@@ -41,6 +43,8 @@ def read_ram(weights: Path, dape: Path | None = None) -> Tagger:
     tensors = plain_tensors(content.get("model", content), str(weights))
     if "reweight_scale" in tensors:
         raise CheckpointError(f"{weights}: this is RAM++; the tagger of the paper is ram_swin_large_14m.pth")
+    if all(".lora_" in key for key in tensors):
+        raise CheckpointError(f"{weights}: these are adapters, such as DAPE.pth; expected RAM itself, {RAM_FILE}")
     needed = {}
     for key, tensor in tensors.items():
         name = key.replace("vision_multi.", "tagging_head.", 1) if key.startswith("vision_multi.") else key

@@ -121,7 +121,7 @@ class Tagger(nn.Module):
     def tags(self, image: Tensor) -> list[list[str]]:
         """Name what images show.
 
-        image: (B, 3, H, W) in [-1, 1], the upsampled low-quality image. Returns the tags of each, in list order.
+        image: (B, 3, H, W) in [-1, 1]; for DAPE, the upsampled input. Returns the tags of each, in list order.
         """
         parameter = self.label_embed
         logits = self(self.prepare(image).to(parameter.device, parameter.dtype))

@@ -35,6 +35,7 @@ CONFIG: Mapping[str, Rule] = {
 }
 """Of text_encoder/config.json; what else it says is not used."""
 
+CLIP_TOKENS = 77
 SPECIAL = ("bos_token", "eos_token", "unk_token", "pad_token")
 WEIGHTS = ("text_encoder/model.safetensors", "text_encoder/model.fp16.safetensors")
 LAYOUT = "a diffusers folder of SD 2.1-base holds it"
@@ -94,12 +95,29 @@ class TextEncoder:
                 shutil.copyfile(self.folder / "tokenizer" / name, folder / "tokenizer" / name)
 
 
+def find_cut_prompts(folder: Path, prompts: Sequence[str]) -> tuple[list[int], int]:
+    """Return the indices of the prompts that are too long for a base, and its limit in tokens. Reads no weights.
+
+    Raises CheckpointError.
+    """
+    settings = read_text_settings(folder / "text_encoder/config.json")
+    length = settings.get("max_position_embeddings", CLIP_TOKENS)
+    tokenizer = read_tokenizer(folder / "tokenizer", lambda name: (folder / name).is_file(), settings["vocab_size"])
+    return [index for index, prompt in enumerate(prompts) if len(tokenizer(prompt).input_ids) > length], length
+
+
+def read_text_settings(config: Path) -> dict[str, Any]:
+    """Read and check the settings of CLIP's text model. Raises CheckpointError."""
+    settings = {key: value for key, value in read_object(config, "settings").items() if key in CONFIG}
+    check(settings, CONFIG, str(config), needed=("vocab_size", "hidden_size"))
+    return settings
+
+
 def build_text_model(config: Path, tensors: TensorFile, dtype: torch.dtype, strict: bool = True) -> Any:
     """Build CLIP's text model from checked settings and fill it. Raises CheckpointError."""
     from transformers import CLIPTextConfig, CLIPTextModel
 
-    settings = {key: value for key, value in read_object(config, "settings").items() if key in CONFIG}
-    check(settings, CONFIG, str(config), needed=("vocab_size", "hidden_size"))
+    settings = read_text_settings(config)
     if settings.get("num_hidden_layers", 12) > len(tensors):
         raise CheckpointError(f"{config}: speaks of more layers than there are tensors of weights, {len(tensors)}")
     try:

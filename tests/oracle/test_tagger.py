@@ -14,6 +14,8 @@ from image_core.prompts.embedding import Prompts
 from image_core.prompts.prompter import load_prompter
 from image_core.prompts.ram import geometry, read_ram, renamed_tensors
 from image_core.prompts.tagger import Tagger, TaggerConfig, load_tagger
+from tests.support.train_recipes import tiny_sd21, write_images
+from train.prompts import choose_prompts
 
 pytestmark = pytest.mark.integration
 
@@ -68,6 +70,12 @@ def test_logits_and_tags_are_the_published_ones(oracle, facts, named, images):
     tags = [tagger.tags(image)[0] for image in images]
     assert [", ".join(result) for result in tags] == facts["captions"][name]
     assert tagger.tags(images[3].repeat(2, 1, 1, 1)) == [tags[3], tags[3]]
+
+
+def test_training_prompts_are_the_tags_of_plain_ram(folder, facts, images, tiny_base, tmp_path):
+    recipe = tiny_sd21(tiny_base, write_images(tmp_path / "images", 2), tmp_path, f"sd21.tagger='{folder}'")
+    prompts, _ = choose_prompts(recipe, torch.device("cpu"))
+    assert prompts(images, [""] * len(images)) == facts["captions"]["ram"] != facts["captions"]["dape"]
 
 
 def test_a_saved_tagger_says_the_same_in_half_precision(named, facts, images, tmp_path):

@@ -168,5 +168,5 @@ def test_short_small_and_broken_videos_are_named_and_passed_over(tmp_path, caplo
 def test_images_and_videos_are_mixed_by_their_share(folder, videos):
     config = DataConfig(folder=str(folder), clips=str(videos), clip_share=0.3, holdout=0, crop_px=32)
     samples = open_samples(config, 0, 400)
-    drawn = [samples.draw(1, np.random.default_rng((0, n)))[0].suffix for n in range(300)]
+    drawn = [samples.draw(n, 1, np.random.default_rng((0, n)))[0].suffix for n in range(300)]
     assert sum(suffix != ".png" for suffix in drawn) / 300 == pytest.approx(0.3, abs=0.09)

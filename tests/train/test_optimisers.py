@@ -7,7 +7,8 @@ import torch
 from tests.support.train_recipes import tiny
 from tests.support.training_runs import learnt, quiet, same
 from train import loop as training_loop
-from train.data.samples import draw_kind, open_samples
+from train.data.pairs import draw_kind
+from train.data.samples import open_samples
 from train.item_random import ItemRandom
 from train.loop import run
 from train.schedule import learning_rate_share
@@ -127,7 +128,7 @@ def test_a_held_out_pair_is_scored_against_the_good_one():
     low, high = torch.full((3, 64, 64), -0.5), torch.full((3, 64, 64), 0.5)
     asked = []
 
-    def perfect(given):
+    def perfect(given, _prompt):
         asked.append(float(given.mean()))
         return torch.full_like(given, 0.5)
 

@@ -26,6 +26,8 @@ LEARNT = {
     "data.mixture": ((), "data.mixture={heavy=1.0}"),
     "data.holdout": ((), "data.holdout=3"),
     "data.crop_px": ((), "data.crop_px=48"),
+    "data.enlarge": ((), "data.enlarge=random"),
+    "data.whole": ((), "data.whole=true"),
     "data.frames": ((), "data.frames=2"),
     "data.codec": (("data.frames=2",), "data.codec=0.0"),
     "data.folder": ((), "data.folder={other}"),

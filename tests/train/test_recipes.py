@@ -9,6 +9,7 @@ from image_core.errors import RecipeError
 from tests.support.train_recipes import tiny
 from train.schedule import alpha_bar, alpha_bars, learning_rate_share
 from train.settings.loop import LoopConfig
+from train.settings.losses import NEGATIVE_PROMPT
 from train.settings.read import build, load_recipe
 from train.settings.recipe import Recipe
 
@@ -27,6 +28,13 @@ def test_the_full_recipe_is_the_papers():
     assert (recipe.loss.pixel, recipe.loss.pixel_weight, recipe.loss.lpips, recipe.vsd.weight) == ("mse", 1, 2, 1)
     assert (recipe.vsd.guidance, recipe.vsd.low, recipe.vsd.high, recipe.vsd.critic) == (7.5, 20, 980, "all")
     assert recipe.data.crop_px == 512 and recipe.data.mixture == {"heavy": 1.0} and recipe.loop.batch == 4
+    assert recipe.data.enlarge == "random"
+
+
+def test_the_face_recipe_samples_as_the_authors_do():
+    recipe = load_recipe(Path("sd21-face"))
+    assert recipe.data.whole and recipe.data.turns and recipe.data.mixture == {"face": 1.0}
+    assert recipe.vsd.negative_prompt == NEGATIVE_PROMPT[NEGATIVE_PROMPT.index("blurring") :]
 
 
 def test_the_one_gpu_recipe_sees_as_many_images_a_step():

@@ -6,14 +6,18 @@ from pathlib import Path
 import pytest
 import torch
 
+from image_core.errors import RecipeError
 from tests.releases.write_runs import RUNS
 from tests.support.train_recipes import tiny, write_images
 from tests.support.training_runs import quiet
+from train.card import provenance
 from train.compat.recipes import RENAMED, RETIRED
 from train.data.material import open_material
 from train.loop import run
 from train.runs import plan_runs
+from train.settings.losses import NEGATIVE_PROMPT
 from train.settings.read import load_recipe
+from train.state import read_run, save_checkpoint
 
 pytestmark = pytest.mark.integration
 
@@ -38,10 +42,30 @@ def test_a_recipe_that_started_from_weights_in_the_history_runs(photos, tmp_path
 
 
 @pytest.mark.parametrize("name", RUNS)
-def test_an_unfinished_run_of_0_4_0_goes_on(name, photos, tmp_path):
+def test_an_unfinished_run_of_0_4_0_goes_on(name, photos, tmp_path, caplog):
     steps, folder = [], shutil.copytree(RELEASE / name, tmp_path / name)
     assert run(tiny(tmp_path, photos, *RUNS[name], "loop.steps=2", "loop.log_every=1"), folder, steps.append) == 2
-    assert [line["step"] for line in steps] == [2]
+    assert [line["step"] for line in steps] == [2] and "epochs" in caplog.text
+
+
+def test_an_unfinished_face_run_of_0_9_0_goes_on_with_todays_sampling(tiny_base, photos, tmp_path, caplog):
+    small = (
+        f"data.folder={photos}", f"sd21.base={tiny_base}", "start.generator=", "data.holdout=1", "data.crop_px=32",
+        "data.workers=0", "loss.lpips=0", "vsd.weight=0", "loop={steps=1,batch=1}",
+    )  # fmt: skip
+    then = ("data.whole=false", "data.turns=false", "data.mixture.heavy=1", f"vsd.negative_prompt={NEGATIVE_PROMPT}")
+    run(load_recipe(Path("sd21-face"), (*small, *then)), tmp_path, quiet)
+    today = load_recipe(Path("sd21-face"), (*small, "loop.steps=2"))
+    with pytest.raises(RecipeError, match="another recipe"):  # a run of today keeps its settings
+        run(today, tmp_path, quiet)
+
+    content = read_run(tmp_path)
+    stored = content["recipe"]
+    del content["prompts"], stored["data"]["whole"], stored["data"]["enlarge"], stored["sd21"]["tagger"]
+    save_checkpoint(content, tmp_path, keep=1)
+    assert provenance(today, content, "")["recipe"]["data"]["mixture"] == {"heavy": 1.0}
+    assert run(today, tmp_path, quiet) == 2 and "whole portraits" in caplog.text
+    assert read_run(tmp_path)["recipe"]["data"]["mixture"] == {"face": 1.0}
 
 
 @pytest.mark.parametrize(

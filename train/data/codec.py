@@ -9,7 +9,7 @@ from dataclasses import dataclass, field
 import numpy as np
 from numpy.random import Generator
 
-from train.data.degrade import Degradation, draw_camera, photograph
+from train.data.degrade import Camera, Degradation, draw_camera, photograph
 from train.data.encoders import Clip, encoder_options, transcode
 from train.data.kernels import Range
 
@@ -31,7 +31,11 @@ class Coding:
 
 def degrade_clip(clip: Clip, settings: Degradation, coding: Coding, rng: Generator) -> Clip:
     """Return the low-quality clip, (T, H / scale, W / scale, 3). Raises ValueError when a side does not divide."""
-    camera = draw_camera(settings, clip.shape[1], clip.shape[2], rng)
+    return record_clip(clip, draw_camera(settings, clip.shape[1], clip.shape[2], rng), coding, rng)
+
+
+def record_clip(clip: Clip, camera: Camera, coding: Coding, rng: Generator) -> Clip:
+    """Return the clip as `camera` records it and, by chance, an encoder stores it."""
     small = np.stack([photograph(frame.astype(np.float32) / np.float32(255), camera, rng) for frame in clip])
     if rng.random() >= coding.chance:
         return small

@@ -95,6 +95,12 @@ MEDIUM = Degradation(
 HEAVY = Degradation()
 PRESETS = {"light": LIGHT, "medium": MEDIUM, "heavy": HEAVY}
 
+FACE_KERNEL_PX = 41
+FACE_SIGMA = (1, 15)
+FACE_SCALE = (1, 30)
+FACE_NOISE = (0, 20)
+FACE_JPEG = (30, 100)
+
 
 @dataclass(frozen=True)
 class Grain:
@@ -160,6 +166,26 @@ def draw_camera(settings: Degradation, height: int, width: int, rng: Generator) 
         ringing=draw_ringing(rng) if rng.random() < settings.sinc else None,
         jpeg_last=bool(rng.random() < 0.5),
         jpeg=draw_quality(second.jpeg, rng),
+    )
+
+
+def draw_face_camera(height: int, width: int, rng: Generator) -> Camera:
+    """Draw the degradation of OSEDiff's face model, CodeFormer's: one stage, then back to `height` x `width`."""
+    along, across = rng.uniform(*FACE_SIGMA, size=2)
+    if rng.random() < 0.5:
+        lens = Lens(FACE_KERNEL_PX, "gaussian", (along, along))
+    else:
+        lens = Lens(FACE_KERNEL_PX, "anisotropic", (along, across), rng.uniform(-math.pi, math.pi))
+    scale = rng.uniform(*FACE_SCALE)
+    size = (max(1, int(width / scale)), max(1, int(height / scale)))
+    grain = Grain("gaussian", rng.uniform(*FACE_NOISE) / 255, grey=False)
+    return Camera(
+        passes=(Pass(lens, size, cv2.INTER_LINEAR, grain, jpeg=None),),
+        size=(width, height),
+        mode=cv2.INTER_LINEAR,
+        ringing=None,
+        jpeg_last=False,
+        jpeg=draw_quality(FACE_JPEG, rng),
     )
 
 

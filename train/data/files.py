@@ -1,5 +1,6 @@
 """Find training material: folders and lists of images, folders of videos, captions beside them."""
 
+from collections import Counter
 from collections.abc import Collection
 from pathlib import Path
 from typing import NamedTuple
@@ -20,11 +21,13 @@ class Sources(NamedTuple):
 
 
 def find_sources(config: DataConfig) -> tuple[Sources, Sources]:
-    """Return files for training, and those held out, sorted by path. Raises RecipeError when either would be empty."""
-    images = list_images(Path(config.folder)) if config.folder else []
-    for name in config.lists:
-        images += read_list(Path(name))
-    images = sorted(set(images))
+    """Return files for training, and those held out, sorted by path. Raises RecipeError when either would be empty.
+
+    A training image comes as often as the lists name it, and at least once.
+    """
+    in_folder = list_images(Path(config.folder)) if config.folder else []
+    listed = Counter(path for name in config.lists for path in read_list(Path(name)))
+    images = sorted({*in_folder, *listed})
     videos = list_videos(Path(config.clips)) if config.clips else []
     if not images and not videos:
         raise RecipeError("no training material: set data.folder, data.lists or data.clips")
@@ -33,7 +36,8 @@ def find_sources(config: DataConfig) -> tuple[Sources, Sources]:
     if count < 1:
         raise RecipeError(f"data.holdout is {config.holdout}, but there are only {len(held)} files; lower it")
     if images:
-        return Sources(images[:count], videos), Sources(images[count:], [])
+        repeated = [path for path in images[:count] for _ in range(max(1, listed[path]))]
+        return Sources(repeated, videos), Sources(images[count:], [])
     return Sources([], videos[:count]), Sources([], videos[count:])
 
 
@@ -60,7 +64,10 @@ def read_list(path: Path) -> list[Path]:
     try:
         lines = [line.strip().strip('"') for line in read_text(path).split("\n")]  # Windows copies paths in quotes
     except (OSError, ValueError) as error:
-        raise RecipeError(f"{path}: cannot be read as a list of images, one path a line ({error})") from error
+        raise RecipeError(
+            f"{path}: cannot be read as a list of images, one path a line ({error}); name your images with "
+            "--set data.folder=IMAGES, or correct data.lists"
+        ) from error
     paths = [path.parent / line for line in lines if line]
     if not paths:
         raise RecipeError(f"{path}: lists no images; expected one path a line")

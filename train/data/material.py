@@ -21,7 +21,12 @@ def open_material(data: DataConfig, seed: int, length: int) -> Dataset[Sample[st
 
 
 def held_out(data: DataConfig, activity: Callable[[str], None] = lambda _: None) -> list[tuple[Tensor, Tensor]]:
-    """Return low and high of what is held out, each (3, H, W) in [-1, 1], the same on every call.
+    """Return low and high of each of `held_out_samples`."""
+    return [(low, high) for low, high, _ in held_out_samples(data, activity)]
+
+
+def held_out_samples(data: DataConfig, activity: Callable[[str], None] = lambda _: None) -> list[Sample[str]]:
+    """Return what is held out, low and high each (3, H, W) in [-1, 1], the same on every call.
 
     Raises RecipeError when nothing can be used.
     """
@@ -31,5 +36,6 @@ def held_out(data: DataConfig, activity: Callable[[str], None] = lambda _: None)
 
     activity("preparing the validation samples")
     if data.shots.count:
-        return (held_out_doubled if data.shots.doubler else held_out_shots)(data, progress)
-    return samples.held_out(data)
+        pairs = (held_out_doubled if data.shots.doubler else held_out_shots)(data, progress)
+        return [Sample(low, high, "") for low, high in pairs]
+    return samples.held_out_samples(data)

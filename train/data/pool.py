@@ -32,7 +32,7 @@ class PoolSamples(Samples):
     def __getitem__(self, index: int) -> Sample[str]:
         rng, pool, side = np.random.default_rng((self.seed, index)), self.config.pool, self.config.crop_px
         share = rng.random()
-        high = contour_page(side, rng, pool.lattices) if share < pool.page_share else self.draw(1, rng)[1][0]
+        high = contour_page(side, rng, pool.lattices) if share < pool.page_share else self.draw(index, 1, rng)[1][0]
         if 0 <= share - pool.page_share < pool.overlay_share:
             high = with_contours(np.array(high), rng, int(rng.integers(1, 5)), pool.lattices)
         high = np.rot90(high[:, :: rng.choice((1, -1))], int(rng.integers(4)))

@@ -1,6 +1,5 @@
 """Make training samples: crops of good images or videos, and what a bad camera would have made of them."""
 
-import difflib
 import logging
 from collections import OrderedDict
 from collections.abc import Iterator
@@ -12,30 +11,25 @@ import numpy as np
 import torch
 from numpy.random import Generator
 from numpy.typing import NDArray
+from PIL import Image
 from torch import Tensor
 from torch.utils.data import DataLoader, Dataset
 
 from image_core.errors import MediaError, RecipeError
-from image_core.images import resize_bicubic, to_tensor
+from image_core.images import to_tensor
 from train.data.clips import index_video, read_frames
-from train.data.codec import Coding, degrade_clip
-from train.data.degrade import PRESETS
 from train.data.drawings import drawing
 from train.data.encoders import Clip
+from train.data.epochs import choose_file, interleave
 from train.data.files import Sources, caption, find_sources, read_training_image
+from train.data.pairs import VIDEO, VIDEO_FRAMES, check_mixture, draw_kind, frames_to_take, make_pair
 from train.data.stills import still_clip
 from train.settings.data import DataConfig
 
-CLEAN = "clean"
-"""The degradation that leaves an image as it is, for a base model that never sees a bad one."""
-
-VIDEO = "video"
-"""A medium degradation whose constants hold for a clip, with fresh noise in every frame, through a video encoder."""
-
-VIDEO_FRAMES = 3
 HOLDOUT_SEED = 2026
 HELD_OUT_PX = 512
 MOST_DRAWS = 100  # for one item: when fewer files exist than may be bad, and all of them are
+MOST_POSITIONS = 2**31
 Caption = TypeVar("Caption", str, list[str])
 log = logging.getLogger(__name__)
 
@@ -93,34 +87,34 @@ class Samples(Dataset[Sample[str]]):
         rng = np.random.default_rng((self.seed, index))
         kind = draw_kind(self.config, rng)
         frames, crop_px = frames_to_take(kind, self.config), self.config.crop_px
-        if rng.random() < self.config.drawn:
+        is_drawn, position = interleave(index, self.config.drawn)
+        if is_drawn:
             words, clip = "", image_clip(drawing(2 * crop_px, rng), Path("a drawing"), frames, crop_px, rng)
         else:
-            path, clip = self.draw(frames, rng)
+            path, clip = self.draw(position, frames, rng)
             words = caption(path)
         clip = np.rot90(clip, int(rng.integers(4)), (1, 2)) if self.config.turns else clip
         clip = clip[:, :, ::-1] if rng.random() < 0.5 else clip
         clip = vary_colors(clip, rng) if self.config.tones else clip
-        low, high = make_pair(np.ascontiguousarray(clip), kind, self.config.codec, rng)
+        low, high = make_pair(np.ascontiguousarray(clip), kind, self.config.codec, rng, self.config.enlarge)
         # of the neighbours that a video needs, the last: it is what the encoder predicted from the others
         return Sample(low[-self.config.frames :], high[-self.config.frames :], words)
 
-    def draw(self, frames: int, rng: Generator) -> tuple[Path, Clip]:
-        """Draw a good clip of so many frames.
+    def draw(self, position: int, frames: int, rng: Generator) -> tuple[Path, Clip]:
+        """Cut a good clip of so many frames from the file at `position` of the shuffled epochs.
 
-        In place of one that cannot be used, the next of the same `rng`: the same on every machine. Which files were
+        In place of one that cannot be used, a random one of the same `rng`: the same on every machine. Which files were
         bad is never remembered for that: a video may be damaged in one place only, and what an item holds must not
         depend on the items before.
         """
         images, videos = self.sources
+        video_share = self.config.clip_share if images and videos else float(bool(videos))
         for _ in range(MOST_DRAWS):
-            from_video = bool(videos) and (not images or rng.random() < self.config.clip_share)
+            from_video, own_position = interleave(position, video_share)
             files = videos if from_video else images
-            path = files[rng.integers(len(files))]
+            path = files[choose_file(own_position, len(files), self.seed)]
             try:
-                if from_video:
-                    return path, video_clip(path, frames, self.config.crop_px, rng)
-                return path, image_clip(self.cache.read(path), path, frames, self.config.crop_px, rng)
+                return path, self.cut_clip(path, from_video, frames, rng)
             except (RecipeError, MediaError) as error:
                 if path not in self.bad:
                     log.error("passed over: %s", error)
@@ -128,8 +122,27 @@ class Samples(Dataset[Sample[str]]):
                 last = error
             if len(self.bad) > self.config.most_bad:
                 break
+            position = int(rng.integers(MOST_POSITIONS))
         count = f"{len(self.bad)} so far; data.most_bad is {self.config.most_bad}"
         raise RecipeError(f"too many unusable files ({count}); the last: {last}") from last
+
+    def cut_clip(self, path: Path, is_video: bool, frames: int, rng: Generator) -> Clip:
+        """Cut a random clip from a file. Raises RecipeError or MediaError if it is unusable."""
+        crop_px = self.config.crop_px
+        if is_video:
+            clip = video_frames(path, frames, crop_px, rng)
+            return random_crop(np.stack([fit_image(frame, self.config) for frame in clip]), crop_px, rng)
+        return image_clip(fit_image(self.cache.read(path), self.config), path, frames, crop_px, rng)
+
+
+def fit_image(image: NDArray[np.uint8], config: DataConfig) -> NDArray[np.uint8]:
+    """Return the image that crops are cut from: with `data.whole`, shrunk to a shorter side of `crop_px`."""
+    height, width = image.shape[:2]
+    scale = config.crop_px / min(height, width)
+    if not config.whole or scale >= 1:
+        return image
+    size = (round(width * scale), round(height * scale))
+    return np.asarray(Image.fromarray(image).resize(size, Image.Resampling.LANCZOS))
 
 
 def image_clip(image: NDArray[np.uint8], path: Path, frames: int, crop_px: int, rng: Generator) -> Clip:
@@ -140,14 +153,14 @@ def image_clip(image: NDArray[np.uint8], path: Path, frames: int, crop_px: int, 
     return random_crop(image[None], crop_px, rng)
 
 
-def video_clip(path: Path, frames: int, crop_px: int, rng: Generator) -> Clip:
-    """Cut neighbouring frames from anywhere in a video. Raises MediaError, RecipeError if too short or small."""
+def video_frames(path: Path, frames: int, crop_px: int, rng: Generator) -> Clip:
+    """Read neighbouring frames from anywhere in a video. Raises MediaError, RecipeError if too short or small."""
     index = index_video(path)
     check_size(path, index.info.height, index.info.width, crop_px)
     if len(index.times) < frames:
         raise RecipeError(f"{path}: has {len(index.times)} frames, {frames} neighbours are wanted")
     first = int(rng.integers(len(index.times) - frames + 1))
-    return random_crop(read_frames(path, first, frames), crop_px, rng)
+    return read_frames(path, first, frames)
 
 
 def check_size(path: Path, height: int, width: int, crop_px: int) -> None:
@@ -173,54 +186,33 @@ def vary_colors(clip: Clip, rng: Generator) -> Clip:
     return clip
 
 
-def draw_kind(config: DataConfig, rng: Generator) -> str:
-    """Draw one of the degradations of the mixture."""
-    return list(config.mixture)[rng.choice(len(config.mixture), p=list(config.mixture.values()))]
-
-
-def frames_to_take(kind: str, config: DataConfig) -> int:
-    """Return how many neighbours a sample is made from: a video encoder needs some, whatever is learnt from."""
-    return max(config.frames, VIDEO_FRAMES) if kind == VIDEO else config.frames
-
-
-def make_pair(clip: Clip, kind: str, codec: float, rng: Generator) -> tuple[Tensor, Tensor]:
-    """Return low and high as a Sample holds them, of the sides of `clip`.
-
-    kind: a degradation. codec: chance of a clip to go through a video encoder; "video" always does, no single frame.
-    """
-    high = to_tensor(list(clip))
-    if kind == CLEAN:
-        return high, high
-    settings, chance = (PRESETS["medium"], 1.0) if kind == VIDEO else (PRESETS[kind], codec)
-    low = degrade_clip(clip, settings, Coding(chance if len(clip) > 1 else 0), rng)
-    return to_tensor([resize_bicubic(frame, *clip.shape[1:3]) for frame in low]), high
-
-
 def open_samples(config: DataConfig, seed: int, length: int) -> Samples:
     """Open the samples of all but what is held out. Raises RecipeError for empty folders and lists."""
-    known = (*PRESETS, VIDEO, CLEAN)
-    for name in config.mixture:
-        if name not in known:
-            near = difflib.get_close_matches(name, known, 1, 0)
-            raise RecipeError(f"data.mixture: unknown degradation {name!r}; did you mean {near[0]!r}?")
+    check_mixture(config)
     return Samples(find_sources(config)[0], config, seed, length)
 
 
 def held_out(config: DataConfig) -> list[tuple[Tensor, Tensor]]:
-    """Return low and high of the last `holdout` images by name (first frames of videos, where there are no images).
+    """Return low and high of each of `held_out_samples`."""
+    return [(low, high) for low, high, _ in held_out_samples(config)]
+
+
+def held_out_samples(config: DataConfig) -> list[Sample[str]]:
+    """Return the last `holdout` images by name (first frames of videos, where there are no images), with captions.
 
     Each (3, H, W) in [-1, 1]: the middle, sides at most 512 and multiples of 8, degraded with fixed seeds: the same on
     every call. Files that cannot be used are named and left out. Raises RecipeError when none is left.
     """
-    pairs = []
-    held = find_sources(config)[1]
-    for number, image in enumerate(middles(held, config) if config.holdout else []):
+    if not config.holdout:
+        return []
+    samples = []
+    for number, (path, image) in enumerate(middles(find_sources(config)[1], config)):
         rng = np.random.default_rng((HOLDOUT_SEED, number))
         kind = draw_kind(config, rng)
         still = np.repeat(image[None], VIDEO_FRAMES if kind == VIDEO else 1, axis=0)
         low, high = make_pair(still, kind, config.codec, rng)
-        pairs.append((low[-1], high[-1]))
-    return pairs
+        samples.append(Sample(low[-1], high[-1], caption(path)))
+    return samples
 
 
 def training_images(config: DataConfig, most: int = 256) -> list[Tensor]:
@@ -230,11 +222,11 @@ def training_images(config: DataConfig, most: int = 256) -> list[Tensor]:
     """
     sources = find_sources(config)[0]
     spread = Sources(*(files[:: max(1, -(-len(files) // most))] for files in sources))
-    return [to_tensor([image])[0] for image in middles(spread, config)]
+    return [to_tensor([image])[0] for _, image in middles(spread, config)]
 
 
-def middles(sources: Sources, config: DataConfig) -> list[NDArray[np.uint8]]:
-    """Return the middle of each image or video's first frame. Unusable ones are named; RecipeError if all are."""
+def middles(sources: Sources, config: DataConfig) -> list[tuple[Path, NDArray[np.uint8]]]:
+    """Return each file with the middle of its (first) frame. Unusable ones are named; RecipeError if all are."""
     images = []
     for path in sources.images or sources.videos:
         try:
@@ -244,9 +236,10 @@ def middles(sources: Sources, config: DataConfig) -> list[NDArray[np.uint8]]:
             log.error("passed over: %s", error)
             last = error
             continue
+        image = fit_image(image, config)
         height, width = (min(side, HELD_OUT_PX) // 8 * 8 for side in image.shape[:2])
         top, left = (image.shape[0] - height) // 2, (image.shape[1] - width) // 2
-        images.append(np.ascontiguousarray(image[top : top + height, left : left + width]))
+        images.append((path, np.ascontiguousarray(image[top : top + height, left : left + width])))
     if not images:
         raise RecipeError(f"none of these {len(sources.images or sources.videos)} files can be used; the last: {last}")
     return images

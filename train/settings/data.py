@@ -1,6 +1,7 @@
 """Define the tables [data], [data.pool] and [data.shots] of a recipe: good images, and how they are degraded."""
 
 from dataclasses import dataclass, field
+from typing import Literal
 
 from image_core.errors import RecipeError
 
@@ -109,17 +110,19 @@ class DataConfig:
     """Define where good images and videos are, and how they are degraded.
 
     folder: of images, with all below it. lists: text files with one image path a line. clips: folder of videos, with
-    all below it. clip_share: probability that a sample comes from a video, where images are given too.
-    drawn: probability that it is a procedurally generated drawing instead (train/data/drawings.py).
+    all below it. clip_share: share of the samples that come from a video, where images are given too.
+    drawn: share of all samples that are procedurally generated drawings instead (train/data/drawings.py).
     frames: of a sample; 1 for images. More come from videos, and from images by a moving camera.
     holdout: the last so many images by name (videos, where there are no images) are kept out of training.
     crop_px: edge of a sample. turns: quarter turns beside the mirror. tones: vary them too, by `vary_colors`.
     mixture: probability of each degradation ("light", "medium", "heavy", "video" for a medium one through a video
-    encoder, "clean" for none); they sum to one.
+    encoder, "face" for that of the published face model, "clean" for none); they sum to one.
     codec: probability that a clip of the others goes through a real video encoder.
     most_bad: so many unreadable or too small files are named and passed over, one more ends the run.
     latent: for the lite model, a file with the block latent of the whole, where the folder is a part of the images;
     else it is measured on them. workers: loader processes; each keeps cache_mb of decoded images.
+    enlarge: the filter that upscales a degraded training sample: "bicubic" as in inference, or "random", one of area,
+    bilinear and bicubic as in the published code. whole: shrink each image to a shorter side of crop_px first.
     """
 
     folder: str = ""
@@ -141,6 +144,8 @@ class DataConfig:
     workers: int = 1
     cache_mb: int = 512
     shots: ShotsConfig = ShotsConfig()
+    enlarge: Literal["bicubic", "random"] = "bicubic"
+    whole: bool = False
 
     def __post_init__(self) -> None:
         chances = {"clip_share": self.clip_share, "drawn": self.drawn, "codec": self.codec}

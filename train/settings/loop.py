@@ -15,7 +15,7 @@ class LoopConfig:
     precision: "float32" or "bf16" (float16 is left out: the one step multiplies its rounding by 14.65).
 
     device: "auto" or "cpu". ema: share of the average kept at each step; 0 keeps no average. keep: the last so many
-    checkpoints. *_every: in steps; 0 is never.
+    checkpoints. *_every: in steps, and after the last one; 0 is never.
     """
 
     steps: int = 5000

@@ -100,6 +100,7 @@ class VsdConfig:
     guidance: of the teacher, against negative_prompt. low, high: noise levels t in [low, high) for the generator; the
     critic learns at all. critic: LoRA on "all" layers or, as the published code happens to do, on the "mid" block
     alone. shared: teacher and critic are one UNet with its adapters switched. from_step: pixel losses alone before.
+    Without tags or captions, negative_prompt is emptied.
     For a cascade, weight is a share as with `loss.balance`, and there is no guidance.
     """
 

@@ -37,11 +37,14 @@ class Sd21Config:
 
     draw_latent: train on draws from the posterior of the encoder, as published; False trains on its mode, which
     is what runs. gradient_checkpointing: compute activations twice instead of keeping them.
+    tagger: RAM's weights (ram_swin_large_14m.pth) or their folder, to tag every crop; "none" for caption files only.
+    If empty, files without a caption are tagged by the RAM in the working folder or among the downloads, if any.
     """
 
     base: str = ""
     draw_latent: bool = True
     gradient_checkpointing: bool = False
+    tagger: str = ""
 
 
 @dataclass(frozen=True)

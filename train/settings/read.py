@@ -12,6 +12,7 @@ from image_core.errors import RecipeError
 from image_core.storage.text import parse_toml, read_text
 from train.compat.recipes import RENAMED, RETIRED, retired_recipe
 from train.settings.data import DataConfig
+from train.settings.placeholders import drop_placeholders
 from train.settings.recipe import Recipe
 
 T = TypeVar("T")
@@ -44,8 +45,13 @@ def load_recipe(path: Path, overrides: tuple[str, ...] = ()) -> Recipe:
     path = find_recipe(path)
     tables = read_tables(path)
     keys = {override.partition("=")[0] for override in overrides}
-    if (path.resolve().parent == SHIPPED.resolve() or keys & DATA_SOURCES) and isinstance(tables.get("data"), dict):
+    is_shipped = path.resolve().parent == SHIPPED.resolve()
+    if (is_shipped or keys & DATA_SOURCES) and isinstance(tables.get("data"), dict):
         tables["data"].pop("licence", None)  # it describes other files than this run reads
+    if is_shipped and keys & DATA_SOURCES:
+        drop_placeholders(tables["data"], keys)
+    if is_shipped and path.stem == "sd21-face" and any(key.startswith("data.mixture.") for key in keys):
+        del tables["data"]["mixture"]  # released commands give a whole mixture so, since this recipe had none
     for override in overrides:
         _override(tables, override)
     return build(Recipe, tables, str(path))

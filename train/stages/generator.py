@@ -150,12 +150,12 @@ class GeneratorStage:
         """Return the loss times its weight, or so that its gradient at `at` is that share of the pixel loss's."""
         return balanced(loss, pixel, at, weight) if self.recipe.loss.balance else weight * loss
 
-    def image(self, low: Tensor) -> Tensor:
+    def image(self, low: Tensor, prompt: str = "") -> Tensor:
         """Restore one batch of images.
 
-        low: (B, 3, H, W) in [-1, 1]. Returns the like, clamped; from the bare generator, without captions.
+        low: (B, 3, H, W) in [-1, 1]. Returns the like, clamped; from the bare generator.
         """
-        embedding = self.parts.captions([""])
+        embedding = self.parts.captions([prompt])
         return self.parts.restorer(low, embedding)[1].float().clamp(-1, 1)
 
     def scores(self, validation: Validation) -> dict[str, float]:

@@ -18,7 +18,8 @@ from image_core.errors import RecipeError
 from image_core.images import resize_bicubic
 from train.data.contours import contour_page
 from train.data.damage import KINDS, MATERIALS, damage, jpeg
-from train.data.samples import Sample, draw_kind
+from train.data.pairs import draw_kind
+from train.data.samples import Sample
 from train.data.shots.doubled import KEPT_FRAMES, DoubledPool, DoubledShot, is_text
 from train.data.shots.faces import read_faces, tiled_faces
 from train.data.shots.restored import RestoredPool
