@@ -1,6 +1,7 @@
 """What releases offered works on: see `tests/releases/list_offers.py`."""
 
 import json
+import shutil
 import subprocess
 import sys
 import tomllib
@@ -9,6 +10,7 @@ from pathlib import Path
 
 import click
 import pytest
+from click.testing import CliRunner
 
 from cli.main import cli
 from cli.web_ui.queue import read_entry
@@ -16,6 +18,7 @@ from image_core.compat.former_modules import FORMER_MODULES
 from image_core.models.catalogue import ALIASES, find_model
 from osediff_video import Damage, VideoOptions
 from tests.releases.list_offers import NOT_REPORTED, commands, positions, public_names, recipe_words, reported
+from tests.releases.write_finished import COMMANDS
 from tests.releases.write_queue import routes
 from tests.support.media_files import write_video
 from tests.support.tiny_lite import write_plain
@@ -23,9 +26,9 @@ from train.config import DataConfig, Recipe
 from train.recipe import build
 
 ROOT = Path(__file__).parents[1]
-RELEASES = ("0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0")
+RELEASES = ("0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0", "0.9.0")
 """Commits: 0.3.0 is 0fdfca2 (it reports 0.2.0), 0.4.0 447d705, 0.5.0 978b048, 0.6.0 3338da1, 0.7.0 a10a5f94,
-and 0.8.0 82151bc0."""
+0.8.0 82151bc0, and 0.9.0 66c3e6c5."""
 
 WITH_QUEUE = RELEASES[3:]
 
@@ -111,6 +114,17 @@ def test_a_stored_queue_opens_with_all_that_was_asked(release):
     for file in files:
         request = read_entry(file).request
         assert json.loads(file.read_text())["request"].items() <= vars(request).items() and request.words()
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("result", COMMANDS)
+def test_what_0_9_0_finished_counts(result, tmp_path, monkeypatch):
+    monkeypatch.chdir(shutil.copytree(ROOT / "tests/releases/0.9.0/finished", tmp_path / "copy"))
+    monkeypatch.setattr("platformdirs.user_state_path", lambda *_, **__: tmp_path / "copy" / "state")
+    written = Path(result).stat().st_mtime_ns
+    outcome = CliRunner().invoke(cli, [*COMMANDS[result].split(), "--device", "cpu"])
+    assert outcome.exit_code == 0 and "finished by an earlier run" in outcome.output, outcome.output
+    assert Path(result).stat().st_mtime_ns == written
 
 
 def test_the_version_is_not_that_of_a_release():

@@ -31,7 +31,7 @@ from tests.media.test_sound import write_sound
 from tests.support.media_files import sample_image, write_video
 
 FAST = "--model", "fast", "--scale", "1"
-RELEASE = Path(__file__).parents[1] / "releases" / "half_restored_0.8.0.tar.gz"
+RELEASES = Path(__file__).parents[1] / "releases"
 integration = pytest.mark.integration
 
 
@@ -389,9 +389,10 @@ def test_the_plan_of_progressive_slats_is_that_of_the_job(shared):
 
 
 @integration
-def test_a_folder_that_release_0_8_0_half_restored_goes_on(family):
+@pytest.mark.parametrize("release", ["0.8.0", "0.9.0"])
+def test_a_folder_that_a_release_half_restored_goes_on(family, release):
     """It has a finished photograph and video, a video with one finished segment, and a photograph that waits."""
-    with tarfile.open(RELEASE) as archive:
+    with tarfile.open(RELEASES / f"half_restored_{release}.tar.gz") as archive:
         archive.extractall(filter="data")
     for path in Path().rglob("*"):  # as after a copy
         os.utime(path)
@@ -401,7 +402,8 @@ def test_a_folder_that_release_0_8_0_half_restored_goes_on(family):
     assert ("c.mkv", 24) in resumed
     report = Path("Family_restored/restore-report.html").read_text()
     assert report.count("<img") == 8
-    assert "goes on with the repairs that it was started with" in report  # 0.8.0 chose to deflicker it
+    has_other_repairs = release == "0.8.0"  # which chose to deflicker it
+    assert ("goes on with the repairs that it was started with" in report) == has_other_repairs
 
 
 def test_memory_does_not_grow_with_the_files_that_a_runner_has_planned(family):
