@@ -15,6 +15,9 @@ def run(name: str | None = None) -> None:
     os.environ.setdefault("OPENBLAS_THREAD_TIMEOUT", "16")  # or NumPy's threads spin for 0.1 s after every product
     for thread in ("WORKER", "MAIN"):  # and OpenCV's after every call, which takes a twentieth of a job
         os.environ.setdefault(f"OPENCV_THREAD_POOL_ACTIVE_WAIT_{thread}", "0")
+    from cli.streams import discard, protect_streams
+
+    protect_streams()
     try:
         from cli.jobs.wildcards import windows_arguments
         from cli.main import cli
@@ -31,7 +34,7 @@ def run(name: str | None = None) -> None:
         try:
             print(end="", flush=True)
         except BrokenPipeError:  # reported already; Python would try again at its exit, and print the exception
-            os.dup2(os.open(os.devnull, os.O_WRONLY), 1)
+            discard(1)
         gc.freeze()  # or Python looks through all that torch has made once more before it ends, for most of a second
 
 

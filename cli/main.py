@@ -4,6 +4,7 @@ Commands are imported when they are asked for.
 """
 
 import difflib
+import errno
 import importlib
 import sys
 from collections.abc import Iterator
@@ -15,7 +16,7 @@ import click
 
 from cli.help import Group
 from cli.jobs.interrupt import one_interrupt
-from cli.printing import message_of
+from cli.printing import message_of, printable
 from image_core.errors import OseDiffError, OutOfMemoryError
 from osediff_video.suffixes import is_photo, is_video
 
@@ -94,9 +95,15 @@ class LazyGroup(Group):
                 raise click.ClickException(
                     "not enough memory; close other programs, work on smaller pieces, or raise the limit (ulimit -v)"
                 ) from error
+            if isinstance(error, OSError) and error.errno not in (None, errno.EPIPE):  # click ends quietly on that
+                raise click.ClickException(describe_system_error(error)) from error
             if not isinstance(error, OseDiffError):
                 raise
             raise click.ClickException(message_of(error)) from error
+
+
+def describe_system_error(error: OSError) -> str:
+    return printable(f"{error.filename}: {error.strerror}" if error.filename else str(error.strerror))
 
 
 @contextmanager

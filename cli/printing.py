@@ -64,11 +64,7 @@ def has_terminal() -> bool:
 
 
 def write_stderr(text: str) -> None:
-    """Write to standard error. A job continues when nothing reads its messages any more."""
-    try:
-        click.echo(text, nl=False, err=True)
-    except BrokenPipeError:
-        os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stderr.fileno())  # Python flushes it again at exit
+    click.echo(text, nl=False, err=True)
 
 
 def message_of(error: BaseException) -> str:

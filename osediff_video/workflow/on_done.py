@@ -43,6 +43,15 @@ def windows_words(command: str) -> list[str]:
     return [single or other.replace('"', "") for single, other in WINDOWS_WORD.findall(command)]
 
 
+def choose_output() -> int:
+    """Return standard error, unless its terminal has closed: the command would fail at its first message."""
+    try:
+        os.write(STANDARD_ERROR, b"")
+    except OSError:
+        return subprocess.DEVNULL
+    return STANDARD_ERROR
+
+
 def run_on_done(words: list[str], result: Path) -> None:
     """Run a command with the absolute path of a result as its last argument, and wait for it.
 
@@ -51,8 +60,9 @@ def run_on_done(words: list[str], result: Path) -> None:
     path = str(result.absolute())
     # always quoted: a batch file would take the & of Tom&Jerry.mp4 for the start of another command
     command = f'{subprocess.list2cmdline(words)} "{path}"' if os.name == "nt" else [*words, path]
+    output = choose_output()
     try:
-        done = subprocess.run(command, stdin=subprocess.DEVNULL, stdout=STANDARD_ERROR)
+        done = subprocess.run(command, stdin=subprocess.DEVNULL, stdout=output, stderr=output)
     except OSError as error:
         raise OutputError(f"{result}: is done, but {words[0]} cannot be run ({error})") from error
     if done.returncode:
