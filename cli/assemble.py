@@ -28,7 +28,7 @@ def assemble(target: Path, source: Path | None, overwrite: bool, as_json: bool) 
     from osediff_video.farm.joining import assemble_job
 
     teller = (JsonTeller if as_json else Teller)(source or target)
-    result = assemble_job(target, source=source, overwrite=overwrite)
+    result = assemble_job(target, source=source, overwrite=overwrite, progress=teller.progress)
     teller.done(result)
     if not (result.complete and (result.verification is None or result.verification.ok)):
         raise SystemExit(1)

@@ -11,6 +11,7 @@ from cli.jobs.sources import creates_folders, jobs
 from cli.model_options import build_upscaler, image_options
 from cli.video_options import check_named_files, encoding, job_options, overwrite_option, video_options
 from osediff_video.options import Order
+from osediff_video.suffixes import split_pattern
 
 
 @command()
@@ -51,7 +52,7 @@ def plan(
     is_created = creates_folders(pairs, sources, output)
     for source, target in pairs:
         if is_created:
-            create_folder(target.parent)
+            create_folder(split_pattern(target)[0].parent)
         order, kept = resolve_frame_names(Order(source, target, images.scale, how, options))
         check_target(source, target, overwrite, order.encoding.frames, kept=kept)
     upscaler, failed = build_upscaler(images, options.effective_size, **values), 0
@@ -62,7 +63,7 @@ def plan(
             backend = resumed_backend(order, upscaler, values)
             size = options.effective_size
             chosen = build_upscaler(images, size, **(values | backend)) if backend else upscaler
-            teller.plan_done(plan_job(order, chosen, planned=partial(teller.planned, upscaler=chosen)))
+            teller.plan_done(plan_job(order, chosen, planned=partial(teller.planned_for_others, upscaler=chosen)))
         except OseDiffError as error:
             if len(pairs) == 1:
                 raise

@@ -28,6 +28,7 @@ from cli.video_options import (
 from image_core.errors import OutputError
 from osediff_video.farm.options import FarmOptions
 from osediff_video.suffixes import CONTAINERS, PIPE
+from osediff_video.target import list_content
 from osediff_video.workflow.batch.task import Task
 
 if TYPE_CHECKING:
@@ -178,7 +179,7 @@ def check_extras(tasks: list[Task], may_exist: bool, creates: bool) -> None:
         raise OutputError(f"{folder.parent}: no such folder; create it first")
     if folder.exists() and not folder.is_dir():
         raise OutputError(f"{folder}: exists and is not a folder; choose another folder for maps")
-    if folder.is_dir() and any(folder.iterdir()) and not may_exist:
+    if folder.is_dir() and list_content(folder) and not may_exist:
         raise OutputError(f"{folder}: holds files already; choose an empty folder for maps, or add --overwrite")
     if creates:
         folder.mkdir(exist_ok=True)

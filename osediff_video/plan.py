@@ -20,6 +20,7 @@ from osediff_video.media.stream_plan import (
     StreamPlan,
     codec_name,
     limit_sample_rates,
+    list_playback_notes,
     plan_audio,
     plan_cut_timecode,
     plan_file,
@@ -44,7 +45,7 @@ from osediff_video.stages.interpolation.retiming import retime_format
 from osediff_video.stages.interpolation.stage import Interpolation
 from osediff_video.stages.interpolation.timing import PAUSE_S
 from osediff_video.suffixes import CONTAINERS, PIPE, ending
-from osediff_video.target import check_target, find_existing
+from osediff_video.target import check_target
 from osediff_video.types import Remark, Source, VideoInfo
 
 DEFAULT_ENCODING = Encoding()
@@ -132,7 +133,7 @@ class VideoPlan:
 
     @property
     def suffix(self) -> str:
-        return ending(self.target)
+        return ending(self.target, self.encoding.frames)
 
     @property
     def is_piped(self) -> bool:
@@ -144,9 +145,18 @@ class VideoPlan:
         return self.suffix not in ("", ".gif")  # a pipe has no suffix
 
     @property
+    def is_sequence(self) -> bool:
+        """Return whether the result is a folder of frames."""
+        return not (self.suffix or self.is_piped)
+
+    @property
     def segment_frames(self) -> int:
         """Return the number of frames between two points of resumption: about four seconds."""
         return max(24, min(240, round(4 * self.info.frame_rate)))
+
+
+def get_suffix(order: Order) -> str:
+    return ending(order.target, order.encoding.frames)
 
 
 def get_format(info: VideoInfo) -> Format:
@@ -177,7 +187,7 @@ def interpolate_format(info: VideoInfo, order: Order, before: Format) -> Format:
         if (before.frame_rate, before.time_base, before.is_retimed) != (info.frame_rate, info.time_base, False):
             raise ValueError("one of your stages changes the timing too; leave one of them out")
         output = retime_format(before, options)
-        if ending(order.target) == ".gif" and (rate := output.frame_rate / options.slowdown) > MOST_GIF_RATE:
+        if get_suffix(order) == ".gif" and (rate := output.frame_rate / options.slowdown) > MOST_GIF_RATE:
             raise ValueError(f"a GIF holds at most {MOST_GIF_RATE} fps, not {float(rate):g}")
     except ValueError as error:
         raise OutputError(f"{info.path}: {asked}: {error}") from error
@@ -211,7 +221,7 @@ def plan_video(order: Order, *, room: bool = True, creates_folder: bool = False)
 
 def describe_rate(info: VideoInfo, order: Order) -> list[str]:
     """Return a note if an image sequence becomes a video at the default frame rate."""
-    is_timed = order.target == PIPE or ending(order.target)
+    is_timed = order.target == PIPE or get_suffix(order)
     if info.container != "folder" or not is_timed or order.options.fps != VideoOptions.fps:
         return []
     note = f"an image sequence has no frame rate: it is read at {VideoOptions.fps} fps; --fps sets another"
@@ -234,10 +244,11 @@ def plan_opened(
 
     Raises MediaError or OutputError.
     """
+    order, _ = resolve_frame_names(order)
     source, target, encoding, options = order.source, order.target, order.encoding, order.options
     info, notes = opened.info, list(notes)
     size = video_size(info, order)
-    suffix = ending(target)
+    suffix = get_suffix(order)
     if options.interpolates and 1 / info.frame_rate > PAUSE_S[1]:
         notes.append(f"interpolation repeats a frame that lasts over {PAUSE_S[1]:g} s, as a slide or a pause")
     if target == PIPE:
@@ -270,8 +281,7 @@ def plan_opened(
     if options.strict and lost:
         raise OutputError(f"{target}: with --strict nothing may be lost, but {'; '.join(lost)}")
     if room:
-        place = target if target.parent.exists() else find_existing(target.parent) / target.name
-        notes += check_room(encoder, output.frame_count_estimate or 0, place)
+        notes += check_room(encoder, output.frame_count_estimate or 0, target)
     return VideoPlan(
         opened,
         source,
@@ -297,7 +307,7 @@ def plan_other_streams(
 ) -> tuple[list[StreamPlan], list[str]]:
     """Return what becomes of each stream in a video file, and notes. Raises MediaError or OutputError."""
     source, options = order.source, order.options
-    container_format = CONTAINERS[ending(order.target)]
+    container_format = CONTAINERS[get_suffix(order)]
     is_converted = not trials and options.audio != "copy"
     streams = (plan_without_audio_trials if is_converted else plan_streams)(source, container_format, recording)
     if options.start_s:
@@ -311,7 +321,7 @@ def plan_other_streams(
     if trials:
         streams = rehearse(source, streams, container_format, info)
     notes += [str(stream) for stream in streams if (stream.kind, stream.action) == ("video", "copy")]
-    return streams, [*recording.notes, *notes]
+    return streams, [*recording.notes, *notes, *list_playback_notes(streams, container_format)]
 
 
 def plan_without_audio_trials(source: Path, container_format: str, recording: Recording) -> list[StreamPlan]:
@@ -366,7 +376,7 @@ def video_size(info: VideoInfo, order: Order) -> tuple[int, int]:
 
     Image sequences and GIF get square pixels. A scale gives even sides where chroma is subsampled.
     """
-    size, suffix, aspect = order.options.effective_size, ending(order.target), info.sample_aspect_ratio
+    size, suffix, aspect = order.options.effective_size, get_suffix(order), info.sample_aspect_ratio
     is_pictures = order.target != PIPE and suffix in ("", ".gif")
     if is_pictures and size is None:
         return square_size(info.height, info.width, aspect, order.scale)

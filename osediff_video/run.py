@@ -12,6 +12,7 @@ from image_core.upscalers.integrated_gpu import move_to_faster_device
 from image_core.upscalers.interface import Upscaler
 from osediff_video.chain import build_pipeline
 from osediff_video.encoding import Encoding
+from osediff_video.frame_trial import warn_of_room
 from osediff_video.job.awake import staying_awake
 from osediff_video.job.begin import plan_run
 from osediff_video.job.finalize import count, finish_job
@@ -21,6 +22,7 @@ from osediff_video.job.forecast import SizeForecast
 from osediff_video.job.manifest import Manifest, build_manifest
 from osediff_video.job.other_container import take_over
 from osediff_video.job.resume import choose_job_model, running_job
+from osediff_video.job.stopwatch import Stopwatch
 from osediff_video.media.verify import Verification
 from osediff_video.media.writing.stdout import write_pipe
 from osediff_video.missing_segments import make_segments
@@ -43,14 +45,16 @@ class Progress:
 
     frames: frames finished so far, with those of earlier runs.
     total: estimated number of frames; None when the container does not say.
-    elapsed_s: seconds since this run began.
+    elapsed_s: seconds since this run began, without its pauses.
     resumed: frames finished by earlier runs.
     kept: frames in finished segments, which survive whatever happens.
     startup_s: seconds that this run took for its first frame, which are left out of the rate; 0 where not measured.
-    estimated_bytes: expected size of the output file; None until enough of it is encoded.
-    final_pass: with a bitrate, the number of the pass that encodes the finished frames as a whole; 0 before.
+    estimated_bytes: expected size of the output; None until enough of it is encoded.
+    final_pass: with a bitrate or for a GIF, the number of the pass that encodes the finished frames as a whole; 0 before.
     encoded: frames that this pass has encoded.
     planned_s: seconds that a plan has estimated for this run; 0 without one.
+    written: frames of an image sequence that are written as files, which follows the upscaling of all; 0 before.
+    writing_s: seconds that those have taken.
     """
 
     frames: int
@@ -63,6 +67,8 @@ class Progress:
     final_pass: int = 0
     encoded: int = 0
     planned_s: float = 0.0
+    written: int = 0
+    writing_s: float = 0.0
 
     @property
     def is_starting(self) -> bool:
@@ -72,18 +78,23 @@ class Progress:
     @property
     def fps(self) -> float:
         """Return the speed of this run in fps."""
-        if self.startup_s and not self.is_starting:
-            return (self.frames - self.resumed - 1) / (self.elapsed_s - self.startup_s)
-        return (self.frames - self.resumed) / self.elapsed_s if self.elapsed_s else 0.0
+        made = max(0, self.frames - self.resumed)  # damaged segments of an earlier run are made again
+        if made and self.startup_s and not self.is_starting:
+            return (made - 1) / (self.elapsed_s - self.startup_s)
+        return made / self.elapsed_s if self.elapsed_s else 0.0
 
     @property
     def eta_s(self) -> float | None:
         """Return the estimated seconds to the end, or None while the total or the rate is unknown."""
+        if self.written:
+            return (self.frames - self.written) * self.writing_s / self.written
+        left = None if self.total is None else max(0, self.total - self.frames)
         if self.is_starting and self.planned_s > self.elapsed_s:
-            return self.planned_s - self.elapsed_s
-        if self.total is None or self.is_starting or self.final_pass or not self.fps:
+            share = 1.0 if left is None else left / max(1, left + self.frames - self.resumed)
+            return min(self.planned_s - self.elapsed_s, share * self.planned_s)
+        if left is None or self.is_starting or self.final_pass or not self.fps:
             return None
-        return max(0, self.total - self.frames) / self.fps
+        return left / self.fps
 
 
 @dataclass(frozen=True)
@@ -93,7 +104,7 @@ class Result:
     target: path of the result.
     frames: frames in the result.
     resumed: frames of it that earlier runs had finished.
-    elapsed_s: seconds that this run took.
+    elapsed_s: seconds that this run took, without its pauses.
     notes: sentences about what differs from the source.
     faults: recoverable errors in the source.
     verification: comparison of the written timestamps with the source's; None for an image sequence or a GIF.
@@ -187,28 +198,39 @@ def earlier_result(plan: VideoPlan, finished: Finished, manifest: Manifest) -> R
 
 def run_job(plan: VideoPlan, upscaler: Upscaler, progress: Callable[[Progress], None]) -> Result:
     """Make the segments that are missing, and the result of them. Raises as `upscale_video`."""
-    started = time.monotonic()
     manifest, restart = build_manifest(plan, upscaler), plan.restart or plan.path == PIPE  # which is read only once
     if not restart and (other := take_over(plan.target, plan.sources, manifest)):
         upscaler.report(f"resuming with the frames that were made for {other.name}")
     with (
+        Stopwatch() as watch,
         Job(plan.target, plan.sources, manifest, restart=restart) as job,
         running_job(plan, upscaler, job) as (plan, upscaler),
     ):
         resumed = count(job.segments)
-        forecast, startup_s = SizeForecast(plan, upscaler.report), 0.0
+        forecast = start_forecast(plan, upscaler)
+        startup_s = 0.0
 
         def report(frames: int) -> None:
             nonlocal startup_s
             kept = count(job.segments)
             total = plan.output_frames(job.first_pass.frames if job.first_pass else plan.info.frame_count_estimate)
-            elapsed_s, size = time.monotonic() - started, forecast.whole_bytes(job.segments, total)
+            size = forecast.whole_bytes(job.segments, total)
+            elapsed_s = watch.read()
             if not isinstance(upscaler, ClipUpscaler):  # whose first frame comes with a whole clip
                 startup_s = startup_s or elapsed_s
-            progress(Progress(kept + frames, total, elapsed_s, resumed, kept, startup_s, size))
+            with watch.may_pause():
+                progress(Progress(kept + frames, total, elapsed_s, resumed, kept, startup_s, size))
 
         make_segments(plan, upscaler, job, report)
-        return job_result(plan, job, resumed, started, progress)
+        return job_result(plan, job, resumed, time.monotonic() - watch.read(), progress)
+
+
+def start_forecast(plan: VideoPlan, upscaler: Upscaler) -> SizeForecast:
+    """Warn of a small disk before the first frame, and return what watches it from then on."""
+    warning = warn_of_room(plan, upscaler)
+    if warning:
+        upscaler.report(f"warning: {warning}")
+    return SizeForecast(plan, upscaler.report, has_warned=bool(warning))
 
 
 def job_result(
@@ -216,14 +238,20 @@ def job_result(
 ) -> Result:
     """Assemble and verify the output of a job that has all its segments. started: `time.monotonic` of this run."""
     frames = count(job.segments)
+    before_s = time.monotonic() - started
 
-    def report(number: int, encoded: int) -> None:
-        progress(
-            Progress(frames, frames, time.monotonic() - started, resumed, frames, final_pass=number, encoded=encoded)
-        )
+    def report(number: int, done: int) -> None:
+        final_s = watch.read()
+        if plan.suffix:
+            state = Progress(frames, frames, before_s + final_s, resumed, frames, final_pass=number, encoded=done)
+        else:
+            state = Progress(frames, frames, before_s + final_s, resumed, frames, written=done, writing_s=final_s)
+        with watch.may_pause():
+            progress(state)
 
-    check, notes, faults = finish_job(plan, job, report)
-    elapsed_s = time.monotonic() - started
+    with Stopwatch() as watch:
+        check, notes, faults = finish_job(plan, job, report)
+    elapsed_s = before_s + watch.read()
     return Result(plan.target, frames, resumed, elapsed_s, (*plan.notes, *notes), faults, check)
 
 
@@ -235,13 +263,14 @@ def run_pipe(plan: VideoPlan, upscaler: Upscaler, progress: Callable[[Progress],
             yield replace(frame, pts=done - 1, duration=1) if plan.options.pipe_format == "y4m" else frame
             if pace:
                 pace.clock.written(done - 1)
-            progress(Progress(done, plan.output_frames(plan.info.frame_count_estimate), time.monotonic() - started))
+            with watch.may_pause():
+                progress(Progress(done, plan.output_frames(plan.info.frame_count_estimate), watch.read()))
 
     with upscaler.scheduler.running(*plan.upscaled_size):
         pipeline = build_pipeline(plan, upscaler)
-        pace, started = pipeline.pace, time.monotonic()
-        with closing(pipeline.frames(for_encoder=True)) as results:
+        pace = pipeline.pace
+        with Stopwatch() as watch, closing(pipeline.frames(for_encoder=True)) as results:
             waited = pace.clock.waited if pace else None
             frames = write_pipe(reported(results), plan.encoder, plan.options.pipe_format, waited)
-    elapsed_s, in_time = time.monotonic() - started, pace.report() if pace else None
-    return Result(plan.target, frames, 0, elapsed_s, plan.notes, plan.source.faults, None, in_time=in_time)
+    in_time = pace.report() if pace else None
+    return Result(plan.target, frames, 0, watch.read(), plan.notes, plan.source.faults, None, in_time=in_time)

@@ -48,9 +48,13 @@ FRAME_SUFFIXES = (".png", ".tif", ".tiff", ".jpg", ".jpeg", ".webp")
 NUMBER = re.compile(r"%(?:0?(\d{1,2}))?d")
 
 
-def ending(path: Path) -> str:
-    """Return the suffix in lower case, or "" where it is a number: the folder clip_x1.5 has no ending."""
-    return "" if path.suffix[1:].isdigit() else path.suffix.lower()
+def ending(target: Path, names: str | None = None) -> str:
+    """Return the container's suffix in lower case, or "" for a folder of frames, such as Show.S01E01.
+
+    names: of frames, which make the target a folder whatever it is called.
+    """
+    suffix = target.suffix.lower()
+    return suffix if suffix in CONTAINERS and names is None else ""
 
 
 def job_folder(target: Path) -> Path:
@@ -77,6 +81,11 @@ def unreadable(paths: Iterable[Path]) -> str:
 def is_video(path: Path) -> bool:
     """Return whether the suffix of `path` is that of a video."""
     return path.suffix.lower() in VIDEOS
+
+
+def is_media(path: Path) -> bool:
+    """Return whether the suffix of `path` is that of an image or a video."""
+    return is_image(path) or is_video(path)
 
 
 def is_pattern(path: Path) -> bool:

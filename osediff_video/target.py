@@ -5,21 +5,25 @@ what holds a source, a link, a file that is not ours in a folder, and, unless th
 is there already, also when it appeared while the work was done.
 """
 
+import errno
 import os
 import re
 import secrets
+import shutil
 from collections.abc import Collection, Sequence
 from contextlib import suppress
 from pathlib import Path
 
 from image_core.errors import ImageError, MediaError, OutputError
 from osediff_video.disc import refuse_disc
+from osediff_video.litter import is_litter
 from osediff_video.suffixes import (
     CONTAINERS,
     FRAME_NAMES,
     PIPE,
     WRITABLE_IMAGES,
     ending,
+    is_media,
     is_pattern,
     matcher,
     split_pattern,
@@ -32,6 +36,8 @@ LONGEST_NAME_BYTES = 255
 JOB_NAME_BYTES = 24
 """Room for what is added to the name of a video while it is made."""
 NOT_ON_WINDOWS = re.compile(r'[<>:"|?*]|^(?:con|prn|aux|nul|com[1-9]|lpt[1-9])(?=\.|$)', re.IGNORECASE)
+NO_FOLDER_SYNC = (errno.EINVAL, errno.ENOTSUP, errno.ENOSYS, errno.EBADF, errno.EACCES, errno.EPERM)
+"""What Windows and some network shares answer."""
 IN_USE = "is write-protected or open in another program; close it there, then run the same command again"
 
 
@@ -74,19 +80,27 @@ def check_target(
         if source != PIPE and not (source.exists() or is_pattern(source)):
             raise MediaError(f"{source}: no such file{unreadable([source])}")
         refuse_disc(source)
-    keep_sources(sources, target)
-    if names is None and not ending(target) and not any(source.is_dir() or is_pattern(source) for source in sources):
-        raise OutputError(f"{target}: has no file extension; expected one of {' '.join(CONTAINERS)}{OR_FOLDER}")
-    if names is not None and ending(target):
-        raise OutputError(
-            f"{target}: an image sequence folder has no extension such as {target.suffix}; choose another name"
-        )
-    if ending(target) and ending(target) not in CONTAINERS:
-        raise OutputError(f"{target}: cannot write {target.suffix}; expected one of {' '.join(CONTAINERS)}")
-    if target.is_dir() != (not ending(target)) and target.exists():
+    is_folder = not ending(target, names)
+    keep_sources(sources, target, is_video=not is_folder)
+    if is_folder and names is None:
+        check_unnamed_frames(sources, target)
+    if target.is_dir() != is_folder and target.exists():
         raise OutputError(f"{target}: is already a {'folder' if target.is_dir() else 'file'}; choose another output")
+    if is_folder and (target.name in ("", "..") or os.path.ismount(target)):
+        raise OutputError(f"{target}: frames arrive as a whole folder, which cannot replace this one; name one in it")
     check_replaceable(target, overwrite, names, kept)
     check_parent(target, creates_folder)
+
+
+def check_unnamed_frames(sources: Sequence[Path], target: Path) -> None:
+    """Refuse a target without a container's suffix, unless it is the folder for an image sequence's result."""
+    has_sequence = any(source.is_dir() or is_pattern(source) for source in sources)
+    if has_sequence and (target.is_dir() or not is_media(target)):
+        return
+    expected = f"expected one of {' '.join(CONTAINERS)}"
+    if target.suffix:
+        raise OutputError(f"{target}: cannot write {target.suffix}; {expected}")
+    raise OutputError(f"{target}: has no file extension; {expected}{OR_FOLDER}")
 
 
 def check_name(target: Path, longest: int = LONGEST_NAME_BYTES) -> None:
@@ -122,8 +136,11 @@ def check_image_target(source: Path, target: Path, overwrite: bool) -> None:
     check_replaceable(target, overwrite)
 
 
-def keep_sources(sources: Sequence[Path], target: Path) -> None:
-    """Refuse a target that is a source, holds one, or lies in a folder that is one. Raises OutputError."""
+def keep_sources(sources: Sequence[Path], target: Path, is_video: bool = False) -> None:
+    """Refuse a target that is a source, holds one, or lies in a folder that is one. Raises OutputError.
+
+    is_video: it may lie among the frames of a source, since it is never read as one of them.
+    """
     place = target.resolve()
     for source in (source for source in sources if source != PIPE):
         origin = split_pattern(source)[0].resolve()
@@ -131,24 +148,22 @@ def keep_sources(sources: Sequence[Path], target: Path) -> None:
             raise OutputError(f"{target}: is the source itself, which is never touched; choose another output")
         if place in origin.parents:
             raise OutputError(f"{target}: holds the source {source}, which is never touched; choose another output")
-        if origin.is_dir() and origin in place.parents:
+        if origin.is_dir() and origin in place.parents and not is_video:
             raise OutputError(f"{target}: lies in the source {source}, which is never touched; choose another output")
 
 
 def check_replaceable(target: Path, overwrite: bool, names: str | None = None, kept: Collection[str] = ()) -> None:
     """Refuse to replace what stands at `target` if it must not be replaced. Raises OutputError.
 
-    names: those of frames in a folder; where the user gave them, the folder may be there already, if it is empty.
-    kept: as in `check_target`.
+    names, kept: as in `check_target`. An empty folder may always be replaced.
     """
     if target.is_symlink():
         raise OutputError(f"{target}: is a link, which is never written through; name the file itself")
-    is_named = bool(kept) or names not in (None, FRAME_NAMES)
-    if not target.exists() or (is_named and target.is_dir() and not any(target.iterdir())):
+    if not target.exists() or (target.is_dir() and not list_content(target)):
         return
     if not overwrite:
         raise TargetExistsError(f"{target}: already exists")
-    if target.is_dir() and (foreign := min(set(target.iterdir()) - list_ours(target, names, kept), default=None)):
+    if target.is_dir() and (foreign := min(list_content(target) - list_ours(target, names, kept), default=None)):
         ours = "frames with the source's names" if kept else names or "frame_NNNNNNNN.png"
         raise OutputError(
             f"{target}: holds {foreign.name}, which this program did not write; --overwrite replaces only folders of "
@@ -161,12 +176,17 @@ def check_not_in_use(target: Path) -> None:
     if os.name != "nt" or target == PIPE or not target.exists():
         return
     try:
-        for path in target.iterdir() if target.is_dir() else [target]:
+        for path in list_content(target) if target.is_dir() else [target]:
             path.rename(path)  # changes nothing, but needs the same access as replacing it
     except PermissionError as error:
         raise OutputError(f"{path}: {IN_USE}") from error
     if not os.access(target, os.W_OK):
         raise OutputError(f"{target}: {IN_USE}")
+
+
+def list_content(folder: Path) -> set[Path]:
+    """Return what a folder holds, without what file managers leave there. Raises OSError."""
+    return {path for path in folder.iterdir() if not is_litter(path.name)}
 
 
 def list_ours(folder: Path, names: str | None, kept: Collection[str]) -> set[Path]:
@@ -234,10 +254,15 @@ def _place_new_file(part: Path, target: Path) -> None:
     except FileExistsError:
         raise
     except OSError:  # a file system without hard links: claim the name first
-        os.close(os.open(target, os.O_CREAT | os.O_EXCL | os.O_WRONLY))
-        part.replace(target)
+        os.close(os.open(target, os.O_CREAT | os.O_EXCL | os.O_WRONLY, 0o666))
+        try:
+            part.replace(target)
+        except OSError:
+            target.unlink()  # or the empty file would block the next run
+            raise
     else:
-        part.unlink()
+        with suppress(OSError):  # the result is in place
+            part.unlink()
 
 
 def _place_folder(part: Path, target: Path, names: str | None, kept: Collection[str]) -> None:
@@ -245,31 +270,53 @@ def _place_folder(part: Path, target: Path, names: str | None, kept: Collection[
 
     Raises FileExistsError, OSError.
     """
+    sync_folder(part)
     aside: Path | None = None
     if target.exists():  # checked to hold nothing but our frames
         aside = target.with_name(f".{target.name}.{secrets.token_hex(4)}.old")
         target.rename(aside)
     try:
-        target.mkdir()  # claims the name; a rename replaces only this, while it is empty
-        try:
-            if os.name == "nt":
-                target.rmdir()
-            part.rename(target)
-        except OSError as error:
-            with suppress(OSError):
-                target.rmdir()
-            if target.exists():
-                raise FileExistsError(str(target)) from error
-            raise
+        _rename_folder(part, target)
     except OSError:
         if aside is not None and not target.exists():
             aside.rename(target)
         raise
     if aside is not None:
-        for path in list_ours(aside, names, kept):
-            path.unlink()
-        with suppress(OSError):  # what somebody put there meanwhile stays
-            aside.rmdir()
+        with suppress(OSError):  # the result is in place
+            _remove_frames(aside, names, kept)
+
+
+def _rename_folder(part: Path, target: Path) -> None:
+    """Give a folder a free name, on the disk when this returns. Raises OSError; it then has its former name."""
+    if os.path.lexists(target):  # a rename would replace an empty folder, and fails for anything else
+        raise FileExistsError(str(target))
+    part.rename(target)
+    try:
+        sync_folder(target.parent)
+    except OSError:
+        target.rename(part)
+        raise
+
+
+def _remove_frames(folder: Path, names: str | None, kept: Collection[str]) -> None:
+    """Remove a folder of our frames; what somebody put there meanwhile stays. Raises OSError."""
+    for path in list_ours(folder, names, kept):
+        path.unlink()
+    if not list_content(folder):
+        shutil.rmtree(folder)
+
+
+def sync_folder(folder: Path) -> None:
+    """Return when the names in a folder are on the disk, where the system can tell. Raises OSError."""
+    try:
+        descriptor = os.open(folder, os.O_RDONLY)
+        try:
+            os.fsync(descriptor)
+        finally:
+            os.close(descriptor)
+    except OSError as error:
+        if error.errno not in NO_FOLDER_SYNC:
+            raise
 
 
 def default_target(source: Path, scale: str) -> Path:

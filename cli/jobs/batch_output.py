@@ -4,7 +4,7 @@ import json
 from collections import Counter
 from collections.abc import Sequence
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 import click
 
@@ -25,6 +25,19 @@ if TYPE_CHECKING:
 
 FINISHED = "finished before"
 MOST_NAMES = 5
+
+
+class Cost(NamedTuple):
+    """Hold the estimates for one file. peak_bytes: 0 where there is none."""
+
+    seconds: float
+    bytes: int
+    peak_bytes: int = 0
+
+    @property
+    def work_bytes(self) -> int:
+        """Return the space that is needed only during the work: a video is there twice while it is joined."""
+        return self.peak_bytes - self.bytes if self.peak_bytes else self.bytes
 
 
 class Printer(Listener):
@@ -67,7 +80,7 @@ class Printer(Listener):
         if self.video:
             self.video.progress(progress)
         elif self.image:
-            self.image(progress.frames / 100)
+            self.image(progress)
 
     def show_pause(self, hours: "Hours", left: int, seconds: float | None) -> None:
         has_worked = self.done or self.failed or self.task
@@ -186,7 +199,7 @@ class PlanPrinter(Printer):
 
     def __init__(self, as_json: bool) -> None:
         super().__init__(as_json)
-        self.costs: list[tuple[float, int]] = []
+        self.costs: list[Cost] = []
         self.folder = Path()
 
     def show_outcome(self, outcome: Outcome) -> None:
@@ -194,13 +207,15 @@ class PlanPrinter(Printer):
         task = outcome.task
         notes = outcome.plan.warnings if outcome.plan else ()
         height, width = outcome.size
+        cost = Cost(outcome.seconds, outcome.bytes, outcome.peak_bytes)
         if outcome.state == "planned":
-            self.costs.append((outcome.seconds, outcome.bytes))
-            self.folder = task.target.parent
+            self.costs.append(cost)
+            self.folder = task.place.parent
         if self.as_json:
             facts: dict[str, Any] = {"source": task.source, "target": task.target, "state": outcome.state}
             facts |= {"model": outcome.model, "width": width, "height": height}
             facts |= {"seconds": round(outcome.seconds, 1), "bytes": outcome.bytes}
+            facts |= {"peak_bytes": cost.bytes + cost.work_bytes}
             print_json({"event": "file", **facts, "reason": explain_failure(outcome), "notes": notes})
         elif outcome.state == "planned":
             sizes = f"{outcome.source_size[1]}x{outcome.source_size[0]} -> {width}x{height}"
@@ -224,17 +239,26 @@ class PlanPrinter(Printer):
             show_costs(self.costs, free_bytes)
 
 
-def sum_costs(costs: Sequence[tuple[float, int]], free_bytes: int) -> dict[str, Any]:
-    """Return the totals of a plan. costs: the seconds and bytes of each file."""
-    seconds = round(sum(seconds for seconds, _ in costs), 1)
-    return {"files": len(costs), "seconds": seconds, "bytes": sum(size for _, size in costs), "free_bytes": free_bytes}
+def sum_costs(costs: Sequence[Cost], free_bytes: int) -> dict[str, Any]:
+    """Return the totals of a plan."""
+    size = sum(cost.bytes for cost in costs)
+    return {
+        "files": len(costs),
+        "seconds": round(sum(cost.seconds for cost in costs), 1),
+        "bytes": size,
+        "peak_bytes": size + max((cost.work_bytes for cost in costs), default=0),
+        "free_bytes": free_bytes,
+    }
 
 
-def show_costs(costs: Sequence[tuple[float, int]], free_bytes: int) -> None:
+def show_costs(costs: Sequence[Cost], free_bytes: int) -> None:
     total = sum_costs(costs, free_bytes)
     duration = format_duration(total["seconds"])
-    write(f"Expect roughly {duration} and {size_of(total['bytes'])}; {size_of(free_bytes)} are free.")
-    if total["bytes"] + max(size for _, size in costs) > free_bytes:  # a video is there twice while it is joined
+    size = size_of(total["bytes"])
+    if any(cost.peak_bytes for cost in costs):
+        size = f"up to {size_of(total['peak_bytes'])} on the disk, of which {size} remain"
+    write(f"Expect roughly {duration} and {size}; {size_of(free_bytes)} are free.")
+    if total["peak_bytes"] > free_bytes:
         say("warning: the disk is probably too small; make room, or choose another with --output")
 
 

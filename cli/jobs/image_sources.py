@@ -7,7 +7,7 @@ import click
 
 from cli.jobs.wildcards import matching
 from cli.printing import say
-from osediff_video.sources.kinds import left_out
+from osediff_video.sources.kinds import left_out, without_litter
 from osediff_video.suffixes import IMAGES
 from osediff_video.workflow.batch.walk import Found, walk
 
@@ -19,7 +19,7 @@ def expand(sources: tuple[str, ...], output: Path | None) -> list[tuple[Path, Pa
     the folder that was named. Raises UsageError where none are.
     """
     images: list[tuple[Path, Path]] = []
-    for source in sources:
+    for source in without_litter(list(sources)):
         path, note = Path(source), ""
         if path.is_dir():
             found = list(walk(path, output, enters_discs=True))
@@ -33,7 +33,7 @@ def expand(sources: tuple[str, ...], output: Path | None) -> list[tuple[Path, Pa
         elif path.exists() or not glob.has_magic(source):
             matches = [path]
         else:
-            matches = matching(source)
+            matches = without_litter(matching(source))
             if not matches and "*" not in source:
                 raise click.UsageError(f"{source}: no such file, and nothing matches it as a pattern")
         if not matches:

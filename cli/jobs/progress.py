@@ -29,17 +29,17 @@ class ImageProgress:
 
     def __init__(self, source: Path) -> None:
         self.source = source
-        self.started = self.last = time.monotonic()
+        self.last_s = 0.0
         self.shown = False
 
-    def __call__(self, share: float) -> None:
-        """Show the share of the work that is done, 0 to 1."""
-        now, live = time.monotonic(), has_terminal()
-        if share >= 1 or not share or now - self.started < 2 or now - self.last < (0.2 if live else 10):
+    def __call__(self, progress: "Progress") -> None:
+        """Show the progress of an image, whose frames are percent."""
+        interval_s = 0.2 if has_terminal() else 10
+        if not progress.eta_s or progress.elapsed_s < max(2, self.last_s + interval_s):
             return
-        self.last, self.shown = now, True
-        left = clock((now - self.started) * (1 - share) / share)
-        show_progress(f"{printable(self.source.name)}: {share:.0%}, about {left} left")
+        self.last_s = progress.elapsed_s
+        self.shown = True
+        show_progress(f"{printable(self.source.name)}: {progress.frames}%, about {clock(progress.eta_s)} left")
 
     def end(self) -> None:
         """Leave the line, so that what follows begins a new one."""
@@ -88,23 +88,40 @@ class Teller:
         for note in plan.notes:
             self.print_note(note)
 
+    def planned_for_others(self, plan: "VideoPlan", upscaler: "Upscaler | None" = None) -> None:
+        """Report the plan of a job that other processes run. They do not watch the disk."""
+        from osediff_video.frame_trial import warn_of_room
+
+        self.planned(plan, upscaler)
+        if warning := warn_of_room(plan):
+            self.line(f"warning: {warning}")
+
     def print_note(self, note: str) -> None:
         self.line(add_prefix("note: ", note))
 
     def progress(self, progress: "Progress") -> None:
-        now, live = time.monotonic(), has_terminal()
-        if self.last and now - self.last < (0.2 if live else 10):
-            return
+        if self.is_due(progress, 0.2 if has_terminal() else 10):
+            show_progress(self.progress_line(progress))
+
+    def is_due(self, progress: "Progress", interval_s: float) -> bool:
+        """Return whether to report now: at intervals, and for the first and the last file of an image sequence."""
+        now = time.monotonic()
+        is_milestone = progress.written in (1, progress.frames) and progress.written > 0
+        if self.last and now - self.last < interval_s and not is_milestone:
+            return False
         self.last = now
-        show_progress(self.progress_line(progress))
+        return True
 
     def progress_line(self, progress: "Progress") -> str:
+        eta = f", {clock(progress.eta_s)} left" if progress.eta_s is not None else ""
+        if progress.written:
+            count = f"{progress.written} of {progress.frames} ({progress.written / progress.frames:.0%})"
+            return f"{printable(self.source.name)}: writing frame {count}{eta}"
         if progress.final_pass:
             share = progress.encoded / progress.frames
             return f"{printable(self.source.name)}: final encode, pass {progress.final_pass} ({share:.0%})"
         expected = progress.total and max(progress.total, progress.frames)  # the total is an estimate
         total = f" of {expected} ({progress.frames / expected:.0%})" if expected else ""
-        eta = f", {clock(progress.eta_s)} left" if progress.eta_s is not None else ""
         size = f", file ~{size_of(progress.estimated_bytes)}" if progress.estimated_bytes else ""
         rate = f"{progress.fps:.2f} fps{eta}{size}, RAM {size_of(self.measure_memory())}"
         return f"{printable(self.source.name)}: frame {progress.frames}{total}, {rate}"
@@ -179,10 +196,8 @@ class JsonTeller(Teller):
         self.event("plan", **plan_facts(plan))
 
     def progress(self, progress: "Progress") -> None:
-        now = time.monotonic()
-        if self.last and now - self.last < 1:
+        if not self.is_due(progress, 1):
             return
-        self.last = now
         self.event(
             "progress",
             frames=progress.frames,
@@ -194,6 +209,7 @@ class JsonTeller(Teller):
             estimated_bytes=progress.estimated_bytes,
             final_pass=progress.final_pass,
             encoded=progress.encoded,
+            written=progress.written,
         )
 
     def done(self, result: "Result") -> None:

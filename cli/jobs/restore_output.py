@@ -5,7 +5,7 @@ from collections import Counter
 from dataclasses import asdict
 from typing import TYPE_CHECKING, Any
 
-from cli.jobs.batch_output import print_json, show_costs, sum_costs
+from cli.jobs.batch_output import Cost, print_json, show_costs, sum_costs
 from cli.jobs.progress import ImageProgress, JsonTeller, Teller
 from cli.printing import say, write
 from cli.units import clock, format_count, size_of
@@ -90,7 +90,7 @@ class Printer:
         replaced = sum(bool(item.replaces) for item in waiting)
         write("")
         write(f"{files} -> {plan.output}" + f", replacing {format_count(replaced, 'earlier result')}" * bool(replaced))
-        show_costs([(item.seconds, item.bytes) for item in waiting], plan.free_bytes)
+        show_costs([Cost(item.seconds, item.bytes) for item in waiting], plan.free_bytes)
         if any(item.model == DEFAULT_MODEL for item in waiting):
             write(f"For more detail, which takes longer, {advise_best()}")
         if self.dry_run:
@@ -102,7 +102,7 @@ class Printer:
             self.video.progress(progress)
         else:
             self.photo = self.photo or ImageProgress(item.source)
-            self.photo(progress.frames / 100)
+            self.photo(progress)
 
     def show_result(self, result: "RestoreResult") -> None:
         counts = Counter[str](item.state for item in result.items)
@@ -119,7 +119,7 @@ class JsonPrinter(Printer):
         print_event("file", **asdict(item))
 
     def show_plan(self, plan: "RestoreResult") -> None:
-        costs = [(item.seconds, item.bytes) for item in list_waiting(plan)]
+        costs = [Cost(item.seconds, item.bytes) for item in list_waiting(plan)]
         print_event("plan", output=plan.output, **sum_costs(costs, plan.free_bytes))
 
     def show_progress(self, item: "RestoreItem", progress: "Progress") -> None:

@@ -12,9 +12,19 @@ from cli.printing import say
 from image_core.errors import MediaError
 from osediff_video.disc import disc_advice, refuse_disc
 from osediff_video.options import VideoOptions
-from osediff_video.sources.kinds import kind_of, left_out, list_visible
+from osediff_video.sources.kinds import kind_of, left_out, list_visible, without_litter
 from osediff_video.sources.names import resolved_label
-from osediff_video.suffixes import CONTAINERS, PIPE, is_image, is_pattern, is_photo, split_pattern
+from osediff_video.suffixes import (
+    CONTAINERS,
+    FRAME_NAMES,
+    PIPE,
+    ending,
+    is_image,
+    is_media,
+    is_pattern,
+    is_photo,
+    split_pattern,
+)
 from osediff_video.target import create_folder, default_target, result_name
 from osediff_video.workflow.batch.naming import separate_targets
 from osediff_video.workflow.batch.walk import Found, walk
@@ -35,8 +45,8 @@ def jobs(
     output. scale: what the names of results say of their size. options: they decide what "auto" is.
     container: such as "mp4", for the results that the output does not name.
     """
-    sources = [path for name in named for path in expanded(name)]
-    trees = {path for path in sources if path.is_dir() and not holds_images(path)}
+    sources = without_litter([path for name in named for path in expanded(name)])
+    trees = {path for path in sources if path.is_dir() and not holds_images(path, output)}
     several = len(sources) > 1 or bool(trees)
     if several and output is not None and is_pattern(output):
         raise click.UsageError(f"several sources need a folder as output, got the pattern {output}")
@@ -72,6 +82,8 @@ def note_album(source: Path) -> None:
 def apply_container(source: Path, target: Path, output: Path | None, container: str) -> Path:
     """Return the target as a file of this type. Raises UsageError where the output names another."""
     suffix = f".{container}"
+    if output is not None and target == output / FRAME_NAMES:
+        target = output
     if target != output:
         is_sequence = source.is_dir() or is_pattern(source)
         return target.with_name(target.name + suffix) if is_sequence else target.with_suffix(suffix)
@@ -132,10 +144,21 @@ def expanded(name: Path) -> Iterator[Path]:
         yield name
 
 
-def holds_images(folder: Path) -> bool:
-    """Return whether a folder is a sequence of frames: it holds images and no video, or nothing at all."""
+def holds_images(folder: Path, output: Path | None = None) -> bool:
+    """Return whether a folder is a sequence of frames: it holds images and no video, or nothing at all.
+
+    output: if it names a video, neither that nor other videos made of the folder count.
+    """
     paths = list_visible(folder)
-    return not paths or (any(map(is_image, paths)) and not any(kind_of(path) == "video" for path in paths))
+    if not any(map(is_image, paths)):
+        return not paths
+    videos = (path for path in paths if kind_of(path) == "video")
+    if output is None or not ending(output):
+        return not any(videos)
+
+    from osediff_video.job.finished import is_made_of
+
+    return all(video.resolve() == output.resolve() or is_made_of(video, folder) for video in videos)
 
 
 def is_video_folder(source: Path, options: VideoOptions) -> bool:
@@ -209,4 +232,6 @@ def video_target(
         return output
     if several or (names_folder(output) and not source.is_dir() and not is_pattern(source)):
         return output / result_name(source, scale)
+    if names_folder(output) and is_media(output):  # only frames' names show that it is no file
+        return output / FRAME_NAMES
     return output

@@ -9,7 +9,7 @@ from urllib.parse import unquote, urlsplit
 
 import click
 
-from osediff_video.suffixes import IMAGES, VIDEOS
+from osediff_video.suffixes import is_media
 
 
 def number_words(value: Any) -> Any:
@@ -76,12 +76,12 @@ def as_meant(argument: str) -> str:
     quotes of its own, and one that begins with a dash.
     """
     is_dashed = re.match(r"-[^-]", argument) is not None  # -oNAME is an option with its value
-    if is_dashed and (Path(argument).is_file() or (argument[1] != "o" and is_media(argument))):
+    if is_dashed and (Path(argument).is_file() or (argument[1] != "o" and is_media(Path(argument)))):
         return f"./{argument}"
     option, equals, value = argument.partition("=") if argument.startswith("--") else ("", "", argument)
     if value[:1] in ("'", '"') and value[:1] == value[-1:] and len(value) > 2 and not Path(value).exists():
         inner = value[1:-1]
-        value = inner if is_media(inner) or Path(inner).exists() else value
+        value = inner if is_media(Path(inner)) or Path(inner).exists() else value
     if value.lower().startswith("file://"):
         from urllib.request import url2pathname  # a fifth of the time of --help
 
@@ -89,11 +89,6 @@ def as_meant(argument: str) -> str:
     if re.match(r"~(/|\\|$)", value):
         value = os.path.expanduser(value)  # noqa: PTH111 - a text stays one
     return f"{option}{equals}{value}"
-
-
-def is_media(name: str) -> bool:
-    """Return whether a name is that of an image or a video."""
-    return Path(name).suffix.lower() in {*IMAGES, *VIDEOS}
 
 
 def renamed(arguments: Sequence[str], former: Mapping[str, str | None]) -> tuple[list[str], list[str]]:

@@ -46,7 +46,7 @@ def by_workers(
         batch.end()
         batch.line(sentence)
 
-    tell = Tell(lambda source, plan: tellers[source].planned(plan), batch.progress, told, refused, noted)
+    tell = Tell(lambda source, plan: tellers[source].planned_for_others(plan), batch.progress, told, refused, noted)
     choice = ModelChoice(str(tasks[0].model), tasks[0].options, **backend)
     try:
         for task in tasks:
@@ -64,7 +64,7 @@ def prepare_target(task: Task) -> None:
     from osediff_video.workflow.batch.records import UserRecords, keep_edits
 
     if task.creates_folder:
-        create_folder(task.target.parent)
+        create_folder(task.place.parent)
     for note in keep_edits(task, UserRecords()):
         say(f"note: {task.source}: {note}")
 

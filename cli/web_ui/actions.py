@@ -220,7 +220,7 @@ class Actions:
         place = self.folders.uploads / f"sample_{SAMPLE.stat().st_size}" / SAMPLE.name  # not an earlier release's
         if not place.is_file():  # a new copy would look like a changed source to a queued job
             place.parent.mkdir(exist_ok=True)
-            shutil.copy(SAMPLE, place)
+            shutil.copyfile(SAMPLE, place)
         return place
 
     def add(self, words: str, controls: Controls) -> Entry:

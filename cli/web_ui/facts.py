@@ -166,8 +166,7 @@ def estimate_of(preview: Preview) -> str:
 
 def entry_facts(entry: Entry, folders: Folders, is_local: bool, is_next: bool = False) -> dict[str, Any]:
     """Return one row of the queue. is_local: the browser runs on this machine. is_next: none waits before it."""
-    progress, target = entry.progress, Path(entry.request.target)
-    share = min(1.0, progress.frames / progress.total) if progress and progress.total else None
+    target = Path(entry.request.target)
     of_result = ["compare", "download"] * target.is_file() + ["reveal"] * is_local if entry.state == "done" else []
     actions = {"done": [*of_result, "log"], "failed": ["resume", "log"], "paused": ["resume"]}.get(entry.state)
     return {
@@ -176,7 +175,7 @@ def entry_facts(entry: Entry, folders: Folders, is_local: bool, is_next: bool = 
         "place": str(target),
         "source": entry.request.source,
         "state": entry.state,
-        "share": share,
+        "share": compute_share(entry),
         "seconds": estimate_rest(entry),
         "report": f"report/{entry.number}/{REPORT}" if entry.request.restore_into and entry.state == "done" else None,
         "detail": shortened(detail_of(entry), folders),
@@ -185,11 +184,19 @@ def entry_facts(entry: Entry, folders: Folders, is_local: bool, is_next: bool = 
     }
 
 
+def compute_share(entry: Entry) -> float | None:
+    """Return how far the bar of a job is filled, 0 to 1; None where that is unknown."""
+    progress = entry.progress
+    if progress is None or not progress.total:
+        return entry.kept_share or None
+    return min(1.0, (progress.written or progress.frames) / progress.total)
+
+
 def estimate_rest(entry: Entry) -> float | None:
     """Return the seconds that a job still takes; None if it is not in line, or has no estimate."""
     if entry.state == "running" and entry.progress and entry.progress.eta_s is not None:
         return entry.progress.eta_s
-    return entry.request.seconds if entry.state in ("waiting", "running") and entry.request.seconds else None
+    return entry.planned_s if entry.state in ("waiting", "running") and entry.planned_s else None
 
 
 def detail_of(entry: Entry) -> str:
@@ -204,6 +211,8 @@ def detail_of(entry: Entry) -> str:
     if progress.final_pass:
         return f"final encode, pass {progress.final_pass}: frame {progress.encoded} of {progress.frames}"
     left = "" if progress.eta_s is None else f", {clock(progress.eta_s)} left"
+    if progress.written:
+        return f"writing frame {progress.written} of {progress.frames}{left}"
     if entry.request.is_image:
         return f"{progress.frames}%{left}"
     total = f" of {progress.total}" if progress.total else ""

@@ -98,7 +98,9 @@ class Folders:
 
     def model_files(self) -> list[tuple[str, str]]:
         """Return name and path of the files of weights that lie in the roots themselves."""
-        files = [path for root in self.roots for path in sorted(root.iterdir()) if path.suffix.lower() in MODEL_FILES]
+        files = [
+            path for root in self.roots for path in sorted(root.glob("[!.]*")) if path.suffix.lower() in MODEL_FILES
+        ]
         return [(path.name, str(path)) for path in files]
 
     def names(self) -> list[str]:

@@ -8,18 +8,19 @@ import math
 import sys
 import threading
 import traceback
-from collections.abc import Iterator
-from contextlib import contextmanager, suppress
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import asdict, dataclass, field, replace
 from functools import partial
 from pathlib import Path
 from typing import Any, Literal
 
-from filelock import FileLock, Timeout
+from filelock import Timeout
 
 from cli.web_ui.request import Request, from_json
 from cli.web_ui.work import MODELS, Work
-from osediff_video import MediaError, OseDiffError, OutputError, Progress, discard_unfinished, unfinished_frames
+from image_core.storage.locks import make_lock
+from osediff_video import MediaError, OseDiffError, OutputError, Progress, Runner, discard_unfinished, unfinished_frames
 
 State = Literal["waiting", "running", "paused", "done", "failed"]
 OPEN: tuple[State, ...] = ("waiting", "running", "paused")
@@ -42,6 +43,7 @@ class Entry:
     progress: of the work, as it runs.
     summary, span_s: as in `Outcome`.
     rank: its place in the queue after a reordering; None is its number.
+    total: frames of the whole result, once it has run.
     """
 
     number: int
@@ -56,10 +58,21 @@ class Entry:
     summary: str = ""
     span_s: tuple[float, ...] = ()
     rank: float | None = None
+    total: int | None = None
 
     @property
     def place(self) -> float:
         return self.number if self.rank is None else self.rank
+
+    @property
+    def kept_share(self) -> float:
+        """Return how much of the result earlier runs have finished, 0 to 1."""
+        return min(1.0, self.frames / self.total) if self.frames and self.total else 0.0
+
+    @property
+    def planned_s(self) -> float:
+        """Return the estimate for what earlier runs have left; 0 without one."""
+        return self.request.seconds * (1 - self.kept_share)
 
 
 def is_locked(folder: Path) -> bool:
@@ -67,7 +80,7 @@ def is_locked(folder: Path) -> bool:
     if not folder.is_dir():
         return False
     try:
-        with FileLock(folder / "lock", timeout=0):
+        with make_lock(folder / "lock"):
             return False
     except Timeout:
         return True
@@ -87,7 +100,7 @@ class Queue:
         self.stopping = self.closing = False
         self.held_by = 0
         folder.mkdir(parents=True, exist_ok=True)
-        self.lock = FileLock(folder / "lock", timeout=0)
+        self.lock = make_lock(folder / "lock")
         try:
             self.lock.acquire()
         except Timeout:
@@ -194,6 +207,7 @@ class Queue:
     def _report(self, entry: Entry, progress: Progress) -> None:
         """Take note of progress, wait while the machine is held, and stop where that is asked for."""
         with self.changed:
+            entry.total = progress.total
             if not entry.begun and not entry.request.is_image:
                 entry.begun = True
                 self._save(entry)
@@ -204,25 +218,31 @@ class Queue:
                 raise StoppedError
 
     def _run(self) -> None:
-        while (entry := self._next()) is not None:
-            try:
-                check_stamp(entry)
-                outcome = self.work(entry.request, partial(self._report, entry))
-            except StoppedError:
-                self._end(entry, "waiting", ())  # unless it was paused or removed meanwhile
-            except OseDiffError as error:
-                self._end(entry, "failed", (str(error),))
-            except Exception as error:  # one request that fails for whatever reason must not end the others
-                traceback.print_exc(file=sys.stderr)
-                self._end(entry, "failed", (f"{type(error).__name__}: {error}",))
-            else:
-                entry.summary, entry.span_s = outcome.summary, outcome.span_s
-                if outcome.target:
-                    entry.request = replace(entry.request, target=str(outcome.target))
-                self._end(entry, "done" if outcome.ok else "failed", outcome.lines, outcome.ok)
+        with ExitStack() as awake:
+            while (entry := self._next(awake.close)) is not None:
+                if entry.request.is_image:  # each is too short to keep the computer awake by itself
+                    awake.enter_context(Runner().staying_awake())
+                self._carry_out(entry)
 
-    def _next(self) -> Entry | None:
-        """Wait for a request and return it; None at the end."""
+    def _carry_out(self, entry: Entry) -> None:
+        try:
+            check_stamp(entry)
+            outcome = self.work(replace(entry.request, seconds=entry.planned_s), partial(self._report, entry))
+        except StoppedError:
+            self._end(entry, "waiting", ())  # unless it was paused or removed meanwhile
+        except OseDiffError as error:
+            self._end(entry, "failed", (str(error),))
+        except Exception as error:  # one request that fails for whatever reason must not end the others
+            traceback.print_exc(file=sys.stderr)
+            self._end(entry, "failed", (f"{type(error).__name__}: {error}",))
+        else:
+            entry.summary, entry.span_s = outcome.summary, outcome.span_s
+            if outcome.target:
+                entry.request = replace(entry.request, target=str(outcome.target))
+            self._end(entry, "done" if outcome.ok else "failed", outcome.lines, outcome.ok)
+
+    def _next(self, on_idle: Callable[[], None]) -> Entry | None:
+        """Wait for a request and return it; None at the end. on_idle: called before waiting."""
         with self.changed:
             while True:
                 if self.closing:
@@ -233,6 +253,7 @@ class Queue:
                     self._save(entry)
                     return entry
                 MODELS.release()
+                on_idle()
                 self.changed.wait()
 
     def _end(self, entry: Entry, state: State, lines: tuple[str, ...], ok: bool = False) -> None:
@@ -286,6 +307,7 @@ def read_entry(file: Path) -> Entry:
         entry = Entry(number, request, stamp, state, tuple(values["lines"]), values["ok"], values["begun"])
         entry.summary, entry.span_s = values.get("summary", ""), tuple(values.get("span_s", ()))
         entry.rank = values.get("rank")
+        entry.total = values.get("total")
     except (OSError, ValueError, TypeError, KeyError) as error:
         why = f"cannot be read any more ({type(error).__name__}); add the file again, then clear this"
         return Entry(number, Request("", str(file)), (0, 0), "failed", (why,))

@@ -4,6 +4,7 @@ import os
 import shlex
 import sys
 from collections.abc import Sequence
+from contextlib import suppress
 from pathlib import Path
 
 import platformdirs
@@ -40,7 +41,8 @@ def write_shortcut(words: Sequence[str], system: str = sys.platform, folder: Pat
         if path.exists() and path.read_bytes() != text.encode():
             raise OutputError(f"{path}: already exists and does something else; remove it first")
         path.write_bytes(text.encode())
-        path.chmod(0o755)  # or a click opens it in an editor
+        with suppress(OSError):  # a share may have no permissions
+            path.chmod(0o755)  # or a click opens it in an editor
     except OSError as error:
         raise OutputError(f"{path}: cannot be written: {error}") from error
     return path

@@ -158,7 +158,7 @@ class Views:
         target = self.folders.choose_output(output).unused(f"{source.stem}_at_{seconds(at_s)}s", ".png")
         with self.new_view() as folder:
             made = still(source, target, at_s=at_s, aspect=aspect)
-            view = address(Path(shutil.copy(target, folder / "still.png")))
+            view = address(Path(shutil.copyfile(target, folder / "still.png")))
         summary = f"{made.width}x{made.height}, merged from {made.frames} frames, saved in the output folder"
         return {
             "name": target.name,

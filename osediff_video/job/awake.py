@@ -6,17 +6,26 @@ import sys
 import threading
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
+from contextvars import ContextVar
 
 AFTER_S = 30.0
 """No system sleeps sooner, so a short job asks nothing of it."""
 
-LOGIND = ("systemd-inhibit", "--what=sleep", "--who=osediff-video", "--why=Upscaling a video", "cat")
+LOGIND = ("systemd-inhibit", "--what=sleep", "--who=osediff-video", "--why=Upscaling", "cat")
 """Holds its lock until its input closes, so also a killed job releases it."""
+
+_IS_HELD = ContextVar("is_held", default=False)
 
 
 @contextmanager
 def staying_awake(report: Callable[[str], None] = lambda _: None) -> Iterator[None]:
-    """Prevent sleep, but not the screen lock, until the context ends. report: told if a desktop refuses."""
+    """Prevent sleep, but not the screen lock, until the context ends. report: told if a desktop refuses.
+
+    A batch holds one context around those of its files, each of which may be too short to count.
+    """
+    if _IS_HELD.get():
+        yield
+        return
     ended = threading.Event()
 
     def hold() -> None:
@@ -26,9 +35,11 @@ def staying_awake(report: Callable[[str], None] = lambda _: None) -> Iterator[No
 
     thread = threading.Thread(target=hold, name="awake", daemon=True)
     thread.start()
+    token = _IS_HELD.set(True)
     try:
         yield
     finally:
+        _IS_HELD.reset(token)
         ended.set()
         thread.join(2)
 

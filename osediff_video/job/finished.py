@@ -15,6 +15,7 @@ import platformdirs
 from image_core.errors import OseDiffError
 from image_core.storage.sealed import read_sealed, write_sealed
 from osediff_video.compat.settings import former_fingerprints
+from osediff_video.job.attributes import attach_record, read_attached
 from osediff_video.job.identity import Identity, compute_signature, is_unchanged, stamp_of
 from osediff_video.job.manifest import BEFORE_IT_EXISTED, Manifest, extract_weights
 from osediff_video.media.probe import probe
@@ -84,11 +85,12 @@ def locate_record(key: str) -> Path:
 
 
 def record_finished(target: Path, result: Finished) -> None:
-    """Record a result by its path, and by its content for copies. Without a writable state folder nothing is kept."""
+    """Record a result by its path, by its content for copies, and in itself for where the state folder is missing."""
     file = record_file(target)
     with suppress(OSError, OseDiffError):
-        file.parent.mkdir(parents=True, exist_ok=True)
         content = compute_signature([target])
+        attach_record(target, {"content": content} | asdict(result))  # before the stamp, which it changes
+        file.parent.mkdir(parents=True, exist_ok=True)
         facts = {"target": str(target.absolute()), "stamp": stamp_of([target]), "content": content}
         values = json.loads(json.dumps(facts | asdict(result)))
         write_sealed(file, values)
@@ -123,7 +125,7 @@ def find_finished(target: Path) -> Finished | None:
         if values.get("stamp") != (stamp := stamp_of([target])):
             content = read_signature(target, stamp)
             if values.get("content") != content:
-                values = read_sealed(locate_record(content)) or {}
+                values = read_sealed(locate_record(content)) or read_attached(target, content)
         manifest = Manifest(**values["manifest"]) if "manifest" in values else str(values["settings"])
         return Finished(values["frames"], Identity(**values["source"]), manifest, values.get("signature", ""))
     except (KeyError, TypeError, OSError, OseDiffError):

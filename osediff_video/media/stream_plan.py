@@ -12,6 +12,7 @@ from av.stream import Disposition, Stream
 from av.video.stream import VideoStream
 
 from image_core.errors import OutputError
+from image_core.storage.reading import open_input
 from image_core.storage.text import AS_WINDOWS
 from osediff_video.images.record import CREDENTIALS, CREDENTIALS_NAME
 from osediff_video.media.container import FILE, open_container, video_stream
@@ -34,6 +35,9 @@ TRANSPORT_STREAM = {
     "data": {"scte_35", "timed_id3", "klv"},
 }
 """Decoders of what a transport stream can hold. FFmpeg's muxer takes anything, as private data nobody can read."""
+
+UNUSUAL_IN_MP4 = {"opus": "Opus", "libopus": "Opus", "flac": "FLAC", "dca": "DTS", "truehd": "TrueHD"}
+"""Audio that MP4 holds, by the name of its decoder, but that not every player of MP4 decodes."""
 
 TV_SAMPLE_RATE = 48000
 
@@ -140,13 +144,23 @@ def limit_sample_rates(path: Path, streams: list[StreamPlan], audio: str) -> tup
     return plans, notes
 
 
+def list_playback_notes(streams: list[StreamPlan], container_format: str) -> list[str]:
+    """Return warnings on audio that is copied into an MP4 where it may stay silent."""
+    copied = (plan for plan in streams if plan.action == "copy" and container_format == "mp4")
+    return [
+        f"{plan.name} is copied, but some players and TVs do not play {name} in MP4; --audio aac converts it"
+        for plan in copied
+        if (name := UNUSUAL_IN_MP4.get(plan.codec))
+    ]
+
+
 def plan_file(container: InputContainer, target: str, recording: Recording) -> list[StreamPlan]:
     """Return what of the file itself, besides its streams, is left out."""
     lost = []
     path = Path(container.name.removeprefix(FILE))
     if "matroska" in container.format.name:
         lost += [StreamPlan(-1, name, "", "drop", "", result) for name, result in unread_features(path)]
-    with path.open("rb") as file:
+    with open_input(path) as file:
         if CREDENTIALS in file.read(HEAD_BYTES):
             lost.append(StreamPlan(-1, CREDENTIALS_NAME, "", "drop", "", "it vouches for the file as it was"))
     if container.chapters() and target in ("mpegts", "gif"):

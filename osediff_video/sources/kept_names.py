@@ -5,13 +5,14 @@ from pathlib import Path
 
 from osediff_video.options import Order
 from osediff_video.sources.folder import is_sequence, list_frames
-from osediff_video.suffixes import FRAME_NAMES, FRAME_SUFFIXES, PIPE, ending, split_pattern
+from osediff_video.suffixes import FRAME_NAMES, FRAME_SUFFIXES, PIPE, is_media, split_pattern
 
 
 def keeps_names(order: Order) -> bool:
     """Return whether names are to be kept, and both the source and the result are image sequences."""
-    folder, _ = split_pattern(order.target)
-    return order.options.keep_names and is_sequence(order.source) and folder != PIPE and not ending(folder)
+    folder, pattern = split_pattern(order.target)
+    writes_frames = bool(pattern or order.encoding.frames) or not (folder == PIPE or is_media(folder))
+    return order.options.keep_names and is_sequence(order.source) and writes_frames
 
 
 def resolve_frame_names(order: Order) -> tuple[Order, list[str]]:

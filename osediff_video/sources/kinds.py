@@ -7,12 +7,15 @@ from collections.abc import Iterable
 from contextlib import suppress
 from functools import lru_cache
 from pathlib import Path
-from typing import Literal
+from typing import Literal, TypeVar
 
-from image_core.errors import MediaError
+from image_core.errors import MediaError, ReadError
+from image_core.storage.reading import open_input
+from osediff_video.litter import is_litter
 from osediff_video.suffixes import HEIC_IMAGES, IMAGES, UNREADABLE_IMAGES, VIDEOS
 
 Kind = Literal["image", "video", "unreadable", "other"]
+Named = TypeVar("Named", str, Path)
 
 MORE_IMAGES = (".jif", ".ico", ".pcx", ".dib", ".j2k", ".j2c", ".jpx", ".jpf", ".sgi", ".mpo")
 MORE_VIDEOS = (
@@ -36,8 +39,7 @@ AUDIO_OR_VIDEO = (b"\x1a\x45\xdf\xa3", b"\x30\x26\xb2\x75", b".RMF", b"OggS", b"
 SYSTEM_FOLDERS = {
     "$recycle.bin", "recycler", "recycled", "#recycle", "@recycle", "network trash folder",
     "#snapshot", "@recently-snapshot", "@sharesnap", "~snapshot",
-    "@eadir", "@__thumb", "thmbnl",
-    "system volume information", "__macosx", "lost+found",
+    "thmbnl", "system volume information", "lost+found",
 }  # fmt: skip
 """Recycle bins, snapshots, thumbnails and the like, in lower case."""
 DERIVED = (".osediff", ".lrdata", ".lrv", ".lrf")
@@ -70,9 +72,9 @@ def reads_heic() -> bool:
 
 
 def read_head(path: Path) -> bytes:
-    with suppress(OSError):
+    with suppress(OSError, ReadError):  # the job reports it
         if path.is_file():  # a named pipe would wait
-            with path.open("rb") as file:
+            with open_input(path) as file:
                 return file.read(400)
     return b""
 
@@ -114,13 +116,18 @@ def list_visible(folder: Path) -> list[Path]:
 
 def is_ignored(path: Path) -> bool:
     name = path.name.lower()
-    if name.startswith(".") or name in SYSTEM_FOLDERS or name.endswith(DERIVED):
+    if name.startswith(".") or is_litter(name) or name in SYSTEM_FOLDERS or name.endswith(DERIVED):
         return True
     with suppress(OSError):  # the caller reports it
         status = path.lstat()
         is_hidden_on_windows = getattr(status, "st_file_attributes", 0) & stat.FILE_ATTRIBUTE_HIDDEN
         return bool(is_hidden_on_windows or getattr(status, "st_flags", 0) & stat.UF_HIDDEN)
     return False
+
+
+def without_litter(named: list[Named]) -> list[Named]:
+    """Return the sources without the files of a file manager that a * has matched, unless nothing else is named."""
+    return [path for path in named if not is_litter(Path(path).name)] or named
 
 
 def list_videos(folder: str | Path) -> list[Path]:

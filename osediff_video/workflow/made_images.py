@@ -19,6 +19,7 @@ from image_core.options import UpscaleOptions, with_defaults
 from image_core.storage.files import sha256
 from image_core.upscalers.auto import AutoUpscaler
 from osediff_video.compat.made_images import former_hashes
+from osediff_video.job.attributes import attach_record, read_attached
 from osediff_video.job.identity import stamp_of
 from osediff_video.workflow.presets import read_preset
 
@@ -30,7 +31,10 @@ BUCKET_DIGITS = 2  # of a hash: each of 256 journals stays short
 
 def find_made_image(source: Path, target: Path) -> set[str] | None:
     """Return the settings with which the target was made of this source; None if it is no known result."""
-    entries = read_entries(sha256(target))
+    content = sha256(target)
+    entries = read_entries(content)
+    if not entries and (attached := read_attached(target, content)):
+        entries = [[attached["source"], attached["settings"]]]
     if entries:
         source_hash = sha256(source)
         return {entry[-1] for entry in entries if entry[:1] == [source_hash]}
@@ -49,9 +53,11 @@ def is_edited_image(target: Path) -> bool:
 
 
 def record_image(source: Path, target: Path, written: Path, settings: str) -> None:
-    """Remember a result by its content and by its path. A machine without a state folder remembers nothing."""
+    """Remember a result by its content, by its path, and in itself for where the state folder is missing."""
     with suppress(OSError):
-        for key, *facts in ([sha256(written), sha256(source), settings], [hash_path(target)]):
+        record = {"content": sha256(written), "source": sha256(source), "settings": settings}
+        attach_record(written, record)
+        for key, *facts in (list(record.values()), [hash_path(target)]):
             journal = locate_journal(key[:BUCKET_DIGITS])
             journal.parent.mkdir(parents=True, exist_ok=True)
             with journal.open("a", encoding="utf-8") as lines:

@@ -208,7 +208,7 @@ def quick_sample(order: Order, upscaler: Upscaler) -> Estimate:
     suffix = ending(order.target)
     with tempfile.TemporaryDirectory(prefix="osediff-sample-") as folder:
         if is_single_image(order.source):
-            image = preview_image(order.source, Path(folder), upscaler, order.options.size, suffix)
+            image = preview_image(order.source, Path(folder), upscaler, order.options.size, order.target.suffix.lower())
             return Estimate(1, image.whole_s, image.whole_bytes)
         info, is_video = open_source(order.source, order.options)[0].info, suffix not in ("", ".gif")
 

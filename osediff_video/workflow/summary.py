@@ -10,7 +10,6 @@ from osediff_video.media.reading.reader import VideoSource
 from osediff_video.plan import VideoPlan
 from osediff_video.sources.aspect import sd_aspects
 from osediff_video.sources.cropping import has_wide_bars
-from osediff_video.suffixes import ending
 from osediff_video.types import VideoInfo
 
 CODEC_NAMES = {
@@ -69,10 +68,11 @@ def summarize(plan: VideoPlan) -> Summary:
     codec = codec_name(encoder.codec)
     if not (plan.is_video or plan.is_piped):
         codec = "GIF" if plan.suffix else f"{encoder.frames.rpartition('.')[2].upper()} sequence"
+    file_type = "" if plan.path.is_dir() else plan.path.suffix[1:].upper()
     return Summary(
         resolution(info.width, info.height, info.sample_aspect_ratio),
         resolution(plan.width, plan.height, encoder.sample_aspect_ratio),
-        codec_name(info.codec) or ending(plan.path)[1:].upper() or "image sequence",
+        codec_name(info.codec) or file_type or "image sequence",
         codec,
         is_above_4k(plan),
         *fitting_preset(info, plan.path),

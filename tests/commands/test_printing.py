@@ -32,12 +32,12 @@ def test_progress_shows_brackets_as_they_are(capsys):
     from pathlib import Path
 
     from cli.jobs.progress import ImageProgress
+    from osediff_video import Progress
 
     progress = ImageProgress(Path("film [x264] [bold]\x1b[2J.png"))
-    progress.started = progress.last = 0.0
-    progress(0.25)
+    progress(Progress(25, 100, 20.0))
     messages = capsys.readouterr().err
-    assert messages.startswith("film [x264] [bold]\\x1b[2J.png: 25%, about ")
+    assert messages.startswith("film [x264] [bold]\\x1b[2J.png: 25%, about 1:00 left")
 
 
 def test_no_memory_is_one_line(monkeypatch):

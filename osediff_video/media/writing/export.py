@@ -1,7 +1,6 @@
-"""Export finished segments as something other than a video: a folder of frames, or a GIF."""
+"""Export finished segments as a GIF."""
 
-import shutil
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from fractions import Fraction
 from pathlib import Path
 from typing import cast
@@ -16,17 +15,14 @@ from av.video.stream import VideoStream
 from image_core.errors import OutputError
 from osediff_video.images.conversion import convert_picture
 from osediff_video.images.hdr_stills import is_like_srgb
-from osediff_video.images.image_file import wrap_frame, write_image
-from osediff_video.images.sampling import Sampling
-from osediff_video.media.color import rgb_layout
-from osediff_video.media.container import ffmpeg_name, open_container, reason
+from osediff_video.media.container import ffmpeg_name, reason
 from osediff_video.media.gif_tags import GifTags, write_comment
 from osediff_video.media.interlace.frames import pulled
 from osediff_video.media.writing.encoder import EncoderPlan
+from osediff_video.media.writing.frames import choose_layout, stored_frames
 from osediff_video.media.writing.reencode import PassProgress
 from osediff_video.media.writing.segment import Segment
-from osediff_video.suffixes import frame_name
-from osediff_video.types import ImageArray, Plane
+from osediff_video.types import ImageArray
 
 LEAST_DELAY, LONGEST_DELAY = 2, 65535
 """In hundredths of a second, of a GIF. Browsers show an image with less for ten."""
@@ -37,53 +33,22 @@ NUMBERED = Fraction(1, 25)
 """A clock for filters, in which frames have their numbers for times: they round those of finer ones."""
 
 
-def stored_frames(folder: Path, segments: list[Segment]) -> Iterator[tuple[VideoFrame, int]]:
-    """Yield every frame of lossless segments with its exact pts."""
-    for segment in segments:
-        with open_container(segment.file(folder)) as container:
-            yield from zip(container.decode(video=0), sorted(segment.order), strict=True)
-
-
-def choose_layout(plan: EncoderPlan) -> str:
-    """Return the packed RGB format that holds all of the stored frames."""
-    return rgb_layout("16" in plan.pix_fmt, plan.alpha)
-
-
-def export_folder(
+def export_gif(
     folder: Path,
     segments: list[Segment],
     plan: EncoderPlan,
     target: Path,
-    kept: Sequence[str],
-    sampling: Sampling,
+    tags: GifTags,
     progress: PassProgress,
 ) -> None:
-    """Write the frames into `target`, which must not exist. Raises OutputError.
+    """Write a GIF with one palette of 256 colours for the whole video, dithered. Raises OutputError.
 
-    kept: their names, by timestamp; without any they are numbered from 1. sampling: of the source.
+    progress: of two passes, of which the first finds the palette.
     """
-    shutil.rmtree(target, ignore_errors=True)
-    try:
-        target.mkdir()
-        for number, (frame, pts) in enumerate(stored_frames(folder, segments), 1):
-            pixels = frame.to_ndarray(format=choose_layout(plan))
-            alpha = cast(Plane, pixels[..., 3]) if plan.alpha else None
-            path = target / (kept[pts] if kept else frame_name(plan.frames, number))
-            image = wrap_frame(cast(ImageArray, pixels[..., :3]), alpha, plan.color, sampling)
-            write_image(path, image.fitted(path.suffix, plan.background)[0])  # what is lost is noted in the plan
-            progress(1, number)
-    except (OSError, av.FFmpegError) as error:
-        raise OutputError(
-            f"{target}: writing the frames failed ({reason(error)}); run the same command again to resume"
-        ) from error
-
-
-def export_gif(folder: Path, segments: list[Segment], plan: EncoderPlan, target: Path, tags: GifTags) -> None:
-    """Write a GIF with one palette of 256 colours for the whole video, dithered. Raises OutputError."""
     last = round(segments[-1].last_duration * plan.time_base * 100)
     options = {"loop": str(tags.loop), "final_delay": str(min(last, LONGEST_DELAY)) if last else "-1"}
     try:
-        palette = video_palette(folder, segments, plan)
+        palette = video_palette(folder, segments, plan, progress)
         with av.open(ffmpeg_name(target), "w", format="gif", container_options=options) as output:
             stream = output.add_stream("gif", rate=plan.rate)
             stream.width, stream.height, stream.pix_fmt = plan.width, plan.height, "pal8"
@@ -97,6 +62,7 @@ def export_gif(folder: Path, segments: list[Segment], plan: EncoderPlan, target:
                 frame.pts, frame.time_base = len(times) - 1, NUMBERED
                 inputs[0].push(in_srgb(frame, plan))
                 mux_pulled(graph, stream, output, times)
+                progress(2, len(times))
             inputs[0].push(None)
             mux_pulled(graph, stream, output, times)
             output.mux(stream.encode(None))
@@ -144,13 +110,14 @@ def video_buffer(graph: Graph, plan: EncoderPlan) -> FilterContext:
     )
 
 
-def video_palette(folder: Path, segments: list[Segment], plan: EncoderPlan) -> VideoFrame:
+def video_palette(folder: Path, segments: list[Segment], plan: EncoderPlan, progress: PassProgress) -> VideoFrame:
     graph = Graph()
     maker = graph.add("palettegen", f"reserve_transparent={int(plan.alpha)}")
     graph.link_nodes(video_buffer(graph, plan), maker, graph.add("buffersink")).configure()
     for number, (frame, _) in enumerate(stored_frames(folder, segments)):
         frame.pts, frame.time_base = number, NUMBERED
         graph.vpush(in_srgb(frame, plan))
+        progress(1, number + 1)
     graph.vpush(None)
     return graph.vpull()
 

@@ -1,7 +1,6 @@
 """Plan and make the result of one image."""
 
 import secrets
-import time
 from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
@@ -14,8 +13,10 @@ from osediff_video.api import make_image_file
 from osediff_video.images import image_file
 from osediff_video.images.decode import first_line
 from osediff_video.images.restore import check_nothing_is_lost, check_size_fits
+from osediff_video.job.awake import staying_awake
 from osediff_video.job.finalize import copy_date
 from osediff_video.job.identity import stamp_of
+from osediff_video.job.stopwatch import Stopwatch
 from osediff_video.plan import output_size
 from osediff_video.run import Progress
 from osediff_video.target import check_replaceable, put_in_place
@@ -51,8 +52,11 @@ class ImageWork:
         return replace(planned, model=model.name, seconds=seconds)
 
     def run(self) -> Outcome:
+        with staying_awake(self.listener.show_message), Stopwatch() as watch:
+            return replace(self._make(watch), seconds=watch.read())
+
+    def _make(self, watch: Stopwatch) -> Outcome:
         task = self.task
-        started = time.monotonic()
         stamp = stamp_of([task.source])
         file = image_file.read_image(task.source)
         if task.video.strict:
@@ -63,7 +67,7 @@ class ImageWork:
         model = self._load()
         planned = replace(planned, model=model.for_factor(factor_between(planned.source_size, planned.size)).name)
         self.listener.show_start(planned)
-        model.progress = partial(self._show_share, started)
+        model.progress = partial(self._show_share, watch, watch.read())
         try:
             result, notes = make_image_file(
                 model, file, task.source, task.target, planned.size, task.as_published, task.video.record
@@ -77,7 +81,7 @@ class ImageWork:
         done = self._write(replace(planned, state="done", size=size, notes=tuple(notes)), result)
         if task.uncertainty:
             self.listener.show_message(write_uncertainty(model, file.model_input, result.image, *task.uncertainty))
-        return replace(done, seconds=time.monotonic() - started)
+        return done
 
     def _load(self) -> Upscaler:
         return self.models.load(self.task, self.listener.show_message)
@@ -88,8 +92,9 @@ class ImageWork:
         size_bytes = estimate_image_bytes(size, task.target)
         return Outcome(task, "planned", source_size=source_size, size=size, bytes=size_bytes)
 
-    def _show_share(self, started: float, share: float) -> None:
-        self.listener.show_progress(self.task, Progress(round(100 * share), 100, time.monotonic() - started))
+    def _show_share(self, watch: Stopwatch, loaded_s: float, share: float) -> None:
+        with watch.may_pause():
+            self.listener.show_progress(self.task, Progress(round(100 * share), 100, watch.read() - loaded_s))
 
     def _write(self, done: Outcome, result: image_file.ImageFile) -> Outcome:
         """Put the result in place after its record, so that an interruption leaves none without one."""

@@ -7,6 +7,7 @@ from itertools import count
 from pathlib import Path
 
 from osediff_video.sources.kinds import kind_of
+from osediff_video.suffixes import is_media
 
 Pair = tuple[Path, Path]
 """A source and its target."""
@@ -19,7 +20,9 @@ def add_source_suffix(source: Path, target: Path) -> Path:
 
 def add_number(target: Path, is_taken: Callable[[Path], bool], pattern: str = "{} ({})") -> Path:
     """Return the target, numbered from 2 if it is taken."""
-    numbered = (target.with_name(pattern.format(target.stem, number) + target.suffix) for number in count(2))
+    suffix = target.suffix if is_media(target) else ""  # the name of a folder may have dots
+    stem = target.name.removesuffix(suffix)
+    numbered = (target.with_name(pattern.format(stem, number) + suffix) for number in count(2))
     return next(path for path in numbered if not is_taken(path)) if is_taken(target) else target
 
 

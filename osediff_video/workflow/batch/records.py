@@ -30,8 +30,7 @@ class Records:
 
     def find(self, task: Task, load: Callable[[], Upscaler]) -> Earlier | None:  # noqa: ARG002 - for subclasses
         """Return the earlier result; None leaves an existing target to the job. load: returns the task's model."""
-        target = split_pattern(task.target)[0]
-        if not (task.overwrite and target != PIPE and os.path.lexists(target)):
+        if not (task.overwrite and task.place != PIPE and os.path.lexists(task.place)):
             return None
         return Earlier(task.target, "failed", is_edited=self.is_edited(task))
 
@@ -69,7 +68,7 @@ class UserRecords(Records):
     def is_edited(self, task: Task) -> bool:
         if task.is_image:
             return task.target.is_file() and is_edited_image(task.target)
-        return is_edited(split_pattern(task.target)[0])
+        return is_edited(task.place)
 
     def add(self, outcome: Outcome, written: Path, load: Callable[[], Upscaler]) -> None:
         task = outcome.task
@@ -90,7 +89,7 @@ def name_edited(target: Path) -> Path:
 
 def keep_edits(task: Task, records: Records) -> list[str]:
     """Move an edited result aside before it is replaced, and return a note on that. Raises OSError."""
-    target = split_pattern(task.target)[0]
+    target = task.place
     if not (task.overwrite and target.exists() and not target.is_symlink() and records.is_edited(task)):
         return []
     return [f"the edited result is kept as {target.rename(name_edited(target)).name}"]

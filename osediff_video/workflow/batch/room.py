@@ -8,7 +8,7 @@ from pathlib import Path
 import psutil
 
 from image_core.errors import OutputError
-from osediff_video.media.writing.room import LEAST_BYTES_PER_PIXEL
+from osediff_video.media.writing.room import LEAST_BYTES_PER_PIXEL, format_size
 from osediff_video.plan import VideoPlan
 from osediff_video.target import find_existing
 from osediff_video.workflow.batch.estimate import estimate_video_bytes
@@ -59,7 +59,3 @@ def check_file_size(plan: VideoPlan) -> list[str]:
     if least > limit:
         raise OutputError(problem)
     return [problem] if expected * (1 if plan.encoder.bitrate else SIZE_MARGIN) > limit else []
-
-
-def format_size(count: int) -> str:
-    return f"{count / 1e9:.1f} GB" if count >= 1e9 else f"{count / 1e6:.1f} MB"

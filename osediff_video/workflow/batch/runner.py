@@ -2,7 +2,7 @@
 
 from collections import deque
 from collections.abc import Iterable, Sequence
-from contextlib import suppress
+from contextlib import AbstractContextManager, ExitStack, suppress
 from dataclasses import replace
 from functools import partial
 
@@ -10,8 +10,8 @@ from av import FFmpegError
 
 from image_core.errors import OseDiffError, OutputError
 from image_core.upscalers.interface import Upscaler
+from osediff_video.job.awake import staying_awake
 from osediff_video.parsing import parse_size
-from osediff_video.suffixes import split_pattern
 from osediff_video.target import TargetExistsError, create_folder
 from osediff_video.workflow.batch.images import ImageWork
 from osediff_video.workflow.batch.listener import Listener
@@ -107,7 +107,7 @@ class Runner:
         task = checked.task
         try:
             if task.creates_folder:
-                create_folder(split_pattern(task.target)[0].parent)
+                create_folder(task.place.parent)
             outcome = (self._prepare_image(task) if task.is_image else self._prepare_video(task)).run()
         except TargetExistsError as error:  # perhaps another run was quicker
             again = self.check(task)
@@ -142,10 +142,15 @@ class Runner:
         tasks: may be endless.
         """
         waiting = deque(tasks if isinstance(tasks, Sequence) else ())
-        for task in tasks:
-            self._report(self._run_in_hours(task, waiting))
-            if waiting:
-                waiting.popleft()
+        with ExitStack() as awake:
+            for task in tasks:
+                self._report(self._run_in_hours(task, waiting, awake))
+                if waiting:
+                    waiting.popleft()
+
+    def staying_awake(self) -> AbstractContextManager[None]:
+        """Return a context that keeps the computer from sleeping between the tasks of a queue of your own."""
+        return staying_awake(self.listener.show_message)
 
     def _report(self, outcome: Outcome) -> None:
         if self.models.error and outcome.error is self.models.error:  # every other file would fail too
@@ -177,13 +182,16 @@ class Runner:
     def _prepare_video(self, task: Task) -> VideoWork:
         return VideoWork(task, self.models, self.records, self.listener, self.hours)
 
-    def _run_in_hours(self, task: Task, waiting: Sequence[Task]) -> Outcome:
+    def _run_in_hours(self, task: Task, waiting: Sequence[Task], awake: ExitStack) -> Outcome:
         while True:
             if self.hours and not self.hours.are_now() and self.check(task).state == "planned":
                 seconds = self._estimate_all(waiting) if self.models.is_loaded else None
                 self.models.release()  # others have the memory meanwhile
                 self.listener.show_pause(self.hours, len(waiting), seconds)
+                awake.close()
                 self.hours.wait()
+            if waiting:  # not for an endless source, which waits for files
+                awake.enter_context(self.staying_awake())
             try:
                 return self.run(task)
             except TimeIsUpError:

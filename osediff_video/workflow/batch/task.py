@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Literal
 from image_core.options import AsPublished, Draws, UpscaleOptions
 from osediff_video.encoding import Encoding
 from osediff_video.options import Order, VideoOptions
+from osediff_video.suffixes import split_pattern
 
 if TYPE_CHECKING:
     from image_core.upscalers.interface import Upscaler
@@ -50,6 +51,11 @@ class Task:
     planned_s: float = 0.0
 
     @property
+    def place(self) -> Path:
+        """Return the file or folder that is written: of frames such as out/%06d.png, their folder."""
+        return self.target if self.is_image else split_pattern(self.target)[0]
+
+    @property
     def order(self) -> Order:
         """Return the task as the job of a video takes it."""
         scale = self.options.scale
@@ -70,6 +76,7 @@ class Outcome:
     notes: sentences on what the result lacks.
     seconds, bytes: estimates; once it is done, the actual time and size.
     plan, result: those of a video.
+    peak_bytes: the most disk space that making an image sequence takes, if the plan has estimates; otherwise 0.
     """
 
     task: Task
@@ -85,3 +92,4 @@ class Outcome:
     bytes: int = 0
     plan: "VideoPlan | None" = None
     result: "Result | None" = None
+    peak_bytes: int = 0

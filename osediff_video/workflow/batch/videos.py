@@ -6,13 +6,14 @@ from dataclasses import dataclass, field, replace
 
 import osediff_video.run
 from image_core.upscalers.interface import Upscaler
+from osediff_video.frame_trial import estimate_sequence
 from osediff_video.job import begin, resume
 from osediff_video.job.finished import Finished
 from osediff_video.job.folder import unfinished_frames
 from osediff_video.job.manifest import build_manifest
 from osediff_video.plan import VideoPlan, plan_opened, plan_video
 from osediff_video.run import Progress, Result
-from osediff_video.suffixes import split_pattern
+from osediff_video.target import list_content
 from osediff_video.workflow.batch.estimate import estimate_video_bytes
 from osediff_video.workflow.batch.listener import Listener
 from osediff_video.workflow.batch.models import ModelCache
@@ -48,6 +49,8 @@ class VideoWork:
         total = plan.output_frames(plan.info.frame_count_estimate) or 1
         kept = 0 if self.task.restart or plan.is_piped else unfinished_frames(plan.target) or 0
         seconds = self.models.estimator.estimate_video(plan, model) * max(0, 1 - kept / total)
+        if plan.is_sequence and (space := estimate_sequence(plan, model)):
+            planned = replace(planned, bytes=space.bytes, peak_bytes=space.peak_bytes)
         return replace(planned, model=model.name, seconds=seconds)
 
     def run(self) -> Outcome:
@@ -77,7 +80,7 @@ class VideoWork:
         finished = None
         if opened is not None:
             plan = plan_opened(opened[0], order, opened[1], trials=order.options.strict)
-        elif self.task.creates_folder and not split_pattern(order.target)[0].parent.exists():
+        elif self.task.creates_folder and not self.task.place.parent.exists():
             plan = plan_video(order, creates_folder=True)
         else:
             plan, finished = begin.plan_run(order)
@@ -97,7 +100,7 @@ class VideoWork:
     def _keep_edits(self) -> None:
         """Move the earlier result aside if it is edited, also when that happens during the job."""
         with suppress(FileNotFoundError):
-            changed_ns = split_pattern(self.task.target)[0].stat().st_mtime_ns if self.task.overwrite else 0
+            changed_ns = self.task.place.stat().st_mtime_ns if self.task.overwrite else 0
             if changed_ns != self.target_changed_ns:
                 self.target_changed_ns = changed_ns
                 self.notes += keep_edits(self.task, self.records)
@@ -122,6 +125,8 @@ def complete_video(planned: Outcome, result: Result) -> Outcome:
     if not (result.complete or task.accepts_damage or task.video.allow_damaged):
         return replace(ended, state="failed", reason=f"{task.source}: {result.faults}")
     ended = replace(ended, state="finished" if result.already_finished else "done")
+    if result.target.is_dir():
+        return replace(ended, bytes=sum(path.stat().st_size for path in list_content(result.target)))
     if not result.target.is_file():
         return ended
     if task.copies_subtitles and ended.state == "done":

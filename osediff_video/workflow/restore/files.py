@@ -15,7 +15,7 @@ from osediff_video.api import AnyPath, as_path
 from osediff_video.sources.animation import is_animation
 from osediff_video.sources.folder import natural_order
 from osediff_video.sources.frame_headers import read_header
-from osediff_video.sources.kinds import MORE_IMAGES, kind_of, list_visible, read_head
+from osediff_video.sources.kinds import MORE_IMAGES, kind_of, list_visible, read_head, without_litter
 from osediff_video.suffixes import HEIC_IMAGES, IMAGES, WRITABLE_IMAGES
 from osediff_video.workflow.batch.naming import add_number
 from osediff_video.workflow.batch.walk import Found, walk
@@ -60,7 +60,7 @@ def list_paths(sources: AnyPath | Iterable[AnyPath]) -> list[Path]:
     named = [sources] if isinstance(sources, str | os.PathLike) else list(sources)
     if not named:
         raise ValueError("sources: expected at least one file or folder")
-    return list(dict.fromkeys(map(make_absolute, named)))
+    return without_litter(list(dict.fromkeys(map(make_absolute, named))))
 
 
 def choose_output(paths: Sequence[Path], output: AnyPath | None) -> Path:
