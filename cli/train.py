@@ -1,5 +1,6 @@
 """Define the command `osediff-video train`."""
 
+import logging
 import os
 from collections.abc import Callable, Sequence
 from contextlib import nullcontext
@@ -17,6 +18,13 @@ if TYPE_CHECKING:
 
 TRAINING, EXPORT = "Training", "Export"
 DEMO = Path("demo")
+
+
+class NoteHandler(logging.Handler):
+    """Print the trainer's notes on lines of their own, not behind the line of progress."""
+
+    def emit(self, record: logging.LogRecord) -> None:
+        say(record.getMessage())
 
 
 @command(former={"--out": "--output"})
@@ -73,8 +81,8 @@ def train(
 ) -> None:
     """Train a model as RECIPES say, one after the other: TOML files, or names such as lite-one-stage.
 
-    `train demo` runs the whole method at a tiny size on the CPU, on images that it draws, and writes a model, loss
-    curves and a comparison with and without VSD.
+    `train demo` runs the whole method at a tiny size on the CPU, on images that it draws, and writes a model and a
+    page with pictures, videos, loss curves and scores.
 
     Run it again to resume. A recipe that starts from `runs/NAME` first looks for NAME beside its own run folder, so
     it finds the earlier recipes of the same command under any --output. On several GPUs or machines:
@@ -83,6 +91,7 @@ def train(
     is_first = os.environ.get("RANK", "0") == "0"  # accelerate would tell too, but takes seconds to import
     showing = showing_activity("loading torch") if is_first else nullcontext(lambda _: None)
     activity: Callable[[str], None] = click.get_current_context().with_resource(showing)
+    _print_notes()
 
     import math
 
@@ -91,7 +100,7 @@ def train(
     from image_core.bundle import read_card
     from train.check import check as try_runs
     from train.demo.results import write_results
-    from train.demo.runs import prepare_demo
+    from train.demo.runs import has_lpips, prepare_demo
     from train.export import export_run
     from train.runs import RUNS, plan_runs, train_runs
 
@@ -100,13 +109,18 @@ def train(
     runs = demo or plan_runs(recipes, overrides, output)
     more = read_card(card) if card else None
     _check_runs(runs, check, export, bool(commit or card))
+    if demo and not demo.with_vsd.recipe.loss.lpips and not has_lpips():
+        say("note: the demo trains without LPIPS, whose weights come with the extra `train`")
     if check:
         for line in try_runs(runs, activity):
             write_line(line)
         return
     finished = 0
     for run, step in train_runs(runs, lambda values: write_line(_line(values)), minutes or math.inf, activity):
-        finished += step >= run.recipe.loop.steps
+        is_finished = step >= run.recipe.loop.steps
+        finished += is_finished
+        if demo and is_finished:
+            demo.update_base(run)
         if PartialState().is_main_process:
             write_line(_reached(run.folder, step, run.recipe.loop.steps))
     if finished < len(runs) or not PartialState().is_main_process:
@@ -122,6 +136,13 @@ def train(
 def write_line(line: str) -> None:
     clear_activity()
     write(line)
+
+
+def _print_notes() -> None:
+    logger = logging.getLogger("train")
+    handler = NoteHandler()
+    logger.addHandler(handler)
+    click.get_current_context().call_on_close(lambda: logger.removeHandler(handler))
 
 
 def _check_runs(runs: "Sequence[Run]", check: bool, export: Path | None, describes_export: bool) -> None:

@@ -86,6 +86,8 @@ def check_export(recipe: Recipe, out: Path) -> None:
 
     Raises RecipeError for a recipe without a generator or of another layout, OutputError where `out` cannot be written.
     """
+    if recipe.model == "miniature":
+        raise RecipeError(f"{recipe.name}: trains a part of the demo's base, not a generator; run `train demo`")
     if recipe.stage == "prior":
         raise RecipeError(f"{recipe.name}: the stage 'prior' trains no generator; its result is used as start.prior")
     if recipe.model != "sd21" and out.suffix == ".pkl":

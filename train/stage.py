@@ -7,11 +7,12 @@ import torch
 from torch import Tensor, nn
 
 from image_core.errors import RecipeError
-from image_core.models.base import load_unet
+from image_core.models.base import load_unet, read_alpha_bars
 from image_core.perceptual import Perceptual, load_lpips
 from image_core.storage.tensors import read_safetensors
 from train.batch import Batch
 from train.data.samples import training_images
+from train.demo.stages import AutoencoderStage, DiffusionStage
 from train.losses.discriminator import PatchDiscriminator
 from train.losses.fast_lpips import accelerated
 from train.losses.shift_tolerant import load_shift_tolerant
@@ -67,6 +68,8 @@ def build_stage(recipe: Recipe, device: torch.device) -> Stage:
         return CascadeStage(recipe, build_lite(recipe, block_latent(recipe), None).generator, device, lpips, teacher)
     if recipe.model == "sd21":
         return GeneratorStage(recipe, _sd21_parts(recipe, device))
+    if recipe.model == "miniature":
+        return DiffusionStage(recipe, device) if recipe.stage == "prior" else AutoencoderStage(recipe, device)
     if recipe.stage == "prior":
         prior = Prior(build_unet(recipe.lite), block_latent(recipe))
         return PriorStage(prior.to(device, memory_format=torch.channels_last), recipe.loop.learning_rate)  # type: ignore[call-overload]
@@ -78,9 +81,13 @@ def _sd21_parts(recipe: Recipe, device: torch.device) -> Parts:
     parts = Parts(
         restorer=build_sd21(recipe.sd21, recipe.start.generator, recipe.lora.rank).to(device),
         captions=caption_encoder(base, device),
-        alpha_bars=alpha_bars().to(device),
+        alpha_bars=read_alpha_bars(base).to(device),
     )
+    if device.type == "cpu":  # where the VAE's convolutions are almost twice as fast in this layout
+        parts.restorer.generator.autoencoder.to(memory_format=torch.channels_last)  # type: ignore[attr-defined]
     if recipe.vsd.weight:
+        if recipe.vsd.high > (timesteps := len(parts.alpha_bars)):
+            raise RecipeError(f"vsd.high is {recipe.vsd.high}, but {base} has only {timesteps} timesteps; lower it")
         parts.score = Score(load_unet(base), recipe.vsd.critic, recipe.vsd.shared, recipe.lora.rank).to(device)
         if recipe.sd21.gradient_checkpointing:
             parts.score.unet.train().enable_gradient_checkpointing()

@@ -101,6 +101,15 @@ def refuse_other_kinds(folder: Path) -> None:
 def schedule(folder: Path) -> tuple[int, float]:
     """Return the last timestep of the base's own schedule and the signal power left there (999 and 0.00466).
 
+    Raises as `read_alpha_bars`.
+    """
+    alpha_bars = read_alpha_bars(folder)
+    return len(alpha_bars) - 1, float(alpha_bars[-1])
+
+
+def read_alpha_bars(folder: Path) -> Tensor:
+    """Return the share of signal power left at each timestep of the base's own schedule, (timesteps,) float32.
+
     Raises CheckpointError for a base that does not predict epsilon, or keeps no signal at the end.
     """
     path = folder / "scheduler" / "scheduler_config.json"
@@ -119,12 +128,11 @@ def schedule(folder: Path) -> tuple[int, float]:
         scheduler = DDPMScheduler(**used)
     except Exception as error:  # whatever the library makes of numbers that do not fit together
         raise CheckpointError(f"{path}: not a usable noise schedule: {first_line(error)}") from error
-    alpha_bar = float(scheduler.alphas_cumprod[-1])
-    if not alpha_bar > 1e-6:
+    if not scheduler.alphas_cumprod[-1] > 1e-6:
         raise CheckpointError(
             f"{path}: no signal is left at the last step (zero terminal SNR); the one step needs some"
         )
-    return len(scheduler.alphas_cumprod) - 1, alpha_bar
+    return scheduler.alphas_cumprod
 
 
 def read_settings(path: Path) -> dict[str, Any]:

@@ -3,15 +3,15 @@
 import math
 
 import numpy as np
-from numpy.typing import NDArray
 from PIL import Image, ImageDraw
 
-from train.demo.images import SIDE_PX
+from image_core.images import to_images
+from train.demo.drawings import SIDE_PX
+from train.demo.scores import Images
 
-Pixels = NDArray[np.uint8]  # (H, W, 3) RGB
 Curve = dict[int, float]  # loss by step
 
-SHEET_ROWS = 4
+SHEET_ROWS = 6
 CELL_PX = 2 * SIDE_PX
 GAP_PX = 6
 HEADER_PX = 30
@@ -22,7 +22,7 @@ PLOT_BOX = (60, 40, 380, 240)
 COLOURS = ("#0072b2", "#d55e00")
 
 
-def draw_sheet(columns: dict[str, list[Pixels]]) -> Image.Image:
+def draw_sheet(columns: dict[str, Images]) -> Image.Image:
     """Show the first images of each column at twice their size, under its title."""
     rows = min(SHEET_ROWS, *map(len, columns.values()))
     pitch = CELL_PX + GAP_PX
@@ -30,8 +30,9 @@ def draw_sheet(columns: dict[str, list[Pixels]]) -> Image.Image:
     pen = ImageDraw.Draw(sheet)
     for column, (title, images) in enumerate(columns.items()):
         left = GAP_PX + column * pitch
-        pen.text((left, GAP_PX), title, "black", font_size=16)
-        for row, pixels in enumerate(images[:rows]):
+        pen.text((left, GAP_PX), title, "black", font_size=14)
+        for row, image in enumerate(images[:rows]):
+            (pixels,) = to_images(image[None], np.uint8)
             cell = Image.fromarray(pixels).crop((0, 0, SIDE_PX, SIDE_PX))
             sheet.paste(cell.resize((CELL_PX, CELL_PX), Image.Resampling.NEAREST), (left, HEADER_PX + row * pitch))
     return sheet

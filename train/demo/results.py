@@ -1,88 +1,95 @@
-"""Write the results of a finished demo: the model, the loss curves, and the comparison with and without VSD."""
+"""Write the results of a finished demo: the model, the figures, the videos, and the page that shows them."""
 
 import json
 from collections.abc import Iterator
 from pathlib import Path
-from typing import cast
 
-import numpy as np
-import torch
 from PIL import Image
-from torch import Tensor
 
-from image_core.bundle import read_bundle
 from image_core.errors import OutputError
-from image_core.images import to_images
-from image_core.models.load_generator import load_generator
-from image_core.prompts.embedding import Prompts
-from image_core.storage.files import replacing
-from osediff_video.metrics.image import luma, psnr
-from train.data.material import held_out
-from train.demo.figures import Curve, Pixels, draw_charts, draw_sheet
-from train.demo.runs import MODEL, DemoRuns, export_model
+from image_core.storage.files import replacing, write_whole
+from train.data.material import held_out_samples
+from train.demo.drawings import TAGS
+from train.demo.figures import Curve, draw_charts, draw_sheet
+from train.demo.model import WEIGHTS, export_model
+from train.demo.page import Table, format_table, render_page
+from train.demo.runs import DemoRuns
+from train.demo.scores import GroundTruth, restore_images, unsharp
+from train.demo.video import film_pans, score_pans, upscale_pans, write_video
 from train.runs import Run
+
+PAGE = "index.html"
+VIDEOS = {"--temporal off": "off.mp4", "default": "default.mp4", "--temporal latent": "latent.mp4"}
 
 
 def write_results(runs: DemoRuns) -> Iterator[str]:
     """Write the results beside the run folders, and yield lines for the user. Raises OutputError."""
     folder = runs.with_vsd.folder.parent
+    notes = [] if runs.with_vsd.recipe.loss.lpips else ["The generators were trained without LPIPS."]
     try:
-        model = export_model(runs.with_vsd, folder / MODEL)
-        baseline = export_model(runs.without_vsd, runs.without_vsd.folder / MODEL)
-        pairs = held_out(runs.with_vsd.recipe.data)
-        inputs = [low for low, _ in pairs]
-        targets = [_to_pixels(high) for _, high in pairs]
-        columns = {
-            "input (bicubic)": [_to_pixels(low) for low in inputs],
-            "without VSD": restore_images(baseline, inputs),
-            "with VSD": restore_images(model, inputs),
-        }
-        _save_figure(draw_sheet(columns | {"ground truth": targets}), folder / "comparison.png")
+        model = export_model(runs.with_vsd, folder)
+        images = compare_images(runs, model)
+        yield from format_table(images)
+        video = compare_modes(model)
+        yield from format_table(video)
         _save_figure(draw_charts(collect_curves(runs)), folder / "losses.png")
+        write_whole(folder / PAGE, render_page(images, video, VIDEOS, notes))
     except OSError as error:
         raise OutputError(f"{folder}: cannot write the demo's results ({error})") from error
-    yield f"means of {len(targets)} held-out images; the sharpness of the ground truth is 1:"
+    yield f"{folder / WEIGHTS}: written, in the layout of osediff.pkl"
+    yield f"{model}: written; pass it to upscale as --model, with one of {', '.join(TAGS)} as --prompt"
+    yield f"{folder / PAGE}: written; open it in a browser"
+
+
+def compare_images(runs: DemoRuns, model: Path) -> Table:
+    """Write comparison.png beside the model, and return the scores of its columns."""
+    samples = held_out_samples(runs.with_vsd.recipe.data)
+    truth = GroundTruth([sample.high for sample in samples])
+    baseline = restore_images(export_model(runs.without_vsd, runs.without_vsd.folder), samples)
+    sigma, amount = truth.find_best_unsharp(baseline)
+    columns = {
+        "input (bicubic)": [sample.low for sample in samples],
+        "without VSD": baseline,
+        f"unsharp mask (sigma {sigma:g}, amount {amount:g})": unsharp(baseline, sigma, amount),
+        "with VSD": restore_images(model, samples),
+    }
+    _save_figure(draw_sheet(columns | {"ground truth": truth.images}), model.with_name("comparison.png"))
+    table = [[f"{len(samples)} held-out images", "PSNR, dB", "sharpness", "patch distance"]]
     for name, images in columns.items():
-        yield f"  {name:16} {format_scores(images, targets)}"
-    yield f"{folder / 'comparison.png'}: written"
-    yield f"{folder / 'losses.png'}: written"
-    yield f"{model}: written; pass it to upscale as --model"
+        scores = truth.score(images)
+        table.append([name, f"{scores.psnr:.2f}", f"{scores.sharpness:.2f}", f"{scores.distance:.3f}"])
+    return table
 
 
-@torch.no_grad()
-def restore_images(model: Path, inputs: list[Tensor]) -> list[Pixels]:
-    """Run an exported generator on upscaled inputs, each (3, H, W) in [-1, 1]."""
-    bundle = read_bundle(model)
-    generator = load_generator(bundle)
-    embedding = Prompts(bundle)(None)
-    return [_to_pixels(generator(low[None], embedding)[0]) for low in inputs]
-
-
-def format_scores(images: list[Pixels], targets: list[Pixels]) -> str:
-    """Return the PSNR of luma, and the sharpness relative to the targets'."""
-    scores = [psnr(luma(image), luma(target)) for image, target in zip(images, targets, strict=True)]
-    sharpness = sum(map(measure_sharpness, images)) / max(sum(map(measure_sharpness, targets)), 1e-9)
-    return f"PSNR {np.mean(scores):.2f} dB (median {np.median(scores):.2f})  sharpness {sharpness:.2f}"
-
-
-def measure_sharpness(image: Pixels) -> float:
-    """Return the RMS gradient of luma. Noise and artifacts raise it too."""
-    values = luma(image)
-    return float(np.sqrt(sum(np.square(np.diff(values, axis=axis)).mean() for axis in (0, 1))))
+def compare_modes(model: Path) -> Table:
+    """Write `VIDEOS` beside the model, and return the scores of all temporal modes."""
+    pans = film_pans()
+    results = upscale_pans(model, pans)
+    for mode, file in VIDEOS.items():
+        write_video(results[mode], model.with_name(file))
+    own = score_pans(results["--temporal off"], pans)
+    table = [[f"{len(pans)} noisy pans", "PSNR, dB", "flicker", "detail"]]
+    for mode, clips in results.items():
+        scores = score_pans(clips, pans)
+        flicker = scores.flicker / max(own.flicker, 1e-9)
+        detail = scores.detail / max(own.detail, 1e-9)
+        table.append([mode, f"{scores.psnr:.2f}", f"{flicker:.2f}", f"{detail:.2f}"])
+    return table
 
 
 def collect_curves(runs: DemoRuns) -> dict[str, dict[str, Curve]]:
     """Return the loss curves by chart title and label."""
-    return {
-        "Autoencoder": {"reconstruction": read_curve(runs.autoencoder, "generator/pixel")},
-        "Prior": {"noise prediction": read_curve(runs.prior, "prior/noise")},
+    generators = {"with VSD": runs.with_vsd, "without VSD": runs.without_vsd}
+    charts = {
+        "Base: VAE": {"reconstruction": read_curve(runs.vae, "vae/reconstruction")},
+        "Base: UNet": {"noise prediction": read_curve(runs.unet, "unet/noise")},
         "Critic": {"noise prediction": read_curve(runs.with_vsd, "critic/critic")},
-        "Generator: pixel loss": {
-            "with VSD": read_curve(runs.with_vsd, "generator/pixel"),
-            "without VSD": read_curve(runs.without_vsd, "generator/pixel"),
-        },
+        "Generator: pixel loss": {name: read_curve(run, "generator/pixel") for name, run in generators.items()},
         "Generator: VSD (need not fall)": {"with VSD": read_curve(runs.with_vsd, "generator/vsd")},
     }
+    if runs.with_vsd.recipe.loss.lpips:
+        charts["Generator: LPIPS"] = {name: read_curve(run, "generator/lpips") for name, run in generators.items()}
+    return charts
 
 
 def read_curve(run: Run, name: str) -> Curve:
@@ -99,10 +106,6 @@ def read_curve(run: Run, name: str) -> Curve:
         if name in values:
             curve[int(values["step"])] = values[name]
     return curve
-
-
-def _to_pixels(image: Tensor) -> Pixels:
-    return cast(Pixels, to_images(image[None], np.uint8)[0])
 
 
 def _save_figure(figure: Image.Image, path: Path) -> None:

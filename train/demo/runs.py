@@ -1,74 +1,99 @@
-"""Plan the demo's four training runs, and export its model."""
+"""Plan the demo's four training runs: two for the tiny base, and the recipe `sd21` with and without VSD."""
 
-import tempfile
 from dataclasses import replace
 from pathlib import Path
 from typing import NamedTuple
 
-from image_core.bundle import read_bundle
-from image_core.errors import OseDiffError, OutputError, RecipeError
-from train.demo.images import write_images
-from train.export import export_run
+from image_core.errors import CheckpointError, RecipeError
+from train.demo.base import TIMESTEPS, store_weights, write_base
+from train.demo.drawings import write_drawings
+from train.demo.model import MODEL, check_replaceable
+from train.demo.stages import NEGATIVE_PROMPT
+from train.losses.shift_tolerant import weights_path
 from train.runs import Run
 from train.settings.losses import VsdConfig
 from train.settings.read import load_recipe
 
 RECIPES = Path(__file__).parent
-MODEL = "model"
-SUMMARY = "A toy from `osediff-video train demo`: it shows the method, and is not meant for real footage."
-GENERATOR_TABLES = ("start", "loss", "vsd", "lora")
+GENERATOR_TABLES = ("start", "loss", "vsd", "lora", "sd21")
+
+SD21_CHANGES = (
+    "name=demo",
+    "sd21.tagger=none",  # the caption files hold the tags
+    "data.lists=[]",
+    "data.holdout=60",
+    "data.crop_px=48",
+    "data.workers=0",
+    "lora.rank=8",
+    "loss.lpips_network=st-alex",  # its weights come with the extra `train`; VGG's are a download
+    "loss.lpips=0.1",
+    f"vsd.negative_prompt={NEGATIVE_PROMPT}",
+    "vsd.guidance=1.1",
+    f"vsd.high={TIMESTEPS}",
+    "vsd.critic_learning_rate=2e-3",
+    "loop.steps=500",
+    "loop.batch=4",
+    "loop.learning_rate=2e-3",
+    "loop.schedule=linear",
+    "loop.warmup_steps=20",
+    "loop.precision=float32",
+    "loop.device=cpu",
+    "loop.checkpoint_every=100",
+    "loop.keep=1",
+    "loop.log_every=25",
+    "loop.validate_every=0",
+    "loop.sample_every=0",
+)
+"""All that the demo changes in the recipe `sd21`, as for --set."""
 
 
 class DemoRuns(NamedTuple):
     """Hold the runs in training order. The two generators have the same seed, samples and steps."""
 
-    autoencoder: Run
-    prior: Run
+    vae: Run
+    unet: Run
     without_vsd: Run
     with_vsd: Run
 
+    def update_base(self, finished: Run) -> None:
+        """Put what a finished run has trained into the base, where the next runs find it. Raises OutputError."""
+        if finished in (self.vae, self.unet):
+            store_weights(finished.folder, Path(finished.recipe.sd21.base, finished.folder.name))
+
 
 def prepare_demo(folder: Path, overrides: tuple[str, ...] = ()) -> DemoRuns:
-    """Plan the runs below `folder`, and draw their images. Raises RecipeError, OutputError.
+    """Plan the runs below `folder`, and write their images and an untrained base. Raises RecipeError, OutputError.
 
     overrides: as for `load_recipe`. Those of `GENERATOR_TABLES` apply to the generators only.
     """
-    images = folder / "demo-images"
     shared = tuple(override for override in overrides if not override.startswith(GENERATOR_TABLES))
-    with_vsd = _plan_run(folder / "demo-generator", images, overrides)
+    changes = SD21_CHANGES if has_lpips() else (*SD21_CHANGES, "loss.lpips=0")
+    with_vsd = _plan_run(Path("sd21"), folder / "with-vsd", (*changes, *overrides))
     if not with_vsd.recipe.data.holdout:
         raise RecipeError("data.holdout is 0, but the demo compares its models on held-out images")
     runs = DemoRuns(
-        autoencoder=_plan_run(folder / "demo-autoencoder", images, shared),
-        prior=_plan_run(folder / "demo-prior", images, shared),
-        without_vsd=Run(replace(with_vsd.recipe, vsd=VsdConfig()), folder / "demo-without-vsd"),
+        vae=_plan_run(RECIPES / "vae.toml", folder / "vae", shared),
+        unet=_plan_run(RECIPES / "unet.toml", folder / "unet", shared),
+        without_vsd=Run(replace(with_vsd.recipe, vsd=VsdConfig()), folder / "without-vsd"),
         with_vsd=with_vsd,
     )
-    _check_replaceable(folder / MODEL)
-    write_images(images)
+    check_replaceable(folder / MODEL)
+    write_drawings(folder / "drawings")
+    write_base(folder / "base")
     return runs
 
 
-def _plan_run(folder: Path, images: Path, overrides: tuple[str, ...]) -> Run:
-    recipe = load_recipe(RECIPES / f"{folder.name}.toml", overrides)
-    data = replace(recipe.data, folder=recipe.data.folder or str(images))
-    return Run(replace(recipe, data=data), folder)
+def _plan_run(file: Path, folder: Path, overrides: tuple[str, ...]) -> Run:
+    recipe = load_recipe(file, overrides)
+    data = replace(recipe.data, folder=recipe.data.folder or str(folder.with_name("drawings")))
+    sd21 = replace(recipe.sd21, base=str(folder.with_name("base")))
+    return Run(replace(recipe, data=data, sd21=sd21), folder)
 
 
-def export_model(run: Run, target: Path) -> Path:
-    """Export a generator, replacing the model of an earlier demo. Raises OutputError if something else is there."""
-    _check_replaceable(target)
-    with tempfile.TemporaryDirectory(prefix=".export-", dir=target.parent) as scratch:
-        exported = export_run(run.folder, run.recipe, Path(scratch, "new"), card={"summary": SUMMARY})
-        if target.exists():
-            target.rename(Path(scratch, "old"))
-        return exported.rename(target)
-
-
-def _check_replaceable(target: Path) -> None:
+def has_lpips() -> bool:
+    """Return whether the extra `train` is installed, which brings the weights of an LPIPS."""
     try:
-        is_from_demo = read_bundle(target).config.card.get("summary") == SUMMARY
-    except OseDiffError:
-        is_from_demo = False
-    if target.exists() and not is_from_demo:
-        raise OutputError(f"{target}: exists and is not the demo's model; move it or choose another --output")
+        weights_path("alex")
+    except CheckpointError:
+        return False
+    return True
