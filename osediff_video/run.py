@@ -50,7 +50,7 @@ class Progress:
     kept: frames in finished segments, which survive whatever happens.
     startup_s: seconds that this run took for its first frame, which are left out of the rate; 0 where not measured.
     estimated_bytes: expected size of the output; None until enough of it is encoded.
-    final_pass: with a bitrate or for a GIF, the number of the pass that encodes the finished frames as a whole; 0 before.
+    final_pass: with a bitrate or for a GIF, the number of the pass that encodes all finished frames; 0 before.
     encoded: frames that this pass has encoded.
     planned_s: seconds that a plan has estimated for this run; 0 without one.
     written: frames of an image sequence that are written as files, which follows the upscaling of all; 0 before.

@@ -98,10 +98,8 @@ class Folders:
 
     def model_files(self) -> list[tuple[str, str]]:
         """Return name and path of the files of weights that lie in the roots themselves."""
-        files = [
-            path for root in self.roots for path in sorted(root.glob("[!.]*")) if path.suffix.lower() in MODEL_FILES
-        ]
-        return [(path.name, str(path)) for path in files]
+        visible = (path for root in self.roots for path in sorted(root.glob("[!.]*")))
+        return [(path.name, str(path)) for path in visible if path.suffix.lower() in MODEL_FILES]
 
     def names(self) -> list[str]:
         """Return the names in the first root that the path field suggests."""
