@@ -69,7 +69,7 @@ def _describe_sample(recipe: Recipe, sample: Sample[str]) -> str:
     if recipe.model != "sd21":  # the other models read no text
         return line
     prompts, _ = choose_prompts(recipe, torch.device("cpu"))
-    return f"{line}, caption {prompts([sample.high], [sample.caption])[0]!r}"
+    return f"{line}, prompt {prompts([sample.high], [sample.caption])[0]!r}"
 
 
 def memory(stage: Stage, recipe: Recipe) -> tuple[int, int]:

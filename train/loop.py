@@ -10,7 +10,7 @@ from pathlib import Path
 import torch
 from accelerate import Accelerator
 from accelerate.state import AcceleratorState
-from accelerate.utils import DistributedType
+from accelerate.utils import DistributedType, gather_object
 from torch import Tensor
 from torch.distributed.tensor import DTensor
 
@@ -22,7 +22,7 @@ from train.data.samples import training_batches
 from train.item_random import ItemRandom
 from train.preflight import check_weights, describe_holdout
 from train.progress import Journal, ReportActivity, ReportStep, TrainingProgress
-from train.prompts import TrainingPrompts, choose_prompts, with_negative_prompt
+from train.prompts import TrainingPrompts, check_same_prompts, choose_prompts, with_negative_prompt
 from train.schedule import learning_rate_share
 from train.settings.recipe import Recipe
 from train.stage import build_stage
@@ -62,11 +62,11 @@ def run(
     samples = open_material(recipe.data, config.seed, config.steps * per_step)
     check_weights(recipe)
     prompts, notes = choose_prompts(recipe, device, saved.get("prompts") if saved else None)
-    notes += describe_holdout(recipe.data)
-    if saved:
-        notes += describe_update(saved, recipe.data.enlarge, recipe.data.whole)
-    for note in notes if accelerator.is_main_process else ():
-        logging.getLogger(__name__).error(note)  # the command hides the warnings of libraries
+    check_same_prompts(gather_object([prompts.sources]))
+    update = describe_update(saved, recipe.data.enlarge, recipe.data.whole) if saved else []
+    if accelerator.is_main_process:
+        for note in (*notes, *describe_holdout(recipe.data), *update):
+            logging.getLogger(__name__).error(note)  # the command hides the warnings of libraries
     torch.manual_seed(config.seed)  # new weights are the same in every process
     # a checkpoint holds all of a lite model, whose start may have been replaced since; freeze_base requires a start
     is_complete = saved and recipe.model == "lite" and not recipe.lora.freeze_base

@@ -60,8 +60,7 @@ def choose_prompts(
     """
     if recipe.model != "sd21":
         return TrainingPrompts(uses_captions=True), []
-    training = find_sources(recipe.data)[0]
-    captions = {path: caption(path) for path in (*training.images, *training.videos)}
+    captions = {path: caption(path) for images, videos in find_sources(recipe.data) for path in (*images, *videos)}
     weights = _choose_ram(recipe.sd21.tagger, all(captions.values()), earlier)
     tagger = read_ram(weights).to(device) if weights else None
     is_ram_named = recipe.sd21.tagger not in ("", NO_TAGGER)
@@ -74,6 +73,13 @@ def choose_prompts(
     if prompts.sources and recipe.vsd.weight:
         texts["vsd.negative_prompt"] = recipe.vsd.negative_prompt
     return prompts, notes + _describe_cuts(Path(recipe.sd21.base), texts)
+
+
+def check_same_prompts(sources: Sequence[list[str]]) -> None:
+    """Raise RecipeError unless all processes have the same `sources` of prompts: RAM may be on one machine only."""
+    if any(other != sources[0] for other in sources):
+        found = "; ".join(" and ".join(own) or "no prompts" for own in sources)
+        raise RecipeError(f"the processes found different prompts ({found}); put RAM and captions on every machine")
 
 
 def with_negative_prompt(recipe: Recipe, sources: list[str]) -> Recipe:
@@ -118,7 +124,7 @@ def _resolve_ram(path: Path) -> Path:
 
 def _describe_sources(prompts: TrainingPrompts, weights: Path | None, captions: dict[Path, str]) -> str:
     count = sum(map(bool, captions.values()))
-    captioned = f"{count} of {len(captions)} training files have captions"
+    captioned = f"{count} of {len(captions)} files have captions"
     if not prompts.sources:
         return (
             "warning: no tagger and no caption files: training on empty prompts and an empty negative prompt, as in "

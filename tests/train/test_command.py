@@ -16,7 +16,7 @@ def test_the_command_trains_exports_and_upscale_takes_it(images, tmp_path):
     file, folder = str(tmp_path / "tiny.toml"), str(tmp_path / "run")
     words = [file, "--output", folder, "--set", f"data.folder={images.as_posix()!r}"]
     checked = CliRunner().invoke(cli, ["train", *words, "--check"])
-    assert checked.exit_code == 0 and "a step:" in checked.output and "caption" not in checked.output
+    assert checked.exit_code == 0 and "a step:" in checked.output and "prompt" not in checked.output
     (tmp_path / "card.json").write_text('{"summary": "For tests.", "limits": "Knows nothing."}')
     exported = ["--export", str(tmp_path / "model"), "--card", str(tmp_path / "card.json"), "--commit", "0123abc"]
     result = CliRunner().invoke(cli, ["train", *words, *exported])

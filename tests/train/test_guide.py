@@ -22,7 +22,7 @@ from train.settings.read import SHIPPED, load_recipe
 
 SMALL = (
     "data.crop_px=32", "data.workers=0", "data.holdout=1", "loop.steps=1", "loop.batch=1", "loop.accumulate=1",
-    "loop.precision=float32",
+    "loop.precision=float32", "sd21.gradient_checkpointing=false",
 )  # fmt: skip
 
 
@@ -81,11 +81,10 @@ def test_holding_out_most_images_gets_a_warning(count, is_warned):
 
 @pytest.mark.integration
 @pytest.mark.usefixtures("no_models")
-@pytest.mark.parametrize("names", [["sd21"], ["lite-one-stage", "sd21"]])
-def test_missing_lpips_weights_are_named_first(names, tiny_base):
-    settings = (*SMALL, "data.folder=IMAGES")
-    runs = plan_runs(list(map(Path, names[:-1])), settings)
-    runs += plan_runs([Path(names[-1])], (*settings, f"sd21.base='{tiny_base}'"))
+@pytest.mark.parametrize("earlier", [[], [Path("lite-one-stage")]])
+def test_missing_lpips_weights_are_named_first(earlier, tiny_base):
+    runs = plan_runs(earlier, ("data.folder=IMAGES",))
+    runs += plan_runs([Path("sd21")], (*SMALL, "data.folder=IMAGES", f"sd21.base='{tiny_base}'"))
     with pytest.raises(CheckpointError, match=r"curl .*vgg16.*loss\.lpips_backbone.*loss\.lpips_network=st-alex"):
         list(train_runs(runs, quiet))
 

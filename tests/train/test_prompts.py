@@ -12,7 +12,7 @@ from tests.support.training_runs import learnt, quiet, same
 from train.card import provenance
 from train.data.material import held_out, open_material
 from train.loop import run
-from train.prompts import TrainingPrompts, choose_prompts
+from train.prompts import TrainingPrompts, check_same_prompts, choose_prompts
 from train.settings.losses import NEGATIVE_PROMPT
 from train.stages.generator import GeneratorStage
 from train.state import read_run
@@ -66,6 +66,7 @@ def test_tags_of_the_ground_truth_are_the_prompts(recipe, tiny_ram, encoded, tmp
     assert card["trained_with_prompts"] == "tags" and card["recipe"]["sd21"]["tagger"] == RAM_FILE
 
 
+@pytest.mark.slow
 def test_captions_are_the_prompts_in_validation_too(recipe, photos, encoded, tmp_path):
     write_captions(photos, range(4))
     run(recipe(), tmp_path / "run", quiet)
@@ -85,7 +86,7 @@ def test_without_either_the_run_warns_and_empties_the_negative_prompt(recipe, en
         ("", "downloads/ram", 0, None, ["tags"]),
         ("", ".", 0, None, ["tags"]),
         ("", "downloads/ram", 1, None, ["captions", "tags"]),
-        ("", "downloads/ram", 3, None, ["captions"]),
+        ("", "downloads/ram", 4, None, ["captions"]),
         ("", "elsewhere", 1, None, ["captions"]),
         ("elsewhere", "elsewhere", 3, None, ["tags"]),
         ("none", "downloads/ram", 0, None, []),
@@ -108,6 +109,7 @@ def test_a_caption_comes_before_tags_and_a_crop_without_tags_has_the_empty_promp
     assert prompts(clips[:1], [""]) == [""] and prompts.sources == ["captions", "tags"]
 
 
+@pytest.mark.slow
 def test_a_tagged_run_resumes_to_the_same_bits_and_not_without_its_tagger(recipe, tiny_ram, tmp_path):
     ram = shutil.copytree(tiny_ram, tmp_path / "downloads" / "ram")
     settings = ("loop.validate_every=0", "vsd.weight=0", "data.enlarge=random")
@@ -120,9 +122,15 @@ def test_a_tagged_run_resumes_to_the_same_bits_and_not_without_its_tagger(recipe
     assert same(learnt(tmp_path / "cut"), learnt(tmp_path / "whole"))
 
 
+def test_a_tagger_on_one_machine_of_two_is_refused():
+    check_same_prompts([["tags"], ["tags"]])
+    with pytest.raises(RecipeError, match="tags; no prompts"):
+        check_same_prompts([["tags"], []])
+
+
 def test_prompts_that_are_cut_are_named_in_one_line(recipe, photos):
     write_captions(photos, [0])
-    write_captions(photos, [1, 2], "word " * 500)
+    write_captions(photos, [1, 3], "word " * 500)
     _, (_, warning) = choose_prompts(recipe("vsd.negative_prompt=blurry"), CPU)
     assert "77" in warning and "1.png and 1 more" in warning
 

@@ -48,6 +48,7 @@ def test_an_unfinished_run_of_0_4_0_goes_on(name, photos, tmp_path, caplog):
     assert [line["step"] for line in steps] == [2] and "epochs" in caplog.text
 
 
+@pytest.mark.slow
 def test_an_unfinished_face_run_of_0_9_0_goes_on_with_todays_sampling(tiny_base, photos, tmp_path, caplog):
     small = (
         f"data.folder={photos}", f"sd21.base={tiny_base}", "start.generator=", "data.holdout=1", "data.crop_px=32",

@@ -134,7 +134,7 @@ def test_each_loss_of_the_restoration_network_moves_its_weights(small, tmp_path,
     )
     for used in ("none", *names):
         losses = (f"loss.{name}={float(name == used)}" for name in names)
-        recipe = tiny_recipe(start, *small, *losses, "data.crop_px=64", "loop.steps=1")
+        recipe = tiny_recipe(start, *small, *losses, "data.crop_px=64", "loop.steps=1", "loop.validate_every=0")
         run(recipe, tmp_path / used, lambda _: None)
         modules = read_run(tmp_path / used)["modules"]
         assert ("discriminator" in modules) == (used == "adversarial")

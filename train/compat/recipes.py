@@ -1,4 +1,4 @@
-"""Provide the tables of retired recipes."""
+"""Provide the tables of retired recipes, and keep released commands working with recipes that have changed."""
 
 import tomllib
 from pathlib import Path
@@ -14,6 +14,12 @@ def retired_recipe(name: str) -> dict[str, Any]:
     own = dict(TABLES[name])
     parent = retired_recipe(own.pop("extends")) if "extends" in own else {}
     return merged(parent, own) | {"name": name}
+
+
+def drop_newer_mixture(name: str, tables: dict[str, Any], overridden: set[str]) -> None:
+    """Let `--set data.mixture.KIND=SHARE` give the whole mixture of sd21-face, which had none up to 0.9.0."""
+    if name == "sd21-face" and any(key.startswith("data.mixture.") for key in overridden):
+        del tables["data"]["mixture"]
 
 
 def merged(base: dict[str, Any], changes: dict[str, Any]) -> dict[str, Any]:

@@ -10,7 +10,7 @@ from typing import Any, Literal, TypeVar
 
 from image_core.errors import RecipeError
 from image_core.storage.text import parse_toml, read_text
-from train.compat.recipes import RENAMED, RETIRED, retired_recipe
+from train.compat.recipes import RENAMED, RETIRED, drop_newer_mixture, retired_recipe
 from train.settings.data import DataConfig
 from train.settings.placeholders import drop_placeholders
 from train.settings.recipe import Recipe
@@ -50,8 +50,8 @@ def load_recipe(path: Path, overrides: tuple[str, ...] = ()) -> Recipe:
         tables["data"].pop("licence", None)  # it describes other files than this run reads
     if is_shipped and keys & DATA_SOURCES:
         drop_placeholders(tables["data"], keys)
-    if is_shipped and path.stem == "sd21-face" and any(key.startswith("data.mixture.") for key in keys):
-        del tables["data"]["mixture"]  # released commands give a whole mixture so, since this recipe had none
+    if is_shipped:
+        drop_newer_mixture(path.stem, tables, keys)
     for override in overrides:
         _override(tables, override)
     return build(Recipe, tables, str(path))
