@@ -6,6 +6,7 @@ OseDiffError
 ├── DownloadError        a file that no source gives, or no room for it
 ├── ImageError           an image that cannot be read or written
 ├── MediaError           a video that cannot be read or written
+│   └── ReadError        a disk or share that keeps failing; also an ImageError
 ├── OutputError          a target that exists, cannot be written, or equals its source
 ├── PresetError          a preset with an unknown key or a wrong value
 ├── RecipeError          a recipe of training with an unknown key or a wrong value, or what it names
@@ -40,6 +41,10 @@ class ImageError(OseDiffError):
 
 class MediaError(OseDiffError):
     """Report a video, an image sequence or a scene list that cannot be read or written."""
+
+
+class ReadError(MediaError, ImageError):
+    """Report that a disk or share keeps failing to read a file. Unlike damage in the file, it is never skipped."""
 
 
 class OutputError(OseDiffError):

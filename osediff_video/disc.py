@@ -11,6 +11,7 @@ from contextlib import suppress
 from pathlib import Path
 
 from image_core.errors import MediaError
+from image_core.storage.reading import open_input
 
 VOB = re.compile(r"(VTS_\d\d)_([1-9])\.VOB", re.IGNORECASE)
 SECTOR, FIRST_SECTORS = 2048, 512
@@ -101,7 +102,7 @@ def ifo_of(vob: Path, name: str) -> bytes:
     """Return the first sectors of an IFO file beside a VOB; nothing where it is missing or something else."""
     for path in vob.parent.iterdir():
         if path.name.upper() == name.upper():
-            with suppress(OSError), path.open("rb") as file:
+            with suppress(OSError), open_input(path) as file:
                 head = file.read(FIRST_SECTORS * SECTOR)
                 return head if head.startswith(b"DVDVIDEO-") else b""
     return b""
@@ -109,7 +110,7 @@ def ifo_of(vob: Path, name: str) -> bytes:
 
 def is_encrypted(vob: Path) -> bool:
     """Return whether a video packet in the first sectors is marked as scrambled (ISO 13818-1, 2.4.3.7)."""
-    with vob.open("rb") as file:
+    with open_input(vob) as file:
         sectors = (file.read(SECTOR) for _ in range(FIRST_SECTORS))
         return any(
             one[:4] == b"\0\0\1\xba" and one[14:18] == b"\0\0\1\xe0" and one[20] & 0x30
@@ -119,7 +120,7 @@ def is_encrypted(vob: Path) -> bool:
 
 
 def is_disc_image(path: Path) -> bool:
-    with path.open("rb") as file:
+    with open_input(path) as file:
         file.seek(16 * SECTOR + 1)
         return file.read(5) in VOLUME_MARKS
 

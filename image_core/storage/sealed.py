@@ -6,6 +6,7 @@ from pathlib import Path
 from typing import Any
 
 from image_core.storage.files import write_whole
+from image_core.storage.reading import read_input
 
 SEAL = "seal"
 
@@ -16,9 +17,12 @@ def write_sealed(path: Path, values: dict[str, Any]) -> None:
 
 
 def read_sealed(path: Path) -> dict[str, Any] | None:
-    """Return what `write_sealed` wrote; None where there is no file, or its content is not what was written."""
+    """Return what `write_sealed` wrote; None where there is no file, or its content is not what was written.
+
+    Raises ReadError.
+    """
     try:
-        values = json.loads(path.read_text(encoding="utf-8"))
+        values = json.loads(read_input(path).decode())
         return values if isinstance(values, dict) and values.pop(SEAL, None) == seal_of(values) else None
     except (OSError, ValueError, RecursionError):
         return None

@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import Any
 
 from image_core.storage.files import sha256
+from image_core.storage.reading import open_input
 from image_core.storage.sealed import write_sealed
 
 HASHED_BYTES = 1 << 20
@@ -33,7 +34,7 @@ def is_same_source(before: dict[str, Any], source: Path, files: Sequence[Path]) 
     if source.is_dir():
         frames = [(path.name, path.stat().st_size, path.stat().st_mtime_ns) for path in files]
         return before["sha256"] == hashlib.sha256(json.dumps(frames).encode()).hexdigest()
-    with source.open("rb") as file:
+    with open_input(source) as file:
         size = file.seek(0, 2)
         file.seek(0)
         digest = hashlib.sha256(file.read(HASHED_BYTES))

@@ -7,7 +7,8 @@ from pathlib import Path
 
 from PIL import Image
 
-from image_core.errors import ImageError
+from image_core.errors import ImageError, ReadError
+from image_core.storage.reading import read_input
 from osediff_video.images import png
 from osediff_video.images.decode import first_line, is_heic
 from osediff_video.images.embedded import find_turn, read_blocks
@@ -25,7 +26,9 @@ def read_geometry(path: Path) -> tuple[Orientation, tuple[int, int]]:
     try:
         with warnings.catch_warnings():
             warnings.simplefilter("ignore")  # what Pillow mutters of malformed metadata
-            return parse_geometry(path.read_bytes())
+            return parse_geometry(read_input(path))
+    except ReadError:
+        raise
     except Exception as error:  # decoders of malformed files raise what they happen to meet
         raise ImageError(f"{path}: not a readable image: {first_line(error)}") from error
 

@@ -13,6 +13,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from image_core.images import strips
+from image_core.storage.reading import open_input
 from osediff_video.images import png
 from osediff_video.types import ColorTags, ImageArray
 from osediff_video.types.color import BT709, BT2020, HLG, PQ, RGB, SRGB, UNSAID
@@ -73,7 +74,7 @@ def stated_color(path: Path) -> ColorTags:
 
 def tagged_color(path: Path) -> ColorTags | None:
     """Return the colours that a PNG or an HDR AVIF states; None for other files."""
-    with suppress(OSError), path.open("rb") as file:  # damage is reported when the frame is read
+    with suppress(OSError), open_input(path) as file:  # damage is reported when the frame is read
         start = file.read(len(png.SIGNATURE))
         if start[4:] == b"ftyp":
             return parse_color(read_avif_hdr(file.read(AVIF_HEAD_BYTES)))

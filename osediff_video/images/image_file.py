@@ -12,8 +12,9 @@ from typing import Any, Literal, cast
 import numpy as np
 from numpy.typing import NDArray
 
-from image_core.errors import ImageError, OutputError
+from image_core.errors import ImageError, OutputError, ReadError
 from image_core.images import get_white, resize_bicubic, to_eight_bit
+from image_core.storage.reading import retry_read
 from osediff_video.images import profiles
 from osediff_video.images.conversion import (
     Background,
@@ -173,14 +174,19 @@ def redraw_exif(exif: bytes, image: ImageArray, factors: tuple[float, float]) ->
     return pack_exif(block)
 
 
-def read_image(path: Path) -> ImageFile:
-    """Read any image PIL knows, by its content; PNG, TIFF, PGM and PPM keep 16 bits. Raises ImageError."""
+def read_image(path: Path, *, was_readable: bool = False) -> ImageFile:
+    """Read any image PIL knows, by its content; PNG, TIFF, PGM and PPM keep 16 bits. Raises ImageError.
+
+    was_readable: a file that is gone is waited for, as on a disk that reconnects.
+    """
     try:
         with warnings.catch_warnings():
             warnings.simplefilter("ignore")  # what Pillow mutters of malformed metadata
             if path.suffix.lower() in RAW_IMAGES and path.is_file():
                 raise ValueError(RAW)  # several of them look like a TIFF with a small preview
-            result = decode(path.read_bytes())
+            result = decode(retry_read(path, path.read_bytes, was_readable=was_readable))
+    except ReadError:
+        raise
     except FileNotFoundError as error:
         raise ImageError(f"{path}: no such file") from error
     except MemoryError as error:

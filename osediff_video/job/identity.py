@@ -7,10 +7,12 @@ import threading
 from collections.abc import Sequence
 from concurrent.futures import Future
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 
 from image_core.errors import MediaError
 from image_core.storage.files import sha256
+from image_core.storage.reading import open_input, retry_read
 from osediff_video.sources.folder import is_sequence, list_frames
 from osediff_video.suffixes import PIPE
 
@@ -40,7 +42,7 @@ def identify(sources: Sequence[Path]) -> Identity:
     digest = hashlib.sha256()
     for path in files_of(sources):
         try:
-            with path.open("rb") as file:
+            with open_input(path) as file:
                 while block := file.read(BLOCK_BYTES):
                     digest.update(block)
         except OSError as error:
@@ -86,9 +88,9 @@ def compute_signature(sources: Sequence[Path]) -> str:
         size = path.stat().st_size
         digest.update(f"{size}:".encode())
         if size <= SAMPLES * SAMPLE_BYTES or path not in sources:
-            digest.update(sha256(path).encode())
+            digest.update(retry_read(path, partial(sha256, path)).encode())
             continue
-        with path.open("rb") as file:
+        with open_input(path) as file:
             for number in range(SAMPLES):
                 file.seek((size - SAMPLE_BYTES) * number // (SAMPLES - 1))
                 digest.update(file.read(SAMPLE_BYTES))

@@ -1,7 +1,7 @@
 """Open a container, choose its video stream, and read packets over damage."""
 
 from collections.abc import Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from fractions import Fraction
 from pathlib import Path
 
@@ -12,7 +12,9 @@ from av.stream import Disposition, Stream
 from av.video.stream import VideoStream
 
 from image_core.errors import MediaError
+from image_core.storage.reading import describe_failure
 from image_core.storage.text import AS_WINDOWS
+from osediff_video.media.reading.feed import Feed
 from osediff_video.media.reading.stdin import Replay, standard_input
 from osediff_video.media.reading.timeline import with_true_stamps
 from osediff_video.suffixes import PIPE
@@ -25,6 +27,12 @@ FILE = "file:"
 
 FAR_AHEAD = {"analyzeduration": "120000000", "probesize": "200000000"}
 """How far to look for streams: microseconds and bytes."""
+
+LOCAL = {"protocol_whitelist": "file,crypto,data"}
+"""What a playlist may refer to. It is FFmpeg's default for a file name, but a file object has no limit."""
+
+FEEDS: dict[InputContainer, Feed] = {}
+"""The files of the open containers."""
 
 
 def ffmpeg_name(path: Path) -> str:
@@ -43,29 +51,60 @@ def open_container(path: Path, *, packets_only: bool = False) -> Iterator[InputC
 
     packets_only: FFmpeg decodes no frame to learn the pixel format and the reordering, which is most of the time.
     """
-    if path == PIPE:
-        source: str | Replay = standard_input().rewind()
-    elif path.is_dir():
-        raise MediaError(f"{path}: is a folder; expected a video")
-    elif not path.exists():
-        raise MediaError(f"{path}: no such file")
-    elif path.is_file() and path.stat().st_size == 0:
-        raise MediaError(f"{path}: is empty (0 bytes)")
-    else:
-        source = ffmpeg_name(path)
-    try:
-        options = {"skip_frame": "all"} if packets_only else {}
-        container = av.open(source, "r", metadata_errors=AS_WINDOWS, timeout=IO_TIMEOUT_S, options=options)
-        if isinstance(source, str) and hides_streams(container):
-            container.close()
-            container = av.open(source, "r", metadata_errors=AS_WINDOWS, timeout=IO_TIMEOUT_S, options=FAR_AHEAD)
-    except (av.FFmpegError, ValueError, OSError) as error:
-        raise MediaError(
-            f"{path}: not a video that FFmpeg can read, or cut off before its index ({reason(error)})"
-            + pipe_advice(path)
-        ) from error
-    with container:
+    if path != PIPE:
+        refuse_missing(path)
+    with open_demuxer(path, {"skip_frame": "all"} if packets_only else {}) as container:
+        if path == PIPE or not hides_streams(container):
+            yield container
+            return
+    with open_demuxer(path, FAR_AHEAD) as container:
         yield container
+
+
+def refuse_missing(path: Path) -> None:
+    """Raise MediaError for a folder, and for a missing or empty file."""
+    if path.is_dir():
+        raise MediaError(f"{path}: is a folder; expected a video")
+    if not path.exists():
+        raise MediaError(f"{path}: no such file")
+    if path.is_file() and path.stat().st_size == 0:
+        raise MediaError(f"{path}: is empty (0 bytes)")
+
+
+@contextmanager
+def open_demuxer(path: Path, options: dict[str, str]) -> Iterator[InputContainer]:
+    """Open a container. A failed read raises ReadError at the end, in place of whatever else it has caused."""
+    with ExitStack() as stack:
+        try:
+            source = choose_input(path)
+            if isinstance(source, Feed):
+                stack.callback(source.release)
+            container = av.open(
+                source, "r", options=options, container_options=LOCAL, metadata_errors=AS_WINDOWS, timeout=IO_TIMEOUT_S
+            )
+        except (av.FFmpegError, ValueError, OSError) as error:
+            raise MediaError(
+                f"{path}: not a video that FFmpeg can read, or cut off before its index ({reason(error)})"
+                + pipe_advice(path)
+            ) from error
+        if isinstance(source, Feed):
+            FEEDS[container] = source
+            stack.callback(FEEDS.pop, container)
+        with container:
+            check_reads(container)
+            yield container
+
+
+def choose_input(path: Path) -> Feed | Replay | str:
+    if path == PIPE:
+        return standard_input().rewind()
+    return Feed(path, ffmpeg_name(path)) if path.is_file() else ffmpeg_name(path)
+
+
+def check_reads(container: InputContainer) -> None:
+    """Raise ReadError if the file has failed, so that what the demuxer gives is incomplete."""
+    if feed := FEEDS.get(container):
+        feed.check()
 
 
 def hides_streams(container: InputContainer) -> bool:
@@ -108,7 +147,7 @@ class UnreadableError(MediaError):
 def readable_packets(container: InputContainer, streams: Sequence[Stream]) -> Iterator[Packet]:
     """Yield packets of `streams` in file order, then the flushing ones; unreadable data is skipped.
 
-    Raises UnreadableError after many failures, MediaError when the file itself is gone.
+    Raises UnreadableError after many failures, ReadError when the disk fails.
     """
     packets, failures, name = container.demux(streams), 0, container.name.removeprefix(FILE)
     while True:
@@ -123,6 +162,10 @@ def readable_packets(container: InputContainer, streams: Sequence[Stream]) -> It
             continue
         except av.FFmpegError as error:
             raise MediaError(f"{name}: reading failed ({reason(error)}); is the file still there?") from error
+        except OSError as error:
+            raise describe_failure(Path(name), error) from error
+        finally:
+            check_reads(container)
         if packet is None:
             return
         yield with_true_stamps(packet, container.format.name) if packet.stream.type == "video" else packet

@@ -6,6 +6,7 @@ from typing import Any
 
 from PIL import Image
 
+from image_core.storage.reading import open_input
 from osediff_video.images.profiles import is_srgb, space_of
 from osediff_video.metadata.gif import find_profile
 from osediff_video.metadata.movie import MovieMetadata, read_movie_metadata
@@ -22,7 +23,7 @@ SCANNED_BYTES = 1 << 20
 
 def read_file_metadata(path: Path, source_format: str) -> MovieMetadata:
     """Return the boxes of an MP4 or MOV, and only the XMP of other files. Raises OSError."""
-    with path.open("rb") as file:
+    with open_input(path) as file:
         if "mp4" in source_format:
             return read_movie_metadata(file)
         if source_format not in WITH_XMP:
@@ -50,11 +51,12 @@ def list_animation_losses(info: VideoInfo) -> list[str]:
     if info.container not in ANIMATIONS:
         return []
     found: dict[Any, Any] = {}
-    with suppress(OSError, ValueError, SyntaxError), Image.open(info.path) as opened:  # the reader reports damage
+    # the reader reports damage
+    with suppress(OSError, ValueError, SyntaxError), open_input(info.path) as file, Image.open(file) as opened:
         found = opened.info
     icc = found.get("icc_profile") if info.container != "apng" else None  # FFmpeg reports that of a PNG
     if info.container == "gif":
-        with info.path.open("rb") as file:
+        with open_input(info.path) as file:
             icc = find_profile(file.read(SCANNED_BYTES))
     is_there = {
         "date, place and camera data (EXIF)": found.get("exif"),

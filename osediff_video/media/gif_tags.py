@@ -5,6 +5,7 @@ from pathlib import Path
 
 from PIL import Image, UnidentifiedImageError
 
+from image_core.storage.reading import open_input
 from osediff_video.images.record import with_sentence
 
 ENDLESS, ONCE = 0, -1
@@ -27,7 +28,7 @@ def gif_tags(path: Path) -> GifTags:
     try:
         if not path.is_file():
             return GifTags()
-        with Image.open(path) as image:
+        with open_input(path) as file, Image.open(file) as image:
             kind, loop, comment = image.format, image.info.get("loop"), image.info.get("comment", b"")
             if kind == "GIF":
                 return GifTags(ONCE if loop is None else int(loop), comment if isinstance(comment, bytes) else b"")

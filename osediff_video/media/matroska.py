@@ -4,6 +4,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import BinaryIO
 
+from image_core.storage.reading import open_input
 from osediff_video.media.reading.track_header import SEGMENT, TRACK, TRACKS, elements
 
 SEEK_HEAD, SEEK, SEEK_POSITION, CLUSTER = 0x114D9B74, 0x4DBB, 0x53AC, 0x1F43B675
@@ -18,7 +19,7 @@ LARGEST_BYTES, MOST_ELEMENTS = 1 << 24, 64
 
 def unread_features(path: Path) -> list[tuple[str, str]]:
     """Return the name of each feature that is lost, and what becomes of it. Raises OSError."""
-    with path.open("rb") as file:
+    with open_input(path) as file:
         top = top_level(file)
     editions = list(every(top.get(CHAPTERS, b""), EDITION))
     atoms = [atom for edition in editions for atom in every(edition, ATOM)]

@@ -1,7 +1,6 @@
 """Read the facts about a video from its header and its first frame."""
 
 import itertools
-from contextlib import suppress
 from dataclasses import replace
 from fractions import Fraction
 from pathlib import Path
@@ -16,6 +15,7 @@ from av.video.stream import VideoStream
 from numpy.typing import NDArray
 
 from image_core.errors import MediaError
+from image_core.storage.reading import suppress_damage
 from osediff_video.media.color import guess_matrix, is_rgb
 from osediff_video.media.container import open_container, pipe_advice, readable_packets, reason, ticks, video_stream
 from osediff_video.media.reading.file_end import end_of, tagged_duration
@@ -193,7 +193,7 @@ def uses_alpha(container: InputContainer, stream: VideoStream, first: VideoFrame
     means = is_transparent if first.format.name in ALWAYS_ALPHA else has_opacity
     if alpha_of(first) is None or means(first):
         return alpha_of(first) is not None
-    with suppress(av.FFmpegError, MediaError):  # damage is reported by the reader
+    with suppress_damage(av.FFmpegError, MediaError):  # damage is reported by the reader
         frames = (frame for packet in readable_packets(container, [stream]) for frame in stream.decode(packet))
         return any(means(frame) for frame in itertools.islice(frames, ALPHA_FRAMES))
     return False
@@ -218,7 +218,7 @@ def video_duration(container: InputContainer, stream: VideoStream, path: Path) -
 
 def last_time(path: Path, whole_s: float) -> Fraction | None:
     """Return when the last frame ends, by reading on from the last key frame; None where seeking fails."""
-    with suppress(av.FFmpegError, MediaError), open_container(path) as container:
+    with suppress_damage(av.FFmpegError, MediaError), open_container(path) as container:
         stream = video_stream(container, path)
         container.seek(round(Fraction(whole_s) / ticks(stream)) + (stream.start_time or 0), stream=stream)
         return max(map(end_of, readable_packets(container, [stream])), default=None)

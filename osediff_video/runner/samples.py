@@ -2,13 +2,13 @@
 
 import copy
 from collections.abc import Iterator, Sequence
-from contextlib import suppress
 from dataclasses import replace
 from fractions import Fraction
 from itertools import islice
 
 from image_core.device.processor import default_threads
 from image_core.errors import MediaError
+from image_core.storage.reading import suppress_damage
 from osediff_video.media.reading.glimpse import glimpse
 from osediff_video.media.reading.reader import VideoSource
 from osediff_video.options import VideoOptions
@@ -73,7 +73,7 @@ def read_samples(source: Source, frames: int) -> Iterator[list[Frame]]:
 
     def read(place: int) -> list[Frame]:
         share = Fraction(2 * place + 1, 2 * count)
-        with suppress(MediaError):  # the job reports it when it gets there
+        with suppress_damage(MediaError):  # the job reports it when it gets there
             if isinstance(source, VideoSource):
                 return glimpse(source, info.begins_s + share * duration_s, frames)
             # a copy, since reading resets a source's count of faults

@@ -3,12 +3,14 @@
 import math
 from collections.abc import Iterator
 from fractions import Fraction
+from itertools import accumulate
 from pathlib import Path
 
 import numpy as np
 from PIL import Image, ImageSequence, UnidentifiedImageError
 
 from image_core.errors import MediaError
+from image_core.storage.reading import open_input
 from osediff_video.images.hdr_stills import stated_color
 from osediff_video.types import MILLISECOND, Bookmark, Faults, Frame, VideoInfo
 
@@ -21,7 +23,7 @@ def is_animation(path: Path) -> bool:
     """Return whether the file is a WebP with an animation chunk, or an AVIF sequence."""
     if not path.is_file():
         return False
-    with path.open("rb") as file:
+    with open_input(path) as file:
         head = file.read(64)
     webp = head[:4] == b"RIFF" and head[8:12] == b"WEBP" and b"VP8X" in head and bool(head[20] & 2)
     return webp or head[4:12] == b"ftypavis"
@@ -41,11 +43,12 @@ class AnimationSource:
         self.path, self.faults = path, Faults()
         self.start_s, self.end_s = start_s or Fraction(0), end_s
         try:
-            with Image.open(path) as image:
+            with open_input(path) as file, Image.open(file) as image:
                 durations = [self.duration(frame) for frame in ImageSequence.Iterator(image)]
                 size, alpha, kind = image.size, image.has_transparency_data, image.format
         except UNREADABLE as error:
             raise MediaError(f"{path}: not a readable animation ({error})") from error
+        self.starts_ms = [0, *accumulate(durations[:-1])]
         total_s = sum(durations) / 1000
         self.info = VideoInfo(
             path=path,
@@ -73,7 +76,7 @@ class AnimationSource:
         pts = number = 0
         self.faults = Faults()
         try:
-            with Image.open(self.path) as image:
+            with open_input(self.path) as file, Image.open(file) as image:
                 for frame in ImageSequence.Iterator(image):
                     pixels = np.asarray(frame.convert("RGBA"))  # each is composed over those before it
                     duration, begun = self.duration(frame), pts * MILLISECOND >= self.start_s

@@ -2,13 +2,13 @@
 
 import copy
 from collections.abc import Iterator
-from contextlib import suppress
 from dataclasses import replace
 from fractions import Fraction
 from itertools import islice
 from pathlib import Path
 
 from image_core.errors import OseDiffError
+from image_core.storage.reading import suppress_damage
 from osediff_video.images.conversion import GREY, Background, choose_background, describe_compositing
 from osediff_video.images.metadata import JPEG
 from osediff_video.media.reading.glimpse import glimpse
@@ -50,7 +50,7 @@ def find_background(source: Source) -> Background | None:
     is_short = (info.frame_count_estimate or MOST_PIXELS) * info.height * info.width <= MOST_PIXELS
     can_seek = isinstance(source, VideoSource | FolderSource) and info.container not in ("gif", "apng")
     frames = read_places(source) if can_seek and not is_short else read_throughout(source)
-    with suppress(OseDiffError):  # the job reports damage when it gets there
+    with suppress_damage(OseDiffError):  # the job reports damage when it gets there
         pictures = ((frame.image, frame.alpha) for frame in frames if frame.alpha is not None)
         return choose_background(pictures, info.color) or (None if is_short else GREY)
     return GREY

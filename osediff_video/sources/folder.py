@@ -4,7 +4,6 @@ import math
 import re
 from collections import Counter
 from collections.abc import Iterator
-from contextlib import suppress
 from dataclasses import replace
 from fractions import Fraction
 from pathlib import Path
@@ -12,15 +11,29 @@ from typing import cast
 
 import numpy as np
 
-from image_core.errors import ImageError, MediaError
+from image_core.errors import ImageError, MediaError, ReadError
 from image_core.images import resize_bicubic, to_eight_bit
+from image_core.storage.reading import suppress_damage
 from osediff_video.images.hdr_stills import stated_color, tagged_color, to_full_range
 from osediff_video.images.image_file import read_image
+from osediff_video.litter import is_litter
 from osediff_video.media.side_data import FRAME_METADATA
 from osediff_video.sources.frame_headers import FrameHeader, cite_frames, main_size, read_header
 from osediff_video.sources.frame_order import order_frames
 from osediff_video.suffixes import IMAGES, frame_name, is_image, is_pattern, is_video, numbered, unreadable
 from osediff_video.types import Bookmark, Faults, Frame, ImageArray, Plane, VideoInfo
+
+
+class DamagedFrameError(ImageError):
+    """Report the frame at which reading a folder has stopped."""
+
+    def __init__(self, path: Path, problem: str) -> None:
+        super().__init__(path, problem)
+        self.path = path
+        self.problem = problem
+
+    def __str__(self) -> str:
+        return f"{self.problem}; replace the frame or add --allow-damaged, and the job resumes"
 
 
 def natural_order(path: Path) -> list[tuple[bool, int, str]]:
@@ -51,13 +64,12 @@ def find_frames(folder: Path) -> tuple[Path, ...]:
         raise MediaError(f"{folder}: no frames of this pattern; expected names such as {frame_name(folder.name, 1)}")
     paths = tuple(path for path in folder.iterdir() if is_visible_image(path) and path.is_file())
     if not paths:
-        if not any(folder.iterdir()):
+        content = [path for path in folder.iterdir() if not is_litter(path.name)]
+        if not content:
             raise MediaError(f"{folder}: is empty, it holds no videos and no frames")
-        if any(map(is_video, folder.iterdir())):
+        if any(map(is_video, content)):
             raise MediaError(f"{folder}: holds no frames but videos; name one of them")
-        raise MediaError(
-            f"{folder}: holds no frames; expected images ({' '.join(IMAGES)}){unreadable(folder.iterdir())}"
-        )
+        raise MediaError(f"{folder}: holds no frames; expected images ({' '.join(IMAGES)}){unreadable(content)}")
     return paths
 
 
@@ -149,9 +161,11 @@ class FolderSource:
             pts = self.first + number
             try:
                 last = self.read(number)
-            except ImageError:
+            except ReadError:
+                raise
+            except ImageError as error:
                 if not self.allow_damaged:
-                    raise
+                    raise DamagedFrameError(self.paths[number], str(error)) from error
                 last = last or self.nearest(number)
                 self.faults.repeated.append(pts)
             yield replace(last, pts=pts)
@@ -159,14 +173,14 @@ class FolderSource:
     def nearest(self, number: int) -> Frame:
         """Return the last frame before `number` that can be read, or the first after it. Raises MediaError."""
         for other in [*range(number - 1, -1, -1), *range(number + 1, len(self.paths))]:
-            with suppress(ImageError):
+            with suppress_damage(ImageError):
                 return self.read(other)
         raise MediaError(f"{self.info.path}: holds no frame that can be read")
 
     def read(self, number: int) -> Frame:
         """Return one frame of the size and depth of all. Raises ImageError."""
         info, path = self.info, self.paths[number]
-        file, tagged = read_image(path), tagged_color(path)
+        file, tagged = read_image(path, was_readable=True), tagged_color(path)
         try:
             file = file if tagged else file.in_srgb()
         except ValueError as error:

@@ -14,6 +14,8 @@ from typing import BinaryIO
 
 from PIL import Image
 
+from image_core.errors import ReadError
+from image_core.storage.reading import open_input, read_input
 from osediff_video.images import png, profiles
 from osediff_video.images.decode import first_line
 from osediff_video.images.embedded import find_turn, read_blocks
@@ -57,9 +59,9 @@ class FrameHeader:
 
 
 def read_header(path: Path) -> FrameHeader:
-    """Read one header, which takes a fraction of a millisecond; pixels are not decoded."""
+    """Read one header, which takes a fraction of a millisecond; pixels are not decoded. Raises ReadError."""
     try:
-        with path.open("rb") as file, warnings.catch_warnings():
+        with open_input(path) as file, warnings.catch_warnings():
             warnings.simplefilter("ignore")
             if not os.fstat(file.fileno()).st_size:
                 return FrameHeader(path, problem="the file is empty")
@@ -70,13 +72,15 @@ def read_header(path: Path) -> FrameHeader:
                     return parse_header(path, opened, head, file)
             except Image.UnidentifiedImageError:
                 return read_jpeg_header(path) if head.startswith(START) else read_float_header(path)
+    except ReadError:
+        raise
     except Exception as error:  # decoders of malformed files raise what they happen to meet
         return FrameHeader(path, problem=first_line(error))
 
 
 def read_jpeg_header(path: Path) -> FrameHeader:
     """Describe a JPEG that Pillow refuses, perhaps only for its metadata. Raises ValueError or OSError."""
-    file = io.BytesIO(drop_unreadable_segments(path.read_bytes()))
+    file = io.BytesIO(drop_unreadable_segments(read_input(path)))
     with suppress(Image.UnidentifiedImageError), Image.open(file) as opened:
         return parse_header(path, opened, START, file)
     return FrameHeader(path, problem=UNKNOWN_KIND)
@@ -84,8 +88,8 @@ def read_jpeg_header(path: Path) -> FrameHeader:
 
 def read_float_header(path: Path) -> FrameHeader:
     """Describe a file that Pillow does not know, which may be a TIFF of floats. Raises ValueError or OSError."""
-    with path.open("rb") as file:
-        tiff = TiffBlock.view(path.read_bytes()) if file.read(4) in SIGNATURES else None
+    with open_input(path) as file:
+        tiff = TiffBlock.view(read_input(path)) if file.read(4) in SIGNATURES else None
     if tiff is None or not find_dtype(tiff):
         return FrameHeader(path, problem=UNKNOWN_KIND)
     icc = tiff.get_bytes("main", ICC)

@@ -8,6 +8,7 @@ from av.container import InputContainer
 from av.packet import Packet
 from av.video.stream import VideoStream
 
+from image_core.storage.reading import open_input
 from osediff_video.media.container import FILE
 
 TOLERANCE_S = Fraction(1, 4)
@@ -87,6 +88,12 @@ class FileEnd:
             return None
         return f"at {float(reached):.2f} s of {float(promised):.2f} s the file stops"
 
+    def count_unread(self) -> int:
+        """Return how many frames in the index of an AVI never came: its demuxer skips damaged chunks silently."""
+        if self.container.format.name != "avi" or self.sought:
+            return 0
+        return max(0, len(self.stream.index_entries) - self.count)
+
     def file_duration(self, from_zero: bool) -> Fraction | None:
         """Return where the container says that its longest stream ends, in seconds."""
         if not self.container.duration:
@@ -128,7 +135,7 @@ def is_whole_riff(path: Path) -> bool:
     if not path.is_file():
         return False
     size, at = path.stat().st_size, 0
-    with path.open("rb") as file:
+    with open_input(path) as file:
         while at < size:
             file.seek(at)
             head = file.read(8)

@@ -14,6 +14,7 @@ from av.video.codeccontext import VideoCodecContext
 from av.video.stream import VideoStream
 
 from image_core.errors import MediaError
+from image_core.storage.reading import suppress_damage
 from osediff_video.media.container import (
     UnreadableError,
     open_container,
@@ -31,8 +32,9 @@ from osediff_video.media.reading.aspects import Aspects
 from osediff_video.media.reading.file_end import FileEnd
 from osediff_video.media.reading.frame_converter import FrameConverter
 from osediff_video.media.reading.hidden_frames import is_shown, is_skipped_frame
+from osediff_video.media.reading.skipped_blocks import SkippedBlocks
 from osediff_video.media.reading.timeline import Presentation, Shown, Timeline
-from osediff_video.types import Bookmark, Faults, Frame, Jump, VideoInfo, checksum_of
+from osediff_video.types import Bookmark, Faults, Frame, Jump, VideoInfo, checksum_of, number_of
 
 MOST_DAMAGED_IN_A_ROW = 100
 SEEK_MARGIN_S = 5
@@ -77,7 +79,7 @@ class VideoSource:
             return
         frames = self.decoded(bookmark.pts * self.info.time_base, 0)
         first = None
-        with suppress(MediaError):
+        with suppress_damage(MediaError):
             first = next(frames, None)
         if first is not None and is_marked(first, bookmark) and not self.faults:
             yield first
@@ -240,9 +242,15 @@ class VideoSource:
         timeline = Timeline(container.format.name)
         end = FileEnd(container, stream, sought)
         finer = max(1, round(ticks(stream) / self.info.time_base))
+        skipped = None
+        if "matroska" in container.format.name:
+            frame_s = Fraction(self.deinterlace.rate if self.deinterlace else 1) / self.info.frame_rate
+            skipped = SkippedBlocks(round(frame_s / ticks(stream)), lambda pts: self.note_corrupt(pts * finer))
         try:
             for packet in readable_packets(container, list(container.streams)):
                 self.last_sign = time.monotonic()
+                if skipped:
+                    skipped.see(packet, packet.stream.index == stream.index)
                 if packet.stream.index == stream.index:  # a flushing packet has no stream_index of its own
                     refine(packet, finer)
                     before = len(timeline.jumps)
@@ -265,6 +273,8 @@ class VideoSource:
         self.faults.corrupt_s = [at for at in self.faults.corrupt_s if all(abs(at - join) > 1 for join in joins)]
         if not self.faults.cut_short:
             self.faults.cut_short = end.shortfall(jumped=bool(self.jumps))
+            if not self.faults.cut_short and (unread := end.count_unread()):
+                self.faults.changes.append(f"{number_of('frame', unread)} that the index lists could not be read")
             if end.stays_until_s and not self.faults.cut_short:
                 self.stays_until = round(min(end.stays_until_s, self.end_s or math.inf) / self.info.time_base)
 
