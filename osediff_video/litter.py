@@ -9,11 +9,12 @@ LITTER = (
     # Windows, also its alternate data streams as other systems show them
     "thumbs.db", "thumbs.db:*", "ehthumbs*.db", "desktop.ini", "*:zone.identifier",
     # Linux desktops and photo viewers
-    ".directory", ".hidden", ".thumbnails", ".sh_thumbnails", ".comments", ".picasa.ini", ".bridgesort", ".bridgecache*",
+    ".directory", ".hidden", ".thumbnails", ".sh_thumbnails", ".comments", ".picasa.ini",
+    ".bridgesort", ".bridgecache*",
     # Synology, QNAP and Western Digital
     "@eadir", "*@synoeastream", "*@synoresource", ".@__*", "@__thumb", ".@upload_cache", ".streams", ".wdmc",
     # files that were removed while they were open, on NFS, SMB and FUSE
-    ".nfs????*", ".smbdelete*", ".__smb*", "cifs????", ".fuse_hidden*",
+    ".nfs????*", ".smbdelete*", ".__smb*", ".fuse_hidden*", "cifs" + 4 * "[0-9a-f]",
     # synchronisation
     ".stfolder", ".syncthing.*", "~syncthing~*", ".dropbox", ".dropbox.attr", ".sync_*.db*", ".nomedia",
 )  # fmt: skip

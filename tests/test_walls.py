@@ -35,13 +35,17 @@ HEAVY = {
 }
 
 
-def imports(tree: ast.AST) -> set[str]:
+OPEN_TO_ALL = ("image_core.storage.locks",)
+"""A thin layer over filelock, which knows nothing of the project."""
+
+
+def imports(tree: ast.AST, but: tuple[str, ...] = ()) -> set[str]:
     """Top-level names of everything that `tree` imports, but for what only type checkers read."""
     names: set[str] = set()
     for node in ast.walk(tree):
         if isinstance(node, ast.Import):
             names |= {alias.name.split(".")[0] for alias in node.names}
-        elif isinstance(node, ast.ImportFrom) and node.module:
+        elif isinstance(node, ast.ImportFrom) and node.module and node.module not in but:
             names.add(node.module.split(".")[0])
     return names
 
@@ -66,7 +70,7 @@ MODULES = {
 @pytest.mark.parametrize("package", FORBIDDEN)
 def test_no_import_crosses_a_wall(package):
     for path in sources(package):
-        crossed = imports(parsed(path)) & (FORBIDDEN[package] | {"benchmarks", "tests"})
+        crossed = imports(parsed(path), but=OPEN_TO_ALL) & (FORBIDDEN[package] | {"benchmarks", "tests"})
         assert not crossed, f"{path.relative_to(ROOT)} imports {crossed}"
 
 
@@ -118,7 +122,7 @@ VIDEO_LAYERS = [
     "runner",
     "chain",
     "processes",
-    "missing_segments",
+    "missing_segments frame_trial",
     "run",
     "api",
     "workflow farm",

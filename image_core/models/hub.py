@@ -10,7 +10,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 
-from filelock import FileLock, Timeout
+from filelock import Timeout
 from huggingface_hub import get_hf_file_metadata, hf_hub_url, is_offline_mode, try_to_load_from_cache
 from huggingface_hub.errors import HTTPError
 from huggingface_hub.utils import build_hf_headers, tqdm
@@ -34,6 +34,7 @@ from image_core.models.sources import (
 from image_core.models.transfer import Transfer, count_bytes, receive_file
 from image_core.storage.files import link_or_copy, refuse_stand_ins, sha256, write_whole
 from image_core.storage.json_file import read_object
+from image_core.storage.locks import make_lock
 
 PAUSES_S = (1.0, 4.0)
 
@@ -69,7 +70,7 @@ class Fetcher:
         mirrors = Sources(list(download.sources))
         try:
             self.root.mkdir(mode=0o700, parents=True, exist_ok=True)  # nobody else may plant a file where ours will be
-            with FileLock(self.root / f".{download.folder}.lock", timeout=0):
+            with make_lock(self.root / f".{download.folder}.lock"):
                 folder.mkdir(mode=0o700, exist_ok=True)
                 wanted = download.files if paths is None else paths
                 missing = [path for path in wanted if not self.reuse_file(download, path)]

@@ -1,11 +1,12 @@
 """Write files whole or not at all, hash them, and recognize failed downloads."""
 
+import errno
 import hashlib
 import os
 import secrets
 import shutil
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from pathlib import Path
 
 from image_core.errors import CheckpointError
@@ -15,6 +16,9 @@ NOT_THE_FILE = {
     b"<": "a web page; use the address that downloads the file (resolve or raw, not blob)",
 }
 """How files begin that people have instead of weights."""
+
+NO_SYNC = (errno.EINVAL, errno.ENOSYS, errno.EOPNOTSUPP, errno.ENOTSUP)
+"""How a file system says that it cannot flush at all."""
 
 
 @contextmanager
@@ -31,7 +35,8 @@ def replacing(path: Path) -> Iterator[Path]:
     try:
         yield part
         if path.is_file() and not path.is_symlink():
-            part.chmod(path.stat().st_mode & 0o777)
+            with suppress(OSError):  # many shares have no permissions
+                part.chmod(path.stat().st_mode & 0o777)
         flush_to_disk(part)
         part.replace(path)
     finally:
@@ -43,6 +48,9 @@ def flush_to_disk(path: Path) -> None:
     file = os.open(path, os.O_RDWR)
     try:
         os.fsync(file)
+    except OSError as error:
+        if error.errno not in NO_SYNC:
+            raise
     finally:
         os.close(file)
 

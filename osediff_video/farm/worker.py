@@ -23,6 +23,7 @@ from image_core.errors import OseDiffError
 from image_core.models.catalogue import find_model
 from image_core.options import Engine, Precision, UpscaleOptions
 from image_core.storage.files import sha256
+from image_core.storage.reading import read_input
 from image_core.storage.sealed import read_sealed
 from image_core.upscalers.clips import ClipUpscaler
 from osediff_video.api import load_upscaler
@@ -31,6 +32,7 @@ from osediff_video.farm.segment_range import make_planned
 from osediff_video.farm.shipping import Shelf
 from osediff_video.job.folder import job_folder
 from osediff_video.job.manifest import Manifest, build_manifest, describe_computation
+from osediff_video.job.ownership import OUR_NAME
 from osediff_video.job.resume import backend_changes, choose_job_model
 from osediff_video.media.writing.segment import load_segment, segment_file
 from osediff_video.options import Order
@@ -247,7 +249,8 @@ def told(work: Callable[[Callable[[int], None]], None]) -> Iterator[int]:
 
 def files_in(folder: Path) -> Files:
     """Return what a plan wrote to its folder, but for the lock."""
-    return {path.name: path.read_bytes() for path in folder.iterdir() if path.suffix in (".json", ".npy")}
+    ours = (path for path in folder.iterdir() if OUR_NAME.fullmatch(path.name))
+    return {path.name: read_input(path) for path in ours if path.suffix in (".json", ".npy")}
 
 
 def remove_abandoned(place: Path) -> None:

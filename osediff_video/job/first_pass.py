@@ -67,6 +67,11 @@ def write_first_pass(folder: Path, first_pass: FirstPass) -> None:
         raise OutputError(f"{folder}: cannot be written ({error})") from error
 
 
+def remove_first_pass(folder: Path) -> None:
+    """Remove what `write_first_pass` stored. Raises OSError."""
+    (folder / FILE).unlink(missing_ok=True)
+
+
 def read_first_pass(folder: Path) -> FirstPass | None:
     """Return what `write_first_pass` stored; None where it did not, it was changed, or another version wrote it."""
     values = read_sealed(folder / FILE)

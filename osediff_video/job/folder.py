@@ -4,31 +4,29 @@ import itertools
 import os
 import re
 import shutil
-from collections.abc import Sequence
+from collections.abc import Collection, Iterator, Sequence
 from concurrent.futures import Future
-from contextlib import suppress
+from contextlib import contextmanager, suppress
 from dataclasses import replace
 from importlib.metadata import version
 from pathlib import Path
 from types import TracebackType
 from typing import Self
 
-from image_core.errors import MediaError, OutputError
+from image_core.errors import MediaError, OseDiffError, OutputError
 from osediff_video.compat.first_release import carry_over
-from osediff_video.job.first_pass import FirstPass, read_first_pass
-from osediff_video.job.identity import Identity, identify_beside, is_unchanged
+from osediff_video.job.first_pass import FirstPass, read_first_pass, remove_first_pass
+from osediff_video.job.identity import Identity, identify, identify_beside, is_unchanged
 from osediff_video.job.locks import LOCK, Hold, RangeOfJob, WholeJob
 from osediff_video.job.manifest import Manifest
+from osediff_video.job.ownership import OUR_NAME, claim_folder, remove_folder
 from osediff_video.job.record import Record, read_record, write_record
+from osediff_video.job.replaced_frames import forget_damaged_frame, has_same_start, record_damaged_frame
 from osediff_video.media.writing.segment import Segment, load_segment, load_segments
+from osediff_video.sources.folder import DamagedFrameError
 from osediff_video.suffixes import job_folder
 
 MANIFEST = "manifest.json"
-OUR_NAME = re.compile(
-    r"manifest\.json(\.part)?|(\d+-\d+\.)?lock|prompts\.json|survey\.json|tones\.npy|\d{5,}\.(json|mkv)(\.part)?|result(\.\w+)?"
-    r"|\.osediff-[0-9a-f]{16}(\.\w+)?"
-)
-"""Names of everything that a job writes; nothing else is ever removed."""
 
 
 def unfinished_frames(target: str | os.PathLike[str]) -> int | None:
@@ -84,6 +82,7 @@ class Job:
         self.first_pass: FirstPass | None = None
         self.notes: list[str] = []
         self.of_preset: set[str] = set()
+        self.is_of_earlier_release = False
         self.identity: Future[Identity]
         self.manifest: Manifest
         self._wanted, self._removed = manifest, False
@@ -92,13 +91,13 @@ class Job:
         if self._is_of_others and not (self.folder / MANIFEST).is_file():
             raise self._unplanned()
         try:
-            self.folder.mkdir(mode=0o700, exist_ok=True)
-            self._check_folder()
+            claim_folder(self.folder)
             self.lock.acquire()
         except OSError as error:
             raise OutputError(f"{self.folder}: the folder for unfinished work cannot be created ({error})") from error
         try:
-            self._resume()
+            with self._writing():
+                self._resume()
         except BaseException:
             self.lock.release()
             raise
@@ -107,6 +106,13 @@ class Job:
     def leave(self) -> None:
         """Let others have the job before this context ends."""
         self.lock.release()
+
+    @contextmanager
+    def _writing(self) -> Iterator[None]:
+        try:
+            yield
+        except OSError as error:
+            raise OutputError(f"{self.folder}: cannot be written ({error})") from error
 
     def _unplanned(self) -> OutputError:
         return OutputError(
@@ -124,21 +130,10 @@ class Job:
         if kind is not None and not (self.segments or self.first_pass or self._is_of_others or self._removed):
             with suppress(OutputError):  # what went wrong first is what the user must read
                 self.remove()
+        elif isinstance(error, DamagedFrameError):
+            with suppress(OSError, OseDiffError):
+                record_damaged_frame(self.folder, self.sources, self.identity.result(), error.path)
         self.lock.release()
-
-    def _check_folder(self) -> None:
-        """Refuse a folder that is not ours alone: a link, another user's, or one that holds other files."""
-        where = f"{self.folder}: is needed for unfinished work, but"
-        if self.folder.is_symlink():
-            raise OutputError(f"{where} is a link; remove it or choose another output")
-        if os.name != "nt" and self.folder.stat().st_uid != os.geteuid():
-            raise OutputError(f"{where} belongs to another user; choose another output")
-        if foreign := next((p.name for p in sorted(self.folder.iterdir()) if not OUR_NAME.fullmatch(p.name)), None):
-            raise OutputError(
-                f"{where} holds {foreign}, which this program did not write; move it away or choose another output"
-            )
-        if linked := next((p.name for p in sorted(self.folder.iterdir()) if p.is_symlink()), None):
-            raise OutputError(f"{where} holds the link {linked}; remove it or choose another output")
 
     def _resume(self) -> None:
         path = self.folder / MANIFEST
@@ -149,13 +144,18 @@ class Job:
             wanted, stored = self._wanted or record.manifest, record.manifest
             if self.indices is None:
                 record = replace(record, manifest=stored.with_bitrate_of(wanted))
+            is_repaired = has_same_start(self.folder, self.sources) and not is_unchanged(self.sources, record.source)
+            if is_repaired:
+                record = replace(record, source=identify(self.sources))
+            self.is_of_earlier_release = record.program != version("osediff-video")
             self._check_settings(record, wanted)
             self.manifest, self.of_preset = record.manifest.completed(wanted), record.manifest.left_to_preset(wanted)
             self.identity = Future()
             self.identity.set_result(record.source)
             if record.format == 1:
                 carry_over(self.folder)
-            if record.format == 1 or record.manifest is not stored:  # `assemble` reads the bitrate from there
+            # `assemble` reads the bitrate from there
+            if record.format == 1 or record.manifest is not stored or is_repaired:
                 write_record(path, record.source, self.manifest)
             self.first_pass = read_first_pass(self.folder)
             if self.first_pass is None and self._is_of_others:
@@ -172,7 +172,7 @@ class Job:
         """Refuse to go on with what would make other frames, or from another source. Raises OutputError."""
         # segments that several processes make at once are to be the same whoever makes them; after an upgrade of this
         # program they cannot be
-        is_upgraded = record.program != version("osediff-video") or record.manifest.has_older_kernel(wanted)
+        is_upgraded = self.is_of_earlier_release or record.manifest.has_older_kernel(wanted)
         changes = record.manifest.changes(wanted, self.mixed, upgraded=self.indices is None or is_upgraded)
         if not is_unchanged(self.sources, record.source):
             changes.insert(0, "the input file changed")
@@ -230,12 +230,10 @@ class Job:
 
     def begin(self) -> None:
         """Record what the job is of before its first finished segment. Raises OutputError or MediaError."""
-        if (self.folder / MANIFEST).exists():
-            return
-        try:
-            write_record(self.folder / MANIFEST, self.identity.result(), self.manifest)
-        except OSError as error:
-            raise OutputError(f"{self.folder}: cannot be written ({error})") from error
+        with self._writing():
+            forget_damaged_frame(self.folder)
+            if not (self.folder / MANIFEST).exists():
+                write_record(self.folder / MANIFEST, self.identity.result(), self.manifest)
 
     def check_sources(self) -> None:
         """Refuse to resume with sources other than those the job began with. Raises MediaError."""
@@ -251,9 +249,20 @@ class Job:
         lost = sorted({segment.index for segment in self.segments} - {segment.index for segment in sound})
         if not lost:
             return None
-        self.segments = sound
-        self._remove_unfinished()
+        self.drop(lost)
         return lost[0]
+
+    def drop(self, indices: Collection[int]) -> None:
+        """Remove finished segments, so that they are encoded again. Raises OutputError."""
+        self.segments = [segment for segment in self.segments if segment.index not in indices]
+        with self._writing():
+            self._remove_unfinished()
+
+    def drop_first_pass(self) -> None:
+        """Remove the first pass, so that the job is planned again. Raises OutputError."""
+        self.first_pass = None
+        with self._writing():
+            remove_first_pass(self.folder)
 
     def _remove_unfinished(self) -> None:
         """Remove files of segments that are not finished, but for those that others may be at work on."""
@@ -278,8 +287,6 @@ class Job:
         self._clear()
         self._removed = True
         self.lock.release()
-        (self.folder / LOCK).unlink(missing_ok=True)
-        try:
-            self.folder.rmdir()
-        except OSError:  # somebody put a file there meanwhile: it stays
-            return
+        with suppress(OSError):  # an empty folder harms nothing
+            (self.folder / LOCK).unlink(missing_ok=True)
+            remove_folder(self.folder)

@@ -5,9 +5,10 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Protocol
 
-from filelock import FileLock, Timeout
+from filelock import Timeout
 
 from image_core.errors import OutputError
+from image_core.storage.locks import Lock, make_lock
 
 LOCK = "lock"
 RANGE_LOCK = re.compile(r"(\d+)-(\d+)\.lock")
@@ -31,9 +32,11 @@ class WholeJob:
     """Hold all segments of the job in `folder`."""
 
     def __init__(self, folder: Path) -> None:
-        self.folder, self.lock = folder, FileLock(folder / LOCK, timeout=0, thread_local=False)
+        self.folder = folder
+        self.lock: Lock | None = None
 
     def acquire(self) -> None:
+        self.lock = make_lock(self.folder / LOCK)
         try:
             self.lock.acquire()
         except Timeout:
@@ -44,7 +47,8 @@ class WholeJob:
             raise busy(self.folder, held[0])
 
     def release(self) -> None:
-        self.lock.release()
+        if self.lock is not None:
+            self.lock.release()
 
 
 class RangeOfJob:
@@ -52,23 +56,25 @@ class RangeOfJob:
 
     def __init__(self, folder: Path, segments: range) -> None:
         self.folder, self.segments = folder, segments
-        self.lock = FileLock(folder / f"{segments[0]}-{segments[-1]}.lock", timeout=0, thread_local=False)
+        self.path = folder / f"{segments[0]}-{segments[-1]}.lock"
+        self.lock: Lock | None = None
 
     def acquire(self) -> None:
         try:
-            with FileLock(self.folder / LOCK, timeout=PATIENCE_S):  # who holds the whole holds this all the time
+            with make_lock(self.folder / LOCK, PATIENCE_S):  # who holds the whole holds this all the time
                 for held in held_ranges(self.folder):
                     if held[0] <= self.segments[-1] and self.segments[0] <= held[-1]:
                         raise busy(self.folder, held)
+                self.lock = make_lock(self.path)
                 self.lock.acquire()
         except Timeout:
             raise OutputError(f"{self.folder}: another run is working on this result; wait for it") from None
 
     def release(self) -> None:
-        if self.lock.is_locked:
+        if self.lock is not None and self.lock.is_locked:
             self.lock.release()
             with suppress(OSError):
-                Path(self.lock.lock_file).unlink(missing_ok=True)
+                self.path.unlink(missing_ok=True)
 
 
 def held_ranges(folder: Path) -> list[range]:
@@ -78,7 +84,7 @@ def held_ranges(folder: Path) -> list[range]:
         match = RANGE_LOCK.fullmatch(path.name)
         if match is None:
             continue
-        lock = FileLock(path, timeout=0)
+        lock = make_lock(path)
         try:
             lock.acquire()
         except Timeout:

@@ -14,6 +14,7 @@ from image_core.device.installation import import_complaint
 from image_core.errors import CheckpointError, ImageError, ModelNotFoundError
 from image_core.images import to_tensor
 from image_core.perceptual import LPIPS_LEAST_SIDE_PX, load_lpips
+from osediff_video.litter import is_litter
 from osediff_video.suffixes import is_image
 from osediff_video.types import ImageArray
 
@@ -100,8 +101,13 @@ def frechet_distance(result: Path, reference: Path) -> float:
     Raises as `pyiqa_score`, or ImageError for fewer than two images.
     """
     for folder in (result, reference):
-        if not folder.is_dir() or sum(is_image(path) for path in folder.iterdir()) < 2:
+        if not folder.is_dir() or len(list_images(folder)) < 2:
             raise ImageError(f"{folder}: FID compares two folders of at least two images each")
     metric = pyiqa_metric("fid", {})
     with redirect_stdout(sys.stderr):
         return float(metric(str(result), str(reference), num_workers=0, batch_size=4, verbose=False))
+
+
+def list_images(folder: Path) -> list[Path]:
+    """Return the images of a folder, sorted."""
+    return sorted(path for path in folder.iterdir() if is_image(path) and not is_litter(path.name))

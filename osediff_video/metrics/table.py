@@ -12,9 +12,8 @@ from image_core.errors import CheckpointError, ImageError, ModelNotFoundError
 from image_core.images import to_eight_bit
 from osediff_video.images.image_file import read_image
 from osediff_video.metrics.image import DEFINITIONS, Scorers, image_scores, mean_scores
-from osediff_video.metrics.networks import frechet_distance, lpips_distance, pyiqa_score
+from osediff_video.metrics.networks import frechet_distance, list_images, lpips_distance, pyiqa_score
 from osediff_video.metrics.text import text_kept
-from osediff_video.suffixes import is_image
 
 PAPER = ("psnr_y", "ssim_y", "lpips", "dists", "fid", "niqe", "musiq", "maniqa-pipal", "clipiqa")
 """Columns of the paper's table, in its order. The first two are computed here, the others by lpips or pyiqa."""
@@ -130,9 +129,9 @@ def score_folders(result: Path, reference: Path, scorers: Scorers) -> Table:
 
     Raises ImageError when none has, or when several of one folder have the same.
     """
-    references = [p for p in sorted(reference.iterdir()) if is_image(p)]
+    references = list_images(reference)
     stems = {path.stem for path in references}
-    ours = by_name(result, [p for p in sorted(result.iterdir()) if is_image(p)], stems)
+    ours = by_name(result, list_images(result), stems)
     theirs = by_name(reference, references, stems)
     paired = [name for name in ours if name in theirs]
     if not paired:
