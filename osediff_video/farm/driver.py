@@ -16,7 +16,9 @@ from osediff_video.farm.incoming import Incoming, expect
 from osediff_video.farm.machines import Machines
 from osediff_video.farm.options import CORES_EACH, FarmOptions
 from osediff_video.farm.video_job import VideoJob
+from osediff_video.job.gaps import repair_earlier_job
 from osediff_video.job.manifest import Manifest
+from osediff_video.job.stopwatch import Stopwatch
 from osediff_video.plan import VideoPlan
 from osediff_video.run import Progress, Result
 
@@ -51,6 +53,7 @@ class Driver:
         held.callback(self.forget_all)
         self.finishing: dict[int, Future[Result]] = {}
         self.hand = held.enter_context(ThreadPoolExecutor(1, "finish"))
+        self.watch = held.enter_context(Stopwatch())
         self.errors: dict[Piece, str] = {}
         self.told: set[str] = set()
         self.reads_clips = False
@@ -190,7 +193,11 @@ class Driver:
             self.end(number)
             return
         self.tell.planned(video.source, video.plan)
-        if self.held.enter_context(video.open(manifest)).first_pass is None:
+        job = self.held.enter_context(video.open(manifest))
+        repair_earlier_job(video.plan, job)
+        for note in job.notes:
+            self.tell.note(f"{video.source}: {note}")
+        if job.first_pass is None:
             self.board.add(Piece(number, "first_pass"))
         else:
             self.hand_out(number)
@@ -200,7 +207,7 @@ class Driver:
         video = self.videos[number]
         video.resumed = video.done
         video.files = self.pool.shared(video.plan_files())
-        self.started = self.started or time.monotonic()
+        self.started = self.started or self.watch.read()
         missing = list(video.missing())
         if self.reads_clips:
             unfinished = sum(not one.is_over for one in self.videos)
@@ -225,7 +232,7 @@ class Driver:
         if number not in self.finishing and not video.job.gaps():
             for name in self.board.drop(number):  # slow ones, whose files must not arrive in a folder that goes
                 self.forget(name)
-            self.finishing[number] = self.hand.submit(video.put_together)
+            self.finishing[number] = self.hand.submit(video.put_together, self.tell.progress)
 
     def gather_finished(self) -> None:
         """Tell the results of videos that were put together."""
@@ -305,4 +312,4 @@ class Driver:
         resumed = sum(video.resumed for video in videos)
         if done > resumed and not all(video.is_over for video in videos):
             total = None if None in totals else sum(total or 0 for total in totals)
-            self.tell.progress(Progress(done, total, time.monotonic() - self.started, resumed))
+            self.tell.progress(Progress(done, total, self.watch.read() - self.started, resumed))

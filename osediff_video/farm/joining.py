@@ -1,6 +1,7 @@
 """Put the segments that several processes made together to the result."""
 
 import time
+from collections.abc import Callable
 from dataclasses import replace
 from pathlib import Path
 
@@ -12,11 +13,17 @@ from osediff_video.job.first_pass import read_first_pass
 from osediff_video.job.folder import Job, job_folder
 from osediff_video.job.resume import with_job_encoder
 from osediff_video.plan import plan_video
-from osediff_video.run import Result, job_result
+from osediff_video.run import Progress, Result, job_result
 from osediff_video.suffixes import split_pattern
 
 
-def assemble_job(target: Path, *, source: Path | None = None, overwrite: bool = False) -> Result:
+def assemble_job(
+    target: Path,
+    *,
+    source: Path | None = None,
+    overwrite: bool = False,
+    progress: Callable[[Progress], None] = lambda _: None,
+) -> Result:
     """Put a planned job's segments together to `target`; it must have all of them.
 
     source: where the source lies here, if not where it was when the job was planned. Raises MediaError or OutputError.
@@ -33,7 +40,7 @@ def assemble_job(target: Path, *, source: Path | None = None, overwrite: bool = 
     with staying_awake(), Job(plan.target, plan.sources, None) as job:
         assert job.first_pass is not None
         check_all_there(job.folder, job.gaps(), job.first_pass.count)
-        return job_result(with_job_encoder(plan, job.manifest), job, count(job.segments), started)
+        return job_result(with_job_encoder(plan, job.manifest), job, count(job.segments), started, progress)
 
 
 def check_all_there(folder: Path, gaps: list[tuple[int, int | None]], total: int) -> None:

@@ -1,6 +1,5 @@
 """Encode a range of the segments of a planned job, while other processes encode the rest."""
 
-import time
 from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
@@ -12,6 +11,7 @@ from osediff_video.job.finalize import count
 from osediff_video.job.folder import Job
 from osediff_video.job.manifest import build_manifest
 from osediff_video.job.resume import choose_job_model, running_job
+from osediff_video.job.stopwatch import Stopwatch
 from osediff_video.missing_segments import make_segments
 from osediff_video.options import Order
 from osediff_video.plan import VideoPlan, plan_video
@@ -57,8 +57,9 @@ def make_planned(
     progress: Callable[[Progress], None] = lambda _: None,
 ) -> SegmentRange:
     """Make segments as `make_range` does. Raises as `upscale_video`."""
-    started, upscaler = time.monotonic(), choose_job_model(plan, upscaler)
+    upscaler = choose_job_model(plan, upscaler)
     with (
+        Stopwatch() as watch,
         Job(plan.target, plan.sources, build_manifest(plan, upscaler), indices=segments, mixed=mixed) as job,
         running_job(plan, upscaler, job) as (plan, upscaler),
     ):
@@ -67,8 +68,8 @@ def make_planned(
         resumed = count(job.segments)
 
         def report(frames: int) -> None:
-            progress(Progress(count(job.segments) + frames, total, time.monotonic() - started, resumed))
+            progress(Progress(count(job.segments) + frames, total, watch.read(), resumed))
 
         make_segments(plan, upscaler, job, report)
         job.check_sources()
-        return SegmentRange(job.folder, segments, count(job.segments), resumed, time.monotonic() - started)
+        return SegmentRange(job.folder, segments, count(job.segments), resumed, watch.read())

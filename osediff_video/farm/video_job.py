@@ -1,7 +1,7 @@
 """Track one video of a distributed batch from its plan to its output file, on the driver."""
 
 import time
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any
@@ -23,7 +23,7 @@ from osediff_video.job.resume import recorded_backend
 from osediff_video.media.writing.segment import adopt_segment
 from osediff_video.options import Order, VideoOptions
 from osediff_video.plan import VideoPlan
-from osediff_video.run import Result, earlier_result, job_result
+from osediff_video.run import Progress, Result, earlier_result, job_result
 from osediff_video.suffixes import PIPE
 
 
@@ -115,9 +115,9 @@ class VideoJob:
             self.job.add(segment)
         return segment is not None
 
-    def put_together(self) -> Result:
+    def put_together(self, progress: Callable[[Progress], None]) -> Result:
         """Write the result from its segments. Raises OSError or OseDiffError."""
-        return job_result(self.plan, self.job, self.resumed, self.started)
+        return job_result(self.plan, self.job, self.resumed, self.started, progress)
 
 
 def plan_video_job(order: Order, settings: FarmOptions) -> VideoJob:

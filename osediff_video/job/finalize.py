@@ -2,13 +2,19 @@
 
 import errno
 import os
+from contextlib import suppress
 from dataclasses import replace
+from fractions import Fraction
 from pathlib import Path
 
 from image_core.errors import OutputError
+from image_core.storage.files import flush_to_disk
+from image_core.storage.reading import RETRIED
 from osediff_video.images.record import describe
+from osediff_video.job.coverage import Gap, describe_gaps, find_gaps, read_source_times
 from osediff_video.job.finished import Finished, record_finished
 from osediff_video.job.folder import Job
+from osediff_video.job.gaps import drop_gaps
 from osediff_video.job.identity import compute_signature, files_of
 from osediff_video.job.track import Track, video_track
 from osediff_video.media.appearance import level_differences, tag_differences, time_differences
@@ -17,18 +23,20 @@ from osediff_video.media.file_tags import timecode_at
 from osediff_video.media.gif_tags import gif_tags, with_record
 from osediff_video.media.payload import Payloads
 from osediff_video.media.probe import as_coded, probe
+from osediff_video.media.reading.packet_times import PacketTimes
 from osediff_video.media.reading.reader import VideoSource
 from osediff_video.media.verify import Verification, verify
 from osediff_video.media.writing.assemble import Assembled, Assembly, assemble
-from osediff_video.media.writing.export import export_folder, export_gif
+from osediff_video.media.writing.export import export_gif
+from osediff_video.media.writing.frames import export_folder
 from osediff_video.media.writing.headers import decoding_differences
 from osediff_video.media.writing.reencode import PassProgress
 from osediff_video.media.writing.segment import Segment
 from osediff_video.plan import VideoPlan
 from osediff_video.sources.sampling import find_sampling
 from osediff_video.suffixes import PIPE
-from osediff_video.target import put_in_place
-from osediff_video.types import Faults, Jump
+from osediff_video.target import put_in_place, sync_folder
+from osediff_video.types import Faults, Jump, number_of
 
 
 def count(segments: list[Segment]) -> int:
@@ -46,24 +54,37 @@ def finish_job(plan: VideoPlan, job: Job, progress: PassProgress) -> tuple[Verif
         faults, jumps = job.first_pass.faults, job.first_pass.jumps
     job.check_sources()  # before its other streams are read, and once more when they are
     segments = job.segments
+    stored = read_source_times(plan)
+    gaps = find_gaps(plan, stored, segments, faults, has_end=True)
+    if drop_gaps(plan, job, gaps):
+        raise OutputError(
+            f"{plan.target}: {describe_gaps(plan, gaps)}, though the source holds them; the segments concerned were "
+            "removed. Check the disk, then run the job again to compute them"
+        )
     cut = cut_of(plan, segments)
     made = describe(job.manifest.settings["model"], plan.info.height, plan.height) if plan.options.record else None
     part = job.folder / f"result{plan.suffix}"
     if plan.is_video:
         track, notes = video_track(plan, job.folder, segments, progress)
         assembled = join_segments(assembly_of(plan, track, cut, jumps, made), part, plan)
-        check = verify_result(plan, part, assembled.payloads, track, segments, cut, faults)
+        check = verify_result(plan, part, assembled.payloads, track, segments, cut, faults, stored)
         notes += assembled.notes
     else:
         export_images(plan, job.folder, segments, part, made, progress)
         check, notes = None, []
+    if gaps:
+        check = report_gaps(check, count(segments), plan, gaps)
     notes += copy_date(plan.path, part) if plan.options.keep_date else []
+    notes += describe_retries(plan)
     job.check_sources()
     signature = compute_signature(plan.sources)
     rename_to_target(plan, part)
     if faults.is_complete and (check is None or check.ok):
         record_finished(plan.target, Finished(count(segments), job.identity.result(), job.manifest, signature))
-    job.remove()
+    try:
+        job.remove()
+    except OutputError as error:  # the result is in place
+        notes.append(str(error))
     return check, notes + combing_notes(plan), faults
 
 
@@ -94,7 +115,7 @@ def export_images(
 ) -> None:
     """Decode the segments to a GIF or a folder of frames. made: what was done. Raises OutputError or MediaError."""
     if plan.suffix:
-        export_gif(folder, segments, plan.encoder, part, with_record(gif_tags(plan.path), made))
+        export_gif(folder, segments, plan.encoder, part, with_record(gif_tags(plan.path), made), progress)
     else:
         export_folder(folder, segments, plan.encoder, part, plan.kept_names, find_sampling(plan.info), progress)
 
@@ -123,11 +144,18 @@ def assembly_of(plan: VideoPlan, track: Track, cut: Cut, jumps: tuple[Jump, ...]
 
 
 def verify_result(
-    plan: VideoPlan, part: Path, payloads: Payloads, track: Track, segments: list[Segment], cut: Cut, faults: Faults
+    plan: VideoPlan,
+    part: Path,
+    payloads: Payloads,
+    track: Track,
+    segments: list[Segment],
+    cut: Cut,
+    faults: Faults,
+    stored: PacketTimes,
 ) -> Verification:
     """Compare the video `part` with what was encoded, and with the source.
 
-    segments: of the job, with the source's times. Raises OutputError where images differ.
+    segments: of the job, with the source's times. stored: of the source. Raises OutputError where images differ.
     """
     shift = cut.shift_result(track.time_base)
     times = sorted(pts - shift for segment in track.segments for pts in segment.order)
@@ -148,13 +176,30 @@ def verify_result(
         else segments
     )
     if plan.path != PIPE and isinstance(source, VideoSource) and not faults.moved:
-        differences += time_differences(source, coarse, faults.is_complete and cut.end_s is None, plan.is_retimed)
+        is_whole = faults.is_complete and cut.end_s is None
+        differences += time_differences(source, stored, coarse, is_whole, plan.is_retimed)
     if plan.path != PIPE and check.ok and not faults:  # a damaged source need not decode the same way twice
         moved_s = check.shift_s - shift * track.time_base - track.earlier_s
         differences += level_differences(
             source, result, segments, plan.encoder, moved_s, plan.segment_frames, cut.slowdown
         )
     return replace(check, differences=tuple(differences))
+
+
+def report_gaps(check: Verification | None, frames: int, plan: VideoPlan, gaps: list[Gap]) -> Verification:
+    """Return the verification, failed for missing frames. check: None for images, which have no timestamps."""
+    check = check or Verification(frames, frames, Fraction(0), Fraction(0), Fraction(0))
+    missing = plan.output_frames(sum(gap.missing for gap in gaps)) or 0
+    differences = (describe_gaps(plan, gaps), *check.differences)
+    return replace(check, frames_expected=check.frames_expected + missing, differences=differences)
+
+
+def describe_retries(plan: VideoPlan) -> list[str]:
+    """Return a note if reading the source has failed at times, as on a disk that is about to break."""
+    failures = sum(RETRIED.pop(path, 0) for path in files_of(plan.sources)) if RETRIED else 0
+    if not failures:
+        return []
+    return [f"{number_of('read', failures)} of the source failed at first; nothing is lost, but check the disk"]
 
 
 def combing_notes(plan: VideoPlan) -> list[str]:
@@ -180,7 +225,14 @@ def copy_date(source: Path, part: Path) -> list[str]:
 
 def rename_to_target(plan: VideoPlan, part: Path) -> None:
     """Give the finished `part` the name of the target. Raises OutputError; the work stays."""
+    kept = f"the work is kept in {part.parent}"
     try:
+        if part.is_file():  # the segments are removed next; frames are flushed as they are written
+            flush_to_disk(part)
         put_in_place(part, plan.target, plan.overwrite, plan.encoder.frames, plan.kept_names)
     except OutputError as error:
-        raise OutputError(f"{error}; the work is kept in {part.parent}") from error
+        raise OutputError(f"{error}; {kept}") from error
+    except OSError as error:
+        raise OutputError(f"{part}: writing failed ({error.strerror}); {kept}") from error
+    with suppress(OSError):  # the content is on the disk, under one name or the other
+        sync_folder(plan.target.parent)

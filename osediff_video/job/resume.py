@@ -21,6 +21,7 @@ from image_core.upscalers.interface import Upscaler
 from osediff_video.job.begin import find_earlier
 from osediff_video.job.finished import Finished
 from osediff_video.job.folder import MANIFEST, Job
+from osediff_video.job.gaps import repair_earlier_job
 from osediff_video.job.manifest import DEFAULTS, Manifest, value_before
 from osediff_video.job.other_container import resumable_folder
 from osediff_video.options import Order, VideoOptions
@@ -44,6 +45,7 @@ def running_job(plan: VideoPlan, upscaler: Upscaler, job: Job) -> Iterator[tuple
         plan = replace(with_job_encoder(plan, manifest), options=replace(plan.options, **video))
         upscaler = upscaler.with_options(replace(upscaler.options, **images)) if images else upscaler
         upscaler.scheduler.use_workload(*plan.upscaled_size, Workload(**computation["workload"]))
+        repair_earlier_job(plan, job)
         yield plan, upscaler
 
 

@@ -5,16 +5,13 @@ Both files are read anew, and the source without deinterlacing, so that a fault 
 
 import itertools
 from collections.abc import Iterator, Sequence
-from contextlib import suppress
 from dataclasses import replace
 from fractions import Fraction
 
 import numpy as np
 
-from image_core.errors import MediaError
-from osediff_video.media.container import open_container, readable_packets, ticks, video_stream
+from osediff_video.media.reading.packet_times import PacketTimes
 from osediff_video.media.reading.reader import VideoSource
-from osediff_video.media.reading.timeline import BACK_S, FORWARD_S
 from osediff_video.media.writing.encoder import EncoderPlan
 from osediff_video.media.writing.levels import SAMPLED, cells_for, levels
 from osediff_video.media.writing.segment import Segment
@@ -48,16 +45,15 @@ def tag_differences(source: VideoInfo, result: VideoInfo) -> Iterator[str]:
 
 
 def time_differences(
-    source: VideoSource, segments: Sequence[Segment], is_whole: bool, is_retimed: bool = False
+    source: VideoSource, stored: PacketTimes, segments: Sequence[Segment], is_whole: bool, is_retimed: bool = False
 ) -> Iterator[str]:
     """Yield a phrase if frames are not shown at the source's times; nothing for a source without a continuous clock.
 
     is_whole: the source was read to its end. is_retimed: frames have times of their own; only the end is compared.
     """
-    stamps = stored_times(source.info)
-    if not stamps:
+    if stored.untimed or stored.restarts or not stored.packets:
         return
-    known = np.array(sorted(stamps))
+    known = np.sort(stored.packets)
     times = np.array(sorted(pts for segment in segments for pts in segment.order)) * float(source.info.time_base)
     after = np.searchsorted(known, times)
     distance = np.minimum(*(np.abs(known[np.clip(index, 0, len(known) - 1)] - times) for index in (after - 1, after)))
@@ -67,29 +63,6 @@ def time_differences(
         yield f"the frame at {at_s:.2f} s is {distance.max():.2f} s from any frame of the source"
     elif is_whole and known[-1] - times[-1] > tolerance_s:
         yield f"the last frame comes {known[-1] - times[-1]:.2f} s earlier than in the source"
-
-
-def stored_times(info: VideoInfo) -> list[float] | None:
-    """Return the seconds of all frames as the file stores them; None where some have none or the clock restarts."""
-    times: list[float] = []
-    with suppress(MediaError), open_container(info.path) as container:
-        stream, latest = video_stream(container, info.path), None
-        for packet in readable_packets(container, [stream]):
-            if packet.pts is None:
-                if packet.size:
-                    return None
-                continue
-            if packet.is_discard:  # left out by an edit list
-                continue
-            time_s = float(packet.pts * ticks(stream))
-            step_s = 0 if latest is None else time_s - latest
-            may_fall = not packet.is_keyframe and "mpeg" not in info.container  # a broadcast is cut anywhere
-            if (step_s < -BACK_S and not may_fall) or (step_s > FORWARD_S and info.container == "mpegts"):
-                return None
-            latest = max(time_s, time_s if latest is None else latest)
-            times.append(time_s)
-        return times
-    return None
 
 
 def reach_s(source: VideoSource) -> Fraction:

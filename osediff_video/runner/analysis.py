@@ -1,10 +1,9 @@
 """Decode a video and mark its frames with their scene and its damage, in one way for every kind of run."""
 
-import time
+import math
 from collections.abc import Callable, Generator, Iterable, Iterator, Mapping
 from contextlib import closing
 from dataclasses import dataclass, replace
-from functools import partial
 from itertools import islice
 from typing import NamedTuple
 
@@ -104,11 +103,22 @@ def prefetch_frames(frames: Iterable[Frame], plan: VideoPlan) -> Generator[Frame
     """Decode frames in a thread of their own. Raises StageHangsError."""
     info = plan.info
     frame_bytes = info.height * info.width * (4 if info.alpha else 3) * (2 if info.bit_depth > 8 else 1)
-    return prefetch(frames, max(1, min(MOST_DECODED, QUEUE_BYTES // frame_bytes)), partial(watch, plan))
+    return prefetch(frames, max(1, min(MOST_DECODED, QUEUE_BYTES // frame_bytes)), Watchdog(plan))
 
 
-def watch(plan: VideoPlan) -> None:
-    """Raise StageHangsError when the decoder has produced nothing for long."""
-    silence = time.monotonic() - plan.source.last_sign
-    if silence > DECODER_PATIENCE_S:
-        raise StageHangsError(f"{plan.info.path}: the decoder produced nothing for {silence:.0f} s; giving up")
+class Watchdog:
+    """Count the seconds in which the decoder produces nothing. The clock would count a suspended process too."""
+
+    def __init__(self, plan: VideoPlan) -> None:
+        self.plan = plan
+        self.last_sign = math.inf
+        self.silence_s = 0
+
+    def __call__(self) -> None:
+        """Take note of one more second of waiting. Raises StageHangsError."""
+        last_sign = self.plan.source.last_sign
+        self.silence_s = self.silence_s + 1 if last_sign == self.last_sign != math.inf else 0
+        self.last_sign = last_sign
+        if self.silence_s > DECODER_PATIENCE_S:
+            path = self.plan.info.path
+            raise StageHangsError(f"{path}: the decoder produced nothing for {self.silence_s} s; giving up")

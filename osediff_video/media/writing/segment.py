@@ -10,6 +10,7 @@ import av
 from image_core.controls import Controls
 from image_core.errors import OutputError
 from image_core.storage.files import flush_to_disk, sha256
+from image_core.storage.reading import retry_read
 from image_core.storage.sealed import read_sealed, write_sealed
 from osediff_video.color.curves import Curves, parse_curves
 from osediff_video.media.container import ffmpeg_name, reason
@@ -28,6 +29,7 @@ class Segment:
     change: by how much the model moved the levels of the frames that are verified; None in work of earlier releases.
     damage: what the automatic controls found in the scene of its last frame, which may go on in the next segment.
     curves: those of `--restore-color` in that scene.
+    source_frames: how many frames of the source it was made of; None in work of releases up to 0.9.0.
     """
 
     index: int
@@ -39,6 +41,7 @@ class Segment:
     change: float | None = None
     damage: Controls | None = None
     curves: Curves | None = None
+    source_frames: int | None = None
 
     @property
     def delay(self) -> int:
@@ -55,10 +58,10 @@ class Segment:
         write_sealed(self.file(folder).with_suffix(".json"), asdict(self))
 
     def is_intact(self, folder: Path) -> bool:
-        """Return whether the file still is what was written."""
+        """Return whether the file still is what was written. Raises ReadError: a failing disk costs no segment."""
         file = self.file(folder)
         try:
-            return file.stat().st_size == self.bytes and sha256(file) == self.sha256
+            return file.stat().st_size == self.bytes and retry_read(file, lambda: sha256(file)) == self.sha256
         except OSError:
             return False
 
@@ -115,6 +118,7 @@ class SegmentWriter:
         self.path = segment_file(folder, index)
         self.part = self.path.with_name(self.path.name + ".part")
         self.count = 0
+        self.source_indices = range(0)
         self.order: list[int] = []
         self.last_duration, self.change = 0, 0.0
         self.damage: Controls | None = None
@@ -129,6 +133,7 @@ class SegmentWriter:
         """Encode one frame. Raises OutputError when the encoder or the disk fails."""
         if self.count in SAMPLED:
             self.change = max(self.change, model_change(frame))
+        self.source_indices = range(self.source_indices.start if self.count else frame.index, frame.index + 1)
         self.count += 1
         self.last_duration, self.damage = frame.duration, frame.damage
         self.curves = frame.side.get(Curves)
@@ -153,10 +158,17 @@ class SegmentWriter:
             if len(set(self.order)) != self.count:
                 packets = len(set(self.order))
                 raise OutputError(f"{self.path}: {self.plan.codec} made {packets} packets of {self.count} frames")
-            content = self.path.stat().st_size, sha256(self.path)
-            order = tuple(self.order)
+            content = self.path.stat().st_size, retry_read(self.path, lambda: sha256(self.path))
             segment = Segment(
-                self.index, order, self.last_duration, *content, bookmark, self.change, self.damage, self.curves
+                self.index,
+                tuple(self.order),
+                self.last_duration,
+                *content,
+                bookmark,
+                self.change,
+                self.damage,
+                self.curves,
+                len(self.source_indices),
             )
             segment.save(self.folder)
         except (av.FFmpegError, OSError) as error:
