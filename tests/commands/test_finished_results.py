@@ -9,7 +9,7 @@ import pytest
 from image_core.errors import OutputError
 from image_core.options import UpscaleOptions
 from image_core.storage.sealed import read_sealed, write_sealed
-from osediff_video import Encoding, VideoOptions, load_upscaler, read_preset, run
+from osediff_video import Encoding, VideoOptions, load_upscaler, missing_segments, read_preset, run
 from osediff_video.compat.presets import RELEASED_PRESETS
 from osediff_video.compat.settings import fingerprint
 from osediff_video.farm.planning import plan_job
@@ -99,8 +99,8 @@ def test_work_outlasts_a_change_of_its_preset(tmp_path, monkeypatch):
     plan_job(Order(source, tmp_path / "begun.mkv", 2, old.encoding, old.video), PlainResize().with_options(old.image))
     (folder / "web.toml").write_text("[image]\nscale = 2\nstrength = 0.5\n[encoding]\ncrf = 22\n")
     assert by_preset(source, tmp_path / "done.mkv", "web").already_finished
-    seen, build_pipeline = [], run.build_pipeline
-    monkeypatch.setattr(run, "build_pipeline", lambda *given: seen.append(given) or build_pipeline(*given))
+    seen, build_pipeline = [], missing_segments.build_pipeline
+    monkeypatch.setattr(missing_segments, "build_pipeline", lambda *given: seen.append(given) or build_pipeline(*given))
     by_preset(source, tmp_path / "begun.mkv", "web")
     assert seen[0][1].options == old.image and dict(seen[0][0].encoder.options)["crf"] == "20"
 

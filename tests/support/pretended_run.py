@@ -30,7 +30,7 @@ from cli.main import cli  # noqa: E402
 from image_core import OSEDiffPipeline  # noqa: E402
 from image_core.generator import Generator  # noqa: E402
 from image_core.models.catalogue import EMBEDDED  # noqa: E402
-from osediff_video import run as video_run  # noqa: E402
+from osediff_video import missing_segments  # noqa: E402
 from tests.support.community_models import compact, write_model  # noqa: E402
 from tests.support.media_files import read  # noqa: E402
 from tests.support.seedvr2_files import write_seedvr2  # noqa: E402
@@ -185,8 +185,8 @@ def images_and_videos() -> dict[str, object]:
 
 def list_chain(words: list[str], device: str) -> tuple[list[str], np.ndarray]:
     """Return the names of the stages of a video, and its frames."""
-    built, build = [], video_run.build_pipeline
-    with patch.object(video_run, "build_pipeline", lambda *given: built.append(build(*given)) or built[-1]):
+    built, build = [], missing_segments.build_pipeline
+    with patch.object(missing_segments, "build_pipeline", lambda *given: built.append(build(*given)) or built[-1]):
         frames = video(words, device)
     return [stage.name for stage in built[0].stages], frames
 

@@ -14,7 +14,7 @@ from image_core.models.catalogue import find_model
 from image_core.models.identity import weights_digest
 from image_core.options import UpscaleOptions
 from image_core.storage.sealed import read_sealed, write_sealed
-from osediff_video import run, upscale
+from osediff_video import missing_segments, upscale
 from osediff_video.compat.deinterlace import FORMER_AUTO
 from osediff_video.compat.settings import fingerprint, former_fingerprints
 from osediff_video.encoding import Encoding
@@ -123,7 +123,9 @@ def test_a_job_goes_on_with_the_defaults_that_it_was_begun_with(work, monkeypatc
     write_sealed(path, values)
     monkeypatch.setitem(manifest.BEFORE_IT_EXISTED, "draws", 3)
     seen = []
-    monkeypatch.setattr(run, "build_pipeline", lambda *given: seen.append(given[0].options) or build_pipeline(*given))
+    monkeypatch.setattr(
+        missing_segments, "build_pipeline", lambda *given: seen.append(given[0].options) or build_pipeline(*given)
+    )
     assert go_on(folder, encoding=Encoding()).resumed == 48  # the encoder too: FFV1, which is not the usual one
     assert (seen[0].temporal_strength, seen[0].draws) == (0.5, 3)
 
