@@ -316,7 +316,9 @@ class Upscaler:
         """Return the same model with numbers for the controls at auto: what its estimator found, else 0."""
         other = copy.copy(self)
         chosen = chosen_controls(self.options, found or Controls(), is_image, self.is_cascade)
-        other.options = replace(self.options, **chosen._asdict())
+        # a number for a control that the model lacks would later be refused, as if the user had passed it
+        offered = Controls._fields if self.estimator else self.controls
+        other.options = replace(self.options, **{name: getattr(chosen, name) for name in offered})
         return other
 
     @property

@@ -3,6 +3,7 @@
 import numpy as np
 import pytest
 import torch
+from PIL import Image
 from torch import nn
 from torch.nn import functional as F
 
@@ -21,7 +22,8 @@ from image_core.upscalers.adcsr import BYTES_PER_PIXEL, AdcSRPlanner
 from image_core.upscalers.by_name import load_upscaler
 from image_core.upscalers.interface import Request
 from image_core.upscalers.load import load_bundle
-from osediff_video import chosen_model
+from osediff_video import chosen_model, restore
+from tests.support.media_files import sample_image, write_video
 from tests.support.real_vae import SumsInFloat32
 from tests.support.tiny_lite import sample_images
 from tests.support.tiny_successors import write_adcsr, write_pisa_sr
@@ -70,6 +72,16 @@ def test_the_pipeline_gives_the_result_of_the_kernel(bundles, models, name):
     with SumsInFloat32():
         half = pipe.to(torch.float16)(images, strength=0.6).images
     assert np.square(np.asarray(half, float) - expected).mean() < 1  # one code value RMS
+
+
+@both
+@pytest.mark.slow
+def test_restore_passes_no_option_that_the_model_lacks(bundles, name, tmp_path):
+    (tmp_path / "in").mkdir()
+    Image.fromarray(sample_image(0, 16, 16)).save(tmp_path / "in" / "photo.png")
+    write_video(tmp_path / "in" / "video.mp4", [0, 512], size=(16, 16))
+    result = restore(tmp_path / "in", model=str(bundles[name].path), settings={"scale": 2}, device="cpu")
+    assert [item.state for item in result.items] == ["done", "done"], result.items
 
 
 def test_only_pisa_sr_takes_fidelity(bundles):
