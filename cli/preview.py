@@ -78,7 +78,7 @@ def preview(
     upscaler = build_upscaler(images, options.effective_size, **values)
     teller = Teller(source)
     headline = partial(teller.print_headline, upscaler=upscaler)
-    with tempfile.TemporaryDirectory(dir=target.absolute().parent, prefix=".preview.") as folder:
+    with tempfile.TemporaryDirectory(dir=split_pattern(target)[0].absolute().parent, prefix=".preview.") as folder:
         file = Path(folder) / "sample.mkv"
         sample = make_sample(source, file, upscaler, how, options, at_s, Fraction(seconds), teller.progress, headline)
         teller.end()

@@ -53,7 +53,7 @@ def protect_streams() -> None:
         sys.stderr = reopen(sys.stderr, Messages)
 
 
-def reopen(stream: TextIO, kind: type[Output]) -> TextIO:
+def reopen(stream: TextIO | None, kind: type[Output]) -> TextIO | None:
     if not isinstance(stream, io.TextIOWrapper):  # None without a terminal
         return stream
     if not isinstance(getattr(stream.buffer, "raw", stream.buffer), io.FileIO):  # a Windows console takes all Unicode

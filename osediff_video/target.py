@@ -288,7 +288,7 @@ def _place_folder(part: Path, target: Path, names: str | None, kept: Collection[
 
 def _rename_folder(part: Path, target: Path) -> None:
     """Give a folder a free name, on the disk when this returns. Raises OSError; it then has its former name."""
-    if os.path.lexists(target):  # a rename would replace an empty folder, and fails for anything else
+    if os.path.lexists(target):
         raise FileExistsError(str(target))
     part.rename(target)
     try:

@@ -8,7 +8,7 @@ import math
 import sys
 import threading
 import traceback
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import asdict, dataclass, field, replace
 from functools import partial
@@ -99,6 +99,7 @@ class Queue:
         self.running: int | None = None
         self.stopping = self.closing = False
         self.held_by = 0
+        self.awake = ExitStack()
         folder.mkdir(parents=True, exist_ok=True)
         self.lock = make_lock(folder / "lock")
         try:
@@ -218,10 +219,10 @@ class Queue:
                 raise StoppedError
 
     def _run(self) -> None:
-        with ExitStack() as awake:
-            while (entry := self._next(awake.close)) is not None:
+        with self.awake:
+            while (entry := self._next()) is not None:
                 if entry.request.is_image:  # each is too short to keep the computer awake by itself
-                    awake.enter_context(Runner().staying_awake())
+                    self.awake.enter_context(Runner().staying_awake())
                 self._carry_out(entry)
 
     def _carry_out(self, entry: Entry) -> None:
@@ -241,8 +242,8 @@ class Queue:
                 entry.request = replace(entry.request, target=str(outcome.target))
             self._end(entry, "done" if outcome.ok else "failed", outcome.lines, outcome.ok)
 
-    def _next(self, on_idle: Callable[[], None]) -> Entry | None:
-        """Wait for a request and return it; None at the end. on_idle: called before waiting."""
+    def _next(self) -> Entry | None:
+        """Wait for a request and return it; None at the end."""
         with self.changed:
             while True:
                 if self.closing:
@@ -253,7 +254,7 @@ class Queue:
                     self._save(entry)
                     return entry
                 MODELS.release()
-                on_idle()
+                self.awake.close()
                 self.changed.wait()
 
     def _end(self, entry: Entry, state: State, lines: tuple[str, ...], ok: bool = False) -> None:
