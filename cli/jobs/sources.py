@@ -232,6 +232,7 @@ def video_target(
         return output
     if several or (names_folder(output) and not source.is_dir() and not is_pattern(source)):
         return output / result_name(source, scale)
-    if names_folder(output) and is_media(output):  # only frames' names show that it is no file
+    is_video_name = bool(ending(output)) and not output.is_dir()  # even with a slash
+    if names_folder(output) and is_media(output) and not is_video_name:  # only frames' names show that it is no file
         return output / FRAME_NAMES
     return output

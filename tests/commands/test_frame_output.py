@@ -141,6 +141,7 @@ def test_segments_stay_until_frames_and_folder_are_synced(failing, monkeypatch):
         ("Show.S01E01", None, "Show.S01E01_x2/frame_00000001.png"),
         ("Mr. Fox", "Mr. Fox, large", "Mr. Fox, large/frame_00000001.png"),
         ("in", "film.avi/", "film.avi/frame_00000001.png"),
+        ("in", "film.mkv/", "film.mkv"),
         ("in", "film.mkv/%02d.jpg", "film.mkv/01.jpg"),
     ],
 )
