@@ -2,6 +2,7 @@
 
 import errno
 import fcntl
+import gc
 import io
 import os
 import shutil
@@ -103,6 +104,7 @@ def test_no_packet_follows_a_lasting_read_error_or_an_interrupt(video, monkeypat
 def test_an_interrupt_is_never_lost_in_a_read(video):
     """It may arrive at any instruction, also while FFmpeg calls back."""
     before = signal.signal(signal.SIGALRM, signal.default_int_handler)
+    gc.disable()  # Python itself drops an interrupt in the finalizer of another test's garbage
     try:
         for delay_s in np.random.default_rng(0).uniform(1e-5, 2e-3, 40):
             with pytest.raises(KeyboardInterrupt), open_container(video) as container:
@@ -111,6 +113,7 @@ def test_an_interrupt_is_never_lost_in_a_read(video):
                     container.seek(0)
                     list(readable_packets(container, [container.streams.audio[0]]))
     finally:
+        gc.enable()
         signal.signal(signal.SIGALRM, before)
 
 
