@@ -94,7 +94,7 @@ def test_the_page_goes_through_the_public_door_and_only_its_command_knows_it():
 
 
 def test_train_reaches_into_video_only_for_media_flow_and_metrics():
-    for path in sources("train"):
+    for path in {*sources("train")} - {ROOT / "train/demo/video.py"}:  # which upscales a video as a user does
         for node in ast.walk(parsed(path)):
             if isinstance(node, ast.ImportFrom) and (node.module or "").startswith("osediff_video"):
                 assert (node.module or "").split(".")[1:2] in (

@@ -12,7 +12,6 @@ from image_core.perceptual import Perceptual, load_lpips
 from image_core.storage.tensors import read_safetensors
 from train.batch import Batch
 from train.data.samples import training_images
-from train.demo.stages import AutoencoderStage, DiffusionStage
 from train.losses.discriminator import PatchDiscriminator
 from train.losses.fast_lpips import accelerated
 from train.losses.shift_tolerant import load_shift_tolerant
@@ -26,6 +25,7 @@ from train.settings.recipe import Recipe
 from train.stages.cascade import CascadeStage
 from train.stages.compact import CompactStage
 from train.stages.generator import GeneratorStage, Parts
+from train.stages.miniature import AutoencoderStage, DiffusionStage
 from train.stages.prior import PriorStage
 from train.start import BLOCK, build_lite, build_sd21, load_prior
 from train.state import load_partial

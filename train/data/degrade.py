@@ -93,7 +93,13 @@ MEDIUM = Degradation(
     None,
 )
 HEAVY = Degradation()
-PRESETS = {"light": LIGHT, "medium": MEDIUM, "heavy": HEAVY}
+BLURRY = Degradation(
+    DegradationPass(
+        Blur(sigma=(1.5, 4), isotropic_only=True, sinc=0), KEEP, NoiseSettings(1, (15, 60), (0, 0)), (75, 97)
+    ),
+    None,
+)
+PRESETS = {"light": LIGHT, "medium": MEDIUM, "heavy": HEAVY, "blurry": BLURRY}
 
 FACE_KERNEL_PX = 41
 FACE_SIGMA = (1, 15)

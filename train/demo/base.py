@@ -6,7 +6,7 @@ import tempfile
 from pathlib import Path
 
 import torch
-from diffusers import AutoencoderKL, DDPMScheduler, UNet2DConditionModel
+from diffusers import DDPMScheduler
 from safetensors.torch import save_file
 from transformers import CLIPTextConfig, CLIPTextModel
 from transformers.utils import logging
@@ -14,10 +14,9 @@ from transformers.utils import logging
 from image_core.errors import OutputError
 from image_core.models.base import WEIGHTS
 from image_core.storage.files import replacing
+from train.networks.miniature import TEXT_WIDTH, build_unet, build_vae
 from train.state import averaged, read_run
 
-LATENT_CHANNELS = 6
-TEXT_WIDTH = 16
 TOKENS = 8
 START, END = "<|startoftext|>", "<|endoftext|>"
 VOCABULARY = (*string.ascii_lowercase, *(f"{letter}</w>" for letter in string.ascii_lowercase), "sh", START, END)
@@ -26,36 +25,6 @@ MERGES = "#version: 0.2\ns h\n"  # the tokenizer needs at least one
 TIMESTEPS = 250
 LAST_BETA = 0.0026
 """The first quarter of Stable Diffusion's schedule. At its end the step would multiply a tiny UNet's errors by 15."""
-
-
-def build_vae() -> AutoencoderKL:
-    return AutoencoderKL(
-        block_out_channels=(8, 16, 32, 32),
-        down_block_types=("DownEncoderBlock2D",) * 4,
-        up_block_types=("UpDecoderBlock2D",) * 4,
-        layers_per_block=1,
-        latent_channels=LATENT_CHANNELS,
-        norm_num_groups=1,
-        mid_block_add_attention=False,
-        scaling_factor=1.0,
-    )
-
-
-def build_unet() -> UNet2DConditionModel:
-    """Build a UNet of one level, whose middle block attends to the prompt."""
-    return UNet2DConditionModel(
-        in_channels=LATENT_CHANNELS,
-        out_channels=LATENT_CHANNELS,
-        block_out_channels=(48,),
-        down_block_types=("DownBlock2D",),
-        up_block_types=("UpBlock2D",),
-        layers_per_block=1,
-        norm_num_groups=1,
-        cross_attention_dim=TEXT_WIDTH,
-        attention_head_dim=2,
-        use_linear_projection=True,
-        time_embedding_dim=32,
-    )
 
 
 def write_base(folder: Path) -> None:

@@ -8,11 +8,11 @@ from image_core.errors import CheckpointError, RecipeError
 from train.demo.base import TIMESTEPS, store_weights, write_base
 from train.demo.drawings import write_drawings
 from train.demo.model import MODEL, check_replaceable
-from train.demo.stages import NEGATIVE_PROMPT
 from train.losses.shift_tolerant import weights_path
 from train.runs import Run
 from train.settings.losses import VsdConfig
 from train.settings.read import load_recipe
+from train.stages.miniature import NEGATIVE_PROMPT
 
 RECIPES = Path(__file__).parent
 GENERATOR_TABLES = ("start", "loss", "vsd", "lora", "sd21")
@@ -23,15 +23,19 @@ SD21_CHANGES = (
     "data.lists=[]",
     "data.holdout=60",
     "data.crop_px=48",
+    "data.mixture={blurry=1.0}",  # `heavy` is made for 512 px, and often leaves nothing of a small drawing
+    "data.enlarge=bicubic",
     "data.workers=0",
     "lora.rank=8",
     "loss.lpips_network=st-alex",  # its weights come with the extra `train`; VGG's are a download
-    "loss.lpips=0.1",
+    "loss.lpips=0.05",
+    "loss.lpips_px=32",
     f"vsd.negative_prompt={NEGATIVE_PROMPT}",
-    "vsd.guidance=1.1",
+    "vsd.weight=0.3",
+    "vsd.guidance=1.8",
     f"vsd.high={TIMESTEPS}",
     "vsd.critic_learning_rate=2e-3",
-    "loop.steps=500",
+    "loop.steps=400",
     "loop.batch=4",
     "loop.learning_rate=2e-3",
     "loop.schedule=linear",
@@ -86,7 +90,7 @@ def prepare_demo(folder: Path, overrides: tuple[str, ...] = ()) -> DemoRuns:
 def _plan_run(file: Path, folder: Path, overrides: tuple[str, ...]) -> Run:
     recipe = load_recipe(file, overrides)
     data = replace(recipe.data, folder=recipe.data.folder or str(folder.with_name("drawings")))
-    sd21 = replace(recipe.sd21, base=str(folder.with_name("base")))
+    sd21 = replace(recipe.sd21, base=str(folder.with_name("base").resolve()))
     return Run(replace(recipe, data=data, sd21=sd21), folder)
 
 

@@ -17,8 +17,8 @@ from train.data.samples import Sample
 PATCH_PX = 6
 DIRECTIONS = 64
 PATCH_STRIDE = 7  # of the flattened positions; coprime with the VAE's 8, so every place in a block is seen
-UNSHARP_SIGMAS = (0.5, 1.0, 2.0, 3.0)
-UNSHARP_AMOUNTS = (0.2, 0.4, 0.6, 1.0, 1.5, 2.5, 4.0)
+UNSHARP_SIGMAS = (0.7, 1.0, 1.5, 2.0, 3.0)
+UNSHARP_AMOUNTS = (0.2, 0.3, 0.4, 0.5, 0.6, 0.8, 1.2, 2.0)
 
 Images = list[Tensor]  # each (3, H, W) in [-1, 1]
 

@@ -115,8 +115,8 @@ class DataConfig:
     frames: of a sample; 1 for images. More come from videos, and from images by a moving camera.
     holdout: the last so many images by name (videos, where there are no images) are kept out of training.
     crop_px: edge of a sample. turns: quarter turns beside the mirror. tones: vary them too, by `vary_colors`.
-    mixture: probability of each degradation ("light", "medium", "heavy", "video" for a medium one through a video
-    encoder, "face" for that of the published face model, "clean" for none); they sum to one.
+    mixture: probability of each degradation ("light", "medium", "heavy", "blurry", "video" for a medium one through
+    a video encoder, "face" for that of the published face model, "clean" for none); they sum to one.
     codec: probability that a clip of the others goes through a real video encoder.
     most_bad: so many unreadable or too small files are named and passed over, one more ends the run.
     latent: for the lite model, a file with the block latent of the whole, where the folder is a part of the images;

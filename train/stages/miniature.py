@@ -1,4 +1,4 @@
-"""Train the two networks of the tiny base, as Stable Diffusion's were: first the VAE, then the UNet on its latents.
+"""Train the two networks of the demo's base, as Stable Diffusion's were: first the VAE, then the UNet on its latents.
 
 Both learn from `batch.low`, which is a clean drawing or, for some samples, a degraded one.
 """
@@ -12,10 +12,10 @@ from torch.nn import functional as F
 from image_core.generator import KLAutoencoder
 from image_core.models.base import check_base, load_vae, read_alpha_bars
 from train.batch import Batch
-from train.demo.base import build_unet, build_vae
 from train.item_random import ItemRandom
 from train.losses.vsd import add_noise
 from train.networks.captions import caption_encoder
+from train.networks.miniature import build_unet, build_vae
 from train.settings.recipe import Recipe
 from train.validation import Validation
 
