@@ -1,4 +1,4 @@
-"""`train demo` runs the whole method, here for two steps per run. test_demo_model.py trains it in full."""
+"""`train demo` runs the whole method, here for two steps per run. tests/miniature trains it in full."""
 
 import re
 import shutil
@@ -20,6 +20,7 @@ from train.demo.base import TIMESTEPS
 from train.demo.results import collect_curves, read_curve
 from train.demo.runs import prepare_demo
 from train.demo.scores import GroundTruth, unsharp
+from train.losses import shift_tolerant
 from train.runs import Run
 from train.stage import build_stage
 from train.state import averaged, load_partial, read_run
@@ -35,12 +36,15 @@ SMALL = {
     "video.WARMUP_FRAMES": 0,
     "video.SIDE_PX": 64,
 }
+LPIPS_PACKAGE = shift_tolerant.PACKAGE
 CPU = torch.device("cpu")
 
 
 @pytest.fixture(scope="module", autouse=True)
 def small():
+    """Make the demo small, and hide the extra `train`."""
     with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(shift_tolerant, "PACKAGE", "no_such_package")
         for name, value in SMALL.items():
             patch.setattr(f"train.demo.{name}", value)
         yield
@@ -55,7 +59,8 @@ def train_demo(folder, *words, exit_code=0):
 @pytest.fixture(scope="module")
 def demo(tmp_path_factory):
     folder = tmp_path_factory.mktemp("demo")
-    assert "warning" not in train_demo(folder)
+    output = train_demo(folder)
+    assert "without LPIPS" in output and "warning" not in output
     return folder
 
 
@@ -69,11 +74,13 @@ def test_the_page_shows_the_figures_the_videos_and_the_controls(demo):
     for name in ("losses.png", "comparison.png"):
         with Image.open(demo / name) as figure:
             figure.verify()
+    assert "without LPIPS" in page
     assert "<td>unsharp mask" in page and "<td>--temporal-strength 0.95" in page
     for curves in collect_curves(prepare_demo(demo, SHORT)).values():
         assert all(list(curve) == [1, 2] for curve in curves.values())
 
 
+@pytest.mark.slow
 def test_the_base_holds_the_trained_networks(demo):
     assert same(load_vae(demo / "base").state_dict(), averaged(read_run(demo / "vae")))
     assert same(load_unet(demo / "base").state_dict(), averaged(read_run(demo / "unet")))
@@ -88,7 +95,7 @@ def test_only_adapters_and_the_first_layer_learn_and_vsd_moves_them(demo):
 
 @torch.no_grad()
 def test_the_imported_model_computes_what_was_trained(demo):
-    recipe, folder = prepare_demo(demo, (*SHORT, "loss.lpips=0")).with_vsd
+    recipe, folder = prepare_demo(demo, SHORT).with_vsd
     stage = build_stage(recipe, CPU)
     assert len(stage.parts.alpha_bars) == TIMESTEPS
     image = torch.rand(1, 3, 32, 32, generator=torch.Generator().manual_seed(0)) * 2 - 1
@@ -100,6 +107,7 @@ def test_the_imported_model_computes_what_was_trained(demo):
     assert (imported - trained).abs().max() < 0.01 * (untrained - trained).abs().max()
 
 
+@pytest.mark.slow
 def test_timesteps_beyond_the_schedule_of_the_base_are_refused(demo):
     with pytest.raises(RecipeError, match=f"vsd.high.*{TIMESTEPS}"):
         build_stage(prepare_demo(demo, (*SHORT, "vsd.high=980")).with_vsd.recipe, CPU)
@@ -134,11 +142,11 @@ def test_the_two_generators_differ_by_vsd_alone(demo, tmp_path):
 
 
 @pytest.mark.slow
-def test_without_the_extra_it_omits_lpips_and_says_so(tmp_path, monkeypatch):
-    monkeypatch.setattr("train.losses.shift_tolerant.PACKAGE", "no_such_package")
-    assert "without LPIPS" in train_demo(tmp_path)
-    assert "without LPIPS" in (tmp_path / "index.html").read_text()
-    assert "lpips" not in (tmp_path / "with-vsd" / "log.jsonl").read_text()
+def test_with_the_extra_both_generators_learn_from_lpips(tmp_path, monkeypatch):
+    monkeypatch.setattr(shift_tolerant, "PACKAGE", LPIPS_PACKAGE)
+    assert "without LPIPS" not in train_demo(tmp_path) + (tmp_path / "index.html").read_text()
+    curves = collect_curves(prepare_demo(tmp_path, SHORT))["Generator: LPIPS"]
+    assert [list(curve) for curve in curves.values()] == [[1, 2], [1, 2]]
 
 
 @pytest.mark.slow

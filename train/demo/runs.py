@@ -32,12 +32,13 @@ SD21_CHANGES = (
     "loss.lpips_px=32",
     f"vsd.negative_prompt={NEGATIVE_PROMPT}",
     "vsd.weight=0.3",
-    "vsd.guidance=1.8",
+    "vsd.guidance=2.2",
+    "vsd.low=130",
     f"vsd.high={TIMESTEPS}",
-    "vsd.critic_learning_rate=2e-3",
+    "vsd.critic_learning_rate=4e-3",
     "loop.steps=400",
     "loop.batch=4",
-    "loop.learning_rate=2e-3",
+    "loop.learning_rate=3e-3",
     "loop.schedule=linear",
     "loop.warmup_steps=20",
     "loop.precision=float32",
@@ -90,7 +91,7 @@ def prepare_demo(folder: Path, overrides: tuple[str, ...] = ()) -> DemoRuns:
 def _plan_run(file: Path, folder: Path, overrides: tuple[str, ...]) -> Run:
     recipe = load_recipe(file, overrides)
     data = replace(recipe.data, folder=recipe.data.folder or str(folder.with_name("drawings")))
-    sd21 = replace(recipe.sd21, base=str(folder.with_name("base").resolve()))
+    sd21 = replace(recipe.sd21, base=str(folder.with_name("base")))
     return Run(replace(recipe, data=data, sd21=sd21), folder)
 
 
