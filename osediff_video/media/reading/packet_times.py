@@ -9,32 +9,45 @@ from av.packet import Packet
 
 from osediff_video.media.container import UnreadableError, open_container, readable_packets, ticks, video_stream
 from osediff_video.media.reading.hidden_frames import is_shown, is_skipped_frame
-from osediff_video.media.reading.timeline import LONGEST_REORDERING, Timeline
+from osediff_video.media.reading.timeline import BACK_S, FORWARD_S, LONGEST_REORDERING, Timeline
 from osediff_video.types import VideoInfo
 
 
 @dataclass
 class PacketTimes:
-    """Hold times in seconds, in file order, on the continuous clock.
+    """Hold times in seconds, in file order.
 
-    packets: of all that an edit list shows. frames: of those that decode to a new frame, or to a field of one.
-    untimed: number of packets without a time, as in raw streams, from the first keyframe on.
-    restarts: the clock of the file starts again.
+    packets: of all that an edit list shows, as the file stores them, so that they can check the reader's clock.
+    restarts: those start again. untimed: number of packets without a time, from the first keyframe on.
+    frames: of the packets that decode to a new frame or field, on the reader's continuous clock.
     first_s: of a keyframe that opens the file; frames before it may need others that the file does not hold.
     """
 
     packets: list[float] = field(default_factory=list)
-    frames: list[float] = field(default_factory=list)
-    untimed: int = 0
     restarts: bool = False
+    untimed: int = 0
+    frames: list[float] = field(default_factory=list)
     first_s: float | None = None
+    latest_s: float | None = None
 
-    def add(self, packet: Packet, codec: str, tick_s: Fraction) -> None:
+    def add_packet(self, packet: Packet, tick_s: Fraction, container_format: str) -> None:
         if packet.pts is None:
-            self.untimed += bool(packet.size and (self.untimed or self.packets or packet.is_keyframe))
+            has_begun = self.untimed or self.packets or packet.is_keyframe
+            self.untimed += bool(packet.size and has_begun)
             return
         time_s = float(packet.pts * tick_s)
         self.packets.append(time_s)
+        latest_s = time_s if self.latest_s is None else self.latest_s
+        may_fall = not packet.is_keyframe and "mpeg" not in container_format  # a broadcast is cut anywhere
+        falls = time_s < latest_s - BACK_S and not may_fall
+        leaps = time_s > latest_s + FORWARD_S and container_format == "mpegts"
+        self.restarts = self.restarts or falls or leaps
+        self.latest_s = max(time_s, latest_s)
+
+    def add_frame(self, packet: Packet, tick_s: Fraction, codec: str) -> None:
+        if packet.pts is None:
+            return
+        time_s = float(packet.pts * tick_s)
         if self.first_s is None:
             self.first_s = time_s if packet.is_keyframe else -math.inf
         if is_shown(codec, packet) and not is_skipped_frame(codec, packet):
@@ -46,18 +59,20 @@ def read_packet_times(info: VideoInfo, end_s: float = math.inf) -> PacketTimes:
     times = PacketTimes()
     with suppress(UnreadableError), open_container(info.path) as container:
         stream = video_stream(container, info.path)
-        timeline = Timeline(container.format.name)
-        audio = container.streams.audio if container.format.name == "mpegts" else ()  # it tells a still from a jump
+        tick_s = ticks(stream)
+        timeline = Timeline(info.container)
+        audio = container.streams.audio if info.container == "mpegts" else ()  # it tells a still from a jump
         beyond = 0
         for packet in readable_packets(container, [stream, *audio]):
             if packet.stream.type == "audio":
                 timeline.hear(packet)
-                continue
-            timeline.adjust(packet)
-            times.restarts = bool(timeline.jumps)
-            if not packet.is_discard:
-                times.add(packet, stream.codec_context.name, ticks(stream))
-            beyond += bool(times.packets and times.packets[-1] > end_s)
+            elif packet.is_discard:
+                timeline.adjust(packet)
+            else:
+                times.add_packet(packet, tick_s, info.container)
+                timeline.adjust(packet)
+                times.add_frame(packet, tick_s, stream.codec_context.name)
+                beyond += bool(times.frames and times.frames[-1] > end_s)
             if beyond > 2 * LONGEST_REORDERING:
                 break
     return times
