@@ -205,7 +205,8 @@ def main() -> None:
     if arguments.command == "tests":
         untested = [name for name in arguments.rules if not check_test(name)]
         sys.exit(f"no test depends on: {', '.join(untested)}" if untested else 0)
-    in_one_process = patch("osediff_video.missing_segments.share_segments", return_value=False)  # others would not be patched
+    # other processes would not be patched
+    in_one_process = patch("osediff_video.missing_segments.share_segments", return_value=False)
     with tempfile.TemporaryDirectory() as scratch, in_one_process, choose_backend(arguments.rules):
         measure_rules(arguments, Path(scratch))
 
