@@ -9,6 +9,7 @@ import os
 from itertools import permutations
 from pathlib import Path
 
+import cv2
 import numpy as np
 import pytest
 
@@ -134,9 +135,18 @@ def test_the_wavelet_colour_fix_keeps_the_contrast_that_adain_takes(upscale, who
     assert wavelet.sharpness > 0.97 * score("whole", whole).sharpness > adain.sharpness
 
 
-def test_both_temporal_modes_remove_flicker_and_keep_the_picture(model):
-    pans = film_pans()
-    scores = {mode: score_pans(clips, pans) for mode, clips in upscale_pans(model, pans).items()}
+@pytest.fixture(scope="module")
+def pans():
+    return film_pans()
+
+
+@pytest.fixture(scope="module")
+def videos(model, pans):
+    return upscale_pans(model, pans)
+
+
+def test_both_temporal_modes_remove_flicker_and_keep_the_picture(pans, videos):
+    scores = {mode: score_pans(clips, pans) for mode, clips in videos.items()}
     print(scores)
     own = scores["--temporal off"]
     for mode in ("default", "--temporal latent"):
@@ -144,3 +154,13 @@ def test_both_temporal_modes_remove_flicker_and_keep_the_picture(model):
         assert scores[mode].detail >= 0.95 * own.detail
         assert scores[mode].psnr > own.psnr
     assert scores["--temporal latent"].flicker < scores["default"].flicker
+
+
+@pytest.mark.xfail(strict=True, reason="the filter takes the lowest band from each noisy source frame")
+def test_the_filter_adds_no_colour_noise_to_flat_areas(pans, videos):
+    is_paper = pans[0].high[..., 0] == pans[0].high[..., 0].max()
+    is_flat = np.stack([cv2.erode(frame.astype(np.uint8), np.ones((13, 13))) > 0 for frame in is_paper])
+    green_to_magenta = np.array([0.5, -1, 0.5])
+    noise = {mode: float(np.std(clips[0][is_flat] @ green_to_magenta)) for mode, clips in videos.items()}
+    print(noise)
+    assert noise["default"] <= 1.5 * noise["--temporal off"]
