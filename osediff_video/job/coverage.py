@@ -141,10 +141,11 @@ def compare_counts(plan: VideoPlan, times: Seconds, segments: Sequence[Segment])
     rate = float(deinterlacer.rate) if deinterlacer else 1.0
     if may_have_field_packets(plan):
         times = drop_second_fields(times)
-    # a segment begins with its first new frame, which may lie after several frames of the source
+    # new frames have rounded times, and may each stand for several of the source
     slack = 2 * max(1.0, rate, float(plan.info.frame_rate / plan.encoder.rate / plan.options.slowdown))
-    starts = [list_times(plan, [segment])[0] for segment in segments[1:]]
-    for segment, spanned in zip(segments, np.split(times, np.searchsorted(times, starts)), strict=True):
+    for segment in segments:
+        first_s, last_s = list_times(plan, [segment])[[0, -1]]
+        spanned = times[np.searchsorted(times, first_s) : np.searchsorted(times, last_s, "right")]
         used = segment.source_frames or plan.segment_frames
         if (surplus := len(spanned) * rate - used) > slack:
             yield Gap(spanned[0] - ROUNDING_S, spanned[-1] + ROUNDING_S, used, round(surplus), segment.index)
