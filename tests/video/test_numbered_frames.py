@@ -91,7 +91,8 @@ def test_the_folder_of_the_source_and_odd_names_are_refused(tmp_path):
     for target in (tmp_path / "in" / "out%04d.png", tmp_path / "in" / "x" / "%04d.png"):
         assert "never touched" in run("upscale", source, "-o", target, "--overwrite", code=1)
     assert "this pattern" in run("upscale", tmp_path / "in" / "%05d.tif", "-o", tmp_path / "o", code=1)
-    assert "no extension such as .mp4" in run("upscale", source, "-o", tmp_path / "o.mp4" / "%d.png", code=1)
+    run("upscale", source, "-o", tmp_path / "o.mp4" / "%d.png")
+    assert len(list((tmp_path / "o.mp4").glob("*.png"))) == 3
     assert "need a folder" in run("upscale", source, source, "-o", tmp_path / "o" / "%d.png", code=2)
     (tmp_path / "cinema").mkdir()
     (tmp_path / "cinema" / "a.0001.exr").touch()
