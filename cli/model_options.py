@@ -3,8 +3,8 @@
 Shared by every command that runs one.
 """
 
-from collections.abc import Callable
 from dataclasses import fields
+from functools import cache
 from typing import TYPE_CHECKING, Any
 
 import click
@@ -15,6 +15,7 @@ from cli.presets import preset_option, without_flag
 from cli.verbosity import create_reporter
 from image_core.option_spec import specs_of
 from image_core.options import ENGINES, PRECISIONS, UpscaleOptions
+from osediff_video.options import VideoOptions
 
 if TYPE_CHECKING:
     from image_core.upscalers.interface import Upscaler
@@ -78,8 +79,7 @@ def own_scale(model: str) -> float:
 
 def build_upscaler(
     options: UpscaleOptions,
-    size: str | None = None,
-    report: Callable[[str], None] | None = None,
+    video: VideoOptions,
     /,
     *,
     model: str,
@@ -87,13 +87,10 @@ def build_upscaler(
     precision: Any,
     engine: Any,
 ) -> "Upscaler":
-    """Load the model so that it reports on standard error. Raises OseDiffError."""
+    """Check a job, and load its model so that it reports on standard error. Raises OseDiffError."""
     from image_core.device.own_process import setting_up
 
-    report = report or create_reporter()
     with setting_up():
-        from osediff_video.api import load_upscaler
+        from osediff_video.api import Backend, load_for_job
 
-        return load_upscaler(
-            model, options, device=device, precision=precision, report=report, engine=engine, any_factor=bool(size)
-        )
+        return load_for_job(model, options, video, None, Backend(device, precision, engine), cache(create_reporter()))

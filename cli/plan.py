@@ -55,14 +55,14 @@ def plan(
             create_folder(split_pattern(target)[0].parent)
         order, kept = resolve_frame_names(Order(source, target, images.scale, how, options))
         check_target(source, target, overwrite, order.encoding.frames, kept=kept)
-    upscaler, failed = build_upscaler(images, options.effective_size, **values), 0
+    upscaler = build_upscaler(images, options, **values)
+    failed = 0
     for source, target in pairs:
         teller = (JsonTeller if as_json else Teller)(source)
         try:
             order = Order(source, target, images.scale, how, options, overwrite, restart)
             backend = resumed_backend(order, upscaler, values)
-            size = options.effective_size
-            chosen = build_upscaler(images, size, **(values | backend)) if backend else upscaler
+            chosen = build_upscaler(images, options, **(values | backend)) if backend else upscaler
             teller.plan_done(plan_job(order, chosen, planned=partial(teller.planned_for_others, upscaler=chosen)))
         except OseDiffError as error:
             if len(pairs) == 1:

@@ -75,7 +75,7 @@ def preview(
     from osediff_video.sources.comparison import open_comparison
     from osediff_video.workflow.preview import make_sample
 
-    upscaler = build_upscaler(images, options.effective_size, **values)
+    upscaler = build_upscaler(images, options, **values)
     teller = Teller(source)
     headline = partial(teller.print_headline, upscaler=upscaler)
     with tempfile.TemporaryDirectory(dir=split_pattern(target)[0].absolute().parent, prefix=".preview.") as folder:

@@ -16,7 +16,7 @@ from cli.jobs.image_size import list_size_warnings
 from cli.jobs.progress import plan_facts
 from cli.jobs.sources import is_video_folder, jobs, video_target
 from cli.jobs.typed import names_folder
-from cli.model_options import build_upscaler, image_options
+from cli.model_options import image_options
 from cli.printing import named_as_given, say, write
 from cli.units import clock, size_of
 from cli.verbosity import create_reporter
@@ -46,9 +46,10 @@ class ProbeSettings:
     loading: dict[str, Any]
     estimate: bool
     as_json: bool
+    report: Callable[[str], None]
 
     def choose_model(self, factor: float, report: Callable[[str], None] = lambda _: None) -> "Choice":
-        """Return what would run at an upscale factor. Raises OseDiffError."""
+        """Return what would run at an upscale factor, and where. Raises OseDiffError."""
         from image_core.models.choice import choose_model, model_for_factor
 
         model, device, precision, engine = (self.loading[key] for key in ("model", "device", "precision", "engine"))
@@ -56,9 +57,14 @@ class ProbeSettings:
         return choose_model(name, device, precision, report=report, engine=engine, fast=self.images.fast)
 
     def choose_for_plan(self, plan: "VideoPlan | ImagePlan") -> "Choice":
-        from osediff_video.workflow.damage import compute_factor
+        """Do as `choose_model`, after the checks of a job."""
+        from osediff_video.resolve.job import resolve_job
+        from osediff_video.workflow.probe import compute_factor
 
-        return self.choose_model(compute_factor(plan))
+        factor = compute_factor(plan)
+        video = getattr(plan, "options", None)  # an image has none
+        resolve_job(options=self.images, video=video, factor=factor, **self.loading).accept(self.report)
+        return self.choose_model(factor)
 
 
 @command(former=dict.fromkeys(["--pipe-format", "--draws", "--seed", "--uncertainty"]))
@@ -86,7 +92,8 @@ def probe(
     """
     images, options, how = image_options(values), video_options(values), encoding(values)
     loading = {"model": values["model"], "device": device, "precision": precision, "engine": engine}
-    settings, label = ProbeSettings(images, loading, estimate, as_json), options.size or f"x{images.scale:g}"
+    settings = ProbeSettings(images, loading, estimate, as_json, cache(create_reporter()))  # each message once
+    label = options.size or f"x{images.scale:g}"
     settings.choose_model(math.inf, say)  # a model or device that cannot be used is reported before the source is read
     is_new_folder = output is not None and names_folder(output) and not output.exists() and source.is_file()
     if is_photo(source) and source.is_file():
@@ -191,10 +198,10 @@ def measure(order: Order, settings: ProbeSettings) -> dict[str, Any]:
     if not settings.estimate:
         return {}
 
+    from osediff_video.api import load_upscaler
     from osediff_video.workflow.preview import quick_sample
 
-    report_once = cache(create_reporter())  # there may be two samples
-    made = quick_sample(order, build_upscaler(settings.images, None, report_once, **settings.loading))
+    made = quick_sample(order, load_upscaler(options=settings.images, report=settings.report, **settings.loading))
     return {"estimate": {"seconds": made.whole_s, "bytes": made.whole_bytes, "sample_frames": made.frames}}
 
 

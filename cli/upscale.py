@@ -93,6 +93,8 @@ def upscale(
     runner = Runner(models, printer, only_below=library.only_below, between=library.between, on_done=on_done)
     failed = 0
     selected = [] if dry_run else select_tasks(runner, tasks)
+    if selected and (segments is not None or farm is not None):
+        runner.verdicts.check(selected[0], runs_here=farm is None or farm.cluster is None)
     if dry_run:
         runner.plan_all(tasks)
     elif selected and segments is not None:

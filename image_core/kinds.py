@@ -4,6 +4,7 @@ from dataclasses import dataclass
 from typing import Literal
 
 from image_core.controls import Controls
+from image_core.options import MAX_STRENGTH
 
 CONTROLS = Controls._fields
 """The restoration controls that a bundle may offer."""
@@ -22,6 +23,7 @@ class Kind:
     has_fidelity: it weighs its restoration apart from its detail, by `--fidelity`.
     relative_cost: of a large model, its time as a share of the published OSEDiff's.
     reads_clips: its upscaler is a `ClipUpscaler`.
+    max_strength: the highest `--strength`, from 1 to 2; None is 2 with `has_fidelity`, else 1.
     """
 
     module: str
@@ -38,6 +40,11 @@ class Kind:
     has_fidelity: bool = False
     relative_cost: float = 1.0
     reads_clips: bool = False
+    max_strength: float | None = None
+
+    @property
+    def strength_limit(self) -> float:
+        return self.max_strength or (MAX_STRENGTH if self.has_fidelity else 1.0)
 
     @property
     def files(self) -> list[str]:

@@ -12,7 +12,7 @@ from decimal import Decimal
 from functools import cache
 from numbers import Real
 from types import NoneType, UnionType
-from typing import Any, Literal, TypeVar, Union, cast, get_args, get_origin
+from typing import Any, Literal, NamedTuple, TypeVar, Union, cast, get_args, get_origin
 
 T = TypeVar("T")
 Kind = Literal["bool", "number", "choice", "text"]
@@ -27,6 +27,22 @@ TEMPORAL = "Temporal consistency"
 ENCODING = "Encoding"
 LOADING = "Speed and memory"
 UNCERTAINTY = "Uncertainty"
+
+
+class Need(NamedTuple):
+    """Say what an option needs of a model.
+
+    capability: an attribute of `Capabilities`. reason: may name {model.name}, {flag} and {value}.
+    otherwise: what a model without it does. only: the values that need it; empty is all but the default.
+    """
+
+    capability: str
+    reason: str
+    otherwise: Literal["refuse", "note"] = "refuse"
+    only: tuple[Any, ...] = ()
+
+    def when(self, *values: Any) -> "Need":
+        return self._replace(only=values)
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -44,7 +60,9 @@ class OptionSpec:
     flag, metavar: its name on the command line, and the form of its value.
     commands: the only commands that have the flag; None is all that take its class.
     images: it applies to single images too.
-    diffusion: only diffusion models have it.
+    needs: what it needs of a model; the first that is not met decides.
+    diffusion: it is a setting of the model, and only diffusion models have it.
+    stage, uses_cuts: what the stage does that it turns on, and whether that stage has to know the scene changes.
     ignored_if: it has no effect when one of these options has that value.
     in_presets, per_scene: a preset may set it; a `--shots` file may set it.
     recorded: it decides the result, so a job resumes only with the same value.
@@ -75,7 +93,10 @@ class OptionSpec:
     metavar: str = ""
     commands: tuple[str, ...] | None = None
     images: bool = False
+    needs: tuple[Need, ...] = ()
     diffusion: bool = False
+    stage: str = ""
+    uses_cuts: bool = False
     ignored_if: Mapping[str, Any] = field(default_factory=dict, hash=False)
     in_presets: bool = True
     per_scene: bool = False
@@ -124,6 +145,12 @@ class OptionSpec:
                 words = f"{'auto or a number ' * self.auto}{self._range_words}"
                 raise ValueError(f"{self.name} must be {words}, got {value}".removesuffix(".0"))
         return value
+
+    def list_needs(self, value: Any) -> list[Need]:
+        """Return what a value needs of a model. The default needs nothing."""
+        if not self.needs or value == self.default:
+            return []
+        return [need for need in self.needs if not need.only or value in need.only]
 
     def words(self, value: Any) -> list[str]:
         """Return the words of the command line that set this value; none for None, unless a keyword means it."""
@@ -185,6 +212,8 @@ def specs_of(owner: type) -> tuple[OptionSpec, ...]:
             "auto": "auto" in (*words, *choices), "choices": choices, "label": one.name.replace("_", " ").capitalize(),
             "flag": f"--{one.name.replace('_', '-')}", "before": default, "images": getattr(owner, "for_images", False),
         }  # fmt: skip
+        needs_latent = any(need.capability == "has_latent" for need in facts.get("needs", ()))
+        derived["diffusion"] = needs_latent and derived["images"]
         specs.append(OptionSpec(name=one.name, owner=owner, default=default, **(derived | facts)))
     return tuple(specs)
 

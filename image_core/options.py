@@ -3,12 +3,12 @@
 # ruff: noqa: RUF009 - `option` returns a field
 
 import math
-from collections.abc import Collection, Mapping
+from collections.abc import Mapping
 from dataclasses import dataclass, fields, replace
 from typing import Any, ClassVar, Literal, TypeVar, get_args
 
+from image_core import needs
 from image_core.controls import Control, given_controls
-from image_core.errors import CheckpointError
 from image_core.option_spec import LOADING, MODEL, RESTORATION, SIZE, check_options, documented, option, specs_of
 
 T = TypeVar("T")
@@ -30,11 +30,15 @@ MIN_SCALE, MAX_SCALE = 1.0, 8.0
 MAX_DRAWS = 256
 MAX_STRENGTH = 2.0
 NO_STRENGTH = {"strength": 0}
+TAGGING = ("tags", "tags+text")
 
 
 def control(help: str) -> Control:
     """Return the field of a restoration control; releases without it removed nothing."""
-    return option("auto", help=help, range=(0, 1), group=RESTORATION, short_help=True, per_scene=True, before=0.0)
+    return option(
+        "auto", help=help, range=(0, 1), group=RESTORATION, short_help=True, per_scene=True, before=0.0,
+        needs=(needs.CONTROL,),
+    )  # fmt: skip
 
 
 @documented
@@ -51,48 +55,52 @@ class UpscaleOptions:
     )
     prompt: str | None = option(
         None, help="Description of the content, for models that take a text prompt.", unset="the model's own",
-        group=MODEL, web=False, diffusion=True, per_scene=True, ignored_if=NO_STRENGTH,
+        group=MODEL, web=False, per_scene=True, ignored_if=NO_STRENGTH, needs=(needs.LATENT, needs.PROMPT),
     )
     color_fix: ColorFix = option(
         "auto", help="Colour correction towards the input: adain matches the statistics of the whole frame, wavelet "
         "its low frequencies; auto is the model's recommendation.",
-        label="Colour correction", group=RESTORATION, rare=True, per_scene=True,
+        label="Colour correction", group=RESTORATION, rare=True, per_scene=True, needs=(needs.NETWORK,),
     )
     negative_prompt: str | None = option(
         None, help="Text that --guidance steers away from.", unset="empty",
-        group=MODEL, rare=True, web=False, diffusion=True, per_scene=True, ignored_if=NO_STRENGTH,
+        group=MODEL, rare=True, web=False, per_scene=True, ignored_if=NO_STRENGTH,
+        needs=(needs.LATENT, needs.GUIDANCE, needs.PROMPT),
     )
     guidance: float = option(
         1.0, help="Classifier-free guidance scale: how closely a model that takes a prompt follows it. Above 1 the "
         "UNet runs twice.", range=(1, 20),
-        group=RESTORATION, rare=True, web=False, diffusion=True, per_scene=True, ignored_if=NO_STRENGTH,
+        group=RESTORATION, rare=True, web=False, per_scene=True, ignored_if=NO_STRENGTH,
+        needs=(needs.LATENT, needs.GUIDANCE),
     )
     strength: float = option(
         1.0, help="Amount of restoration; 0 is the least. With best and pisa-sr, the amount of added detail. "
         "Only pisa-sr takes more than 1.", range=(0, MAX_STRENGTH),
-        group=RESTORATION, short_help=True, per_scene=True,
+        group=RESTORATION, short_help=True, per_scene=True, needs=(needs.STRENGTH, needs.NETWORK),
     )
     adaptive: bool = option(
         False, help="Lower the strength automatically in areas that are already sharp and clean.",
         label="Adaptive strength", group=RESTORATION, rare=True, per_scene=True, ignored_if=NO_STRENGTH,
+        needs=(needs.NETWORK,),
     )
     lora_scale: float = option(
         1.0, help="Weight of unmerged LoRA adapters; 1 is as trained. The bundled models have none; use --strength.",
-        range=(0, 2), group=RESTORATION, rare=True, web=False, diffusion=True,
+        range=(0, 2), group=RESTORATION, rare=True, web=False, needs=(needs.LATENT, needs.ADAPTERS),
     )
     keep_tones: bool = option(
         False, help="Keep the mean brightness and colour of every 16x16 block exactly; stricter than --color-fix.",
-        group=RESTORATION, rare=True, per_scene=True,
+        group=RESTORATION, rare=True, per_scene=True, needs=(needs.NETWORK,),
     )
     batch: int | None = option(
         None, help="Frames per model call; with seedvr2, the length of a clip.",
         unset="as many as fit in memory; 1 on a CPU", range=(1, math.inf),
-        group=LOADING, rare=True, web=False, recorded=False,
+        group=LOADING, rare=True, web=False, recorded=False, needs=(needs.NETWORK,),
     )
     tile_px: int | None = option(
         None, help="Tile size in output pixels, a multiple of 8; smaller tiles need less RAM or VRAM. With sd21, a "
         "larger frame is computed in strips where memory allows.",
         unset="no tiling if the frame fits", flag="--tile", group=LOADING, rare=True, web=False,
+        needs=(needs.NETWORK,),
     )
     tile_overlap_px: int = option(
         64, help="Pixels that neighbouring tiles share, a multiple of 8.",
@@ -101,21 +109,23 @@ class UpscaleOptions:
     compile: bool = option(
         False, help="Speed up the torch backend with torch.compile. Takes about a minute for each new resolution, "
         "then is cached; needs a C++ compiler, on CUDA triton. Where it fails, the model runs as it is.",
-        group=LOADING, rare=True, web=False, diffusion=True,
+        group=LOADING, rare=True, web=False, needs=(needs.LATENT,),
     )
     fast: bool = option(
         False, help="Skip the UNet, as --strength 0 does: lite looks softer and is hardly faster. For speed, use "
-        "--model fast.", group=LOADING, rare=True, web=False, diffusion=True,
+        "--model fast.", group=LOADING, rare=True, web=False, needs=(needs.LATENT, needs.WITHOUT_UNET),
     )
     tiny_decoder: str | None = option(
         None, help="Folder of an AutoencoderTiny (such as TAESD) that replaces sd21's decoder: half the work, less "
         "detail. own selects the full decoder where the model names a tiny one.",
-        metavar="FOLDER|own", group=LOADING, rare=True, web=False, diffusion=True, recorded=False,  # with the model
+        metavar="FOLDER|own", group=LOADING, rare=True, web=False, recorded=False,  # with the model
+        needs=(needs.LATENT, needs.TINY_DECODER),
     )
     prompt_mode: PromptMode = option(
         "auto", help="Source of the prompt: tags adds automatic tags to --prompt, tags+text also adds text found in "
         "the image (extra ocr), fixed is --prompt alone, auto is tags if the model has a tagger.",
-        group=MODEL, rare=True, web=False, diffusion=True, ignored_if=NO_STRENGTH,
+        group=MODEL, rare=True, web=False, ignored_if=NO_STRENGTH,
+        needs=(needs.LATENT.when(*TAGGING), needs.TAGGER.when(*TAGGING), needs.TEXT),
     )
     denoise: Control = control(
         "Noise to remove; 0 keeps film grain, auto estimates the amount from the source. "
@@ -128,25 +138,28 @@ class UpscaleOptions:
         None, help="A model that runs before --model. lite-x2 restores the source, takes --denoise and the other "
         "controls, and leaves only fine detail to --model. The result of an x1 model replaces the source.",
         metavar="NAME|FILE", group=MODEL, recorded=False,  # with the model
+        needs=(needs.PREFILTER, needs.NO_RESTORATION),
     )
     keep_grid: bool = option(
         False, help="Take a community model's raw output, with the faint dot grid that many draw on skin and sky.",
-        group=MODEL, rare=True, web=False,
+        group=MODEL, rare=True, web=False, needs=(needs.GRID,),
     )
     fidelity: float = option(
         1.0, help="With pisa-sr only, how strongly noise, blur and blocks are removed; --strength adds detail on top. "
         "If the two differ, the UNet runs twice. Unrelated to the fidelity guard.",
-        range=(0, 2), group=RESTORATION, rare=True, per_scene=True,
+        range=(0, 2), group=RESTORATION, rare=True, per_scene=True, needs=(needs.FIDELITY,),
     )
     restore_color: float = option(
         0.0, help="Undo faded colour, a colour cast and raised blacks, at a strength of up to 1. Pictures that do not "
         "look faded stay as they are.", range=(0, 1), bare=1.0, metavar="STRENGTH",
         label="Restore faded colour", group=RESTORATION, rare=True, per_scene=True,
+        stage="restore colour", uses_cuts=True,
     )
     faces: str | None = option(
         None, help="Restore faces after upscaling, which can change a likeness. Needs `models pull faces`. auto is "
         "RestoreFormer; sd21-face or a face model's file work too.", unset="off", bare="auto", metavar="MODEL",
         choices=("auto", "sd21-face", "none"), label="Restore faces", group=RESTORATION, rare=True,
+        stage="restore faces", uses_cuts=True,
     )
     face_strength: float = option(
         1.0, help="Amount of --faces.", range=(0, 1),
@@ -235,29 +248,14 @@ def diffusion_settings(options: UpscaleOptions) -> list[str]:
     return [spec.flag for spec in specs if getattr(options, spec.name) != spec.default]
 
 
-def refuse_diffusion_settings(options: UpscaleOptions, model: str) -> None:
-    """Refuse the settings that only a one-step model has. Raises CheckpointError."""
-    for flag in diffusion_settings(options):
-        raise CheckpointError(f"{model} does not support {flag}, which needs a model like sd21; leave it out")
-
-
-def refuse_missing_controls(options: UpscaleOptions, model: str, controls: Collection[str]) -> None:
-    """Refuse a number for a control that the model does not offer. Raises CheckpointError."""
-    for name in given_controls(options):
-        if name not in controls:
-            raise CheckpointError(f"{model} has no control --{name}; leave it out, or use --model lite-x2")
-
-
-def refuse_fidelity(options: UpscaleOptions, model: str) -> None:
-    """Refuse `--fidelity`, and a strength above 1, for a model with only one dial. Raises CheckpointError."""
-    if options.fidelity != 1:
-        raise CheckpointError(f"{model} has no control --fidelity; use --strength, or --model pisa-sr")
-    refuse_high_strength(options, model)
-
-
-def refuse_high_strength(options: UpscaleOptions, model: str) -> None:
-    if options.strength > 1:
-        raise CheckpointError(f"{model} takes --strength from 0 to 1, got {options.strength:g}; more needs pisa-sr")
+def list_latent_flags(options: object) -> list[str]:
+    """Return the flags of those values of a dataclass of options that only a model with a latent takes."""
+    owner: type = type(options)
+    return [
+        spec.flag
+        for spec in specs_of(owner)
+        if any(need.capability == needs.LATENT.capability for need in spec.list_needs(getattr(options, spec.name)))
+    ]
 
 
 def with_defaults(options: UpscaleOptions, defaults: Mapping[str, float] | None) -> UpscaleOptions:

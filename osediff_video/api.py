@@ -5,11 +5,12 @@ from collections.abc import Callable, Generator, Iterable, Sequence
 from contextlib import closing
 from dataclasses import replace
 from fractions import Fraction
+from functools import partial
 from os import PathLike
 from pathlib import Path
-from typing import TYPE_CHECKING, overload
+from typing import TYPE_CHECKING, Any, NamedTuple, overload
 
-from image_core.images import ImageArray
+from image_core.images import ImageArray, factor_between
 from image_core.models.catalogue import advised_scale
 from image_core.options import AsPublished, Engine, Precision, UpscaleOptions, checked
 from image_core.remarks import add_prefix
@@ -22,7 +23,8 @@ from osediff_video.job.resume import choose_job_model, resumed_backend
 from osediff_video.media.writing.samples import rgb_of
 from osediff_video.options import Order, VideoOptions
 from osediff_video.parsing import AUTO_ASPECT, AUTO_CROP, exact_rate
-from osediff_video.plan import VideoPlan, output_size, plan_pipe, video_size
+from osediff_video.plan import VideoPlan, deciding_factor, output_size, plan_pipe, video_size
+from osediff_video.resolve.job import resolve_job
 from osediff_video.run import Progress, Result, build_pipeline, upscale_planned
 from osediff_video.sources.arrays import ArraySource
 from osediff_video.sources.aspect import with_aspect
@@ -39,6 +41,12 @@ if TYPE_CHECKING:
 
 AnyPath = str | PathLike[str]
 MAX_FPS = 1000
+
+
+class Backend(NamedTuple):
+    device: str = "auto"
+    precision: Precision = "auto"
+    engine: Engine = "auto"
 
 
 def upscale(
@@ -90,7 +98,7 @@ def upscale(
     video, encoding = checked(video, VideoOptions, "video"), checked(encoding, Encoding, "encoding")
     video = video if scale is None else replace(video, auto_size=False)
     video = video if size is None else replace(video, size=size)
-    settings = _settings(model, scale, options)
+    settings = complete_options(model, scale, options)
     origin = as_path(source, "source")
     label = video.size or f"x{settings.scale:g}"
     output = (
@@ -98,7 +106,8 @@ def upscale(
     )
     order = Order(origin, output, settings.scale, encoding, video, overwrite, restart, checked_stages(stages))
     plan, finished = plan_run(order)
-    upscaler = _upscaler(model, settings, device, precision, report, engine, video.effective_size)
+    backend = Backend(device, precision, engine)
+    upscaler = load_for_job(model, settings, video, deciding_factor(plan), backend, report)
     if report and video.fps != VideoOptions.fps and not is_sequence(origin):
         report("note: fps: without effect, it is the rate of an image sequence; interpolate raises that of a video")
     asked = {"precision": precision, "engine": engine}
@@ -186,8 +195,9 @@ def upscale_image(
     from osediff_video.images.image_file import read_image, write_image
     from osediff_video.images.restore import check_nothing_is_lost, check_size_fits, restore_color
 
-    settings = _settings(model, scale, options)
+    settings = complete_options(model, scale, options)
     stages = checked_stages(stages)
+    load = partial(load_for_job, model, settings, None, backend=Backend(device, precision, engine), report=report)
     if as_published is not None:
         if stages:
             raise ValueError("stages: as_published follows the published code alone; leave one of them out")
@@ -199,12 +209,12 @@ def upscale_image(
             raise TypeError("target: an array is returned, not written; leave target out, or give a path as source")
         image = ArraySource([source]).first
         if as_published is not None:
-            upscaler = _upscaler(model, settings, device, precision, report, engine)
+            upscaler = load(None, as_published=True)
             from image_core.upscalers.as_published import upscale_as_published  # imports torch
 
             return upscale_as_published(upscaler, image, as_published)
         shape = output_size(image.shape[0], image.shape[1], settings.scale, size)
-        upscaler = _upscaler(model, settings, device, precision, report, engine, size)
+        upscaler = load(factor_between(image.shape, shape), any_factor=bool(size))
         image, notes = restore_color(image, settings.restore_color, force=settings.force_color)
         for note in notes:
             upscaler.report(f"note: {note}")
@@ -223,7 +233,8 @@ def upscale_image(
         check_nothing_is_lost(file, output, as_published is not None)
     shape = output_size(file.image.shape[0], file.image.shape[1], settings.scale, size)
     check_size_fits(output, shape)
-    upscaler = _upscaler(model, settings, device, precision, report, engine, size)
+    factor = factor_between(file.image.shape, shape)
+    upscaler = load(factor, any_factor=bool(size), as_published=as_published is not None)
     result, notes = make_image_file(upscaler, file, origin, output, shape, as_published, record, stages)
     for note in notes if report else ():
         report(add_prefix(f"{origin}: ", note))  # type: ignore[misc]
@@ -288,7 +299,7 @@ def upscale_frames(
     """
     video = checked(video, VideoOptions, "video")
     video = video if size is None else replace(video, size=size)
-    settings = _settings(model, scale, options)
+    settings = complete_options(model, scale, options)
     if video.deinterlace not in ("auto", "off"):
         warnings.warn("deinterlace has no effect on frames in memory; pass the file to upscale", stacklevel=2)
     if not 0 < fps <= MAX_FPS:
@@ -300,15 +311,13 @@ def upscale_frames(
     arrays = ArraySource(frames, exact_rate(Fraction(fps)))
     arrays.info = with_aspect(arrays.info, None if video.aspect == AUTO_ASPECT else video.aspect)
     source = cropped_images(arrays, video.crop)
-    upscaler = _upscaler(model, settings, device, precision, report, engine, video.size)
-    as_images = Order(PIPE, Path(), upscaler.options.scale, options=replace(video, auto_size=False))
+    as_images = Order(PIPE, Path(), settings.scale, options=replace(video, auto_size=False))
     height, width = video_size(source.info, as_images)  # with square pixels, since an array has no tag
     # planned as a pipe, which comes once too; what it would encode is not used
-    order = Order(
-        PIPE, PIPE, upscaler.options.scale, options=replace(video, pipe_format="y4m"), stages=checked_stages(stages)
-    )
+    order = Order(PIPE, PIPE, settings.scale, options=replace(video, pipe_format="y4m"), stages=checked_stages(stages))
     plan = plan_pipe(source, order, height, width)
-    upscaler = choose_job_model(plan, upscaler)
+    loaded = load_for_job(model, settings, video, deciding_factor(plan), Backend(device, precision, engine), report)
+    upscaler = choose_job_model(plan, loaded)
     pipeline = build_pipeline(plan, upscaler)
 
     def results() -> Generator[ImageArray, None, None]:
@@ -329,7 +338,7 @@ def as_path(value: object, name: str) -> Path:
     raise TypeError(f"{name}: expected a str or a path, got {value!r} of type {type(value).__name__}")
 
 
-def _settings(model: str | Upscaler, scale: float | None, options: UpscaleOptions | None) -> UpscaleOptions:
+def complete_options(model: str | Upscaler, scale: float | None, options: UpscaleOptions | None) -> UpscaleOptions:
     """Return the settings that hold. Raises TypeError, ValueError."""
     if not isinstance(model, str | PathLike | Upscaler):
         raise TypeError(f"model: expected a name, a folder or an Upscaler, got a {type(model).__name__}")
@@ -345,17 +354,20 @@ def _settings(model: str | Upscaler, scale: float | None, options: UpscaleOption
     return replace(given, scale=float(scale))
 
 
-def _upscaler(
+def load_for_job(
     model: str | Upscaler,
     settings: UpscaleOptions,
-    device: str,
-    precision: Precision,
+    video: VideoOptions | None,
+    factor: float | None,
+    backend: Backend,
     report: Callable[[str], None] | None,
-    engine: Engine,
-    size: str | None = None,
+    any_factor: bool = False,
+    as_published: bool = False,
 ) -> Upscaler:
+    """Check a job, then load its model. The arguments and errors are those of `resolve_job` and `load_upscaler`."""
     if isinstance(model, Upscaler):
-        return model if settings == model.options else model.with_options(settings)
-    return load_upscaler(
-        model, settings, device=device, precision=precision, report=report, engine=engine, any_factor=bool(size)
-    )
+        model = model if settings == model.options else model.with_options(settings)
+        report = report or model.report
+    arguments: dict[str, Any] = backend._asdict() | {"any_factor": any_factor or bool(video and video.effective_size)}
+    resolve_job(model, settings, video, factor=factor, as_published=as_published, **arguments).accept(report)
+    return model if isinstance(model, Upscaler) else load_upscaler(model, settings, report=report, **arguments)

@@ -7,17 +7,17 @@ A model's "first stage" is its compact network. docs/architecture.md says what e
 from dataclasses import replace
 from pathlib import Path
 
-from image_core.errors import CheckpointError
 from image_core.upscalers.by_name import load_recurrence
 from image_core.upscalers.clips import ClipUpscaler
 from image_core.upscalers.interface import Upscaler
-from image_core.upscalers.restored import RestoredUpscaler, get_first_stage, get_start_size
+from image_core.upscalers.restored import get_first_stage, get_start_size
 from osediff_video.flow.estimate import Estimator, count_flow_threads
 from osediff_video.job.folder import Job
 from osediff_video.media.reading.reader import VideoSource
 from osediff_video.media.yuv import sampling_of
 from osediff_video.options import VideoOptions
 from osediff_video.plan import VideoPlan
+from osediff_video.resolve.job import resolve_job
 from osediff_video.runner.analysis import Analysis
 from osediff_video.runner.chroma_shift import build_chroma_shift
 from osediff_video.runner.damage import create_tracker
@@ -151,10 +151,10 @@ def list_image_stages(model: Upscaler) -> list[Stage]:
 def build_pipeline(plan: VideoPlan, model: Upscaler, job: Job | None = None) -> Pipeline:
     """Read the files that the options name, and connect the stages. Raises MediaError or CheckpointError."""
     options, known = plan.options, job.first_pass.cuts if job and job.first_pass else None
-    check_chain(options, model)
+    resolve_job(model, video=options).accept()  # the loaded class may lack what its kind has declared
     if model.estimator and plan.upscaled_size == plan.source_format.size:  # --size counts as --scale 1 for auto
         model = model.with_options(replace(model.options, scale=1))
-    needs_cuts = bool(plan.stages or options.interpolates) or (model.estimator is not None and not options.realtime)
+    needs_cuts = bool(plan.stages) or (model.estimator is not None and not options.realtime)
     scenes = Scenes(options, known, model.report, needs_cuts or isinstance(model, ClipUpscaler))
     overrides = SceneOverrides(scenes.shots, options, model)
     scenes.marks_cuts |= overrides.needs_cuts
@@ -162,38 +162,6 @@ def build_pipeline(plan: VideoPlan, model: Upscaler, job: Job | None = None) -> 
     fading = create_fading_tracker(plan, overrides, job)
     analysis = Analysis(plan, scenes, create_tracker(plan, model, scenes, job), fading=fading)
     return Pipeline(plan, analysis, stages, model, find_pace(stages))
-
-
-def check_chain(options: VideoOptions, model: Upscaler) -> None:
-    """Refuse options that the model cannot serve, and report those without effect. Raises CheckpointError."""
-    if isinstance(model.model if isinstance(model, RestoredUpscaler) else model, ClipUpscaler):
-        check_clip_chain(options, model)
-    if options.uncertainty:
-        model.require_latent("--uncertainty")
-    if options.fuse and model.has_detail and get_first_stage(model) is None:
-        model.require_latent("--fuse")
-    if options.realtime and (model.prefilter or (get_first_stage(model) and model.has_detail and not model.is_cascade)):
-        cause = "--prefilter" if model.options.prefilter else f"--model {model.name}"
-        raise CheckpointError(f"--realtime cannot keep its deadlines with {cause}; leave one of them out")
-    skips_frames = options.detail_every not in (None, 1)
-    if not (model.has_detail or get_first_stage(model)) and (skips_frames or options.fuse or options.realtime):
-        model.report("note: --detail-every, --fuse, --realtime and --temporal do nothing without a model")
-    elif skips_frames and not model.has_detail:
-        model.report(f"note: --detail-every has no effect with {model.name}, which runs on every frame")
-
-
-def check_clip_chain(options: VideoOptions, model: Upscaler) -> None:
-    """Do as `check_chain` for a model that reads clips."""
-    if options.realtime:
-        raise CheckpointError(f"{model.name} reads whole clips, so it cannot run with --realtime; use --model lite-x2")
-    if isinstance(model, RestoredUpscaler):
-        raise CheckpointError(
-            f"{model.name} restores a video by itself; leave out --prefilter {model.options.prefilter}"
-        )
-    if options.detail_every not in (None, 1):
-        model.report(f"note: --detail-every has no effect with {model.name}, which runs on every frame")
-    if options.temporal_strength != VideoOptions.temporal_strength:
-        model.report(f"note: --temporal-strength has no effect with {model.name}, which needs no temporal filter")
 
 
 def load_flow_estimator(options: VideoOptions, model: Upscaler) -> Estimator | None:

@@ -8,6 +8,7 @@ from fractions import Fraction
 from pathlib import Path
 from typing import TYPE_CHECKING, Literal, get_args
 
+from image_core import needs
 from image_core.compat.former import deprecated_names
 from image_core.option_spec import (
     ENCODING,
@@ -50,6 +51,7 @@ Deinterlace = Literal["auto", "fields", "film", "on", "off"]
 PipeFormat = Literal["matroska", "nut", "y4m"]
 
 NO_TEMPORAL = {"temporal": "off"}
+SKIPPING = ("auto", *range(2, 9))
 WRITE_FILES = ("upscale", "plan", "watch")
 TRIM = ("upscale", "plan", "probe")
 WRITE_MAPS = ("upscale", "plan")
@@ -92,11 +94,12 @@ class VideoOptions:
     )
     temporal: Temporal = option(
         "pixel", help="Flicker reduction: pixel averages the model's results along the optical flow; latent also "
-        "blends inside the model (slower).", group=TEMPORAL,
+        "blends inside the model (slower).", group=TEMPORAL, needs=(needs.LATENT.when("latent"),),
     )
     temporal_strength: float = option(
         0.7, help="Amount of flicker reduction: the weight of neighbouring frames in --temporal.",
         range=(0, 1), exclusive=True, group=TEMPORAL, per_scene=True, ignored_if=NO_TEMPORAL,
+        needs=(needs.NETWORK, needs.FILTERING),
     )
     shots: str | None = option(
         None, help="TOML file with settings for individual scenes.",
@@ -105,6 +108,7 @@ class VideoOptions:
     uncertainty: str | None = option(
         None, help="Folder for a map of per-pixel uncertainty of each frame.",
         metavar="FOLDER", group=UNCERTAINTY, rare=True, web=False, commands=WRITE_MAPS, in_presets=False,
+        needs=(needs.LATENT,),
     )
     draws: int = option(
         Draws.count, help="Results that --uncertainty compares; the model runs once more for each.",
@@ -132,6 +136,7 @@ class VideoOptions:
     realtime: bool = option(
         False, help="Keep up with a live source on standard output: frames for which the model has no time are only "
         "resized.", group=OUTPUT, rare=True, web=False, commands=("upscale",), in_presets=False,
+        needs=(needs.FRAMES, needs.DEADLINES, needs.NETWORK),
     )
     latency_s: float = option(
         0.5, help="Seconds that --realtime may write a frame after it is due.", range=(0.05, 60), flag="--latency",
@@ -150,6 +155,7 @@ class VideoOptions:
         None, help="Multi-frame super-resolution: the restoration network also reads neighbouring frames. With "
         "sd21, it puts that network first. Needs --temporal.",
         unset="on with the lite models and best", group=TEMPORAL, web=False, before=False,
+        needs=(needs.FUSION.when(True), needs.NETWORK),
     )
     record: bool = option(
         True, help="Write provenance metadata into the output: version, model and scale.",
@@ -173,6 +179,7 @@ class VideoOptions:
         True, help="With the bundled models and best, keep the result for frames and regions that differ only by "
         "codec noise: faster on animation, lectures and fixed cameras.",
         label="Reuse still regions", group=TEMPORAL, rare=True, ignored_if=NO_TEMPORAL, before=False,
+        needs=(needs.NETWORK, needs.FIRST_STAGE),
     )
     aspect: str | None = option(
         None, help="Aspect ratio of a source that looks stretched, such as 4:3, 16:9 or 2.35. It describes the whole "
@@ -184,7 +191,7 @@ class VideoOptions:
     grain: float | Literal["auto"] | None = option(
         None, help="Fine luma grain to add last, as its deviation in 8-bit code values: about 1.5 hides waxy skin and "
         "foliage. Black bars and flat graphics get none; auto adds it only where live action is smooth.",
-        unset="auto with best, else 0", range=(0, 10), rare=True, per_scene=True, before=0.0,
+        unset="auto with best, else 0", range=(0, 10), rare=True, per_scene=True, before=0.0, stage="add grain",
     )
     detection: int = option(
         2, help="Internal: version of the black bar detection. A resumed job keeps the one it began with, so "
@@ -194,18 +201,19 @@ class VideoOptions:
     guard: bool | None = option(
         None, help="Fidelity guard: put back what the model erased and noise cannot explain, such as rain and stars, "
         "and remove ghosts of moving objects.", unset="on with the lite models, best and --prefilter lite-x2",
-        label="Fidelity guard", group=RESTORATION, per_scene=True, before=False,
+        label="Fidelity guard", group=RESTORATION, per_scene=True, before=False, stage="put back erased content",
     )
     detail_every: int | Literal["auto"] | None = option(
         None, help="Run the model on every Nth frame only, and carry its detail to the others along the optical flow: "
         "faster. auto follows the motion. Not for the x2 models.", unset="auto with lite and best, else 1",
         range=(1, 8), group=TEMPORAL, rare=True, before=1,
+        needs=(needs.NETWORK.when(*SKIPPING), needs.SKIPPING.when(*SKIPPING)),
     )
     interpolate: str | None = option(
         None, help="Raise the frame rate, such as to 60 or by 2x. New frames are computed from the motion, up to 240 "
         "fps. Duplicate frames are replaced too.", unset="off", label="Frame interpolation", short_help=True,
         metavar="2x|RATE", choices=("2x", "3x", "4x", "50", "60", "none"), convert=parse_interpolation,
-        group=SIZE, rare=True,
+        group=SIZE, rare=True, stage="raise the frame rate", uses_cuts=True,
     )
     deinterlacer: Literal["auto", "network", "bwdif"] = option(
         "auto", help="What fills the missing lines of a field: the bundled network, or FFmpeg's bwdif, which is "
@@ -214,29 +222,32 @@ class VideoOptions:
     )
     deflicker: bool = option(
         False, help="Steady the brightness and colour from frame to frame, as old film needs. Fades and flashes stay.",
-        group=RESTORATION, rare=True, per_scene=True,
+        group=RESTORATION, rare=True, per_scene=True, stage="remove flicker", uses_cuts=True,
     )
     despot: bool = option(
         False, help="Remove dust, blotches, hairs and tape dropouts that appear on one frame and its duplicates.",
-        group=RESTORATION, rare=True, per_scene=True,
+        group=RESTORATION, rare=True, per_scene=True, stage="remove dirt", uses_cuts=True,
     )
     stabilize: bool = option(
         False, help="Remove camera shake and gate weave, and keep pans. Zooms in by up to 15% to hide the borders.",
-        group=RESTORATION, rare=True, per_scene=True,
+        group=RESTORATION, rare=True, per_scene=True, stage="stabilize", uses_cuts=True,
     )
     slow_motion: str | None = option(
         None, help="Make the video this many times as long, up to 16, at the same frame rate. Audio is time-stretched "
         "without changing pitch; subtitles and chapters are retimed.", unset="off",
         metavar="FACTOR", choices=("2", "4", "8", "none"), convert=parse_slowdown, group=SIZE, rare=True,
+        stage="slow down", uses_cuts=True,
     )
     chroma_shift: str | None = option(
         None, help="Move the colour X pixels right and Y down, back onto its edges; a tape usually needs negative "
         "values. auto measures them.", unset="off",
         metavar="auto|X,Y", choices=("auto", "none"), convert=parse_chroma_shift, group=RESTORATION, rare=True,
+        stage="align colour",
     )
     dedot: bool = option(
         False, help="Remove the dot crawl and rainbows of composite video, NTSC or PAL, where the picture is still.",
         label="Remove dot crawl", group=RESTORATION, rare=True, per_scene=True,
+        stage="remove dot crawl", uses_cuts=True,
     )
     audio: Literal["copy", "aac"] = option(
         "copy", help="Audio: copy keeps it wherever the container can hold it; aac converts it for any TV or browser.",
@@ -343,6 +354,12 @@ def torch_settings(options: VideoOptions) -> list[str]:
 def option_specs() -> tuple[OptionSpec, ...]:
     """Return the options of `UpscaleOptions`, `VideoOptions` and `Encoding`, in the order of their fields."""
     return specs_of(UpscaleOptions) + specs_of(VideoOptions) + specs_of(Encoding)
+
+
+def list_stage_options(*settings: UpscaleOptions | VideoOptions) -> list[OptionSpec]:
+    """Return the options that turn on a stage in these settings."""
+    values = {name: value for one in settings for name, value in vars(one).items()}
+    return [spec for spec in specs_of(VideoOptions) + specs_of(UpscaleOptions) if spec.stage and values.get(spec.name)]
 
 
 if not TYPE_CHECKING:  # which would accept any name

@@ -9,7 +9,7 @@ from pathlib import Path
 from image_core.device.installation import require_torch
 from image_core.errors import OutputError, StageError
 from image_core.images import factor_between, scaled_size
-from image_core.options import MAX_SCALE, MIN_SCALE
+from image_core.options import MAX_SCALE, MIN_SCALE, list_latent_flags
 from osediff_video.encoding import Encoding
 from osediff_video.media.container import open_container
 from osediff_video.media.file_metadata import list_animation_losses
@@ -196,7 +196,7 @@ def interpolate_format(info: VideoInfo, order: Order, before: Format) -> Format:
 
 def deciding_factor(plan: VideoPlan) -> float:
     """Return the upscale factor by which a model is chosen; infinite where only a one-step model will do."""
-    if plan.options.temporal == "latent" or plan.options.uncertainty:
+    if list_latent_flags(plan.options):
         return math.inf
     return factor_between((plan.info.height, plan.info.width), plan.upscaled_size)
 

@@ -27,7 +27,8 @@ from osediff_video.media.verify import Verification
 from osediff_video.media.writing.stdout import write_pipe
 from osediff_video.missing_segments import make_segments
 from osediff_video.options import Order, VideoOptions
-from osediff_video.plan import VideoPlan
+from osediff_video.plan import VideoPlan, deciding_factor
+from osediff_video.resolve.job import resolve_job
 from osediff_video.runner.pipeline import Numbered
 from osediff_video.stages.pace import InTime
 from osediff_video.suffixes import PIPE
@@ -151,6 +152,7 @@ def upscale_video(
     """
     order = Order(source, target, upscaler.options.scale, encoding, options, overwrite, restart)
     plan, finished = plan_run(order)
+    resolve_job(upscaler, video=options, factor=deciding_factor(plan)).accept(upscaler.report)
     return upscale_planned(plan, upscaler, finished, progress=progress, planned=planned)
 
 

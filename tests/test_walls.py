@@ -115,7 +115,7 @@ VIDEO_LAYERS = [
     "compat",
     "options",
     "shots metrics planes",
-    "sources",
+    "sources resolve",
     "stages",
     "plan",
     "job",
@@ -142,7 +142,8 @@ def imported_modules(path):
 
 
 CORE_LAYERS = [
-    "errors remarks option_spec options images color storage kinds controls step compat.former compat.bundles",
+    "errors remarks option_spec needs options capabilities images color storage kinds controls step compat.former "
+    "compat.bundles",
     "device bundle architecture autoencoder generator pisa_sr unets lora perceptual models.identity",
     "kernel prompts seedvr2",
     "local_strength compact.doubler compact.shape compact.estimator compact.weights engines.interface",

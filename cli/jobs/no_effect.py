@@ -1,6 +1,7 @@
 """Report typed options that have no effect with the other options or on this kind of source.
 
-What depends on the content of a video is reported with its plan, see `osediff_video.sources.no_effect`.
+What depends on the content of a video is reported with its plan, see `osediff_video.sources.no_effect`. What depends
+on the model is reported by `resolve_job`.
 """
 
 from collections.abc import Callable, Iterator, Mapping
@@ -11,9 +12,6 @@ import click
 from click.core import ParameterSource
 
 from cli.jobs.typed import names_folder
-from image_core.controls import Controls
-from image_core.errors import OseDiffError
-from image_core.kinds import COMMUNITY, ONNX, PULLED
 from osediff_video.options import option_specs
 from osediff_video.suffixes import PIPE, is_image, is_pattern, is_photo
 
@@ -56,48 +54,6 @@ def names_file(values: Values) -> bool:
     return output is not None and (output == PIPE or (bool(output.suffix) and not names_folder(output)))
 
 
-def reads_no_text(values: Values) -> bool:
-    """Return whether the model is one of those that have neither a text encoder nor a tagger."""
-    from image_core.models.catalogue import find_model
-
-    try:
-        return not find_model(values["model"]).kind.is_large
-    except OseDiffError:  # loading it reports that
-        return False
-
-
-def has_no_grid(values: Values) -> bool:
-    """Return whether the model is one of ours, from which no grid is removed."""
-    from image_core.models.catalogue import find_model
-
-    try:
-        return find_model(values["model"]).config.kind not in (COMMUNITY, PULLED, ONNX)
-    except OseDiffError:  # loading it reports that
-        return False
-
-
-def ignores_cuts(values: Values) -> bool:
-    """Return whether nothing is done per shot: blending, settings, smoothed colours or prompts."""
-    is_unused = values["temporal"] == "off" and not values["shots"] and values["color_fix"] != "adain"
-    repairs = any(map(values.get, ("deflicker", "despot", "stabilize", "restore_color", "dedot", "faces")))
-    return is_unused and not repairs and reads_no_text(values)
-
-
-def skips_restoration(values: Values) -> bool:
-    """Return whether --strength 0 leaves nothing of the restoration; that of a first stage stays."""
-    if values.get("strength") != 0:
-        return False
-
-    from image_core.models.catalogue import find_model
-    from image_core.models.prefilters import find_prefilters
-
-    try:
-        model = find_model(values["model"])
-        return not (model.is_cascade or find_prefilters(model, values.get("prefilter")).restorer)
-    except OseDiffError:  # loading it reports that
-        return False
-
-
 def declared_rule(name: str, other: str, value: Any) -> Rule:
     """Return the rule for an option whose field says that it has no effect when another has this value."""
     state = "not given" if value is None else "off" if value is False else "on" if value is True else value
@@ -117,11 +73,6 @@ RULES: tuple[Rule, ...] = (
     ("draws", lambda v: not v.get("uncertainty", True), "it is for --uncertainty"),
     ("seed", lambda v: not (v.get("uncertainty", True) or v.get("as_published")), "it is for --uncertainty"),
     *(declared_rule(name, *pair) for name, spec in FLAGS.items() for pair in spec.ignored_if.items()),
-    (" ".join(Controls._fields), skips_restoration, "--strength is 0"),
-    ("strength adaptive color_fix keep_tones temporal_strength reuse tile_px batch precision engine",
-     lambda v: v.get("model") == "none", "--model none only resizes"),
-    ("keep_grid", has_no_grid, "it is for best and community models"),
-    ("cuts", lambda v: not (v.get("interpolate") or v.get("slow_motion")) and ignores_cuts(v), "--temporal is off"),
     ("kind", lambda v: v.get("as_published") and v["kind"] != "png", "--as-published writes PNG"),
     ("kind", lambda v: names_file(v) and is_image(v["output"]), "the name given to --output decides"),
     ("naming", names_file, "the name given to --output decides"),

@@ -20,6 +20,7 @@ from cli.web_ui.queue import OPEN, Entry, Queue
 from cli.web_ui.request import NO_PRESET, Request
 from cli.web_ui.work import build_task
 from osediff_video import (
+    CheckpointError,
     ChosenModel,
     Damage,
     ImagePlan,
@@ -151,7 +152,6 @@ class Actions:
             plan = probe(
                 source,
                 self.target(usual, controls, str(source)),
-                model=request.model,
                 scale=options.scale,
                 overwrite=True,  # `add` refuses an existing file
                 video=video,
@@ -159,7 +159,10 @@ class Actions:
             )
         model = chosen_model(plan, options, model=request.model)
         request = replace(request.without(model.lacks), target=str(plan.target), is_image=isinstance(plan, ImagePlan))
-        return Looked(request, plan, model, disabled_controls(request, model, plan), build_task(request))
+        task = build_task(request)
+        for refusal in chosen_model(plan, task.options, model=request.model, video=task.video).refusals:
+            raise CheckpointError(refusal)
+        return Looked(request, plan, model, disabled_controls(request, model, plan), task)
 
     def check(self, controls: Controls) -> dict[str, Any]:
         """Return the controls that do not apply, while no source is open. Raises OseDiffError."""

@@ -18,6 +18,11 @@ def overridden(request: Request) -> dict[str, str]:
     return {"crf": "Bitrate decides the quality."} if encoding.bitrate else {}
 
 
+def cut_advice(reason: str) -> str:
+    """Return a refusal without its advice to leave the option out, which a disabled control has followed."""
+    return reason.partition("; ")[0]
+
+
 def disabled_controls(request: Request, model: ChosenModel, plan: VideoPlan | ImagePlan | None) -> dict[str, str]:
     """Return the reason for each control that has no effect, by its name. Raises ValueError."""
     values, specs = request.values(), offered_options()
@@ -27,8 +32,8 @@ def disabled_controls(request: Request, model: ChosenModel, plan: VideoPlan | Im
         for other, value in spec.ignored_if.items()
         if other in values and values[other] == value and control_name(other) != control_name(name)
     }
-    lacking = "Needs a model." if request.model == "none" else f"Not available with {model.name}."
-    reasons |= dict.fromkeys(model.lacks, lacking) | overridden(request)
+    reasons |= {name: f"Not available: {reworded(cut_advice(reason))}." for name, reason in model.reasons.items()}
+    reasons |= overridden(request)
     if isinstance(plan, VideoPlan):
         if plan.path.is_dir() or plan.path.suffix.lower() in ANIMATIONS:
             reasons["deinterlace"] = "Image sequences and animations are progressive."

@@ -25,6 +25,7 @@ class CompactUpscaler(Upscaler):
     """
 
     has_detail = False
+    has_first_stage = True
 
     def __init__(self, spec: LoadSpec) -> None:
         bundle = spec.bundle

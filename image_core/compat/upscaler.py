@@ -1,16 +1,18 @@
 """Keep the constructor of `Upscaler` working, and subclasses written as docs/adding.md of 0.3.0 described them."""
 
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from importlib import import_module
 from typing import Any
 
 from torch import Tensor
 
+from image_core.capabilities import Capabilities
 from image_core.device.memory import Planner, Workload
 from image_core.device.scheduler import Scheduler
 from image_core.device.transfer import upload
 from image_core.device.workers import WorkerLayout
+from image_core.errors import CheckpointError
 from image_core.generator import Generator
 from image_core.options import UpscaleOptions
 from image_core.upscalers.interface import Batch, Prediction, Upscaler
@@ -91,9 +93,13 @@ class Adapter(Upscaler):
     def arrived(self, images: Sequence[Any]) -> Sequence[Any] | Tensor:
         return images if self.device_type == "cpu" else upload(images, self.device)
 
-    def require_latent(self, feature: str) -> Upscaler:
-        getattr(self, "need_latent", str)(feature)
-        return self
+    @property
+    def capabilities(self) -> Capabilities:
+        try:
+            getattr(self, "need_latent", str)("a latent")
+        except CheckpointError:
+            return replace(super().capabilities, has_latent=False)
+        return super().capabilities
 
 
 @dataclass(frozen=True)

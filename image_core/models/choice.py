@@ -21,7 +21,7 @@ from image_core.models.catalogue import (
     require_torch_for_model,
     resolve_tier,
 )
-from image_core.options import Engine, Precision, UpscaleOptions, diffusion_settings
+from image_core.options import Engine, Precision, UpscaleOptions, list_latent_flags
 from image_core.vulkan.gpus import find_gpu
 
 MAX_COMPACT_FACTOR = 3.05
@@ -211,7 +211,7 @@ def choose_between(
     one_step: str, compact: str, factor: float, options: UpscaleOptions, precision: Precision, engine: Engine
 ) -> str:
     """Return the better of two models. Raises ModelNotFoundError for options that need torch where it is missing."""
-    for flag in set(diffusion_settings(options)) - {"--fast"}:
+    for flag in set(list_latent_flags(options)) - {"--fast"}:
         require_torch(flag, "leave it out")
     return compact if compact_suits(factor, options, precision, engine) else one_step
 
@@ -223,5 +223,5 @@ def is_partner(name: str) -> bool:
 
 def compact_suits(factor: float, options: UpscaleOptions, precision: Precision, engine: Engine) -> bool:
     """Return whether a compact model has all that is asked for, and is better."""
-    supported = precision != "mixed" and not engine.startswith("openvino") and not diffusion_settings(options)
+    supported = precision != "mixed" and not engine.startswith("openvino") and not list_latent_flags(options)
     return supported and factor <= MAX_COMPACT_FACTOR

@@ -54,6 +54,18 @@ def find_file(name: str) -> Path:
     return path
 
 
+def find_face_models(name: str) -> tuple[Path, str]:
+    """Return the detector and the restorer that a value of `--faces` stands for. Raises ModelNotFoundError."""
+    detector = find_file(DETECTOR)
+    if name == "auto":
+        return detector, str(find_file(RESTORER))
+    if name == "sd21-face":
+        catalogue.find_model(name)
+    elif not Path(name).exists() and name not in catalogue.usable_names():
+        raise ModelNotFoundError(f"--faces {name}: expected auto, sd21-face, none, or the file of a face model")
+    return detector, name
+
+
 def pull_files(offline: bool = False, report: Callable[[str], None] = lambda _: None) -> Path:
     """Download what is missing or damaged, and return the folder. Raises DownloadError."""
     from image_core.models.hub import Fetcher  # the Hub's client is slow to import

@@ -1,6 +1,5 @@
 """Find the models that run before a model: those that its description and `--prefilter` name."""
 
-from collections.abc import Callable
 from typing import NamedTuple
 
 from image_core.bundle import Bundle
@@ -15,17 +14,23 @@ class Prefilters(NamedTuple):
     """Hold them in their order.
 
     x1: a name; its result replaces the source. restorer: its result is the base of the model's, and has the controls.
+    is_redundant: a restorer was named for a model that includes one.
     """
 
     x1: str | None
     restorer: Bundle | None
+    is_redundant: bool = False
 
 
-def find_prefilters(model: Bundle, name: str | None, report: Callable[[str], None] = lambda _: None) -> Prefilters:
+NO_PREFILTERS = Prefilters(None, None)
+
+
+def find_prefilters(model: Bundle, name: str | None) -> Prefilters:
     """Return the prefilters of a model. name: the value of `--prefilter`. Raises as `find_model`."""
     x1 = restorer = None
+    is_redundant = False
     for asked in (str(one) for one in (model.config.prefilter, name) if one is not None):
-        if asked in entries() and entries()[asked].scale == 1:  # a plan does not need its download
+        if asked in entries() and entries()[asked].scale == 1:  # it may still have to be downloaded
             if entries()[asked].needs_torch:
                 require_torch(f"the model {asked}", "leave it out")
             x1 = asked
@@ -40,5 +45,5 @@ def find_prefilters(model: Bundle, name: str | None, report: Callable[[str], Non
         elif model.restoration is None:
             restorer = found
         else:
-            report(f"note: --prefilter {config.name}: without effect, {model.config.name} includes the restoration")
-    return Prefilters(x1, restorer)
+            is_redundant = True
+    return Prefilters(x1, restorer, is_redundant)

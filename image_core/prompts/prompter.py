@@ -7,7 +7,7 @@ import torch
 from torch import Tensor
 
 from image_core.device.memory import attempt, empty_cache
-from image_core.errors import CheckpointError, OutOfMemoryError
+from image_core.errors import OutOfMemoryError
 from image_core.images import to_images
 from image_core.options import UpscaleOptions
 from image_core.prompts.embedding import Prompts
@@ -64,34 +64,20 @@ class Prompter:
 def load_prompter(prompts: Prompts, options: UpscaleOptions) -> Prompter | None:
     """Load the tagger of a model; None where all images get the same prompt. "auto" is tags where there is a tagger.
 
-    Raises CheckpointError for tags without a tagger, ModelNotFoundError for text without the extra `ocr`.
+    Raises CheckpointError for a missing or damaged tagger, ModelNotFoundError for text without the extra `ocr`.
     """
     bundle, mode = prompts.bundle, options.prompt_mode
     if mode in ("fixed", "none") or (mode == "auto" and not bundle.has_tagger):
         return None
-    if not bundle.has_tagger:
-        raise CheckpointError(
-            f"the model {bundle.config.name} has no tagger, so it cannot tell what an image shows; use --prompt-mode "
-            "fixed, or make a model that has one: osediff-video models pull sd21 --tagger, or import with --tagger"
-        )
     reader = load_reader() if mode == "tags+text" else None
     # float32 whatever the model runs in: tags must not depend on it
     return Prompter(prompts, load_tagger(bundle.path / "tagger", prompts.device), options.prompt or "", reader)
 
 
 def negative_embedding(prompts: Prompts, options: UpscaleOptions) -> Tensor | None:
-    """Return what guidance leads away from, (1, L, D); None at guidance 1. Says what guidance costs.
-
-    Raises CheckpointError for a model to which all prompts are one.
-    """
+    """Return what guidance leads away from, (1, L, D); None at guidance 1. Says what guidance costs."""
     if options.guidance == 1:
         return None
-    config = prompts.bundle.config
-    if "text_encoder/config.json" not in config.files and len(config.prompts) < 2:
-        raise CheckpointError(
-            f"{config.name} reads no prompts, so guidance {options.guidance:g} has nothing to lead away from; "
-            "leave it at 1, or choose a model that reads text"
-        )
     prompts.report(
         Remark(f"guidance {options.guidance:g}: two passes of the model's UNet for every image instead of one")
     )

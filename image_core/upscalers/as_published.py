@@ -10,6 +10,7 @@ The VAE takes the image whole, or in strips with the same result. Theirs tiles w
 OSEDiff, https://arxiv.org/abs/2406.08177, and its published test_osediff.py.
 """
 
+from dataclasses import replace
 from typing import cast
 
 import numpy as np
@@ -19,6 +20,7 @@ from PIL import Image
 from torch import Tensor
 
 from image_core.autoencoder import LATENT_PX
+from image_core.capabilities import require
 from image_core.color import fix_plane_colors
 from image_core.device.memory import Workload
 from image_core.device.transfer import download_images
@@ -26,9 +28,9 @@ from image_core.engines.interface import Step
 from image_core.engines.runner import DECODING_BEGINS
 from image_core.engines.torch_generator import TorchGenerator
 from image_core.engines.unet_tiles import predict_noise_in_tiles
-from image_core.errors import CheckpointError
 from image_core.generator import Unsure
 from image_core.images import ImageArray, Values, to_eight_bit, to_tensor
+from image_core.needs import OSEDIFF, TAGGER
 from image_core.options import AsPublished
 from image_core.prompts.prompter import Prompter
 from image_core.upscalers.interface import Upscaler
@@ -77,17 +79,12 @@ def upscale_as_published(
 def check_model(upscaler: Upscaler, embedding: Tensor | None = None) -> None:
     """Refuse a model that is not of the published kind. Raises CheckpointError."""
     upscaler = find_one_step(upscaler, "--as-published")
+    has_vae = isinstance(upscaler.generator.autoencoder, Unsure)
+    has_tags = embedding is not None or upscaler.prompter is not None
     name = upscaler.identity.split(" ")[0]
-    if upscaler.has_fidelity or not isinstance(upscaler.generator.autoencoder, Unsure):
-        raise CheckpointError(
-            f"the model {name} is not the published OSEDiff: add --model sd21 (after osediff-video models pull "
-            "sd21 --tagger), or leave --as-published out"
-        )
-    if embedding is None and upscaler.prompter is None:
-        raise CheckpointError(
-            f"the model {name} has no tagger, by which the published code describes every image; make a model that has "
-            "one: osediff-video models pull sd21 --tagger, or import with --tagger"
-        )
+    model = replace(upscaler.capabilities, name=name, takes_tiny_decoder=has_vae, has_tagger=has_tags)
+    for need in (OSEDIFF, TAGGER):
+        require(model, need, "--as-published")
 
 
 def prepare(image: ImageArray, scale: int, process_px: int = AsPublished.process_px) -> ImageArray:

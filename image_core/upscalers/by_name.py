@@ -6,24 +6,17 @@ from dataclasses import replace
 from functools import cache, partial
 from typing import Any, cast
 
+from image_core.capabilities import judge_backend, judge_options, raise_refusal
 from image_core.compact.upscaler import CompactUpscaler
 from image_core.controls import Controls, is_automatic
 from image_core.device.choice import AUTOENCODER_NAMES, DTYPE_NAMES
-from image_core.errors import CheckpointError
 from image_core.kernel.choice import NO_KERNEL
 from image_core.kinds import ONNX
 from image_core.models.catalogue import NO_MODEL, find_model
 from image_core.models.choice import Choice, automatic_models, choose_model, runs_on_vulkan
 from image_core.models.prefilters import find_prefilters
-from image_core.options import (
-    Engine,
-    Precision,
-    UpscaleOptions,
-    checked,
-    refuse_fidelity,
-    refuse_missing_controls,
-    with_defaults,
-)
+from image_core.models.read_capabilities import read_capabilities
+from image_core.options import Engine, Precision, UpscaleOptions, checked, with_defaults
 from image_core.remarks import Remark
 from image_core.upscalers.auto import AutoUpscaler, Candidates
 from image_core.upscalers.interface import Upscaler
@@ -79,16 +72,18 @@ def load_upscaler(
     def load_parts(name: str, settings: UpscaleOptions | None) -> tuple[Upscaler, str]:
         choice = choose_model(name, device, precision, report_once, engine, given.fast)
         settings = settings or UpscaleOptions(choice.bundle.config.scale)
+        prefilters = find_prefilters(choice.bundle, given.prefilter)
+        capabilities = read_capabilities(choice.bundle, prefilters)
+        raise_refusal(
+            [*judge_options(capabilities, settings), *judge_backend(capabilities, settings, precision, engine)]
+        )
         if choice.bundle is NO_MODEL:
             return load_resize(settings, report)
-        x1, restorer = find_prefilters(choice.bundle, given.prefilter, report)
+        x1, restorer, _ = prefilters
         first = None if x1 is None else load_before(x1, *place_prefilter(x1, choice, device))
         if restorer is None:
             upscaler, announcement = load_choice(choice, settings, report)
         else:
-            refuse_missing_controls(settings, restorer.config.name, restorer.config.controls)
-            if not choice.bundle.kind.has_fidelity:  # the strength is the chain's, so the model does not see it
-                refuse_fidelity(settings, choice.bundle.config.name)
             same_precision = "fp32" if precision == "fp32" else "auto"
             same_engine = choice.engine if engine == "torch" or choice.engine == "vulkan" else "auto"
             compact = cast(CompactUpscaler, load_before(str(restorer.path), choice.device, same_precision, same_engine))
@@ -96,6 +91,7 @@ def load_upscaler(
             upscaler = RestoredUpscaler(compact, second, with_defaults(settings, compact.defaults), is_cascade=False)
         if first is not None:
             put_before(upscaler, first)
+        upscaler.declared = capabilities
         return upscaler, announcement
 
     if (pair := automatic_models(str(model), device)) is not None:
@@ -124,9 +120,7 @@ def place_prefilter(name: str, main: Choice, device: str) -> tuple[str, Precisio
 
 
 def load_resize(options: UpscaleOptions, report: Callable[[str], None]) -> tuple[Upscaler, str]:
-    """Do as `load_choice` for `--model none`. Raises CheckpointError for options that need a model."""
-    if options.prefilter is not None:
-        raise CheckpointError(f"--model none restores nothing; in place of --prefilter use --model {options.prefilter}")
+    """Do as `load_choice` for `--model none`."""
     upscaler = load_bundle(NO_MODEL, options, device="cpu", dtype="float32", report=report)
     return upscaler, Remark(f"model: none. {NO_MODEL.config.description}")
 

@@ -8,7 +8,7 @@ import numpy as np
 
 from image_core.device.memory import Planner, Size, Workload
 from image_core.device.workers import THREADS, WorkerLayout
-from image_core.errors import CheckpointError, OutOfMemoryError
+from image_core.errors import OutOfMemoryError
 from image_core.images import ImageArray, Values, check_finite, with_depth
 from image_core.options import UpscaleOptions
 from image_core.upscalers.arrays import upsample
@@ -84,6 +84,7 @@ class ClipUpscaler(Upscaler):
     """
 
     generative = True
+    reads_clips = True
     planner: ClipPlanner
 
     def restore_clip(self, clip: Clip, workload: Workload) -> Values:
@@ -106,6 +107,3 @@ class ClipUpscaler(Upscaler):
         latents = self.restore_clip(Clip([request.image], batch.size), batch.workload)
         [result] = self.decode_latents(latents, batch.size, batch.workload)
         return self.finish_frame(result, request)
-
-    def require_latent(self, feature: str) -> Upscaler:
-        raise CheckpointError(f"{self.name} reads clips, and does not support {feature}; leave it out")

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple, Self
 
 import numpy as np
 
+from image_core.capabilities import Capabilities, judge_options, raise_refusal, require
 from image_core.color import ColorStats
 from image_core.controls import Controls, chosen_controls
 from image_core.device.installation import require_torch
@@ -19,13 +20,8 @@ from image_core.engines.interface import Engine, LoadSpec, Networks, Previous
 from image_core.errors import CheckpointError, NotFiniteError
 from image_core.images import ImageArray, Region, Values, factor_between, grey_as, peak, scaled_size
 from image_core.kernel.choice import NO_KERNEL
-from image_core.options import (
-    UpscaleOptions,
-    refuse_diffusion_settings,
-    refuse_fidelity,
-    refuse_missing_controls,
-    with_defaults,
-)
+from image_core.needs import LATENT
+from image_core.options import MAX_STRENGTH, UpscaleOptions, with_defaults
 
 if TYPE_CHECKING:
     import torch
@@ -33,6 +29,12 @@ if TYPE_CHECKING:
 
     from image_core.compact.estimator import DamageEstimator
     from image_core.prompts.prompter import Prompter
+
+ATTRIBUTES = (
+    "name", "has_latent", "has_detail", "has_first_stage", "is_cascade", "reads_clips", "generative", "has_fidelity",
+    "controls",
+)  # fmt: skip
+"""The capabilities that an `Upscaler` has as attributes."""
 
 
 @dataclass(frozen=True)
@@ -152,7 +154,10 @@ class Upscaler:
     prefilter: "Upscaler | None" = None
     """The x1 model that the options name. `__call__` applies it; `predict` does not."""
     default_color_fix = "none"
+    declared: Capabilities | None = None
+    """What its bundle says; see `capabilities`."""
     has_latent = is_cascade = can_skip_unet = False
+    has_first_stage = reads_clips = False
     generative = False
     """Whether it invents texture. A video then gets the temporal filter instead of the blend."""
     has_fidelity = False
@@ -299,13 +304,18 @@ class Upscaler:
     def color_fix(self) -> str:
         return self.default_color_fix if self.options.color_fix == "auto" else self.options.color_fix
 
+    @property
+    def capabilities(self) -> Capabilities:
+        """Return what the model can do: what its attributes say, and for the rest what its bundle does."""
+        usual = Capabilities(name=self.name, max_strength=MAX_STRENGTH if self.has_fidelity else 1.0)
+        own = {name: getattr(self, name) for name in ATTRIBUTES}
+        return replace(self.declared or usual, has_x1_prefilter=self.prefilter is not None, **own)
+
     def with_options(self, options: UpscaleOptions) -> "Upscaler":
         """Return the same model, its weights shared, with other options. Raises CheckpointError if it lacks one."""
-        if not self.has_latent:
-            refuse_diffusion_settings(options, self.name)
-        if not self.has_fidelity:
-            refuse_fidelity(options, self.name)
-        refuse_missing_controls(options, self.name, self.controls)
+        # what it holds already was checked, or chosen by the program
+        objections = judge_options(self.capabilities, options)
+        raise_refusal(one for one in objections if getattr(options, one.option) != getattr(self.options, one.option))
         if options.prefilter != self.options.prefilter:
             raise CheckpointError(f"{self.name} was loaded with another prefilter; load it again with these options")
         other = copy.copy(self)
@@ -316,7 +326,6 @@ class Upscaler:
         """Return the same model with numbers for the controls at auto: what its estimator found, else 0."""
         other = copy.copy(self)
         chosen = chosen_controls(self.options, found or Controls(), is_image, self.is_cascade)
-        # a number for a control that the model lacks would later be refused, as if the user had passed it
         offered = Controls._fields if self.estimator else self.controls
         other.options = replace(self.options, **{name: getattr(chosen, name) for name in offered})
         return other
@@ -334,5 +343,5 @@ class Upscaler:
         """Return a model with a latent, for the feature that is named. Raises CheckpointError."""
         if not self.has_latent:
             require_torch(feature, "leave it out")
-            raise CheckpointError(f"{feature} needs a model with a latent, which {self.name} has not; use --model lite")
+        require(self.capabilities, LATENT, feature)
         return self

@@ -7,18 +7,13 @@ from importlib import import_module
 from typing import TYPE_CHECKING
 
 from image_core.bundle import Bundle
+from image_core.capabilities import judge_options, raise_refusal
 from image_core.device.free_memory import free_bytes
 from image_core.device.memory import attempt, empty_cache
 from image_core.engines.interface import LoadSpec
-from image_core.errors import CheckpointError, ModelNotFoundError, OutOfMemoryError
-from image_core.options import (
-    Engine,
-    UpscaleOptions,
-    refuse_diffusion_settings,
-    refuse_fidelity,
-    refuse_missing_controls,
-    with_defaults,
-)
+from image_core.errors import OutOfMemoryError
+from image_core.models.read_capabilities import read_capabilities
+from image_core.options import Engine, UpscaleOptions, with_defaults
 from image_core.upscalers.interface import Upscaler
 
 if TYPE_CHECKING:
@@ -48,20 +43,11 @@ def load_bundle(
     Raises CheckpointError for damaged files or options that the model lacks, OutOfMemoryError for too small a device.
     """
     main, other = (str(one).removeprefix("torch.") for one in (dtype, autoencoder_dtype or dtype))
+    capabilities = read_capabilities(bundle)
+    raise_refusal(judge_options(capabilities, options))
     options = with_defaults(options, bundle.config.defaults)
     spec = LoadSpec(bundle, options, str(device), main, other, engine, report, gpu, int16, module, half)
     name, kind, device_type = bundle.config.name, bundle.kind, spec.device.partition(":")[0]
-    refuse_missing_controls(options, name, bundle.config.controls)
-    if not kind.has_fidelity:
-        refuse_fidelity(options, name)
-    if not kind.is_diffusion:
-        refuse_diffusion_settings(options, name)
-        if other != main:
-            raise CheckpointError(f"{name} has no autoencoder to run in another precision; leave out --precision mixed")
-    if options.compile and engine != "torch":
-        raise ModelNotFoundError(
-            f"engine {engine!r} is not compiled by torch; leave out --compile, or use --engine torch"
-        )
     with _LOADING_LARGE if kind.is_large else nullcontext():
         load: Callable[[LoadSpec], Upscaler] = import_module(kind.module).load
         upscaler, _ = attempt(lambda: load(spec))
@@ -76,6 +62,7 @@ def load_bundle(
     upscaler.defaults, upscaler.guarded, upscaler.grain = bundle.config.defaults, kind.guarded, bundle.config.grain
     upscaler.deinterlacer = bundle.config.deinterlacer
     upscaler.has_fidelity = kind.has_fidelity
+    upscaler.declared = capabilities
     if bundle.config.prefilter:
         upscaler.carries_detail = True
     return upscaler

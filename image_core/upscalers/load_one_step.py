@@ -45,7 +45,8 @@ def load_module(bundle: Bundle, device: Any, dtype: Any) -> Any:
 
 def load_one_step(spec: LoadSpec) -> OneStepUpscaler:
     bundle, options, kind = spec.bundle, spec.options, spec.bundle.kind
-    check_options(spec)
+    if spec.module is None:
+        verify_bundle(bundle)
     workers = Workers(spec.device.partition(":")[0])
     engine = open_engine(spec, workers.threads_of_call)
     # the text encoder is released before the generator takes its memory
@@ -72,19 +73,6 @@ def load_one_step(spec: LoadSpec) -> OneStepUpscaler:
     if not kind.is_large and (tuned := read_tuned(options.fast)):
         upscaler.planner.most_workers = tuned.workers
     return upscaler
-
-
-def check_options(spec: LoadSpec) -> None:
-    bundle, name = spec.bundle, spec.bundle.config.name
-    if spec.options.fast and bundle.kind.is_large:
-        raise CheckpointError(
-            f"{bundle.path}: the model {name} restores in its UNet alone, without which --fast "
-            "runs; leave it out, or use --model lite"
-        )
-    if spec.options.tiny_decoder is not None and not bundle.kind.is_large:
-        raise CheckpointError(f"{bundle.path}: {name} has a small decoder of its own; leave out --tiny-decoder")
-    if spec.module is None:
-        verify_bundle(bundle)
 
 
 def load_prompts(spec: LoadSpec) -> dict[str, Any]:

@@ -25,7 +25,9 @@ from image_core.upscalers.one_step import OneStepUpscaler
 
 LEAST_SHARE = 0.2
 
-OF_THE_MODEL = ("workers", "kernel", "provider", "has_latent", "generative", "prompter", "grain", "carries_detail")
+OF_THE_MODEL = (
+    "workers", "kernel", "provider", "has_latent", "reads_clips", "generative", "prompter", "grain", "carries_detail",
+)  # fmt: skip
 
 
 def strip_restoration_options(options: UpscaleOptions) -> UpscaleOptions:
@@ -38,6 +40,7 @@ class RestoredUpscaler(Upscaler):
     """Restore an image with `compact`, unless its request has a start, and run `model` on that."""
 
     guarded = True
+    has_first_stage = True
 
     def __init__(self, compact: CompactUpscaler, model: Upscaler, options: UpscaleOptions, is_cascade: bool) -> None:
         after = "" if is_cascade else f" after{compact.identity.removeprefix(compact.name)}"

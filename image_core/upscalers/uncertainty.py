@@ -9,6 +9,7 @@ What is drawn depends on the model.
 Both say how much the result depends on chance. Neither says that what all draws agree on is true.
 """
 
+import math
 from dataclasses import dataclass, replace
 from functools import partial
 from typing import Literal
@@ -63,7 +64,7 @@ def measure_spread(upscaler: Upscaler, request: Request, draws: Draws, size: Siz
     size: of the output, instead of the upscaler's scale.
     """
     size = size or scaled_size(len(request.image), request.image.shape[1], upscaler.options.scale)
-    upscaler = upscaler.require_latent("--uncertainty")
+    upscaler = upscaler.for_factor(math.inf)
     if isinstance(upscaler, RestoredUpscaler):
         request = upscaler.make_model_request(upscaler.restore(request, size)[1], size)
     model = find_one_step(upscaler, "--uncertainty")

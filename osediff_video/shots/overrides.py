@@ -4,11 +4,10 @@ from dataclasses import dataclass, replace
 from typing import Literal
 
 from image_core.controls import CALIBRATIONS, Controls
-from image_core.errors import MediaError
 from image_core.upscalers.interface import Upscaler
 from image_core.upscalers.restored import get_first_stage
 from osediff_video.color.curves import Curves
-from osediff_video.options import VideoOptions
+from osediff_video.options import VideoOptions, list_stage_options
 from osediff_video.shots.shot_list import ShotSettings
 from osediff_video.types import Frame
 
@@ -30,14 +29,10 @@ def choose_detail_every(options: VideoOptions, upscaler: Upscaler) -> int | Lite
 
 @dataclass(frozen=True)
 class Settings:
-    """Hold the model and the options of a scene. Raises CheckpointError for a blend that the model does not support."""
+    """Hold the model and the options of a scene."""
 
     upscaler: Upscaler
     options: VideoOptions
-
-    def __post_init__(self) -> None:
-        if self.options.temporal == "latent":
-            self.upscaler.require_latent("--temporal latent")
 
 
 class SceneOverrides:
@@ -49,12 +44,8 @@ class SceneOverrides:
 
     @staticmethod
     def apply_shot(shot: ShotSettings, options: VideoOptions, upscaler: Upscaler) -> Settings:
-        try:
-            model, video = upscaler.with_options(shot.images(upscaler.options)), shot.video(options)
-        except ValueError as error:
-            table = f"number {shot.number}" if shot.number else f"start {float(shot.start_s or 0):g} s"
-            raise MediaError(f"--shots, {table}: {error}") from error
-        return Settings(model, video)
+        images, video = shot.apply(upscaler.options, options)
+        return Settings(upscaler.with_options(images), video)
 
     @property
     def smooths_color_stats(self) -> bool:
@@ -68,9 +59,9 @@ class SceneOverrides:
 
     @property
     def needs_cuts(self) -> bool:
-        """Return whether some scene has a correction that must not reach across a scene change."""
-        dedots = any(scene.options.dedot for scene in (self.usual, *self.own))
-        return dedots or self.restores_color or bool(self.usual.upscaler.options.faces)
+        """Return whether some scene has a stage that must not reach across a scene change."""
+        scenes = (self.usual, *self.own)
+        return any(spec.uses_cuts for one in scenes for spec in list_stage_options(one.upscaler.options, one.options))
 
     def at(self, frame: Frame) -> Settings:
         scene = self.usual if frame.settings_index is None or not self.own else self.own[frame.settings_index]

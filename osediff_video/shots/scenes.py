@@ -32,8 +32,7 @@ class Scenes:
         )
         self.shots = read_shot_list(Path(options.shots)) if options.shots else ()
         self.counted = any(shot.number is not None for shot in self.shots)
-        repairs = options.repairs_film or any(shot.video(VideoOptions()).repairs_film for shot in self.shots)
-        self.marks_cuts = wanted or repairs or self.counted or options.temporal != "off"
+        self.marks_cuts = wanted or self.counted or options.temporal != "off"
 
     @property
     def context_frames(self) -> int:

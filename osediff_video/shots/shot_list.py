@@ -43,6 +43,17 @@ class ShotSettings:
     start_s: Fraction | None = None
     given: Mapping[str, Any] = field(default_factory=dict, hash=False)
 
+    @property
+    def label(self) -> str:
+        return f"--shots, number {self.number}" if self.number else f"--shots, start {float(self.start_s or 0):g} s"
+
+    def apply(self, images: UpscaleOptions, video: VideoOptions) -> tuple[UpscaleOptions, VideoOptions]:
+        """Return both kinds of options with the settings of the table. Raises MediaError for invalid combinations."""
+        try:
+            return self.images(images), self.video(video)
+        except ValueError as error:
+            raise MediaError(f"{self.label}: {error}") from error
+
     def images(self, options: UpscaleOptions) -> UpscaleOptions:
         """Return `options` with the settings of the table. Raises ValueError for invalid values or combinations.
 

@@ -1,17 +1,16 @@
 """Tell which model a job will run and which options it has, without loading it."""
 
-from dataclasses import dataclass
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, field
 
-from image_core.controls import USUAL_DENOISE, Controls
-from image_core.kinds import COMPACT
-from image_core.models.catalogue import NO_MODEL, find_model
-from image_core.models.choice import model_for_factor
-from image_core.models.prefilters import find_prefilters
-from image_core.options import MAX_STRENGTH, UpscaleOptions
-from osediff_video.options import option_specs
+from image_core.capabilities import Capabilities, Objection, describe_need
+from image_core.controls import USUAL_DENOISE
+from image_core.options import UpscaleOptions
+from osediff_video.api import AnyPath
+from osediff_video.options import VideoOptions, option_specs
 from osediff_video.plan import VideoPlan
-from osediff_video.workflow.damage import compute_factor
-from osediff_video.workflow.probe import ImagePlan
+from osediff_video.resolve.job import resolve_job
+from osediff_video.workflow.probe import ImagePlan, compute_factor
 
 
 @dataclass(frozen=True)
@@ -19,10 +18,12 @@ class ChosenModel:
     """Describe the model that a name stands for in one job.
 
     name: its own name, such as "lite-x2" for "auto".
-    lacks: names of the options that it refuses or ignores.
+    lacks: names of the options that it refuses or ignores, whatever their value.
     controls: the values of its restoration controls at auto where no damage is estimated.
-    notes: sentences on why a better model does not run.
+    notes: sentences on why a better model does not run, and on given options that have no effect.
     max_strength: the highest `strength` that it takes.
+    refusals: why the job cannot run with the given options; `upscale` raises the first.
+    reasons: a sentence for each name in `lacks`.
     """
 
     name: str
@@ -30,33 +31,48 @@ class ChosenModel:
     controls: dict[str, float]
     notes: tuple[str, ...]
     max_strength: float = 1.0
+    refusals: tuple[str, ...] = ()
+    reasons: Mapping[str, str] = field(default_factory=dict)
 
 
 def chosen_model(
-    plan: VideoPlan | ImagePlan | None, options: UpscaleOptions | None = None, *, model: str = "auto"
+    plan: VideoPlan | ImagePlan | None,
+    options: UpscaleOptions | None = None,
+    *,
+    model: AnyPath = "auto",
+    video: VideoOptions | None = None,
 ) -> ChosenModel:
     """Return the model that will run for a plan on this machine.
 
     plan: as `probe` returns it; None lets the scale of the options decide.
     options, model: as for `load_upscaler`.
+    video: settings to check too; None is those of the plan.
 
-    Raises ModelNotFoundError or CheckpointError.
+    Raises ModelNotFoundError or CheckpointError if there is no such model.
     """
-    options, notes = options or UpscaleOptions(), list[str]()
-    factor = options.scale if plan is None else compute_factor(plan)
-    bundle = find_model(model_for_factor(model, factor, options), notes.append)
-    controlled = find_prefilters(bundle, options.prefilter).restorer or bundle
-    config = controlled.config
-    lacks = [name for name in Controls._fields if name not in config.controls]
-    lacks += [spec.name for spec in option_specs() if spec.diffusion and not bundle.kind.is_diffusion]
-    lacks += ["fidelity"] * (not bundle.kind.has_fidelity)
-    lacks += ["reuse"] * ("network" not in config.networks)  # only the x2 network keeps results
-    if bundle is NO_MODEL:
-        lacks += ["strength", "adaptive", "color_fix", "keep_tones", "prefilter", "temporal_strength", "detail_every"]
-    lacks += ["detail_every"] * (bundle.config.kind == COMPACT)
-    lacks += ["detail_every", "temporal_strength", "fuse"] * bundle.kind.reads_clips
+    if video is None and isinstance(plan, VideoPlan):
+        video = plan.options
+    job = resolve_job(str(model), options, video, factor=compute_factor(plan) if plan else None)
+    controlled = job.prefilters.restorer or job.bundle
+    assert controlled is not None
     unestimated = 0.0 if controlled.restoration else USUAL_DENOISE
-    controls = dict.fromkeys(config.controls, unestimated) | (config.defaults or {})
-    sentences = tuple(note.removeprefix("note: ") for note in notes)
-    max_strength = MAX_STRENGTH if bundle.kind.has_fidelity else 1.0
-    return ChosenModel(bundle.config.name, tuple(lacks), controls, sentences, max_strength)
+    reasons = {one.option: one.reason for one in list_lacking(job.capabilities)}
+    return ChosenModel(
+        job.capabilities.name,
+        tuple(reasons),
+        dict.fromkeys(controlled.config.controls, unestimated) | (controlled.config.defaults or {}),
+        (*(note.removeprefix("note: ") for note in job.passed_over), *job.notes),
+        job.capabilities.max_strength,
+        tuple(map(str, job.refusals)),
+        reasons,
+    )
+
+
+def list_lacking(model: Capabilities) -> Iterator[Objection]:
+    """Yield an objection for each option of which the model has no use."""
+    for spec in option_specs():
+        for need in spec.needs:
+            leaves_values = need.capability in ("max_strength", "prompts", "uses_prefilter") or spec.name == "temporal"
+            if not leaves_values and not model.meets(need, spec.name, None):
+                yield describe_need(model, need, spec.name, spec.flag)
+                break

@@ -5,23 +5,13 @@ from dataclasses import dataclass, replace
 from image_core.compact.photo_estimator import estimate_image_damage
 from image_core.compact.weights import read_estimator
 from image_core.controls import Controls, chosen_controls, describe
-from image_core.images import factor_between
-from image_core.models.catalogue import find_model
-from image_core.models.choice import model_for_factor, refuse_without_torch
-from image_core.models.prefilters import find_prefilters
-from image_core.options import (
-    Engine,
-    Precision,
-    UpscaleOptions,
-    refuse_high_strength,
-    refuse_missing_controls,
-    with_defaults,
-)
+from image_core.options import Engine, Precision, UpscaleOptions, with_defaults
 from osediff_video.images.image_file import read_image
-from osediff_video.plan import VideoPlan, deciding_factor
+from osediff_video.plan import VideoPlan
+from osediff_video.resolve.job import resolve_job
 from osediff_video.runner.damage import find_damage
 from osediff_video.runner.samples import PairRepair
-from osediff_video.workflow.probe import ImagePlan
+from osediff_video.workflow.probe import ImagePlan, compute_factor
 
 
 @dataclass(frozen=True)
@@ -78,19 +68,12 @@ def estimate_damage(
 
     Returns None for a model without automatic controls, after an x1 prefilter, and for a source that is too small or
     flat to tell.
-    Raises an `OseDiffError` for an unreadable source, or for a control that the model lacks.
+    Raises an `OseDiffError` for an unreadable source, or a model that is not here.
     """
     options = options or UpscaleOptions()
-    bundle = find_model(
-        model_for_factor(model, compute_factor(plan), options, device, precision, engine), device=device
-    )
-    refuse_without_torch(bundle, precision, engine)
-    if not bundle.kind.has_fidelity:
-        refuse_high_strength(options, bundle.config.name)
-    x1, restorer = find_prefilters(bundle, options.prefilter)
-    bundle = restorer or bundle
-    refuse_missing_controls(options, bundle.config.name, bundle.config.controls)
-    if (base := bundle.restoration) is None or x1 is not None:
+    job = resolve_job(model, options, factor=compute_factor(plan), device=device, precision=precision, engine=engine)
+    bundle = job.prefilters.restorer or job.bundle
+    if bundle is None or (base := bundle.restoration) is None or job.prefilters.x1 is not None:
         return None
     if isinstance(plan, ImagePlan):
         found = estimate_image_damage(read_image(plan.source).image)
@@ -99,10 +82,3 @@ def estimate_damage(
         found = find_damage(plan.source, read_estimator(base), repair)
     keeps_size = isinstance(plan, VideoPlan) and plan.upscaled_size == plan.source_format.size
     return found and Damage(found, isinstance(plan, ImagePlan), bundle.config.defaults, bundle.is_cascade, keeps_size)
-
-
-def compute_factor(plan: VideoPlan | ImagePlan) -> float:
-    """Return the upscale factor by which a model is chosen."""
-    if isinstance(plan, ImagePlan):
-        return factor_between(plan.source_size, (plan.height, plan.width))
-    return deciding_factor(plan)

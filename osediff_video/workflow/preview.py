@@ -13,17 +13,18 @@ from image_core.images import resize_bicubic
 from image_core.options import Precision, UpscaleOptions
 from image_core.upscalers.interface import Upscaler
 from image_core.upscalers.lanczos import Lanczos
-from osediff_video.api import AnyPath, as_path, load_upscaler
+from osediff_video.api import AnyPath, Backend, as_path, complete_options, load_for_job
 from osediff_video.chain import list_image_stages
 from osediff_video.encoding import Encoding
 from osediff_video.images.grey import keep_grey
 from osediff_video.images.image_file import ImageFile, read_image, write_image
 from osediff_video.images.metadata import Metadata
 from osediff_video.images.restore import restore_color
+from osediff_video.job.begin import plan_run
 from osediff_video.job.resume import choose_job_model
-from osediff_video.options import Order, VideoOptions
+from osediff_video.options import Order, VideoOptions, list_stage_options
 from osediff_video.plan import VideoPlan, output_size
-from osediff_video.run import Progress, Result, upscale_video
+from osediff_video.run import Progress, Result, upscale_planned, upscale_video
 from osediff_video.sources.open import open_source
 from osediff_video.suffixes import ending
 from osediff_video.types import MILLISECOND
@@ -75,24 +76,18 @@ def make_sample(
     at_s: Fraction | None,
     seconds: Fraction,
     progress: Callable[[Progress], None] = lambda _: None,
-    planned: Callable[[VideoPlan], object] = lambda _: None,
+    planned: Callable[[VideoPlan], None] = lambda _: None,
 ) -> Sample:
     """Upscale a sample of a video. at_s: where it begins; None is after a third. Raises OseDiffError."""
     info = open_source(source, options)[0].info
     begins_s, ends_s = options.start_s or Fraction(0), options.end_s or Fraction(info.duration_s or 0)
     start_s = at_s if at_s is not None else begins_s + (ends_s - begins_s) / 3
     part = select_part(source, options, start_s, seconds)
-    plans: list[VideoPlan] = []
-
-    def keep_plan(plan: VideoPlan) -> None:
-        plans.append(plan)
-        planned(plan)
-
-    result = upscale_video(source, target, upscaler, encoding, part, progress=progress, planned=keep_plan)
+    plan, finished = plan_run(Order(source, target, upscaler.options.scale, encoding, part))
+    result = upscale_planned(plan, upscaler, finished, progress=progress, planned=planned)
     frames = info.frame_count_estimate
-    if not (frames and plans):
+    if finished or not frames:
         return Sample(result, part, frames)
-    plan = plans[0]
     model = choose_job_model(plan, upscaler)
     sampled = result.frames * frames / (plan.output_frames(frames) or frames)  # in source frames
     frame_s = result.elapsed_s / estimate_job(plan, model, max(1, round(sampled)), 1.0)
@@ -174,13 +169,11 @@ def preview(
     """
     origin, output = as_path(source, "source"), as_path(folder, "folder")
     video = video or VideoOptions()
-    by_size = bool(video.effective_size)
-    upscaler = (
-        model
-        if isinstance(model, Upscaler)
-        else load_upscaler(model, options, device=device, precision=precision, report=report, any_factor=by_size)
-    )
-    if is_single_image(origin):
+    is_image = is_single_image(origin)
+    settings = complete_options(model, None, None if isinstance(model, Upscaler) else options)
+    of_video = None if is_image else video
+    upscaler = load_for_job(model, settings, of_video, None, Backend(device, precision), report, bool(video.size))
+    if is_image:
         return preview_image(origin, output, upscaler, video.size, suffix)
     is_video = suffix not in ("", ".gif")
     raw = output / f"sample{suffix if is_video else '.mkv'}"
@@ -234,8 +227,9 @@ def browser_clip(source: AnyPath, target: AnyPath, video: VideoOptions | None = 
 
     Raises an `OseDiffError` for everything that `upscale` refuses.
     """
-    plain = replace(video or VideoOptions(), interpolate=None, detail_every=None, guard=None, grain=None)
-    plain = replace(plain, deflicker=False, despot=False, stabilize=False, chroma_shift=None, dedot=False)
+    video = video or VideoOptions()
+    stages = (spec for spec in list_stage_options(video) if spec.name != "slow_motion")  # the length has to match
+    plain = replace(video, detail_every=None, **{spec.name: spec.default for spec in stages})
     plain = replace(plain, temporal="off", fuse=None, cuts="off", shots=None, uncertainty=None, strict=False)
     return upscale_video(as_path(source, "source"), as_path(target, "target"), Lanczos(), VIEW, plain).target
 

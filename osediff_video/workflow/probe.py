@@ -1,22 +1,23 @@
 """Look at a video or an image before the work: what would become of it, and how it looks at one moment."""
 
 from collections import deque
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from fractions import Fraction
 from pathlib import Path
 
 from image_core.errors import MediaError
-from image_core.images import ImageArray, resize_bicubic, to_eight_bit
-from image_core.models.catalogue import advised_scale, usable_names
+from image_core.images import ImageArray, factor_between, resize_bicubic, to_eight_bit
+from image_core.models.catalogue import usable_names
 from image_core.options import UpscaleOptions
-from osediff_video.api import AnyPath, as_path
+from osediff_video.api import AnyPath, as_path, complete_options
 from osediff_video.encoding import Encoding
 from osediff_video.images.conversion import flatten_picture
 from osediff_video.images.image_file import read_image
 from osediff_video.options import Order, VideoOptions
-from osediff_video.plan import VideoPlan, output_size, plan_video, square_size
+from osediff_video.plan import VideoPlan, deciding_factor, output_size, plan_video, square_size
+from osediff_video.resolve.job import resolve_job
 from osediff_video.sources.animation import is_animation
 from osediff_video.sources.kinds import kind_of
 from osediff_video.sources.names import resolved_label
@@ -65,6 +66,8 @@ def probe(
     overwrite: bool = False,
     video: VideoOptions | None = None,
     encoding: Encoding | None = None,
+    options: UpscaleOptions | None = None,
+    report: Callable[[str], None] | None = None,
 ) -> VideoPlan | ImagePlan:
     """Inspect a video, an image sequence or an image, and return what upscaling would do with it.
 
@@ -76,20 +79,34 @@ def probe(
     overwrite: an existing target may be replaced.
     video: settings for reading the video.
     encoding: settings of the encoder.
+    options: as in `upscale`.
+    report: called with a note on each option that has no effect with the model.
 
     Raises ValueError for a wrong argument, and an `OseDiffError` for everything that upscaling would refuse before its
     work.
     """
     origin, video = as_path(source, "source"), video or VideoOptions()
     video = video if scale is None else replace(video, auto_size=False)
-    scale, size = UpscaleOptions(scale or advised_scale(model)).scale, size or video.size
+    video = replace(video, size=size or video.size)
+    options = complete_options(model, scale or None, options)
     output = None if target is None else as_path(target, "target")
+    plan: VideoPlan | ImagePlan
     if is_single_image(origin):
-        return plan_single_image(origin, output, scale, size, overwrite)
-    label = resolved_label(origin, size or f"x{scale:g}", video)
-    output = in_folder(output, result_name(origin, label)) or default_target(origin, label)
-    options = VideoOptions(**{**vars(video), "size": size})
-    return plan_video(Order(origin, output, scale, encoding or Encoding(), options, overwrite))
+        plan = plan_single_image(origin, output, options.scale, video.size, overwrite)
+    else:
+        label = resolved_label(origin, video.size or f"x{options.scale:g}", video)
+        output = in_folder(output, result_name(origin, label)) or default_target(origin, label)
+        plan = plan_video(Order(origin, output, options.scale, encoding or Encoding(), video, overwrite))
+    of_video = video if isinstance(plan, VideoPlan) else None
+    resolve_job(model, options, of_video, factor=compute_factor(plan)).accept(report)
+    return plan
+
+
+def compute_factor(plan: VideoPlan | ImagePlan) -> float:
+    """Return the upscale factor by which a model is chosen."""
+    if isinstance(plan, ImagePlan):
+        return factor_between(plan.source_size, (plan.height, plan.width))
+    return deciding_factor(plan)
 
 
 def plan_single_image(source: Path, target: Path | None, scale: float, size: str | None, overwrite: bool) -> ImagePlan:

@@ -9,8 +9,10 @@ from typing import cast
 
 import numpy as np
 
+from image_core.capabilities import require
 from image_core.errors import MediaError
 from image_core.images import ImageArray
+from image_core.needs import LATENT
 from image_core.options import MAX_SCALE, UpscaleOptions, check_range
 from image_core.upscalers.interface import Request, Upscaler
 from osediff_video.api import AnyPath, as_path, load_upscaler
@@ -20,6 +22,7 @@ from osediff_video.images.image_file import wrap_frame, write_image
 from osediff_video.images.record import Record, describe
 from osediff_video.options import VideoOptions, parse_crop
 from osediff_video.plan import square_size
+from osediff_video.resolve.job import resolve_job
 from osediff_video.sources.aspect import with_aspect
 from osediff_video.sources.open import open_source
 from osediff_video.sources.sampling import find_sampling
@@ -99,9 +102,7 @@ def still(
     report(f"the moment at {time_s:.3f} s, and {len(frames) - 1} frames around it")
     if info.alpha:
         report("transparency is lost: the still is put on a plain background; upscale to .png frames to keep it")
-    upscaler = load_upscaler(model, UpscaleOptions(scale), report=report) if isinstance(model, str) else model
-    if upscaler is not None:
-        upscaler = upscaler.require_latent("--model for a still")
+    upscaler = None if model is None else load_generator(model, scale, report)
     # what moves over the edge of the crop is seen too
     y, x = max(0, top - MARGIN_PX), max(0, left - MARGIN_PX)
     seen = [cut(frame, y, x, top + high + MARGIN_PX, left + wide + MARGIN_PX) for frame in frames]
@@ -121,6 +122,14 @@ def still(
         report(note)
     write_image(output, file, overwrite=overwrite)
     return Still(output, size[1], size[0], used, time_s)
+
+
+def load_generator(model: str | Upscaler, scale: float, report: Callable[[str], None]) -> Upscaler:
+    """Return a model that can start from the fused image. Raises as `load_upscaler`."""
+    options = UpscaleOptions(scale)
+    require(resolve_job(model, options, factor=math.inf).capabilities, LATENT, "--model for a still")
+    loaded = model if isinstance(model, Upscaler) else load_upscaler(model, options, report=report)
+    return loaded.for_factor(math.inf)
 
 
 def cut(image: ImageArray, top: int, left: int, bottom: int, right: int) -> ImageArray:

@@ -4,9 +4,8 @@ from functools import lru_cache
 from pathlib import Path
 
 from image_core.device.installation import require_torch
-from image_core.errors import MediaError, ModelNotFoundError
-from image_core.models.catalogue import usable_names
-from image_core.models.faces import DETECTOR, RESTORER, find_file
+from image_core.errors import MediaError
+from image_core.models.faces import find_face_models
 from image_core.options import UpscaleOptions
 from image_core.upscalers.by_name import load_upscaler
 from image_core.upscalers.interface import Upscaler
@@ -42,8 +41,6 @@ def build_video_faces(scenes: SceneOverrides, source: Source) -> Faces | None:
         raise MediaError(f"{info.path}: --faces is for SDR pictures, and this is HDR; leave it out")
     if scenes.usual.options.keep_rotation and is_rotated(source):
         raise MediaError(f"{info.path}: --faces needs upright frames; leave out --keep-rotation")
-    if scenes.usual.options.realtime:
-        raise MediaError("--realtime cannot wait for the later frames that --faces needs")
     return Faces(
         *load_models(model, VIDEO_PIXELS),
         lambda frame: scenes.at(frame).upscaler.options.face_strength,
@@ -57,10 +54,8 @@ def is_rotated(source: Source) -> bool:
 
 
 def load_models(model: Upscaler, max_pixels: float) -> tuple[Detector, Restorer]:
-    name = str(model.options.faces)
-    detector = Detector(find_file(DETECTOR), max_pixels)
-    if name == "auto":
-        name = str(find_file(RESTORER))
+    detector_file, name = find_face_models(str(model.options.faces))
+    detector = Detector(detector_file, max_pixels)
     modified_ns = Path(name).stat().st_mtime_ns if Path(name).exists() else 0
     restorer = load_restorer(name, str(model.planner.device), modified_ns)
     model.report(LIKENESS_NOTE)
@@ -77,7 +72,5 @@ def load_restorer(name: str, device: str, _modified_ns: int) -> Restorer:
 
         if network := read_face_network(path, device):
             return network
-    if not path.exists() and name not in (*usable_names(), "sd21-face"):
-        raise ModelNotFoundError(f"--faces {name}: expected auto, sd21-face, none, or the file of a face model")
     upscaler = load_upscaler(name, UpscaleOptions(scale=1), device=device)
     return lambda face: upscaler([face])[0]

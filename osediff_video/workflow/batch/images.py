@@ -26,6 +26,7 @@ from osediff_video.workflow.batch.models import ModelCache
 from osediff_video.workflow.batch.planning import read_image_size
 from osediff_video.workflow.batch.records import Records, keep_edits
 from osediff_video.workflow.batch.task import Outcome, Task
+from osediff_video.workflow.batch.verdicts import Verdicts
 
 LONGEST_UNCHECKED_PX = 8192  # every format holds it, and asking for the free memory takes longer than the plan
 
@@ -36,6 +37,7 @@ class ImageWork:
 
     task: Task
     models: ModelCache
+    verdicts: Verdicts
     records: Records
     listener: Listener
 
@@ -89,6 +91,7 @@ class ImageWork:
     def _describe(self, source_size: tuple[int, int]) -> Outcome:
         task = self.task
         size = output_size(*source_size, task.options.scale, task.video.size)
+        self.verdicts.check(task, factor_between(source_size, size))
         size_bytes = estimate_image_bytes(size, task.target)
         return Outcome(task, "planned", source_size=source_size, size=size, bytes=size_bytes)
 

@@ -1,5 +1,6 @@
 """Keep one loaded model for all files of a batch."""
 
+import math
 from collections.abc import Callable
 from contextlib import AbstractContextManager, nullcontext
 from typing import Any
@@ -86,18 +87,13 @@ class ModelCache:
         self._chosen = None
 
     def _load(self, name: str, task: Task, backend: dict[str, Any]) -> Upscaler:
-        size = task.video.size if task.is_image else task.video.effective_size
         model = osediff_video.api.load_upscaler(
-            name, task.options, report=self._pass_on, any_factor=bool(size), **backend
+            name, task.options, report=self._pass_on, any_factor=task.has_size, **backend
         )
         if task.is_image and task.uncertainty:
-            model = model.require_latent("--uncertainty")
-        if task.as_published:
-            from image_core.upscalers.as_published import check_model  # imports torch
-
-            check_model(model)
+            model = model.for_factor(math.inf)
         if task.is_image:
-            list_image_stages(model)  # reports a missing face model
+            list_image_stages(model)  # reports a damaged face model
         return model
 
     def _pass_on(self, message: str) -> None:

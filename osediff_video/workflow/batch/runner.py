@@ -19,6 +19,7 @@ from osediff_video.workflow.batch.models import ModelCache
 from osediff_video.workflow.batch.planning import Opened, check_task
 from osediff_video.workflow.batch.records import Records, UserRecords, describe_replacement
 from osediff_video.workflow.batch.task import Outcome, Task
+from osediff_video.workflow.batch.verdicts import Verdicts
 from osediff_video.workflow.batch.videos import VideoWork
 from osediff_video.workflow.hours import TimeIsUpError, parse_hours
 from osediff_video.workflow.library import look
@@ -54,6 +55,7 @@ class Runner:
             raise TypeError("on_done: expected the words of a command as a list, got a str")
         self.models = models or ModelCache()
         self.listener = listener or Listener()
+        self.verdicts = Verdicts(self.models, self.listener.show_message)
         self.records = records or UserRecords()
         self.only_below = only_below
         self.hours = None if between is None else parse_hours(between)
@@ -61,6 +63,7 @@ class Runner:
 
     def load_model(self, task: Task) -> Upscaler:
         """Return the model of a task. Raises as `load_upscaler`."""
+        self.verdicts.check(task)
         return self.models.load(task, self.listener.show_message)
 
     def check(self, task: Task) -> Outcome:
@@ -177,10 +180,10 @@ class Runner:
         return Outcome(task, "planned", describe_replacement(earlier))
 
     def _prepare_image(self, task: Task) -> ImageWork:
-        return ImageWork(task, self.models, self.records, self.listener)
+        return ImageWork(task, self.models, self.verdicts, self.records, self.listener)
 
     def _prepare_video(self, task: Task) -> VideoWork:
-        return VideoWork(task, self.models, self.records, self.listener, self.hours)
+        return VideoWork(task, self.models, self.verdicts, self.records, self.listener, self.hours)
 
     def _run_in_hours(self, task: Task, waiting: Sequence[Task], awake: ExitStack) -> Outcome:
         while True:

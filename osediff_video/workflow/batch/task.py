@@ -31,6 +31,7 @@ class Task:
     uncertainty: where the map of an image's uncertainty goes, and its draws.
     skip: a reason to leave the source alone.
     planned_s: the estimate of its plan, which the job reports until it has measured its rate.
+    derived: names of options that a program has chosen, and the user has not; the model's objections are not raised.
     """
 
     source: Path
@@ -49,6 +50,12 @@ class Task:
     uncertainty: tuple[Path, Draws] | None = None
     skip: str = ""
     planned_s: float = 0.0
+    derived: frozenset[str] = frozenset()
+
+    @property
+    def has_size(self) -> bool:
+        """Return whether a size is asked for, so that the upscale factor depends on the source."""
+        return bool(self.video.size if self.is_image else self.video.effective_size)
 
     @property
     def place(self) -> Path:

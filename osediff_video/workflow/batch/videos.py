@@ -11,7 +11,7 @@ from osediff_video.job import begin, resume
 from osediff_video.job.finished import Finished
 from osediff_video.job.folder import unfinished_frames
 from osediff_video.job.manifest import build_manifest
-from osediff_video.plan import VideoPlan, plan_opened, plan_video
+from osediff_video.plan import VideoPlan, deciding_factor, plan_opened, plan_video
 from osediff_video.run import Progress, Result
 from osediff_video.target import list_content
 from osediff_video.workflow.batch.estimate import estimate_video_bytes
@@ -21,6 +21,7 @@ from osediff_video.workflow.batch.planning import Opened
 from osediff_video.workflow.batch.records import Records, keep_edits
 from osediff_video.workflow.batch.room import check_file_size
 from osediff_video.workflow.batch.task import Outcome, Task
+from osediff_video.workflow.batch.verdicts import Verdicts
 from osediff_video.workflow.hours import Hours
 from osediff_video.workflow.library import copy_subtitles
 
@@ -31,6 +32,7 @@ class VideoWork:
 
     task: Task
     models: ModelCache
+    verdicts: Verdicts
     records: Records
     listener: Listener
     hours: Hours | None
@@ -84,6 +86,7 @@ class VideoWork:
             plan = plan_video(order, creates_folder=True)
         else:
             plan, finished = begin.plan_run(order)
+        self.verdicts.check(self.task, deciding_factor(plan))
         if finished is None and (warnings := check_file_size(plan)):
             plan = replace(plan, notes=(*plan.notes, *warnings))
         return plan, finished

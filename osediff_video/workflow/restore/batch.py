@@ -15,6 +15,7 @@ from osediff_video.run import Progress
 from osediff_video.suffixes import is_photo, is_video
 from osediff_video.target import find_existing
 from osediff_video.workflow.batch.room import measure_free_bytes
+from osediff_video.workflow.batch.task import Task
 from osediff_video.workflow.restore.files import choose_output, find_sources, list_paths
 from osediff_video.workflow.restore.item import RestoreItem, RestoreResult
 from osediff_video.workflow.restore.restorer import Restorer
@@ -97,8 +98,12 @@ def restore(
 
 
 def plan_items(restorer: Restorer, found: Sequence[RestoreItem], updated: Updated) -> RestoreResult:
-    # a missing model is reported once, not for each file
-    list_image_stages(restorer.load_model(restorer.asked.model_name))
+    # a refusal or a missing model is reported once, not for each file
+    asked = restorer.asked
+    has_no_video = not any(item.kind == "video" and item.state == "found" for item in found)
+    any_size = replace(asked.video, size="auto")
+    restorer.runner.verdicts.check(Task(Path(), Path(), has_no_video, asked.model_name, asked.image, any_size))
+    list_image_stages(restorer.load_model(asked.model_name))
     quick = sum(item.kind == "photo" for item in found) > MOST_DECODED_PHOTOS
     items = []
     for item in found:

@@ -4,14 +4,11 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 
 from image_core.models.catalogue import BEST
+from osediff_video.options import VideoOptions, list_stage_options
+from osediff_video.parsing import AUTO_SHIFT
 from osediff_video.workflow.batch.planning import Opened
 from osediff_video.workflow.batch.task import Outcome
 from osediff_video.workflow.restore.settings import SPECS, Settings
-
-LOOK_STEPS = {
-    "restore_color": "restore colour", "faces": "restore faces", "chroma_shift": "align colour",
-    "dedot": "remove dot crawl", "crop": "crop", "interpolate": "raise the frame rate",
-}  # fmt: skip
 
 
 @dataclass(frozen=True)
@@ -26,13 +23,14 @@ class Choice:
     suggestions: tuple[tuple[str, str], ...] = ()
 
     def list_steps(self) -> list[str]:
-        """Return the repairs, with those that only the user turns on."""
-        values = self.settings.values
-        asked = [name for name in LOOK_STEPS if values.get(name) and (self.opened or SPECS[name].images)]
-        words = dict(LOOK_STEPS)
-        if values.get("chroma_shift") == "auto":  # only the job measures it
-            words["chroma_shift"] += " if it is shifted"
-        return [*self.steps, *(words[name] for name in asked)]
+        """Return the steps, with those of the stages that are turned on."""
+        settings = self.settings
+        video = settings.video if self.opened else VideoOptions()
+        steps = [*self.steps, "crop"] if video.crop else list(self.steps)
+        for spec in list_stage_options(video, settings.image):
+            is_measured = spec.name == "chroma_shift" and video.chroma_shift == AUTO_SHIFT  # only by the job
+            steps.append(f"{spec.stage} if it is shifted" if is_measured else spec.stage)
+        return steps
 
     def describe(self, planned: Outcome) -> str:
         """Return a line such as "tape, 720x480: deinterlace, clean up, upscale to 1440x1080"."""

@@ -98,7 +98,7 @@ class Restorer:
     def load_model(self, model: str) -> Upscaler:
         """Return a model with the given options; it stays loaded. Raises as `load_upscaler`."""
         any_size = replace(self.asked.video, size="auto")
-        return self.runner.load_model(Task(Path(), Path(), model=model, options=self.asked.image, video=any_size))
+        return self.runner.load_model(Task(Path(), Path(), True, model, self.asked.image, any_size))
 
     def check(self, item: RestoreItem) -> RestoreItem:
         """Return an item of `find_sources` as finished, skipped or failed if its result exists. Nothing is decoded.
@@ -249,6 +249,7 @@ class Restorer:
             copies_subtitles=video.slowdown == 1 and not video.start_s,  # else their times would be wrong
             accepts_damage=True,
             planned_s=item.seconds,
+            derived=self.asked.unnamed,
             item=item,
         )
 

@@ -4,7 +4,7 @@ import hashlib
 import json
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
-from functools import cache, lru_cache
+from functools import cache, cached_property, lru_cache
 from typing import Any, TypeVar
 
 from image_core.options import UpscaleOptions
@@ -39,6 +39,11 @@ class Settings:
 
     def names(self, option: str) -> bool:
         return option in self.values or option in self.preset.given
+
+    @cached_property
+    def unnamed(self) -> frozenset[str]:
+        """Return the options that are left to the automatic choices."""
+        return frozenset(name for name in SPECS if not self.names(name))
 
     def complete(self, automatic: Mapping[str, Any], preset: str | None = None) -> "Settings":
         """Return the settings with automatic choices for whatever they leave open."""

@@ -35,7 +35,7 @@ KINDS = {
     "old-film": "old film", "vhs": "tape", "dvd": "DVD or broadcast", "phone": "phone video", "web": "small video",
     None: "video",
 }  # fmt: skip
-REPAIRS = {"deflicker": "remove flicker", "despot": "remove dirt", "stabilize": "stabilize"}
+REPAIRS = ("deflicker", "despot", "stabilize")
 
 
 def choose_for_video(source: Path, target: Path, asked: Settings, restart: bool = False) -> Choice | None:
@@ -67,9 +67,7 @@ def choose_for_video(source: Path, target: Path, asked: Settings, restart: bool 
     unused = (verdict.needed | verdict.doubtful) - {name for name in ADVICE if getattr(settings.video, name)}
     suggestions = [*looks, *(advice for name, advice in ADVICE.items() if name in unused)]
 
-    steps = [words for name, words in REPAIRS.items() if getattr(settings.video, name)]
-    if is_interlaced:
-        steps.insert(0, "deinterlace")
+    steps = ["deinterlace"] if is_interlaced else []
     if settings.video.aspect == AUTO_ASPECT and (usual := sd_aspects(stored)) and not stored.has_aspect_tag:
         steps.insert(0, f"show as {usual[0]}")
         suggestions.append((f"--aspect {usual[1]}", "if people look too thin, it is widescreen"))

@@ -1,0 +1,89 @@
+"""Apply the needs that options declare, and the few rules that involve several options."""
+
+from collections.abc import Collection, Iterator
+from dataclasses import dataclass, replace
+from pathlib import Path
+
+from image_core import needs
+from image_core.capabilities import Capabilities, Objection, describe_need, judge_backend, judge_options
+from image_core.controls import given_controls
+from image_core.errors import OseDiffError
+from image_core.models.catalogue import find_model
+from image_core.models.faces import find_face_models
+from image_core.options import Engine, Precision, UpscaleOptions
+from osediff_video.options import VideoOptions, list_stage_options
+from osediff_video.shots.shot_list import read_shot_list
+
+
+@dataclass(frozen=True)
+class Job:
+    """Hold the arguments of `resolve_job` beside the model and the factor."""
+
+    options: UpscaleOptions
+    video: VideoOptions | None
+    device: str
+    precision: Precision
+    engine: Engine
+    as_published: bool
+    uncertainty: bool
+    derived: Collection[str]
+    runs_here: bool
+
+
+def list_objections(model: Capabilities, job: Job, is_loaded: bool) -> Iterator[Objection]:
+    """Yield what a model refuses or ignores. is_loaded: it holds `options` already. Raises as `read_shot_list`."""
+    yield from (one for one in judge_options(model, job.options) if not (is_loaded and one.is_refusal))
+    if not is_loaded:
+        yield from judge_backend(model, job.options, job.precision, job.engine)
+    yield from judge_combinations(model, job)
+    if job.video is not None:
+        yield from judge_video(model, job.options, job.video)
+        yield from judge_shots(model, job.options, job.video)
+
+
+def judge_combinations(model: Capabilities, job: Job) -> Iterator[Objection]:
+    if job.uncertainty and not model.has_latent:
+        yield describe_need(model, needs.LATENT, "uncertainty", "--uncertainty")
+    for need in (needs.OSEDIFF, needs.TAGGER) if job.as_published else ():
+        if not model.meets(need, "as_published", True):
+            yield describe_need(model, need, "as_published", "--as-published")
+    if job.options.strength == 0 and not (model.has_first_stage and model.has_detail):  # a first stage still restores
+        for name in given_controls(job.options):
+            yield Objection(name, f"--{name}", "--strength is 0", False)
+
+
+def judge_video(model: Capabilities, options: UpscaleOptions, video: VideoOptions) -> Iterator[Objection]:
+    if model.reads_clips and model.has_first_stage:
+        reason = f"{model.name} restores a video by itself; leave out --prefilter {options.prefilter}"
+        yield Objection("prefilter", "--prefilter", reason, True)
+    if video.realtime and options.faces:
+        yield Objection("faces", "--faces", "--realtime cannot wait for the later frames that --faces needs", True)
+    if video.fuse and model.has_latent:
+        model = replace(model, has_first_stage=True)  # which --fuse puts before it
+    yield from judge_options(model, video)
+    has_stage_per_scene = any(spec.uses_cuts for spec in list_stage_options(options, video))
+    is_per_scene = has_stage_per_scene or video.shots or options.color_fix == "adain" or model.generative
+    if video.cuts != "auto" and video.temporal == "off" and not is_per_scene:
+        yield Objection("cuts", "--cuts", "--temporal is off", False)
+
+
+def judge_shots(model: Capabilities, options: UpscaleOptions, video: VideoOptions) -> Iterator[Objection]:
+    for shot in read_shot_list(Path(video.shots)) if video.shots else ():
+        objections = (one for own in shot.apply(options, video) for one in judge_options(model, own))
+        for one in (one for one in objections if one.option in shot.given):
+            if one.is_refusal:
+                yield one._replace(reason=f"{shot.label}: {one.reason}")
+            else:
+                yield one._replace(flag=f"{shot.label}: {one.option}")
+
+
+def find_missing_models(prefilter: str | None, faces: str | None) -> list[OseDiffError]:
+    """Return the errors for further models that options name and that are not on this machine."""
+    errors = []
+    for find, name in ((find_model, prefilter), (find_face_models, faces)):
+        try:
+            if name:
+                find(str(name))
+        except OseDiffError as error:
+            errors.append(error)
+    return errors

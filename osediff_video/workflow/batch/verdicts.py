@@ -1,0 +1,52 @@
+"""Ask `resolve_job` about the tasks of a batch, and report each note once."""
+
+from collections.abc import Callable
+from contextlib import suppress
+from dataclasses import dataclass, field
+from functools import partial
+
+from image_core.errors import OseDiffError
+from osediff_video.resolve.job import resolve_job
+from osediff_video.workflow.batch.models import ModelCache
+from osediff_video.workflow.batch.task import Task
+
+
+@dataclass
+class Verdicts:
+    """Check tasks. A refusal that holds for every file becomes the error of `models`, which ends a batch."""
+
+    models: ModelCache
+    report: Callable[[str], None]
+    reported: set[str] = field(default_factory=set)
+    accepted: object = None  # the latest settings: a camera's photographs all have the same
+
+    def check(self, task: Task, factor: float | None = None, runs_here: bool = True) -> None:
+        """Raise what the task's model refuses. factor: None if the source has not been looked at."""
+        settings = task.model, task.options, task.video, task.is_image, task.as_published, bool(task.uncertainty)
+        if self.accepted == (settings, task.derived, factor):
+            return
+        resolve = partial(
+            resolve_job,
+            task.model,
+            task.options,
+            None if task.is_image else task.video,
+            as_published=task.as_published is not None,
+            uncertainty=task.uncertainty is not None,
+            derived=task.derived,
+            runs_here=runs_here,
+            **self.models.backend,
+        )
+        try:
+            resolve(factor=factor, any_factor=task.has_size).accept(self._report_once)
+        except OseDiffError as error:
+            self.models.error = error
+            with suppress(OseDiffError):
+                resolve(any_factor=task.has_size).accept()
+                self.models.error = None  # a file of another size gets another model
+            raise
+        self.accepted = settings, task.derived, factor
+
+    def _report_once(self, note: str) -> None:
+        if note not in self.reported:
+            self.reported.add(note)
+            self.report(note)
