@@ -156,7 +156,6 @@ def test_both_temporal_modes_remove_flicker_and_keep_the_picture(pans, videos):
     assert scores["--temporal latent"].flicker < scores["default"].flicker
 
 
-@pytest.mark.xfail(strict=True, reason="the filter takes the lowest band from each noisy source frame")
 def test_the_filter_adds_no_colour_noise_to_flat_areas(pans, videos):
     is_paper = pans[0].high[..., 0] == pans[0].high[..., 0].max()
     is_flat = np.stack([cv2.erode(frame.astype(np.uint8), np.ones((13, 13))) > 0 for frame in is_paper])

@@ -135,6 +135,15 @@ def test_strong_noise_neither_comes_back_nor_freezes_the_motion(every):
     assert measure_flicker(made)[0] < measure_flicker(model.results)[0]
 
 
+@pytest.mark.parametrize("light", [0, 3])
+def test_coarse_noise_that_the_model_removes_stays_removed(light):
+    """light: the change of brightness from frame to frame, which has to pass."""
+    truths = np.float32([frame + light * n for n, frame in enumerate(film_scene(17))])
+    model = Inventor(truths, noise=12)
+    ours, theirs = (to_yuv(blur(frames, 5)) - to_yuv(blur(truths, 5)) for frames in (upscale(model), model.results))
+    assert (ours.std((0, 1, 2)) < 1.2 * theirs.std((0, 1, 2))).all()
+
+
 def test_a_still_scene_with_noise_is_calm():
     model = Inventor([frame + n / 1000 for n, frame in enumerate(film_scene(17, step=0))], noise=2)
     assert (measure_flicker(upscale(model), 0) < 0.3 * measure_flicker(model.results, 0)).all()
