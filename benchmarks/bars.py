@@ -25,11 +25,11 @@ from pathlib import Path
 import numpy as np
 import torch
 
-from benchmarks.artifact_metrics import chroma_rims, error_flicker, hatch
-from benchmarks.bar_sets import SETS, Sample
-from benchmarks.bar_sheets import row, write_sheet
-from benchmarks.contour_metrics import contour_score
-from benchmarks.methods import PEER, SCALE, Method, bicubic, checkpoint, model, peer, stamp_of, x4plus
+from benchmarks.support.artifact_metrics import chroma_rims, error_flicker, hatch
+from benchmarks.support.bar_sets import SETS, Sample
+from benchmarks.support.bar_sheets import row, write_sheet
+from benchmarks.support.contour_metrics import contour_score
+from benchmarks.support.methods import PEER, SCALE, Method, bicubic, checkpoint, model, peer, stamp_of, x4plus
 from image_core.images import ImageArray, to_tensor
 from osediff_video.metrics.image import gradient, grid, luma, psnr, ssim
 from train.losses.fast_lpips import accelerated

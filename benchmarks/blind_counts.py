@@ -7,8 +7,8 @@ import argparse
 import json
 from pathlib import Path
 
-from benchmarks.methods import PEER
 from benchmarks.restoration import stamp_of
+from benchmarks.support.methods import PEER
 
 
 def read_ranks(verdicts: Path, key: dict[str, dict[str, str]]) -> list[dict[str, int]]:

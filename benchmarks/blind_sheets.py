@@ -23,9 +23,9 @@ import cv2
 import numpy as np
 from PIL import Image, ImageDraw, ImageFont
 
-from benchmarks.encoded_clips import decoded, scaled
-from benchmarks.methods import PEER, peer, peers_installed
 from benchmarks.restoration import parse_method
+from benchmarks.support.encoded_clips import decoded, scaled
+from benchmarks.support.methods import PEER, peer, peers_installed
 from image_core.controls import Controls
 from osediff_video import Encoding, VideoOptions, load_upscaler, upscale
 from osediff_video.runner.damage import find_damage

@@ -17,8 +17,8 @@ import cv2
 import numpy as np
 import torch
 
-from benchmarks.calibration_clips import DAMAGE, filtered, ground_truths, source, split_clips
 from benchmarks.small_factors import mean_and_median
+from benchmarks.support.calibration_clips import DAMAGE, filtered, ground_truths, source, split_clips
 from image_core.compact.estimator import typical
 from image_core.controls import CALIBRATIONS, LEAST_DENOISE, STEP, Calibration, Controls, round_controls
 from image_core.perceptual import unit_length

@@ -18,8 +18,8 @@ from PIL import Image
 from safetensors.torch import load_file
 from torch import Tensor
 
-from benchmarks.calibration_clips import ground_truths, split_clips
-from benchmarks.calibration_graphics import overlaid, pixel_art, sky
+from benchmarks.support.calibration_clips import ground_truths, split_clips
+from benchmarks.support.calibration_graphics import overlaid, pixel_art, sky
 from image_core.controls import Controls
 from train.data.encoders import encoder_options
 from train.data.shots import scenes

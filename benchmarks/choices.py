@@ -16,10 +16,10 @@ import cv2
 import numpy as np
 
 from benchmarks.blind_sheets import rgb
-from benchmarks.encoded_clips import CLIPS, decoded, ground_truth, planes, scaled
-from benchmarks.methods import chain_stamp, peers_installed
 from benchmarks.restoration import SOURCES, scores, summary, write_damaged
 from benchmarks.small_factors import Frames
+from benchmarks.support.encoded_clips import CLIPS, decoded, ground_truth, planes, scaled
+from benchmarks.support.methods import chain_stamp, peers_installed
 from osediff_video import Encoding, UpscaleOptions, Upscaler, VideoOptions, load_upscaler, upscale
 from osediff_video.runner.damage import find_damage
 from osediff_video.sources.open import open_source

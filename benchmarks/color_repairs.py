@@ -17,8 +17,8 @@ import av
 import cv2
 import numpy as np
 
-from benchmarks import color_damage as damage
-from benchmarks.encoded_clips import decoded
+from benchmarks.support import color_damage as damage
+from benchmarks.support.encoded_clips import decoded
 from osediff_video import Encoding, UpscaleOptions, VideoOptions, upscale
 from osediff_video.images.image_file import read_image
 from osediff_video.images.restore import restore_color

@@ -23,8 +23,8 @@ import numpy as np
 from PIL import Image
 
 from benchmarks.bars import Distance, vgg_distance
-from benchmarks.low_quality import ImageArrays, good_frames, through_h264
-from benchmarks.stamp import stamp
+from benchmarks.support.low_quality import ImageArrays, good_frames, through_h264
+from benchmarks.support.stamp import stamp
 from image_core.images import resize_bicubic
 from osediff_video import Upscaler, VideoOptions, load_upscaler, upscale_frames
 from osediff_video.flow.warp import warp

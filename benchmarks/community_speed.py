@@ -33,7 +33,7 @@ from safetensors.torch import save_file
 from spandrel.architectures import ESRGAN, PLKSR, RCAN, SPAN, Compact
 from torch import nn
 
-from benchmarks.stamp import stamp
+from benchmarks.support.stamp import stamp
 from image_core.community.catalogue import MAIN, entries
 from image_core.community.install import write_bundle
 from image_core.community.onnx_graph import read_graph

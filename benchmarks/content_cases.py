@@ -17,7 +17,7 @@ import av
 import cv2
 import numpy as np
 
-from benchmarks.stamp import stamp
+from benchmarks.support.stamp import stamp
 
 Scores = dict[str, float]
 WIDTH, SETTLED = 512, 8

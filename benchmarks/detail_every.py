@@ -23,7 +23,7 @@ import cv2
 import numpy as np
 
 from benchmarks.blind_sheets import CORNERS
-from benchmarks.methods import peers_installed
+from benchmarks.support.methods import peers_installed
 from image_core.device.own_process import keep_memory
 from osediff_video import Frame, UpscaleOptions, Upscaler, VideoOptions, load_upscaler, probe
 from osediff_video.chain import build_pipeline

@@ -15,8 +15,8 @@ import av
 import cv2
 import numpy as np
 
-from benchmarks.encoded_clips import CLIPS, decoded, planes, scaled
-from benchmarks.stamp import stamp
+from benchmarks.support.encoded_clips import CLIPS, decoded, planes, scaled
+from benchmarks.support.stamp import stamp
 from osediff_video import Encoding, probe, upscale
 from osediff_video.media.writing.encoder import add_video, plan_encoder
 from osediff_video.media.yuv import depth_of, samples

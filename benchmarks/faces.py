@@ -16,7 +16,7 @@ import cv2
 import numpy as np
 
 from benchmarks.color_repairs import summarize
-from benchmarks.encoded_clips import decoded
+from benchmarks.support.encoded_clips import decoded
 from image_core.images import to_eight_bit, to_images, to_tensor
 from image_core.models.faces import DETECTOR
 from osediff_video import Frame, load_upscaler, upscale_frames

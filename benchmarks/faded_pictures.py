@@ -14,8 +14,8 @@ from typing import NamedTuple
 import cv2
 import numpy as np
 
-from benchmarks.color_damage import measure_difference
 from benchmarks.color_repairs import summarize
+from benchmarks.support.color_damage import measure_difference
 from osediff_video.images.image_file import read_image
 from osediff_video.images.restore import restore_color
 

@@ -12,7 +12,7 @@ import random
 from dataclasses import dataclass, fields, replace
 from typing import Any
 
-from benchmarks.stamp import stamp
+from benchmarks.support.stamp import stamp
 
 SEGMENT_S = 4.0
 

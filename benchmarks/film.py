@@ -19,8 +19,8 @@ import numpy as np
 
 from benchmarks.against_checkout import HERE, measure_run
 from benchmarks.deinterlacing import Row, print_rows
-from benchmarks.encoded_clips import decoded
-from benchmarks.film_damage import draw_dirt, draw_flicker, measure_flicker, measure_jitter, track_corners
+from benchmarks.support.encoded_clips import decoded
+from benchmarks.support.film_damage import draw_dirt, draw_flicker, measure_flicker, measure_jitter, track_corners
 from osediff_video.planes.picture import FOR_RGB
 from osediff_video.stage import Format, Stage
 from osediff_video.stages.film.deflicker import Deflicker

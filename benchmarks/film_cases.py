@@ -18,8 +18,8 @@ import av
 import cv2
 import numpy as np
 
-from benchmarks.film_damage import track_corners
-from benchmarks.film_transfers import CARRIERS, add_spots, list_shown, shoot, write_transfer
+from benchmarks.support.film_damage import track_corners
+from benchmarks.support.film_transfers import CARRIERS, add_spots, list_shown, shoot, write_transfer
 from osediff_video import Encoding, VideoOptions, upscale
 
 Row = dict[str, float]

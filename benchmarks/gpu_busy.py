@@ -31,7 +31,7 @@ import cv2  # noqa: E402
 import torch  # noqa: E402
 from torch import Tensor, nn  # noqa: E402
 
-from benchmarks.low_quality import good_frames  # noqa: E402
+from benchmarks.support.low_quality import good_frames  # noqa: E402
 from image_core.device.own_process import keep_memory, take_long_turns  # noqa: E402
 from image_core.device.tiling import starts  # noqa: E402
 from image_core.models.official import import_official  # noqa: E402

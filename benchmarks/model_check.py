@@ -20,7 +20,7 @@ from spandrel.architectures.Compact import Compact
 from spandrel.architectures.ESRGAN import ESRGAN
 from spandrel.architectures.SPAN import SPAN
 
-from benchmarks.methods import peers_installed
+from benchmarks.support.methods import peers_installed
 from image_core.images import ImageArray, resize_bicubic
 from image_core.models.catalogue import usable_names
 from osediff_video.workflow.model_check.measures import list_problems, measure_result

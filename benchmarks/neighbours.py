@@ -19,10 +19,10 @@ from pathlib import Path
 import cv2
 import numpy as np
 
-from benchmarks.artifact_metrics import error_flicker, halos, hatch
 from benchmarks.bars import machine, vgg_distance
-from benchmarks.drawn_pages import text_page
-from benchmarks.methods import PEER, bicubic, peer, stamp_of
+from benchmarks.support.artifact_metrics import error_flicker, halos, hatch
+from benchmarks.support.drawn_pages import text_page
+from benchmarks.support.methods import PEER, bicubic, peer, stamp_of
 from image_core.images import ImageArray
 from image_core.options import UpscaleOptions
 from osediff_video import VideoOptions, load_upscaler, upscale_frames

@@ -12,8 +12,8 @@ from pathlib import Path
 
 import numpy as np
 
-from benchmarks.encoded_clips import CLIPS, HEIGHT, Case, decoded, ground_truth, write_reduced
 from benchmarks.small_factors import VIDEO, mean_and_median, perceptual_distance
+from benchmarks.support.encoded_clips import CLIPS, HEIGHT, Case, decoded, ground_truth, write_reduced
 from image_core.controls import CALIBRATIONS, Controls
 from image_core.upscalers.interface import Upscaler
 from osediff_video import Encoding, UpscaleOptions, VideoOptions, load_upscaler, upscale

@@ -18,9 +18,9 @@ from typing import Any
 import numpy as np
 
 from benchmarks.film_cases import run_repair
-from benchmarks.film_damage import measure_flicker
-from benchmarks.restore_clips import Case, choose_set_aside, list_clips
-from benchmarks.restore_drawings import FAMILIES, Drawing, read_footage
+from benchmarks.support.film_damage import measure_flicker
+from benchmarks.support.restore_clips import Case, choose_set_aside, list_clips
+from benchmarks.support.restore_drawings import FAMILIES, Drawing, read_footage
 from osediff_video import OseDiffError
 from osediff_video.workflow.restore.settings import Settings
 from osediff_video.workflow.restore.videos import choose_for_video

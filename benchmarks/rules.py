@@ -1,8 +1,8 @@
 """Switch off the rules that correct the default picture, one at a time. They are patched: the product has no switches.
 
 `measure SET RULE...` prints the scores of each sample with all rules, and without each one; then their mean and median
-change. `benchmarks.rule_samples` describes the sets. With --sheets, each row of a sheet shows Lanczos, then the results
-as A, B, C, shuffled anew. Their order is in the printed lines, which the reader must not see.
+change. `benchmarks.support.rule_samples` describes the sets. With --sheets, each row of a sheet shows Lanczos, then the
+results as A, B, C, shuffled anew. Their order is in the printed lines, which the reader must not see.
 
 `tests` runs the test of each rule, and fails unless it passes with the rule and fails without it.
 """
@@ -25,7 +25,7 @@ import pytest
 from PIL import Image
 
 from benchmarks.photos import label_panels
-from benchmarks.rule_samples import SETS, Scores
+from benchmarks.support.rule_samples import SETS, Scores
 from osediff_video import UpscaleOptions, load_upscaler
 from osediff_video.flow.matching import Match
 

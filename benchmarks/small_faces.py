@@ -18,9 +18,9 @@ import numpy as np
 from PIL import Image
 
 from benchmarks.blind_sheets import rgb
-from benchmarks.encoded_clips import decoded
-from benchmarks.methods import peers_installed
 from benchmarks.photos import label_panels, measure_psnr, read_picture, resize, summarize
+from benchmarks.support.encoded_clips import decoded
+from benchmarks.support.methods import peers_installed
 from image_core.upscalers.interface import Upscaler
 from osediff_video import Encoding, VideoOptions, load_upscaler, upscale, upscale_image
 from osediff_video.suffixes import is_image

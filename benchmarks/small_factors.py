@@ -18,10 +18,20 @@ import cv2
 import numpy as np
 import torch
 
-from benchmarks.encoded_clips import CASES, CLIPS, HEIGHT, WIDTH, decoded, ground_truth, planes, scaled, write_reduced
-from benchmarks.methods import PEER
-from benchmarks.methods import peer as general
-from benchmarks.stamp import stamp
+from benchmarks.support.encoded_clips import (
+    CASES,
+    CLIPS,
+    HEIGHT,
+    WIDTH,
+    decoded,
+    ground_truth,
+    planes,
+    scaled,
+    write_reduced,
+)
+from benchmarks.support.methods import PEER
+from benchmarks.support.methods import peer as general
+from benchmarks.support.stamp import stamp
 from osediff_video import Encoding, VideoOptions, load_upscaler, upscale
 from osediff_video.metrics.vmaf import Vmaf
 from osediff_video.workflow.bench import peers

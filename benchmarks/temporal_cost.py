@@ -2,7 +2,7 @@
 
 speed: CPU seconds a frame and peak memory at 1080p, over the same chain with `--temporal off`. The model only resizes.
 models: each model with its blend and with the filter, in turns, on the middle of some clips. Flicker and detail are
-those of `benchmarks.recordings`. --save keeps the frames for `benchmarks.temporal_sheets`.
+those of `benchmarks.support.recordings`. --save keeps the frames for `benchmarks.temporal_sheets`.
 """
 
 import argparse
@@ -18,9 +18,9 @@ import cv2
 import numpy as np
 
 from benchmarks.community_flicker import centre
-from benchmarks.low_quality import good_frames
-from benchmarks.methods import peers_installed
-from benchmarks.recordings import Frames, Recording
+from benchmarks.support.low_quality import good_frames
+from benchmarks.support.methods import peers_installed
+from benchmarks.support.recordings import Frames, Recording
 from benchmarks.temporal_filter import summarize
 from image_core.device.memory import Planner
 from image_core.upscalers.interface import Batch, Prediction, Upscaler

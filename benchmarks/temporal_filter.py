@@ -1,8 +1,8 @@
-"""Measure the temporal filter on recordings of generative upscalers; `benchmarks.recordings` defines the figures.
+"""Measure the temporal filter on recordings of generative upscalers; support/recordings.py defines the figures.
 
 recorded: the default and `--detail-every auto`. latent: crops through the real VAE, with and without the feature blend.
 Both print a JSON line for each clip and mode, then the mean and the median. --save keeps the frames for
-`benchmarks.temporal_sheets`. To measure a release, copy this file and recordings.py into its checkout.
+`benchmarks.temporal_sheets`. To measure a release, copy this file and support/ into its checkout.
 """
 
 import argparse
@@ -15,8 +15,8 @@ from typing import Any
 
 import numpy as np
 
-from benchmarks.recordings import Frames, Recording, Replay, ReplayThroughVae, load_recording, run_chain
-from benchmarks.stamp import stamp
+from benchmarks.support.recordings import Frames, Recording, Replay, ReplayThroughVae, load_recording, run_chain
+from benchmarks.support.stamp import stamp
 from osediff_video import UpscaleOptions, load_upscaler
 
 CROP_PX = 160

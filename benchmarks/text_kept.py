@@ -21,10 +21,10 @@ from pathlib import Path
 import numpy as np
 
 from benchmarks import neighbours
-from benchmarks.bar_sets import SETS, Sample
 from benchmarks.bars import machine
-from benchmarks.drawn_pages import text_page
-from benchmarks.methods import PEER, bicubic, peer, peers_installed, stamp_of
+from benchmarks.support.bar_sets import SETS, Sample
+from benchmarks.support.drawn_pages import text_page
+from benchmarks.support.methods import PEER, bicubic, peer, peers_installed, stamp_of
 from image_core.images import ImageArray
 from image_core.prompts.written import Line, Reader, load_reader
 from osediff_video.metrics.text import text_kept

@@ -18,9 +18,9 @@ from pathlib import Path
 import av
 
 from benchmarks.community_speed import LOOP, write_ncnn
-from benchmarks.encoded_clips import decoded, scaled
-from benchmarks.methods import chain_stamp, peers_installed
-from benchmarks.stamp import stamp
+from benchmarks.support.encoded_clips import decoded, scaled
+from benchmarks.support.methods import chain_stamp, peers_installed
+from benchmarks.support.stamp import stamp
 from image_core.community.torch_network import TorchNetwork, read_state
 
 LAUNCHER = """

@@ -1,5 +1,6 @@
 """Define the command `osediff-video assemble`."""
 
+from functools import partial
 from pathlib import Path
 
 import click
@@ -24,11 +25,15 @@ def assemble(target: Path, source: Path | None, overwrite: bool, as_json: bool) 
 
     All settings are those that `plan` was given; segments that are missing are named.
     """
-    from cli.jobs.progress import JsonTeller, Teller
+    from cli.jobs.progress import JsonVideoPrinter, VideoPrinter
     from osediff_video.farm.joining import assemble_job
+    from osediff_video.workflow.batch.task import Outcome, Task
+    from osediff_video.workflow.batch.videos import complete_video
 
-    teller = (JsonTeller if as_json else Teller)(source or target)
-    result = assemble_job(target, source=source, overwrite=overwrite, progress=teller.progress)
-    teller.done(result)
-    if not (result.complete and (result.verification is None or result.verification.ok)):
+    task = Task(source or target, target)
+    printer = (JsonVideoPrinter if as_json else VideoPrinter)(task.source)
+    result = assemble_job(target, source=source, overwrite=overwrite, progress=partial(printer.show_progress, task))
+    outcome = complete_video(Outcome(task, "planned"), result)
+    printer.show_outcome(outcome)
+    if outcome.state == "failed":
         raise SystemExit(1)

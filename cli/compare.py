@@ -1,5 +1,6 @@
 """Define the command `osediff-video compare`."""
 
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -7,9 +8,10 @@ import click
 
 from cli.help import OUTPUT, command, option
 from cli.jobs.sources import in_folder
-from cli.printing import write
+from cli.printing import say, write
 from cli.video_options import encoding, overwrite_option, verbose_option, writing_options
 from osediff_video.options import LAYOUTS, Layout, Order
+from osediff_video.workflow.batch.task import Task
 
 
 @command()
@@ -43,25 +45,30 @@ def compare(first: Path, second: Path, output: Path | None, layout: Layout, over
     from osediff_video.target import check_image_target, check_target
 
     if images:
-        from osediff_video.images.image_file import ImageFile, read_image, write_image
+        from osediff_video.images.image_file import ImageFile, read_image
+        from osediff_video.job.place_image import place_image
         from osediff_video.sources.comparison import compose
 
         for source in (first, second):
             check_image_target(source, target, overwrite)
         both = compose(read_image(first).flattened, read_image(second).flattened, layout)
-        write_image(target, ImageFile(both), overwrite=overwrite)
+        for note in place_image(target, ImageFile(both), overwrite, is_named=target == output):
+            say(f"note: {note}")
         write(target)
         return
 
     check_target([first, second], target, overwrite)  # before torch, for which a refusal must not wait
 
-    from cli.jobs.progress import Teller
+    from cli.jobs.progress import VideoPrinter
     from image_core.upscalers.lanczos import Lanczos
+    from osediff_video.job.edits import keep_edits
     from osediff_video.plan import plan_opened
     from osediff_video.run import upscale_planned
     from osediff_video.sources.comparison import open_comparison
 
-    teller = Teller(second)
+    printer = VideoPrinter(second)
     order = Order(second, target, 1.0, how, overwrite=overwrite)
     plan = plan_opened(open_comparison(first, second, layout), order, sources=(first, second))
-    teller.done(upscale_planned(plan, Lanczos(), progress=teller.progress))
+    progress = partial(printer.show_progress, Task(second, target))
+    keep = partial(keep_edits, is_named=target == output)
+    printer.print_result(upscale_planned(plan, Lanczos(), progress=progress, keep=keep))

@@ -133,9 +133,8 @@ def list_tasks(
         kind = "png"
     pairs = [(path, image_target(path, output, label, several, below, kind)) for path, below in found]
     settings = replace(settings, creates_folder=several or is_folder)
-    return [
-        replace(settings, source=path, target=target) for path, target in without_results(told_apart(pairs, "images"))
-    ]
+    pairs = without_results(told_apart(pairs, "images"))
+    return [replace(settings, source=path, target=target, is_named=target == output) for path, target in pairs]
 
 
 def published_wish(

@@ -2,7 +2,7 @@
 
 from functools import partial
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import click
 
@@ -12,6 +12,12 @@ from cli.model_options import build_upscaler, image_options
 from cli.video_options import check_named_files, encoding, job_options, overwrite_option, video_options
 from osediff_video.options import Order
 from osediff_video.suffixes import split_pattern
+from osediff_video.workflow.batch.listener import Listener
+from osediff_video.workflow.batch.task import Task
+
+if TYPE_CHECKING:
+    from image_core.upscalers.interface import Upscaler
+    from osediff_video.plan import VideoPlan
 
 
 @command()
@@ -42,7 +48,7 @@ def plan(
     pairs = jobs(sources, output, options.size or f"x{images.scale:g}", options)
     check_named_files(options)
 
-    from cli.jobs.progress import JsonTeller, Teller
+    from cli.jobs.progress import JsonVideoPrinter, VideoPrinter
     from image_core.errors import OseDiffError
     from osediff_video.farm.planning import plan_job
     from osediff_video.job.resume import resumed_backend
@@ -58,16 +64,25 @@ def plan(
     upscaler = build_upscaler(images, options, **values)
     failed = 0
     for source, target in pairs:
-        teller = (JsonTeller if as_json else Teller)(source)
+        printer = (JsonVideoPrinter if as_json else VideoPrinter)(source)
         try:
             order = Order(source, target, images.scale, how, options, overwrite, restart)
             backend = resumed_backend(order, upscaler, values)
             chosen = build_upscaler(images, options, **(values | backend)) if backend else upscaler
-            teller.plan_done(plan_job(order, chosen, planned=partial(teller.planned_for_others, upscaler=chosen)))
+            printer.print_split(plan_job(order, chosen, planned=partial(show_plan, printer, chosen)))
         except OseDiffError as error:
             if len(pairs) == 1:
                 raise
             failed += 1
-            teller.failed(str(error))
+            printer.print_failure(str(error))
     if failed:
         raise SystemExit(1)
+
+
+def show_plan(listener: Listener, model: "Upscaler", plan: "VideoPlan") -> None:
+    from osediff_video.frame_trial import warn_of_room
+    from osediff_video.workflow.batch.videos import describe_plan
+
+    listener.show_start(describe_plan(Task(plan.path, plan.target), plan, model))
+    if warning := warn_of_room(plan):  # the other processes do not watch the disk
+        listener.show_message(f"warning: {warning}")

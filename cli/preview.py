@@ -11,6 +11,7 @@ import click
 from cli.flags import flag
 from cli.help import MODEL, OUTPUT, SIZE, command, option
 from cli.jobs.sources import in_folder, is_video_folder, sources_below
+from cli.jobs.typed import names_folder
 from cli.jobs.value_types import Time
 from cli.model_options import build_upscaler, image_options
 from cli.printing import say
@@ -18,8 +19,11 @@ from cli.units import clock, size_of
 from cli.video_options import check_named_files, encoding, job_options, overwrite_option, video_options
 from osediff_video.options import Order
 from osediff_video.suffixes import is_photo, split_pattern
+from osediff_video.target import create_folder
+from osediff_video.workflow.batch.task import Task
 
 if TYPE_CHECKING:
+    from osediff_video.plan import VideoPlan
     from osediff_video.workflow.preview import Sample
 
 
@@ -68,23 +72,32 @@ def preview(
     if is_photo(source):
         open_source(source, options)  # which knows animations, and refuses one image
 
-    from cli.jobs.progress import Teller
+    from cli.jobs.progress import VideoPrinter
     from image_core.upscalers.lanczos import Lanczos
+    from osediff_video.job.edits import keep_edits
     from osediff_video.plan import plan_opened
     from osediff_video.run import upscale_planned
     from osediff_video.sources.comparison import open_comparison
+    from osediff_video.workflow.batch.videos import describe_plan
     from osediff_video.workflow.preview import make_sample
 
     upscaler = build_upscaler(images, options, **values)
-    teller = Teller(source)
-    headline = partial(teller.print_headline, upscaler=upscaler)
+    task = Task(source, target)
+    printer = VideoPrinter(source)
+    progress = partial(printer.show_progress, task)
+
+    def show_plan(plan: "VideoPlan") -> None:
+        printer.print_headline(describe_plan(task, plan, upscaler))
+
     with tempfile.TemporaryDirectory(dir=split_pattern(target)[0].absolute().parent, prefix=".preview.") as folder:
         file = Path(folder) / "sample.mkv"
-        sample = make_sample(source, file, upscaler, how, options, at_s, Fraction(seconds), teller.progress, headline)
-        teller.end()
+        sample = make_sample(source, file, upscaler, how, options, at_s, Fraction(seconds), progress, show_plan)
+        printer.end()
         order = Order(file, target, 1.0, how, overwrite=overwrite, restart=True)
         plan = plan_opened(open_comparison(source, file, "side", sample.part), order, sources=(source,))
-        upscale_planned(plan, Lanczos())
+        result = upscale_planned(plan, Lanczos(), keep=partial(keep_edits, is_named=target == output))
+    for note in result.notes[len(plan.notes) :]:
+        printer.print_note(note)
     tell_sample(sample, target)
 
 
@@ -125,7 +138,9 @@ def still(source: Path, at_s: Fraction, output: Path | None, overwrite: bool, mo
     """Make one image of a moment of SOURCE, a video, from as many frames around it as help."""
     from osediff_video.workflow.still import still as make
 
-    target = in_folder(output, source.with_name(f"{source.stem}_{float(at_s):g}s.png"))
+    if output is not None and names_folder(output):
+        create_folder(output)
+    target = output or source.parent
     name = None if model == "none" else model
     try:
         done = make(source, target, at_s=at_s, model=name, overwrite=overwrite, report=say, **geometry)

@@ -89,10 +89,10 @@ def restore(sources: tuple[Path, ...], output: Path | None, dry_run: bool, as_js
     given = collect_given(values)
     paths = [path for source in sources for path in expanded(source)]
     with setting_up():
-        from cli.jobs.restore_output import JsonPrinter, Printer
+        from cli.jobs.restore_output import JsonRestorePrinter, RestorePrinter
         from osediff_video.workflow.restore import batch
 
-    printer = (JsonPrinter if as_json else Printer)(dry_run)
+    printer = (JsonRestorePrinter if as_json else RestorePrinter)(dry_run)
     try:
         result = batch.restore(
             paths,
@@ -100,10 +100,7 @@ def restore(sources: tuple[Path, ...], output: Path | None, dry_run: bool, as_js
             dry_run=dry_run,
             only_below=library.only_below,
             between=library.between,
-            updated=printer.show_item,
-            planned=printer.show_plan,
-            progress=printer.show_progress,
-            report=printer.show_message,
+            listener=printer,
             **passed_on,
             **given,
         )

@@ -12,7 +12,7 @@ from cli.jobs.batch_output import FINISHED, PlanPrinter, Printer
 from cli.jobs.interrupt import what_is_kept
 from cli.jobs.library import Library, pop_library
 from cli.jobs.sources import creates_folders, jobs
-from cli.jobs.workers import by_segments, by_workers
+from cli.jobs.workers import FarmPrinter, by_segments, by_workers
 from cli.printing import say
 from cli.video_options import (
     check_named_files,
@@ -89,24 +89,25 @@ def upscale(
 
     tasks = library.name_results(tasks, output)
     check_extras(tasks, may_exist=segments is not None, creates=not dry_run)
-    printer = PlanPrinter(as_json) if dry_run else Printer(as_json, is_alone=len(tasks) == 1)
+    tasks = [replace(task, is_named=task.target == output) for task in tasks]
+    printer = Printer(as_json, is_alone=len(tasks) == 1) if farm is None else FarmPrinter(as_json, tasks)
+    if dry_run:
+        printer = PlanPrinter(as_json)
     runner = Runner(models, printer, only_below=library.only_below, between=library.between, on_done=on_done)
-    failed = 0
     selected = [] if dry_run else select_tasks(runner, tasks)
-    if selected and (segments is not None or farm is not None):
-        runner.verdicts.check(selected[0], runs_here=farm is None or farm.cluster is None)
     if dry_run:
         runner.plan_all(tasks)
     elif selected and segments is not None:
+        runner.verdicts.check(selected[0])
         by_segments(selected[0], models, segments, allow_mixed, as_json)
     elif selected and farm is not None:
-        failed = by_workers(selected, models.backend, farm, as_json, on_done)
+        by_workers(runner, selected, farm)
     else:
         run_tasks(runner, selected, printer)
     is_summed = len(tasks) > 1 or printer.skipped.keys() - {FINISHED}
     if dry_run or (is_summed and not as_json and farm is None):
         printer.show_summary()
-    if failed or printer.failed:
+    if printer.failed:
         raise SystemExit(1)
 
 

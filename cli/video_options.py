@@ -76,7 +76,9 @@ farm_options = together([
 
 dry_run_option = option(OUTPUT, "--dry-run", is_flag=True, help="Only print the plan, with its time and disk space.")
 
-overwrite_option = option(OUTPUT, "--overwrite", is_flag=True, help="Replace an existing output.")
+overwrite_option = option(
+    OUTPUT, "--overwrite", is_flag=True, help="Replace an existing output. An edited result is moved aside."
+)
 
 
 def pop_farm(values: dict[str, Any]) -> FarmOptions | None:

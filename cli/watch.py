@@ -80,8 +80,8 @@ def watch(
 def name_task(source: Path, folder: Path, settings: Task, library: Library) -> Task:
     """Return the task of a file that has arrived. folder: of its result."""
     from osediff_video.job.finished import is_made_of
+    from osediff_video.job.made_images import find_made_image
     from osediff_video.workflow.library import name_version
-    from osediff_video.workflow.made_images import find_made_image
 
     is_image = kind_of(source) == "image"
     label = settings.video.size or f"x{settings.options.scale:g}"

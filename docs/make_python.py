@@ -22,7 +22,7 @@ GROUPS = {
         "Upscaler", "UpscaleOptions", "AsPublished", "VideoOptions", "Encoding", "Preset", "OptionSpec", "ChosenModel",
         "Restorer",
     ),
-    "Batches": ("Runner", "Task", "Outcome", "Listener", "ModelCache"),
+    "Batches": ("Runner", "Task", "Outcome", "Listener", "ModelCache", "MADE_NOW", "MADE_EARLIER"),
     "Stages": ("Stage", "Format", "Frame"),
     "Results": (
         "Result", "Progress", "VideoPlan", "ImagePlan", "Preview", "Still", "Summary", "Damage", "ModelInfo",
@@ -40,7 +40,7 @@ MEMBERS = {
     "Frame": ("values", "with_values", "source", "size", "with_side"),
     "Restorer": ("plan", "run", "write_page", "check", "build_task", "finish"),
     "Runner": ("plan", "run", "run_all"), "ModelCache": ("release",),
-    "Listener": ("show_message", "show_progress", "show_outcome"),
+    "Listener": ("show_message", "show_progress", "show_outcome", "show_item", "show_plan"),
 }  # fmt: skip
 """Methods and properties that are public too."""
 CONSTRUCTED = ("Restorer", "Runner", "ModelCache")
@@ -64,6 +64,9 @@ def described(name: str) -> list[str]:
     if name == "__version__":
         return ["Version of the installed package, a string.", ""]
     thing = getattr(osediff_video, name)
+    if isinstance(thing, str):
+        run = "this" if name == "MADE_NOW" else "an earlier"
+        return [f'`"{thing}"`, the state of a result that {run} run has made.', ""]
     if inspect.isfunction(thing):
         return [*signature(name, thing), *documented(thing)]
     assert isinstance(thing, type)

@@ -1,15 +1,26 @@
-"""Write the tables of measured numbers in the pages from benchmarks/results: `python docs/make_tables.py`.
+"""Write the tables in the pages, from benchmarks/results and from the code: `python docs/make_tables.py`.
 
 A new measurement replaces its row. `tests/test_docs.py` checks that every row is shown by a page and is not stale.
 """
 
 import json
 import re
+from collections import defaultdict
+from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
+from image_core import kinds
+from image_core.bundle import TAGGER_FILES, WITHOUT_DIFFUSION, Bundle, BundleConfig
+from image_core.capabilities import judge_options
 from image_core.community.catalogue import entries
+from image_core.models.catalogue import find_model
+from image_core.models.prefilters import find_prefilters
 from image_core.models.published import KNOWN
+from image_core.models.read_capabilities import read_capabilities
+from osediff_video import option_specs
+from osediff_video.resolve.rules import judge_video
+from osediff_video.workflow.restore.settings import Settings
 
 ROOT = Path(__file__).parent.parent
 RESULTS = ROOT / "benchmarks" / "results"
@@ -27,9 +38,21 @@ ONE_STEP = {
     "adcsr": ("a faster OSEDiff", "GPU, 6 GB", "0.03 s/frame†"),
     "sd21": ("OSEDiff itself", "GPU, 4 GB", "0.11 s/frame†"),
     "pisa-sr": ("adjustable detail", "GPU, 4 GB", "0.09 s/frame†"),
-    "seedvr2": ("a video prior; redraws", "GPU, 8 GB", "7 s/frame‡"),
+    "seedvr2": ("restores several frames together; can alter content", "GPU, 8 GB", "7 s/frame‡"),
 }
 """Use, hardware, and the time that others report; docs/sd21.md has the sources."""
+
+TRIALS: dict[str, dict[str, Any]] = {
+    "strength": {"--strength": 0.5, "--strength 1.5": 1.5},
+    "color_fix": {"--color-fix": "wavelet"},
+    "batch": {"--batch": 1},
+    "tile_px": {"--tile": 256},
+    "prompt_mode": {"--prompt-mode tags": "tags", "--prompt-mode none": "none"},
+    "prefilter": {"--prefilter lite-x2": "lite-x2"},
+    "temporal": {"--temporal latent": "latent"},
+    "detail_every": {"--detail-every": 2},
+}
+"""Values for the table of options, where a range suggests none."""
 
 Row = dict[str, Any]
 
@@ -213,7 +236,61 @@ def tabulate_temporal_filter() -> str:
     return table(["", "flicker", "detail", "model calls"], body)
 
 
+def list_model_kinds() -> dict[str, Bundle]:
+    """Return a model of each kind. Those that need a download are described as they are after it."""
+
+    def describe(kind: str, *files: str, **facts: Any) -> Bundle:
+        listed = dict.fromkeys(files, "")
+        config = BundleConfig(kind, "", color_fix="", licence="", kind=kind, files=listed, **WITHOUT_DIFFUSION, **facts)
+        return Bundle(Path(), config)
+
+    return {
+        "`none`": find_model("none"),
+        "x2 models": find_model("lite-x2"),
+        "`lite`": find_model("lite"),
+        "`best`": describe(kinds.PULLED, prefilter=entries()["best"].prefilter),
+        "community": describe(kinds.COMMUNITY),
+        "`adcsr`": describe(kinds.DISTILLED),
+        "`sd21`": describe(kinds.STABLE_DIFFUSION, "text_encoder/config.json", *(f"tagger/{n}" for n in TAGGER_FILES)),
+        "`pisa-sr`": describe(kinds.DUAL_LORA, "lora.unet.safetensors"),
+        "`seedvr2`": describe(kinds.SEEDVR2),
+    }
+
+
+def list_trials() -> Iterator[tuple[str, dict[str, Any]]]:
+    """Yield a label and settings for each option that needs something of a model."""
+    for spec in (spec for spec in option_specs() if spec.needs):
+        if spec.name in TRIALS:
+            yield from ((label, {spec.name: value}) for label, value in TRIALS[spec.name].items())
+        elif spec.kind == "bool":
+            yield spec.words(not spec.default)[0], {spec.name: not spec.default}
+        elif spec.name == "negative_prompt":
+            yield spec.flag, {spec.name: "text", "guidance": 2}
+        else:
+            yield spec.flag, {spec.name: min(spec.range[0] + 0.5, 2) if spec.range else "text"}
+
+
+def judge_trial(bundle: Bundle, values: dict[str, Any]) -> str:
+    asked = Settings(values=values)
+    model = read_capabilities(bundle, find_prefilters(bundle, asked.image.prefilter))
+    objections = [*judge_options(model, asked.image), *judge_video(model, asked.image, asked.video)]
+    if any(objection.is_refusal for objection in objections):
+        return "no"
+    return "ignored" if objections else "yes"
+
+
+def tabulate_options() -> str:
+    """Which model takes which option. Options with the same answers share a row."""
+    bundles = list_model_kinds()
+    labels = defaultdict(list)
+    for label, values in list_trials():
+        labels[tuple(judge_trial(bundle, values) for bundle in bundles.values())].append(f"`{label}`")
+    body = [[", ".join(names), *answers] for answers, names in labels.items()]
+    return table(["option", *bundles], body, text_columns=1 + len(bundles))
+
+
 TABLES = {
+    "options": tabulate_options,
     "models": models,
     "catalogue": catalogue,
     "encoders": encoders,

@@ -4,6 +4,7 @@ The flag, the preset and scene keys, the job's record, the reference and the web
 """
 
 import math
+import os
 import re
 from collections.abc import Callable, Mapping
 from contextlib import suppress
@@ -11,8 +12,11 @@ from dataclasses import MISSING, dataclass, field, fields
 from decimal import Decimal
 from functools import cache
 from numbers import Real
+from os import PathLike
 from types import NoneType, UnionType
 from typing import Any, Literal, NamedTuple, TypeVar, Union, cast, get_args, get_origin
+
+from image_core.arguments import is_of_kind
 
 T = TypeVar("T")
 Kind = Literal["bool", "number", "choice", "text"]
@@ -120,8 +124,8 @@ class OptionSpec:
         elif self.convert and isinstance(value, Real) and not isinstance(value, bool):
             value = str(value)
         kinds: dict[str, Any] = {"bool": bool, "number": int if self.integer else Real, "choice": str, "text": str}
-        is_of_kind = isinstance(value, kinds[self.kind]) and isinstance(value, bool) == (self.kind == "bool")
-        if not is_of_kind and not (self.auto and value == "auto"):
+        is_exact = isinstance(value, kinds[self.kind]) and isinstance(value, bool) == (self.kind == "bool")
+        if not is_exact and not (self.auto and value == "auto"):
             raise self._refusal(value)
         return self.checked(value)
 
@@ -130,6 +134,10 @@ class OptionSpec:
         value = self._read_switch(value)
         if value is None and self.optional:
             return None
+        if not self._has_type(value):
+            raise self._refusal(value)
+        if isinstance(value, PathLike):
+            return os.fspath(value)
         if self.convert and (isinstance(value, str) or self._holds_text):
             try:
                 return self.convert(str(value))
@@ -160,6 +168,15 @@ class OptionSpec:
             return [self.flag if value else f"--no-{self.flag[2:]}"]
         return [self.flag, str(value).removesuffix(".0") if isinstance(value, float) else str(value)]
 
+    def _has_type(self, value: Any) -> bool:
+        if self.kind == "bool":
+            return is_of_kind(value, bool)
+        if self.kind == "number":
+            return is_of_kind(value, float) or (self.auto and isinstance(value, str) and value == "auto")
+        if isinstance(self.default, Mapping):
+            return isinstance(value, Mapping)
+        return isinstance(value, str | PathLike) or (self.convert is not None and is_of_kind(value, float))
+
     def _read_switch(self, value: Any) -> Any:
         if self.bare is None or not isinstance(value, bool):
             return value
@@ -175,7 +192,7 @@ class OptionSpec:
         least, most = self.range or (-math.inf, math.inf)
         if most == math.inf:
             return f"{'above' if self.exclusive else 'at least'} {least:g}"
-        return f"between {least:g} and {most:g}" if self.exclusive else f"from {least:g} to {most:g}"
+        return f"above {least:g} and below {most:g}" if self.exclusive else f"from {least:g} to {most:g}"
 
     def _refusal(self, value: Any) -> ValueError:
         number = "a whole number" if self.integer else "a number"
@@ -183,12 +200,12 @@ class OptionSpec:
             "bool": "true or false",
             "number": f"auto or {number} {self._range_words}" if self.auto else number,
             "choice": f"one of {', '.join(self.choices)}",
-            "text": "a string",
+            "text": "a dict" if isinstance(self.default, Mapping) else "a string",
         }
         return ValueError(f"{self.name} must be {expected[self.kind]}, got {value!r:.60}")
 
 
-def option(default: T, *, help: str, **facts: Any) -> T:
+def option(default: Any, *, help: str, **facts: Any) -> Any:
     """Return the field of an option. facts: further fields of `OptionSpec`."""
     given: dict[str, Any] = {"default_factory": default.copy} if isinstance(default, dict) else {"default": default}
     return field(**given, metadata={"option": {"help": help, **facts}})

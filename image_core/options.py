@@ -5,13 +5,13 @@
 import math
 from collections.abc import Mapping
 from dataclasses import dataclass, fields, replace
-from typing import Any, ClassVar, Literal, TypeVar, get_args
+from typing import Any, ClassVar, Literal, get_args
 
 from image_core import needs
+from image_core.arguments import AnyPath, Converted, check_argument
 from image_core.controls import Control, given_controls
 from image_core.option_spec import LOADING, MODEL, RESTORATION, SIZE, check_options, documented, option, specs_of
 
-T = TypeVar("T")
 ColorFix = Literal["auto", "adain", "wavelet", "none"]
 PromptMode = Literal["auto", "tags", "tags+text", "fixed", "none"]
 Precision = Literal["auto", "fp32", "fp16", "bf16", "mixed"]
@@ -134,7 +134,7 @@ class UpscaleOptions:
     deblur: Control = control("Blur to remove.")
     dehalo: Control = control("Sharpening halos to remove.")
     deblock: Control = control("Blocks and ringing to remove.")
-    prefilter: str | None = option(
+    prefilter: Converted[str | None, AnyPath] = option(
         None, help="A model that runs before --model. lite-x2 restores the source, takes --denoise and the other "
         "controls, and leaves only fine detail to --model. The result of an x1 model replaces the source.",
         metavar="NAME|FILE", group=MODEL, recorded=False,  # with the model
@@ -155,7 +155,7 @@ class UpscaleOptions:
         label="Restore faded colour", group=RESTORATION, rare=True, per_scene=True,
         stage="restore colour", uses_cuts=True,
     )
-    faces: str | None = option(
+    faces: Converted[str | None, bool] = option(
         None, help="Restore faces after upscaling, which can change a likeness. Needs `models pull faces`. auto is "
         "RestoreFormer; sd21-face or a face model's file work too.", unset="off", bare="auto", metavar="MODEL",
         choices=("auto", "sd21-face", "none"), label="Restore faces", group=RESTORATION, rare=True,
@@ -266,14 +266,6 @@ def with_defaults(options: UpscaleOptions, defaults: Mapping[str, float] | None)
 
 def check_range(name: str, value: float, least: float, most: float) -> None:
     """Check that a number lies within its range. Raises ValueError for what is not a number from `least` to `most`."""
+    check_argument(name, value, float)
     if not (math.isfinite(value) and least <= value <= most):
         raise ValueError(f"{name} must be from {least:g} to {most:g}, got {value:g}")
-
-
-def checked(value: T | None, kind: type[T], name: str) -> T:
-    """Return `value`, or the default of its type for None. Raises TypeError."""
-    if value is None:
-        return kind()
-    if not isinstance(value, kind):
-        raise TypeError(f"{name}: expected {kind.__name__}, got a {type(value).__name__}")
-    return value

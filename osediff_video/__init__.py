@@ -39,7 +39,7 @@ if TYPE_CHECKING:
     from osediff_video.workflow.batch.listener import Listener
     from osediff_video.workflow.batch.models import ModelCache
     from osediff_video.workflow.batch.runner import Runner
-    from osediff_video.workflow.batch.task import Outcome, Task
+    from osediff_video.workflow.batch.task import MADE_EARLIER, MADE_NOW, Outcome, Task
     from osediff_video.workflow.chosen_model import ChosenModel, chosen_model
     from osediff_video.workflow.damage import Damage, estimate_damage
     from osediff_video.workflow.frame_preview import preview_frame
@@ -57,6 +57,8 @@ if TYPE_CHECKING:
     __version__: str
 
 __all__ = [
+    "MADE_EARLIER",
+    "MADE_NOW",
     "AsPublished",
     "CheckpointError",
     "ChosenModel",
@@ -126,6 +128,8 @@ __all__ = [
 
 _MODULES = {
     "AsPublished": "image_core.options",
+    "MADE_EARLIER": "osediff_video.workflow.batch.task",
+    "MADE_NOW": "osediff_video.workflow.batch.task",
     "ChosenModel": "osediff_video.workflow.chosen_model",
     "Damage": "osediff_video.workflow.damage",
     "Encoding": "osediff_video.encoding",

@@ -10,15 +10,17 @@ from os import PathLike
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, NamedTuple, overload
 
+from image_core.arguments import AnyPath, check_arguments
 from image_core.images import ImageArray, factor_between
 from image_core.models.catalogue import advised_scale
-from image_core.options import AsPublished, Engine, Precision, UpscaleOptions, checked
+from image_core.options import AsPublished, Engine, Precision, UpscaleOptions
 from image_core.remarks import add_prefix
 from image_core.upscalers.by_name import load_upscaler
 from image_core.upscalers.interface import Upscaler
 from osediff_video.chain import list_image_stages
 from osediff_video.encoding import Encoding
 from osediff_video.job.begin import plan_run
+from osediff_video.job.edits import keep_edits
 from osediff_video.job.resume import choose_job_model, resumed_backend
 from osediff_video.media.writing.samples import rgb_of
 from osediff_video.options import Order, VideoOptions
@@ -39,7 +41,6 @@ from osediff_video.warmup import filter_image
 if TYPE_CHECKING:
     from osediff_video.images.image_file import ImageFile
 
-AnyPath = str | PathLike[str]
 MAX_FPS = 1000
 
 
@@ -49,11 +50,12 @@ class Backend(NamedTuple):
     engine: Engine = "auto"
 
 
+@check_arguments
 def upscale(
     source: AnyPath,
     target: AnyPath | None = None,
     *,
-    model: str | Upscaler = "auto",
+    model: AnyPath | Upscaler = "auto",
     scale: float | None = None,
     overwrite: bool = False,
     progress: Callable[[Progress], None] | None = None,
@@ -67,7 +69,7 @@ def upscale(
     planned: Callable[[VideoPlan], None] | None = None,
     report: Callable[[str], None] | None = None,
     stages: Sequence[Stage] = (),
-    size: str | None = None,
+    size: str | int | None = None,
 ) -> Result:
     """Upscale a video or an image sequence and keep every frame, timestamp and stream.
 
@@ -75,7 +77,7 @@ def upscale(
     target: a video, an image sequence, or "-" for standard output; None is beside the source, such as in_x4.mp4.
     model: a name, a bundle folder, a community weights file, or a loaded `Upscaler` with its options.
     scale: output size / input size, 1 to 8; None is that of `options`, or the model's: 4 for auto, 2 for lite-x2.
-    overwrite: replace an existing target.
+    overwrite: replace an existing target. An edited result is moved aside; without `target`, so is an unknown file.
     progress: called after every frame. An exception that it raises cancels the job and keeps the finished segments.
     options: settings for each image. Their scale is 4 unless set, whatever the model.
     video: input and temporal settings.
@@ -95,7 +97,8 @@ def upscale(
     Returns what was written and how it compares with the source. Interrupted at any moment, the same call resumes.
     Raises TypeError or ValueError for a wrong argument, and an `OseDiffError` for everything that the command refuses.
     """
-    video, encoding = checked(video, VideoOptions, "video"), checked(encoding, Encoding, "encoding")
+    video = video or VideoOptions()
+    encoding = encoding or Encoding()
     video = video if scale is None else replace(video, auto_size=False)
     video = video if size is None else replace(video, size=size)
     settings = complete_options(model, scale, options)
@@ -119,6 +122,7 @@ def upscale(
         finished,
         progress=progress or (lambda _: None),
         planned=planned or (lambda _: None),
+        keep=partial(keep_edits, is_named=target is not None),
     )
 
 
@@ -126,10 +130,15 @@ def upscale(
 def upscale_image(
     source: ImageArray,
     *,
-    model: str | Upscaler = ...,
+    model: AnyPath | Upscaler = ...,
     scale: float | None = ...,
-    size: str | None = ...,
+    size: str | int | None = ...,
+    options: UpscaleOptions | None = ...,
+    device: str = ...,
+    precision: Precision = ...,
+    engine: Engine = ...,
     as_published: AsPublished | None = ...,
+    report: Callable[[str], None] | None = ...,
     stages: Sequence[Stage] = ...,
 ) -> ImageArray: ...
 @overload
@@ -137,9 +146,9 @@ def upscale_image(
     source: AnyPath,
     target: AnyPath | None = None,
     *,
-    model: str | Upscaler = ...,
+    model: AnyPath | Upscaler = ...,
     scale: float | None = ...,
-    size: str | None = ...,
+    size: str | int | None = ...,
     overwrite: bool = ...,
     options: UpscaleOptions | None = ...,
     device: str = ...,
@@ -149,14 +158,16 @@ def upscale_image(
     record: bool = ...,
     report: Callable[[str], None] | None = ...,
     stages: Sequence[Stage] = ...,
+    strict: bool = ...,
 ) -> Path: ...
+@check_arguments
 def upscale_image(
     source: ImageArray | AnyPath,
     target: AnyPath | None = None,
     *,
-    model: str | Upscaler = "auto",
+    model: AnyPath | Upscaler = "auto",
     scale: float | None = None,
-    size: str | None = None,
+    size: str | int | None = None,
     overwrite: bool = False,
     options: UpscaleOptions | None = None,
     device: str = "auto",
@@ -175,7 +186,7 @@ def upscale_image(
     model: as in `upscale`.
     scale: as in `upscale`.
     size: "1080p", "4k", a short side in pixels, or WIDTHxHEIGHT, in place of the scale.
-    overwrite: replace an existing target.
+    overwrite: as in `upscale`.
     options: settings for the image.
     device: as in `upscale`.
     precision: as in `upscale`.
@@ -192,16 +203,18 @@ def upscale_image(
     """
     # not at the top: videos do not need the image formats
     from osediff_video.images.grey import keep_grey
-    from osediff_video.images.image_file import read_image, write_image
+    from osediff_video.images.image_file import read_image
     from osediff_video.images.restore import check_nothing_is_lost, check_size_fits, restore_color
+    from osediff_video.job.place_image import place_image
 
     settings = complete_options(model, scale, options)
     stages = checked_stages(stages)
+    size = None if size is None else str(size)
     load = partial(load_for_job, model, settings, None, backend=Backend(device, precision, engine), report=report)
     if as_published is not None:
         if stages:
             raise ValueError("stages: as_published follows the published code alone; leave one of them out")
-        checked(as_published, AsPublished, "as_published").check(settings)
+        as_published.check(settings)
         if size is not None:
             raise ValueError("size: as_published goes by scale, a whole number, as the published code does")
     if not isinstance(source, str | PathLike):
@@ -236,9 +249,10 @@ def upscale_image(
     factor = factor_between(file.image.shape, shape)
     upscaler = load(factor, any_factor=bool(size), as_published=as_published is not None)
     result, notes = make_image_file(upscaler, file, origin, output, shape, as_published, record, stages)
-    for note in notes if report else ():
-        report(add_prefix(f"{origin}: ", note))  # type: ignore[misc]
-    write_image(output, result, overwrite=overwrite)
+    notes += place_image(output, result, overwrite, is_named=target is not None)
+    if report:
+        for note in notes:
+            report(add_prefix(f"{origin}: ", note))
     return output
 
 
@@ -261,10 +275,11 @@ def make_image_file(
     return result, [*file.notes, *notes, *lost]
 
 
+@check_arguments
 def upscale_frames(
     frames: Iterable[ImageArray],
     *,
-    model: str | Upscaler = "auto",
+    model: AnyPath | Upscaler = "auto",
     scale: float | None = None,
     fps: Fraction | float = 25,
     options: UpscaleOptions | None = None,
@@ -274,7 +289,7 @@ def upscale_frames(
     engine: Engine = "auto",
     report: Callable[[str], None] | None = None,
     stages: Sequence[Stage] = (),
-    size: str | None = None,
+    size: str | int | None = None,
 ) -> Generator[ImageArray, None, None]:
     """Upscale frames as they arrive, with temporal consistency; memory does not depend on their number.
 
@@ -297,7 +312,7 @@ def upscale_frames(
     before the first result, and more for film repair or interpolation. `close()` stops the work.
     Raises TypeError or ValueError for a wrong argument, MediaError for a frame that is not like the first.
     """
-    video = checked(video, VideoOptions, "video")
+    video = video or VideoOptions()
     video = video if size is None else replace(video, size=size)
     settings = complete_options(model, scale, options)
     if video.deinterlace not in ("auto", "off"):
@@ -338,24 +353,20 @@ def as_path(value: object, name: str) -> Path:
     raise TypeError(f"{name}: expected a str or a path, got {value!r} of type {type(value).__name__}")
 
 
-def complete_options(model: str | Upscaler, scale: float | None, options: UpscaleOptions | None) -> UpscaleOptions:
-    """Return the settings that hold. Raises TypeError, ValueError."""
-    if not isinstance(model, str | PathLike | Upscaler):
-        raise TypeError(f"model: expected a name, a folder or an Upscaler, got a {type(model).__name__}")
-    if scale is not None and (isinstance(scale, bool) or not isinstance(scale, int | float)):
-        raise TypeError(f"scale: expected a number, got a {type(scale).__name__}")
+def complete_options(model: AnyPath | Upscaler, scale: float | None, options: UpscaleOptions | None) -> UpscaleOptions:
+    """Return the options with the scale that holds. Raises ValueError."""
     if isinstance(model, Upscaler):
         if options is not None:
             raise ValueError("options: an Upscaler brings its own; give them to load_upscaler, or use model by name")
         return model.options if scale is None else replace(model.options, scale=float(scale))
-    given = checked(options, UpscaleOptions, "options")
+    given = options or UpscaleOptions()
     if scale is None:
         return given if options is not None else replace(given, scale=advised_scale(str(model)))
     return replace(given, scale=float(scale))
 
 
 def load_for_job(
-    model: str | Upscaler,
+    model: AnyPath | Upscaler,
     settings: UpscaleOptions,
     video: VideoOptions | None,
     factor: float | None,

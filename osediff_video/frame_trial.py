@@ -7,7 +7,7 @@ import copy
 import io
 import math
 from collections.abc import Iterator, Sequence
-from contextlib import closing, suppress
+from contextlib import closing
 from dataclasses import dataclass, field, replace
 from fractions import Fraction
 from itertools import accumulate, islice
@@ -16,6 +16,7 @@ from statistics import fmean
 import av
 
 from image_core.errors import MediaError
+from image_core.storage.reading import suppress_damage
 from image_core.upscalers.clips import ClipUpscaler
 from image_core.upscalers.interface import Upscaler
 from image_core.upscalers.lanczos import Lanczos
@@ -112,7 +113,7 @@ def read_places(plan: VideoPlan) -> list[list[Frame]]:
     samples = []
     for place in range(places):
         first = max(0, length - SAMPLE_FRAMES) * (2 * place + 1) // (2 * places)
-        with suppress(MediaError):  # the job reports it when it gets there
+        with suppress_damage(MediaError):  # the job reports it when it gets there
             if isinstance(source, VideoSource):
                 samples.append(glimpse(source, begins_s + Fraction(first) / plan.info.frame_rate, SAMPLE_FRAMES))
             else:  # a copy, since reading resets a source's count of faults

@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Literal, get_args
 
 from image_core import needs
+from image_core.arguments import AnyPath, Converted
 from image_core.compat.former import deprecated_names
 from image_core.option_spec import (
     ENCODING,
@@ -70,17 +71,17 @@ class VideoOptions:
 
     # New fields go last: programs may pass these by position.
     # fmt: off
-    size: str | None = option(
+    size: Converted[str | None, int] = option(
         None, help="Output resolution, instead of --scale: auto (SD and 720p to 1080p, 1080p to 4K), 1080p, 4k, "
         "WIDTHxHEIGHT, or the short side in pixels. With auto, sources that fit within about 426x239 become 720p, "
         "and those within 284x159 are upscaled x4.",
         metavar="SIZE", choices=("auto",), group=SIZE, short_help=True, images=True,
     )
-    start_s: Fraction | None = option(
+    start_s: Converted[Fraction | None, float | str] = option(
         None, help="Start time, in seconds or h:mm:ss.", label="Start", flag="--start",
         metavar="TIME", convert=parse_time, group=SIZE, short_help=True, commands=TRIM, in_presets=False,
     )
-    end_s: Fraction | None = option(
+    end_s: Converted[Fraction | None, float | str] = option(
         None, help="End time, in seconds or h:mm:ss.", label="End", flag="--end",
         metavar="TIME", convert=parse_time, group=SIZE, short_help=True, commands=TRIM, in_presets=False,
     )
@@ -90,7 +91,8 @@ class VideoOptions:
         group=READING, short_help=True, former_choices=(FORMER_AUTO, *ALIASES, *AS_BEGUN),
     )
     keep_rotation: bool = option(
-        False, help="Keep the rotation as metadata instead of rotating the frames.", group=READING, rare=True
+        False, help="Keep the rotation as metadata instead of rotating the frames, where the format has it.",
+        group=READING, rare=True,
     )
     temporal: Temporal = option(
         "pixel", help="Flicker reduction: pixel averages the model's results along the optical flow; latent also "
@@ -101,7 +103,7 @@ class VideoOptions:
         range=(0, 1), exclusive=True, group=TEMPORAL, per_scene=True, ignored_if=NO_TEMPORAL,
         needs=(needs.NETWORK, needs.FILTERING),
     )
-    shots: str | None = option(
+    shots: Converted[str | None, AnyPath] = option(
         None, help="TOML file with settings for individual scenes.",
         metavar="FILE", group=TEMPORAL, rare=True, web=False, in_presets=False,
     )
@@ -126,7 +128,7 @@ class VideoOptions:
         "auto", help="Scene changes: auto detects them, off assumes none, a file lists their times, one per line.",
         metavar="auto|off|FILE", group=TEMPORAL, rare=True, web=False,
     )
-    fps: Fraction = option(
+    fps: Converted[Fraction, float | str] = option(
         Fraction(25), help="Frame rate of an image sequence, such as 25 or 30000/1001. A video keeps its own.",
         metavar="RATE", convert=parse_rate, group=READING, rare=True, web=False,
     )
@@ -209,7 +211,7 @@ class VideoOptions:
         range=(1, 8), group=TEMPORAL, rare=True, before=1,
         needs=(needs.NETWORK.when(*SKIPPING), needs.SKIPPING.when(*SKIPPING)),
     )
-    interpolate: str | None = option(
+    interpolate: Converted[str | None, float] = option(
         None, help="Raise the frame rate, such as to 60 or by 2x. New frames are computed from the motion, up to 240 "
         "fps. Duplicate frames are replaced too.", unset="off", label="Frame interpolation", short_help=True,
         metavar="2x|RATE", choices=("2x", "3x", "4x", "50", "60", "none"), convert=parse_interpolation,
@@ -232,7 +234,7 @@ class VideoOptions:
         False, help="Remove camera shake and gate weave, and keep pans. Zooms in by up to 15% to hide the borders.",
         group=RESTORATION, rare=True, per_scene=True, stage="stabilize", uses_cuts=True,
     )
-    slow_motion: str | None = option(
+    slow_motion: Converted[str | None, float] = option(
         None, help="Make the video this many times as long, up to 16, at the same frame rate. Audio is time-stretched "
         "without changing pitch; subtitles and chapters are retimed.", unset="off",
         metavar="FACTOR", choices=("2", "4", "8", "none"), convert=parse_slowdown, group=SIZE, rare=True,
@@ -286,6 +288,8 @@ class VideoOptions:
         return bool(torch_settings(self))
 
     def __post_init__(self) -> None:
+        if type(self.size) is int:  # a short side
+            object.__setattr__(self, "size", str(self.size))
         check_options(self)
         if self.fuse and (self.temporal == "off" or self.realtime):
             raise ValueError("fuse needs the optical flow of the temporal blend, and more time than realtime has")

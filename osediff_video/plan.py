@@ -46,9 +46,10 @@ from osediff_video.stages.interpolation.stage import Interpolation
 from osediff_video.stages.interpolation.timing import PAUSE_S
 from osediff_video.suffixes import CONTAINERS, PIPE, ending
 from osediff_video.target import check_target
-from osediff_video.types import Remark, Source, VideoInfo
+from osediff_video.types import UPRIGHT, Remark, Source, VideoInfo
 
 DEFAULT_ENCODING = Encoding()
+HOLD_ROTATION = (".mp4", ".m4v", ".mov", ".mkv", ".webm")
 
 
 @dataclass(frozen=True)
@@ -210,13 +211,23 @@ def plan_video(order: Order, *, room: bool = True, creates_folder: bool = False)
     check_target(order.source, order.target, order.overwrite, order.encoding.frames, creates_folder, kept)
     for flag in torch_settings(order.options):
         require_torch(flag, "leave it out")
-    opened, notes = open_source(order.source, order.options)
+    order, opened, notes = open_for_target(order)
     if order.options.keep_names and not kept:
         notes.append("--keep-names: without effect, it is for an image sequence that is written as one")
     plan = plan_opened(opened, order, [*notes, *describe_rate(opened.info, order)], room=room)
     if kept and (plan.is_retimed or plan.encoder.time_base != plan.info.time_base):
         raise OutputError(f"{order.source}: --keep-names has no names for new frames; leave it out, or keep the rate")
     return replace(plan, kept_names=tuple(kept))
+
+
+def open_for_target(order: Order) -> tuple[Order, Source, list[str]]:
+    """Open the source, upright if the target cannot hold its rotation, and return the order as it then is."""
+    if not order.options.keep_rotation or get_suffix(order) in HOLD_ROTATION:
+        return order, *open_source(order.source, order.options)
+    upright = replace(order, options=replace(order.options, keep_rotation=False))
+    opened, notes = open_source(order.source, upright.options)
+    notes.append("--keep-rotation: without effect, this output has no rotation tag; its frames are upright")
+    return order if opened.info.orientation == UPRIGHT else upright, opened, notes
 
 
 def describe_rate(info: VideoInfo, order: Order) -> list[str]:

@@ -7,6 +7,7 @@ from contextlib import closing
 from dataclasses import dataclass, replace
 from pathlib import Path
 
+from image_core.callbacks import passing_errors
 from image_core.upscalers.clips import ClipUpscaler
 from image_core.upscalers.integrated_gpu import move_to_faster_device
 from image_core.upscalers.interface import Upscaler
@@ -15,6 +16,7 @@ from osediff_video.encoding import Encoding
 from osediff_video.frame_trial import warn_of_room
 from osediff_video.job.awake import staying_awake
 from osediff_video.job.begin import plan_run
+from osediff_video.job.edits import KeepEdits, keep_edits
 from osediff_video.job.finalize import count, finish_job
 from osediff_video.job.finished import Finished
 from osediff_video.job.folder import Job
@@ -163,8 +165,9 @@ def upscale_planned(
     *,
     progress: Callable[[Progress], None] = lambda _: None,
     planned: Callable[[VideoPlan], None] = lambda _: None,
+    keep: KeepEdits = keep_edits,
 ) -> Result:
-    """Execute what `plan_run` returned; the rest as `upscale_video`."""
+    """Execute what `plan_run` returned; the rest as `upscale_video`. keep: as in `finish_job`."""
     upscaler = choose_job_model(plan, upscaler, finished)
     if finished is not None:
         return earlier_result(plan, finished, build_manifest(plan, upscaler))
@@ -173,8 +176,8 @@ def upscale_planned(
     planned(plan)
     if isinstance(upscaler, ClipUpscaler):
         report_clip_time(plan, upscaler)
-    with staying_awake(upscaler.report):
-        return (run_pipe if plan.is_piped else run_job)(plan, upscaler, progress)
+    with staying_awake(upscaler.report), passing_errors(progress) as report:
+        return run_pipe(plan, upscaler, report) if plan.is_piped else run_job(plan, upscaler, report, keep)
 
 
 def report_clip_time(plan: VideoPlan, model: Upscaler) -> None:
@@ -198,7 +201,7 @@ def earlier_result(plan: VideoPlan, finished: Finished, manifest: Manifest) -> R
     return Result(plan.target, finished.frames, finished.frames, 0.0, (), Faults(), None, already_finished=True)
 
 
-def run_job(plan: VideoPlan, upscaler: Upscaler, progress: Callable[[Progress], None]) -> Result:
+def run_job(plan: VideoPlan, upscaler: Upscaler, progress: Callable[[Progress], None], keep: KeepEdits) -> Result:
     """Make the segments that are missing, and the result of them. Raises as `upscale_video`."""
     manifest, restart = build_manifest(plan, upscaler), plan.restart or plan.path == PIPE  # which is read only once
     if not restart and (other := take_over(plan.target, plan.sources, manifest)):
@@ -224,7 +227,7 @@ def run_job(plan: VideoPlan, upscaler: Upscaler, progress: Callable[[Progress], 
                 progress(Progress(kept + frames, total, elapsed_s, resumed, kept, startup_s, size))
 
         make_segments(plan, upscaler, job, report)
-        return job_result(plan, job, resumed, time.monotonic() - watch.read(), progress)
+        return job_result(plan, job, resumed, time.monotonic() - watch.read(), progress, keep)
 
 
 def start_forecast(plan: VideoPlan, upscaler: Upscaler) -> SizeForecast:
@@ -236,7 +239,7 @@ def start_forecast(plan: VideoPlan, upscaler: Upscaler) -> SizeForecast:
 
 
 def job_result(
-    plan: VideoPlan, job: Job, resumed: int, started: float, progress: Callable[[Progress], None] = lambda _: None
+    plan: VideoPlan, job: Job, resumed: int, started: float, progress: Callable[[Progress], None], keep: KeepEdits
 ) -> Result:
     """Assemble and verify the output of a job that has all its segments. started: `time.monotonic` of this run."""
     frames = count(job.segments)
@@ -252,7 +255,7 @@ def job_result(
             progress(state)
 
     with Stopwatch() as watch:
-        check, notes, faults = finish_job(plan, job, report)
+        check, notes, faults = finish_job(plan, job, report, keep)
     elapsed_s = before_s + watch.read()
     return Result(plan.target, frames, resumed, elapsed_s, (*plan.notes, *notes), faults, check)
 

@@ -1,17 +1,14 @@
-"""Decide who owns the target: what may be written where, and how a result takes its place.
+"""Decide who owns the target: what may be written where.
 
-Every way to a result goes through here: `check_target` before work, `put_in_place` at the end. Never touched: a source,
-what holds a source, a link, a file that is not ours in a folder, and, unless the user asked to overwrite, anything that
-is there already, also when it appeared while the work was done.
+Every way to a result has `check_target` before the work, and `put_in_place` at the end. Never touched: a source, what
+holds a source, a link, a file that is not ours in a folder, and, unless the user asked to overwrite, anything that is
+there already, also when it appeared while the work was done.
 """
 
-import errno
 import os
 import re
-import secrets
-import shutil
-from collections.abc import Collection, Sequence
-from contextlib import suppress
+from collections.abc import Callable, Collection, Sequence
+from itertools import count
 from pathlib import Path
 
 from image_core.errors import ImageError, MediaError, OutputError
@@ -36,8 +33,6 @@ LONGEST_NAME_BYTES = 255
 JOB_NAME_BYTES = 24
 """Room for what is added to the name of a video while it is made."""
 NOT_ON_WINDOWS = re.compile(r'[<>:"|?*]|^(?:con|prn|aux|nul|com[1-9]|lpt[1-9])(?=\.|$)', re.IGNORECASE)
-NO_FOLDER_SYNC = (errno.EINVAL, errno.ENOTSUP, errno.ENOSYS, errno.EBADF, errno.EACCES, errno.EPERM)
-"""What Windows and some network shares answer."""
 IN_USE = "is write-protected or open in another program; close it there, then run the same command again"
 
 
@@ -221,102 +216,12 @@ def check_parent(target: Path, creates_folder: bool = False) -> None:
         raise OutputError(f"{folder}: not writable; choose another output")
 
 
-def put_in_place(
-    part: Path, target: Path, overwrite: bool, names: str | None = None, kept: Collection[str] = ()
-) -> None:
-    """Rename the finished `part`, a file or a folder of frames on the same disk, to `target`, without a gap.
-
-    Without `overwrite` nothing that appeared at `target` meanwhile is replaced. names, kept: as in `check_target`.
-    Raises OutputError; `part` then stays.
-    """
-    check_replaceable(target, overwrite, names, kept)
-    try:
-        if part.is_dir():
-            _place_folder(part, target, names, kept)
-        elif overwrite:
-            part.replace(target)
-        else:
-            _place_new_file(part, target)
-    except FileExistsError as error:
-        raise OutputError(
-            f"{target}: appeared in the meantime and is not replaced; choose another output, or --overwrite"
-        ) from error
-    except OSError as error:
-        if isinstance(error, PermissionError) and os.name == "nt" and target.exists():
-            raise OutputError(f"{target}: {IN_USE}") from error
-        raise OutputError(f"{target}: cannot be put in place ({error})") from error
-
-
-def _place_new_file(part: Path, target: Path) -> None:
-    """Give `part` the name `target` unless that exists. Raises FileExistsError, OSError."""
-    try:
-        os.link(part, target)  # unlike a rename it fails where something stands
-    except FileExistsError:
-        raise
-    except OSError:  # a file system without hard links: claim the name first
-        os.close(os.open(target, os.O_CREAT | os.O_EXCL | os.O_WRONLY, 0o666))
-        try:
-            part.replace(target)
-        except OSError:
-            target.unlink()  # or the empty file would block the next run
-            raise
-    else:
-        with suppress(OSError):  # the result is in place
-            part.unlink()
-
-
-def _place_folder(part: Path, target: Path, names: str | None, kept: Collection[str]) -> None:
-    """Give the folder `part` the name `target`; a folder of our frames there is moved aside first and then removed.
-
-    Raises FileExistsError, OSError.
-    """
-    sync_folder(part)
-    aside: Path | None = None
-    if target.exists():  # checked to hold nothing but our frames
-        aside = target.with_name(f".{target.name}.{secrets.token_hex(4)}.old")
-        target.rename(aside)
-    try:
-        _rename_folder(part, target)
-    except OSError:
-        if aside is not None and not target.exists():
-            aside.rename(target)
-        raise
-    if aside is not None:
-        with suppress(OSError):  # the result is in place
-            _remove_frames(aside, names, kept)
-
-
-def _rename_folder(part: Path, target: Path) -> None:
-    """Give a folder a free name, on the disk when this returns. Raises OSError; it then has its former name."""
-    if os.path.lexists(target):
-        raise FileExistsError(str(target))
-    part.rename(target)
-    try:
-        sync_folder(target.parent)
-    except OSError:
-        target.rename(part)
-        raise
-
-
-def _remove_frames(folder: Path, names: str | None, kept: Collection[str]) -> None:
-    """Remove a folder of our frames; what somebody put there meanwhile stays. Raises OSError."""
-    for path in list_ours(folder, names, kept):
-        path.unlink()
-    if not list_content(folder):
-        shutil.rmtree(folder)
-
-
-def sync_folder(folder: Path) -> None:
-    """Return when the names in a folder are on the disk, where the system can tell. Raises OSError."""
-    try:
-        descriptor = os.open(folder, os.O_RDONLY)
-        try:
-            os.fsync(descriptor)
-        finally:
-            os.close(descriptor)
-    except OSError as error:
-        if error.errno not in NO_FOLDER_SYNC:
-            raise
+def add_number(target: Path, is_taken: Callable[[Path], bool], pattern: str = "{} ({})") -> Path:
+    """Return the target, numbered from 2 if it is taken."""
+    suffix = target.suffix if is_media(target) else ""  # the name of a folder may have dots
+    stem = target.name.removesuffix(suffix)
+    numbered = (target.with_name(pattern.format(stem, number) + suffix) for number in count(2))
+    return next(path for path in numbered if not is_taken(path)) if is_taken(target) else target
 
 
 def default_target(source: Path, scale: str) -> Path:

@@ -11,24 +11,28 @@ from pathlib import Path
 import click
 import pytest
 from click.testing import CliRunner
+from PIL import Image
 
 from cli.main import cli
 from cli.web_ui.queue import read_entry
 from image_core.compat.former_modules import FORMER_MODULES
 from image_core.models.catalogue import ALIASES, find_model
 from osediff_video import Damage, VideoOptions
+from osediff_video.resolve.job import resolve_job
+from osediff_video.workflow.restore.settings import Settings
 from tests.releases.list_offers import NOT_REPORTED, commands, positions, public_names, recipe_words, reported
 from tests.releases.write_finished import COMMANDS
 from tests.releases.write_queue import routes
-from tests.support.media_files import write_video
+from tests.support.every_kind import KIND_NAMES, models  # noqa: F401
+from tests.support.media_files import sample_image, write_video
 from tests.support.tiny_lite import write_plain
 from train.config import DataConfig, Recipe
 from train.recipe import build
 
 ROOT = Path(__file__).parents[1]
 RELEASES = ("0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0", "0.9.0")
-"""Commits: 0.3.0 is 0fdfca2 (it reports 0.2.0), 0.4.0 447d705, 0.5.0 978b048, 0.6.0 3338da1, 0.7.0 a10a5f94,
-0.8.0 82151bc0, and 0.9.0 66c3e6c5."""
+"""Commits: 0.1.0 is 0a90805, 0.2.0 fe4f04b, 0.3.0 0fdfca2 (it reports 0.2.0), 0.4.0 447d705, 0.5.0 978b048,
+0.6.0 3338da1, 0.7.0 a10a5f94, 0.8.0 82151bc0, and 0.9.0 66c3e6c5."""
 
 WITH_QUEUE = RELEASES[3:]
 
@@ -233,3 +237,65 @@ def test_the_former_package_of_the_web_ui_keeps_its_modules_and_names():
         module = import_module(name)
         assert not [one for one in defined.split() if not hasattr(module, one)], name
     assert import_module("page.queue").read_entry is read_entry
+
+
+COMMANDS_OF_MODELS = {
+    "upscale in.mkv -o out.mkv": "out.mkv",
+    "upscale in.mkv --dry-run": None,
+    "image in.png -o out.png": "out.png",
+    "image in.png --dry-run": None,
+    "restore in.mkv in.png -o out --scale 2": "out/in.mp4",
+    "restore in.mkv in.png --dry-run --scale 2": None,
+    "probe in.mkv": None,
+    "probe in.png": None,
+    "preview in.mkv --at 0 -o out.mp4": "out.mp4",
+    "plan in.mkv -o out.mkv": "out.mkv.osediff",
+    "watch . -o ../watched --once --settle 0.1": "../watched",
+    "still in.mkv --at 0 -o out.png": "out.png",
+}
+"""What took a model in 0.8.0 and 0.9.0, and what it writes. `still` took only those with a latent."""
+
+WITH_STILL = ("none", "cascade", "lite", "stable-diffusion", "dual-lora")
+ALWAYS = "restore in.mkv in.png -o out --scale 2"
+
+
+def list_model_commands():
+    for kind in KIND_NAMES:
+        for line in COMMANDS_OF_MODELS:
+            if kind in WITH_STILL or not line.startswith("still"):
+                is_quick = line == ALWAYS and kind in ("none", "community", "distilled")
+                yield pytest.param(kind, line, marks=pytest.mark.integration if is_quick else pytest.mark.slow)
+
+
+@pytest.mark.parametrize(("kind", "line"), list(list_model_commands()))
+def test_every_kind_of_model_runs_through_every_command(kind, line, models, tmp_path, monkeypatch):  # noqa: F811
+    (tmp_path / "here").mkdir()
+    monkeypatch.chdir(tmp_path / "here")
+    write_video(Path("in.mkv"), [0, 512], size=(16, 16))
+    Image.fromarray(sample_image(0, 16, 16)).save("in.png")
+    outcome = CliRunner().invoke(cli, [*line.split(), "--model", models[kind]])
+    assert outcome.exit_code == 0 and "without effect" not in outcome.output, outcome.output
+    assert Path(COMMANDS_OF_MODELS[line] or ".").exists()
+
+
+@pytest.mark.parametrize(
+    ("kinds", "settings"),
+    [
+        ("none community onnx stable-diffusion distilled seedvr2", {"reuse": False}),
+        ("none compact seedvr2", {"detail_every": 2}),
+        ("none seedvr2", {"temporal_strength": 0.5}),
+        ("none", {"fuse": True}),
+        ("none", {"realtime": True}),
+        ("none", {"strength": 0.5, "adaptive": True, "color_fix": "adain", "keep_tones": True, "tile_px": 256}),
+        ("none compact cascade stable-diffusion distilled seedvr2", {"keep_grid": True}),
+        ("compact cascade", {"prefilter": "lite-x2"}),
+        ("cascade lite", {"prompt_mode": "none"}),
+    ],
+    ids=str,
+)
+@pytest.mark.integration
+def test_what_was_accepted_without_effect_gets_a_note(kinds, settings, models):  # noqa: F811
+    asked = Settings(values=settings)
+    for kind in kinds.split():
+        resolved = resolve_job(models[kind], asked.image, asked.video)
+        assert not resolved.refusals and len(resolved.notes) == len(settings), kind

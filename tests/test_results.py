@@ -4,8 +4,8 @@ import json
 
 import pytest
 
-from benchmarks import stamp as stamps
-from benchmarks.stamp import KEY, ROOT, is_bundled, outdated
+from benchmarks.support import stamp as stamps
+from benchmarks.support.stamp import KEY, ROOT, is_bundled, outdated
 from image_core.models.catalogue import find_model
 
 

@@ -109,7 +109,7 @@ def test_train_reaches_into_video_only_for_media_flow_and_metrics():
 VIDEO_LAYERS = [
     "suffixes quoting disc types encoding parsing prefetch search_path litter",
     "target stage flow color",
-    "warmup fields metadata",
+    "warmup fields metadata placing",
     "images",
     "media",
     "compat",
@@ -125,14 +125,15 @@ VIDEO_LAYERS = [
     "missing_segments frame_trial",
     "run",
     "api",
-    "workflow farm",
+    "workflow",
+    "farm",
     "__init__ __main__",
 ]
 """The modules and folders of osediff_video from the bottom up. Each imports only from the layers below its own."""
 
 COMPAT_DOORS = """
 options job/begin job/finished job/folder job/manifest job/record sources/comparison
-sources/interlacing workflow/made_images
+sources/interlacing workflow/image_settings
 """
 """Where arguments, stored jobs and results of earlier releases come in."""
 
@@ -142,8 +143,8 @@ def imported_modules(path):
 
 
 CORE_LAYERS = [
-    "errors remarks option_spec needs options capabilities images color storage kinds controls step compat.former "
-    "compat.bundles",
+    "arguments callbacks errors remarks option_spec needs options capabilities images color storage kinds controls "
+    "step compat.former compat.bundles",
     "device bundle architecture autoencoder generator pisa_sr unets lora perceptual models.identity",
     "kernel prompts seedvr2",
     "local_strength compact.doubler compact.shape compact.estimator compact.weights engines.interface",

@@ -11,13 +11,13 @@ import click
 from cli.jobs.batch import explain_failure, raise_failure
 from cli.jobs.best_hint import suggest_best_once
 from cli.jobs.image_size import list_size_warnings
-from cli.jobs.progress import ImageProgress, JsonTeller, Teller
+from cli.jobs.progress import ImageProgress, JsonVideoPrinter, VideoPrinter
 from cli.printing import say, write
 from cli.units import clock, format_count, format_duration, size_of
 from cli.verbosity import create_reporter
 from image_core.remarks import add_prefix
 from osediff_video.workflow.batch.listener import Listener
-from osediff_video.workflow.batch.task import Outcome, Task
+from osediff_video.workflow.batch.task import MADE_EARLIER, MADE_NOW, Outcome, Task
 
 if TYPE_CHECKING:
     from osediff_video.run import Progress
@@ -51,7 +51,7 @@ class Printer(Listener):
         self.is_alone = is_alone
         self.report = create_reporter()
         self.task: Task | None = None  # in work
-        self.video: Teller | None = None
+        self.video: VideoPrinter | None = None
         self.image: ImageProgress | None = None
         self.done = 0
         self.skipped = Counter[str]()
@@ -66,19 +66,18 @@ class Printer(Listener):
             for warning in list_size_warnings(planned.source_size, planned.size, task.video.size):
                 say(f"warning: {task.source}: {warning}")
             return
-        self.video = self.create_teller(task)
-        if planned.plan and not self.as_json:
-            self.video.warn_of_size(planned.plan)
+        self.video = self.create_video_printer(task)
+        self.video.show_size(planned)
 
     def show_start(self, planned: Outcome) -> None:
         if planned.plan and self.video:
-            self.video.planned(planned.plan, planned.model)
+            self.video.show_start(planned)
         else:
             self.image = ImageProgress(planned.task.source)
 
-    def show_progress(self, task: Task, progress: "Progress") -> None:  # noqa: ARG002 - the one in work
+    def show_progress(self, task: Task, progress: "Progress") -> None:
         if self.video:
-            self.video.progress(progress)
+            self.video.show_progress(task, progress)
         elif self.image:
             self.image(progress)
 
@@ -92,25 +91,22 @@ class Printer(Listener):
 
     def show_outcome(self, outcome: Outcome) -> None:
         task = outcome.task
-        teller = self.video or self.create_teller(task)
+        video = self.video or self.create_video_printer(task)
         self.end_line()
         self.count(outcome)
-        if outcome.result:
-            teller.done(outcome.result)
-        if task.is_image and outcome.bytes:
+        if not task.is_image:
+            video.show_outcome(outcome)
+        elif outcome.bytes:
             self.show_image(outcome)
-        elif not task.is_image:
-            for note in outcome.notes:
-                teller.print_note(f"{task.source}: {note}")
         if outcome.state == "failed" and (outcome.error or not outcome.result):
             if self.is_alone and outcome.error and not self.as_json:
                 raise_failure(outcome)
             self.show_failure(task, explain_failure(outcome))
         elif outcome.state == "skipped":
             self.show_skipped(outcome)
-        elif outcome.state == "finished" and task.is_image:
+        elif outcome.state == MADE_EARLIER and task.is_image:
             self.show_finished_image(task)
-        elif outcome.state == "done" and not self.as_json:
+        elif outcome.state == MADE_NOW and not self.as_json:
             suggest_best_once(outcome.model)
 
     def show_image(self, outcome: Outcome) -> None:
@@ -123,7 +119,7 @@ class Printer(Listener):
         say(f"{task.target}: finished by an earlier run; nothing to do")
 
     def show_failure(self, task: Task, message: str) -> None:
-        self.create_teller(task).failed(message)
+        self.create_video_printer(task).print_failure(message)
 
     def show_skipped(self, outcome: Outcome) -> None:
         """Say nothing: the summary counts them."""
@@ -143,13 +139,13 @@ class Printer(Listener):
     def count(self, outcome: Outcome) -> None:
         if outcome.state == "failed":
             self.failed.append(outcome.task.source.name)
-        elif outcome.state == "done":
+        elif outcome.state == MADE_NOW:
             self.done += 1
         elif outcome.state != "planned":
-            self.skipped[FINISHED if outcome.state == "finished" else outcome.reason] += 1
+            self.skipped[FINISHED if outcome.state == MADE_EARLIER else outcome.reason] += 1
 
-    def create_teller(self, task: Task) -> Teller:
-        return (JsonTeller if self.as_json else Teller)(task.source)
+    def create_video_printer(self, task: Task) -> VideoPrinter:
+        return (JsonVideoPrinter if self.as_json else VideoPrinter)(task.source)
 
     def end_line(self) -> None:
         """End the line of progress, and forget the file in work."""
@@ -222,7 +218,7 @@ class PlanPrinter(Printer):
             write(f"{task.source} -> {task.target}: {sizes}, {outcome.model}")
             for line in filter(None, [outcome.reason, *(f"note: {note}" for note in notes)]):
                 write(f"    {line}")
-        elif outcome.state == "finished":
+        elif outcome.state == MADE_EARLIER:
             write(f"{task.source}: finished earlier")
         else:
             write(f"{task.source}: {outcome.state}: {explain_failure(outcome).removeprefix(f'{task.source}: ')}")

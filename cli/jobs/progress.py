@@ -14,9 +14,10 @@ from cli.printing import has_terminal, printable, show_progress, write_stderr
 from cli.units import clock, format_count, size_of
 from cli.verbosity import create_reporter
 from image_core.remarks import Remark, add_prefix
+from osediff_video.workflow.batch.listener import Listener
+from osediff_video.workflow.batch.task import Outcome, Task
 
 if TYPE_CHECKING:
-    from image_core.upscalers.interface import Upscaler
     from osediff_video.farm.planning import Planned
     from osediff_video.farm.segment_range import SegmentRange
     from osediff_video.plan import VideoPlan
@@ -47,7 +48,7 @@ class ImageProgress:
             write_stderr("\n")
 
 
-class Teller:
+class VideoPrinter(Listener):
     """Report on one video in words on standard error."""
 
     def __init__(self, source: Path) -> None:
@@ -59,47 +60,40 @@ class Teller:
         self.output, self.has_warned = "", False
         self.report = create_reporter()
 
-    def warn_of_size(self, plan: "VideoPlan") -> None:
+    def show_size(self, planned: Outcome) -> None:
         """Print the warning about an output above 4K, once."""
-        if not self.has_warned:
-            for warning in size_warning(plan):
-                self.line(f"warning: {warning}")
+        if planned.plan and not self.has_warned:
+            for warning in size_warning(planned.plan):
+                self.show_message(f"warning: {warning}")
         self.has_warned = True
 
-    def print_headline(self, plan: "VideoPlan", upscaler: "Upscaler | str | None" = None) -> "Summary":
-        """Print what goes in and what comes out, with the model: its name, or what `upscaler` takes for it."""
-        from osediff_video.job.resume import choose_job_model
+    def print_headline(self, planned: Outcome) -> "Summary":
+        """Print what goes in and what comes out, with the model if it is known."""
         from osediff_video.workflow.summary import summarize
 
-        self.warn_of_size(plan)
-        summary = summarize(plan)
-        model = upscaler if upscaler is None or isinstance(upscaler, str) else choose_job_model(plan, upscaler).name
-        self.line(f"{summary}, {model}" if model else str(summary))
+        assert planned.plan is not None
+        self.show_size(planned)
+        summary = summarize(planned.plan)
+        self.show_message(f"{summary}, {planned.model}" if planned.model else str(summary))
         return summary
 
-    def planned(self, plan: "VideoPlan", upscaler: "Upscaler | str | None" = None) -> None:
-        summary = self.print_headline(plan, upscaler)
+    def show_start(self, planned: Outcome) -> None:
+        summary = self.print_headline(planned)
+        plan = planned.plan
+        assert plan is not None
         self.output, self.reported = summary.output, plan.notes
         for advice in hints(plan, summary):
-            self.line(f"hint: {advice}")
+            self.show_message(f"hint: {advice}")
         for stream in plan.streams:
             if stream.action not in ("copy", "upscale"):
                 self.print_note(str(stream) if stream.lossy else Remark(str(stream)))
         for note in plan.notes:
             self.print_note(note)
 
-    def planned_for_others(self, plan: "VideoPlan", upscaler: "Upscaler | None" = None) -> None:
-        """Report the plan of a job that other processes run. They do not watch the disk."""
-        from osediff_video.frame_trial import warn_of_room
-
-        self.planned(plan, upscaler)
-        if warning := warn_of_room(plan):
-            self.line(f"warning: {warning}")
-
     def print_note(self, note: str) -> None:
-        self.line(add_prefix("note: ", note))
+        self.show_message(add_prefix("note: ", note))
 
-    def progress(self, progress: "Progress") -> None:
+    def show_progress(self, task: Task, progress: "Progress") -> None:  # noqa: ARG002 - it has only one
         if self.is_due(progress, 0.2 if has_terminal() else 10):
             show_progress(self.progress_line(progress))
 
@@ -138,44 +132,52 @@ class Teller:
                 total += worker.memory_info().rss
         return total
 
-    def done(self, result: "Result") -> None:
+    def show_outcome(self, outcome: Outcome) -> None:
+        if outcome.result:
+            self.print_result(outcome.result)
+        for note in outcome.notes:
+            self.print_note(f"{self.source}: {note}")
+
+    def print_result(self, result: "Result") -> None:
         self.end()
         if result.already_finished:
-            self.line(f"{result.target}: {result.frames} frames, finished by an earlier run; nothing to do")
+            self.show_message(f"{result.target}: {result.frames} frames, finished by an earlier run; nothing to do")
             return
         fresh = result.frames - result.resumed
         before = f" ({result.resumed} from an earlier run)" if result.resumed else ""
         rate = f"{fresh / result.elapsed_s:.2f} fps" if fresh else "assembled"
         if result.in_time:
-            self.line(str(result.in_time))
+            self.show_message(str(result.in_time))
         for note in result.notes[len(self.reported) :]:
             self.print_note(note)
         if result.faults:
-            self.line(f"damage: {result.faults}")
+            self.show_message(f"damage: {result.faults}")
         if check := result.verification:
-            self.line(Remark(str(check)) if check.ok else str(check))
+            self.show_message(Remark(str(check)) if check.ok else str(check))
         size = bytes_of(result.target)
         made = ", ".join(filter(None, (self.output, size_of(size) if size else "", f"{result.frames} frames{before}")))
         took = f"{result.elapsed_s:.1f} s" if result.elapsed_s < 60 else clock(result.elapsed_s)
-        self.line(f"{result.target}: {made} in {took} ({rate})")
+        self.show_message(f"{result.target}: {made} in {took} ({rate})")
 
-    def plan_done(self, job: "Planned") -> None:
+    def print_split(self, job: "Planned") -> None:
         finished = f", {job.finished} of them finished" if job.finished else ""
         segments = format_count(job.segments, "segment")
-        self.line(f"{job.target}: {job.frames} frames in {segments}, 0-{job.segments - 1}{finished}")
+        self.show_message(f"{job.target}: {job.frames} frames in {segments}, 0-{job.segments - 1}{finished}")
 
-    def range_done(self, made: "SegmentRange") -> None:
+    def print_range(self, made: "SegmentRange") -> None:
         self.end()
         first, last = made.segments[0], made.segments[-1]
         before = f" ({made.resumed} from an earlier run)" if made.resumed else ""
-        self.line(f"{made.folder}: segments {first}-{last}, {made.frames} frames{before} in {made.elapsed_s:.1f} s")
+        self.show_message(
+            f"{made.folder}: segments {first}-{last}, {made.frames} frames{before} in {made.elapsed_s:.1f} s"
+        )
 
-    def failed(self, message: str) -> None:
+    def print_failure(self, message: str) -> None:
         self.end()
-        self.line(f"{self.source}: {message}" if str(self.source) not in message else message)
+        self.show_message(f"{self.source}: {message}" if str(self.source) not in message else message)
 
-    def line(self, sentence: str) -> None:
-        self.report(sentence)
+    def show_message(self, message: str) -> None:
+        self.report(message)
 
     def end(self) -> None:
         if self.last and has_terminal():
@@ -183,7 +185,7 @@ class Teller:
         self.last = 0.0
 
 
-class JsonTeller(Teller):
+class JsonVideoPrinter(VideoPrinter):
     """Report on one video in events on standard output, one JSON object per line."""
 
     def event(self, name: str, **values: Any) -> None:
@@ -192,10 +194,14 @@ class JsonTeller(Teller):
         except BrokenPipeError as error:  # the program that started the job has gone
             raise click.ClickException("standard output was closed; run the same command again to resume") from error
 
-    def planned(self, plan: "VideoPlan", upscaler: "Upscaler | str | None" = None) -> None:  # noqa: ARG002 - as Teller
-        self.event("plan", **plan_facts(plan))
+    def show_size(self, planned: Outcome) -> None:
+        """Say nothing: the plan has the size."""
 
-    def progress(self, progress: "Progress") -> None:
+    def show_start(self, planned: Outcome) -> None:
+        assert planned.plan is not None
+        self.event("plan", **plan_facts(planned.plan))
+
+    def show_progress(self, task: Task, progress: "Progress") -> None:  # noqa: ARG002 - it has only one
         if not self.is_due(progress, 1):
             return
         self.event(
@@ -212,7 +218,7 @@ class JsonTeller(Teller):
             written=progress.written,
         )
 
-    def done(self, result: "Result") -> None:
+    def print_result(self, result: "Result") -> None:
         check = result.verification
         faults = result.faults
         self.event(
@@ -242,19 +248,19 @@ class JsonTeller(Teller):
             else round(float(check.sound_error_s) * 1000, 6),
         )
 
-    def plan_done(self, job: "Planned") -> None:
+    def print_split(self, job: "Planned") -> None:
         self.event("planned", **asdict(job))
 
-    def range_done(self, made: "SegmentRange") -> None:
+    def print_range(self, made: "SegmentRange") -> None:
         facts = asdict(made)
         numbers = facts.pop("segments")
         self.event("segments", first=numbers[0], last=numbers[-1], **facts)
 
-    def failed(self, message: str) -> None:
+    def print_failure(self, message: str) -> None:
         self.event("error", message=message)
 
-    def line(self, sentence: str) -> None:
-        self.event("note", message=sentence)
+    def show_message(self, message: str) -> None:
+        self.event("note", message=message)
 
 
 def plan_facts(plan: "VideoPlan") -> dict[str, Any]:

@@ -6,22 +6,24 @@ from dataclasses import asdict
 from typing import TYPE_CHECKING, Any
 
 from cli.jobs.batch_output import Cost, print_json, show_costs, sum_costs
-from cli.jobs.progress import ImageProgress, JsonTeller, Teller
+from cli.jobs.progress import ImageProgress, JsonVideoPrinter, VideoPrinter
 from cli.printing import say, write
 from cli.units import clock, format_count, size_of
 from cli.verbosity import create_reporter
 from image_core.models.catalogue import advise_best
 from image_core.remarks import Remark
 from osediff_video.quoting import join_arguments
+from osediff_video.workflow.batch.listener import Listener
+from osediff_video.workflow.batch.task import MADE_EARLIER, MADE_NOW, Task
 from osediff_video.workflow.restore.settings import DEFAULT_MODEL
 
 if TYPE_CHECKING:
     from osediff_video import Progress, RestoreItem, RestoreResult
 
-STATES = {"done": "restored", "finished": "finished earlier", "skipped": "skipped", "failed": "failed"}
+STATES = {MADE_NOW: "restored", MADE_EARLIER: "finished earlier", "skipped": "skipped", "failed": "failed"}
 
 
-class Printer:
+class RestorePrinter(Listener):
     """Print the plan on standard output, and the work on standard error."""
 
     def __init__(self, dry_run: bool) -> None:
@@ -29,7 +31,7 @@ class Printer:
         self.waiting: list[RestoreItem] | None = None  # once the plan is complete
         self.ended = 0
         self.report = create_reporter()
-        self.video: Teller | None = None
+        self.video: VideoPrinter | None = None
         self.photo: ImageProgress | None = None
 
     def show_item(self, item: "RestoreItem") -> None:
@@ -45,7 +47,7 @@ class Printer:
         self.photo = None
         self.ended += 1
         place = f"[{self.ended}/{len(self.waiting)}] {item.name}"
-        if item.state == "done":
+        if item.state == MADE_NOW:
             say(f"{place}: restored in {clock(max(1, item.seconds))}, {size_of(item.bytes)}")
             for note in item.notes:
                 if note not in planned.notes:
@@ -96,12 +98,12 @@ class Printer:
         if self.dry_run:
             show_commands(waiting)
 
-    def show_progress(self, item: "RestoreItem", progress: "Progress") -> None:
-        if item.kind == "video":
-            self.video = self.video or Teller(item.source)
-            self.video.progress(progress)
+    def show_progress(self, task: Task, progress: "Progress") -> None:
+        if not task.is_image:
+            self.video = self.video or VideoPrinter(task.source)
+            self.video.show_progress(task, progress)
         else:
-            self.photo = self.photo or ImageProgress(item.source)
+            self.photo = self.photo or ImageProgress(task.source)
             self.photo(progress)
 
     def show_result(self, result: "RestoreResult") -> None:
@@ -111,7 +113,7 @@ class Printer:
             write(f"Before and after: {result.page.as_uri()}")
 
 
-class JsonPrinter(Printer):
+class JsonRestorePrinter(RestorePrinter):
     """Print one JSON object per line on standard output."""
 
     def show_item(self, item: "RestoreItem") -> None:
@@ -122,10 +124,10 @@ class JsonPrinter(Printer):
         costs = [Cost(item.seconds, item.bytes) for item in list_waiting(plan)]
         print_event("plan", output=plan.output, **sum_costs(costs, plan.free_bytes))
 
-    def show_progress(self, item: "RestoreItem", progress: "Progress") -> None:
-        if item.kind == "video":
-            self.video = self.video or JsonTeller(item.source)
-            self.video.progress(progress)
+    def show_progress(self, task: Task, progress: "Progress") -> None:
+        if not task.is_image:
+            self.video = self.video or JsonVideoPrinter(task.source)
+            self.video.show_progress(task, progress)
 
     def show_result(self, result: "RestoreResult") -> None:
         counts = {state: sum(item.state == state for item in result.items) for state in STATES}
@@ -138,7 +140,7 @@ def print_event(event: str, **values: Any) -> None:
 
 def describe_state(item: "RestoreItem") -> str:
     """Return why a file is not restored, and the command that replaces only its result if that is what it takes."""
-    if item.state == "finished":
+    if item.state == MADE_EARLIER:
         return STATES[item.state]
     advice = f"; to replace it: {join_arguments(item.redo)}" if item.needs_overwrite else ""
     return f"{STATES[item.state]}: {item.summary}{advice}"

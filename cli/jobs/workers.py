@@ -1,111 +1,86 @@
 """Run what `osediff-video upscale` leaves to workers or to other processes, which have their own scheduling."""
 
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
+from cli.jobs.batch_output import Printer
 from cli.jobs.interrupt import what_is_kept
-from cli.jobs.progress import JsonTeller, Teller
+from cli.jobs.progress import JsonVideoPrinter, VideoPrinter
 from cli.printing import say
 from cli.verbosity import create_reporter
-from image_core.errors import OseDiffError, OutputError
+from image_core.errors import OseDiffError
 from osediff_video.farm.options import FarmOptions
-from osediff_video.target import create_folder
 from osediff_video.workflow.batch.task import Outcome, Task
 
 if TYPE_CHECKING:
-    from osediff_video.run import Result
+    from osediff_video.run import Progress
     from osediff_video.workflow.batch.models import ModelCache
+    from osediff_video.workflow.batch.runner import Runner
 
 
-def by_workers(
-    tasks: list[Task], backend: dict[str, Any], farm: FarmOptions, as_json: bool, on_done: list[str] | None
-) -> int:
-    """Let workers upscale the videos; return how many failed. Raises OseDiffError where no worker can work."""
+class FarmPrinter(Printer):
+    """Report on videos that are in work at the same time, with one line of progress for all."""
+
+    def __init__(self, as_json: bool, tasks: list[Task]) -> None:
+        super().__init__(as_json, is_alone=len(tasks) == 1)
+        label = tasks[0].source if len(tasks) == 1 else Path(f"{len(tasks)} videos")
+        self.batch = self.create_video_printer(replace(tasks[0], source=label))
+        self.started: dict[Path, VideoPrinter] = {}
+
+    def show_message(self, message: str) -> None:
+        self.batch.end()
+        self.batch.show_message(message)
+
+    def show_start(self, planned: Outcome) -> None:
+        self.started[planned.task.source] = printer = self.create_video_printer(planned.task)
+        printer.show_start(planned)
+
+    def show_progress(self, task: Task, progress: "Progress") -> None:
+        self.batch.show_progress(task, progress)
+
+    def show_outcome(self, outcome: Outcome) -> None:
+        self.batch.end()
+        self.video = self.started.pop(outcome.task.source, None)
+        super().show_outcome(outcome)
+
+
+def by_workers(runner: "Runner", tasks: list[Task], farm: FarmOptions) -> None:
+    """Let workers upscale the videos. Raises OseDiffError where no worker can work."""
     from osediff_video.farm.batch import upscale_batch
-    from osediff_video.farm.driver import Tell
-    from osediff_video.farm.worker import ModelChoice
 
-    orders = [task.order for task in tasks]
-    by_source = {task.source: task for task in tasks}
-    kind, failed = JsonTeller if as_json else Teller, []
-    batch = kind(orders[0].source if len(orders) == 1 else Path(f"{len(orders)} videos"))
-    tellers = {order.source: kind(order.source) for order in orders}
-
-    def told(source: Path, result: "Result") -> None:
-        batch.end()
-        if not is_well_done(tellers[source], result, by_source[source], on_done):
-            failed.append(source)
-
-    def refused(source: Path, message: str) -> None:
-        batch.end()
-        tellers[source].failed(message)
-        failed.append(source)
-
-    def noted(sentence: str) -> None:
-        batch.end()
-        batch.line(sentence)
-
-    tell = Tell(lambda source, plan: tellers[source].planned_for_others(plan), batch.progress, told, refused, noted)
-    choice = ModelChoice(str(tasks[0].model), tasks[0].options, **backend)
     try:
-        for task in tasks:
-            prepare_target(task)
-        upscale_batch(orders, choice, farm, tell=tell)
+        upscale_batch(runner, tasks, farm)
     except KeyboardInterrupt:
-        batch.end()
-        say(f"stopped{what_is_kept(orders)}")
+        runner.listener.show_message(f"stopped{what_is_kept([task.order for task in tasks])}")
         raise SystemExit(1) from None
-    return len(failed)
-
-
-def prepare_target(task: Task) -> None:
-    """Create the folder of a result, and move an edited one aside. Raises OutputError."""
-    from osediff_video.workflow.batch.records import UserRecords, keep_edits
-
-    if task.creates_folder:
-        create_folder(task.place.parent)
-    for note in keep_edits(task, UserRecords()):
-        say(f"note: {task.source}: {note}")
-
-
-def is_well_done(teller: Teller, result: "Result", task: Task, on_done: list[str] | None) -> bool:
-    """Report a result, copy its subtitles, run the user's command on it, and return whether all went well."""
-    from osediff_video.workflow.batch.videos import complete_video
-    from osediff_video.workflow.on_done import run_on_done
-
-    teller.done(result)
-    outcome = complete_video(Outcome(task, "planned"), result)
-    for note in outcome.notes:
-        teller.print_note(note)
-    if on_done and outcome.state == "done":
-        try:
-            run_on_done(on_done, result.target)
-        except OutputError as error:
-            teller.failed(str(error))
-            return False
-    return outcome.state != "failed"
 
 
 def by_segments(task: Task, models: "ModelCache", segments: range, mixed: bool, as_json: bool) -> None:
     """Make some segments of a job that `plan` has split. Raises OseDiffError."""
     from osediff_video.farm.segment_range import make_range
-    from osediff_video.workflow.batch.videos import load_job_model
+    from osediff_video.workflow.batch.videos import describe_plan, load_job_model
 
-    teller = (JsonTeller if as_json else Teller)(task.source)
+    printer = (JsonVideoPrinter if as_json else VideoPrinter)(task.source)
     model = load_job_model(task, models, create_reporter())
     try:
-        planned = partial(teller.planned, upscaler=model)
-        teller.range_done(
-            make_range(task.order, model, segments, mixed=mixed, progress=teller.progress, planned=planned)
+        made = make_range(
+            task.order,
+            model,
+            segments,
+            mixed=mixed,
+            progress=partial(printer.show_progress, task),
+            planned=lambda plan: printer.show_start(describe_plan(task, plan, model)),
         )
+        printer.print_range(made)
     except OseDiffError as error:
-        teller.end()
+        printer.end()
         if not as_json:
             raise
-        teller.failed(str(error))
+        printer.print_failure(str(error))
         raise SystemExit(1) from None
     except KeyboardInterrupt:
-        teller.end()
+        printer.end()
         say(f"{task.source}: stopped{what_is_kept([task.order])}")
         raise SystemExit(1) from None

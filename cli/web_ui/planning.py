@@ -22,6 +22,7 @@ from cli.web_ui.form import control_name, form, offered_options
 from cli.web_ui.request import NO_PRESET, Request, preset_values
 from cli.web_ui.work import build_item, create_restorer
 from osediff_video import (
+    MADE_EARLIER,
     MediaError,
     ModelCache,
     OutputError,
@@ -153,7 +154,11 @@ def plan_request(request: Request, models: ModelCache | None = None) -> tuple[Re
     with arguments_checked():
         found = build_item(request)
         checked = create_restorer(request).check(found)
-        earlier = "other" if checked.needs_overwrite else "finished" * (checked.state == "finished")
+        earlier = ""
+        if checked.needs_overwrite:
+            earlier = "other"
+        elif checked.state == MADE_EARLIER:
+            earlier = MADE_EARLIER
         restorer = create_restorer(request, models, redoes=bool(earlier))
         return restorer.plan(found, estimate=models is not None), earlier
 

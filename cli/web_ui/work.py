@@ -10,6 +10,8 @@ from cli.units import clock, size_of
 from cli.web_ui.labels import MODEL_LABELS
 from cli.web_ui.request import NO_PRESET, Request
 from osediff_video import (
+    MADE_EARLIER,
+    MADE_NOW,
     Listener,
     ModelCache,
     Progress,
@@ -123,7 +125,7 @@ def carry_out_restore(request: Request, log: Log) -> Outcome:
         item = restorer.finish(ended)
     else:
         item = restorer.run(item)
-    if item.state not in ("done", "finished"):
+    if item.state not in (MADE_NOW, MADE_EARLIER):
         return Outcome(False, (item.summary, *log.lines), item.summary)
     restorer.write_page()
     lines = dict.fromkeys(filter(None, (item.summary, item.replaces, *outcome.lines, *item.notes)))
@@ -134,12 +136,12 @@ def carry_out_restore(request: Request, log: Log) -> Outcome:
 def describe_outcome(ended: osediff_video.Outcome, told: list[str]) -> Outcome:
     """Return what became of a task in words. told: its messages."""
     lines = outcome_of(ended.result, told).lines if ended.result else tuple(told)
-    if ended.state not in ("done", "finished"):
+    if ended.state not in (MADE_NOW, MADE_EARLIER):
         reason = ended.reason.removeprefix(f"{ended.task.source}: ") if ended.result else ended.reason
         reason += "; enter another file name" * ended.is_blocked
         return Outcome(False, lines if ended.result else (reason,), reason)
     size = size_on_disk(ended.task.target)
-    if ended.state == "finished":
+    if ended.state == MADE_EARLIER:
         return Outcome(True, lines, f"{size}, finished earlier")
     made = f"{size}, {label_model(ended.task.model)}, took {clock(ended.seconds)}"
     if not (ended.plan and ended.result):

@@ -13,7 +13,7 @@ from pathlib import Path
 
 from PIL import Image
 
-from benchmarks.methods import peers_installed
+from benchmarks.support.methods import peers_installed
 from docs.make_gallery.comparisons import COMPARISONS, ROOT, Comparison, locate_picture
 from docs.make_gallery.panels import (
     STRIP_FRAMES,

@@ -10,8 +10,8 @@ import av
 import numpy as np
 from PIL import Image
 
-from benchmarks.color_damage import fade_image
-from benchmarks.film_damage import draw_dirt, draw_flicker
+from benchmarks.support.color_damage import fade_image
+from benchmarks.support.film_damage import draw_dirt, draw_flicker
 from train.data.encoders import encoder_options
 
 Frames = list[av.VideoFrame]

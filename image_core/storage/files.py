@@ -19,6 +19,8 @@ NOT_THE_FILE = {
 
 NO_SYNC = (errno.EINVAL, errno.ENOSYS, errno.EOPNOTSUPP, errno.ENOTSUP)
 """How a file system says that it cannot flush at all."""
+NO_FOLDER_SYNC = (*NO_SYNC, errno.EBADF, errno.EACCES, errno.EPERM)
+"""Windows and some network shares refuse it for a folder."""
 
 
 @contextmanager
@@ -53,6 +55,19 @@ def flush_to_disk(path: Path) -> None:
             raise
     finally:
         os.close(file)
+
+
+def sync_folder(folder: Path) -> None:
+    """Return when the names in a folder are on the disk, where the system can tell. Raises OSError."""
+    try:
+        descriptor = os.open(folder, os.O_RDONLY)
+        try:
+            os.fsync(descriptor)
+        finally:
+            os.close(descriptor)
+    except OSError as error:
+        if error.errno not in NO_FOLDER_SYNC:
+            raise
 
 
 def write_whole(path: Path, text: str) -> None:

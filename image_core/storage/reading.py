@@ -89,6 +89,22 @@ def open_input(path: Path) -> BinaryIO:
     return io.BufferedReader(retry_read(path, lambda: InputFile(path)))
 
 
+class FileBytes:
+    """Slice an open file like bytes. Unlike a memory map, a failing disk gives an error and not a crash."""
+
+    def __init__(self, file: BinaryIO) -> None:
+        self.file = file
+        self.size = os.fstat(file.fileno()).st_size
+
+    def __len__(self) -> int:
+        return self.size
+
+    def __getitem__(self, part: slice) -> bytes:
+        start, stop, _ = part.indices(self.size)
+        self.file.seek(start)
+        return self.file.read(max(0, stop - start))
+
+
 def read_input(path: Path) -> bytes:
     """Return the content of a file. Raises as `open_input`."""
     return retry_read(path, path.read_bytes)

@@ -6,6 +6,7 @@ from dataclasses import replace
 from functools import cache, partial
 from typing import Any, cast
 
+from image_core.arguments import AnyPath, check_arguments
 from image_core.capabilities import judge_backend, judge_options, raise_refusal
 from image_core.compact.upscaler import CompactUpscaler
 from image_core.controls import Controls, is_automatic
@@ -16,7 +17,7 @@ from image_core.models.catalogue import NO_MODEL, find_model
 from image_core.models.choice import Choice, automatic_models, choose_model, runs_on_vulkan
 from image_core.models.prefilters import find_prefilters
 from image_core.models.read_capabilities import read_capabilities
-from image_core.options import Engine, Precision, UpscaleOptions, checked, with_defaults
+from image_core.options import Engine, Precision, UpscaleOptions, with_defaults
 from image_core.remarks import Remark
 from image_core.upscalers.auto import AutoUpscaler, Candidates
 from image_core.upscalers.interface import Upscaler
@@ -24,8 +25,9 @@ from image_core.upscalers.load import load_bundle
 from image_core.upscalers.restored import RestoredUpscaler, strip_restoration_options
 
 
+@check_arguments
 def load_upscaler(
-    model: str = "auto",
+    model: AnyPath = "auto",
     options: UpscaleOptions | None = None,
     *,
     device: str = "auto",
@@ -51,7 +53,8 @@ def load_upscaler(
     Raises ModelNotFoundError for a model or device that is not here, CheckpointError for damaged weights, TypeError or
     ValueError for a wrong argument.
     """
-    given = checked(options, UpscaleOptions, "options")
+    model = str(model)
+    given = options or UpscaleOptions()
     report = report or (lambda _: None)
     if given.compile and engine == "auto":
         engine = "torch"
@@ -94,7 +97,7 @@ def load_upscaler(
         upscaler.declared = capabilities
         return upscaler, announcement
 
-    if (pair := automatic_models(str(model), device)) is not None:
+    if (pair := automatic_models(model, device)) is not None:
         return AutoUpscaler(Candidates(model, pair[1], precision, engine, load_named), given, any_factor)
     upscaler, announcement = load_named(model, options)
     report(announcement)

@@ -2,11 +2,9 @@
 
 import math
 import time
-from collections.abc import Callable
 from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import ExitStack
-from dataclasses import dataclass
-from pathlib import Path
+from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from image_core.device.installation import record
@@ -16,11 +14,14 @@ from osediff_video.farm.incoming import Incoming, expect
 from osediff_video.farm.machines import Machines
 from osediff_video.farm.options import CORES_EACH, FarmOptions
 from osediff_video.farm.video_job import VideoJob
+from osediff_video.frame_trial import warn_of_room
 from osediff_video.job.gaps import repair_earlier_job
 from osediff_video.job.manifest import Manifest
 from osediff_video.job.stopwatch import Stopwatch
-from osediff_video.plan import VideoPlan
 from osediff_video.run import Progress, Result
+from osediff_video.workflow.batch.runner import Runner
+from osediff_video.workflow.batch.task import Outcome
+from osediff_video.workflow.batch.videos import complete_video, describe_plan
 
 if TYPE_CHECKING:
     from osediff_video.farm.cluster import Event, Member, WorkerPool
@@ -30,24 +31,17 @@ WAIT_S = 60.0
 """How long the command waits for a machine when none has room for a worker."""
 
 
-@dataclass(frozen=True)
-class Tell:
-    """Hold who is told what happens: plans, results and errors of each source, progress of all, and sentences."""
-
-    planned: Callable[[Path, VideoPlan], None] = lambda *_: None
-    progress: Callable[[Progress], None] = lambda _: None
-    done: Callable[[Path, Result], None] = lambda *_: None
-    failed: Callable[[Path, str], None] = lambda *_: None
-    note: Callable[[str], None] = lambda _: None
-
-
 class Driver:
     """Hold the videos of a batch, what is to be done, and who does it. held: ends what was begun, whatever happens."""
 
     pool: "WorkerPool"
 
-    def __init__(self, videos: list[VideoJob], settings: FarmOptions, tell: Tell, held: ExitStack) -> None:
-        self.videos, self.settings, self.tell, self.held = videos, settings, tell, held
+    def __init__(self, videos: list[VideoJob], settings: FarmOptions, runner: Runner, held: ExitStack) -> None:
+        self.videos = videos
+        self.settings = settings
+        self.runner = runner
+        self.listener = runner.listener
+        self.held = held
         self.board, self.machines = Board(), Machines(settings.mixed, record("torch")["Version"] or "")
         self.incoming: dict[str, Incoming] = {}
         held.callback(self.forget_all)
@@ -98,9 +92,9 @@ class Driver:
             self.on_failure(member, str(error))
             return
         if piece.kind == "segment":
-            self.pool.make(member, video.task, video.files, piece.index, self.board.count_run(member.name))
+            self.pool.make(member, video.remote, video.files, piece.index, self.board.count_run(member.name))
         else:
-            self.pool.call(member, piece.kind, video.task)
+            self.pool.call(member, piece.kind, video.remote)
 
     def on_event(self, event: "Event") -> None:
         """Take notice of what a worker did."""
@@ -126,14 +120,14 @@ class Driver:
         for sentence in facts["said"]:
             if sentence not in self.told:
                 self.told.add(sentence)
-                self.tell.note(sentence)
+                self.listener.show_message(sentence)
         if (why := self.machines.judge(facts)) is not None:
             self.leave_out(member.node, why)
 
     def leave_out(self, node: str, why: str) -> None:
         """Give a machine no work, and say so."""
         self.machines.leave_out(node, why)
-        self.tell.note(f"{node}: left out: {why}")
+        self.listener.show_message(f"{node}: left out: {why}")
 
     def on_news(self, member: "Member", item: Any) -> None:
         """Take what a worker sends of its segment, which is finished when its record arrives."""
@@ -151,7 +145,9 @@ class Driver:
         """Let others do the work of a worker that is no more."""
         self.forget(member.name)
         piece, given_up = self.board.lost(member.name)
-        self.tell.note(f"{member.node}: lost ({why}){'; its work is done again' if piece and not given_up else ''}")
+        self.listener.show_message(
+            f"{member.node}: lost ({why}){'; its work is done again' if piece and not given_up else ''}"
+        )
         if piece is not None and given_up:
             self.end(piece.video, f"{piece}: lost with {self.board.losses[piece]} workers, the last time: {why}")
 
@@ -160,9 +156,9 @@ class Driver:
         self.forget(member.name)
         piece, given_up = self.board.failed(member.name, member.node)
         self.errors[piece] = str(error)
-        self.tell.note(f"{member.node}: {error}")
+        self.listener.show_message(f"{member.node}: {error}")
         if member.node in self.board.bad:
-            self.tell.note(f"{member.node}: gets no more work, since everything fails there")
+            self.listener.show_message(f"{member.node}: gets no more work, since everything fails there")
         if given_up:
             self.end(piece.video, str(error))
 
@@ -189,14 +185,16 @@ class Driver:
         """Take hold of the job of a video, since it is known what decides its bits. Raises OSError or OseDiffError."""
         video = self.videos[number]
         if (result := video.earlier(manifest)) is not None:
-            self.tell.done(video.source, result)
+            self.conclude(video, result)
             self.end(number)
             return
-        self.tell.planned(video.source, video.plan)
+        self.listener.show_start(describe_plan(video.task, video.plan))
+        if warning := warn_of_room(video.plan):  # workers do not watch this disk
+            self.listener.show_message(f"warning: {warning}")
         job = self.held.enter_context(video.open(manifest))
         repair_earlier_job(video.plan, job)
         for note in job.notes:
-            self.tell.note(f"{video.source}: {note}")
+            self.listener.show_message(f"{video.task.source}: {note}")
         if job.first_pass is None:
             self.board.add(Piece(number, "first_pass"))
         else:
@@ -223,7 +221,9 @@ class Driver:
         if video.adopt(piece.index, came):
             self.finish_if_whole(piece.video)
         else:
-            self.tell.note(f"segment {piece.index} of {video.source} arrived damaged: it is made again")
+            self.listener.show_message(
+                f"segment {piece.index} of {video.task.source} arrived damaged: it is made again"
+            )
             self.board.add(piece)
 
     def finish_if_whole(self, number: int) -> None:
@@ -232,7 +232,9 @@ class Driver:
         if number not in self.finishing and not video.job.gaps():
             for name in self.board.drop(number):  # slow ones, whose files must not arrive in a folder that goes
                 self.forget(name)
-            self.finishing[number] = self.hand.submit(video.put_together, self.tell.progress)
+            progress = partial(self.listener.show_progress, video.task)
+            keep = partial(self.runner.records.keep_edits, video.task)
+            self.finishing[number] = self.hand.submit(video.put_together, progress, keep)
 
     def gather_finished(self) -> None:
         """Tell the results of videos that were put together."""
@@ -241,11 +243,15 @@ class Driver:
                 continue
             del self.finishing[number]
             try:
-                self.tell.done(self.videos[number].source, future.result())
+                self.conclude(self.videos[number], future.result())
             except (OseDiffError, OSError) as error:
                 self.end(number, str(error))
             else:
                 self.end(number)
+
+    def conclude(self, video: VideoJob, result: Result) -> None:
+        """Take the runner's steps after a job, and report it."""
+        self.listener.show_outcome(self.runner.conclude(complete_video(describe_plan(video.task, video.plan), result)))
 
     def end(self, number: int, error: str | None = None) -> None:
         """End the work on a video, for good or for ill."""
@@ -254,7 +260,7 @@ class Driver:
             self.forget(name)
         video.is_over, video.files = True, None
         if error is not None:
-            self.tell.failed(video.source, error)
+            self.listener.show_outcome(Outcome(video.task, "failed", error))
         if video.opened is not None:
             video.opened.leave()
 
@@ -296,7 +302,7 @@ class Driver:
         """Wait a while for a machine that has room for a worker. Raises OutputError when none comes."""
         if self.lonely_since is None:
             self.lonely_since = time.monotonic()
-            self.tell.note(f"no machine has room for a worker: waiting {WAIT_S:g} s for one")
+            self.listener.show_message(f"no machine has room for a worker: waiting {WAIT_S:g} s for one")
         elif time.monotonic() - self.lonely_since > WAIT_S:
             needed = self.settings.cores or CORES_EACH
             raise OutputError(
@@ -312,4 +318,5 @@ class Driver:
         resumed = sum(video.resumed for video in videos)
         if done > resumed and not all(video.is_over for video in videos):
             total = None if None in totals else sum(total or 0 for total in totals)
-            self.tell.progress(Progress(done, total, self.watch.read() - self.started, resumed))
+            progress = Progress(done, total, self.watch.read() - self.started, resumed)
+            self.listener.show_progress(videos[0].task, progress)

@@ -8,6 +8,7 @@ from pathlib import Path
 from image_core.errors import OutputError
 from osediff_video.job.awake import staying_awake
 from osediff_video.job.begin import as_released
+from osediff_video.job.edits import keep_edits
 from osediff_video.job.finalize import count
 from osediff_video.job.first_pass import read_first_pass
 from osediff_video.job.folder import Job, job_folder
@@ -40,7 +41,8 @@ def assemble_job(
     with staying_awake(), Job(plan.target, plan.sources, None) as job:
         assert job.first_pass is not None
         check_all_there(job.folder, job.gaps(), job.first_pass.count)
-        return job_result(with_job_encoder(plan, job.manifest), job, count(job.segments), started, progress)
+        plan = with_job_encoder(plan, job.manifest)
+        return job_result(plan, job, count(job.segments), started, progress, keep_edits)
 
 
 def check_all_there(folder: Path, gaps: list[tuple[int, int | None]], total: int) -> None:

@@ -10,8 +10,9 @@ from image_core.errors import OutputError
 from image_core.storage.files import sha256
 from osediff_video.farm.incoming import Incoming
 from osediff_video.farm.options import FarmOptions
-from osediff_video.farm.worker import Files, Task, files_in
+from osediff_video.farm.worker import Files, RemoteVideo, files_in
 from osediff_video.job.begin import plan_run
+from osediff_video.job.edits import KeepEdits
 from osediff_video.job.finalize import count
 from osediff_video.job.finished import Finished
 from osediff_video.job.first_pass import FirstPass, read_first_pass
@@ -25,15 +26,17 @@ from osediff_video.options import Order, VideoOptions
 from osediff_video.plan import VideoPlan
 from osediff_video.run import Progress, Result, earlier_result, job_result
 from osediff_video.suffixes import PIPE
+from osediff_video.target import create_folder
+from osediff_video.workflow.batch.task import Task
 
 
 @dataclass
 class VideoJob:
-    """Hold one video. task: it as workers see it. shipped: files that they are sent, by digest. files: of its plan."""
+    """Hold one video. remote: as workers see it. shipped: files that they are sent, by digest. files: of its plan."""
 
-    source: Path
-    plan: VideoPlan
     task: Task
+    plan: VideoPlan
+    remote: RemoteVideo
     finished: Finished | None
     shipped: dict[str, Path]
     opened: Job | None = None
@@ -79,7 +82,7 @@ class VideoJob:
         if not self.plan.restart:
             take_over(self.plan.target, self.plan.sources, manifest, upgraded=False)
         self.opened = Job(
-            self.plan.target, self.plan.sources, manifest, restart=self.plan.restart, mixed=self.task.mixed
+            self.plan.target, self.plan.sources, manifest, restart=self.plan.restart, mixed=self.remote.mixed
         )
         return self.opened
 
@@ -115,23 +118,24 @@ class VideoJob:
             self.job.add(segment)
         return segment is not None
 
-    def put_together(self, progress: Callable[[Progress], None]) -> Result:
+    def put_together(self, progress: Callable[[Progress], None], keep: KeepEdits) -> Result:
         """Write the result from its segments. Raises OSError or OseDiffError."""
-        return job_result(self.plan, self.job, self.resumed, self.started, progress)
+        return job_result(self.plan, self.job, self.resumed, self.started, progress, keep)
 
 
-def plan_video_job(order: Order, settings: FarmOptions) -> VideoJob:
+def plan_video_job(task: Task, settings: FarmOptions) -> VideoJob:
     """Plan a video before anything is started. Raises OSError, MediaError or OutputError where it cannot be made."""
+    order = task.order
     if PIPE in (order.source, order.target):
         raise OutputError("several workers need a file as input and as output, not a pipe")
+    if task.creates_folder:
+        create_folder(task.place.parent)
     plan, finished = plan_run(order)
     options = replace(plan.options, **named_files(plan.options))
     known = replace(order, source=order.source.absolute(), target=plan.target, encoding=plan.encoding, options=options)
     shipped = files_to_ship(known, settings)
     digests = {str(path): digest for digest, path in shipped.items()}
-    return VideoJob(
-        order.source, plan, Task(known, digests, settings.mixed, recorded_backend(order)), finished, shipped
-    )
+    return VideoJob(task, plan, RemoteVideo(known, digests, settings.mixed, recorded_backend(order)), finished, shipped)
 
 
 def named_files(options: VideoOptions) -> dict[str, Any]:

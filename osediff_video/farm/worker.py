@@ -67,7 +67,7 @@ class ModelChoice:
 
 
 @dataclass(frozen=True)
-class Task:
+class RemoteVideo:
     """Hold one video of a batch as a worker sees it.
 
     order: its source lies where the order says, or was shipped; of its target only the name counts. shipped: digests of
@@ -144,38 +144,38 @@ class Worker:
             return load(device="cpu")  # Ray does not count such a GPU, so every worker would take it
         return model
 
-    def upscaler_for(self, task: Task) -> Any:
+    def upscaler_for(self, video: RemoteVideo) -> Any:
         """Return the model as it computed what there is of a video. Raises OseDiffError."""
-        plan = self.plan(task)
-        how = backend_changes(task.recorded, choose_job_model(plan, self.upscaler, before=task.recorded), self.asked)
+        plan = self.plan(video)
+        how = backend_changes(video.recorded, choose_job_model(plan, self.upscaler, before=video.recorded), self.asked)
         if how and str(how) not in self.others:
             self.others[str(how)] = self.loaded(how)
-        return choose_job_model(plan, self.others[str(how)] if how else self.upscaler, before=task.recorded)
+        return choose_job_model(plan, self.others[str(how)] if how else self.upscaler, before=video.recorded)
 
-    def manifest(self, task: Task) -> Manifest:
+    def manifest(self, video: RemoteVideo) -> Manifest:
         """Return what decides the result. Raises OseDiffError."""
-        return build_manifest(self.plan(task), self.upscaler_for(task))
+        return build_manifest(self.plan(video), self.upscaler_for(video))
 
-    def plan(self, task: Task) -> VideoPlan:
+    def plan(self, video: RemoteVideo) -> VideoPlan:
         """Return the plan of a video, made once for all its segments. Raises OseDiffError."""
-        order = self.order_of(task, self.scratch)
+        order = self.order_of(video, self.scratch)
         if order not in [one for one, _ in self.plans]:
             self.plans.append((order, plan_video(order, room=False)))
         return next(plan for one, plan in self.plans if one == order)
 
-    def order_of(self, task: Task, folder: Path) -> Order:
+    def order_of(self, video: RemoteVideo, folder: Path) -> Order:
         """Return the order as it is carried out here, with its result in `folder`."""
-        order = self.shelf.placed(task.order, task.shipped)
+        order = self.shelf.placed(video.order, video.shipped)
         return replace(order, target=folder / order.target.name)
 
-    def first_pass(self, task: Task) -> Files:
+    def first_pass(self, video: RemoteVideo) -> Files:
         """Plan a video as `plan_job` does and return the files of the plan. Raises OseDiffError."""
         with tempfile.TemporaryDirectory(dir=self.scratch) as folder:
-            order = self.order_of(task, Path(folder))
-            plan_job(order, self.upscaler_for(task), room=False)
+            order = self.order_of(video, Path(folder))
+            plan_job(order, self.upscaler_for(video), room=False)
             return files_in(job_folder(order.target))
 
-    def make(self, task: Task, files: Files, index: int, count: int = 1) -> Iterator[Any]:
+    def make(self, video: RemoteVideo, files: Files, index: int, count: int = 1) -> Iterator[Any]:
         """Make `count` consecutive segments, and send each when it is finished.
 
         Yields for each its frames done (int), then its file in chunks (bytes), then its record (dict). Raises
@@ -183,7 +183,7 @@ class Worker:
         """
         segments = range(index, index + count)
         with tempfile.TemporaryDirectory(dir=self.scratch) as name:
-            plan = replace(self.plan(task), target=Path(name) / task.order.target.name)
+            plan = replace(self.plan(video), target=Path(name) / video.order.target.name)
             folder = job_folder(plan.target)
             folder.mkdir(mode=0o700)
             for file, content in files.items():
@@ -192,9 +192,9 @@ class Worker:
             def work(tell: Callable[[int], None]) -> None:
                 make_planned(
                     plan,
-                    self.upscaler_for(task),
+                    self.upscaler_for(video),
                     segments,
-                    mixed=task.mixed,
+                    mixed=video.mixed,
                     progress=lambda progress: tell(progress.frames),
                 )
 

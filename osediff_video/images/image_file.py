@@ -34,8 +34,8 @@ from osediff_video.images.record import Record, with_record
 from osediff_video.images.sampling import Sampling
 from osediff_video.metadata.exif import HEADER, JPEG_ROOM, pack_exif, parse_exif, replace_thumbnail, resize_exif
 from osediff_video.metadata.xmp import strip_padding
+from osediff_video.placing import put_in_place
 from osediff_video.suffixes import RAW_IMAGES, is_video
-from osediff_video.target import put_in_place
 from osediff_video.types import ColorTags, ImageArray, Plane
 
 OPAQUE = (*JPEG, ".bmp")

@@ -21,6 +21,14 @@ def attach_record(result: Path, values: dict[str, Any]) -> None:
             os.setxattr(result, NAME, zlib.compress(json.dumps(values).encode()))
 
 
+def has_record(result: Path) -> bool:
+    """Return whether a file was a result once: an editor that saves in place leaves the attribute."""
+    if sys.platform == "linux":
+        with suppress(OSError):
+            return NAME in os.listxattr(result)
+    return False
+
+
 def read_attached(result: Path, content: str) -> dict[str, Any]:
     """Return the stored values if their "content" is this hash of the result; an edit may keep the attribute."""
     if sys.platform == "linux":

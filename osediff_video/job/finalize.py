@@ -8,10 +8,11 @@ from fractions import Fraction
 from pathlib import Path
 
 from image_core.errors import OutputError
-from image_core.storage.files import flush_to_disk
+from image_core.storage.files import flush_to_disk, sync_folder
 from image_core.storage.reading import RETRIED
 from osediff_video.images.record import describe
 from osediff_video.job.coverage import Gap, describe_gaps, find_gaps, read_source_times
+from osediff_video.job.edits import KeepEdits
 from osediff_video.job.finished import Finished, record_finished
 from osediff_video.job.folder import Job
 from osediff_video.job.gaps import drop_gaps
@@ -32,10 +33,10 @@ from osediff_video.media.writing.frames import export_folder
 from osediff_video.media.writing.headers import decoding_differences
 from osediff_video.media.writing.reencode import PassProgress
 from osediff_video.media.writing.segment import Segment
+from osediff_video.placing import put_in_place
 from osediff_video.plan import VideoPlan
 from osediff_video.sources.sampling import find_sampling
 from osediff_video.suffixes import PIPE
-from osediff_video.target import put_in_place, sync_folder
 from osediff_video.types import Faults, Jump, number_of
 
 
@@ -44,10 +45,13 @@ def count(segments: list[Segment]) -> int:
     return sum(len(segment.order) for segment in segments)
 
 
-def finish_job(plan: VideoPlan, job: Job, progress: PassProgress) -> tuple[Verification | None, list[str], Faults]:
+def finish_job(
+    plan: VideoPlan, job: Job, progress: PassProgress, keep: KeepEdits
+) -> tuple[Verification | None, list[str], Faults]:
     """Make the result of all segments of a job, which is removed; return how it compares, notes, and the faults.
 
-    progress: of the final encode, where there is one. Raises OutputError or MediaError; the work stays.
+    progress: of the final encode, where there is one. keep: moves aside what must not be replaced.
+    Raises OutputError or MediaError; the work stays.
     """
     faults, jumps = plan.source.faults, tuple(plan.source.jumps)
     if job.first_pass is not None:  # others may have read the source
@@ -78,6 +82,7 @@ def finish_job(plan: VideoPlan, job: Job, progress: PassProgress) -> tuple[Verif
     notes += describe_retries(plan)
     job.check_sources()
     signature = compute_signature(plan.sources)
+    notes += keep(plan.target) if plan.overwrite else []
     rename_to_target(plan, part)
     if faults.is_complete and (check is None or check.ok):
         record_finished(plan.target, Finished(count(segments), job.identity.result(), job.manifest, signature))

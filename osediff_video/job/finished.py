@@ -106,11 +106,6 @@ def is_made_of(target: Path, source: Path) -> bool:
     return finished is not None and finished.has_source([source])
 
 
-def is_edited(target: Path) -> bool:
-    """Return whether a result was written to this path, and something else is there now."""
-    return record_file(target).is_file() and find_finished(target) is None
-
-
 @lru_cache(8)  # a job asks several times, and a folder of frames is read whole
 def read_signature(target: Path, stamp: str) -> str:  # noqa: ARG001 - part of the key
     return compute_signature([target])

@@ -13,6 +13,7 @@ from pathlib import Path
 from types import TracebackType
 from typing import Self
 
+from image_core.arguments import check_arguments
 from image_core.errors import MediaError, OseDiffError, OutputError
 from osediff_video.compat.first_release import carry_over
 from osediff_video.job.first_pass import FirstPass, read_first_pass, remove_first_pass
@@ -29,6 +30,7 @@ from osediff_video.suffixes import job_folder
 MANIFEST = "manifest.json"
 
 
+@check_arguments
 def unfinished_frames(target: str | os.PathLike[str]) -> int | None:
     """Return how many frames of an unfinished result are safely on the disk; None where no work is kept.
 
@@ -40,6 +42,7 @@ def unfinished_frames(target: str | os.PathLike[str]) -> int | None:
     return sum(len(segment.order) for segment in load_segments(folder))
 
 
+@check_arguments
 def discard_unfinished(target: str | os.PathLike[str]) -> None:
     """Remove the unfinished work of a result, if there is any.
 

@@ -3,11 +3,12 @@
 Maker notes hold offsets that only their manufacturer documents, so they survive only where they are.
 """
 
-import mmap
 import struct
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
 from typing import Literal, NamedTuple, cast
+
+from image_core.storage.reading import FileBytes
 
 BYTE, SHORT, LONG, RATIONAL, UNDEFINED, IFD, IFD8 = 1, 3, 4, 5, 7, 13, 18
 FORMATS = {
@@ -77,7 +78,7 @@ class TiffBlock:
             raise ValueError("the TIFF is cut off or damaged")
 
     @classmethod
-    def view(cls, data: bytes | mmap.mmap) -> "TiffBlock":
+    def view(cls, data: bytes | FileBytes) -> "TiffBlock":
         """Return a block that can only be read, without copying a whole file."""
         return cls(cast(bytearray, data))
 
@@ -112,7 +113,7 @@ class TiffBlock:
         return range(first, first + entry_bytes * self._read_integer(directory, count_bytes), entry_bytes)
 
     def _read_entry(self, position: int) -> Entry | None:
-        tag, kind = struct.unpack_from(f"{self.order}HH", self.data, position)
+        tag, kind = struct.unpack(f"{self.order}HH", self.data[position : position + 4])
         if kind not in FORMATS:  # readers skip unknown types, and cameras pad with them
             return None
         size = self._read_integer(position + 4, self.offset_bytes) * struct.calcsize("=" + FORMATS[kind])

@@ -23,7 +23,7 @@ from osediff_video.processes.layout import (
     divide_memory,
     estimate_segments,
 )
-from osediff_video.processes.worker import Note, Setup, Task, send_message
+from osediff_video.processes.worker import Note, SegmentRun, Setup, send_message
 from osediff_video.runner.analysis import Marks
 from osediff_video.runner.pipeline import Pipeline
 from osediff_video.sources.bookmarks import Bookmarks
@@ -136,12 +136,12 @@ class Pool:
                 send_message(answers, task)
         self.events.put((number, "" if has_ended else "it was killed, or the source cannot be read"))
 
-    def list_tasks(self, finished: dict[int, Segment], first: int) -> Generator[Task, None, None]:
+    def list_tasks(self, finished: dict[int, Segment], first: int) -> Generator[SegmentRun, None, None]:
         """Read the video from a segment to its end, and yield each task once all that it needs is marked."""
         pipeline, length, count = self.pipeline, self.pipeline.plan.segment_frames, len(self.workers)
         known = finished[first - 1].bookmark if first else None
         bookmarks, after = Bookmarks(length, pipeline.lead_frames, known), first
-        context, total, tasks = pipeline.context_frames, estimate_segments(pipeline.plan), deque[Task]()
+        context, total, tasks = pipeline.context_frames, estimate_segments(pipeline.plan), deque[SegmentRun]()
         recent = deque[tuple[int, Marks]](maxlen=context)
         with closing(pipeline.analysis.frames(max(0, first * length - context), first * length, bookmarks)) as frames:
             for frame in frames:
@@ -153,7 +153,7 @@ class Pool:
                     if bookmark is None and pipeline.plan.source.faults:  # each task decodes all that comes before
                         size = max(size, (total - first) // (2 * count))
                     after = min([index + size, *(one for one in finished if one > index)])
-                    tasks.append(Task(range(index, after), bookmark or known, dict(recent)))
+                    tasks.append(SegmentRun(range(index, after), bookmark or known, dict(recent)))
                 recent.append((frame.index, marks))
                 for task in tasks:
                     task.marks[frame.index] = marks

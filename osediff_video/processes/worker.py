@@ -42,7 +42,7 @@ class Setup(NamedTuple):
     most_bytes: int
 
 
-class Task(NamedTuple):
+class SegmentRun(NamedTuple):
     """Hold consecutive segments, and the marks of all frames that they need."""
 
     segments: range

@@ -4,6 +4,7 @@ import math
 from collections.abc import Callable, Collection
 from dataclasses import dataclass, replace
 
+from image_core.arguments import AnyPath
 from image_core.bundle import Bundle
 from image_core.capabilities import Capabilities
 from image_core.errors import CheckpointError, OseDiffError
@@ -42,7 +43,7 @@ class ResolvedJob:
 
 
 def resolve_job(
-    model: str | Upscaler,
+    model: AnyPath | Upscaler,
     options: UpscaleOptions | None = None,
     video: VideoOptions | None = None,
     *,
@@ -79,7 +80,7 @@ def resolve_job(
     return replace(small, refusals=small.refusals if large.refusals else (), notes=notes)
 
 
-def resolve_at(model: str | Upscaler, job: Job, factor: float) -> ResolvedJob:
+def resolve_at(model: AnyPath | Upscaler, job: Job, factor: float) -> ResolvedJob:
     passed_over: list[str] = []
     if isinstance(model, Upscaler):
         bundle = None

@@ -56,8 +56,9 @@ def judge_video(model: Capabilities, options: UpscaleOptions, video: VideoOption
     if model.reads_clips and model.has_first_stage:
         reason = f"{model.name} restores a video by itself; leave out --prefilter {options.prefilter}"
         yield Objection("prefilter", "--prefilter", reason, True)
-    if video.realtime and options.faces:
-        yield Objection("faces", "--faces", "--realtime cannot wait for the later frames that --faces needs", True)
+    for spec in list_stage_options(options) if video.realtime else ():
+        reason = f"--realtime cannot wait for the later frames that {spec.flag} needs"
+        yield Objection(spec.name, spec.flag, reason, True)
     if video.fuse and model.has_latent:
         model = replace(model, has_first_stage=True)  # which --fuse puts before it
     yield from judge_options(model, video)
@@ -69,7 +70,8 @@ def judge_video(model: Capabilities, options: UpscaleOptions, video: VideoOption
 
 def judge_shots(model: Capabilities, options: UpscaleOptions, video: VideoOptions) -> Iterator[Objection]:
     for shot in read_shot_list(Path(video.shots)) if video.shots else ():
-        objections = (one for own in shot.apply(options, video) for one in judge_options(model, own))
+        own_options, own_video = shot.apply(options, video)
+        objections = [*judge_options(model, own_options), *judge_video(model, own_options, own_video)]
         for one in (one for one in objections if one.option in shot.given):
             if one.is_refusal:
                 yield one._replace(reason=f"{shot.label}: {one.reason}")

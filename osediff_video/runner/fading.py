@@ -87,6 +87,4 @@ def create_fading_tracker(plan: VideoPlan, scenes: SceneOverrides, job: Job | No
         return None
     if plan.info.color.is_hdr:
         raise MediaError(f"{plan.info.path}: --restore-color is for SDR pictures, and this is HDR; leave it out")
-    if plan.options.realtime:
-        raise MediaError("--realtime cannot wait for the later frames that --restore-color needs")
     return FadingTracker(plan, scenes, job)

@@ -7,6 +7,7 @@ import numpy as np
 from numpy.typing import NDArray
 from PIL import Image
 
+from image_core.arguments import check_arguments
 from osediff_video.sources.folder import is_visible_image, natural_order
 
 PAIRS = 5
@@ -15,6 +16,7 @@ LEAST_CORRELATION = 0.7
 MOST_DIFFERENCE = 8  # in 8-bit code values; flat frames have no correlation to go by
 
 
+@check_arguments
 def is_album(folder: str | Path) -> bool:
     """Return whether the images in a folder are unrelated pictures rather than the frames of a video.
 

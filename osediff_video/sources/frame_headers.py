@@ -1,7 +1,6 @@
 """Look at every frame of a folder before work: size, depth, transparency, and whether the file is whole."""
 
 import io
-import mmap
 import os
 import re
 import warnings
@@ -15,7 +14,7 @@ from typing import BinaryIO
 from PIL import Image
 
 from image_core.errors import ReadError
-from image_core.storage.reading import open_input, read_input
+from image_core.storage.reading import FileBytes, open_input, read_input
 from osediff_video.images import png, profiles
 from osediff_video.images.decode import first_line
 from osediff_video.images.embedded import find_turn, read_blocks
@@ -106,8 +105,7 @@ def parse_header(path: Path, opened: Image.Image, head: bytes, file: BinaryIO) -
     alpha, deep, (width, height) = opened.has_transparency_data, is_deep(opened, head), opened.size
     if opened.format == "TIFF":  # whose size Pillow gives upright
         turn = UPRIGHT
-        with mmap.mmap(file.fileno(), 0, access=mmap.ACCESS_READ) as mapped:
-            kinds = list_tiff_kinds(TiffBlock.view(mapped))
+        kinds = list_tiff_kinds(TiffBlock.view(FileBytes(file)))
     else:
         turn, kinds = read_turn_and_kinds(opened, file)
     if opened.format == "JPEG":

@@ -9,6 +9,7 @@ from functools import lru_cache
 from pathlib import Path
 from typing import Literal, TypeVar
 
+from image_core.arguments import check_arguments
 from image_core.errors import MediaError, ReadError
 from image_core.storage.reading import open_input
 from osediff_video.litter import is_litter
@@ -130,6 +131,7 @@ def without_litter(named: list[Named]) -> list[Named]:
     return [path for path in named if not is_litter(Path(path).name)] or named
 
 
+@check_arguments
 def list_videos(folder: str | Path) -> list[Path]:
     """Return the videos in a folder, sorted by name, without opening them.
 

@@ -3,6 +3,7 @@
 from os import PathLike
 from pathlib import Path
 
+from image_core.arguments import check_arguments
 from image_core.errors import MediaError
 from image_core.options import UpscaleOptions
 from osediff_video.options import VideoOptions
@@ -12,6 +13,7 @@ from osediff_video.suffixes import HEIC_IMAGES, PIPE, is_image, is_pattern, is_p
 from osediff_video.target import default_image_target, result_name
 
 
+@check_arguments
 def output_name(
     source: str | PathLike[str],
     scale: float = UpscaleOptions.scale,

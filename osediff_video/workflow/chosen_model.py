@@ -3,10 +3,10 @@
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 
+from image_core.arguments import AnyPath, check_arguments
 from image_core.capabilities import Capabilities, Objection, describe_need
 from image_core.controls import USUAL_DENOISE
 from image_core.options import UpscaleOptions
-from osediff_video.api import AnyPath
 from osediff_video.options import VideoOptions, option_specs
 from osediff_video.plan import VideoPlan
 from osediff_video.resolve.job import resolve_job
@@ -35,6 +35,7 @@ class ChosenModel:
     reasons: Mapping[str, str] = field(default_factory=dict)
 
 
+@check_arguments
 def chosen_model(
     plan: VideoPlan | ImagePlan | None,
     options: UpscaleOptions | None = None,

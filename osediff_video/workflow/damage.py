@@ -2,6 +2,7 @@
 
 from dataclasses import dataclass, replace
 
+from image_core.arguments import AnyPath, check_arguments
 from image_core.compact.photo_estimator import estimate_image_damage
 from image_core.compact.weights import read_estimator
 from image_core.controls import Controls, chosen_controls, describe
@@ -52,11 +53,12 @@ class Damage:
         return describe(options, Controls(*self.amounts), self.is_image, self.is_cascade)
 
 
+@check_arguments
 def estimate_damage(
     plan: VideoPlan | ImagePlan,
     options: UpscaleOptions | None = None,
     *,
-    model: str = "auto",
+    model: AnyPath = "auto",
     device: str = "auto",
     precision: Precision = "auto",
     engine: Engine = "auto",

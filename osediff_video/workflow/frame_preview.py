@@ -5,6 +5,7 @@ from contextlib import closing
 from dataclasses import replace
 from fractions import Fraction
 
+from image_core.arguments import check_arguments
 from image_core.errors import MediaError
 from image_core.images import ImageArray, resize_bicubic, to_eight_bit
 from image_core.upscalers.interface import Upscaler
@@ -36,7 +37,8 @@ class FirstFrame(Stage):
             yield frame
 
 
-def preview_frame(plan: VideoPlan, model: Upscaler, at_s: Fraction) -> tuple[ImageArray, ImageArray]:
+@check_arguments
+def preview_frame(plan: VideoPlan, model: Upscaler, at_s: float | Fraction) -> tuple[ImageArray, ImageArray]:
     """Return one frame of a planned video before and after upscaling. Nothing is written.
 
     plan: as `probe` returns it.
@@ -47,6 +49,7 @@ def preview_frame(plan: VideoPlan, model: Upscaler, at_s: Fraction) -> tuple[Ima
     tone-mapped. The frame is treated as the first of a scene, so earlier frames add nothing to it. Raises an
     `OseDiffError` for everything that `upscale` refuses.
     """
+    at_s = Fraction(at_s).limit_denominator(1_000_000)
     # no later frame is upscaled, and both images show the same view
     alone = replace(plan.options, interpolate=None, slow_motion=None, detail_every=1, uncertainty=None, stabilize=False)
     model = choose_job_model(plan, model, before={})

@@ -4,7 +4,9 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from pathlib import Path
 
+from image_core.arguments import check_arguments
 from image_core.bundle import check_presence
+from image_core.callbacks import passing_errors
 from image_core.community.catalogue import entries, relative_speed
 from image_core.device.installation import is_small, require_torch
 from image_core.errors import CheckpointError, ModelNotFoundError
@@ -66,6 +68,7 @@ def _described(names: list[str]) -> Iterator[ModelInfo]:
         yield ModelInfo(name, *facts, unavailable=None if catalogue.is_runnable(bundle) else NEEDS_TORCH)
 
 
+@check_arguments
 def pull_model(name: str, progress: Callable[[int, int], None] = lambda *_: None) -> Path:
     """Download a model of the catalogue from its author's address, check and install it, and return its folder.
 
@@ -82,4 +85,5 @@ def pull_model(name: str, progress: Callable[[int, int], None] = lambda *_: None
     from image_core.community.install import install
 
     entry = entries()[entries()[name].installed_as]
-    return install(entry, catalogue.models_folder() / entry.name, progress=progress).path
+    with passing_errors(progress) as report:
+        return install(entry, catalogue.models_folder() / entry.name, progress=report).path

@@ -21,6 +21,7 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any
 
+from image_core.arguments import check_arguments
 from image_core.errors import PresetError
 from image_core.option_spec import OptionSpec, specs_of
 from image_core.options import UpscaleOptions
@@ -82,6 +83,7 @@ def preset_text(name: str | Path) -> str:
         raise PresetError(f"{path}: cannot be read: {error}") from error
 
 
+@check_arguments
 def read_preset(name: str | Path) -> Preset:
     """Read a preset that comes with the package, by its name, or an own TOML file.
 

@@ -8,12 +8,13 @@ from fractions import Fraction
 from pathlib import Path
 from typing import NamedTuple
 
+from image_core.arguments import AnyPath, check_arguments
 from image_core.errors import MediaError
 from image_core.images import resize_bicubic
 from image_core.options import Precision, UpscaleOptions
 from image_core.upscalers.interface import Upscaler
 from image_core.upscalers.lanczos import Lanczos
-from osediff_video.api import AnyPath, Backend, as_path, complete_options, load_for_job
+from osediff_video.api import Backend, as_path, complete_options, load_for_job
 from osediff_video.chain import list_image_stages
 from osediff_video.encoding import Encoding
 from osediff_video.images.grey import keep_grey
@@ -85,6 +86,7 @@ def make_sample(
     part = select_part(source, options, start_s, seconds)
     plan, finished = plan_run(Order(source, target, upscaler.options.scale, encoding, part))
     result = upscale_planned(plan, upscaler, finished, progress=progress, planned=planned)
+    part = replace(part, keep_rotation=False)  # the sample is shown upright
     frames = info.frame_count_estimate
     if finished or not frames:
         return Sample(result, part, frames)
@@ -133,12 +135,13 @@ class Preview:
     whole_bytes: int | None
 
 
+@check_arguments
 def preview(
     source: AnyPath,
     folder: AnyPath,
     *,
-    model: str | Upscaler = "auto",
-    at_s: Fraction | None = None,
+    model: AnyPath | Upscaler = "auto",
+    at_s: float | Fraction | None = None,
     seconds: float = 3.0,
     suffix: str = ".mkv",
     options: UpscaleOptions | None = None,
@@ -177,7 +180,10 @@ def preview(
         return preview_image(origin, output, upscaler, video.size, suffix)
     is_video = suffix not in ("", ".gif")
     raw = output / f"sample{suffix if is_video else '.mkv'}"
-    sample = make_sample(origin, raw, upscaler, encoding or Encoding(), video, at_s, Fraction(str(seconds)), progress)
+    start_s = None if at_s is None else Fraction(at_s).limit_denominator(1_000_000)
+    sample = make_sample(
+        origin, raw, upscaler, encoding or Encoding(), video, start_s, Fraction(str(seconds)), progress
+    )
     after, before = output / "after.mp4", output / "before.mp4"
     info = open_source(raw, AS_IT_IS)[0].info
     even = f"{info.width + info.width % 2}x{info.height + info.height % 2}"  # all that 4:2:0 takes
@@ -218,6 +224,7 @@ def quick_sample(order: Order, upscaler: Upscaler) -> Estimate:
     return Estimate(sample.result.frames, sample.whole_s, sample.whole_bytes if is_video else None)
 
 
+@check_arguments
 def browser_clip(source: AnyPath, target: AnyPath, video: VideoOptions | None = None) -> Path:
     """Convert a video, without a model, to the H.264 that every browser plays, and return its path.
 

@@ -7,11 +7,12 @@ from dataclasses import dataclass, replace
 from fractions import Fraction
 from pathlib import Path
 
+from image_core.arguments import AnyPath, check_arguments
 from image_core.errors import MediaError
 from image_core.images import ImageArray, factor_between, resize_bicubic, to_eight_bit
 from image_core.models.catalogue import usable_names
 from image_core.options import UpscaleOptions
-from osediff_video.api import AnyPath, as_path, complete_options
+from osediff_video.api import as_path, complete_options
 from osediff_video.encoding import Encoding
 from osediff_video.images.conversion import flatten_picture
 from osediff_video.images.image_file import read_image
@@ -56,13 +57,14 @@ def is_single_image(source: Path) -> bool:
     return source.is_file() and (is_photo(source) or kind_of(source) == "image") and not is_animation(source)
 
 
+@check_arguments
 def probe(
     source: AnyPath,
     target: AnyPath | None = None,
     *,
-    model: str = "auto",
+    model: AnyPath = "auto",
     scale: float | None = None,
-    size: str | None = None,
+    size: str | int | None = None,
     overwrite: bool = False,
     video: VideoOptions | None = None,
     encoding: Encoding | None = None,
@@ -82,8 +84,8 @@ def probe(
     options: as in `upscale`.
     report: called with a note on each option that has no effect with the model.
 
-    Raises ValueError for a wrong argument, and an `OseDiffError` for everything that upscaling would refuse before its
-    work.
+    Raises ValueError for a wrong argument, and an `OseDiffError` for a source, target or option that `upscale`
+    refuses before it loads the model.
     """
     origin, video = as_path(source, "source"), video or VideoOptions()
     video = video if scale is None else replace(video, auto_size=False)
@@ -139,7 +141,8 @@ def plan_image(source: Path, target: Path, scale: float, size: str | None, overw
     )
 
 
-def read_frame(source: AnyPath, at_s: float = 0.0) -> ImageArray:
+@check_arguments
+def read_frame(source: AnyPath, at_s: float | Fraction = 0.0) -> ImageArray:
     """Return an image, or the first frame of a video from a time on, upright and in 8 bits.
 
     source: a video, an image sequence or an image.
@@ -160,7 +163,7 @@ def read_frame(source: AnyPath, at_s: float = 0.0) -> ImageArray:
     # the time may lie within the last frame, which began before it
     last = deque(frames_from(path, max(Fraction(0), start_s - LONGEST_FRAME_S)), maxlen=1)
     if not last:
-        raise MediaError(f"{path}: shows nothing at {at_s:g} s")
+        raise MediaError(f"{path}: shows nothing at {float(at_s):g} s")
     return last[0]
 
 

@@ -9,17 +9,19 @@ from typing import cast
 
 import numpy as np
 
+from image_core.arguments import AnyPath, check_arguments
 from image_core.capabilities import require
 from image_core.errors import MediaError
 from image_core.images import ImageArray
 from image_core.needs import LATENT
 from image_core.options import MAX_SCALE, UpscaleOptions, check_range
 from image_core.upscalers.interface import Request, Upscaler
-from osediff_video.api import AnyPath, as_path, load_upscaler
+from osediff_video.api import as_path, load_upscaler
 from osediff_video.images.conversion import choose_background, convert_picture, describe_colors
 from osediff_video.images.grey import keep_grey
-from osediff_video.images.image_file import wrap_frame, write_image
+from osediff_video.images.image_file import wrap_frame
 from osediff_video.images.record import Record, describe
+from osediff_video.job.place_image import place_image
 from osediff_video.options import VideoOptions, parse_crop
 from osediff_video.plan import square_size
 from osediff_video.resolve.job import resolve_job
@@ -54,6 +56,7 @@ class Still:
     time_s: float
 
 
+@check_arguments
 def still(
     source: AnyPath,
     target: AnyPath,
@@ -62,27 +65,30 @@ def still(
     crop: str | None = None,
     aspect: str | None = None,
     scale: float = 4.0,
-    model: str | Upscaler | None = None,
+    model: AnyPath | Upscaler | None = None,
     overwrite: bool = False,
     report: Callable[[str], None] = lambda _: None,
 ) -> Still:
     """Write a still from a video, by multi-frame super-resolution.
 
     source: a video or an image sequence.
-    target: an image.
+    target: an image, or a folder for NAME_12.5s.png.
     at_s: the moment, in seconds from the first frame.
     crop: part of the frame, in its pixels: "300x120+640+200" is 300 wide and 120 high, 640 from the left, 200 from the
         top. None is all of it.
     aspect: as in `VideoOptions`.
     scale: output size / input size, 1 to 8. Anamorphic video is also stretched to square pixels.
     model: what sharpens the result, as in `upscale`. None adds nothing that the video does not hold.
-    overwrite: replace an existing target.
+    overwrite: as in `upscale`.
     report: called with a sentence when the work begins.
 
     Raises ValueError for a wrong argument, and an `OseDiffError` for a moment or crop that the video does not have.
     """
     origin, output = as_path(source, "source"), as_path(target, "target")
     check_range("at_s", float(at_s), 0, math.inf)
+    is_named = not output.is_dir()
+    if not is_named:
+        output /= f"{origin.stem}_{float(at_s):g}s.png"
     check_range("scale", scale, 1, MAX_SCALE)
     part = None if crop is None else parse_crop(crop)
     aspect = VideoOptions(aspect=aspect).aspect
@@ -118,13 +124,13 @@ def still(
     first, begin = (min(round(edge * factor), all_ - own) for edge, factor, all_, own in edges)
     image = cut(keep_grey(seen[at], image), first, begin, first + size[0], begin + size[1])
     file, lost = replace(wrap_frame(image, None, info.color, find_sampling(info)), record=record).fitted(output.suffix)
-    for note in filter(None, dict.fromkeys((describe_colors(info.color, output.suffix), *lost))):
+    kept = place_image(output, file, overwrite, is_named)
+    for note in filter(None, dict.fromkeys((describe_colors(info.color, output.suffix), *lost, *kept))):
         report(note)
-    write_image(output, file, overwrite=overwrite)
     return Still(output, size[1], size[0], used, time_s)
 
 
-def load_generator(model: str | Upscaler, scale: float, report: Callable[[str], None]) -> Upscaler:
+def load_generator(model: AnyPath | Upscaler, scale: float, report: Callable[[str], None]) -> Upscaler:
     """Return a model that can start from the fused image. Raises as `load_upscaler`."""
     options = UpscaleOptions(scale)
     require(resolve_job(model, options, factor=math.inf).capabilities, LATENT, "--model for a still")

@@ -4,6 +4,7 @@ from dataclasses import dataclass
 from fractions import Fraction
 from pathlib import Path
 
+from image_core.arguments import check_arguments
 from osediff_video.media.container import open_container
 from osediff_video.media.probe import probe
 from osediff_video.media.reading.reader import VideoSource
@@ -59,6 +60,7 @@ class Summary:
         return f"{self.source} -> {self.output}{rate}, {self.codec}"
 
 
+@check_arguments
 def summarize(plan: VideoPlan) -> Summary:
     """Describe what a plan will make of its source.
 

@@ -17,7 +17,7 @@ from osediff_video.job.finished import record_file
 from osediff_video.job.manifest import BEFORE_IT_EXISTED
 from osediff_video.options import Order
 from osediff_video.workflow import presets
-from osediff_video.workflow.made_images import settings_of
+from osediff_video.workflow.image_settings import settings_of
 from tests.commands.test_cli import run as command
 from tests.support.media_files import write_video
 from tests.support.plain_resize import PlainResize

@@ -19,8 +19,9 @@ from osediff_video import probe, upscale
 from osediff_video.job.finalize import export_images
 from osediff_video.job.forecast import SizeForecast
 from osediff_video.media.writing import frames as export
+from osediff_video.placing import put_in_place
 from osediff_video.suffixes import job_folder
-from osediff_video.target import check_target, put_in_place
+from osediff_video.target import check_target
 from tests.support.media_files import sample_image
 
 integration = pytest.mark.integration

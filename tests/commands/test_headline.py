@@ -9,9 +9,11 @@ import numpy as np
 import pytest
 from PIL import Image
 
-from cli.jobs.progress import Teller
+from cli.jobs.progress import VideoPrinter
 from cli.jobs.sources import jobs
 from osediff_video import Progress, output_name, probe, summarize
+from osediff_video.workflow.batch.task import Task
+from osediff_video.workflow.batch.videos import describe_plan
 from tests.commands.test_cli import run
 from tests.support.media_files import write_video
 
@@ -36,7 +38,7 @@ def test_the_first_line_says_what_will_come_out_and_the_last_what_did(tmp_path):
 
 
 def test_every_number_of_the_progress_line_is_labelled(tmp_path):
-    line = Teller(tmp_path / "in.mp4").progress_line(Progress(100, 400, 50, estimated_bytes=12_300_000))
+    line = VideoPrinter(tmp_path / "in.mp4").progress_line(Progress(100, 400, 50, estimated_bytes=12_300_000))
     assert re.fullmatch(r"in.mp4: frame 100 of 400 \(25%\), 2.00 fps, 2:30 left, file ~12.3 MB, RAM [\d.]+ [MG]B", line)
 
 
@@ -59,15 +61,19 @@ def test_auto_names_each_result_by_its_own_size(tmp_path):
     assert output_name(tmp_path / "in" / "frames" / "1.png", size="auto") == "1_4k.png"
 
 
+def show_plan(plan):
+    VideoPrinter(plan.path).show_start(describe_plan(Task(plan.path, plan.target), plan))
+
+
 def test_more_than_4k_is_said_first(tmp_path, capsys):
     source = write_clip(tmp_path / "phone.mp4", "mpeg4", 1280, 720, tags={"com.android.version": "14"})
     plan = probe(source, tmp_path / "out.gif", scale=4)  # which has no encoder to try
-    Teller(source).planned(plan)
+    show_plan(plan)
     first, second = capsys.readouterr().err.splitlines()[:2]
     assert first.startswith("warning:") and "5120x2880" in first and "--size auto gives 1920x1080" in first
     assert second == "1280x720 -> 5120x2880, GIF" and summarize(plan).preset == "phone"
     for asked in ({"scale": 3}, {"size": "5120x2880"}):
-        Teller(source).planned(probe(source, tmp_path / "out.gif", **asked))
+        show_plan(probe(source, tmp_path / "out.gif", **asked))
         assert "warning" not in capsys.readouterr().err
 
 

@@ -46,12 +46,9 @@ def command(name):
         ("upscale frames/%04d.png --fps 60 --only-below 720p", "--only-below"),
         ("upscale in.mkv --scale 2 --size 720p", "--scale"),
         ("upscale in.mkv --preset-file dvd --size 720p", ""),
-        ("upscale in.mkv --preset-file archive --flow dis --cuts off --model lite", "--flow --cuts"),
-        ("upscale in.mkv --temporal off --cuts off --shots SHOTS", ""),
+        ("upscale in.mkv --preset-file archive --flow dis --model lite", "--flow"),
         ("upscale in.mkv --strength 0 --adaptive", "--adaptive"),
         ("upscale in.mkv --strength 0 --lora-scale 0.5 --model pisa-sr", ""),
-        ("upscale in.mkv --strength 0 --denoise 0.3 --model lite-x2", "--denoise"),
-        ("upscale in.mkv --strength 0 --denoise 0.3 --model lite", ""),
         ("upscale in.mkv --name media-server -o out.mkv", "--name"),
         ("upscale in.mkv --name media-server -o out.d/", ""),
         ("image in.png --draws 4 --seed 1 --format jpg -o out.png", "--format --draws --seed"),
@@ -77,11 +74,11 @@ def test_the_rules_name_options_that_exist():
 def test_an_interrupt_says_how_many_frames_are_kept(here, monkeypatch, stop_at, said):
     write_video(here / "long.mkv", list(range(30)), time_base=Fraction(1, 6), rate=Fraction(6), size=(16, 16))
 
-    def interrupt(_, progress):
+    def interrupt(_, __, progress):
         if progress.frames == stop_at:
             raise KeyboardInterrupt
 
-    monkeypatch.setattr("cli.jobs.progress.Teller.progress", interrupt)
+    monkeypatch.setattr("cli.jobs.progress.VideoPrinter.show_progress", interrupt)
     outcome = CliRunner().invoke(cli, ["upscale", "long.mkv", "--scale", "1", "--temporal", "off"])
     assert outcome.exit_code == 1 and f"; {said}" in outcome.output
 

@@ -8,6 +8,7 @@ from contextlib import suppress
 from dataclasses import replace
 from fractions import Fraction
 from pathlib import Path
+from types import SimpleNamespace
 
 import numpy as np
 import pytest
@@ -19,6 +20,14 @@ from osediff_video.workflow.batch.videos import VideoWork, load_job_model
 from tests.support.recorded_calls import OPTIONS, Row, difference, invoke, recorder
 
 MODEL_CALL, VIDEO, ENCODING = "load.options", "run.options", "run.encoding"
+
+
+@pytest.fixture(autouse=True)
+def _any_model(monkeypatch):
+    """The recorders stand for a model that takes every option; test_verdicts.py has the real ones."""
+    accepted = SimpleNamespace(accept=lambda *_: None)
+    for module in ("api", "workflow.batch.verdicts"):
+        monkeypatch.setattr(f"osediff_video.{module}.resolve_job", lambda *_, **__: accepted)
 
 
 def model(field, value):
@@ -121,7 +130,7 @@ def record_jobs(monkeypatch, calls):
     """End the runner's work on a video once it has its order and its model."""
     job = recorder(calls, "run", ("order", "upscaler"), ends=True)
     monkeypatch.setattr(
-        VideoWork, "run", lambda work: job(work.task.order, load_job_model(work.task, work.models, print))
+        VideoWork, "run", lambda work, _: job(work.task.order, load_job_model(work.task, work.models, print))
     )
 
 
@@ -197,13 +206,17 @@ def test_options_for_several_processes_reach_the_library(monkeypatch):
 def test_options_for_workers_reach_the_library(monkeypatch):
     def call(*words):
         calls = {}
-        names = ("orders", "choice", "settings")
-        monkeypatch.setattr("osediff_video.farm.batch.upscale_batch", recorder(calls, "run", names, ends=True))
+        record_call = recorder(calls, "run", ("order", "settings", "model", "images"), ends=True)
+
+        def upscale_batch(runner, tasks, settings):
+            record_call(tasks[0].order, settings, tasks[0].model, tasks[0].options, **runner.models.backend)
+
+        monkeypatch.setattr("osediff_video.farm.batch.upscale_batch", upscale_batch)
         invoke("upscale", "in.mkv", "--scale", "2", *words)
-        return {name: value for name, value in calls.items() if not name.startswith("run.tell")}
+        return calls
 
     before = call("--cluster", "auto")
-    assert before["run.settings.cluster"] == "auto" and before["run.choice.options.scale"] == 2
+    assert before["run.settings.cluster"] == "auto" and before["run.images.scale"] == 2
     for words, changes in (
         (["--workers", "3"], {"run.settings.workers": 3}),
         (["--worker-cores", "2"], {"run.settings.cores": 2}),
@@ -212,10 +225,10 @@ def test_options_for_workers_reach_the_library(monkeypatch):
         (["--allow-mixed"], {"run.settings.mixed": True}),
         (["--restart"], {"run.restart": True}),
         (["--overwrite"], {"run.overwrite": True}),
-        (["--model", "other"], {"run.choice.model": "other"}),
-        (["--device", "cpu"], {"run.choice.device": "cpu"}),
-        (["--precision", "bf16"], {"run.choice.precision": "bf16"}),
-        (["--engine", "openvino"], {"run.choice.engine": "openvino"}),
+        (["--model", "other"], {"run.model": "other"}),
+        (["--device", "cpu"], {"run.device": "cpu"}),
+        (["--precision", "bf16"], {"run.precision": "bf16"}),
+        (["--engine", "openvino"], {"run.engine": "openvino"}),
         (["--crf", "40"], {"run.encoding.crf": 40.0}),
         (["--temporal", "off"], {"run.options.temporal": "off"}),
     ):
@@ -331,10 +344,6 @@ def test_every_option_of_image_reaches_the_library(monkeypatch):
             identity, progress, generative, options = "lite 0123456789abcdef", None, False, UpscaleOptions()
             prefilter, guarded, name = None, False, "lite"
 
-            def require_latent(self, user):
-                calls["require_latent"] = user
-                return self
-
             def for_factor(self, _):
                 return self
 
@@ -386,7 +395,7 @@ def test_every_option_of_image_reaches_the_library(monkeypatch):
     assert "2x" in before["write.image.record.text"] and "write.image.record.text" not in call("--no-record")
     assert call("--size", "30x20")["size"] == (20, 30)
     drawn = call("--uncertainty", "map.png", "--draws", "3", "--seed", "9")
-    assert drawn["map.path"] == Path("map.png") and drawn["require_latent"] == "--uncertainty"
+    assert drawn["map.path"] == Path("map.png")
     assert (drawn["spread.draws.count"], drawn["spread.draws.seed"]) == (3, 9)
 
 

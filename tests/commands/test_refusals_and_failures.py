@@ -14,7 +14,7 @@ from PIL import Image, ImageCms, PngImagePlugin
 
 from cli.eval import find_estimator
 from cli.jobs.interrupt import one_interrupt
-from cli.jobs.progress import JsonTeller
+from cli.jobs.progress import JsonVideoPrinter
 from cli.jobs.sources import sources_below
 from cli.main import cli
 from image_core.errors import MediaError
@@ -163,7 +163,7 @@ def test_a_damaged_model_is_an_exit_code(tmp_path, monkeypatch):
 def test_events_tell_the_truth(capsys):
     check = Verification(7, 7, Fraction(1, 500), Fraction(1, 1000), Fraction(0), Fraction(3, 1000))
     faults = Faults(repeated=[5], lost=[1, 2], cut_short="at 1 s")
-    JsonTeller(Path("in.mp4")).done(Result(Path("out.mp4"), 7, 2, 1.5, ("a note",), faults, check))
+    JsonVideoPrinter(Path("in.mp4")).print_result(Result(Path("out.mp4"), 7, 2, 1.5, ("a note",), faults, check))
     facts = json.loads(capsys.readouterr().out)
     expected = {
         "event": "done", "frames": 7, "resumed": 2, "complete": False, "verified": False, "notes": ["a note"],

@@ -11,7 +11,7 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from cli.jobs.progress import Teller
+from cli.jobs.progress import VideoPrinter
 from image_core.remarks import Remark
 from osediff_video import Progress, VideoOptions
 from osediff_video.sources.open import open_source
@@ -89,7 +89,7 @@ def test_the_total_of_a_trimmed_job_is_exact(tmp_path, start, end, deinterlace):
 
 
 def test_progress_never_exceeds_its_total():
-    assert "20 of 20 (100%)" in Teller(Path("in.mp4")).progress_line(Progress(20, 18, 1.0))
+    assert "20 of 20 (100%)" in VideoPrinter(Path("in.mp4")).progress_line(Progress(20, 18, 1.0))
 
 
 @pytest.fixture

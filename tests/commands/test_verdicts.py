@@ -235,6 +235,7 @@ def compare_front_ends(model, settings):
         ("lite", {"strength": 0, "denoise": 0.3}, None, None),
         ("lite", {"temporal": "off", "cuts": "off"}, None, "--cuts: without effect, --temporal is off"),
         ("lite", {"temporal": "off", "cuts": "off", "dedot": True}, None, None),
+        ("lite", {"temporal": "off", "cuts": "off", "color_fix": "adain"}, None, None),
         ("auto", {"prompt_mode": "none"}, None, "lite-x2 reads no prompts"),
         ("auto", {"temporal": "latent", "detail_every": 1}, None, None),
     ],

@@ -10,15 +10,15 @@ import pytest
 
 from image_core.errors import MediaError, ModelNotFoundError, OseDiffError, OutputError
 from image_core.options import UpscaleOptions
+from osediff_video import Listener, Runner, Task
 from osediff_video.farm import worker
 from osediff_video.farm.batch import open_pool, upscale_batch
 from osediff_video.farm.board import BAD_NODE, MOST_LOSSES, MOST_ON_A_NODE, Board, Piece
-from osediff_video.farm.driver import Tell
 from osediff_video.farm.machines import COMPUTES, Machines
 from osediff_video.farm.options import FarmOptions, check_address
 from osediff_video.farm.worker import ModelChoice, Worker, remove_abandoned
 from osediff_video.job.folder import job_folder
-from osediff_video.options import Order, VideoOptions
+from osediff_video.options import VideoOptions
 from osediff_video.run import upscale_video
 from osediff_video.suffixes import PIPE
 from tests.farm.test_stretches import EXACT, FRAMES, SEGMENT, everything, images, video  # noqa: F401
@@ -119,6 +119,24 @@ class FakePool:
         member.actor.close()
 
 
+class Log(Listener):
+    def __init__(self, pool):
+        self.pool = pool
+        self.results, self.errors, self.notes, self.progress = [], [], [], []
+
+    def show_message(self, message):
+        self.notes.append(message)
+
+    def show_progress(self, _, progress):
+        self.progress.append(progress)
+
+    def show_outcome(self, outcome):
+        if outcome.result:
+            self.results.append(outcome.result)
+        else:
+            self.errors.append(outcome.reason)
+
+
 @pytest.fixture
 def run(video, tmp_path, monkeypatch):  # noqa: F811
     """Upscale by fake workers; returns the pool, the results, errors and notes."""
@@ -129,17 +147,12 @@ def run(video, tmp_path, monkeypatch):  # noqa: F811
     def go(*names, settings=TWO, befall=lambda *_: None, facts=None, source=video, options=QUICK, **more):
         pool = FakePool(tmp_path / "scratch", befall, facts)
         monkeypatch.setattr("osediff_video.farm.batch.open_pool", lambda *_: pool)
-        results, errors, notes, seen = [], [], [], []
-        tell = Tell(
-            done=lambda _, result: results.append(result),
-            failed=lambda _, message: errors.append(message),
-            note=notes.append,
-            progress=seen.append,
-        )
+        log = Log(pool)
         targets = [PIPE if name == "-" else tmp_path / name for name in names]
-        orders = [Order(source, target, 2, EXACT, options, **more) for target in targets]
-        upscale_batch(orders, CHOICE, settings, tell=tell)
-        return SimpleNamespace(pool=pool, results=results, errors=errors, notes=notes, progress=seen)
+        settings_of_task = {"options": CHOICE.options, "video": options, "encoding": EXACT, **more}
+        tasks = [Task(source, target, model=CHOICE.model, **settings_of_task) for target in targets]
+        upscale_batch(Runner(listener=log), tasks, settings)
+        return log
 
     return go
 

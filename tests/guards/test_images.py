@@ -4,7 +4,7 @@ import cv2
 import numpy as np
 import pytest
 
-from benchmarks.artifact_metrics import halos
+from benchmarks.support.artifact_metrics import halos
 from osediff_video import upscale_image
 from osediff_video.metrics.image import gradient, grid, luma, psnr, ssim
 from tests.guards import material

@@ -47,7 +47,6 @@ def recorder(calls, label, names, ends=False, result=None):
         given = dict(zip(names, arguments, strict=False)) | named
         for key, value in given.items():
             if not callable(value):
-                value = value[0] if key == "orders" else value
                 calls.update(flat(value, label if isinstance(value, Order) else f"{label}.{key}"))
         if ends:
             raise WorkBeginsError

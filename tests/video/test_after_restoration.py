@@ -6,7 +6,7 @@ import cv2
 import numpy as np
 import pytest
 
-from benchmarks.drawn_pages import text_page
+from benchmarks.support.drawn_pages import text_page
 from image_core.controls import Controls
 from image_core.errors import CheckpointError
 from image_core.images import resize_bicubic

@@ -4,8 +4,8 @@ import cv2
 import numpy as np
 import pytest
 
-from benchmarks.artifact_metrics import chroma_rims, error_flicker, hatch
-from benchmarks.contour_metrics import contour_score
+from benchmarks.support.artifact_metrics import chroma_rims, error_flicker, hatch
+from benchmarks.support.contour_metrics import contour_score
 
 SIDE = 160
 

@@ -11,8 +11,8 @@ import pytest
 
 from image_core.errors import CheckpointError, NotFiniteError
 from osediff_video import Format, Frame, VideoOptions, upscale_frames
-from osediff_video.chain import check_chain
 from osediff_video.prefetch import prefetch
+from osediff_video.resolve.job import resolve_job
 from osediff_video.shots.overrides import SceneOverrides
 from osediff_video.stages.clips import Clips
 from osediff_video.warmup import NEVER, Driver, Link, Span
@@ -143,4 +143,4 @@ def test_the_strength_and_the_colour_fix_apply():
 @pytest.mark.parametrize(("option", "flag"), [({"realtime": True}, "--realtime"), ({"fuse": True}, "--fuse")])
 def test_options_that_need_single_frames_are_refused(option, flag):
     with pytest.raises(CheckpointError, match=f"reads.* clips.*{flag}"):
-        check_chain(VideoOptions(**option), TonedClips())
+        resolve_job(TonedClips(), video=VideoOptions(**option)).accept()

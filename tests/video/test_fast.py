@@ -8,7 +8,7 @@ from image_core.errors import OutputError
 from image_core.models.catalogue import find_model
 from osediff_video import Encoding, VideoOptions, load_upscaler, upscale, upscale_frames
 from osediff_video.stages.deinterlace import uses_network
-from osediff_video.workflow.made_images import settings_of
+from osediff_video.workflow.image_settings import settings_of
 from tests.support.tiny_compact import pan
 from tests.video.test_interpolation import clip
 

@@ -9,7 +9,7 @@ import cv2
 import numpy as np
 import pytest
 
-from benchmarks.film_damage import draw_dirt, draw_flicker, measure_flicker, measure_jitter, track_corners
+from benchmarks.support.film_damage import draw_dirt, draw_flicker, measure_flicker, measure_jitter, track_corners
 from image_core.options import UpscaleOptions
 from image_core.upscalers.by_name import load_upscaler
 from osediff_video import Encoding, VideoOptions, probe, upscale

@@ -6,7 +6,7 @@ import cv2
 import numpy as np
 import pytest
 
-from benchmarks.color_damage import delay_chroma, write_yuv
+from benchmarks.support.color_damage import delay_chroma, write_yuv
 from osediff_video.types import Frame
 from osediff_video.workflow.film_advice import judge_evidence
 from osediff_video.workflow.film_evidence import measure_samples

@@ -8,8 +8,8 @@ import numpy as np
 import pytest
 
 from benchmarks.film_cases import CASES, measure_case, measure_rates
-from benchmarks.film_damage import measure_jitter
-from benchmarks.film_transfers import CARRIERS, NTSC, add_spots, list_shown, shoot, write_transfer
+from benchmarks.support.film_damage import measure_jitter
+from benchmarks.support.film_transfers import CARRIERS, NTSC, add_spots, list_shown, shoot, write_transfer
 from osediff_video import UpscaleOptions, VideoOptions, load_upscaler, probe
 from osediff_video.chain import build_pipeline
 from osediff_video.shots.edits import Edit, find_edits

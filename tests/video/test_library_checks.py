@@ -11,10 +11,11 @@ import pytest
 
 from image_core.errors import MediaError, OutputError
 from image_core.options import Draws, UpscaleOptions
-from osediff_video import Encoding, VideoOptions, api, read_preset, target, upscale, upscale_frames
+from osediff_video import Encoding, VideoOptions, api, read_preset, upscale, upscale_frames
 from osediff_video.images.image_file import ImageFile, pixels_of, read_image, write_image
 from osediff_video.job import finalize
 from osediff_video.options import Order
+from osediff_video.placing import put_in_place
 from osediff_video.plan import VideoPlan, plan_video
 from osediff_video.run import Progress, build_pipeline, upscale_planned, upscale_video
 from osediff_video.sources.animation import AnimationSource
@@ -195,9 +196,9 @@ def test_a_source_that_changes_while_its_sound_is_copied_gives_no_result(video, 
 def test_a_target_that_appears_at_the_last_moment_stays(tmp_path, monkeypatch):
     part, place = tmp_path / "part", tmp_path / "out.mkv"
     part.write_text("ours")
-    monkeypatch.setattr(target, "check_replaceable", lambda *_: place.write_text("theirs"))  # right behind the check
+    monkeypatch.setattr("osediff_video.placing.check_replaceable", lambda *_: place.write_text("theirs"))
     with pytest.raises(OutputError, match="appeared in the meantime"):
-        target.put_in_place(part, place, overwrite=False)
+        put_in_place(part, place, overwrite=False)
     assert place.read_text() == "theirs" and part.read_text() == "ours"
 
 

@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 from PIL import Image
 
-from benchmarks.color_damage import STOCKS, fade_image, measure_difference
+from benchmarks.support.color_damage import STOCKS, fade_image, measure_difference
 from image_core.controls import Controls
 from image_core.images import to_eight_bit
 from osediff_video import (

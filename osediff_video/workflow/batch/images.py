@@ -1,31 +1,32 @@
 """Plan and make the result of one image."""
 
-import secrets
+from collections.abc import Callable
 from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
 
-from image_core.errors import ImageError, OutputError
+from image_core.errors import ImageError
 from image_core.images import ImageArray, factor_between
 from image_core.options import Draws
 from image_core.upscalers.interface import Request, Upscaler
 from osediff_video.api import make_image_file
 from osediff_video.images import image_file
-from osediff_video.images.decode import first_line
 from osediff_video.images.restore import check_nothing_is_lost, check_size_fits
 from osediff_video.job.awake import staying_awake
 from osediff_video.job.finalize import copy_date
 from osediff_video.job.identity import stamp_of
+from osediff_video.job.place_image import writing_beside
 from osediff_video.job.stopwatch import Stopwatch
+from osediff_video.placing import put_in_place
 from osediff_video.plan import output_size
 from osediff_video.run import Progress
-from osediff_video.target import check_replaceable, put_in_place
+from osediff_video.target import check_replaceable
 from osediff_video.workflow.batch.estimate import estimate_image_bytes
 from osediff_video.workflow.batch.listener import Listener
 from osediff_video.workflow.batch.models import ModelCache
 from osediff_video.workflow.batch.planning import read_image_size
-from osediff_video.workflow.batch.records import Records, keep_edits
-from osediff_video.workflow.batch.task import Outcome, Task
+from osediff_video.workflow.batch.records import Records
+from osediff_video.workflow.batch.task import MADE_NOW, Outcome, Task
 from osediff_video.workflow.batch.verdicts import Verdicts
 
 LONGEST_UNCHECKED_PX = 8192  # every format holds it, and asking for the free memory takes longer than the plan
@@ -53,11 +54,11 @@ class ImageWork:
         seconds = self.models.estimator.estimate_image(planned.source_size, planned.size, model)
         return replace(planned, model=model.name, seconds=seconds)
 
-    def run(self) -> Outcome:
+    def run(self, progress: Callable[[Progress], None]) -> Outcome:
         with staying_awake(self.listener.show_message), Stopwatch() as watch:
-            return replace(self._make(watch), seconds=watch.read())
+            return replace(self._make(watch, progress), seconds=watch.read())
 
-    def _make(self, watch: Stopwatch) -> Outcome:
+    def _make(self, watch: Stopwatch, progress: Callable[[Progress], None]) -> Outcome:
         task = self.task
         stamp = stamp_of([task.source])
         file = image_file.read_image(task.source)
@@ -69,7 +70,7 @@ class ImageWork:
         model = self._load()
         planned = replace(planned, model=model.for_factor(factor_between(planned.source_size, planned.size)).name)
         self.listener.show_start(planned)
-        model.progress = partial(self._show_share, watch, watch.read())
+        model.progress = partial(report_share, progress, watch, watch.read())
         try:
             result, notes = make_image_file(
                 model, file, task.source, task.target, planned.size, task.as_published, task.video.record
@@ -78,9 +79,8 @@ class ImageWork:
             model.progress = lambda _: None
         if stamp_of([task.source]) != stamp:
             raise ImageError(f"{task.source}: changed during the work; run the same command again when it is complete")
-        notes += keep_edits(task, self.records)
         size = result.image.shape[0], result.image.shape[1]
-        done = self._write(replace(planned, state="done", size=size, notes=tuple(notes)), result)
+        done = self._write(replace(planned, state=MADE_NOW, size=size, notes=tuple(notes)), result)
         if task.uncertainty:
             self.listener.show_message(write_uncertainty(model, file.model_input, result.image, *task.uncertainty))
         return done
@@ -95,29 +95,22 @@ class ImageWork:
         size_bytes = estimate_image_bytes(size, task.target)
         return Outcome(task, "planned", source_size=source_size, size=size, bytes=size_bytes)
 
-    def _show_share(self, watch: Stopwatch, loaded_s: float, share: float) -> None:
-        with watch.may_pause():
-            self.listener.show_progress(self.task, Progress(round(100 * share), 100, watch.read() - loaded_s))
-
     def _write(self, done: Outcome, result: image_file.ImageFile) -> Outcome:
         """Put the result in place after its record, so that an interruption leaves none without one."""
         task = self.task
-        part = task.target.with_name(f".osediff-{secrets.token_hex(8)}{task.target.suffix}")
-        try:
-            try:
-                image_file.write_image(part, result)
-            except OutputError as error:  # it names the hidden file
-                cause = first_line(error.__cause__ if isinstance(error.__cause__, Exception) else error)
-                raise OutputError(f"{task.target}: cannot write this image: {cause}") from error
-            if task.video.keep_date:
-                done = replace(done, notes=(*done.notes, *copy_date(task.source, part)))
-            done = replace(done, bytes=part.stat().st_size)
+        with writing_beside(task.target, result) as part:
+            notes = copy_date(task.source, part) if task.video.keep_date else []
+            notes += self.records.keep_edits(task, task.target) if task.overwrite else []
+            done = replace(done, notes=(*done.notes, *notes), bytes=part.stat().st_size)
             check_replaceable(task.target, task.overwrite)
             self.records.add(done, part, self._load)
             put_in_place(part, task.target, task.overwrite)
-        finally:
-            part.unlink(missing_ok=True)
         return done
+
+
+def report_share(progress: Callable[[Progress], None], watch: Stopwatch, loaded_s: float, share: float) -> None:
+    with watch.may_pause():
+        progress(Progress(round(100 * share), 100, watch.read() - loaded_s))
 
 
 def write_uncertainty(model: Upscaler, image: ImageArray, result: ImageArray, path: Path, draws: Draws) -> str:

@@ -6,6 +6,7 @@ from contextlib import AbstractContextManager, nullcontext
 from typing import Any
 
 import osediff_video.api
+from image_core.arguments import check_arguments
 from image_core.controls import Controls
 from image_core.errors import OseDiffError
 from image_core.options import Engine, Precision, UpscaleOptions
@@ -26,6 +27,7 @@ class ModelCache:
     loading: returns a context to load a model in.
     """
 
+    @check_arguments
     def __init__(
         self,
         device: str = "auto",

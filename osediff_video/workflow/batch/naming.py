@@ -3,11 +3,9 @@
 import glob
 from collections import Counter
 from collections.abc import Callable, Sequence
-from itertools import count
 from pathlib import Path
 
 from osediff_video.sources.kinds import kind_of
-from osediff_video.suffixes import is_media
 
 Pair = tuple[Path, Path]
 """A source and its target."""
@@ -16,14 +14,6 @@ Pair = tuple[Path, Path]
 def add_source_suffix(source: Path, target: Path) -> Path:
     """Return the target with the source's suffix in its name: a.avi_x4.mkv, or a.avi.mp4."""
     return target.with_name(target.name.replace(source.stem, source.name, 1))
-
-
-def add_number(target: Path, is_taken: Callable[[Path], bool], pattern: str = "{} ({})") -> Path:
-    """Return the target, numbered from 2 if it is taken."""
-    suffix = target.suffix if is_media(target) else ""  # the name of a folder may have dots
-    stem = target.name.removesuffix(suffix)
-    numbered = (target.with_name(pattern.format(stem, number) + suffix) for number in count(2))
-    return next(path for path in numbered if not is_taken(path)) if is_taken(target) else target
 
 
 def separate_targets(pairs: Sequence[Pair]) -> list[Pair]:

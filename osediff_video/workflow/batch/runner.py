@@ -8,6 +8,8 @@ from functools import partial
 
 from av import FFmpegError
 
+from image_core.arguments import check_arguments
+from image_core.callbacks import passing_errors
 from image_core.errors import OseDiffError, OutputError
 from image_core.upscalers.interface import Upscaler
 from osediff_video.job.awake import staying_awake
@@ -18,7 +20,7 @@ from osediff_video.workflow.batch.listener import Listener
 from osediff_video.workflow.batch.models import ModelCache
 from osediff_video.workflow.batch.planning import Opened, check_task
 from osediff_video.workflow.batch.records import Records, UserRecords, describe_replacement
-from osediff_video.workflow.batch.task import Outcome, Task
+from osediff_video.workflow.batch.task import MADE_EARLIER, MADE_NOW, Outcome, Task
 from osediff_video.workflow.batch.verdicts import Verdicts
 from osediff_video.workflow.batch.videos import VideoWork
 from osediff_video.workflow.hours import TimeIsUpError, parse_hours
@@ -39,6 +41,7 @@ class Runner:
     only_below, between, on_done: as in `restore`.
     """
 
+    @check_arguments
     def __init__(
         self,
         models: ModelCache | None = None,
@@ -51,8 +54,6 @@ class Runner:
     ) -> None:
         if only_below is not None:
             parse_size(only_below, 9, 16)
-        if isinstance(on_done, str):
-            raise TypeError("on_done: expected the words of a command as a list, got a str")
         self.models = models or ModelCache()
         self.listener = listener or Listener()
         self.verdicts = Verdicts(self.models, self.listener.show_message)
@@ -108,18 +109,23 @@ class Runner:
         if checked.state != "planned":
             return checked
         task = checked.task
-        try:
-            if task.creates_folder:
-                create_folder(task.place.parent)
-            outcome = (self._prepare_image(task) if task.is_image else self._prepare_video(task)).run()
-        except TargetExistsError as error:  # perhaps another run was quicker
-            again = self.check(task)
-            return again if again.state == "finished" else describe_failure(task, error)
-        except FILE_ERRORS as error:
-            return describe_failure(task, error)
-        if self.on_done and outcome.state == "done":
+        with passing_errors(partial(self.listener.show_progress, task)) as progress:
             try:
-                run_on_done(self.on_done, task.target)
+                if task.creates_folder:
+                    create_folder(task.place.parent)
+                outcome = (self._prepare_image(task) if task.is_image else self._prepare_video(task)).run(progress)
+            except TargetExistsError as error:  # perhaps another run was quicker
+                again = self.check(task)
+                return again if again.state == MADE_EARLIER else describe_failure(task, error)
+            except FILE_ERRORS as error:
+                return describe_failure(task, error)
+        return self.conclude(outcome)
+
+    def conclude(self, outcome: Outcome) -> Outcome:
+        """Run `on_done` on a new result, and return the task as failed if that fails."""
+        if self.on_done and outcome.state == MADE_NOW:
+            try:
+                run_on_done(self.on_done, outcome.task.target)
             except OutputError as error:
                 return replace(outcome, state="failed", reason=str(error), error=error)
         return outcome
@@ -171,8 +177,8 @@ class Runner:
             check_task(task)
             return Outcome(task, "planned")
         task = replace(task, target=earlier.target)
-        if earlier.state == "finished":
-            return Outcome(task, "finished", earlier.reason)
+        if earlier.state == MADE_EARLIER:
+            return Outcome(task, MADE_EARLIER, earlier.reason)
         if not task.overwrite:
             reason = f"{task.target}: {earlier.reason}" if earlier.state == "failed" else earlier.reason
             return Outcome(task, earlier.state, reason, is_blocked=True)

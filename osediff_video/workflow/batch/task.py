@@ -2,7 +2,7 @@
 
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import TYPE_CHECKING, Literal
+from typing import TYPE_CHECKING, Final, Literal
 
 from image_core.options import AsPublished, Draws, UpscaleOptions
 from osediff_video.encoding import Encoding
@@ -15,6 +15,8 @@ if TYPE_CHECKING:
     from osediff_video.run import Result
 
 State = Literal["planned", "done", "finished", "skipped", "failed"]
+MADE_NOW: Final = "done"
+MADE_EARLIER: Final = "finished"
 
 
 @dataclass(frozen=True)
@@ -32,6 +34,7 @@ class Task:
     skip: a reason to leave the source alone.
     planned_s: the estimate of its plan, which the job reports until it has measured its rate.
     derived: names of options that a program has chosen, and the user has not; the model's objections are not raised.
+    is_named: the user has named the target as the output file, so `overwrite` replaces even an unknown file there.
     """
 
     source: Path
@@ -51,6 +54,7 @@ class Task:
     skip: str = ""
     planned_s: float = 0.0
     derived: frozenset[str] = frozenset()
+    is_named: bool = True
 
     @property
     def has_size(self) -> bool:
@@ -74,7 +78,7 @@ class Outcome:
     """Hold the plan of a task, or what became of it.
 
     task: with the target that it really has.
-    state: "planned", "done", "finished" (by an earlier run), "skipped" or "failed".
+    state: "planned", `MADE_NOW` ("done"), `MADE_EARLIER` ("finished"), "skipped" or "failed".
     reason: why it is skipped or failed, in one line; for another state, what happens to an earlier result.
     is_blocked: it needs `overwrite`. The reason then leaves the advice to the caller.
     error: what made it fail.

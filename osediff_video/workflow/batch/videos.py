@@ -1,8 +1,8 @@
 """Plan and make the result of one video or image sequence."""
 
 from collections.abc import Callable
-from contextlib import suppress
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, replace
+from functools import partial
 
 import osediff_video.run
 from image_core.upscalers.interface import Upscaler
@@ -18,9 +18,9 @@ from osediff_video.workflow.batch.estimate import estimate_video_bytes
 from osediff_video.workflow.batch.listener import Listener
 from osediff_video.workflow.batch.models import ModelCache
 from osediff_video.workflow.batch.planning import Opened
-from osediff_video.workflow.batch.records import Records, keep_edits
+from osediff_video.workflow.batch.records import Records
 from osediff_video.workflow.batch.room import check_file_size
-from osediff_video.workflow.batch.task import Outcome, Task
+from osediff_video.workflow.batch.task import MADE_EARLIER, MADE_NOW, Outcome, Task
 from osediff_video.workflow.batch.verdicts import Verdicts
 from osediff_video.workflow.hours import Hours
 from osediff_video.workflow.library import copy_subtitles
@@ -36,18 +36,16 @@ class VideoWork:
     records: Records
     listener: Listener
     hours: Hours | None
-    notes: list[str] = field(default_factory=list)
-    target_changed_ns: int = 0
 
     def plan(self, estimate: bool, opened: Opened | None) -> Outcome:
         plan, finished = self._make_plan(opened)
-        planned = self._describe(plan)
+        planned = describe_plan(self.task, plan)
         if not (estimate or finished):
             return planned
         model = resume.choose_job_model(plan, self._load(), finished)
         if finished:
             result = osediff_video.run.earlier_result(plan, finished, build_manifest(plan, model))
-            return replace(planned, state="finished", model=model.name, result=result)
+            return replace(planned, state=MADE_EARLIER, model=model.name, result=result)
         total = plan.output_frames(plan.info.frame_count_estimate) or 1
         kept = 0 if self.task.restart or plan.is_piped else unfinished_frames(plan.target) or 0
         seconds = self.models.estimator.estimate_video(plan, model) * max(0, 1 - kept / total)
@@ -55,24 +53,27 @@ class VideoWork:
             planned = replace(planned, bytes=space.bytes, peak_bytes=space.peak_bytes)
         return replace(planned, model=model.name, seconds=seconds)
 
-    def run(self) -> Outcome:
+    def run(self, progress: Callable[[Progress], None]) -> Outcome:
         """Run the job. Raises TimeIsUpError too."""
         plan, finished = self._make_plan(None)
-        planned = self._describe(plan)
+        planned = describe_plan(self.task, plan)
         if finished is None:
             self.listener.show_size(planned)
         model = resume.choose_job_model(plan, self._load(), finished)
         planned = replace(planned, model=model.name)
-        self._keep_edits()
-        progress = self._show_progress
+
+        def report(state: Progress) -> None:
+            progress(replace(state, planned_s=self.task.planned_s))
+
         result = osediff_video.run.upscale_planned(
             plan,
             model,
             finished,
-            progress=self.hours.checked(progress) if self.hours else progress,
+            progress=self.hours.checked(report) if self.hours else report,
             planned=lambda _: self.listener.show_start(planned),
+            keep=partial(self.records.keep_edits, self.task),
         )
-        outcome = complete_video(replace(planned, notes=tuple(self.notes)), result)
+        outcome = complete_video(planned, result)
         if outcome.state != "failed":
             self.records.add(outcome, result.target, self._load)
         return outcome
@@ -91,26 +92,17 @@ class VideoWork:
             plan = replace(plan, notes=(*plan.notes, *warnings))
         return plan, finished
 
-    def _describe(self, plan: VideoPlan) -> Outcome:
-        source_size = plan.info.height, plan.info.width
-        size = plan.height, plan.width
-        size_bytes = estimate_video_bytes(plan)
-        return Outcome(self.task, "planned", source_size=source_size, size=size, bytes=size_bytes, plan=plan)
-
     def _load(self) -> Upscaler:
         return load_job_model(self.task, self.models, self.listener.show_message)
 
-    def _keep_edits(self) -> None:
-        """Move the earlier result aside if it is edited, also when that happens during the job."""
-        with suppress(FileNotFoundError):
-            changed_ns = self.task.place.stat().st_mtime_ns if self.task.overwrite else 0
-            if changed_ns != self.target_changed_ns:
-                self.target_changed_ns = changed_ns
-                self.notes += keep_edits(self.task, self.records)
 
-    def _show_progress(self, progress: Progress) -> None:
-        self._keep_edits()
-        self.listener.show_progress(self.task, replace(progress, planned_s=self.task.planned_s))
+def describe_plan(task: Task, plan: VideoPlan, upscaler: Upscaler | None = None) -> Outcome:
+    """Return a task as planned, with the model that an upscaler takes for it."""
+    model = resume.choose_job_model(plan, upscaler).name if upscaler else ""
+    source_size = plan.info.height, plan.info.width
+    size = plan.height, plan.width
+    size_bytes = estimate_video_bytes(plan)
+    return Outcome(task, "planned", model=model, source_size=source_size, size=size, bytes=size_bytes, plan=plan)
 
 
 def load_job_model(task: Task, models: ModelCache, report: Callable[[str], None]) -> Upscaler:
@@ -127,12 +119,12 @@ def complete_video(planned: Outcome, result: Result) -> Outcome:
         return replace(ended, state="failed", reason=f"{result.target}: {result.verification}")
     if not (result.complete or task.accepts_damage or task.video.allow_damaged):
         return replace(ended, state="failed", reason=f"{task.source}: {result.faults}")
-    ended = replace(ended, state="finished" if result.already_finished else "done")
+    ended = replace(ended, state=MADE_EARLIER if result.already_finished else MADE_NOW)
     if result.target.is_dir():
         return replace(ended, bytes=sum(path.stat().st_size for path in list_content(result.target)))
     if not result.target.is_file():
         return ended
-    if task.copies_subtitles and ended.state == "done":
+    if task.copies_subtitles and ended.state == MADE_NOW:
         try:
             copy_subtitles(task.source, result.target)
         except OSError as error:  # the video counts without them

@@ -7,13 +7,14 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
+from image_core.arguments import AnyPath, check_arguments
 from image_core.errors import MediaError, OutputError
 from image_core.options import Engine, Precision
-from osediff_video.api import AnyPath
 from osediff_video.chain import list_image_stages
 from osediff_video.run import Progress
 from osediff_video.suffixes import is_photo, is_video
 from osediff_video.target import find_existing
+from osediff_video.workflow.batch.listener import Listener
 from osediff_video.workflow.batch.room import measure_free_bytes
 from osediff_video.workflow.batch.task import Task
 from osediff_video.workflow.restore.files import choose_output, find_sources, list_paths
@@ -25,13 +26,14 @@ MOST_DECODED_PHOTOS = 50  # with more, the plan reads only headers
 Updated = Callable[[RestoreItem], None]
 
 
+@check_arguments
 def restore(
     sources: AnyPath | Iterable[AnyPath],
     output: AnyPath | None = None,
     *,
     settings: Mapping[str, Any] | None = None,
     preset: AnyPath | None = None,
-    model: str | None = None,
+    model: AnyPath | None = None,
     dry_run: bool = False,
     overwrite: bool = False,
     restart: bool = False,
@@ -46,6 +48,7 @@ def restore(
     only_below: str | None = None,
     between: str | None = None,
     on_done: Sequence[str] | None = None,
+    listener: Listener | None = None,
 ) -> RestoreResult:
     """Restore videos and photographs with settings chosen for each, and write an HTML report.
 
@@ -55,8 +58,8 @@ def restore(
     settings: options by the names of `option_specs`, such as `{"stabilize": False}`; they override the choices.
     preset, model: for all files, in place of the chosen ones.
     dry_run: only plan.
-    overwrite: replace results that were made with other options; with `restart`, all. An edited result is moved aside,
-        and other files are never replaced.
+    overwrite: replace results that were made with other options; with `restart`, all. An edited result, or a file
+        that is no known result, is moved aside.
     restart, device, precision, engine, report: as in `upscale`.
     updated: called for each file when it is planned, and again after its work.
     planned: called with the whole plan before the work.
@@ -65,6 +68,7 @@ def restore(
     only_below: skip videos of this size or larger, such as "720p".
     between: work only in these hours, such as "22:00-07:00".
     on_done: the words of a command to run on each new result, whose path is added.
+    listener: receives what `updated`, `planned`, `progress` and `report` do.
 
     Returns every file with its state; one that fails does not stop the others. The same call resumes.
     Raises TypeError or ValueError for a wrong argument, and an `OseDiffError` if there is no source, or the model or
@@ -72,7 +76,13 @@ def restore(
     """
     paths = list_paths(sources)
     folder = choose_output(paths, output)
-    updated = updated or (lambda _: None)
+    listener = listener or Listener()
+
+    def update(item: RestoreItem) -> None:
+        listener.show_item(item)
+        if updated:
+            updated(item)
+
     restorer = Restorer(
         folder,
         settings=settings,
@@ -87,14 +97,16 @@ def restore(
         only_below=only_below,
         between=between,
         on_done=on_done,
+        listener=listener,
     )
     check_output(folder, paths)
     found = find_sources(paths, folder, root=root)
     check_found(found, paths)
-    plan = plan_items(restorer, found, updated)
+    plan = plan_items(restorer, found, update)
+    listener.show_plan(plan)
     if planned:
         planned(plan)
-    return plan if dry_run else run_plan(restorer, plan, updated, progress)
+    return plan if dry_run else run_plan(restorer, plan, update, progress)
 
 
 def plan_items(restorer: Restorer, found: Sequence[RestoreItem], updated: Updated) -> RestoreResult:

@@ -12,12 +12,13 @@ from image_core.errors import OutputError
 from image_core.remarks import Remark
 from image_core.storage.files import sha256
 from image_core.upscalers.interface import Upscaler
+from osediff_video.job.edits import Origin
 from osediff_video.job.finished import is_made_of
 from osediff_video.job.identity import compute_signature
 from osediff_video.media.probe import probe
 from osediff_video.target import check_name, keep_sources
 from osediff_video.workflow.batch.records import Earlier, Records
-from osediff_video.workflow.batch.task import Outcome, Task
+from osediff_video.workflow.batch.task import MADE_EARLIER, Outcome, Task
 from osediff_video.workflow.batch.walk import walk
 from osediff_video.workflow.look_advice import suggest_look_options
 from osediff_video.workflow.probe import read_frame
@@ -59,13 +60,15 @@ class FolderRecords(Records):
         if record.fingerprint != self.asked.compute_fingerprint(task.is_image):
             model = f" (model {record.model})" if record.model else ""
             return Earlier(target, "skipped", f"was restored earlier with other options{model}", is_edited)
-        return Earlier(target, "skipped" if task.overwrite and task.restart else "finished", is_edited=is_edited)
+        return Earlier(target, "skipped" if task.overwrite and task.restart else MADE_EARLIER, is_edited=is_edited)
 
-    def is_edited(self, task: Task) -> bool:
-        record = self.match(task)[0]
-        return record.is_edited(task.target, reads_all=True) if record else not is_made_of(task.target, task.source)
+    def recognise(self, task: Task) -> Origin:
+        if record := self.match(task)[0]:
+            return "edited" if record.is_edited(task.target, reads_all=True) else "result"
+        return super().recognise(task)
 
-    def add(self, outcome: Outcome, written: Path, load: Callable[[], Upscaler]) -> None:  # noqa: ARG002
+    def add(self, outcome: Outcome, written: Path, load: Callable[[], Upscaler]) -> None:
+        super().add(outcome, written, load)
         task = outcome.task
         assert isinstance(task, RestoreTask)
         item = task.item
@@ -109,12 +112,16 @@ class FolderRecords(Records):
 
     def _judge_unrecorded(self, task: Task) -> Earlier | None:
         target = task.target
-        # results have the names of originals, so even --overwrite must tell them apart
-        if not is_result(target, "photo" if task.is_image else "video"):
-            raise OutputError(f"{target}: exists and is no result of this program; choose another output folder")
+        # results have the names of originals, so this is no mere question of replacing
+        if not (task.overwrite or is_result(target, "photo" if task.is_image else "video")):
+            raise OutputError(
+                f"{target}: exists and is no result of this program; choose another output folder, or add --overwrite, "
+                "which moves it aside"
+            )
         if not task.is_image and is_made_of(target, task.source):
             return Earlier(target, "skipped") if task.overwrite else None  # its job compares the settings
-        return Earlier(target, "failed", "exists, but its record is missing or damaged", is_edited=True)
+        is_kept = self.recognise(task) != "result"
+        return Earlier(target, "failed", "exists, but its record is missing or damaged", is_kept)
 
     def _locate_result(self, record: Record) -> Path | None:
         """Return the result of a record, under its name or another."""

@@ -10,14 +10,15 @@ from pathlib import Path
 
 from PIL import Image
 
+from image_core.arguments import AnyPath, check_arguments
 from image_core.errors import MediaError
-from osediff_video.api import AnyPath, as_path
+from osediff_video.api import as_path
 from osediff_video.sources.animation import is_animation
 from osediff_video.sources.folder import natural_order
 from osediff_video.sources.frame_headers import read_header
 from osediff_video.sources.kinds import MORE_IMAGES, kind_of, list_visible, read_head, without_litter
 from osediff_video.suffixes import HEIC_IMAGES, IMAGES, WRITABLE_IMAGES
-from osediff_video.workflow.batch.naming import add_number
+from osediff_video.target import add_number
 from osediff_video.workflow.batch.walk import Found, walk
 from osediff_video.workflow.library import is_made
 from osediff_video.workflow.restore.item import Kind, RestoreItem
@@ -29,6 +30,7 @@ NOT_READ = "this format is not read; export a TIFF or a PNG first"
 OWN_RESULT = "a result of this program"
 
 
+@check_arguments
 def find_sources(
     sources: AnyPath | Iterable[AnyPath], output: AnyPath | None = None, *, root: AnyPath | None = None
 ) -> list[RestoreItem]:

@@ -17,7 +17,7 @@ class RestoreItem:
     name: its path below the folder that was named.
     kind: "video", "photo" or "other".
     target: path of the result; None where there is none to make.
-    state: "found", "planned", "done", "finished" (by an earlier run), "skipped" or "failed".
+    state: "found", or as in `Outcome`.
     summary: what is done, or why not, in one line.
     findings: what the source is and which repairs it gets, a few words each.
     preset, model, settings: as chosen; settings are by the names of `option_specs`, and override the preset.

@@ -7,15 +7,15 @@ from datetime import timedelta
 from pathlib import Path
 from typing import Any
 
+from image_core.arguments import AnyPath, check_arguments
 from image_core.options import Engine, Precision
 from image_core.upscalers.interface import Upscaler
-from osediff_video.api import AnyPath
 from osediff_video.run import Progress
 from osediff_video.workflow.batch.listener import Listener
 from osediff_video.workflow.batch.models import ModelCache
 from osediff_video.workflow.batch.room import check_disk
 from osediff_video.workflow.batch.runner import FILE_ERRORS, Runner, describe_failure
-from osediff_video.workflow.batch.task import Outcome, Task
+from osediff_video.workflow.batch.task import MADE_EARLIER, MADE_NOW, Outcome, Task
 from osediff_video.workflow.hours import Hours
 from osediff_video.workflow.presets import read_preset
 from osediff_video.workflow.restore import page, records
@@ -31,17 +31,20 @@ from osediff_video.workflow.sidecars import check_sidecars, copy_sidecars
 
 @dataclass
 class Callbacks(Listener):
-    """Pass the runner's events on to the functions of a caller."""
+    """Pass the runner's events on to the listener and the functions of a caller."""
 
+    listener: Listener
     report: Callable[[str], None] | None
     progress: Callable[[RestoreItem, Progress], None] | None = None
     ended: Callable[[Outcome], None] = lambda _: None
 
     def show_message(self, message: str) -> None:
+        self.listener.show_message(message)
         if self.report:
             self.report(message)
 
     def show_progress(self, task: Task, progress: Progress) -> None:
+        self.listener.show_progress(task, progress)
         if self.progress and isinstance(task, RestoreTask):
             self.progress(task.item, progress)
 
@@ -57,17 +60,18 @@ class Restorer:
     """Carry out the steps of `restore` one file at a time, for a program with its own queue.
 
     output, settings, preset, model, overwrite, restart, device, precision, engine, report, only_below, between,
-        on_done: as in `restore`.
+        on_done, listener: as in `restore`.
     models: shared with other restorers, in place of device, precision and engine.
     """
 
+    @check_arguments
     def __init__(
         self,
         output: AnyPath,
         *,
         settings: Mapping[str, Any] | None = None,
         preset: AnyPath | None = None,
-        model: str | None = None,
+        model: AnyPath | None = None,
         overwrite: bool = False,
         restart: bool = False,
         device: str = "auto",
@@ -78,14 +82,16 @@ class Restorer:
         between: str | None = None,
         on_done: Sequence[str] | None = None,
         models: ModelCache | None = None,
+        listener: Listener | None = None,
     ) -> None:
         self.output = make_absolute(output)
-        self.asked = Settings(NO_PRESET if preset is None else read_preset(str(preset)), model, dict(settings or {}))
+        base = NO_PRESET if preset is None else read_preset(str(preset))
+        self.asked = Settings(base, None if model is None else str(model), dict(settings or {}))
         self.asked.check()
         self.overwrite = overwrite
         self.restart = restart
         self.records = FolderRecords(self.output, self.asked)
-        self.callbacks = Callbacks(report)
+        self.callbacks = Callbacks(listener or Listener(), report)
         self.runner = Runner(
             models or ModelCache(device, precision, engine),
             self.callbacks,
@@ -138,11 +144,11 @@ class Restorer:
 
         progress: as in `upscale`; a photograph counts as 100 frames.
         """
-        if item.state not in ("planned", "finished") or item.target is None:
+        if item.state not in ("planned", MADE_EARLIER) or item.target is None:
             return item
         self.callbacks.progress = (lambda _, state: progress(state)) if progress else None
-        if item.state == "finished":
-            return self.finish(Outcome(self._build_task(item, self.asked), "finished"))
+        if item.state == MADE_EARLIER:
+            return self.finish(Outcome(self._build_task(item, self.asked), MADE_EARLIER))
         return self.finish(self.runner.run(self.build_task(item)))
 
     def run_all(
@@ -156,7 +162,7 @@ class Restorer:
         updated, progress: as in `restore`.
         """
         for item in items:
-            if item.state == "finished":
+            if item.state == MADE_EARLIER:
                 updated(self.run(item))
         tasks = [self.build_task(item) for item in items if item.state == "planned"]
 
@@ -186,14 +192,14 @@ class Restorer:
         task = outcome.task
         assert isinstance(task, RestoreTask)
         item = replace(task.item, target=task.target)
-        if outcome.state not in ("done", "finished"):
+        if outcome.state not in (MADE_NOW, MADE_EARLIER):
             return self._apply(item, outcome)
         try:
             if record := self.records.match(task)[0]:
                 item = replace(item, suggestions=record.suggestions, notes=record.notes, duration_s=record.duration_s)
                 if self.output / record.target != task.target:
                     records.move_record(self.output, record, task.target)
-            item = replace(item, notes=(*item.notes, *self._copy_sidecars(task, outcome.state == "done")))
+            item = replace(item, notes=(*item.notes, *self._copy_sidecars(task, outcome.state == MADE_NOW)))
             records.write_pictures(self.output, item, task.target, self.asked.video)
             return replace(item, state=outcome.state, seconds=outcome.seconds, bytes=task.target.stat().st_size)
         except FILE_ERRORS as error:
@@ -230,7 +236,7 @@ class Restorer:
     def _has_result(self, item: RestoreItem) -> bool:
         if item.state == "skipped" and item.target:
             return records.find_record(self.output, item.target) is not None
-        return item.state in ("done", "finished")
+        return item.state in (MADE_NOW, MADE_EARLIER)
 
     def _build_task(self, item: RestoreItem, settings: Settings) -> RestoreTask:
         assert item.target is not None
@@ -250,14 +256,15 @@ class Restorer:
             accepts_damage=True,
             planned_s=item.seconds,
             derived=self.asked.unnamed,
+            is_named=False,
             item=item,
         )
 
     def _apply(self, item: RestoreItem, outcome: Outcome) -> RestoreItem:
         """Return the item as finished, skipped or failed."""
         with suppress(OSError):  # `run` reports it
-            if outcome.state == "finished" and (record := self.records.match(outcome.task)[0]):
-                return replace(item, state="finished", summary=record.summary, duration_s=record.duration_s)
+            if outcome.state == MADE_EARLIER and (record := self.records.match(outcome.task)[0]):
+                return replace(item, state=MADE_EARLIER, summary=record.summary, duration_s=record.duration_s)
         reason = outcome.reason.removeprefix(f"{item.source}: ")
         return replace(item, state=outcome.state, summary=reason, needs_overwrite=outcome.is_blocked)
 

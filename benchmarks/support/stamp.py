@@ -11,7 +11,7 @@ from image_core.options import UpscaleOptions
 from image_core.storage.files import sha256
 from osediff_video.job.manifest import BEFORE_IT_EXISTED, DEFAULTS, UNDECISIVE
 
-ROOT = Path(__file__).parents[1]
+ROOT = Path(__file__).parents[2]
 KEY, EXTERNAL = "measured_with", "external"
 AUXILIARY = {
     "small_faces": ROOT / "image_core/local_strength/small_faces.safetensors",

@@ -12,8 +12,8 @@ import av
 import cv2
 import numpy as np
 
-from benchmarks.color_damage import delay_chroma
-from benchmarks.film_transfers import CARRIERS, list_shown, write_transfer
+from benchmarks.support.color_damage import delay_chroma
+from benchmarks.support.film_transfers import CARRIERS, list_shown, write_transfer
 
 WIDTH, HEIGHT, COUNT = 400, 300, 60
 GREY = np.float32([0.299, 0.587, 0.114])

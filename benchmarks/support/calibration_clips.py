@@ -7,7 +7,7 @@ import av
 import numpy as np
 from numpy.random import Generator
 
-from benchmarks.encoded_clips import CLIPS, decoded, scaled
+from benchmarks.support.encoded_clips import CLIPS, decoded, scaled
 from train.data.encoders import encoder_options
 from train.data.shots.compression import Yuv420, draw_generation, transcode_shot
 

@@ -14,7 +14,7 @@ import numpy as np
 import torch
 from safetensors.torch import save_file
 
-from benchmarks.stamp import KEY, Scope, digest, stamp
+from benchmarks.support.stamp import KEY, Scope, digest, stamp
 from image_core.community.catalogue import MAIN, entries
 from image_core.community.install import write_bundle
 from image_core.images import ImageArray, resize_bicubic

@@ -11,8 +11,8 @@ from pathlib import Path
 import cv2
 import numpy as np
 
-from benchmarks.drawn_pages import line_art, text_page
-from benchmarks.methods import SCALE
+from benchmarks.support.drawn_pages import line_art, text_page
+from benchmarks.support.methods import SCALE
 from image_core.images import ImageArray
 from osediff_video.media.probe import probe
 from osediff_video.media.reading.reader import VideoSource

@@ -9,10 +9,10 @@ import cv2
 import numpy as np
 
 from benchmarks import blind_sheets, choices, content_cases, detail_every, restoration, small_faces, text_kept
-from benchmarks.bar_sets import Sample
-from benchmarks.encoded_clips import CLIPS, decoded, ground_truth, planes, scaled
 from benchmarks.photos import measure_psnr, resize
 from benchmarks.small_factors import Frames
+from benchmarks.support.bar_sets import Sample
+from benchmarks.support.encoded_clips import CLIPS, decoded, ground_truth, planes, scaled
 from image_core.prompts.written import load_reader
 from osediff_video import Encoding, Upscaler, VideoOptions, VideoPlan, upscale, upscale_frames
 from osediff_video.runner.damage import find_damage

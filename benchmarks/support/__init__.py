@@ -1,0 +1,1 @@
+"""Hold what several benchmarks share. Nothing here is a script."""

@@ -1,0 +1,72 @@
+"""Check the arguments of public functions against their annotations. Standard library only."""
+
+import inspect
+from collections.abc import Callable, Hashable, Iterable, Sequence
+from fractions import Fraction
+from functools import cache, wraps
+from numbers import Integral, Real
+from os import PathLike
+from types import NoneType, UnionType
+from typing import TYPE_CHECKING, Any, Generic, Literal, TypeVar, Union, cast, get_args, get_origin
+
+AnyPath = str | PathLike[str]
+Function = TypeVar("Function", bound=Callable[..., Any])
+Held = TypeVar("Held")
+Given = TypeVar("Given")
+
+WIDER: dict[type, type] = {int: Integral, float: Real, Fraction: Real, Sequence: Iterable}
+"""NumPy's numbers and any collection work as well as what is annotated."""
+
+WORDS = {
+    str: "a str", PathLike: "a path", bool: "True or False", int: "a whole number", float: "a number",
+    Fraction: "a number", Callable: "a function", Sequence: "a list", Iterable: "a list", NoneType: "None",
+}  # fmt: skip
+
+if TYPE_CHECKING:
+
+    class Converted(Generic[Held, Given]):
+        """Annotate a field of a dataclass that takes more types than it holds."""
+
+        def __get__(self, instance: object, owner: object) -> Held: ...
+        def __set__(self, instance: object, value: Held | Given) -> None: ...
+
+else:
+
+    class Converted:
+        def __class_getitem__(cls, types: tuple[type, type]) -> type:
+            return types[0]
+
+
+def check_arguments(function: Function) -> Function:
+    """Make a function raise TypeError for an argument of a wrong type, and ValueError for an unknown keyword."""
+    read_signature = cache(inspect.signature)
+
+    @wraps(function)
+    def call(*given: Any, **named: Any) -> Any:
+        signature = read_signature(function)
+        for name, value in [*zip(signature.parameters, given, strict=False), *named.items()]:
+            if name in function.__annotations__:
+                check_argument(name, value, function.__annotations__[name])
+        return function(*given, **named)
+
+    return cast(Function, call)
+
+
+def check_argument(name: str, value: Any, annotation: Any) -> None:
+    members = get_args(annotation) if get_origin(annotation) in (Union, UnionType) else (annotation,)
+    if get_origin(annotation) is Literal:
+        if not (isinstance(value, str) and value in get_args(annotation)):
+            raise ValueError(f"{name} must be one of {', '.join(get_args(annotation))}, got {value!r:.60}")
+        return
+    kinds = [get_origin(member) or member for member in members]
+    if not any(is_of_kind(value, kind) for kind in kinds):
+        expected = " or ".join(dict.fromkeys(WORDS.get(kind, kind.__name__) for kind in kinds))
+        raise TypeError(f"{name}: expected {expected}, got a {type(value).__name__}")
+
+
+def is_of_kind(value: Any, kind: type) -> bool:
+    if kind is bool:
+        return isinstance(value, Hashable) and value in {True, False, None}
+    if isinstance(value, bool | str | bytes) and kind in (*WIDER, Iterable):
+        return False
+    return isinstance(value, WIDER.get(kind, kind))
