@@ -274,7 +274,7 @@ def judge_trial(bundle: Bundle, values: dict[str, Any]) -> str:
     asked = Settings(values=values)
     model = read_capabilities(bundle, find_prefilters(bundle, asked.image.prefilter))
     objections = [*judge_options(model, asked.image), *judge_video(model, asked.image, asked.video)]
-    if any(objection.is_refusal for objection in objections):
+    if any(objection.error for objection in objections):
         return "no"
     return "ignored" if objections else "yes"
 

@@ -4,7 +4,7 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from typing import Any, NamedTuple
 
-from image_core.errors import CheckpointError
+from image_core.errors import CheckpointError, ModelNotFoundError, OseDiffError
 from image_core.needs import NETWORK
 from image_core.option_spec import Need, OptionSpec, specs_of
 from image_core.options import UpscaleOptions
@@ -81,19 +81,20 @@ class Capabilities:
 
 
 class Objection(NamedTuple):
-    """Say that a model refuses an option, or ignores it. reason: a whole message, or else the end of a note."""
+    """Say that a model refuses an option with an error and a whole message, or without one, why it ignores it."""
 
     option: str
     flag: str
     reason: str
-    is_refusal: bool
+    error: type[OseDiffError] | None = None
 
     def __str__(self) -> str:
-        return self.reason if self.is_refusal else f"{self.flag}: without effect, {self.reason}"
+        return self.reason if self.error else f"{self.flag}: without effect, {self.reason}"
 
 
 def describe_need(model: Capabilities, need: Need, name: str, flag: str, value: Any = None) -> Objection:
-    return Objection(name, flag, need.reason.format(model=model, flag=flag, value=value), need.otherwise == "refuse")
+    reason = need.reason.format(model=model, flag=flag, value=value)
+    return Objection(name, flag, reason, CheckpointError if need.otherwise == "refuse" else None)
 
 
 def judge_value(model: Capabilities, spec: OptionSpec, value: Any) -> Objection | None:
@@ -114,20 +115,19 @@ def judge_options(model: Capabilities, options: object) -> Iterator[Objection]:
 def judge_backend(model: Capabilities, options: UpscaleOptions, precision: str, engine: str) -> Iterator[Objection]:
     if precision == "mixed" and model.has_network and not model.has_latent:
         reason = f"{model.name} has no autoencoder to run in another precision; leave out --precision mixed"
-        yield Objection("precision", "--precision", reason, True)
+        yield Objection("precision", "--precision", reason, CheckpointError)
     if options.compile and engine in ("kernel", "vulkan", "onnxruntime"):
         reason = f"engine {engine!r} is not compiled by torch; leave out --compile, or use --engine torch"
-        yield Objection("compile", "--compile", reason, True)
+        yield Objection("compile", "--compile", reason, ModelNotFoundError)
     for name, value in (("precision", precision), ("engine", engine)):
         if value != "auto" and not model.has_network:
             yield describe_need(model, NETWORK, name, f"--{name}")
 
 
 def raise_refusal(objections: Iterable[Objection]) -> None:
-    """Raise CheckpointError for the first refusal."""
     for objection in objections:
-        if objection.is_refusal:
-            raise CheckpointError(objection.reason)
+        if objection.error:
+            raise objection.error(objection.reason)
 
 
 def require(model: Capabilities, need: Need, feature: str) -> None:

@@ -10,8 +10,8 @@ STRENGTH = Need(
 )
 PROMPT = Need(
     "prompts",
-    "the model {model.name} accepts only its stored prompts: {model.prompts}; leave {flag} out, or choose a model that "
-    "reads text (osediff-video models list)",
+    "the model {model.name} accepts only its stored prompts {model.prompts}; leave the prompt out, or choose a model "
+    "that reads text (osediff-video models list)",
 )
 GUIDANCE = Need(
     "reads_prompts",

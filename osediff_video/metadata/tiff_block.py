@@ -153,7 +153,7 @@ class TiffBlock:
         if entry is None or not code.isupper():
             return ()
         count = (entry.end - entry.start) // struct.calcsize("=" + code)
-        return struct.unpack_from(f"{self.order}{count}{code}", self.data, entry.start)
+        return struct.unpack(f"{self.order}{count}{code}", self.data[entry.start : entry.end])
 
     def get_integer(self, name: Name, tag: int, default: int = 0) -> int:
         return next(iter(self.get_integers(name, tag)), default)

@@ -7,7 +7,7 @@ from dataclasses import dataclass, replace
 from image_core.arguments import AnyPath
 from image_core.bundle import Bundle
 from image_core.capabilities import Capabilities
-from image_core.errors import CheckpointError, OseDiffError
+from image_core.errors import OseDiffError
 from image_core.models.catalogue import find_model
 from image_core.models.choice import model_for_factor, refuse_without_torch
 from image_core.models.prefilters import NO_PREFILTERS, Prefilters, find_prefilters
@@ -93,7 +93,7 @@ def resolve_at(model: AnyPath | Upscaler, job: Job, factor: float) -> ResolvedJo
         prefilters = find_prefilters(bundle, job.options.prefilter)
         capabilities = read_capabilities(bundle, prefilters)
     objections = [one for one in list_objections(capabilities, job, bundle is None) if one.option not in job.derived]
-    refusals: list[OseDiffError] = [CheckpointError(str(one)) for one in objections if one.is_refusal]
+    refusals = [one.error(one.reason) for one in objections if one.error]
     refusals += find_missing_models(prefilters.x1, job.options.faces if job.runs_here else None)
-    notes = dict.fromkeys(str(one) for one in objections if not one.is_refusal)
+    notes = dict.fromkeys(str(one) for one in objections if not one.error)
     return ResolvedJob(capabilities, bundle, prefilters, tuple(refusals), tuple(notes), tuple(passed_over))

@@ -7,7 +7,7 @@ from pathlib import Path
 from image_core import needs
 from image_core.capabilities import Capabilities, Objection, describe_need, judge_backend, judge_options
 from image_core.controls import given_controls
-from image_core.errors import OseDiffError
+from image_core.errors import CheckpointError, MediaError, OseDiffError
 from image_core.models.catalogue import find_model
 from image_core.models.faces import find_face_models
 from image_core.options import Engine, Precision, UpscaleOptions
@@ -32,7 +32,7 @@ class Job:
 
 def list_objections(model: Capabilities, job: Job, is_loaded: bool) -> Iterator[Objection]:
     """Yield what a model refuses or ignores. is_loaded: it holds `options` already. Raises as `read_shot_list`."""
-    yield from (one for one in judge_options(model, job.options) if not (is_loaded and one.is_refusal))
+    yield from (one for one in judge_options(model, job.options) if not (is_loaded and one.error))
     if not is_loaded:
         yield from judge_backend(model, job.options, job.precision, job.engine)
     yield from judge_combinations(model, job)
@@ -49,23 +49,23 @@ def judge_combinations(model: Capabilities, job: Job) -> Iterator[Objection]:
             yield describe_need(model, need, "as_published", "--as-published")
     if job.options.strength == 0 and not (model.has_first_stage and model.has_detail):  # a first stage still restores
         for name in given_controls(job.options):
-            yield Objection(name, f"--{name}", "--strength is 0", False)
+            yield Objection(name, f"--{name}", "--strength is 0")
 
 
 def judge_video(model: Capabilities, options: UpscaleOptions, video: VideoOptions) -> Iterator[Objection]:
     if model.reads_clips and model.has_first_stage:
         reason = f"{model.name} restores a video by itself; leave out --prefilter {options.prefilter}"
-        yield Objection("prefilter", "--prefilter", reason, True)
+        yield Objection("prefilter", "--prefilter", reason, CheckpointError)
     for spec in list_stage_options(options) if video.realtime else ():
         reason = f"--realtime cannot wait for the later frames that {spec.flag} needs"
-        yield Objection(spec.name, spec.flag, reason, True)
+        yield Objection(spec.name, spec.flag, reason, MediaError)
     if video.fuse and model.has_latent:
         model = replace(model, has_first_stage=True)  # which --fuse puts before it
     yield from judge_options(model, video)
     has_stage_per_scene = any(spec.uses_cuts for spec in list_stage_options(options, video))
     is_per_scene = has_stage_per_scene or video.shots or options.color_fix == "adain" or model.generative
     if video.cuts != "auto" and video.temporal == "off" and not is_per_scene:
-        yield Objection("cuts", "--cuts", "--temporal is off", False)
+        yield Objection("cuts", "--cuts", "--temporal is off")
 
 
 def judge_shots(model: Capabilities, options: UpscaleOptions, video: VideoOptions) -> Iterator[Objection]:
@@ -73,7 +73,7 @@ def judge_shots(model: Capabilities, options: UpscaleOptions, video: VideoOption
         own_options, own_video = shot.apply(options, video)
         objections = [*judge_options(model, own_options), *judge_video(model, own_options, own_video)]
         for one in (one for one in objections if one.option in shot.given):
-            if one.is_refusal:
+            if one.error:
                 yield one._replace(reason=f"{shot.label}: {one.reason}")
             else:
                 yield one._replace(flag=f"{shot.label}: {one.option}")

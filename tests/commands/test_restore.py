@@ -106,7 +106,8 @@ def test_a_read_only_disk_asks_for_an_output(family, monkeypatch):
 
 def test_even_overwrite_replaces_no_original(family):
     write_photo(Path("out/a.jpg"))
-    assert "no result of this program" in plan_file(write_photo(family / "a.jpg"), overwrite=True).summary
+    assert "no result of this program" in plan_file(write_photo(family / "a.jpg")).summary
+    assert "keeps the present file as a (edited).jpg" in plan_file(family / "a.jpg", overwrite=True).replaces
     assert "source itself" in plan_file("out/a.jpg", overwrite=True).summary
 
 

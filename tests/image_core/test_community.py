@@ -136,7 +136,7 @@ def test_a_video_is_made_by_it_once(tmp_path, model):
 @pytest.mark.parametrize("options", [{"temporal": "latent"}, {"fuse": True}, {"uncertainty": "maps"}])
 def test_what_needs_a_latent_is_refused(tmp_path, model, options):
     source = write_video(tmp_path / "in.mp4", [0, 512], size=(32, 48))
-    with pytest.raises(CheckpointError, match=r"latent.*4x my model\.pth"):
+    with pytest.raises(CheckpointError, match=r"4x my model\.pth.*latent"):
         upscale(source, tmp_path / "out.mkv", model=str(model), video=VideoOptions(**options), encoding=Encoding())
 
 

@@ -142,5 +142,5 @@ def test_the_strength_and_the_colour_fix_apply():
 
 @pytest.mark.parametrize(("option", "flag"), [({"realtime": True}, "--realtime"), ({"fuse": True}, "--fuse")])
 def test_options_that_need_single_frames_are_refused(option, flag):
-    with pytest.raises(CheckpointError, match=f"reads.* clips.*{flag}"):
+    with pytest.raises(CheckpointError, match=f"toned .*{flag}"):
         resolve_job(TonedClips(), video=VideoOptions(**option)).accept()

@@ -4,6 +4,7 @@ import dataclasses
 import shutil
 from fractions import Fraction
 from types import SimpleNamespace
+from unittest.mock import ANY
 
 import av
 import numpy as np
@@ -85,6 +86,7 @@ def test_what_is_given_to_upscale_reaches_the_job(video, tmp_path, monkeypatch):
     loaded, asked, done = [], [], []
     monkeypatch.setattr(api, "load_upscaler", lambda *words, **named: loaded.append((words, named)) or "the model")
     monkeypatch.setattr(api, "plan_run", lambda order: asked.append(order) or ("the plan", None))
+    monkeypatch.setattr(api, "deciding_factor", lambda _: 3)
     monkeypatch.setattr(api, "resumed_backend", lambda *_: {})
     monkeypatch.setattr(api, "upscale_planned", lambda *words, **named: done.append((words, named)) or "the result")
     images, how, options = UpscaleOptions(strength=0.4), Encoding("x265"), VideoOptions(temporal="off")
@@ -102,7 +104,7 @@ def test_what_is_given_to_upscale_reaches_the_job(video, tmp_path, monkeypatch):
     assert words == ("lite", expected)
     assert named.items() >= {"device": "cpu", "precision": "bf16", "report": progress}.items()
     assert asked == [Order(video, tmp_path / "out.mkv", 3.0, how, options, overwrite=True, restart=True)]
-    named = {"progress": progress, "planned": progress}
+    named = {"progress": progress, "planned": progress, "keep": ANY}
     assert done == [(("the plan", "the model", None), named)]
 
 
