@@ -14,9 +14,10 @@ from functools import cache
 from numbers import Real
 from os import PathLike
 from types import NoneType, UnionType
-from typing import Any, Literal, NamedTuple, TypeVar, Union, cast, get_args, get_origin
+from typing import Any, Literal, TypeVar, Union, cast, get_args, get_origin
 
 from image_core.arguments import is_of_kind
+from image_core.needs import Need
 
 T = TypeVar("T")
 Kind = Literal["bool", "number", "choice", "text"]
@@ -31,22 +32,6 @@ TEMPORAL = "Temporal consistency"
 ENCODING = "Encoding"
 LOADING = "Speed and memory"
 UNCERTAINTY = "Uncertainty"
-
-
-class Need(NamedTuple):
-    """Say what an option needs of a model.
-
-    capability: an attribute of `Capabilities`. reason: may name {model.name}, {flag} and {value}.
-    otherwise: what a model without it does. only: the values that need it; empty is all but the default.
-    """
-
-    capability: str
-    reason: str
-    otherwise: Literal["refuse", "note"] = "refuse"
-    only: tuple[Any, ...] = ()
-
-    def when(self, *values: Any) -> "Need":
-        return self._replace(only=values)
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -229,8 +214,7 @@ def specs_of(owner: type) -> tuple[OptionSpec, ...]:
             "auto": "auto" in (*words, *choices), "choices": choices, "label": one.name.replace("_", " ").capitalize(),
             "flag": f"--{one.name.replace('_', '-')}", "before": default, "images": getattr(owner, "for_images", False),
         }  # fmt: skip
-        needs_latent = any(need.capability == "has_latent" for need in facts.get("needs", ()))
-        derived["diffusion"] = needs_latent and derived["images"]
+        derived["diffusion"] = derived["images"] and any(need.is_latent for need in facts.get("needs", ()))
         specs.append(OptionSpec(name=one.name, owner=owner, default=default, **(derived | facts)))
     return tuple(specs)
 

@@ -33,11 +33,11 @@ NO_STRENGTH = {"strength": 0}
 TAGGING = ("tags", "tags+text")
 
 
-def control(help: str) -> Control:
+def control(name: str, help: str) -> Control:
     """Return the field of a restoration control; releases without it removed nothing."""
     return option(
         "auto", help=help, range=(0, 1), group=RESTORATION, short_help=True, per_scene=True, before=0.0,
-        needs=(needs.CONTROL,),
+        needs=(needs.need_control(name),),
     )  # fmt: skip
 
 
@@ -128,12 +128,12 @@ class UpscaleOptions:
         needs=(needs.LATENT.when(*TAGGING), needs.TAGGER.when(*TAGGING), needs.TEXT),
     )
     denoise: Control = control(
-        "Noise to remove; 0 keeps film grain, auto estimates the amount from the source. "
+        "denoise", "Noise to remove; 0 keeps film grain, auto estimates the amount from the source. "
         "With lite-x2-fast and the faithful models, auto is 0."
     )
-    deblur: Control = control("Blur to remove.")
-    dehalo: Control = control("Sharpening halos to remove.")
-    deblock: Control = control("Blocks and ringing to remove.")
+    deblur: Control = control("deblur", "Blur to remove.")
+    dehalo: Control = control("dehalo", "Sharpening halos to remove.")
+    deblock: Control = control("deblock", "Blocks and ringing to remove.")
     prefilter: Converted[str | None, AnyPath] = option(
         None, help="A model that runs before --model. lite-x2 restores the source, takes --denoise and the other "
         "controls, and leaves only fine detail to --model. The result of an x1 model replaces the source.",
@@ -251,11 +251,8 @@ def diffusion_settings(options: UpscaleOptions) -> list[str]:
 def list_latent_flags(options: object) -> list[str]:
     """Return the flags of those values of a dataclass of options that only a model with a latent takes."""
     owner: type = type(options)
-    return [
-        spec.flag
-        for spec in specs_of(owner)
-        if any(need.capability == needs.LATENT.capability for need in spec.list_needs(getattr(options, spec.name)))
-    ]
+    values = ((spec, getattr(options, spec.name)) for spec in specs_of(owner))
+    return [spec.flag for spec, value in values if any(need.is_latent for need in spec.list_needs(value))]
 
 
 def with_defaults(options: UpscaleOptions, defaults: Mapping[str, float] | None) -> UpscaleOptions:

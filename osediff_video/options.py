@@ -96,7 +96,7 @@ class VideoOptions:
     )
     temporal: Temporal = option(
         "pixel", help="Flicker reduction: pixel averages the model's results along the optical flow; latent also "
-        "blends inside the model (slower).", group=TEMPORAL, needs=(needs.LATENT.when("latent"),),
+        "blends inside the model (slower).", group=TEMPORAL, needs=(needs.LATENT_BLEND,),
     )
     temporal_strength: float = option(
         0.7, help="Amount of flicker reduction: the weight of neighbouring frames in --temporal.",

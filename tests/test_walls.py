@@ -144,7 +144,7 @@ def imported_modules(path):
 
 CORE_LAYERS = [
     "arguments callbacks errors remarks option_spec needs options capabilities images color storage kinds controls "
-    "step compat.former compat.bundles",
+    "objections step compat.former compat.bundles",
     "device bundle architecture autoencoder generator pisa_sr unets lora perceptual models.identity",
     "kernel prompts seedvr2",
     "local_strength compact.doubler compact.shape compact.estimator compact.weights engines.interface",

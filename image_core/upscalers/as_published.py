@@ -20,7 +20,6 @@ from PIL import Image
 from torch import Tensor
 
 from image_core.autoencoder import LATENT_PX
-from image_core.capabilities import require
 from image_core.color import fix_plane_colors
 from image_core.device.memory import Workload
 from image_core.device.transfer import download_images
@@ -31,6 +30,7 @@ from image_core.engines.unet_tiles import predict_noise_in_tiles
 from image_core.generator import Unsure
 from image_core.images import ImageArray, Values, to_eight_bit, to_tensor
 from image_core.needs import OSEDIFF, TAGGER
+from image_core.objections import require
 from image_core.options import AsPublished
 from image_core.prompts.prompter import Prompter
 from image_core.upscalers.interface import Upscaler

@@ -7,7 +7,6 @@ from functools import cache, partial
 from typing import Any, cast
 
 from image_core.arguments import AnyPath, check_arguments
-from image_core.capabilities import judge_backend, judge_options, raise_refusal
 from image_core.compact.upscaler import CompactUpscaler
 from image_core.controls import Controls, is_automatic
 from image_core.device.choice import AUTOENCODER_NAMES, DTYPE_NAMES
@@ -17,6 +16,7 @@ from image_core.models.catalogue import NO_MODEL, find_model
 from image_core.models.choice import Choice, automatic_models, choose_model, runs_on_vulkan
 from image_core.models.prefilters import find_prefilters
 from image_core.models.read_capabilities import read_capabilities
+from image_core.objections import judge_backend, judge_options, raise_refusal
 from image_core.options import Engine, Precision, UpscaleOptions, with_defaults
 from image_core.remarks import Remark
 from image_core.upscalers.auto import AutoUpscaler, Candidates

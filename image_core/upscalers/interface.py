@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple, Self
 
 import numpy as np
 
-from image_core.capabilities import Capabilities, judge_options, raise_refusal, require
+from image_core.capabilities import Capabilities
 from image_core.color import ColorStats
 from image_core.controls import Controls, chosen_controls
 from image_core.device.installation import require_torch
@@ -21,6 +21,7 @@ from image_core.errors import CheckpointError, NotFiniteError
 from image_core.images import ImageArray, Region, Values, factor_between, grey_as, peak, scaled_size
 from image_core.kernel.choice import NO_KERNEL
 from image_core.needs import LATENT
+from image_core.objections import judge_options, raise_refusal, require
 from image_core.options import MAX_STRENGTH, UpscaleOptions, with_defaults
 
 if TYPE_CHECKING:

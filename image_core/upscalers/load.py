@@ -7,12 +7,12 @@ from importlib import import_module
 from typing import TYPE_CHECKING
 
 from image_core.bundle import Bundle
-from image_core.capabilities import judge_options, raise_refusal
 from image_core.device.free_memory import free_bytes
 from image_core.device.memory import attempt, empty_cache
 from image_core.engines.interface import LoadSpec
 from image_core.errors import OutOfMemoryError
 from image_core.models.read_capabilities import read_capabilities
+from image_core.objections import judge_options, raise_refusal
 from image_core.options import Engine, UpscaleOptions, with_defaults
 from image_core.upscalers.interface import Upscaler
 

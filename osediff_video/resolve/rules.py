@@ -5,11 +5,12 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 
 from image_core import needs
-from image_core.capabilities import Capabilities, Objection, describe_need, judge_backend, judge_options
+from image_core.capabilities import Capabilities
 from image_core.controls import given_controls
 from image_core.errors import CheckpointError, MediaError, OseDiffError
 from image_core.models.catalogue import find_model
 from image_core.models.faces import find_face_models
+from image_core.objections import Objection, judge_backend, judge_need, judge_options
 from image_core.options import Engine, Precision, UpscaleOptions
 from osediff_video.options import VideoOptions, list_stage_options
 from osediff_video.shots.shot_list import read_shot_list
@@ -35,18 +36,17 @@ def list_objections(model: Capabilities, job: Job, is_loaded: bool) -> Iterator[
     yield from (one for one in judge_options(model, job.options) if not (is_loaded and one.error))
     if not is_loaded:
         yield from judge_backend(model, job.options, job.precision, job.engine)
-    yield from judge_combinations(model, job)
+    yield from filter(None, judge_combinations(model, job))
     if job.video is not None:
         yield from judge_video(model, job.options, job.video)
         yield from judge_shots(model, job.options, job.video)
 
 
-def judge_combinations(model: Capabilities, job: Job) -> Iterator[Objection]:
-    if job.uncertainty and not model.has_latent:
-        yield describe_need(model, needs.LATENT, "uncertainty", "--uncertainty")
+def judge_combinations(model: Capabilities, job: Job) -> Iterator[Objection | None]:
+    if job.uncertainty:
+        yield judge_need(model, needs.LATENT, "uncertainty", "--uncertainty")
     for need in (needs.OSEDIFF, needs.TAGGER) if job.as_published else ():
-        if not model.meets(need, "as_published", True):
-            yield describe_need(model, need, "as_published", "--as-published")
+        yield judge_need(model, need, "as_published", "--as-published")
     if job.options.strength == 0 and not (model.has_first_stage and model.has_detail):  # a first stage still restores
         for name in given_controls(job.options):
             yield Objection(name, f"--{name}", "--strength is 0")

@@ -2,10 +2,12 @@
 
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
+from itertools import islice
 
 from image_core.arguments import AnyPath, check_arguments
-from image_core.capabilities import Capabilities, Objection, describe_need
+from image_core.capabilities import Capabilities
 from image_core.controls import USUAL_DENOISE
+from image_core.objections import Objection, judge_need
 from image_core.options import UpscaleOptions
 from osediff_video.options import VideoOptions, option_specs
 from osediff_video.plan import VideoPlan
@@ -72,8 +74,5 @@ def chosen_model(
 def list_lacking(model: Capabilities) -> Iterator[Objection]:
     """Yield an objection for each option of which the model has no use."""
     for spec in option_specs():
-        for need in spec.needs:
-            leaves_values = need.capability in ("max_strength", "prompts", "uses_prefilter") or spec.name == "temporal"
-            if not leaves_values and not model.meets(need, spec.name, None):
-                yield describe_need(model, need, spec.name, spec.flag)
-                break
+        objections = (judge_need(model, need, spec.name, spec.flag) for need in spec.needs if not need.by_value)
+        yield from islice(filter(None, objections), 1)

@@ -10,10 +10,10 @@ from typing import cast
 import numpy as np
 
 from image_core.arguments import AnyPath, check_arguments
-from image_core.capabilities import require
 from image_core.errors import MediaError
 from image_core.images import ImageArray
 from image_core.needs import LATENT
+from image_core.objections import require
 from image_core.options import MAX_SCALE, UpscaleOptions, check_range
 from image_core.upscalers.interface import Request, Upscaler
 from osediff_video.api import as_path, load_upscaler
