@@ -34,7 +34,7 @@ def need_control(name: str) -> Need:
 
 LATENT = Need(
     lambda model, _: model.has_latent,
-    "{model.name} does not support {flag}, which needs a model with a latent, such as lite",
+    "{model.name} does not support {flag}, which needs a model with a latent, such as lite; leave it out",
 )
 LATENT_BLEND = LATENT._replace(only=("latent",), by_value=True)
 FIDELITY = Need(

@@ -56,9 +56,7 @@ if TYPE_CHECKING:
 
     __version__: str
 
-__all__ = [
-    "MADE_EARLIER",
-    "MADE_NOW",
+__all__ = [  # noqa: RUF022 - in the order of `sorted`
     "AsPublished",
     "CheckpointError",
     "ChosenModel",
@@ -70,6 +68,8 @@ __all__ = [
     "ImageError",
     "ImagePlan",
     "Listener",
+    "MADE_EARLIER",
+    "MADE_NOW",
     "MediaError",
     "ModelCache",
     "ModelInfo",

@@ -17,7 +17,7 @@ from cli.main import cli
 from cli.web_ui.queue import read_entry
 from image_core.compat.former_modules import FORMER_MODULES
 from image_core.models.catalogue import ALIASES, find_model
-from osediff_video import Damage, VideoOptions
+from osediff_video import MADE_EARLIER, Damage, VideoOptions
 from osediff_video.resolve.job import resolve_job
 from osediff_video.workflow.restore.settings import Settings
 from tests.releases.list_offers import NOT_REPORTED, commands, positions, public_names, recipe_words, reported
@@ -64,7 +64,7 @@ def test_every_word_of_a_recipe_is_read(offers):
 @pytest.mark.integration
 def test_reports_keep_their_names(offers):
     controls = Damage((0, 0, 0, 0)).controls()  # `probe` prints these as the library names them
-    assert set(offers["reported"]) - NOT_REPORTED <= reported(ROOT / "cli") | controls.keys()
+    assert set(offers["reported"]) - NOT_REPORTED <= reported(ROOT / "cli") | {*controls, MADE_EARLIER}
 
 
 def test_every_model_has_a_successor(offers):

@@ -114,8 +114,8 @@ from osediff_video.farm import batch, worker
 from osediff_video.options import Order
 one = worker.Worker(worker.ModelChoice("auto", UpscaleOptions(), "cpu", "auto", cores=1, factor=2), {str(tmp_path)!r})
 assert "torch" not in one.load(None)
-task = worker.Task(Order(Path({str(source)!r}), Path("out.mkv"), 4, Encoding(), VideoOptions(size="128x96")))
-*_, record = one.make(task, one.first_pass(task), 0)
+video = worker.RemoteVideo(Order(Path({str(source)!r}), Path("out.mkv"), 4, Encoding(), VideoOptions(size="128x96")))
+*_, record = one.make(video, one.first_pass(video), 0)
 assert len(record["order"]) == 6""")
     assert "torch" not in modules
 

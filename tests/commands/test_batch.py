@@ -274,7 +274,8 @@ def test_advice_for_one_file_is_a_command_for_that_file(family):
 def test_a_damaged_record_loses_nothing(family, damage):
     write_photo(family / "a.jpg")
     (first,) = restore(family, "out", model="fast").items
-    before = first.target.read_bytes()
+    before = first.target.read_bytes() + b"edited"
+    first.target.write_bytes(before)
     (record,) = Path("out/.report").glob("*-record.json")
     if damage == "types":
         damage = json.dumps(dict.fromkeys(json.loads(record.read_text()), 1)).encode()

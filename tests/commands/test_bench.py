@@ -180,6 +180,7 @@ def test_the_command_hands_on_what_was_asked(video, monkeypatch):
     assert "--tune measures by itself" in run("bench", video, "--tune", code=2)
 
 
+@pytest.mark.slow
 def test_a_real_measurement(tmp_path, monkeypatch):
     """At a sixteenth of the usual size."""
     for module in (parts, tune):

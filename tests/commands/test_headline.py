@@ -80,12 +80,11 @@ def test_more_than_4k_is_said_first(tmp_path, capsys):
 def test_probe_estimates_time_and_size_on_request_and_leaves_nothing(tmp_path, monkeypatch):
     from tests.support.plain_resize import PlainResize
 
-    monkeypatch.setattr("cli.probe.build_upscaler", lambda *_, **__: PlainResize(2))
+    monkeypatch.setattr("osediff_video.api.load_upscaler", lambda *_, **__: PlainResize(2))
     monkeypatch.setattr("osediff_video.workflow.preview.STEADY_S", 0)
     source = write_video(tmp_path / "in.mp4", [512 * n for n in range(100)], size=(64, 96))
     words = [source, "--scale", "2", "--temporal", "off"]
     estimate = json.loads(run("probe", *words, "--estimate", "--json"))["estimate"]
     assert list(tmp_path.iterdir()) == [source] and estimate["seconds"] > 0 and estimate["sample_frames"] == 10
-    monkeypatch.setattr("osediff_video.api.load_upscaler", lambda *_, **__: PlainResize(2))
     run("upscale", *words)
     assert estimate["bytes"] == pytest.approx((tmp_path / "in_x2.mp4").stat().st_size, rel=0.25)

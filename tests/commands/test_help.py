@@ -120,13 +120,8 @@ def test_preview_takes_what_upscale_takes_and_means_it(video, tmp_path, monkeypa
     seen = []
     from osediff_video.workflow import preview as sample
 
-    upscale = sample.upscale_video
-
-    def watched(source, target, upscaler, encoding, options, **rest):
-        seen.append(options)
-        return upscale(source, target, upscaler, encoding, options, **rest)
-
-    monkeypatch.setattr(sample, "upscale_video", watched)
+    plan_run = sample.plan_run
+    monkeypatch.setattr(sample, "plan_run", lambda order: seen.append(order.options) or plan_run(order))
     words = ["--at", "1", "--seconds", "0.2", "--temporal", "off", "--deinterlace", "off", "--cuts", "off"]
     run("preview", video, "-o", tmp_path / "a.mp4", "--scale", "2", *words)
     start, end = Fraction(1), Fraction(1) + Fraction(0.2)

@@ -10,8 +10,10 @@ from pathlib import Path
 
 import numpy as np
 import pytest
+from click.testing import CliRunner
 
 from cli.jobs.progress import VideoPrinter
+from cli.main import cli
 from image_core.remarks import Remark
 from osediff_video import Progress, VideoOptions
 from osediff_video.sources.open import open_source
@@ -74,7 +76,7 @@ def test_the_size_warning_comes_before_the_model_loads(tmp_path, monkeypatch):
 
 def test_a_default_name_with_the_wrong_factor_stays_and_gets_a_hint(tape):
     words = ["probe", tape, "--preset-file", "phone", "--model", "none"]
-    assert json.loads(run(*words, "--json"))["target"].endswith("tape_x2.mkv")
+    assert json.loads(CliRunner().invoke(cli, [*map(str, words), "--json"]).stdout)["target"].endswith("tape_x2.mkv")
     assert "--size auto" in run(*words)
     for more in (["--scale", 2], ["--size", "auto"], ["-o", tape.with_name("mine_x2.mp4")]):
         assert "--size auto" not in run(*words, *more)

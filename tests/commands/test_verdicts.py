@@ -167,8 +167,8 @@ def check_web_ui(model, settings, refusal, notes):
     controls = {"model": install(model), "size": "x2", "name": "out.mkv", control_name(name): value}
     file = {"source": "in.mkv", "controls": controls}
     for look in (lambda: actions.look("in.mkv", controls_from(controls)), lambda: WebPlanner(actions).look(file)):
-        if name == "strength":
-            assert look().task.options.strength == min(value, chosen.max_strength)
+        if name == "strength" and value > chosen.max_strength:  # the slider ends there
+            assert look().task.options.strength == chosen.max_strength
         elif name in chosen.lacks:
             shown = look().disabled[control_name(name)]
             assert shown.removeprefix("Not available: ").rstrip(".") in reworded(refusal or notes[0])
@@ -197,26 +197,16 @@ def test_every_kind_is_tried():
 
 @pytest.mark.integration
 @pytest.mark.usefixtures("job")
-@pytest.mark.parametrize("settings", SETTINGS, ids=str)
-def test_all_front_ends_agree(models, settings):  # noqa: F811
-    """`.ci/run` takes every third kind for each option, and `.ci/release` all."""
-    for model in list(models.values())[SETTINGS.index(settings) % 3 :: 3]:
-        compare_front_ends(model, settings)
-
-
-@pytest.mark.slow
-@pytest.mark.usefixtures("job")
+@pytest.mark.sample(53)  # this count reaches every option and every kind
 @pytest.mark.parametrize("kind", KIND_NAMES)
-def test_all_front_ends_agree_on_every_kind(models, kind):  # noqa: F811
-    for settings in SETTINGS:
-        compare_front_ends(models[kind], settings)
-
-
-def compare_front_ends(model, settings):
-    verdicts = collect_verdicts(model, settings)
-    expected = verdicts["upscale"]
-    assert {name: verdict for name, verdict in verdicts.items() if verdict != expected} == {}, (model, expected)
-    check_web_ui(model, settings, *expected)
+@pytest.mark.parametrize("settings", SETTINGS, ids=str)
+def test_all_front_ends_agree(models, kind, settings):  # noqa: F811
+    verdicts = collect_verdicts(models[kind], settings)
+    expected = dict.fromkeys(verdicts, verdicts["upscale"])
+    if kind == "seedvr2" and "prefilter" in settings:  # which it refuses only for a video
+        expected |= {name: (None, []) for name in verdicts if "image" in name or ".png" in name}
+    assert verdicts == expected
+    check_web_ui(models[kind], settings, *verdicts["upscale"])
 
 
 @pytest.mark.parametrize(

@@ -26,7 +26,7 @@ from tests.support.plain_resize import PlainResize
 
 pytestmark = pytest.mark.integration
 
-CHOICE = ModelChoice("tiny", UpscaleOptions(scale=2), "cpu", "fp32")
+CHOICE = ModelChoice("lite", UpscaleOptions(scale=2), "cpu", "fp32")
 TWO = FarmOptions(workers=2)
 QUICK = VideoOptions(temporal="off")
 """The blend over segments is tested with stretches; here it is who makes them."""

@@ -166,6 +166,7 @@ EMPTY = {
 
 
 @pytest.mark.parametrize("name", EMPTY)
+@pytest.mark.sample(3)
 def test_the_guard_brings_back_no_speckles(tmp_path, name):
     frames = EMPTY[name]()
     change = restored(tmp_path, frames) - restored(tmp_path, frames, guard=False)

@@ -40,6 +40,7 @@ def test_the_names_of_openvino_still_run(engine, precision, expected):
         "lite 515f9b635f9c01ca float32 openvino-int8 2026.2.0",
     ],
 )
+@pytest.mark.sample(1)
 def test_a_job_that_openvino_began_goes_on(model, tmp_path):
     def stop(progress):
         if progress.frames == 25:

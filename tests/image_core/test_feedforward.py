@@ -33,6 +33,7 @@ def bindings():
 
 
 @pytest.mark.parametrize("name", NETWORKS)
+@pytest.mark.sample(2)
 def test_every_library_size_and_thread_count_gives_the_image_of_torch(name):
     own = NETWORKS[name]()
     network = TorchNetwork(own.state_dict(), name)

@@ -46,6 +46,7 @@ def psnr(images, truth):
 
 
 @pytest.mark.parametrize(("first", "flag"), [("tff", None), ("bff", None), ("bff", "bff"), ("bff", "tff")])
+@pytest.mark.sample(2)
 def test_each_field_becomes_an_image_at_its_time(tmp_path, first, flag):
     truth = moments(80)
     source = write_woven(tmp_path / "in.mkv", as_video(truth, first), PAL, flag)

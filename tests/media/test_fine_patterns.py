@@ -89,6 +89,7 @@ PROGRESSIVE = {
 @pytest.mark.pairwise
 @pytest.mark.parametrize(("fps", "codec"), [(25, "libx264"), (60, "ffv1"), (30, "mpeg4")])
 @pytest.mark.parametrize("name", PROGRESSIVE)
+@pytest.mark.sample(18)
 def test_fine_patterns_are_left_alone(tmp_path, name, fps, codec):
     assert is_untouched(write(tmp_path / "in.mkv", PROGRESSIVE[name](), fps, codec))
 
@@ -128,6 +129,7 @@ def plan_as_released(source, target, decision, **options):
 @pytest.mark.pairwise
 @pytest.mark.parametrize("is_split", [False, True])
 @pytest.mark.parametrize("decision", AS_BEGUN)
+@pytest.mark.sample(2)
 def test_a_job_of_a_release_goes_on_with_the_frame_times_that_it_began_with(tmp_path, decision, is_split):
     source, target = write(tmp_path / "in.mkv", slats("sway"), 30), tmp_path / "out.mkv"
     begun = open_source(source, VideoOptions(deinterlace=decision))[0]

@@ -64,6 +64,7 @@ def stop(progress):
         raise KeyboardInterrupt
 
 
+@pytest.mark.slow
 def test_a_job_keeps_the_default_preset_and_crf_that_it_began_with(tmp_path, monkeypatch):
     source = write_video(tmp_path / "in.mkv", [512 * n for n in range(125)], size=(16, 16))
     with monkeypatch.context() as before:

@@ -131,6 +131,7 @@ def check_part(source: Path, suffix: str, start_s: Fraction = START_S, end_s: Fr
 @pytest.mark.pairwise
 @pytest.mark.parametrize(("container", "codec"), PAIRS)
 @pytest.mark.parametrize("suffix", [".mp4", ".mkv", ".mov", ".webm", ".ts"])
+@pytest.mark.sample(30)
 def test_a_part_keeps_its_audio_in_sync(tmp_path, container, codec, suffix):
     check_part(write_source(tmp_path / f"in{container}", codec), suffix)
 
@@ -147,6 +148,7 @@ def test_one_end_alone_keeps_the_audio_in_sync(tmp_path, start_s, end_s):
 
 
 @pytest.mark.parametrize(("codec", "suffix"), [("aac", ".mp4"), ("libopus", ".mkv"), ("aac", ".webm")])
+@pytest.mark.sample(1)
 def test_scattered_timestamps_of_the_source_are_no_offset(tmp_path, codec, suffix):
     source = write_source(tmp_path / "in.mkv", codec, scatter_s=0.015)
     for tenths in range(3, 12):

@@ -85,6 +85,7 @@ def test_videos_of_phones_and_camcorders(tmp_path, suffix):
         pytest.param("data/video/io", True, marks=pytest.mark.slow),
     ],
 )
+@pytest.mark.sample(2)
 def test_the_shared_files(shared, tmp_path, folder, is_large):
     sources = [path for path in list_sources([shared / folder]) if (path.stat().st_size > LARGE_BYTES) == is_large]
     assert_nothing_is_silent(compare_files(sources, tmp_path))

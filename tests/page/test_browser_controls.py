@@ -88,9 +88,8 @@ def test_a_control_that_does_not_apply_is_disabled_with_the_reason(page, films):
     assert offered.all_text_contents() == ["cleaner.pth"]
     control(page, "Sharpening").fill("0.4")
     control(page, "Model").select_option(label="mine.pth")
-    shown_in(
-        page.locator(".reason:visible"), "Not available: mine.pth has no control", LONG_MS
-    )  # before a file is open
+    reason = "Not available: mine.pth has no control Sharpening."
+    shown_in(page.locator(".reason:visible"), reason, LONG_MS)  # before a file is open
     open_source(page, "clip.mp4")
     assert control(page, "Sharpening").is_disabled() and button(page, "Auto noise removal").is_disabled()
     assert page.locator("#restore").is_enabled() and "--deblur" not in page.locator("#command").input_value()

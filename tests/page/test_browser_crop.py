@@ -100,6 +100,7 @@ def test_draw_starts_from_the_whole_frame_and_takes_a_finger(chromium, served):
 
 
 @pytest.mark.parametrize("crop", ["auto", "80x48+40+24"])
+@pytest.mark.sample(1)
 def test_a_cropped_job_lies_on_the_same_part_of_its_source(page, crop):
     open_source(page, "bars.mp4")
     control(page, "File name").fill(name := f"cropped {crop}.mp4")

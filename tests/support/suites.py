@@ -33,14 +33,25 @@ def pytest_configure(config):
 @pytest.hookimpl(tryfirst=True)
 def pytest_collection_modifyitems(items):
     """Leave most cases of a grid to the slow suite."""
+    for grid in group_cases(items, "pairwise"):
+        keep_cases(grid, choose_pairwise([item.callspec.params for item in grid]))
+    for grid in group_cases([item for item in items if not item.get_closest_marker("slow")], "sample"):
+        [count] = grid[0].get_closest_marker("sample").args
+        keep_cases(grid, {len(grid) * number // count for number in range(count)})
+
+
+def group_cases(items, marker):
+    """Return the cases of each test that has a marker."""
     grids = defaultdict(list)
     for item in items:
-        if item.get_closest_marker("pairwise"):
+        if item.get_closest_marker(marker):
             grids[item.nodeid.partition("[")[0]].append(item)
-    for grid in grids.values():
-        chosen = choose_pairwise([item.callspec.params for item in grid])
-        for item in (item for index, item in enumerate(grid) if index not in chosen):
-            item.add_marker("slow")
+    return grids.values()
+
+
+def keep_cases(grid, chosen):
+    for item in (item for index, item in enumerate(grid) if index not in chosen):
+        item.add_marker("slow")
 
 
 @pytest.hookimpl(wrapper=True)

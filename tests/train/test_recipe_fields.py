@@ -105,6 +105,7 @@ def learn(places):
 
 
 @pytest.mark.parametrize("field", LEARNT)
+@pytest.mark.sample(16)
 def test_the_field_decides_what_is_learnt(field, learn):
     both, tried = LEARNT[field]
     assert tried.startswith(field + "=") and not same(learn(*both), learn(*both, tried))

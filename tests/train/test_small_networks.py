@@ -23,6 +23,7 @@ def material(tmp_path_factory):
 
 
 @pytest.mark.integration
+@pytest.mark.slow
 def test_the_detector_learns_where_print_is(material, tmp_path):
     small_print.main([str(material), str(material), str(tmp_path / "out"), "--pages", "30", "--steps", "200"])
     network, rng = DetectorNetwork(small_print.TEXT).requires_grad_(False), np.random.default_rng(1)

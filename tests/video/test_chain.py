@@ -138,6 +138,7 @@ def by_workers(target, words):
     range(5, 10),
     gating=["deinterlaced", "cascade", "regions", "statistics after a prefilter", "a scene's settings alone"],
 )
+@pytest.mark.sample(2)
 def test_a_split_job_gives_the_bits_of_a_whole_run(words, tmp_path):
     assert by_segments(tmp_path / "split.mkv", words) == in_one_run(tmp_path / "whole.mkv", words)
 

@@ -210,6 +210,7 @@ def test_a_split_job_gives_the_bits_of_a_whole_run(words, tmp_path):
     check_split(job, tmp_path)
 
 
+@pytest.mark.slow
 def test_a_split_loop_in_slow_motion_gives_the_bits_of_a_whole_run(tmp_path):
     source = write_loop(tmp_path / "in.gif", [round(8 * np.sin(n * np.pi / 5 + 0.3)) for n in range(50)], loop=0)
     check_split([source, "--model", "lite-x2", "--slow-motion", 1.5, "--codec", "ffv1"], tmp_path)

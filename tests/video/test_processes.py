@@ -179,6 +179,7 @@ upscale(*sys.argv[1:], scale=2, encoding=Encoding("ffv1"), progress=pause)
 
 @integration
 @pytest.mark.parametrize("is_shared", [False, True])
+@pytest.mark.sample(1)
 def test_a_paused_and_killed_job_keeps_segments_after_a_gap(is_shared, source, tmp_path, monkeypatch):
     target = tmp_path / "out.mkv"
     with subprocess.Popen([sys.executable, "-c", PAUSING, source, target], stdout=subprocess.PIPE) as parent:

@@ -1,6 +1,7 @@
 """`--restore-color` undoes fading, and leaves everything else alone."""
 
 import json
+from pathlib import Path
 
 import numpy as np
 import pytest
@@ -223,6 +224,7 @@ def test_a_spliced_reel_has_one_correction_in_each_scene(spliced):
 @pytest.mark.integration
 @pytest.mark.usefixtures("spliced")
 @pytest.mark.parametrize("run", [by_segments, killed_and_resumed, pytest.param(by_workers, marks=pytest.mark.slow)])
+@pytest.mark.sample(1)
 def test_every_kind_of_run_gives_the_same_bits(run, tmp_path):
     words = ["--restore-color", "--dedot", "--chroma-shift", "-1.5,1"]
     assert run(tmp_path / "parts.mkv", words) == in_one_run(tmp_path / "whole.mkv", words)
@@ -238,7 +240,8 @@ def test_files_arrays_and_a_stream_of_two_frames_agree(tmp_path):
 
 @pytest.mark.integration
 @pytest.mark.parametrize("option", ["restore_color", "faces"])
-def test_hdr_is_refused_before_the_work(option, shared, tmp_path):
+def test_hdr_is_refused_before_the_work(option, shared, tmp_path, monkeypatch):
+    monkeypatch.setattr("image_core.models.faces.find_file", Path)
     with pytest.raises(MediaError, match="this is HDR"):
         upscale(shared / "cases/hdr10.mkv", tmp_path / "out.mkv", options=UpscaleOptions(2, **{option: True}))
     assert not list(tmp_path.iterdir())

@@ -17,7 +17,7 @@ def source(tmp_path):
     with av.open(tmp_path / "in.mp4", "w") as container:
         stream = container.add_stream("libx264", 25, width=48, height=32, options={"crf": "10"})
         stream.set_display_rotation(90)
-        for _ in range(3):
+        for _ in range(25):
             container.mux(stream.encode(av.VideoFrame.from_ndarray(sample_image(0, 32, 48))))
         container.mux(stream.encode())
     return tmp_path / "in.mp4"

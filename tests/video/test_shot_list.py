@@ -229,7 +229,7 @@ def test_what_the_file_says_is_part_of_the_job(video, generator):
         ("[[shot]]\nstart = -1", "expected a time"),
         ("[[shot]]\nnumber = 1\nstrength = 3", "table 1: strength must be from 0 to 2"),
         ("[[shot]]\nnumber = 1\nguidance = nan", "guidance must be from 1"),
-        ("[[shot]]\nnumber = 1\ntemporal_strength = 1", "temporal_strength must be between"),
+        ("[[shot]]\nnumber = 1\ntemporal_strength = 1", "temporal_strength must be above 0"),
         ('[[shot]]\nnumber = 1\ncolor_fix = "x"', "color_fix must be one of"),
         ("[[shot]]\nnumber = 1\n[[shot]]\nnumber = 1", "two tables have the number 1"),
         ("[[shot]]\nstart = 0\n[[shot]]\nstart = 0.0", "two tables have the start 0"),

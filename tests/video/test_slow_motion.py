@@ -75,6 +75,7 @@ def test_a_factor_of_one_changes_no_packet(codec):
 
 @integration
 @pytest.mark.parametrize(("name", "factor", "start"), [("out.mkv", 3, 0), ("out.mp4", 2.5, 0), ("out.mp4", 2, 0.6)])
+@pytest.mark.sample(1)
 def test_all_streams_follow(name, factor, start, tmp_path):
     source = write_rich(tmp_path / "in.mkv")
     target = interpolated(source, None, name, slow_motion=factor, start_s=str(start))
