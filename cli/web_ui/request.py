@@ -117,6 +117,7 @@ class Request:
         return replace(
             self,
             crf=None if "crf" in names else self.crf,
+            prefilter=None if "prefilter" in names else self.prefilter,
             restoration={name: value for name, value in self.restoration.items() if name not in names},
             options={name: value for name, value in self.options.items() if name not in names},
         )
