@@ -363,10 +363,13 @@ def option_specs() -> tuple[OptionSpec, ...]:
     return specs_of(UpscaleOptions) + specs_of(VideoOptions) + specs_of(Encoding)
 
 
+STAGE_OPTIONS = [spec for spec in specs_of(VideoOptions) + specs_of(UpscaleOptions) if spec.stage]
+
+
 def list_stage_options(*settings: UpscaleOptions | VideoOptions) -> list[OptionSpec]:
     """Return the options that turn on a stage in these settings."""
     values = {name: value for one in settings for name, value in vars(one).items()}
-    return [spec for spec in specs_of(VideoOptions) + specs_of(UpscaleOptions) if spec.stage and values.get(spec.name)]
+    return [spec for spec in STAGE_OPTIONS if values.get(spec.name)]
 
 
 if not TYPE_CHECKING:  # which would accept any name

@@ -4,7 +4,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 
 from image_core.models.catalogue import BEST
-from osediff_video.options import VideoOptions, list_stage_options
+from osediff_video.options import list_stage_options
 from osediff_video.parsing import AUTO_SHIFT
 from osediff_video.workflow.batch.planning import Opened
 from osediff_video.workflow.batch.task import Outcome
@@ -25,9 +25,9 @@ class Choice:
     def list_steps(self) -> list[str]:
         """Return the steps, with those of the stages that are turned on."""
         settings = self.settings
-        video = settings.video if self.opened else VideoOptions()
-        steps = [*self.steps, "crop"] if video.crop else list(self.steps)
-        for spec in list_stage_options(video, settings.image):
+        video = settings.video
+        steps = [*self.steps, "crop"] if self.opened and video.crop else list(self.steps)
+        for spec in (spec for spec in list_stage_options(video, settings.image) if self.opened or spec.images):
             is_measured = spec.name == "chroma_shift" and video.chroma_shift == AUTO_SHIFT  # only by the job
             steps.append(f"{spec.stage} if it is shifted" if is_measured else spec.stage)
         return steps
