@@ -53,6 +53,8 @@ def check_arguments(function: Function) -> Function:
 
 
 def check_argument(name: str, value: Any, annotation: Any) -> None:
+    if type(value) is annotation:  # the usual case, which a plan of many files repeats
+        return
     members = get_args(annotation) if get_origin(annotation) in (Union, UnionType) else (annotation,)
     if get_origin(annotation) is Literal:
         if not (isinstance(value, str) and value in get_args(annotation)):

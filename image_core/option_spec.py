@@ -160,7 +160,8 @@ class OptionSpec:
             return is_of_kind(value, float) or (self.auto and isinstance(value, str) and value == "auto")
         if isinstance(self.default, Mapping):
             return isinstance(value, Mapping)
-        return isinstance(value, str | PathLike) or (self.convert is not None and is_of_kind(value, float))
+        takes_numbers = self.convert is not None or int in get_args(self._annotation)
+        return isinstance(value, str | PathLike) or (takes_numbers and is_of_kind(value, float))
 
     def _read_switch(self, value: Any) -> Any:
         if self.bare is None or not isinstance(value, bool):
@@ -170,7 +171,11 @@ class OptionSpec:
     @property
     def _holds_text(self) -> bool:
         """Return whether the field is a string, as which a number has to be converted too."""
-        return any(one.name == self.name and one.type in (str, str | None) for one in fields(self.owner))
+        return self._annotation in (str, str | None)
+
+    @property
+    def _annotation(self) -> Any:
+        return cast(Any, self.owner).__dataclass_fields__[self.name].type
 
     @property
     def _range_words(self) -> str:

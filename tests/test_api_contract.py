@@ -50,6 +50,25 @@ def test_a_word_is_no_switch_and_no_number(given):
         osediff_video.upscale("in.mkv", **given)
 
 
+def test_tasks_and_methods_name_a_wrong_type_too():
+    for name, call in (
+        ("source", lambda: Task("in.mkv", Path("out.mkv"))),
+        ("task", lambda: Runner().run("in.mkv")),
+        ("item", lambda: osediff_video.Restorer("out").plan("in.mkv")),
+    ):
+        with pytest.raises(TypeError, match=f"^{name}: expected"):
+            call()
+
+
+def test_fields_take_every_type_that_they_are_annotated_with():
+    assert Encoding(bitrate=2_000_000).bitrate_for("libx264") == 2_000_000
+    assert UpscaleOptions(prefilter=Path("a.pth"), faces=True) == UpscaleOptions(prefilter="a.pth", faces="auto")
+    given = VideoOptions(size=720, start_s=0.04, fps=12.5, interpolate=60, slow_motion=2, shots=Path("a.toml"))
+    assert given == VideoOptions(
+        size="720", start_s="0.04", fps="25/2", interpolate="60", slow_motion="2", shots="a.toml"
+    )
+
+
 def test_an_excluded_bound_is_named_as_such():
     with pytest.raises(ValueError, match="temporal_strength must be above 0 and below 1, got 1"):
         VideoOptions(temporal_strength=1)

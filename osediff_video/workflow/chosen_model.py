@@ -22,10 +22,11 @@ class ChosenModel:
     name: its own name, such as "lite-x2" for "auto".
     lacks: names of the options that it refuses or ignores, whatever their value.
     controls: the values of its restoration controls at auto where no damage is estimated.
-    notes: sentences on why a better model does not run, and on given options that have no effect.
+    notes: sentences on why a better model does not run.
     max_strength: the highest `strength` that it takes.
     refusals: why the job cannot run with the given options; `upscale` raises the first.
     reasons: a sentence for each name in `lacks`.
+    ignored: sentences on the given options that have no effect.
     """
 
     name: str
@@ -35,6 +36,7 @@ class ChosenModel:
     max_strength: float = 1.0
     refusals: tuple[str, ...] = ()
     reasons: Mapping[str, str] = field(default_factory=dict)
+    ignored: tuple[str, ...] = ()
 
 
 @check_arguments
@@ -64,10 +66,11 @@ def chosen_model(
         job.capabilities.name,
         tuple(reasons),
         dict.fromkeys(controlled.config.controls, unestimated) | (controlled.config.defaults or {}),
-        (*(note.removeprefix("note: ") for note in job.passed_over), *job.notes),
+        tuple(note.removeprefix("note: ") for note in job.passed_over),
         job.capabilities.max_strength,
         tuple(map(str, job.refusals)),
         reasons,
+        job.notes,
     )
 
 

@@ -118,6 +118,7 @@ def test_in_a_renamed_folder_only_the_edited_result_moves_aside():
     invoke("image", "in.png", "two.png", "-o", "out", *QUICK, code=0)
     Path("out").rename("renamed")
     edited = edit(Path("renamed/in_x2.png"))
+    assert "no known result" in invoke("image", "in.png", "two.png", "-o", "renamed", *QUICK[:-1], code=1)
     assert "in_x2 (edited).png" in invoke("image", "in.png", "two.png", "-o", "renamed", "--dry-run", *QUICK, code=0)
     assert "in_x2 (edited).png" in invoke("image", "in.png", "two.png", "-o", "renamed", *QUICK, code=0)
     assert list_kept(Path("renamed/in_x2.png")) == [edited]

@@ -160,6 +160,7 @@ def check_web_ui(model, settings, refusal, notes):
     options, video = build_options(settings)
     chosen = osediff_video.chosen_model(None, options, model=model, video=video)
     assert chosen.refusals[:1] == ((refusal,) if refusal else ())
+    assert refusal or list(chosen.ignored) == notes
     if not settings.keys() <= offered_options().keys() - {"temporal"}:  # which only a preset sets
         return
     [(name, value)] = settings.items()

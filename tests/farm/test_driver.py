@@ -176,6 +176,13 @@ def test_workers_make_the_packets_of_one_run(run, whole, tmp_path, monkeypatch):
     assert again.results[0].already_finished
 
 
+def test_workers_keep_an_edited_result(run, whole, tmp_path):
+    run("a.mkv")
+    (tmp_path / "a.mkv").write_bytes(b"edited")
+    [result] = run("a.mkv", overwrite=True).results
+    assert (tmp_path / "a (edited).mkv").read_bytes() == b"edited" and everything(result.target) == whole
+
+
 def test_the_longest_segments_go_first_over_all_videos(run):
     order = []
 

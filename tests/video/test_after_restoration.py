@@ -124,4 +124,4 @@ def test_live_video_is_refused(chain, tmp_path):
 
 def test_a_model_with_the_restoration_does_not_restore_twice():
     assert load_upscaler("lite-x2", OPTIONS).identity == load_upscaler("lite-x2").identity
-    assert "--prefilter" in chosen_model(None, OPTIONS, model="lite-x2").notes[0]
+    assert "--prefilter" in chosen_model(None, OPTIONS, model="lite-x2").ignored[0]

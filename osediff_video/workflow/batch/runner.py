@@ -74,6 +74,7 @@ class Runner:
         except FILE_ERRORS as error:
             return describe_failure(task, error)
 
+    @check_arguments
     def plan(self, task: Task, *, estimate: bool = True) -> Outcome:
         """Return what `run` would do. Nothing is written.
 
@@ -100,6 +101,7 @@ class Runner:
             return describe_failure(task, error)
         return replace(planned, reason=checked.reason)
 
+    @check_arguments
     def run(self, task: Task) -> Outcome:
         """Make one result now, or resume it, and return the task as done, finished, skipped or failed.
 
@@ -145,6 +147,7 @@ class Runner:
         for task in tasks:
             self._report(self.plan(task))
 
+    @check_arguments
     def run_all(self, tasks: Iterable[Task]) -> None:
         """Run tasks within the hours, and report each. Raises OseDiffError if the model cannot be loaded.
 

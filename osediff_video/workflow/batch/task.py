@@ -4,6 +4,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TYPE_CHECKING, Final, Literal
 
+from image_core.arguments import check_argument
 from image_core.options import AsPublished, Draws, UpscaleOptions
 from osediff_video.encoding import Encoding
 from osediff_video.options import Order, VideoOptions
@@ -55,6 +56,10 @@ class Task:
     planned_s: float = 0.0
     derived: frozenset[str] = frozenset()
     is_named: bool = True
+
+    def __post_init__(self) -> None:
+        for name in ("source", "target", "options", "video", "encoding"):
+            check_argument(name, getattr(self, name), Task.__annotations__[name])
 
     @property
     def has_size(self) -> bool:

@@ -106,6 +106,7 @@ class Restorer:
         any_size = replace(self.asked.video, size="auto")
         return self.runner.load_model(Task(Path(), Path(), True, model, self.asked.image, any_size))
 
+    @check_arguments
     def check(self, item: RestoreItem) -> RestoreItem:
         """Return an item of `find_sources` as finished, skipped or failed if its result exists. Nothing is decoded.
 
@@ -113,6 +114,7 @@ class Restorer:
         """
         return self._check(item)[0] if item.state == "found" and item.target else item
 
+    @check_arguments
     def plan(self, item: RestoreItem, *, estimate: bool = True, quick: bool = False) -> RestoreItem:
         """Return an item of `find_sources` with its settings, or as finished, skipped or failed. Nothing is written.
 
@@ -139,6 +141,7 @@ class Restorer:
             return self._apply(item, describe_failure(checked.task, error))
         return item
 
+    @check_arguments
     def run(self, item: RestoreItem, progress: Callable[[Progress], None] | None = None) -> RestoreItem:
         """Restore a planned item, and return it as done, finished or failed.
 
@@ -177,6 +180,7 @@ class Restorer:
         self.callbacks.ended = end
         self.runner.run_all(tasks)
 
+    @check_arguments
     def build_task(self, item: RestoreItem) -> Task:
         """Return what `run` makes of a planned item, for a preview or a `Runner` of your own.
 
@@ -184,6 +188,7 @@ class Restorer:
         """
         return self._build_task(item, read_settings(item))
 
+    @check_arguments
     def finish(self, outcome: Outcome) -> RestoreItem:
         """Return the item of a task that has ended, and complete its part of the report.
 
@@ -205,6 +210,7 @@ class Restorer:
         except FILE_ERRORS as error:
             return self._apply(item, describe_failure(task, error))
 
+    @check_arguments
     def write_page(self, items: Iterable[RestoreItem] = ()) -> Path | None:
         """Write the HTML page of all results in the output folder, and return its path; None if there are none.
 
