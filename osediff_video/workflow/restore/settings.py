@@ -65,17 +65,17 @@ class Settings:
     def model_name(self) -> str:
         return self.model or self.preset.given.get("model", DEFAULT_MODEL)
 
-    @property
+    @cached_property
     def image(self) -> UpscaleOptions:
         return self.apply_to(self.preset.image)
 
-    @property
+    @cached_property
     def video(self) -> VideoOptions:
         if self.values.keys() & {"scale", "size"}:
             return self.apply_to(replace_once(self.preset.video, size=None, auto_size=False))
         return self.apply_to(self.preset.video)
 
-    @property
+    @cached_property
     def encoding(self) -> Encoding:
         if "crf" in self.values:
             return self.apply_to(replace(self.preset.encoding, bitrate=None))
