@@ -25,13 +25,13 @@ def assemble(target: Path, source: Path | None, overwrite: bool, as_json: bool) 
 
     All settings are those that `plan` was given; segments that are missing are named.
     """
-    from cli.jobs.progress import JsonVideoPrinter, VideoPrinter
+    from cli.jobs.progress import create_video_printer
     from osediff_video.farm.joining import assemble_job
     from osediff_video.workflow.batch.task import Outcome, Task
     from osediff_video.workflow.batch.videos import complete_video
 
     task = Task(source or target, target)
-    printer = (JsonVideoPrinter if as_json else VideoPrinter)(task.source)
+    printer = create_video_printer(task.source, as_json)
     result = assemble_job(target, source=source, overwrite=overwrite, progress=partial(printer.show_progress, task))
     outcome = complete_video(Outcome(task, "planned"), result)
     printer.show_outcome(outcome)

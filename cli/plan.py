@@ -48,7 +48,7 @@ def plan(
     pairs = jobs(sources, output, options.size or f"x{images.scale:g}", options)
     check_named_files(options)
 
-    from cli.jobs.progress import JsonVideoPrinter, VideoPrinter
+    from cli.jobs.progress import create_video_printer
     from image_core.errors import OseDiffError
     from osediff_video.farm.planning import plan_job
     from osediff_video.job.resume import resumed_backend
@@ -64,7 +64,7 @@ def plan(
     upscaler = build_upscaler(images, options, **values)
     failed = 0
     for source, target in pairs:
-        printer = (JsonVideoPrinter if as_json else VideoPrinter)(source)
+        printer = create_video_printer(source, as_json)
         try:
             order = Order(source, target, images.scale, how, options, overwrite, restart)
             backend = resumed_backend(order, upscaler, values)

@@ -38,7 +38,7 @@ else:
 
 
 def check_arguments(function: Function) -> Function:
-    """Make a function raise TypeError for an argument of a wrong type, and ValueError for an unknown keyword."""
+    """Make a function raise TypeError for an argument of a wrong type, and ValueError for an unknown choice."""
     read_signature = cache(inspect.signature)
 
     @wraps(function)

@@ -40,6 +40,7 @@ from osediff_video.parsing import (
     parse_size,
     parse_slowdown,
     parse_time,
+    to_fraction,
 )
 
 if TYPE_CHECKING:
@@ -291,9 +292,9 @@ class VideoOptions:
         if type(self.size) is int:  # a short side
             object.__setattr__(self, "size", str(self.size))
         check_options(self)
-        for name in ("start_s", "end_s", "fps"):  # as a float, 0.04 lies after the frame at 1/25
+        for name in ("start_s", "end_s", "fps"):
             if isinstance(value := getattr(self, name), float) and math.isfinite(value):
-                object.__setattr__(self, name, Fraction(value).limit_denominator(1_000_000))
+                object.__setattr__(self, name, to_fraction(value))
         if self.fuse and (self.temporal == "off" or self.realtime):
             raise ValueError("fuse needs the optical flow of the temporal blend, and more time than realtime has")
         if self.detail_every not in (None, 1) and not self.can_carry_detail:

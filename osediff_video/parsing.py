@@ -187,6 +187,11 @@ def parse_chroma_shift(words: str) -> str:
     return ",".join(f"{float(part):z.2f}".rstrip("0").removesuffix(".") for part in match.groups())
 
 
+def to_fraction(number: float | Fraction) -> Fraction:
+    """Return the simple fraction that a float stands for: 1/25 for 0.04, which lies just above that."""
+    return Fraction(number).limit_denominator(1_000_000)
+
+
 def exact_rate(rate: Fraction) -> Fraction:
     """Return the rate that is meant: those of NTSC are a whole number by 1.001, and people write them short."""
     nominal = round(rate) * Fraction(1000, 1001)

@@ -11,7 +11,7 @@ import click
 from cli.jobs.batch import explain_failure, raise_failure
 from cli.jobs.best_hint import suggest_best_once
 from cli.jobs.image_size import list_size_warnings
-from cli.jobs.progress import ImageProgress, JsonVideoPrinter, VideoPrinter
+from cli.jobs.progress import ImageProgress, VideoPrinter, create_video_printer
 from cli.printing import say, write
 from cli.units import clock, format_count, format_duration, size_of
 from cli.verbosity import create_reporter
@@ -66,7 +66,7 @@ class Printer(Listener):
             for warning in list_size_warnings(planned.source_size, planned.size, task.video.size):
                 say(f"warning: {task.source}: {warning}")
             return
-        self.video = self.create_video_printer(task)
+        self.video = create_video_printer(task.source, self.as_json)
         self.video.show_size(planned)
 
     def show_start(self, planned: Outcome) -> None:
@@ -91,7 +91,7 @@ class Printer(Listener):
 
     def show_outcome(self, outcome: Outcome) -> None:
         task = outcome.task
-        video = self.video or self.create_video_printer(task)
+        video = self.video or create_video_printer(task.source, self.as_json)
         self.end_line()
         self.count(outcome)
         if not task.is_image:
@@ -119,7 +119,7 @@ class Printer(Listener):
         say(f"{task.target}: finished by an earlier run; nothing to do")
 
     def show_failure(self, task: Task, message: str) -> None:
-        self.create_video_printer(task).print_failure(message)
+        create_video_printer(task.source, self.as_json).print_failure(message)
 
     def show_skipped(self, outcome: Outcome) -> None:
         """Say nothing: the summary counts them."""
@@ -143,9 +143,6 @@ class Printer(Listener):
             self.done += 1
         elif outcome.state != "planned":
             self.skipped[FINISHED if outcome.state == MADE_EARLIER else outcome.reason] += 1
-
-    def create_video_printer(self, task: Task) -> VideoPrinter:
-        return (JsonVideoPrinter if self.as_json else VideoPrinter)(task.source)
 
     def end_line(self) -> None:
         """End the line of progress, and forget the file in work."""

@@ -263,6 +263,10 @@ class JsonVideoPrinter(VideoPrinter):
         self.event("note", message=message)
 
 
+def create_video_printer(source: Path, as_json: bool) -> VideoPrinter:
+    return JsonVideoPrinter(source) if as_json else VideoPrinter(source)
+
+
 def plan_facts(plan: "VideoPlan") -> dict[str, Any]:
     """Return the plan in JSON's types, for `probe` and `--json`."""
     info, encoder = plan.info, plan.encoder

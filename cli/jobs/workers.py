@@ -1,13 +1,12 @@
 """Run what `osediff-video upscale` leaves to workers or to other processes, which have their own scheduling."""
 
-from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 from cli.jobs.batch_output import Printer
 from cli.jobs.interrupt import what_is_kept
-from cli.jobs.progress import JsonVideoPrinter, VideoPrinter
+from cli.jobs.progress import VideoPrinter, create_video_printer
 from cli.printing import say
 from cli.verbosity import create_reporter
 from image_core.errors import OseDiffError
@@ -26,7 +25,7 @@ class FarmPrinter(Printer):
     def __init__(self, as_json: bool, tasks: list[Task]) -> None:
         super().__init__(as_json, is_alone=len(tasks) == 1)
         label = tasks[0].source if len(tasks) == 1 else Path(f"{len(tasks)} videos")
-        self.batch = self.create_video_printer(replace(tasks[0], source=label))
+        self.batch = create_video_printer(label, as_json)
         self.started: dict[Path, VideoPrinter] = {}
 
     def show_message(self, message: str) -> None:
@@ -34,7 +33,7 @@ class FarmPrinter(Printer):
         self.batch.show_message(message)
 
     def show_start(self, planned: Outcome) -> None:
-        self.started[planned.task.source] = printer = self.create_video_printer(planned.task)
+        self.started[planned.task.source] = printer = create_video_printer(planned.task.source, self.as_json)
         printer.show_start(planned)
 
     def show_progress(self, task: Task, progress: "Progress") -> None:
@@ -62,7 +61,7 @@ def by_segments(task: Task, models: "ModelCache", segments: range, mixed: bool, 
     from osediff_video.farm.segment_range import make_range
     from osediff_video.workflow.batch.videos import describe_plan, load_job_model
 
-    printer = (JsonVideoPrinter if as_json else VideoPrinter)(task.source)
+    printer = create_video_printer(task.source, as_json)
     model = load_job_model(task, models, create_reporter())
     try:
         made = make_range(

@@ -14,6 +14,7 @@ from osediff_video.images.conversion import choose_background, convert_picture
 from osediff_video.job.resume import choose_job_model
 from osediff_video.media.writing.samples import rgb_of
 from osediff_video.options import VideoOptions
+from osediff_video.parsing import to_fraction
 from osediff_video.plan import VideoPlan
 from osediff_video.sources.open import open_source
 from osediff_video.stage import Stage
@@ -49,7 +50,7 @@ def preview_frame(plan: VideoPlan, model: Upscaler, at_s: float | Fraction) -> t
     tone-mapped. The frame is treated as the first of a scene, so earlier frames add nothing to it. Raises an
     `OseDiffError` for everything that `upscale` refuses.
     """
-    at_s = Fraction(at_s).limit_denominator(1_000_000)
+    at_s = to_fraction(at_s)
     # no later frame is upscaled, and both images show the same view
     alone = replace(plan.options, interpolate=None, slow_motion=None, detail_every=1, uncertainty=None, stabilize=False)
     model = choose_job_model(plan, model, before={})

@@ -24,6 +24,7 @@ from osediff_video.images.restore import restore_color
 from osediff_video.job.begin import plan_run
 from osediff_video.job.resume import choose_job_model
 from osediff_video.options import Order, VideoOptions, list_stage_options
+from osediff_video.parsing import to_fraction
 from osediff_video.plan import VideoPlan, output_size
 from osediff_video.run import Progress, Result, upscale_planned, upscale_video
 from osediff_video.sources.open import open_source
@@ -180,7 +181,7 @@ def preview(
         return preview_image(origin, output, upscaler, video.size, suffix)
     is_video = suffix not in ("", ".gif")
     raw = output / f"sample{suffix if is_video else '.mkv'}"
-    start_s = None if at_s is None else Fraction(at_s).limit_denominator(1_000_000)
+    start_s = None if at_s is None else to_fraction(at_s)
     sample = make_sample(
         origin, raw, upscaler, encoding or Encoding(), video, start_s, Fraction(str(seconds)), progress
     )

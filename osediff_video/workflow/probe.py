@@ -17,6 +17,7 @@ from osediff_video.encoding import Encoding
 from osediff_video.images.conversion import flatten_picture
 from osediff_video.images.image_file import read_image
 from osediff_video.options import Order, VideoOptions
+from osediff_video.parsing import to_fraction
 from osediff_video.plan import VideoPlan, deciding_factor, output_size, plan_video, square_size
 from osediff_video.resolve.job import resolve_job
 from osediff_video.sources.animation import is_animation
@@ -156,7 +157,7 @@ def read_frame(source: AnyPath, at_s: float | Fraction = 0.0) -> ImageArray:
         return to_eight_bit(read_image(path).flattened)
     if not path.exists():
         raise MediaError(f"{path}: no such file")
-    start_s = Fraction(at_s).limit_denominator(1_000_000)
+    start_s = to_fraction(at_s)
     with suppress(MediaError):
         for frame in frames_from(path, start_s):
             return frame

@@ -23,6 +23,7 @@ from osediff_video.images.image_file import wrap_frame
 from osediff_video.images.record import Record, describe
 from osediff_video.job.place_image import place_image
 from osediff_video.options import VideoOptions, parse_crop
+from osediff_video.parsing import to_fraction
 from osediff_video.plan import square_size
 from osediff_video.resolve.job import resolve_job
 from osediff_video.sources.aspect import with_aspect
@@ -95,7 +96,7 @@ def still(
     check_image_target(origin, output, overwrite)
     if is_single_image(origin):
         raise MediaError(f"{origin}: is an image, not a video; use osediff-video image")
-    frames, at, time_s, info = around(origin, Fraction(at_s).limit_denominator(1_000_000))
+    frames, at, time_s, info = around(origin, to_fraction(at_s))
     height, width = frames[at].shape[:2]
     left, top, wide, high = part or (0, 0, width, height)
     if left + wide > width or top + high > height:
