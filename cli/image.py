@@ -20,7 +20,8 @@ from cli.printing import say
 from cli.video_options import dry_run_option, on_done_option, overwrite_option, threads_option, verbose_option
 from image_core.errors import OutputError
 from image_core.options import AsPublished, Draws, UpscaleOptions
-from osediff_video.options import VideoOptions, parse_size
+from osediff_video.options import VideoOptions
+from osediff_video.parsing import parse_size
 from osediff_video.suffixes import WRITABLE_IMAGES, is_image
 from osediff_video.target import check_image_target, check_parent
 from osediff_video.workflow.batch.task import Task

@@ -91,6 +91,6 @@ def build_upscaler(
     from image_core.device.own_process import setting_up
 
     with setting_up():
-        from osediff_video.api import Backend, load_for_job
+        from osediff_video.api.loading import Backend, load_for_job
 
         return load_for_job(model, options, video, None, Backend(device, precision, engine), cache(create_reporter()))

@@ -198,7 +198,7 @@ def measure(order: Order, settings: ProbeSettings) -> dict[str, Any]:
     if not settings.estimate:
         return {}
 
-    from osediff_video.api import load_upscaler
+    from osediff_video.api.loading import load_upscaler
     from osediff_video.workflow.preview import quick_sample
 
     made = quick_sample(order, load_upscaler(options=settings.images, report=settings.report, **settings.loading))

@@ -7,46 +7,36 @@ from fractions import Fraction
 from pathlib import Path
 
 from image_core.device.installation import require_torch
-from image_core.errors import OutputError, StageError
-from image_core.images import factor_between, scaled_size
-from image_core.options import MAX_SCALE, MIN_SCALE, list_latent_flags
+from image_core.errors import OutputError
+from image_core.images import factor_between
+from image_core.options import list_latent_flags
 from osediff_video.encoding import Encoding
-from osediff_video.media.container import open_container
 from osediff_video.media.file_metadata import list_animation_losses
-from osediff_video.media.image_subtitles import MOVERS
 from osediff_video.media.recording import NO_RECORDING, Recording, find_recording
-from osediff_video.media.slow_motion import plan_slowed
 from osediff_video.media.stream_plan import (
     StreamPlan,
-    codec_name,
-    limit_sample_rates,
-    list_playback_notes,
-    plan_audio,
-    plan_cut_timecode,
-    plan_file,
     plan_sequence_streams,
-    plan_stream,
     plan_streams,
 )
-from osediff_video.media.writing.encoder import MOST_GIF_RATE, EncoderPlan
+from osediff_video.media.writing.encoder import EncoderPlan
 from osediff_video.media.writing.encoder_check import choose_encoder, try_encoder
-from osediff_video.media.writing.pixel_formats import is_subsampled
-from osediff_video.media.writing.rehearsal import rehearse
 from osediff_video.media.writing.room import check_room
 from osediff_video.media.writing.stdout import MUXER
-from osediff_video.options import Order, VideoOptions, parse_size, torch_settings
+from osediff_video.options import Order, VideoOptions
+from osediff_video.other_streams import plan_other_streams
+from osediff_video.output_format import after_stages, get_format, get_suffix, video_size
 from osediff_video.sources.animation import AnimationSource
 from osediff_video.sources.background import plan_background
 from osediff_video.sources.cropping import CroppedSource
 from osediff_video.sources.kept_names import resolve_frame_names
 from osediff_video.sources.open import open_source
-from osediff_video.stage import Format, Stage, compute_output_format
-from osediff_video.stages.interpolation.retiming import retime_format
+from osediff_video.stage import Format, Stage
 from osediff_video.stages.interpolation.stage import Interpolation
 from osediff_video.stages.interpolation.timing import PAUSE_S
 from osediff_video.suffixes import CONTAINERS, PIPE, ending
 from osediff_video.target import check_target
 from osediff_video.types import UPRIGHT, Remark, Source, VideoInfo
+from osediff_video.video_options import torch_settings
 
 DEFAULT_ENCODING = Encoding()
 HOLD_ROTATION = (".mp4", ".m4v", ".mov", ".mkv", ".webm")
@@ -154,45 +144,6 @@ class VideoPlan:
     def segment_frames(self) -> int:
         """Return the number of frames between two points of resumption: about four seconds."""
         return max(24, min(240, round(4 * self.info.frame_rate)))
-
-
-def get_suffix(order: Order) -> str:
-    return ending(order.target, order.encoding.frames)
-
-
-def get_format(info: VideoInfo) -> Format:
-    return Format(info.height, info.width, info.bit_depth, info.frame_rate, info.time_base)
-
-
-def after_stages(info: VideoInfo, order: Order, height: int, width: int) -> tuple[VideoInfo, int, int]:
-    """Return what the encoder is planned for, once the stages have followed the model. Raises StageError."""
-    upscaled = replace(get_format(info), height=height, width=width)
-    output = compute_output_format(order.stages, upscaled)
-    if order.options.interpolates:
-        output = interpolate_format(info, order, output)
-    if order.options.realtime and output.frame_rate != info.frame_rate:
-        raise StageError("--realtime cannot keep its deadlines with a stage that raises the frame rate")
-    rate, count = Fraction(output.frame_rate), info.frame_count_estimate
-    info = replace(
-        info, bit_depth=output.bit_depth, frame_count_estimate=count and round(count * rate / info.frame_rate)
-    )
-    slowdown = order.options.slowdown  # the encoder takes the same timestamps in longer units
-    return replace(info, frame_rate=rate / slowdown, time_base=output.time_base * slowdown), *output.size
-
-
-def interpolate_format(info: VideoInfo, order: Order, before: Format) -> Format:
-    """Return the format after `--interpolate`. Raises OutputError."""
-    options = order.options
-    asked = f"--interpolate {options.interpolate}" if options.interpolate else f"--slow-motion {options.slow_motion}"
-    try:
-        if (before.frame_rate, before.time_base, before.is_retimed) != (info.frame_rate, info.time_base, False):
-            raise ValueError("one of your stages changes the timing too; leave one of them out")
-        output = retime_format(before, options)
-        if get_suffix(order) == ".gif" and (rate := output.frame_rate / options.slowdown) > MOST_GIF_RATE:
-            raise ValueError(f"a GIF holds at most {MOST_GIF_RATE} fps, not {float(rate):g}")
-    except ValueError as error:
-        raise OutputError(f"{info.path}: {asked}: {error}") from error
-    return output
 
 
 def deciding_factor(plan: VideoPlan) -> float:
@@ -313,43 +264,6 @@ def plan_opened(
     )
 
 
-def plan_other_streams(
-    order: Order, info: VideoInfo, recording: Recording, trials: bool
-) -> tuple[list[StreamPlan], list[str]]:
-    """Return what becomes of each stream in a video file, and notes. Raises MediaError or OutputError."""
-    source, options = order.source, order.options
-    container_format = CONTAINERS[get_suffix(order)]
-    is_converted = not trials and options.audio != "copy"
-    streams = (plan_without_audio_trials if is_converted else plan_streams)(source, container_format, recording)
-    if options.start_s:
-        streams = plan_cut_timecode(source, streams)
-    streams = [with_window(stream, info) for stream in streams]
-    streams = [plan_slowed(stream, container_format, options.slowdown) for stream in streams]
-    streams = [plan_audio(stream, options.audio, container_format) for stream in streams]
-    notes: list[str] = []
-    if order.encoding.tv:
-        streams, notes = limit_sample_rates(source, streams, options.audio)
-    if trials:
-        streams = rehearse(source, streams, container_format, info)
-    notes += [str(stream) for stream in streams if (stream.kind, stream.action) == ("video", "copy")]
-    return streams, [*recording.notes, *notes, *list_playback_notes(streams, container_format)]
-
-
-def plan_without_audio_trials(source: Path, container_format: str, recording: Recording) -> list[StreamPlan]:
-    """Do as `plan_streams` for the audio and the subtitles, without trying to copy audio that may be converted."""
-    with open_container(source) as container:
-        audio = [StreamPlan(stream.index, "audio", codec_name(stream), "copy") for stream in container.streams.audio]
-        subtitles = [plan_stream(stream, container_format, False) for stream in container.streams.subtitles]
-        return [*plan_file(container, container_format, recording), *audio, *subtitles]
-
-
-def with_window(stream: StreamPlan, info: VideoInfo) -> StreamPlan:
-    """Return the plan of a stream of image subtitles that have to follow a crop."""
-    if info.window is None or stream.action != "copy" or stream.codec not in MOVERS:
-        return stream
-    return replace(stream, action="rewrite", reason="moved into the cropped picture", window=info.window)
-
-
 def is_video(path: Path, opened: Source) -> bool:
     """Return whether there are other streams to carry over."""
     return path.is_file() and not isinstance(opened, AnimationSource | CroppedSource)
@@ -380,48 +294,3 @@ def plan_pipe(source: Source, order: Order, height: int, width: int, notes: Sequ
         source, source.info.path, PIPE, height, width, encoder, (), tuple(notes), options, (source.info.path,)
     )
     return replace(plan, stages=order.stages, model_size=size)
-
-
-def video_size(info: VideoInfo, order: Order) -> tuple[int, int]:
-    """Return height and width of the output frames. Raises OutputError as `output_size`.
-
-    Image sequences and GIF get square pixels. A scale gives even sides where chroma is subsampled.
-    """
-    size, suffix, aspect = order.options.effective_size, get_suffix(order), info.sample_aspect_ratio
-    is_pictures = order.target != PIPE and suffix in ("", ".gif")
-    if is_pictures and size is None:
-        return square_size(info.height, info.width, aspect, order.scale)
-    is_short_side = is_pictures and size is not None and size.strip().isdigit()
-    shape = square_size(info.height, info.width, aspect) if is_short_side else (info.height, info.width)
-    height, width = output_size(*shape, order.scale, size, 1 if is_short_side else aspect)
-    if size is None and order.target != PIPE and is_subsampled(info, order.encoding, suffix):
-        return height + height % 2, width + width % 2
-    return height, width
-
-
-def square_size(height: int, width: int, aspect: Fraction, scale: float = 1) -> tuple[int, int]:
-    """Return the scaled height and width at which pixels of this aspect ratio are square; no side shrinks for that."""
-    return round(height * scale / min(float(aspect), 1)), round(width * scale * max(float(aspect), 1))
-
-
-def output_size(
-    height: int, width: int, scale: float, size: str | None = None, aspect: Fraction | int = 1
-) -> tuple[int, int]:
-    """Return height and width of the output for an input of this size and sample aspect ratio.
-
-    size: as in `parse_size`, instead of `scale`. Raises OutputError when that is out of the model's range.
-    """
-    if size is None:
-        return scaled_size(height, width, scale)
-    target_height, target_width = parse_size(size, height, width, aspect)
-    if (target_height, target_width) != parse_size(size, height, width) and target_height >= height:
-        target_width = max(target_width, width)  # 480p of a 4:3 DVD: square pixels would lose columns
-    factors = (target_height / height, target_width / width)
-    if min(factors) < MIN_SCALE or max(factors) > MAX_SCALE:
-        times = " to ".join(dict.fromkeys(f"{factor:.3g}" for factor in sorted(factors)))
-        raise OutputError(
-            f"--size {size} is {target_width} x {target_height}, {times} times the input of {width} x {height}; "
-            f"expected {MIN_SCALE:g} to {MAX_SCALE:g} times: "
-            f"choose a {'larger' if min(factors) < MIN_SCALE else 'smaller'} size, or --size auto"
-        )
-    return target_height, target_width

@@ -113,10 +113,13 @@ VIDEO_LAYERS = [
     "images",
     "media",
     "compat",
+    "video_options",
     "options",
     "shots metrics planes",
     "sources resolve",
     "stages",
+    "output_format",
+    "other_streams",
     "plan",
     "job",
     "runner",
@@ -132,7 +135,7 @@ VIDEO_LAYERS = [
 """The modules and folders of osediff_video from the bottom up. Each imports only from the layers below its own."""
 
 COMPAT_DOORS = """
-options job/begin job/finished job/folder job/manifest job/record sources/comparison
+video_options job/begin job/finished job/folder job/manifest job/record sources/comparison
 sources/interlacing workflow/image_settings
 """
 """Where arguments, stored jobs and results of earlier releases come in."""

@@ -17,8 +17,9 @@ from osediff_video.job.finished import find_finished
 from osediff_video.job.folder import job_folder
 from osediff_video.media.file_tags import find_made
 from osediff_video.media.probe import probe
-from osediff_video.options import VideoOptions, parse_size
-from osediff_video.plan import output_size
+from osediff_video.options import VideoOptions
+from osediff_video.output_format import output_size
+from osediff_video.parsing import parse_size
 from osediff_video.sources.aspect import with_aspect
 from osediff_video.sources.cropping import choose_window, cropped_info
 from osediff_video.target import result_name

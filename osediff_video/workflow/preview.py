@@ -14,7 +14,7 @@ from image_core.images import resize_bicubic
 from image_core.options import Precision, UpscaleOptions
 from image_core.upscalers.interface import Upscaler
 from image_core.upscalers.lanczos import Lanczos
-from osediff_video.api import Backend, as_path, complete_options, load_for_job
+from osediff_video.api.loading import Backend, as_path, complete_options, load_for_job
 from osediff_video.chain import list_image_stages
 from osediff_video.encoding import Encoding
 from osediff_video.images.grey import keep_grey
@@ -24,8 +24,9 @@ from osediff_video.images.restore import restore_color
 from osediff_video.job.begin import plan_run
 from osediff_video.job.resume import choose_job_model
 from osediff_video.options import Order, VideoOptions, list_stage_options
+from osediff_video.output_format import output_size
 from osediff_video.parsing import to_fraction
-from osediff_video.plan import VideoPlan, output_size
+from osediff_video.plan import VideoPlan
 from osediff_video.run import Progress, Result, upscale_planned, upscale_video
 from osediff_video.sources.open import open_source
 from osediff_video.suffixes import ending

@@ -12,13 +12,14 @@ from image_core.errors import MediaError
 from image_core.images import ImageArray, factor_between, resize_bicubic, to_eight_bit
 from image_core.models.catalogue import usable_names
 from image_core.options import UpscaleOptions
-from osediff_video.api import as_path, complete_options
+from osediff_video.api.loading import as_path, complete_options
 from osediff_video.encoding import Encoding
 from osediff_video.images.conversion import flatten_picture
 from osediff_video.images.image_file import read_image
 from osediff_video.options import Order, VideoOptions
+from osediff_video.output_format import output_size, square_size
 from osediff_video.parsing import to_fraction
-from osediff_video.plan import VideoPlan, deciding_factor, output_size, plan_video, square_size
+from osediff_video.plan import VideoPlan, deciding_factor, plan_video
 from osediff_video.resolve.job import resolve_job
 from osediff_video.sources.animation import is_animation
 from osediff_video.sources.kinds import kind_of

@@ -16,15 +16,16 @@ from image_core.needs import LATENT
 from image_core.objections import require
 from image_core.options import MAX_SCALE, UpscaleOptions, check_range
 from image_core.upscalers.interface import Request, Upscaler
-from osediff_video.api import as_path, load_upscaler
+from osediff_video.api import load_upscaler
+from osediff_video.api.loading import as_path
 from osediff_video.images.conversion import choose_background, convert_picture, describe_colors
 from osediff_video.images.grey import keep_grey
 from osediff_video.images.image_file import wrap_frame
 from osediff_video.images.record import Record, describe
 from osediff_video.job.place_image import place_image
-from osediff_video.options import VideoOptions, parse_crop
-from osediff_video.parsing import to_fraction
-from osediff_video.plan import square_size
+from osediff_video.options import VideoOptions
+from osediff_video.output_format import square_size
+from osediff_video.parsing import parse_crop, to_fraction
 from osediff_video.resolve.job import resolve_job
 from osediff_video.sources.aspect import with_aspect
 from osediff_video.sources.open import open_source

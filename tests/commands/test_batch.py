@@ -15,7 +15,7 @@ import numpy as np
 import pytest
 from PIL import Image
 
-import osediff_video.api
+import osediff_video.api.loading
 from cli.web_ui.folders import make_folders
 from cli.web_ui.planning import Planner
 from cli.web_ui.restoring import Start
@@ -39,8 +39,8 @@ integration = pytest.mark.integration
 def loads(monkeypatch):
     """The names of the models that were loaded."""
     names = []
-    load = osediff_video.api.load_upscaler
-    monkeypatch.setattr(osediff_video.api, "load_upscaler", lambda *a, **k: names.append(a[0]) or load(*a, **k))
+    load = osediff_video.api.loading.load_upscaler
+    monkeypatch.setattr(osediff_video.api.loading, "load_upscaler", lambda *a, **k: names.append(a[0]) or load(*a, **k))
     return names
 
 

@@ -39,7 +39,7 @@ def cut_short(whole, tmp_path_factory):
 @pytest.fixture(autouse=True)
 def _plain_resize(monkeypatch):
     """What is lost, and what is wrong, does not depend on the model."""
-    monkeypatch.setattr("osediff_video.api.load_upscaler", lambda *_, **__: PlainResize(1.0))
+    monkeypatch.setattr("osediff_video.api.loading.load_upscaler", lambda *_, **__: PlainResize(1.0))
 
 
 def as_they_are(number, packet):  # noqa: ARG001 - one of many

@@ -152,7 +152,7 @@ def test_what_one_job_was_begun_with_is_not_for_the_next(shelf, tmp_path, monkey
     """Else one old job would slow down the whole night."""
     built = []
     monkeypatch.setattr(
-        "osediff_video.api.load_upscaler", lambda *_, **how: built.append(how["engine"]) or PlainResize()
+        "osediff_video.api.loading.load_upscaler", lambda *_, **how: built.append(how["engine"]) or PlainResize()
     )
     monkeypatch.setattr(
         "osediff_video.job.resume.resumed_backend",

@@ -17,8 +17,8 @@ from importlib.machinery import SourceFileLoader
 from pathlib import Path
 
 FIELDS = {
-    "osediff_video.options": 'made_up: float = option(1.0, help="Amount of glitter.", range=(0, 5), group="Effects", '
-    'per_scene=True, before=0.0, ignored_if={"temporal": "off"})',
+    "osediff_video.video_options": 'made_up: float = option(1.0, help="Amount of glitter.", range=(0, 5), '
+    'group="Effects", per_scene=True, before=0.0, ignored_if={"temporal": "off"})',
     "image_core.options": 'mood: Literal["calm", "wild"] = option("calm", help="Kind of mood.", per_scene=True)',
 }
 get_code = SourceFileLoader.get_code

@@ -26,7 +26,7 @@ MODEL_CALL, VIDEO, ENCODING = "load.options", "run.options", "run.encoding"
 def _any_model(monkeypatch):
     """The recorders stand for a model that takes every option; test_verdicts.py has the real ones."""
     accepted = SimpleNamespace(accept=lambda *_: None)
-    for module in ("api", "workflow.batch.verdicts"):
+    for module in ("api.loading", "workflow.batch.verdicts"):
         monkeypatch.setattr(f"osediff_video.{module}.resolve_job", lambda *_, **__: accepted)
 
 
@@ -138,7 +138,7 @@ def record(monkeypatch, *words):
     """Return what the library is called with by a command that upscales, previews or plans."""
     calls = {}
     load = recorder(calls, "load", ("model", "options"), result="the upscaler")
-    monkeypatch.setattr("osediff_video.api.load_upscaler", load)
+    monkeypatch.setattr("osediff_video.api.loading.load_upscaler", load)
     record_jobs(monkeypatch, calls)
     for farm in ("planning.plan_job", "segment_range.make_range"):
         of_farm = recorder(calls, "run", ("order", "upscaler", "segments"), ends=True)
@@ -284,7 +284,7 @@ def test_every_option_of_watch_reaches_the_library(monkeypatch):
     def call(*words):
         calls = {}
         load = recorder(calls, "load", ("model", "options"), result="the upscaler")
-        monkeypatch.setattr("osediff_video.api.load_upscaler", load)
+        monkeypatch.setattr("osediff_video.api.loading.load_upscaler", load)
         record_jobs(monkeypatch, calls)
         files = recorder(calls, "files", ("folder", "settle_s"), result=[Path("IN/in.mkv")])
         monkeypatch.setattr("osediff_video.workflow.watch.complete_files", files)
@@ -352,7 +352,7 @@ def test_every_option_of_image_reaches_the_library(monkeypatch):
                 return [np.zeros((*shape, 3), np.uint8)]
 
         load = recorder(calls, "load", ("model", "options"), result=Upscaler())
-        monkeypatch.setattr("osediff_video.api.load_upscaler", load)
+        monkeypatch.setattr("osediff_video.api.loading.load_upscaler", load)
         spread = recorder(calls, "spread", ("upscaler", "image", "draws"))
         monkeypatch.setattr("image_core.upscalers.uncertainty.measure_spread", spread)
         write_map = recorder(calls, "map", ("path", "result"))

@@ -44,7 +44,7 @@ def loaded(monkeypatch):
         asked.append((model, options, named.pop("device", None), named.pop("precision", None)))
         return PlainResize(options.scale)
 
-    monkeypatch.setattr("osediff_video.api.load_upscaler", load)
+    monkeypatch.setattr("osediff_video.api.loading.load_upscaler", load)
     return asked
 
 
@@ -53,7 +53,7 @@ def no_model(monkeypatch):
     def load(*_, **__):
         raise AssertionError("a model of gigabytes was loaded first")
 
-    monkeypatch.setattr("osediff_video.api.load_upscaler", load)
+    monkeypatch.setattr("osediff_video.api.loading.load_upscaler", load)
 
 
 @pytest.mark.usefixtures("loaded")

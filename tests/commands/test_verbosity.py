@@ -67,7 +67,7 @@ def test_the_size_warning_comes_before_the_model_loads(tmp_path, monkeypatch):
     def stop(*_, **__):
         raise WorkBeginsError
 
-    monkeypatch.setattr("osediff_video.api.load_upscaler", stop)
+    monkeypatch.setattr("osediff_video.api.loading.load_upscaler", stop)
     source = write_video(tmp_path / "in.mp4", [0], size=(720, 1280))
     words = [source, "-o", tmp_path / "out.gif", "--model", "none", "--scale", 4]
     for output in (invoke("upscale", *words), run("probe", *words)):

@@ -14,7 +14,7 @@ from pathlib import Path
 
 
 def with_more_fields(loader, name, get_code=SourceFileLoader.get_code):
-    if name != "osediff_video.options" or "TEST_VIDEO_FIELDS" not in os.environ:
+    if name != "osediff_video.video_options" or "TEST_VIDEO_FIELDS" not in os.environ:
         return get_code(loader, name)
     source = loader.get_source(name).replace("    # fmt: on\n", f"    {os.environ['TEST_VIDEO_FIELDS']}\n", 1)
     return compile(source, loader.path, "exec")

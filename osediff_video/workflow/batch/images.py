@@ -9,7 +9,7 @@ from image_core.errors import ImageError
 from image_core.images import ImageArray, factor_between
 from image_core.options import Draws
 from image_core.upscalers.interface import Request, Upscaler
-from osediff_video.api import make_image_file
+from osediff_video.api.image import make_image_file
 from osediff_video.images import image_file
 from osediff_video.images.restore import check_nothing_is_lost, check_size_fits
 from osediff_video.job.awake import staying_awake
@@ -17,8 +17,8 @@ from osediff_video.job.finalize import copy_date
 from osediff_video.job.identity import stamp_of
 from osediff_video.job.place_image import writing_beside
 from osediff_video.job.stopwatch import Stopwatch
+from osediff_video.output_format import output_size
 from osediff_video.placing import put_in_place
-from osediff_video.plan import output_size
 from osediff_video.run import Progress
 from osediff_video.target import check_replaceable
 from osediff_video.workflow.batch.estimate import estimate_image_bytes

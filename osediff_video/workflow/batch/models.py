@@ -5,7 +5,7 @@ from collections.abc import Callable
 from contextlib import AbstractContextManager, nullcontext
 from typing import Any
 
-import osediff_video.api
+import osediff_video.api.loading
 from image_core.arguments import check_arguments
 from image_core.controls import Controls
 from image_core.errors import OseDiffError
@@ -89,7 +89,7 @@ class ModelCache:
         self._chosen = None
 
     def _load(self, name: str, task: Task, backend: dict[str, Any]) -> Upscaler:
-        model = osediff_video.api.load_upscaler(
+        model = osediff_video.api.loading.load_upscaler(
             name, task.options, report=self._pass_on, any_factor=task.has_size, **backend
         )
         if task.is_image and task.uncertainty:

@@ -12,7 +12,7 @@ from PIL import Image
 
 from image_core.arguments import AnyPath, check_arguments
 from image_core.errors import MediaError
-from osediff_video.api import as_path
+from osediff_video.api.loading import as_path
 from osediff_video.sources.animation import is_animation
 from osediff_video.sources.folder import natural_order
 from osediff_video.sources.frame_headers import read_header

@@ -13,8 +13,9 @@ from osediff_video.job.begin import read_unfinished
 from osediff_video.job.identity import stamp_of
 from osediff_video.media.probe import probe
 from osediff_video.media.reading.fields import Fields
+from osediff_video.output_format import square_size
 from osediff_video.parsing import AUTO_ASPECT, AUTO_SHIFT, MOST_AUTO_SCALE, parse_size, standard_size
-from osediff_video.plan import VideoPlan, square_size
+from osediff_video.plan import VideoPlan
 from osediff_video.sources.animation import AnimationSource, is_animation
 from osediff_video.sources.aspect import sd_aspects, with_aspect
 from osediff_video.sources.open import open_source

@@ -1,0 +1,61 @@
+"""Complete the arguments of a public function, check its job, and load its model."""
+
+from collections.abc import Callable
+from dataclasses import replace
+from os import PathLike
+from pathlib import Path
+from typing import Any, NamedTuple
+
+from image_core.arguments import AnyPath
+from image_core.models.catalogue import advised_scale
+from image_core.options import Engine, Precision, UpscaleOptions
+from image_core.upscalers.by_name import load_upscaler
+from image_core.upscalers.interface import Upscaler
+from osediff_video.options import VideoOptions
+from osediff_video.resolve.job import resolve_job
+
+
+class Backend(NamedTuple):
+    device: str = "auto"
+    precision: Precision = "auto"
+    engine: Engine = "auto"
+
+
+def as_path(value: object, name: str) -> Path:
+    """Return a str or path as a Path. Raises TypeError."""
+    if isinstance(value, str) and value:
+        return Path(value)
+    if isinstance(value, PathLike):
+        return Path(value)
+    raise TypeError(f"{name}: expected a str or a path, got {value!r} of type {type(value).__name__}")
+
+
+def complete_options(model: AnyPath | Upscaler, scale: float | None, options: UpscaleOptions | None) -> UpscaleOptions:
+    """Return the options with the scale that holds. Raises ValueError."""
+    if isinstance(model, Upscaler):
+        if options is not None:
+            raise ValueError("options: an Upscaler brings its own; give them to load_upscaler, or use model by name")
+        return model.options if scale is None else replace(model.options, scale=float(scale))
+    given = options or UpscaleOptions()
+    if scale is None:
+        return given if options is not None else replace(given, scale=advised_scale(str(model)))
+    return replace(given, scale=float(scale))
+
+
+def load_for_job(
+    model: AnyPath | Upscaler,
+    settings: UpscaleOptions,
+    video: VideoOptions | None,
+    factor: float | None,
+    backend: Backend,
+    report: Callable[[str], None] | None,
+    any_factor: bool = False,
+    as_published: bool = False,
+) -> Upscaler:
+    """Check a job, then load its model. The arguments and errors are those of `resolve_job` and `load_upscaler`."""
+    if isinstance(model, Upscaler):
+        model = model if settings == model.options else model.with_options(settings)
+        report = report or model.report
+    arguments: dict[str, Any] = backend._asdict() | {"any_factor": any_factor or bool(video and video.effective_size)}
+    resolve_job(model, settings, video, factor=factor, as_published=as_published, **arguments).accept(report)
+    return model if isinstance(model, Upscaler) else load_upscaler(model, settings, report=report, **arguments)

@@ -1,0 +1,181 @@
+"""Upscale a video, as a file or as frames in memory."""
+
+import warnings
+from collections.abc import Callable, Generator, Iterable, Sequence
+from contextlib import closing
+from dataclasses import replace
+from fractions import Fraction
+from functools import partial
+from pathlib import Path
+
+from image_core.arguments import AnyPath, check_arguments
+from image_core.images import ImageArray
+from image_core.options import Engine, Precision, UpscaleOptions
+from image_core.upscalers.by_name import load_upscaler
+from image_core.upscalers.interface import Upscaler
+from osediff_video.api.loading import Backend, as_path, complete_options, load_for_job
+from osediff_video.encoding import Encoding
+from osediff_video.job.begin import plan_run
+from osediff_video.job.edits import keep_edits
+from osediff_video.job.resume import choose_job_model, resumed_backend
+from osediff_video.media.writing.samples import rgb_of
+from osediff_video.options import Order, VideoOptions
+from osediff_video.output_format import video_size
+from osediff_video.parsing import AUTO_ASPECT, AUTO_CROP, exact_rate
+from osediff_video.plan import VideoPlan, deciding_factor, plan_pipe
+from osediff_video.run import Progress, Result, build_pipeline, upscale_planned
+from osediff_video.sources.arrays import ArraySource
+from osediff_video.sources.aspect import with_aspect
+from osediff_video.sources.cropping import cropped_images
+from osediff_video.sources.folder import is_sequence
+from osediff_video.sources.names import resolved_label
+from osediff_video.stage import Stage, checked_stages
+from osediff_video.suffixes import PIPE
+from osediff_video.target import default_target
+
+MAX_FPS = 1000
+
+
+@check_arguments
+def upscale(
+    source: AnyPath,
+    target: AnyPath | None = None,
+    *,
+    model: AnyPath | Upscaler = "auto",
+    scale: float | None = None,
+    overwrite: bool = False,
+    progress: Callable[[Progress], None] | None = None,
+    options: UpscaleOptions | None = None,
+    video: VideoOptions | None = None,
+    encoding: Encoding | None = None,
+    device: str = "auto",
+    precision: Precision = "auto",
+    engine: Engine = "auto",
+    restart: bool = False,
+    planned: Callable[[VideoPlan], None] | None = None,
+    report: Callable[[str], None] | None = None,
+    stages: Sequence[Stage] = (),
+    size: str | int | None = None,
+) -> Result:
+    """Upscale a video or an image sequence and keep every frame, timestamp and stream.
+
+    source: a video, an image sequence, or "-" for standard input; never changed.
+    target: a video, an image sequence, or "-" for standard output; None is beside the source, such as in_x4.mp4.
+    model: a name, a bundle folder, a community weights file, or a loaded `Upscaler` with its options.
+    scale: output size / input size, 1 to 8; None is that of `options`, or the model's: 4 for auto, 2 for lite-x2.
+    overwrite: replace an existing target. An edited result is moved aside; without `target`, so is an unknown file.
+    progress: called after every frame. An exception that it raises cancels the job and keeps the finished segments.
+    options: settings for each image. Their scale is 4 unless set, whatever the model.
+    video: input and temporal settings.
+    encoding: settings of the encoder.
+    device: "auto", "cpu", "cuda", "cuda:1", "mps" or "xpu".
+    precision: "auto", "fp32", "fp16", "bf16", or "mixed": the autoencoder in bf16, the UNet in fp32.
+    engine: the backend: "torch" (on `device`), "kernel" (built in, on the CPU), "vulkan" (any GPU with a Vulkan
+        driver), "onnxruntime" (ONNX files), or "auto": torch on a GPU that it supports, otherwise what `bench --tune`
+        found fastest, else "vulkan" or "kernel" where they can be used. "openvino" and "openvino-int8" are former
+        names, which choose "kernel".
+    restart: discard the unfinished work of an earlier call.
+    planned: called with the plan (size, encoder, streams, notes) before the work begins.
+    report: called with messages about the model and memory fallbacks.
+    stages: filters of your own, which follow the model in this order.
+    size: "auto", "1080p", "4k", a short side in pixels, or WIDTHxHEIGHT, in place of the scale.
+
+    Returns what was written and how it compares with the source. Interrupted at any moment, the same call resumes.
+    Raises TypeError or ValueError for a wrong argument, and an `OseDiffError` for everything that the command refuses.
+    """
+    video = video or VideoOptions()
+    encoding = encoding or Encoding()
+    video = video if scale is None else replace(video, auto_size=False)
+    video = video if size is None else replace(video, size=size)
+    settings = complete_options(model, scale, options)
+    origin = as_path(source, "source")
+    label = video.size or f"x{settings.scale:g}"
+    output = (
+        default_target(origin, resolved_label(origin, label, video)) if target is None else as_path(target, "target")
+    )
+    order = Order(origin, output, settings.scale, encoding, video, overwrite, restart, checked_stages(stages))
+    plan, finished = plan_run(order)
+    backend = Backend(device, precision, engine)
+    upscaler = load_for_job(model, settings, video, deciding_factor(plan), backend, report)
+    if report and video.fps != VideoOptions.fps and not is_sequence(origin):
+        report("note: fps: without effect, it is the rate of an image sequence; interpolate raises that of a video")
+    asked = {"precision": precision, "engine": engine}
+    if not isinstance(model, Upscaler) and (how := resumed_backend(order, upscaler, asked)):
+        upscaler = load_upscaler(model, settings, device=device, report=report, **(asked | how))  # type: ignore[arg-type]
+    return upscale_planned(
+        plan,
+        upscaler,
+        finished,
+        progress=progress or (lambda _: None),
+        planned=planned or (lambda _: None),
+        keep=partial(keep_edits, is_named=target is not None),
+    )
+
+
+@check_arguments
+def upscale_frames(
+    frames: Iterable[ImageArray],
+    *,
+    model: AnyPath | Upscaler = "auto",
+    scale: float | None = None,
+    fps: Fraction | float = 25,
+    options: UpscaleOptions | None = None,
+    video: VideoOptions | None = None,
+    device: str = "auto",
+    precision: Precision = "auto",
+    engine: Engine = "auto",
+    report: Callable[[str], None] | None = None,
+    stages: Sequence[Stage] = (),
+    size: str | int | None = None,
+) -> Generator[ImageArray, None, None]:
+    """Upscale frames as they arrive, with temporal consistency; memory does not depend on their number.
+
+    frames: (H, W, 3) RGB of uint8 or uint16, all of one size and type. Each is copied, so a buffer may be reused.
+        All but the first are read in another thread, so that a source that waits does not hold up finished frames;
+        open SQLite with `check_same_thread=False`.
+    model: as in `upscale`.
+    scale: as in `upscale`.
+    fps: frame rate, for settings in seconds.
+    options: as in `upscale`.
+    video: temporal settings. A ratio in `aspect` stretches the frames to it. Frames are not deinterlaced.
+    device: as in `upscale`.
+    precision: as in `upscale`.
+    engine: as in `upscale`.
+    report: as in `upscale`.
+    stages: as in `upscale`.
+    size: as in `upscale`.
+
+    Yields one array for each frame, in order, (H * scale, W * scale, 3), of the same type. About 25 frames are read
+    before the first result, and more for film repair or interpolation. `close()` stops the work.
+    Raises TypeError or ValueError for a wrong argument, MediaError for a frame that is not like the first.
+    """
+    video = video or VideoOptions()
+    video = video if size is None else replace(video, size=size)
+    settings = complete_options(model, scale, options)
+    if video.deinterlace not in ("auto", "off"):
+        warnings.warn("deinterlace has no effect on frames in memory; pass the file to upscale", stacklevel=2)
+    if not 0 < fps <= MAX_FPS:
+        raise ValueError(f"fps: expected a number above 0, up to {MAX_FPS}, got {fps}")
+    if video.realtime:
+        raise ValueError("video: realtime is for videos written to standard output; frames in memory can wait")
+    if video.crop == AUTO_CROP:
+        raise ValueError('video: crop "auto" has to look through a file first; for frames, give the part as WxH+X+Y')
+    arrays = ArraySource(frames, exact_rate(Fraction(fps)))
+    arrays.info = with_aspect(arrays.info, None if video.aspect == AUTO_ASPECT else video.aspect)
+    source = cropped_images(arrays, video.crop)
+    as_images = Order(PIPE, Path(), settings.scale, options=replace(video, auto_size=False))
+    height, width = video_size(source.info, as_images)  # with square pixels, since an array has no tag
+    # planned as a pipe, which comes once too; what it would encode is not used
+    order = Order(PIPE, PIPE, settings.scale, options=replace(video, pipe_format="y4m"), stages=checked_stages(stages))
+    plan = plan_pipe(source, order, height, width)
+    loaded = load_for_job(model, settings, video, deciding_factor(plan), Backend(device, precision, engine), report)
+    upscaler = choose_job_model(plan, loaded)
+    pipeline = build_pipeline(plan, upscaler)
+
+    def results() -> Generator[ImageArray, None, None]:
+        workers = upscaler.scheduler.running(height, width)
+        with workers, closing(pipeline.frames()) as numbered:
+            for _, frame in numbered:
+                yield rgb_of(frame)
+
+    return results()
