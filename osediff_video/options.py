@@ -27,6 +27,7 @@ class Order:
     overwrite: an existing target may be replaced.
     restart: unfinished work is discarded, and says nothing of how to go on.
     stages: the user's own, which follow the model.
+    began_unrotated: its job has frames as they are coded, as releases up to 0.9.0 wrote them for any target.
     """
 
     source: Path
@@ -37,6 +38,7 @@ class Order:
     overwrite: bool = False
     restart: bool = False
     stages: "tuple[Stage, ...]" = ()
+    began_unrotated: bool = False
 
 
 def option_specs() -> tuple[OptionSpec, ...]:

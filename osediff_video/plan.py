@@ -61,6 +61,7 @@ class VideoPlan:
     model_size: height and width of the model's result, where a later stage changes the size.
     recording: what a camcorder's stream says about when and where it was made.
     kept_names: with `--keep-names`, the name of the result of each frame in the source's folder.
+    upright: for a job of an earlier release whose frames are rotated at the end, the plan of that result.
     """
 
     source: Source
@@ -80,6 +81,7 @@ class VideoPlan:
     model_size: tuple[int, int] | None = None
     recording: Recording = NO_RECORDING
     kept_names: tuple[str, ...] = ()
+    upright: "VideoPlan | None" = None
 
     @property
     def info(self) -> VideoInfo:
@@ -162,12 +164,16 @@ def plan_video(order: Order, *, room: bool = True, creates_folder: bool = False)
     check_target(order.source, order.target, order.overwrite, order.encoding.frames, creates_folder, kept)
     for flag in torch_settings(order.options):
         require_torch(flag, "leave it out")
+    asked = order.options
     order, opened, notes = open_for_target(order)
     if order.options.keep_names and not kept:
         notes.append("--keep-names: without effect, it is for an image sequence that is written as one")
     plan = plan_opened(opened, order, [*notes, *describe_rate(opened.info, order)], room=room)
     if kept and (plan.is_retimed or plan.encoder.time_base != plan.info.time_base):
         raise OutputError(f"{order.source}: --keep-names has no names for new frames; leave it out, or keep the rate")
+    if order.began_unrotated and order.options != asked:
+        unrotated = plan_opened(open_source(order.source, asked)[0], replace(order, options=asked), room=False)
+        return replace(unrotated, notes=plan.notes, upright=plan)
     return replace(plan, kept_names=tuple(kept))
 
 

@@ -133,6 +133,7 @@ def plan_video_job(task: Task, settings: FarmOptions) -> VideoJob:
     plan, finished = plan_run(order)
     options = replace(plan.options, **named_files(plan.options))
     known = replace(order, source=order.source.absolute(), target=plan.target, encoding=plan.encoding, options=options)
+    known = replace(known, began_unrotated=plan.upright is not None)
     shipped = files_to_ship(known, settings)
     digests = {str(path): digest for digest, path in shipped.items()}
     return VideoJob(task, plan, RemoteVideo(known, digests, settings.mixed, recorded_backend(order)), finished, shipped)

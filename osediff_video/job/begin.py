@@ -44,7 +44,7 @@ def plan_run(order: Order) -> tuple[VideoPlan, Finished | None]:
 
 
 def as_released(order: Order, finished: Finished | None = None) -> Order:
-    """Return the order with the deinterlacing and the size that it meant when its job was started.
+    """Return the order with the deinterlacing, the size and the rotation that it meant when its job was started.
 
     finished: an existing result.
     """
@@ -66,7 +66,7 @@ def as_released(order: Order, finished: Finished | None = None) -> Order:
         options = replace(options, auto_size=options.auto_size and not options.from_preset)
     if record and "aspect" not in settings and options.from_preset and options.aspect == AUTO_ASPECT:
         options = replace(options, aspect=None)  # up to 0.5.0 no preset assumed one
-    return replace(order, options=options)
+    return replace(order, options=options, began_unrotated=bool(settings.get("keep_rotation")))
 
 
 def read_unfinished(target: Path) -> dict[str, Any]:

@@ -17,7 +17,7 @@ from osediff_video.job.finished import Finished, record_finished
 from osediff_video.job.folder import Job
 from osediff_video.job.gaps import drop_gaps
 from osediff_video.job.identity import compute_signature, files_of
-from osediff_video.job.track import Track, video_track
+from osediff_video.job.track import Track, rotate_segments, video_track
 from osediff_video.media.appearance import level_differences, tag_differences, time_differences
 from osediff_video.media.cut import Cut
 from osediff_video.media.file_tags import timecode_at
@@ -68,14 +68,19 @@ def finish_job(
     cut = cut_of(plan, segments)
     made = describe(job.manifest.settings["model"], plan.info.height, plan.height) if plan.options.record else None
     part = job.folder / f"result{plan.suffix}"
+    folder, encoded = job.folder, segments
+    notes = combing_notes(plan)
+    if plan.upright:
+        plan, folder, encoded = rotate_segments(plan, folder, segments, progress)
+        notes.append("an earlier release began this job with unrotated frames: they were rotated and encoded again")
     if plan.is_video:
-        track, notes = video_track(plan, job.folder, segments, progress)
+        track, track_notes = video_track(plan, folder, encoded, progress)
         assembled = join_segments(assembly_of(plan, track, cut, jumps, made), part, plan)
         check = verify_result(plan, part, assembled.payloads, track, segments, cut, faults, stored)
-        notes += assembled.notes
+        notes += [*track_notes, *assembled.notes]
     else:
-        export_images(plan, job.folder, segments, part, made, progress)
-        check, notes = None, []
+        export_images(plan, folder, encoded, part, made, progress)
+        check = None
     if gaps:
         check = report_gaps(check, count(segments), plan, gaps)
     notes += copy_date(plan.path, part) if plan.options.keep_date else []
@@ -90,7 +95,7 @@ def finish_job(
         job.remove()
     except OutputError as error:  # the result is in place
         notes.append(str(error))
-    return check, notes + combing_notes(plan), faults
+    return check, notes, faults
 
 
 def join_segments(assembly: Assembly, part: Path, plan: VideoPlan) -> Assembled:

@@ -1,10 +1,13 @@
 """`--keep-rotation` never gives sideways frames."""
 
+from functools import partial
+
 import av
 import numpy as np
 import pytest
 
 from osediff_video import VideoOptions, preview, read_frame, upscale
+from osediff_video.sources.open import open_source
 from tests.support.media_files import sample_image
 
 pytestmark = pytest.mark.integration
@@ -12,15 +15,20 @@ pytestmark = pytest.mark.integration
 KEPT = VideoOptions(keep_rotation=True)
 
 
-@pytest.fixture
-def source(tmp_path):
-    with av.open(tmp_path / "in.mp4", "w") as container:
-        stream = container.add_stream("libx264", 25, width=48, height=32, options={"crf": "10"})
-        stream.set_display_rotation(90)
-        for _ in range(25):
+def write_rotated(path, degrees):
+    """Write 30 frames, which make two segments."""
+    with av.open(path, "w") as container:
+        stream = container.add_stream("libx264", 6, width=48, height=32, options={"crf": "10"})
+        stream.set_display_rotation(degrees)
+        for _ in range(30):
             container.mux(stream.encode(av.VideoFrame.from_ndarray(sample_image(0, 32, 48))))
         container.mux(stream.encode())
-    return tmp_path / "in.mp4"
+    return path
+
+
+@pytest.fixture
+def source(tmp_path):
+    return write_rotated(tmp_path / "in.mp4", 90)
 
 
 def differ(first, second):
@@ -32,6 +40,33 @@ def test_the_result_plays_upright_in_every_format(source, name):
     result = upscale(source, source.parent / name, model="none", scale=1, video=KEPT)
     assert read_frame(result.target).shape == (48, 32, 3) and differ(source, result.target) < 10
     assert any("--keep-rotation" in note for note in result.notes) == (name != "out.mkv")
+
+
+def read_images(path):
+    return [frame.image.astype(int) for frame in open_source(path, VideoOptions())[0].frames()]
+
+
+def stop_after_a_segment(progress):
+    if progress.kept:
+        raise InterruptedError
+
+
+@pytest.mark.parametrize(
+    ("name", "degrees"), [("out.ts", 90), ("out.gif", 270), ("out/%d.png", 90), ("out/%d.png", 180)]
+)
+def test_a_job_that_began_with_unrotated_frames_keeps_them_and_ends_upright(tmp_path, monkeypatch, name, degrees):
+    source = write_rotated(tmp_path / "in.mp4", degrees)
+    run = partial(upscale, source, model="none", scale=2, video=KEPT)
+    with monkeypatch.context() as earlier_release, pytest.raises(InterruptedError):
+        earlier_release.setattr("osediff_video.plan.HOLD_ROTATION", (".ts", ".gif", ""))
+        run(tmp_path / name, progress=stop_after_a_segment)
+    result = run(tmp_path / name)
+    assert (result.resumed, result.frames) == (24, 30) and any("earlier release" in note for note in result.notes)
+    assert result.verification is None or result.verification.ok
+    fresh = run(tmp_path / f"fresh_{name}").target
+    for resumed, expected in zip(read_images(result.target), read_images(fresh), strict=True):
+        assert np.abs(resumed - expected).mean() < (4 if fresh.suffix else 0.5)  # only images are lossless
+    assert run(tmp_path / name).already_finished
 
 
 def test_a_preview_shows_both_sides_upright(source):

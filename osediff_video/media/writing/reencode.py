@@ -15,6 +15,7 @@ from osediff_video.media.reading.reader import VideoSource
 from osediff_video.media.writing.encoder import EncoderPlan
 from osediff_video.media.writing.encoder_check import HIGHEST_BITRATE, TWO_PASSES, try_encoder
 from osediff_video.media.writing.segment import Segment, SegmentWriter
+from osediff_video.types.geometry import UPRIGHT, Orientation
 
 STATISTICS = "statistics"
 """Name of the file between two passes."""
@@ -92,15 +93,22 @@ def opens(plan: EncoderPlan) -> bool:
 
 
 def encode(
-    segments: Sequence[Segment], folder: Path, plan: EncoderPlan, into: Path, progress: Callable[[int], None]
+    segments: Sequence[Segment],
+    folder: Path,
+    plan: EncoderPlan,
+    into: Path,
+    progress: Callable[[int], None],
+    orientation: Orientation = UPRIGHT,
 ) -> Segment:
-    """Make one pass over all frames. progress: called with the number of those that are encoded."""
+    """Make one pass over all frames, and rotate them. progress: called with the number of those that are encoded."""
     writer = SegmentWriter(into, 0, replace(plan, source_color=None))  # the segments are converted already
     try:
         times = sorted(pts for segment in segments for pts in segment.order)
         ends = dict(zip(times, [*times[1:], times[-1] + segments[-1].last_duration], strict=True))
         for segment in segments:
-            count, frames = writer.count, VideoSource(probe(segment.file(folder))).frames()
+            count = writer.count
+            info = replace(probe(segment.file(folder)), orientation=orientation, width=plan.width, height=plan.height)
+            frames = VideoSource(info).frames()
             for pts, frame in zip(sorted(segment.order), frames, strict=False):
                 writer.write(replace(frame, pts=pts, duration=ends[pts] - pts))
                 progress(writer.count)
