@@ -73,6 +73,14 @@ def test_a_transport_stream_states_its_constant_rate_in_the_header(tmp_path):
     assert result.verification.ok and f"{1001:032b}{48000:032b}1" in f"{int.from_bytes(header):b}"
 
 
+@pytest.mark.parametrize("frames", [1, 2, 3])
+def test_a_transport_stream_of_a_few_packets_can_be_read(tmp_path, frames):
+    black = [np.zeros((32, 48, 3), np.uint8)] * frames
+    source = write_video(tmp_path / "in.mp4", [0, 512, 1024][:frames], images=black, size=(32, 48))
+    result = copy(source, tmp_path / "out.ts")
+    assert result.verification.ok and len(read_times(result.target)) == frames
+
+
 def test_flagged_pulldown_becomes_film_and_a_variable_rate_stays(tmp_path):
     times = [(number * 5 // 2) * NTSC / 2 for number in range(24)]
     result = copy(in_milliseconds(tmp_path / "soft.mkv", times, 1 / NTSC), tmp_path / "soft.mp4")

@@ -145,4 +145,5 @@ def test_x265_gets_smaller_blocks_in_a_narrow_frame(preset):
     encoding = Encoding("x265", preset=preset)
     narrow, wide = (plan_encoder(info(), width, 32, encoding, ".mkv") for width in (48, 64))
     assert "ctu=16" in dict(narrow.options)["x265-params"] and "ctu" not in dict(wide.options)["x265-params"]
+    assert "cutree=0" in dict(narrow.options)["x265-params"] and "cutree" not in dict(wide.options)["x265-params"]
     assert not try_encoder(narrow, "matroska", encoding)

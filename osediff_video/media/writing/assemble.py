@@ -35,6 +35,10 @@ from osediff_video.types import Jump
 LARGEST_TIMESCALE = 2**31 - 1
 """In MP4, which counts durations with as many bits."""
 
+NULL_PACKET = b"\x47\x1f\xff\x10".ljust(188, b"\xff")
+LEAST_TS_PACKETS = 16
+"""MPEG-TS has no header. FFmpeg recognises it by a run of packets, and takes fewer than 11 for MPEG-PS."""
+
 
 @dataclass(frozen=True)
 class Assembly:
@@ -114,12 +118,21 @@ def assemble(assembly: Assembly, part: Path, suffix: str) -> Assembled:
             write_boxes(part, boxes)
         if aspect:
             write_display_size(part, aspect)
+        if container_format == "mpegts":
+            pad_transport_stream(part)
         return assembled
     except (av.FFmpegError, ValueError, OSError) as error:
         raise OutputError(
             f"{part}: joining the segments failed ({reason(error)}); all finished frames are kept: make room or "
             "choose another container and run again"
         ) from error
+
+
+def pad_transport_stream(path: Path) -> None:
+    """Append null packets to a very short file. Raises OSError."""
+    if (missing := LEAST_TS_PACKETS - path.stat().st_size // len(NULL_PACKET)) > 0:
+        with path.open("ab") as file:
+            file.write(NULL_PACKET * missing)
 
 
 def display_aspect(video: VideoStream, assembly: Assembly) -> Fraction | None:

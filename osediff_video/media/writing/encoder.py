@@ -45,7 +45,7 @@ MOST_GIF_RATE = 50
 X265_SIDES = range(16, 8193)
 """Sizes that x265 takes, in pixels."""
 X265_CTU_PX = 64
-"""Its default coding tree unit. In a narrower frame it writes beyond its buffers, which can abort the process."""
+"""Its default coding tree unit. In a narrower frame, it and CU-tree overrun buffers, which can abort the process."""
 
 EXTENDED = {"yuv4mpegpipe": {"strict": "-1"}}
 """Options of a container without which it takes less than programs read: y4m of 10 bits."""
@@ -171,7 +171,7 @@ def plan_encoder(info: VideoInfo, width: int, height: int, encoding: Encoding, s
             losses.append(f"HDR10 mastering data cannot be written by {codec}; libx265 and libsvtav1 can")
         options |= hdr_options or {}
     if ours := repeatable(codec):
-        ours += ":ctu=16" * (codec == "libx265" and width < X265_CTU_PX)
+        ours += ":ctu=16:cutree=0" * (codec == "libx265" and width < X265_CTU_PX)
         key = f"{codec.removeprefix('lib')}-params"
         options = prepend_parameter(options, key, ours)  # what the user says comes last and holds
     color = encoded_color(info, codec, pix_fmt)

@@ -51,7 +51,7 @@ def rehearse(source: Path, streams: list[StreamPlan], container_format: str, inf
                 places = {index: names.get(remuxer.stream.index) for index, remuxer in others.remuxers.items()}
                 made = set(names.values())
         written.seek(0)
-        with av.open(written, "r", metadata_errors=AS_WINDOWS) as result:
+        with av.open(written, "r", format=container_format, metadata_errors=AS_WINDOWS) as result:
             filled = {packet.stream.index for packet in result.demux() if is_content(packet)}
             held = set(numbered(result.streams, filled).values())
     except (av.FFmpegError, ValueError, OSError) as error:
