@@ -5,6 +5,7 @@ Shared by every command that runs one.
 
 from dataclasses import fields
 from functools import cache
+from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import click
@@ -80,6 +81,7 @@ def own_scale(model: str) -> float:
 def build_upscaler(
     options: UpscaleOptions,
     video: VideoOptions,
+    source: Path,
     /,
     *,
     model: str,
@@ -93,4 +95,6 @@ def build_upscaler(
     with setting_up():
         from osediff_video.api.loading import Backend, load_for_job
 
-        return load_for_job(model, options, video, None, Backend(device, precision, engine), cache(create_reporter()))
+        backend = Backend(device, precision, engine)
+        report = cache(create_reporter())
+        return load_for_job(model, options, video, None, backend, report, source=source)

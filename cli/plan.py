@@ -1,23 +1,18 @@
 """Define the command `osediff-video plan`."""
 
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import click
 
 from cli.help import OUTPUT, command, option
+from cli.jobs.batch import create_models, raise_failure
 from cli.jobs.sources import creates_folders, jobs
-from cli.model_options import build_upscaler, image_options
-from cli.video_options import check_named_files, encoding, job_options, overwrite_option, video_options
-from osediff_video.options import Order
-from osediff_video.suffixes import split_pattern
-from osediff_video.workflow.batch.listener import Listener
+from cli.verbosity import create_reporter
+from cli.video_options import job_options, overwrite_option, read_settings
 from osediff_video.workflow.batch.task import Task
-
-if TYPE_CHECKING:
-    from image_core.upscalers.interface import Upscaler
-    from osediff_video.plan import VideoPlan
 
 
 @command()
@@ -44,45 +39,45 @@ def plan(
     same options on any machine that shares the folder or has a copy of it, then `assemble` once all segments are in
     one folder.
     """
-    images, options, how = image_options(values), video_options(values), encoding(values)
-    pairs = jobs(sources, output, options.size or f"x{images.scale:g}", options)
-    check_named_files(options)
+    settings = replace(read_settings(values), overwrite=overwrite, restart=restart)
+    pairs = jobs(sources, output, settings.video.size or f"x{settings.options.scale:g}", settings.video)
+    tasks = [replace(settings, source=source, target=target) for source, target in pairs]
+    check_targets(tasks, creates_folders(pairs, sources, output))
+    models = create_models(values)
 
     from cli.jobs.progress import create_video_printer
-    from image_core.errors import OseDiffError
     from osediff_video.farm.planning import plan_job
-    from osediff_video.job.resume import resumed_backend
-    from osediff_video.sources.kept_names import resolve_frame_names
-    from osediff_video.target import check_target, create_folder
+    from osediff_video.workflow.batch.runner import try_each
+    from osediff_video.workflow.batch.verdicts import Verdicts
+    from osediff_video.workflow.batch.videos import announce_split_job, load_job_model
 
-    is_created = creates_folders(pairs, sources, output)
-    for source, target in pairs:
-        if is_created:
-            create_folder(split_pattern(target)[0].parent)
-        order, kept = resolve_frame_names(Order(source, target, images.scale, how, options))
-        check_target(source, target, overwrite, order.encoding.frames, kept=kept)
-    upscaler = build_upscaler(images, options, **values)
-    failed = 0
-    for source, target in pairs:
-        printer = create_video_printer(source, as_json)
-        try:
-            order = Order(source, target, images.scale, how, options, overwrite, restart)
-            backend = resumed_backend(order, upscaler, values)
-            chosen = build_upscaler(images, options, **(values | backend)) if backend else upscaler
-            printer.print_split(plan_job(order, chosen, planned=partial(show_plan, printer, chosen)))
-        except OseDiffError as error:
-            if len(pairs) == 1:
-                raise
-            failed += 1
-            printer.print_failure(str(error))
-    if failed:
+    report = create_reporter()
+    verdicts = Verdicts(models, report)
+
+    def split(task: Task) -> None:
+        verdicts.check_source(task)
+        model = load_job_model(task, models, report)
+        printer = create_video_printer(task.source, as_json)
+        announce = partial(announce_split_job, printer, task, upscaler=model)
+        printer.print_split(plan_job(task.order, model, planned=announce))
+
+    has_failed = False
+    for failure in try_each(tasks, split, models):
+        if len(tasks) == 1:
+            raise_failure(failure)
+        create_video_printer(failure.task.source, as_json).print_failure(failure.reason)
+        has_failed = True
+    if has_failed:
         raise SystemExit(1)
 
 
-def show_plan(listener: Listener, model: "Upscaler", plan: "VideoPlan") -> None:
-    from osediff_video.frame_trial import warn_of_room
-    from osediff_video.workflow.batch.videos import describe_plan
+def check_targets(tasks: list[Task], creates_folder: bool) -> None:
+    """Refuse a target before any job is split. Raises OseDiffError."""
+    from osediff_video.sources.kept_names import resolve_frame_names
+    from osediff_video.target import check_target, create_folder
 
-    listener.show_start(describe_plan(Task(plan.path, plan.target), plan, model))
-    if warning := warn_of_room(plan):  # the other processes do not watch the disk
-        listener.show_message(f"warning: {warning}")
+    for task in tasks:
+        if creates_folder:
+            create_folder(task.place.parent)
+        order, kept = resolve_frame_names(task.order)
+        check_target(task.source, task.target, task.overwrite, order.encoding.frames, kept=kept)

@@ -16,7 +16,7 @@ from cli.jobs.value_types import Time
 from cli.model_options import build_upscaler, image_options
 from cli.printing import say
 from cli.units import clock, size_of
-from cli.video_options import check_named_files, encoding, job_options, overwrite_option, video_options
+from cli.video_options import encoding, job_options, overwrite_option, video_options
 from osediff_video.options import Order
 from osediff_video.suffixes import is_photo, split_pattern
 from osediff_video.target import create_folder
@@ -59,7 +59,6 @@ def preview(
     origin = split_pattern(source)[0].resolve()
     target = in_folder(output, origin.with_name(f"{origin.stem}_preview.mp4"))
     options = video_options(values)
-    check_named_files(options)
     if is_video_folder(source, options):
         source, *others = sources_below(source, target)
         if others:
@@ -81,7 +80,7 @@ def preview(
     from osediff_video.workflow.batch.videos import describe_plan
     from osediff_video.workflow.preview import make_sample
 
-    upscaler = build_upscaler(images, options, **values)
+    upscaler = build_upscaler(images, options, source, **values)
     task = Task(source, target)
     printer = VideoPrinter(source)
     progress = partial(printer.show_progress, task)

@@ -11,25 +11,26 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from cli.help import OUTPUT, command, option
+from cli.jobs.batch import create_models
 from cli.jobs.headline import hints, size_warning
 from cli.jobs.image_size import list_size_warnings
 from cli.jobs.progress import plan_facts
 from cli.jobs.sources import is_video_folder, jobs, video_target
 from cli.jobs.typed import names_folder
-from cli.model_options import image_options
 from cli.printing import named_as_given, say, write
 from cli.units import clock, size_of
 from cli.verbosity import create_reporter
-from cli.video_options import check_named_files, encoding, job_options, video_options
+from cli.video_options import job_options, read_settings
 from image_core.controls import KINDS, USING
-from image_core.errors import OseDiffError
 from image_core.options import UpscaleOptions
 from osediff_video.options import Order
 from osediff_video.suffixes import is_photo
+from osediff_video.workflow.batch.task import Task
 
 if TYPE_CHECKING:
     from image_core.models.choice import Choice
     from osediff_video.plan import VideoPlan
+    from osediff_video.workflow.batch.verdicts import Verdicts
     from osediff_video.workflow.probe import ImagePlan
 
 # The common code points of ITU-T H.273; others are printed as numbers.
@@ -46,7 +47,7 @@ class ProbeSettings:
     loading: dict[str, Any]
     estimate: bool
     as_json: bool
-    report: Callable[[str], None]
+    verdicts: "Verdicts"
 
     def choose_model(self, factor: float, report: Callable[[str], None] = lambda _: None) -> "Choice":
         """Return what would run at an upscale factor, and where. Raises OseDiffError."""
@@ -56,14 +57,12 @@ class ProbeSettings:
         name = model_for_factor(model, factor, self.images, device, precision, engine)
         return choose_model(name, device, precision, report=report, engine=engine, fast=self.images.fast)
 
-    def choose_for_plan(self, plan: "VideoPlan | ImagePlan") -> "Choice":
+    def choose_for_plan(self, task: Task, plan: "VideoPlan | ImagePlan") -> "Choice":
         """Do as `choose_model`, after the checks of a job."""
-        from osediff_video.resolve.job import resolve_job
         from osediff_video.workflow.probe import compute_factor
 
         factor = compute_factor(plan)
-        video = getattr(plan, "options", None)  # an image has none
-        resolve_job(options=self.images, video=video, factor=factor, **self.loading).accept(self.report)
+        self.verdicts.check_source(task, factor)
         return self.choose_model(factor)
 
 
@@ -75,88 +74,87 @@ class ProbeSettings:
 @option(OUTPUT, "--estimate", is_flag=True, help="Upscale a short sample to predict the time and the file size.")
 @option(OUTPUT, "--json", "as_json", is_flag=True, help="Print one JSON object; for a folder, one line per video.")
 @job_options("probe")
-def probe(
-    source: Path,
-    output: Path | None,
-    estimate: bool,
-    as_json: bool,
-    device: str,
-    precision: Any,
-    engine: Any,
-    **values: Any,
-) -> None:
+def probe(source: Path, output: Path | None, estimate: bool, as_json: bool, **values: Any) -> None:
     """Show what SOURCE contains, and the plan that `upscale` or `image` would follow with the same options.
 
     SOURCE is a video, a folder of videos, an image sequence or an image. No output is written. To see the picture, use
     `preview`.
     """
-    images, options, how = image_options(values), video_options(values), encoding(values)
-    loading = {"model": values["model"], "device": device, "precision": precision, "engine": engine}
-    settings = ProbeSettings(images, loading, estimate, as_json, cache(create_reporter()))  # each message once
-    label = options.size or f"x{images.scale:g}"
+    task = replace(read_settings(values), source=source, overwrite=True)
+    models = create_models(values)
+
+    from osediff_video.workflow.batch.verdicts import Verdicts
+    from osediff_video.workflow.probe import is_single_image
+
+    loading = {"model": task.model} | models.backend
+    verdicts = Verdicts(models, cache(create_reporter()))  # each message once
+    settings = ProbeSettings(task.options, loading, estimate, as_json, verdicts)
+    label = task.video.size or f"x{task.options.scale:g}"
     settings.choose_model(math.inf, say)  # a model or device that cannot be used is reported before the source is read
     is_new_folder = output is not None and names_folder(output) and not output.exists() and source.is_file()
-    if is_photo(source) and source.is_file():
-        from osediff_video.workflow.look_advice import advise_look
-        from osediff_video.workflow.probe import is_single_image, plan_single_image
-
-        if is_single_image(source):
-            place = find_existing_parent(output) if output and is_new_folder else output
-            image = plan_single_image(source, place, images.scale, options.size, overwrite=True)
-            shown = replace(image, target=output / image.target.name) if output and is_new_folder else image
-            facts = {"model": described(settings.choose_for_plan(image))} | found_damage(image, images, **loading)
-            facts |= measure(Order(source, image.target, images.scale, how, options), settings)
-            facts["suggestions"] = advise_look(image, images)
-            for warning in list_size_warnings(image.source_size, (image.height, image.width), options.size):
-                say(f"warning: {warning}")
-            tell_image(shown, facts, as_json)
-            return
-    check_named_files(options)
-    if is_video_folder(source, options):
-        pairs = jobs((source,), output, label, options)
-        probe_videos([Order(video, target, images.scale, how, options) for video, target in pairs], settings)
+    if is_photo(source) and is_single_image(source):
+        probe_image(replace(task, is_image=True, creates_folder=is_new_folder), output, settings)
+    elif is_video_folder(source, task.video):
+        pairs = jobs((source,), output, label, task.video)
+        tasks = [replace(task, source=video, target=target, creates_folder=True) for video, target in pairs]
+        probe_videos(tasks, settings)
     else:
-        target = video_target(source, output, label, False, options)
-        probe_video(Order(source, target, images.scale, how, options), settings, is_new_folder, indent=1)
+        target = video_target(source, output, label, False, task.video)
+        probe_video(replace(task, target=target, creates_folder=is_new_folder), settings, indent=1)
 
 
-def probe_videos(orders: list[Order], settings: ProbeSettings) -> None:
+def probe_image(task: Task, output: Path | None, settings: ProbeSettings) -> None:
+    """Plan one image and print the plan. Raises OseDiffError."""
+    from osediff_video.workflow.look_advice import advise_look
+    from osediff_video.workflow.probe import plan_single_image
+
+    place = find_existing_parent(output) if output and task.creates_folder else output
+    image = plan_single_image(task.source, place, task.options.scale, task.video, overwrite=True)
+    shown = replace(image, target=output / image.target.name) if output and task.creates_folder else image
+    facts: dict[str, Any] = {"model": described(settings.choose_for_plan(task, image))}
+    facts |= found_damage(image, task.options, **settings.loading)
+    facts |= measure(replace(task.order, target=image.target), settings)
+    facts["suggestions"] = advise_look(image, task.options)
+    for warning in list_size_warnings(image.source_size, (image.height, image.width), task.video.size):
+        say(f"warning: {warning}")
+    tell_image(shown, facts, settings.as_json)
+
+
+def probe_videos(tasks: list[Task], settings: ProbeSettings) -> None:
     """Report on each video of a folder as it is read. Exits with 1 at the end if any failed."""
+    from osediff_video.workflow.batch.runner import try_each
+
+    def probe_one(task: Task) -> None:
+        if not settings.as_json:
+            write(f"{task.source}:" if task is tasks[0] else f"\n{task.source}:")
+        probe_video(task, settings, indent=None)
+
     failed = 0
-    for order in orders:
-        if not settings.as_json:
-            write(f"{order.source}:")
-        try:
-            probe_video(order, settings, creates_folder=True, indent=None)
-        except OseDiffError as error:
-            failed += 1
-            facts = {"source": str(order.source), "error": str(error)}
-            write(json.dumps(facts) if settings.as_json else f"{'error':10} {error}")
-        if not settings.as_json:
-            write("")
+    for failure in try_each(tasks, probe_one, settings.verdicts.models):
+        failed += 1
+        facts = {"source": str(failure.task.source), "error": failure.reason}
+        write(json.dumps(facts) if settings.as_json else f"{'error':10} {failure.reason}")
     if failed:
-        say(f"{failed} of {len(orders)} videos failed")
+        say(f"{failed} of {len(tasks)} videos failed")
         raise SystemExit(1)
 
 
-def probe_video(order: Order, settings: ProbeSettings, creates_folder: bool, indent: int | None) -> None:
-    """Plan one video and print the plan. Raises OseDiffError.
-
-    creates_folder: `upscale` would create the target's folder. indent: of JSON.
-    """
+def probe_video(task: Task, settings: ProbeSettings, indent: int | None) -> None:
+    """Plan one video and print the plan. indent: of JSON. Raises OseDiffError."""
     from osediff_video.plan import plan_video
     from osediff_video.workflow.film_advice import advise_repairs
     from osediff_video.workflow.look_advice import advise_look
 
-    target = order.target
-    if creates_folder:  # nothing is written here, so plan for the same disk
+    order = task.order
+    target = task.target
+    if task.creates_folder:  # nothing is written here, so plan for the same disk
         order = replace(order, target=find_existing_parent(target) / target.name)
-    plan = plan_video(replace(order, overwrite=True))
-    if creates_folder:
+    plan = plan_video(order)
+    if task.creates_folder:
         plan = replace(plan, target=target)
     if target.exists():
         plan = replace(plan, notes=(*plan.notes, f"{target} exists already: upscale replaces it with --overwrite only"))
-    choice = settings.choose_for_plan(plan)
+    choice = settings.choose_for_plan(task, plan)
     tiny = choice.bundle.chosen_tiny_decoder(settings.images.tiny_decoder)
     model = f"{choice} It decodes by the AutoencoderTiny in {tiny}." if tiny else described(choice)
     facts = {"model": model} | found_damage(plan, settings.images, **settings.loading)
@@ -201,7 +199,9 @@ def measure(order: Order, settings: ProbeSettings) -> dict[str, Any]:
     from osediff_video.api.loading import load_upscaler
     from osediff_video.workflow.preview import quick_sample
 
-    made = quick_sample(order, load_upscaler(options=settings.images, report=settings.report, **settings.loading))
+    made = quick_sample(
+        order, load_upscaler(options=settings.images, report=settings.verdicts.report, **settings.loading)
+    )
     return {"estimate": {"seconds": made.whole_s, "bytes": made.whole_bytes, "sample_frames": made.frames}}
 
 

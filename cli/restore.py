@@ -14,7 +14,6 @@ from cli.model_options import image_options, model_options
 from cli.presets import preset_option
 from cli.printing import say
 from cli.video_options import (
-    check_named_files,
     encoding,
     night_options,
     on_done_option,
@@ -119,7 +118,6 @@ def collect_given(values: dict[str, Any]) -> dict[str, Any]:
     typed = [name for name in values if ctx.get_parameter_source(name) == ParameterSource.COMMANDLINE]
     images = image_options(values)
     video = video_options(values)
-    check_named_files(video)
     checked = vars(images) | vars(video) | vars(encoding(values))
     settings = {name: checked[name] for name in typed if name in SPECS}
     if "encoder_options" in typed:

@@ -15,7 +15,6 @@ from cli.jobs.sources import creates_folders, jobs
 from cli.jobs.workers import FarmPrinter, by_segments, by_workers
 from cli.printing import say
 from cli.video_options import (
-    check_named_files,
     dry_run_option,
     farm_options,
     job_options,
@@ -88,7 +87,7 @@ def upscale(
     from osediff_video.workflow.batch.runner import Runner
 
     tasks = library.name_results(tasks, output)
-    check_extras(tasks, may_exist=segments is not None, creates=not dry_run)
+    check_maps(tasks, may_exist=segments is not None, creates=not dry_run)
     tasks = [replace(task, is_named=task.target == output) for task in tasks]
     printer = Printer(as_json, is_alone=len(tasks) == 1) if farm is None else FarmPrinter(as_json, tasks)
     if dry_run:
@@ -98,7 +97,7 @@ def upscale(
     if dry_run:
         runner.plan_all(tasks)
     elif selected and segments is not None:
-        runner.verdicts.check(selected[0])
+        runner.verdicts.check_source(selected[0])
         by_segments(selected[0], models, segments, allow_mixed, as_json)
     elif selected and farm is not None:
         by_workers(runner, selected, farm)
@@ -162,13 +161,12 @@ def check_streams(
         raise click.UsageError("--between stops and resumes one process that writes files; leave out the other way")
 
 
-def check_extras(tasks: list[Task], may_exist: bool, creates: bool) -> None:
-    """Refuse what cannot work before the model is loaded: files that options name, and the folder for maps.
+def check_maps(tasks: list[Task], may_exist: bool, creates: bool) -> None:
+    """Refuse a folder for maps that cannot work, before the model is loaded.
 
     may_exist: other processes write maps too. creates: create that folder. Raises OseDiffError or UsageError.
     """
     first = tasks[0]
-    check_named_files(first.video)
     if not first.video.uncertainty:
         return
     if sum(not task.skip for task in tasks) > 1:

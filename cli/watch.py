@@ -12,7 +12,7 @@ from cli.jobs.batch import create_models
 from cli.jobs.batch_output import WatchPrinter
 from cli.jobs.library import Library, pop_library
 from cli.printing import say
-from cli.video_options import check_named_files, job_options, library_options, on_done_option, read_settings
+from cli.video_options import job_options, library_options, on_done_option, read_settings
 from image_core.errors import OseDiffError
 from osediff_video.sources.kinds import kind_of
 from osediff_video.sources.names import resolved_label
@@ -50,7 +50,6 @@ def watch(
     """
     library = pop_library(values)
     settings = replace(read_settings(values), creates_folder=True)
-    check_named_files(settings.video)
     models = create_models(values)
 
     from osediff_video.workflow.batch.records import UserRecords

@@ -33,13 +33,12 @@ from osediff_video.sources.open import open_source
 from osediff_video.stage import Format, Stage
 from osediff_video.stages.interpolation.stage import Interpolation
 from osediff_video.stages.interpolation.timing import PAUSE_S
-from osediff_video.suffixes import CONTAINERS, PIPE, ending
+from osediff_video.suffixes import CONTAINERS, HOLD_ROTATION, PIPE, ending
 from osediff_video.target import check_target
 from osediff_video.types import UPRIGHT, Remark, Source, VideoInfo
 from osediff_video.video_options import torch_settings
 
 DEFAULT_ENCODING = Encoding()
-HOLD_ROTATION = (".mp4", ".m4v", ".mov", ".mkv", ".webm")
 
 
 @dataclass(frozen=True)

@@ -23,7 +23,7 @@ from osediff_video.job.folder import Job
 from osediff_video.job.forecast import SizeForecast
 from osediff_video.job.manifest import Manifest, build_manifest
 from osediff_video.job.other_container import take_over
-from osediff_video.job.resume import choose_job_model, running_job
+from osediff_video.job.resume import choose_job_model, report_clips, running_job
 from osediff_video.job.stopwatch import Stopwatch
 from osediff_video.media.verify import Verification
 from osediff_video.media.writing.stdout import write_pipe
@@ -154,7 +154,8 @@ def upscale_video(
     """
     order = Order(source, target, upscaler.options.scale, encoding, options, overwrite, restart)
     plan, finished = plan_run(order)
-    resolve_job(upscaler, video=options, factor=deciding_factor(plan)).accept(upscaler.report)
+    job = resolve_job(upscaler, video=options, factor=deciding_factor(plan), source=source, target=target)
+    job.accept(upscaler.report)
     return upscale_planned(plan, upscaler, finished, progress=progress, planned=planned)
 
 
@@ -272,6 +273,7 @@ def run_pipe(plan: VideoPlan, upscaler: Upscaler, progress: Callable[[Progress],
                 progress(Progress(done, plan.output_frames(plan.info.frame_count_estimate), watch.read()))
 
     with upscaler.scheduler.running(*plan.upscaled_size):
+        report_clips(plan, upscaler)
         pipeline = build_pipeline(plan, upscaler)
         pace = pipeline.pace
         with Stopwatch() as watch, closing(pipeline.frames(for_encoder=True)) as results:

@@ -33,6 +33,9 @@ CONTAINERS = {
 }  # fmt: skip
 """Endings of videos that can be written -> FFmpeg's name of the format."""
 
+HOLD_ROTATION = (".mp4", ".m4v", ".mov", ".mkv", ".webm")
+"""Those with a rotation tag."""
+
 VIDEOS = (
     *CONTAINERS, ".avi", ".flv", ".mpg", ".mpeg", ".m2ts", ".mts", ".vob", ".wmv", ".asf", ".3gp", ".ogv", ".y4m",
     ".nut", ".mxf", ".apng",

@@ -94,7 +94,7 @@ class Views:
                     folder,
                     model=task.model,
                     options=task.options,
-                    video=replace(task.video, strict=False, keep_rotation=False),
+                    video=replace(task.video, strict=False),
                     encoding=task.encoding,
                     at_s=Fraction(seconds(start) or 0),
                     seconds=min(LONGEST_PREVIEW_S, (controls.end or LONGEST_PREVIEW_S) - start),

@@ -145,7 +145,7 @@ def upscale_image(
     shape = output_size(file.image.shape[0], file.image.shape[1], settings.scale, size)
     check_size_fits(output, shape)
     factor = factor_between(file.image.shape, shape)
-    upscaler = load(factor, any_factor=bool(size), as_published=as_published is not None)
+    upscaler = load(factor, any_factor=bool(size), as_published=as_published is not None, source=origin)
     result, notes = make_image_file(upscaler, file, origin, output, shape, as_published, record, stages)
     notes += place_image(output, result, overwrite, is_named=target is not None)
     if report:

@@ -51,11 +51,16 @@ def load_for_job(
     report: Callable[[str], None] | None,
     any_factor: bool = False,
     as_published: bool = False,
+    source: Path | None = None,
+    target: Path | None = None,
 ) -> Upscaler:
     """Check a job, then load its model. The arguments and errors are those of `resolve_job` and `load_upscaler`."""
     if isinstance(model, Upscaler):
         model = model if settings == model.options else model.with_options(settings)
         report = report or model.report
     arguments: dict[str, Any] = backend._asdict() | {"any_factor": any_factor or bool(video and video.effective_size)}
-    resolve_job(model, settings, video, factor=factor, as_published=as_published, **arguments).accept(report)
+    job = resolve_job(
+        model, settings, video, factor=factor, as_published=as_published, source=source, target=target, **arguments
+    )
+    job.accept(report)
     return model if isinstance(model, Upscaler) else load_upscaler(model, settings, report=report, **arguments)

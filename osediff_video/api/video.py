@@ -96,7 +96,9 @@ def upscale(
     order = Order(origin, output, settings.scale, encoding, video, overwrite, restart, checked_stages(stages))
     plan, finished = plan_run(order)
     backend = Backend(device, precision, engine)
-    upscaler = load_for_job(model, settings, video, deciding_factor(plan), backend, report)
+    upscaler = load_for_job(
+        model, settings, video, deciding_factor(plan), backend, report, source=plan.path, target=output
+    )
     if report and video.fps != VideoOptions.fps and not is_sequence(origin):
         report("note: fps: without effect, it is the rate of an image sequence; interpolate raises that of a video")
     asked = {"precision": precision, "engine": engine}

@@ -6,13 +6,13 @@ from typing import TYPE_CHECKING
 
 from image_core.device.installation import import_complaint
 from image_core.device.processor import cores
-from image_core.errors import OseDiffError, OutputError
+from image_core.errors import OutputError
 from osediff_video.farm.driver import Driver
 from osediff_video.farm.options import CORES_EACH, FarmOptions
-from osediff_video.farm.video_job import plan_video_job
+from osediff_video.farm.video_job import VideoJob, plan_video_job
 from osediff_video.farm.worker import ModelChoice
 from osediff_video.plan import deciding_factor
-from osediff_video.workflow.batch.runner import Runner, describe_failure
+from osediff_video.workflow.batch.runner import Runner, try_each
 from osediff_video.workflow.batch.task import Task
 
 if TYPE_CHECKING:
@@ -25,15 +25,18 @@ def upscale_batch(runner: Runner, tasks: Sequence[Task], settings: FarmOptions, 
     place: folder for scratch on every machine; None is the system's. The progress is that of all videos together.
     Raises OseDiffError for what the model refuses, and where no worker can work.
     """
-    runner.verdicts.check(tasks[0], runs_here=settings.cluster is None)
+    runs_here = settings.cluster is None
+    runner.verdicts.check(tasks[0], runs_here=runs_here)
     if tasks[0].video.uncertainty:
         raise OutputError("maps of uncertainty are written where a segment is made; use --segments instead of workers")
-    videos = []
-    for task in tasks:
-        try:
-            videos.append(plan_video_job(task, settings))
-        except (OseDiffError, OSError) as error:
-            runner.listener.show_outcome(describe_failure(task, error))
+    videos: list[VideoJob] = []
+
+    def plan(task: Task) -> None:
+        runner.verdicts.check_source(task, runs_here=runs_here)
+        videos.append(plan_video_job(task, settings))
+
+    for failure in try_each(tasks, plan, runner.models):
+        runner.listener.show_outcome(failure)
     if not videos:
         return
     usual_cores = CORES_EACH if settings.cluster else max(1, cores() // (settings.workers or 1))

@@ -14,14 +14,13 @@ from osediff_video.farm.incoming import Incoming, expect
 from osediff_video.farm.machines import Machines
 from osediff_video.farm.options import CORES_EACH, FarmOptions
 from osediff_video.farm.video_job import VideoJob
-from osediff_video.frame_trial import warn_of_room
 from osediff_video.job.gaps import repair_earlier_job
 from osediff_video.job.manifest import Manifest
 from osediff_video.job.stopwatch import Stopwatch
 from osediff_video.run import Progress, Result
 from osediff_video.workflow.batch.runner import Runner
 from osediff_video.workflow.batch.task import Outcome
-from osediff_video.workflow.batch.videos import complete_video, describe_plan
+from osediff_video.workflow.batch.videos import announce_split_job, complete_video, describe_plan
 
 if TYPE_CHECKING:
     from osediff_video.farm.cluster import Event, Member, WorkerPool
@@ -188,9 +187,7 @@ class Driver:
             self.conclude(video, result)
             self.end(number)
             return
-        self.listener.show_start(describe_plan(video.task, video.plan))
-        if warning := warn_of_room(video.plan):  # workers do not watch this disk
-            self.listener.show_message(f"warning: {warning}")
+        announce_split_job(self.listener, video.task, video.plan)
         job = self.held.enter_context(video.open(manifest))
         repair_earlier_job(video.plan, job)
         for note in job.notes:

@@ -5,9 +5,9 @@ from dataclasses import replace
 from pathlib import Path
 
 from image_core.device.free_memory import free_ram
-from image_core.errors import ImageError, NotFiniteError, OutputError
+from image_core.errors import NotFiniteError, OutputError
 from image_core.images import ImageArray, factor_between, scaled_size, with_depth
-from image_core.options import AsPublished, UpscaleOptions
+from image_core.options import AsPublished
 from image_core.remarks import Remark
 from image_core.upscalers.interface import Size, Upscaler
 from osediff_video.color.curves import HARDLY, apply_curves
@@ -73,7 +73,6 @@ def restore_file(
         if wish is not None:
             return published_file(upscaler, file, wish)
         upscaler = upscaler.for_factor(factor_between(file.image.shape, size))
-        check_dynamic_range(file, upscaler.options, where)
         options = upscaler.options
         source, notes = restore_color(file.model_input, options.restore_color, file.alpha, options.force_color)
         upscaled = filter_image(source, upscale_in_parts(upscaler, source, size), stages)
@@ -86,13 +85,6 @@ def restore_file(
         return replace(result, record=Record(text, is_generated) if text else None), notes
     except NotFiniteError as error:
         raise NotFiniteError(error.index, where) from error
-
-
-def check_dynamic_range(file: ImageFile, options: UpscaleOptions, where: str) -> None:
-    """Refuse the options that would misread an HDR image. Raises ImageError."""
-    if file.color.is_hdr and (options.faces or options.restore_color):
-        flag = "--faces" if options.faces else "--restore-color"
-        raise ImageError(f"{where}: {flag} is for SDR pictures, and this is HDR; leave it out")
 
 
 def restore_color(

@@ -3,6 +3,7 @@
 import math
 from collections.abc import Callable, Collection
 from dataclasses import dataclass, replace
+from pathlib import Path
 
 from image_core.arguments import AnyPath
 from image_core.bundle import Bundle
@@ -15,7 +16,8 @@ from image_core.models.read_capabilities import read_capabilities
 from image_core.options import Engine, Precision, UpscaleOptions, list_latent_flags
 from image_core.upscalers.interface import Upscaler
 from osediff_video.options import VideoOptions
-from osediff_video.resolve.rules import Job, find_missing_models, list_objections
+from osediff_video.resolve.rules import Job, check_named_files, find_missing_models, list_objections
+from osediff_video.resolve.source import judge_source
 
 
 @dataclass(frozen=True)
@@ -56,6 +58,8 @@ def resolve_job(
     uncertainty: bool = False,
     derived: Collection[str] = (),
     runs_here: bool = True,
+    source: Path | None = None,
+    target: Path | None = None,
 ) -> ResolvedJob:
     """Return the verdict on a job. No weights are read, except to tell what a single file holds.
 
@@ -63,15 +67,25 @@ def resolve_job(
     factor: by which an automatic name chooses; None is the scale. any_factor: without a factor, a size will decide,
     so only what holds for all factors is returned. as_published, uncertainty: of an image.
     derived: names of the options that the program has chosen. runs_here: False if other machines compute.
+    source: is judged too. target: None is a video that holds a rotation tag.
 
-    Raises ModelNotFoundError or CheckpointError if there is no such model, MediaError for a bad list of shots.
+    Raises ModelNotFoundError or CheckpointError if there is no such model, and as `check_named_files`.
     """
+    if video:
+        check_named_files(video)
     options = model.options if isinstance(model, Upscaler) else options or UpscaleOptions()
     job = Job(options, video, device, precision, engine, as_published, uncertainty, derived, runs_here)
     if as_published or uncertainty or (video and list_latent_flags(video)):
-        return resolve_at(model, job, math.inf)
-    if factor is not None or not any_factor:
-        return resolve_at(model, job, factor or options.scale)
+        resolved = resolve_at(model, job, math.inf)
+    elif factor is not None or not any_factor:
+        resolved = resolve_at(model, job, factor or options.scale)
+    else:
+        resolved = resolve_at_any_factor(model, job)
+    of_source = judge_source(source, target, options, video) if source else ()
+    return replace(resolved, refusals=(*resolved.refusals, *of_source))
+
+
+def resolve_at_any_factor(model: AnyPath | Upscaler, job: Job) -> ResolvedJob:
     small = resolve_at(model, job, 1.0)
     if not (small.refusals or small.notes):
         return small

@@ -13,6 +13,7 @@ from image_core.models.faces import find_face_models
 from image_core.objections import Objection, judge_backend, judge_need, judge_options
 from image_core.options import Engine, Precision, UpscaleOptions
 from osediff_video.options import VideoOptions, list_stage_options
+from osediff_video.shots.cuts import read_cut_list
 from osediff_video.shots.shot_list import read_shot_list
 
 
@@ -89,3 +90,13 @@ def find_missing_models(prefilter: str | None, faces: str | None) -> list[OseDif
         except OseDiffError as error:
             errors.append(error)
     return errors
+
+
+def check_named_files(video: VideoOptions) -> None:
+    """Refuse a missing or unreadable file that an option names. Raises CheckpointError or MediaError."""
+    if video.flow != "dis" and video.temporal != "off" and not Path(video.flow).is_file():
+        raise CheckpointError(f"{video.flow}: no such file; expected weights of RAFT, or --flow dis, which needs none")
+    if video.cuts not in ("auto", "off"):
+        read_cut_list(Path(video.cuts))
+    if video.shots:
+        read_shot_list(Path(video.shots))

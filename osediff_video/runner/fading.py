@@ -4,7 +4,6 @@ from collections.abc import Iterator, Sequence
 from functools import cached_property
 from itertools import pairwise
 
-from image_core.errors import MediaError
 from osediff_video.color.curves import HARDLY, Curves
 from osediff_video.color.fading import Tones, pool_tones, sample_tones
 from osediff_video.color.reel import Reel
@@ -82,9 +81,5 @@ def sample_opening(frames: Sequence[Frame], usual: Curves | None) -> Tones:
 
 
 def create_fading_tracker(plan: VideoPlan, scenes: SceneOverrides, job: Job | None = None) -> FadingTracker | None:
-    """Return the tracker if any scene has `restore_color`. Raises MediaError."""
-    if not scenes.restores_color:
-        return None
-    if plan.info.color.is_hdr:
-        raise MediaError(f"{plan.info.path}: --restore-color is for SDR pictures, and this is HDR; leave it out")
-    return FadingTracker(plan, scenes, job)
+    """Return the tracker if any scene has `restore_color`."""
+    return FadingTracker(plan, scenes, job) if scenes.restores_color else None

@@ -12,7 +12,7 @@ from image_core.options import UpscaleOptions
 from osediff_video.options import VideoOptions, option_specs
 from osediff_video.plan import VideoPlan
 from osediff_video.resolve.job import resolve_job
-from osediff_video.workflow.probe import ImagePlan, compute_factor
+from osediff_video.workflow.probe import ImagePlan, resolve_plan
 
 
 @dataclass(frozen=True)
@@ -55,9 +55,7 @@ def chosen_model(
 
     Raises ModelNotFoundError or CheckpointError if there is no such model.
     """
-    if video is None and isinstance(plan, VideoPlan):
-        video = plan.options
-    job = resolve_job(str(model), options, video, factor=compute_factor(plan) if plan else None)
+    job = resolve_plan(plan, model, options, video) if plan else resolve_job(model, options, video)
     controlled = job.prefilters.restorer or job.bundle
     assert controlled is not None
     unestimated = 0.0 if controlled.restoration else USUAL_DENOISE

@@ -16,6 +16,7 @@ from osediff_video.media.writing.samples import rgb_of
 from osediff_video.options import VideoOptions
 from osediff_video.parsing import to_fraction
 from osediff_video.plan import VideoPlan
+from osediff_video.resolve.job import resolve_job
 from osediff_video.sources.open import open_source
 from osediff_video.stage import Stage
 from osediff_video.stages.clips import Clips
@@ -54,6 +55,7 @@ def preview_frame(plan: VideoPlan, model: Upscaler, at_s: float | Fraction) -> t
     # no later frame is upscaled, and both images show the same view
     alone = replace(plan.options, interpolate=None, slow_motion=None, detail_every=1, uncertainty=None, stabilize=False)
     model = choose_job_model(plan, model, before={})
+    resolve_job(model, video=alone, source=plan.path).accept()
     try:
         source, result = upscale_first_frame(plan, model, replace(alone, start_s=at_s, end_s=at_s + READ_S))
     except MediaError:  # no frame may begin there

@@ -82,13 +82,13 @@ def make_sample(
     planned: Callable[[VideoPlan], None] = lambda _: None,
 ) -> Sample:
     """Upscale a sample of a video. at_s: where it begins; None is after a third. Raises OseDiffError."""
+    options = replace(options, keep_rotation=False)  # the sample is shown upright
     info = open_source(source, options)[0].info
     begins_s, ends_s = options.start_s or Fraction(0), options.end_s or Fraction(info.duration_s or 0)
     start_s = at_s if at_s is not None else begins_s + (ends_s - begins_s) / 3
     part = select_part(source, options, start_s, seconds)
     plan, finished = plan_run(Order(source, target, upscaler.options.scale, encoding, part))
     result = upscale_planned(plan, upscaler, finished, progress=progress, planned=planned)
-    part = replace(part, keep_rotation=False)  # the sample is shown upright
     frames = info.frame_count_estimate
     if finished or not frames:
         return Sample(result, part, frames)
@@ -177,11 +177,15 @@ def preview(
     is_image = is_single_image(origin)
     settings = complete_options(model, None, None if isinstance(model, Upscaler) else options)
     of_video = None if is_image else video
-    upscaler = load_for_job(model, settings, of_video, None, Backend(device, precision), report, bool(video.size))
+    backend = Backend(device, precision)
+    target = output / f"sample{suffix}"
+    upscaler = load_for_job(
+        model, settings, of_video, None, backend, report, bool(video.size), source=origin, target=target
+    )
     if is_image:
         return preview_image(origin, output, upscaler, video.size, suffix)
     is_video = suffix not in ("", ".gif")
-    raw = output / f"sample{suffix if is_video else '.mkv'}"
+    raw = target if is_video else output / "sample.mkv"
     start_s = None if at_s is None else to_fraction(at_s)
     sample = make_sample(
         origin, raw, upscaler, encoding or Encoding(), video, start_s, Fraction(str(seconds)), progress

@@ -16,11 +16,12 @@ from osediff_video.api.loading import as_path, complete_options
 from osediff_video.encoding import Encoding
 from osediff_video.images.conversion import flatten_picture
 from osediff_video.images.image_file import read_image
+from osediff_video.images.restore import check_nothing_is_lost, check_size_fits
 from osediff_video.options import Order, VideoOptions
 from osediff_video.output_format import output_size, square_size
 from osediff_video.parsing import to_fraction
 from osediff_video.plan import VideoPlan, deciding_factor, plan_video
-from osediff_video.resolve.job import resolve_job
+from osediff_video.resolve.job import ResolvedJob, resolve_job
 from osediff_video.sources.animation import is_animation
 from osediff_video.sources.kinds import kind_of
 from osediff_video.sources.names import resolved_label
@@ -96,14 +97,23 @@ def probe(
     output = None if target is None else as_path(target, "target")
     plan: VideoPlan | ImagePlan
     if is_single_image(origin):
-        plan = plan_single_image(origin, output, options.scale, video.size, overwrite)
+        plan = plan_single_image(origin, output, options.scale, video, overwrite)
     else:
         label = resolved_label(origin, video.size or f"x{options.scale:g}", video)
         output = in_folder(output, result_name(origin, label)) or default_target(origin, label)
         plan = plan_video(Order(origin, output, options.scale, encoding or Encoding(), video, overwrite))
-    of_video = video if isinstance(plan, VideoPlan) else None
-    resolve_job(model, options, of_video, factor=compute_factor(plan)).accept(report)
+    resolve_plan(plan, model, options).accept(report)
     return plan
+
+
+def resolve_plan(
+    plan: VideoPlan | ImagePlan, model: AnyPath, options: UpscaleOptions | None, video: VideoOptions | None = None
+) -> ResolvedJob:
+    """Do as `resolve_job` for a planned source. video: in place of the plan's settings; an image has none."""
+    factor = compute_factor(plan)
+    if isinstance(plan, ImagePlan):
+        return resolve_job(model, options, factor=factor, source=plan.source)
+    return resolve_job(model, options, video or plan.options, factor=factor, source=plan.path, target=plan.target)
 
 
 def compute_factor(plan: VideoPlan | ImagePlan) -> float:
@@ -113,10 +123,12 @@ def compute_factor(plan: VideoPlan | ImagePlan) -> float:
     return deciding_factor(plan)
 
 
-def plan_single_image(source: Path, target: Path | None, scale: float, size: str | None, overwrite: bool) -> ImagePlan:
+def plan_single_image(
+    source: Path, target: Path | None, scale: float, video: VideoOptions, overwrite: bool
+) -> ImagePlan:
     """Plan one image. target: a file, the folder of the result, or None for the usual place. Raises as `probe`."""
-    usual = default_image_target(source, resolved_label(source, size or f"x{scale:g}"))
-    return plan_image(source, in_folder(target, usual.name) or usual, scale, size, overwrite)
+    usual = default_image_target(source, resolved_label(source, video.size or f"x{scale:g}"))
+    return plan_image(source, in_folder(target, usual.name) or usual, scale, video, overwrite)
 
 
 def in_folder(target: Path | None, name: str) -> Path | None:
@@ -124,12 +136,15 @@ def in_folder(target: Path | None, name: str) -> Path | None:
     return target / name if target is not None and target.is_dir() else target
 
 
-def plan_image(source: Path, target: Path, scale: float, size: str | None, overwrite: bool) -> ImagePlan:
+def plan_image(source: Path, target: Path, scale: float, video: VideoOptions, overwrite: bool) -> ImagePlan:
     """Read an image and decide on its result. Raises ImageError or OutputError."""
     check_image_target(source, target, overwrite)
     file = read_image(source)
+    if video.strict:
+        check_nothing_is_lost(file, target)
     height, width = file.image.shape[:2]
-    result_height, result_width = output_size(height, width, scale, size)
+    result_height, result_width = output_size(height, width, scale, video.size)
+    check_size_fits(target, (result_height, result_width))
     _, lost = file.fitted(target.suffix)
     return ImagePlan(
         source,

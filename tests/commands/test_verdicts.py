@@ -3,6 +3,7 @@
 import shutil
 from dataclasses import replace
 from fractions import Fraction
+from functools import partial
 from pathlib import Path
 
 import numpy as np
@@ -23,9 +24,11 @@ from image_core.kinds import KINDS
 from image_core.models.catalogue import resolve_tier
 from image_core.upscalers.interface import Prediction, Upscaler
 from osediff_video import CheckpointError, OseDiffError, Runner, Task, UpscaleOptions, VideoOptions, option_specs
+from osediff_video.images.png import with_chunks
 from osediff_video.resolve.job import resolve_job
 from tests.support.every_kind import KIND_NAMES, models  # noqa: F401
 from tests.support.media_files import write_video
+from tests.video.test_rotation_tag import write_rotated
 
 SPECS = {spec.name: spec for spec in option_specs()}
 SETTINGS = [
@@ -113,6 +116,8 @@ def run_command(line, model, settings, report):
             cli.main([*line.split(), "--scale", "2", "--model", model, *words], standalone_mode=False)
         except Exception as error:
             raise OseDiffError(str(error)) from error
+        except SystemExit as error:  # it has reported a file as failed
+            raise OseDiffError(output.getvalue().decode()) from error
         finally:
             for said in output.getvalue().decode().splitlines():
                 report(said)
@@ -243,6 +248,8 @@ def test_verdicts(model, settings, refusal, note):
     ("model", "settings", "refusal"),
     [
         ("fast", {"shots": "shots.toml"}, "--shots, number 2: lite-x2-small has no control --fidelity"),
+        ("fast", {"cuts": "cuts.txt"}, "cuts.txt: no such file"),
+        ("fast", {"flow": "raft.pth"}, "raft.pth: no such file"),
         ("best", {}, "models pull best"),
         ("sd21", {}, "models pull sd21"),
         ("lite", {"prefilter": "deh264"}, "models pull deh264"),
@@ -251,10 +258,65 @@ def test_verdicts(model, settings, refusal, note):
 def test_bad_input_gets_one_verdict(job, model, settings, refusal):
     (job / "shots.toml").write_text("[[shot]]\nnumber = 2\nfidelity = 0.5\n")
     verdicts = collect_verdicts(model, settings)
-    for line in ("restore in.mkv", "restore in.mkv --dry-run") if "shots" in settings else ():
+    for line in ("restore in.mkv", "restore in.mkv --dry-run") if settings.keys() & {"shots", "cuts", "flow"} else ():
         del verdicts[line]  # it has no such flag
     [(given, _)] = {(given, tuple(notes)) for given, notes in verdicts.values()}
     assert refusal in given
+
+
+def write_hdr_sources(folder):
+    write_video(folder / "in.mkv", [0, 40], time_base=Fraction(1, 1000), last_duration=40, tags=(9, 1, 9, 16))
+    image = folder / "in.png"
+    image.write_bytes(with_chunks(image.read_bytes(), [(b"cICP", bytes([9, 16, 0, 1]))]))
+
+
+def write_rotated_source(folder):
+    write_rotated(folder / "in.mkv", 90)
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize(
+    ("write", "settings", "refusal"),
+    [
+        (write_hdr_sources, {"faces": "auto"}, "--faces is for SDR"),
+        (write_hdr_sources, {"restore_color": 1.0}, "--restore-color is for SDR"),
+        (write_hdr_sources, {"shots": "shots.toml"}, "--restore-color is for SDR"),
+        (write_rotated_source, {"faces": "auto", "keep_rotation": True}, "--faces needs upright frames"),
+    ],
+)
+def test_what_a_source_rules_out_gets_one_verdict(job, monkeypatch, write, settings, refusal):
+    monkeypatch.setattr("image_core.models.faces.find_file", Path)
+    (job / "shots.toml").write_text("[[shot]]\nnumber = 2\nrestore_color = 1\n")
+    write(job)
+    options, video = build_options(settings)
+    verdicts = {name: given for name, (given, _) in collect_verdicts("fast", settings).items()}
+    verdicts["segments"] = judge(partial(run_command, "upscale in.mkv --segments 0", "fast", settings))[0]
+    plan = osediff_video.probe("in.mkv", video=replace(video, shots=None))
+    [verdicts["web UI"]] = osediff_video.chosen_model(plan, options, model="fast", video=video).refusals
+    # these two load one model for all files before they look at any; frames in memory have no tags
+    early = {name: given for name, given in verdicts.items() if not name.startswith(("restore", "watch", "frames"))}
+    assert {name: refusal in str(given) for name, given in early.items()} == dict.fromkeys(early, True)
+
+    restorer = osediff_video.Restorer("out", model="fast", settings=settings)
+    for item in osediff_video.find_sources(["in.mkv", "in.png"] if video == VideoOptions() else "in.mkv", "out"):
+        planned = restorer.plan(item)
+        assert planned.state == "failed" and refusal in planned.summary
+
+
+@pytest.mark.integration
+def test_faces_are_restored_where_a_rotation_is_not_kept(job, monkeypatch):
+    monkeypatch.setattr("image_core.models.faces.find_file", Path)
+    write_rotated_source(job)
+    settings = {"faces": "auto", "keep_rotation": True}
+    assert judge(partial(run_command, "upscale in.mkv -o out.gif", "fast", settings))[0] is None
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("line", ["image in.png", "image in.png --dry-run", "probe in.png"])
+def test_what_strict_refuses_of_an_image_is_known_in_advance(job, line):
+    Image.new("RGBA", (24, 16), (9, 9, 9, 9)).save(job / "in.png")
+    refusal, _ = judge(partial(run_command, f"{line} -o out.jpg", "fast", {"strict": True}))
+    assert "with --strict nothing may be lost" in refusal
 
 
 @pytest.mark.parametrize("line", ["upscale in.mkv", "probe in.mkv", "image in.png --dry-run", "restore in.mkv"])

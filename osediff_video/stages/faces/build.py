@@ -4,18 +4,15 @@ from functools import lru_cache
 from pathlib import Path
 
 from image_core.device.installation import require_torch
-from image_core.errors import MediaError
 from image_core.models.faces import find_face_models
 from image_core.options import UpscaleOptions
 from image_core.upscalers.by_name import load_upscaler
 from image_core.upscalers.interface import Upscaler
-from osediff_video.media.probe import probe
-from osediff_video.media.reading.reader import VideoSource
 from osediff_video.shots.overrides import SceneOverrides
 from osediff_video.stages.faces.carry import Restorer
 from osediff_video.stages.faces.detection import Detector
 from osediff_video.stages.faces.stage import Faces
-from osediff_video.types import UPRIGHT, Source
+from osediff_video.types import Source
 
 LIKENESS_NOTE = "note: --faces invents detail, and can change a likeness; keep the original"
 
@@ -32,25 +29,15 @@ def build_image_faces(model: Upscaler) -> Faces | None:
 
 
 def build_video_faces(scenes: SceneOverrides, source: Source) -> Faces | None:
-    """Raises MediaError, ModelNotFoundError or CheckpointError."""
+    """Raises ModelNotFoundError or CheckpointError."""
     model = scenes.usual.upscaler
     if not model.options.faces:
         return None
-    info = source.info
-    if info.color.is_hdr:
-        raise MediaError(f"{info.path}: --faces is for SDR pictures, and this is HDR; leave it out")
-    if scenes.usual.options.keep_rotation and is_rotated(source):
-        raise MediaError(f"{info.path}: --faces needs upright frames; leave out --keep-rotation")
     return Faces(
         *load_models(model, VIDEO_PIXELS),
         lambda frame: scenes.at(frame).upscaler.options.face_strength,
-        float(info.sample_aspect_ratio),
+        float(source.info.sample_aspect_ratio),
     )
-
-
-def is_rotated(source: Source) -> bool:
-    path = source.info.path
-    return isinstance(source, VideoSource) and path.is_file() and probe(path).orientation != UPRIGHT
 
 
 def load_models(model: Upscaler, max_pixels: float) -> tuple[Detector, Restorer]:

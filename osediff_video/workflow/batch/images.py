@@ -43,7 +43,9 @@ class ImageWork:
     listener: Listener
 
     def plan(self, estimate: bool, source_size: tuple[int, int]) -> Outcome:
-        """Plan from the image's header, so that thousands take seconds."""
+        """Plan from the image's header, so that thousands take seconds. Only `strict` needs all of it."""
+        if self.task.video.strict:
+            self._read()
         planned = self._describe(source_size if all(source_size) else read_image_size(self.task.source))
         if max(planned.size) > LONGEST_UNCHECKED_PX:
             check_size_fits(self.task.target, planned.size)
@@ -61,9 +63,7 @@ class ImageWork:
     def _make(self, watch: Stopwatch, progress: Callable[[Progress], None]) -> Outcome:
         task = self.task
         stamp = stamp_of([task.source])
-        file = image_file.read_image(task.source)
-        if task.video.strict:
-            check_nothing_is_lost(file, task.target, task.as_published is not None)
+        file = self._read()
         planned = self._describe((file.image.shape[0], file.image.shape[1]))
         check_size_fits(task.target, planned.size)
         self.listener.show_size(planned)
@@ -85,13 +85,20 @@ class ImageWork:
             self.listener.show_message(write_uncertainty(model, file.model_input, result.image, *task.uncertainty))
         return done
 
+    def _read(self) -> image_file.ImageFile:
+        task = self.task
+        file = image_file.read_image(task.source)
+        if task.video.strict:
+            check_nothing_is_lost(file, task.target, task.as_published is not None)
+        return file
+
     def _load(self) -> Upscaler:
         return self.models.load(self.task, self.listener.show_message)
 
     def _describe(self, source_size: tuple[int, int]) -> Outcome:
         task = self.task
         size = output_size(*source_size, task.options.scale, task.video.size)
-        self.verdicts.check(task, factor_between(source_size, size))
+        self.verdicts.check_source(task, factor_between(source_size, size))
         size_bytes = estimate_image_bytes(size, task.target)
         return Outcome(task, "planned", source_size=source_size, size=size, bytes=size_bytes)
 

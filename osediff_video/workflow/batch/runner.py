@@ -1,7 +1,7 @@
 """Plan and run tasks one after another, with one model, so that a bad file does not stop the others."""
 
 from collections import deque
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import AbstractContextManager, ExitStack, suppress
 from dataclasses import replace
 from functools import partial
@@ -218,6 +218,17 @@ class Runner:
             share = sum(one.source.stat().st_size for one in some) / sum(one.source.stat().st_size for one in tasks)
             return sum(self.plan(replace(task, restart=False)).seconds for task in some) / share
         return None
+
+
+def try_each(tasks: Iterable[Task], work: Callable[[Task], None], models: ModelCache) -> Iterator[Outcome]:
+    """Do other work than a `Runner`'s on each task, and yield the failures. Raises what would fail every file."""
+    for task in tasks:
+        try:
+            work(task)
+        except FILE_ERRORS as error:
+            if error is models.error:
+                raise
+            yield describe_failure(task, error)
 
 
 def describe_failure(task: Task, error: Exception) -> Outcome:

@@ -7,6 +7,7 @@ from functools import partial
 
 from image_core.errors import OseDiffError
 from osediff_video.resolve.job import resolve_job
+from osediff_video.resolve.source import judge_source
 from osediff_video.workflow.batch.models import ModelCache
 from osediff_video.workflow.batch.task import Task
 
@@ -19,6 +20,12 @@ class Verdicts:
     report: Callable[[str], None]
     reported: set[str] = field(default_factory=set)
     accepted: object = None  # the latest settings: a camera's photographs all have the same
+
+    def check_source(self, task: Task, factor: float | None = None, runs_here: bool = True) -> None:
+        """Do as `check`, and raise what is refused of the task's source, which concerns no other file."""
+        self.check(task, factor, runs_here)
+        for refusal in judge_source(task.source, task.target, task.options, None if task.is_image else task.video):
+            raise refusal
 
     def check(self, task: Task, factor: float | None = None, runs_here: bool = True) -> None:
         """Raise what the task's model refuses. factor: None if the source has not been looked at."""

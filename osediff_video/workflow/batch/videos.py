@@ -5,14 +5,16 @@ from dataclasses import dataclass, replace
 from functools import partial
 
 import osediff_video.run
+from image_core.upscalers.clips import ClipUpscaler
 from image_core.upscalers.interface import Upscaler
-from osediff_video.frame_trial import estimate_sequence
+from osediff_video.frame_trial import estimate_sequence, warn_of_room
 from osediff_video.job import begin, resume
 from osediff_video.job.finished import Finished
 from osediff_video.job.folder import unfinished_frames
 from osediff_video.job.manifest import build_manifest
 from osediff_video.plan import VideoPlan, deciding_factor, plan_opened, plan_video
 from osediff_video.run import Progress, Result
+from osediff_video.stages.clips import describe_clips
 from osediff_video.target import list_content
 from osediff_video.workflow.batch.estimate import estimate_video_bytes
 from osediff_video.workflow.batch.listener import Listener
@@ -49,6 +51,9 @@ class VideoWork:
         total = plan.output_frames(plan.info.frame_count_estimate) or 1
         kept = 0 if self.task.restart or plan.is_piped else unfinished_frames(plan.target) or 0
         seconds = self.models.estimator.estimate_video(plan, model) * max(0, 1 - kept / total)
+        if isinstance(model, ClipUpscaler):
+            notes = describe_clips(model, plan.upscaled_size, resume.predict_workload(plan, model), plan.options)
+            planned = replace(planned, plan=replace(plan, notes=(*plan.notes, *notes)))
         if plan.is_sequence and (space := estimate_sequence(plan, model)):
             planned = replace(planned, bytes=space.bytes, peak_bytes=space.peak_bytes)
         return replace(planned, model=model.name, seconds=seconds)
@@ -87,7 +92,7 @@ class VideoWork:
             plan = plan_video(order, creates_folder=True)
         else:
             plan, finished = begin.plan_run(order)
-        self.verdicts.check(self.task, deciding_factor(plan))
+        self.verdicts.check_source(self.task, deciding_factor(plan))
         if finished is None and (warnings := check_file_size(plan)):
             plan = replace(plan, notes=(*plan.notes, *warnings))
         return plan, finished
@@ -103,6 +108,13 @@ def describe_plan(task: Task, plan: VideoPlan, upscaler: Upscaler | None = None)
     size = plan.height, plan.width
     size_bytes = estimate_video_bytes(plan)
     return Outcome(task, "planned", model=model, source_size=source_size, size=size, bytes=size_bytes, plan=plan)
+
+
+def announce_split_job(listener: Listener, task: Task, plan: VideoPlan, upscaler: Upscaler | None = None) -> None:
+    """Report the start of a job that other processes compute, and warn of a small disk, which they do not watch."""
+    listener.show_start(describe_plan(task, plan, upscaler))
+    if warning := warn_of_room(plan):
+        listener.show_message(f"warning: {warning}")
 
 
 def load_job_model(task: Task, models: ModelCache, report: Callable[[str], None]) -> Upscaler:
