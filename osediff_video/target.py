@@ -244,3 +244,10 @@ def result_name(source: Path, scale: str) -> str:
 def default_image_target(source: Path, label: str) -> Path:
     """Return where the result of one image goes unasked: a PNG beside it, named by `label` ("x4", "1080p")."""
     return source.parent / f"{source.stem}_{label}.png"
+
+
+def name_edited(target: Path) -> Path:
+    """Return the free name under which a file is kept: a (edited).jpg."""
+    target = split_pattern(target)[0]
+    name = f"{target.name} (edited)" if target.is_dir() else f"{target.stem} (edited){target.suffix}"
+    return add_number(target.with_name(name), os.path.lexists)

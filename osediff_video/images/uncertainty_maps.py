@@ -1,5 +1,8 @@
 """Write uncertainty maps: 16-bit grey PNG with the scale in its text, and a coloured image beside it."""
 
+import hashlib
+import io
+from collections.abc import Callable
 from pathlib import Path
 
 import cv2
@@ -13,6 +16,8 @@ from image_core.images import to_eight_bit
 from image_core.options import Draws
 from image_core.storage.files import replacing
 from image_core.upscalers.uncertainty import Spread
+from osediff_video.images.png import HEADER_END, with_chunks
+from osediff_video.target import name_edited
 from osediff_video.types import ImageArray
 
 UNITS_PER_LEVEL = 256
@@ -22,10 +27,12 @@ LEAST_TOP, TOP_QUANTILE = 0.25, 0.995
 LEGEND_PX = 160
 
 
-def write_map(path: Path, image: ImageArray, measured: Spread, draws: Draws, identity: str) -> None:
+def write_map(
+    path: Path, image: ImageArray, measured: Spread, draws: Draws, identity: str, report: Callable[[str], None]
+) -> None:
     """Write the map as `path` and the coloured image beside it. image: the result, (H, W, 3).
 
-    Raises OutputError.
+    A file in their place moves aside, with a note, unless it is an unchanged map. Raises OutputError.
     """
     top = top_level(measured.levels)
     facts = {
@@ -38,15 +45,31 @@ def write_map(path: Path, image: ImageArray, measured: Spread, draws: Draws, ide
         "Model": identity,
     }
     units = np.clip(np.rint(measured.levels * UNITS_PER_LEVEL), 0, 65535).astype(np.uint16)
+    text = PngInfo()
+    for key, value in facts.items():
+        text.add_text(key, value)
     for target, pixels in ((path, units), (overlay_path(path), overlay(image, measured.levels, top))):
-        text = PngInfo()
-        for key, value in facts.items():
-            text.add_text(key, value)
+        encoded = io.BytesIO()
+        Image.fromarray(pixels).save(encoded, "PNG", pnginfo=text)
         try:
             with replacing(target) as part:
-                Image.fromarray(pixels).save(part, "PNG", pnginfo=text)
+                part.write_bytes(add_checksum(encoded.getvalue()))
+                if target.is_file() and not is_unchanged(target.read_bytes()):
+                    kept = target.rename(name_edited(target))
+                    report(f"note: {target}: the earlier file, which may hold edits, is kept as {kept.name}")
         except OSError as error:
             raise OutputError(f"{target}: cannot write the map: {error}") from error
+
+
+def add_checksum(png: bytes) -> bytes:
+    """Return a PNG with its own hash as the first text. A video has too many maps for the records of results."""
+    return with_chunks(png, [(b"tEXt", b"Checksum\0" + hashlib.sha256(png).hexdigest().encode())])
+
+
+def is_unchanged(png: bytes) -> bool:
+    """Return whether a file is exactly as `add_checksum` made it."""
+    checksum_bytes = len(add_checksum(b""))
+    return png == add_checksum(png[:HEADER_END] + png[HEADER_END + checksum_bytes :])
 
 
 def overlay_path(path: Path) -> Path:

@@ -1,6 +1,5 @@
 """Keep what may hold a user's edits when a new result takes its name."""
 
-import os
 from collections.abc import Callable
 from pathlib import Path
 from typing import Literal
@@ -9,8 +8,7 @@ from image_core.errors import OutputError
 from osediff_video.job.attributes import has_record
 from osediff_video.job.finished import find_finished, record_file
 from osediff_video.job.made_images import had_image, is_made_image
-from osediff_video.suffixes import split_pattern
-from osediff_video.target import add_number, list_content
+from osediff_video.target import list_content, name_edited
 
 Origin = Literal["result", "edited", "unknown"]
 """What stands at a target: an unchanged result, a result that was changed since, or a file that is not recognised."""
@@ -35,13 +33,6 @@ def recognise_image(target: Path) -> Origin:
 def must_keep(origin: Origin, is_named: bool) -> bool:
     """Return whether a file moves aside. is_named: the user has named it as the output file."""
     return origin == "edited" or (origin == "unknown" and not is_named)
-
-
-def name_edited(target: Path) -> Path:
-    """Return the free name under which a file is kept: a (edited).jpg."""
-    target = split_pattern(target)[0]
-    name = f"{target.name} (edited)" if target.is_dir() else f"{target.stem} (edited){target.suffix}"
-    return add_number(target.with_name(name), os.path.lexists)
 
 
 def keep_edits(target: Path, recognise: Callable[[Path], Origin] = recognise_video, is_named: bool = True) -> list[str]:

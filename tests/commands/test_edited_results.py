@@ -124,6 +124,28 @@ def test_in_a_renamed_folder_only_the_edited_result_moves_aside():
     assert list_kept(Path("renamed/in_x2.png")) == [edited]
 
 
+@pytest.mark.parametrize(
+    ("words", "name"),
+    [
+        ("image in.png --uncertainty map.png", "map.png"),
+        ("upscale in.mkv --uncertainty maps", "maps/frame_00000002_overlay.png"),
+    ],
+)
+def test_an_edited_map_of_uncertainty_moves_aside(words, name, state, tiny_bundle):
+    def make():
+        shutil.rmtree(state, ignore_errors=True)
+        return invoke(
+            *words.split(), "--model", tiny_bundle.path, "--scale", "1", "--draws", "2", "--overwrite", code=0
+        )
+
+    make()
+    make()
+    assert list_kept(Path(name)) == []
+    edited = edit(Path(name))
+    assert "(edited).png" in make()
+    assert list_kept(Path(name)) == [edited] and not Path(name).read_bytes().endswith(b"edited")
+
+
 def test_an_edited_folder_of_frames_moves_aside_whole():
     osediff_video.upscale("in.mkv", "frames/%02d.png", **GIVEN)
     edited = edit(Path("frames/02.png"))

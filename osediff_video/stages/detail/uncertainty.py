@@ -18,4 +18,4 @@ def write_uncertainty(index: int, model: Upscaler, request: Request, result: Pre
         folder.mkdir(parents=True, exist_ok=True)
     image = with_depth((result.decode(None) if result.decode else result).array(), request.image.dtype)
     spread = measure_spread(model, request, draws, image.shape[:2])
-    write_map(folder / f"frame_{index + 1:08d}.png", image, spread, draws, model.identity)
+    write_map(folder / f"frame_{index + 1:08d}.png", image, spread, draws, model.identity, model.report)

@@ -127,5 +127,5 @@ def write_uncertainty(model: Upscaler, image: ImageArray, result: ImageArray, pa
 
     measured = measure_spread(model, Request(model.prefilter([image])[0] if model.prefilter else image), draws)
     path.parent.mkdir(parents=True, exist_ok=True)
-    write_map(path, result, measured, draws, model.identity)
+    write_map(path, result, measured, draws, model.identity, model.report)
     return f"{path}, {overlay_path(path)}: {measured}"

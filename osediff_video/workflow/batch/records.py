@@ -6,9 +6,10 @@ from pathlib import Path
 from typing import NamedTuple
 
 from image_core.upscalers.interface import Upscaler
-from osediff_video.job.edits import Origin, keep_edits, must_keep, name_edited, recognise_image, recognise_video
+from osediff_video.job.edits import Origin, keep_edits, must_keep, recognise_image, recognise_video
 from osediff_video.job.made_images import find_made_image, record_image
 from osediff_video.suffixes import PIPE
+from osediff_video.target import name_edited
 from osediff_video.workflow.batch.task import MADE_EARLIER, Outcome, State, Task
 from osediff_video.workflow.image_settings import settings_of
 
