@@ -9,26 +9,22 @@ import math
 from collections.abc import Iterator, Sequence
 from contextlib import closing
 from dataclasses import dataclass, field, replace
-from fractions import Fraction
 from itertools import accumulate, islice
 from statistics import fmean
 
 import av
 
-from image_core.errors import MediaError
-from image_core.storage.reading import suppress_damage
 from image_core.upscalers.clips import ClipUpscaler
 from image_core.upscalers.interface import Upscaler
 from image_core.upscalers.lanczos import Lanczos
 from osediff_video.chain import build_pipeline
-from osediff_video.media.reading.glimpse import glimpse
-from osediff_video.media.reading.reader import VideoSource
 from osediff_video.media.writing.encoder import Encoder, add_video
 from osediff_video.media.writing.frames import count_raw_bytes, measure_image
 from osediff_video.media.writing.room import available_bytes, count_sequence_peak, describe_shortage
 from osediff_video.options import VideoOptions
 from osediff_video.plan import VideoPlan
 from osediff_video.runner.analysis import Marks
+from osediff_video.runner.samples import read_place
 from osediff_video.sources.sampling import find_sampling
 from osediff_video.suffixes import PIPE
 from osediff_video.types import Bookmark, Faults, Frame, VideoInfo
@@ -105,7 +101,6 @@ def estimate_sequence(plan: VideoPlan, model: Upscaler | None) -> SequenceSpace 
 
 def read_places(plan: VideoPlan) -> list[list[Frame]]:
     """Return consecutive frames from evenly spread places of the selected part."""
-    source = plan.source
     length = plan.info.frame_count_estimate or 0
     affordable = int(MOST_PIXELS / (SAMPLE_FRAMES * math.prod(plan.upscaled_size)))
     places = max(LEAST_PLACES, min(MOST_PLACES, length // FRAMES_PER_PLACE, affordable))
@@ -113,11 +108,7 @@ def read_places(plan: VideoPlan) -> list[list[Frame]]:
     samples = []
     for place in range(places):
         first = max(0, length - SAMPLE_FRAMES) * (2 * place + 1) // (2 * places)
-        with suppress_damage(MediaError):  # the job reports it when it gets there
-            if isinstance(source, VideoSource):
-                samples.append(glimpse(source, begins_s + Fraction(first) / plan.info.frame_rate, SAMPLE_FRAMES))
-            else:  # a copy, since reading resets a source's count of faults
-                samples.append(list(islice(copy.copy(source).frames(first), SAMPLE_FRAMES)))
+        samples.append(read_place(plan.source, begins_s + first / plan.info.frame_rate, first, SAMPLE_FRAMES))
     return [sample for sample in samples if sample]
 
 

@@ -1,10 +1,9 @@
 """Keep the finished part of an unfinished result in a folder beside the target."""
 
-import itertools
 import os
 import re
 import shutil
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from concurrent.futures import Future
 from contextlib import contextmanager, suppress
 from dataclasses import replace
@@ -54,6 +53,17 @@ def discard_unfinished(target: str | os.PathLike[str]) -> None:
         return
     with Job(Path(target), (), Manifest({}, {}), restart=True) as job:
         job.remove()
+
+
+def group_consecutive(indices: Iterable[int]) -> list[range]:
+    """Return rising numbers as ranges without gaps."""
+    runs: list[range] = []
+    for index in indices:
+        if runs and runs[-1].stop == index:
+            runs[-1] = range(runs[-1].start, index + 1)
+        else:
+            runs.append(range(index, index + 1))
+    return runs
 
 
 class Job:
@@ -220,10 +230,8 @@ class Job:
         """
         here = {segment.index for segment in self.segments}
         known = self._range(self.first_pass) if self.first_pass else range(max(here, default=-1) + 1)
-        missing = [index for index in known if index not in here]
-        runs = itertools.groupby(enumerate(missing), lambda pair: pair[1] - pair[0])
-        ranges = [[index for _, index in run] for _, run in runs]
-        return [*((run[0], run[-1] + 1) for run in ranges), *([] if self.first_pass else [(len(known), None)])]
+        runs = group_consecutive(index for index in known if index not in here)
+        return [*((run.start, run.stop) for run in runs), *([] if self.first_pass else [(len(known), None)])]
 
     def add(self, segment: Segment) -> None:
         """Count a segment that is safely on the disk among the finished ones. Raises OutputError or MediaError."""

@@ -9,7 +9,7 @@ from fractions import Fraction
 from image_core.errors import MediaError
 from image_core.storage.reading import suppress_damage
 from osediff_video.job.coverage import Gap, describe_gaps, find_gaps, list_times, read_source_times
-from osediff_video.job.folder import Job
+from osediff_video.job.folder import Job, group_consecutive
 from osediff_video.media.reading.reader import VideoSource
 from osediff_video.media.writing.segment import Segment
 from osediff_video.plan import VideoPlan
@@ -24,8 +24,8 @@ def repair_earlier_job(plan: VideoPlan, job: Job) -> None:
     if not (job.is_of_earlier_release and job.segments) or job.indices is not None:
         return
     stored = read_source_times(plan, list_times(plan, job.segments[-1:])[-1])
-    runs = itertools.groupby(enumerate(job.segments), lambda pair: pair[1].index - pair[0])
-    consecutive = [[segment for _, segment in run] for _, run in runs]
+    by_index = {segment.index: segment for segment in job.segments}
+    consecutive = [[by_index[index] for index in run] for run in group_consecutive(by_index)]
     gaps = [gap for run in consecutive for gap in find_gaps(plan, stored, run, Faults(), has_end=False)]
     if drop_gaps(plan, job, gaps):
         job.notes.append(f"{describe_gaps(plan, gaps)}, as after a failed read: that part is computed again")

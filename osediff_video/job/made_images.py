@@ -43,13 +43,15 @@ def had_image(target: Path) -> bool:
     return bool(read_entries(hash_path(target)) or read_former_journal(target.parent).get(target.name))
 
 
-def record_image(target: Path, written: Path, source: Path | None = None, settings: str = "") -> None:
+def record_image(
+    target: Path, written: Path, source: Path | None = None, settings: str = "", content: str = ""
+) -> None:
     """Remember a result by its content, by its path, and in itself for where the state folder is missing.
 
-    source, settings: without them it never counts as finished.
+    source, settings: without them it never counts as finished. content: the hash of `written`, if it is known.
     """
     with suppress(OSError):
-        record = {"content": sha256(written)}
+        record = {"content": content or sha256(written)}
         if source is not None:
             record |= {"source": sha256(source), "settings": settings}
         attach_record(written, record)

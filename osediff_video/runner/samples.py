@@ -73,12 +73,18 @@ def read_samples(source: Source, frames: int) -> Iterator[list[Frame]]:
 
     def read(place: int) -> list[Frame]:
         share = Fraction(2 * place + 1, 2 * count)
-        with suppress_damage(MediaError):  # the job reports it when it gets there
-            if isinstance(source, VideoSource):
-                return glimpse(source, info.begins_s + share * duration_s, frames)
-            # a copy, since reading resets a source's count of faults
-            return list(islice(copy.copy(source).frames(int(share * len(source.paths))), frames))
-        return []
+        number = int(share * len(source.paths)) if isinstance(source, FolderSource) else 0
+        return read_place(source, info.begins_s + share * duration_s, number, frames)
 
     # the first frame waits for this
     yield from filter(None, parallel_map(range(count), read, min(default_threads(), PLACES[0])))
+
+
+def read_place(source: Source, time_s: Fraction, number: int, frames: int) -> list[Frame]:
+    """Return up to so many frames: of a video from a time on, of any other source from the frame with a number."""
+    with suppress_damage(MediaError):  # the job reports it when it gets there
+        if isinstance(source, VideoSource):
+            return glimpse(source, time_s, frames)
+        # a copy, since reading resets a source's count of faults
+        return list(islice(copy.copy(source).frames(number), frames))
+    return []

@@ -15,6 +15,7 @@ from image_core.upscalers.interface import Upscaler
 from osediff_video.job.edits import Origin
 from osediff_video.job.finished import is_made_of
 from osediff_video.job.identity import compute_signature
+from osediff_video.job.made_images import record_image
 from osediff_video.media.probe import probe
 from osediff_video.target import check_name, keep_sources
 from osediff_video.workflow.batch.records import Earlier, Records
@@ -67,10 +68,12 @@ class FolderRecords(Records):
             return "edited" if record.is_edited(task.target, reads_all=True) else "result"
         return super().recognise(task)
 
-    def add(self, outcome: Outcome, written: Path, load: Callable[[], Upscaler]) -> None:
-        super().add(outcome, written, load)
+    def add(self, outcome: Outcome, written: Path, load: Callable[[], Upscaler]) -> None:  # noqa: ARG002 - as above
         task = outcome.task
         assert isinstance(task, RestoreTask)
+        result_hash = sha256(written)
+        if task.is_image:
+            record_image(task.target, written, content=result_hash)
         item = task.item
         record = Record(
             task.target.relative_to(self.output).as_posix(),
@@ -85,7 +88,7 @@ class FolderRecords(Records):
             source_hash=sha256(task.source) if task.is_image else "",
             source_signature="" if task.is_image else compute_signature([task.source]),
             source_path=item.name,
-            result_hash=sha256(written),
+            result_hash=result_hash,
             result_signature="" if task.is_image else compute_signature([written]),
             model=name_model(item.model, outcome.model),
             redo=tuple(self._make_relative(word, item) for word in item.redo),
