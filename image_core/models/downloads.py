@@ -17,7 +17,7 @@ from image_core.errors import CheckpointError, DownloadError, ModelNotFoundError
 from image_core.models.catalogue import installed
 from image_core.models.hub import Fetcher
 from image_core.models.licences import TAGGER_LICENCE
-from image_core.models.published import BASE_GB, KNOWN, TAGGER, refuse_options
+from image_core.models.published import BASE_GB, KNOWN, TAGGER, Known, refuse_options
 from image_core.models.sources import Download, amount
 
 REMOVE = "delete that folder, or choose another --output"
@@ -85,7 +85,27 @@ def pull_new(name: str, out: Path, fetcher: Fetcher, tagger: bool, merge: bool, 
             check_small_file(files, fetcher.fetch(known.base, settings))
             base = fetcher.fetch(known.base)
         extras = fetch_tagger(fetcher) if tagger else {}
-        return import_files(files, base, extras, out, merge=merge, prompts=prompts, half=known.half)
+        bundle = import_files(files, base, extras, out, merge=merge, prompts=prompts, half=known.half, link=True)
+    remove_large_download(known, fetcher)
+    if tagger:
+        report_kept_tagger(fetcher)
+    return bundle
+
+
+def remove_large_download(known: Known, fetcher: Fetcher) -> None:
+    """Remove what a model now holds. A base stays until an installed model can give it to the next pull."""
+    folder = fetcher.root / (known.base or known.download).folder
+    if not folder.exists():
+        return
+    if known.base and not find_installed_base(known.base):
+        fetcher.report(f"the base is kept in {folder} for other models; delete that folder when you need the room")
+    else:
+        shutil.rmtree(folder, ignore_errors=True)
+
+
+def report_kept_tagger(fetcher: Fetcher) -> None:
+    folder = fetcher.root / TAGGER[-1].folder
+    fetcher.report(f"the tagger's files are kept in {folder} for training; delete that folder when you need the room")
 
 
 def pull_tagger(name: str, bundle: Bundle, fetcher: Fetcher) -> Bundle:
@@ -97,7 +117,9 @@ def pull_tagger(name: str, bundle: Bundle, fetcher: Fetcher) -> Bundle:
     fetcher.report(f"{name}: adding the tagger; {amount(missing)} are still to be downloaded into {fetcher.root}")
     fetcher.report(f"licence: {known.licence}{TAGGER_LICENCE}")
     with keep_downloads(fetcher):
-        return add_tagger(bundle, **fetch_tagger(fetcher))
+        bundle = add_tagger(bundle, **fetch_tagger(fetcher))
+    report_kept_tagger(fetcher)
+    return bundle
 
 
 def fetch_tagger(fetcher: Fetcher) -> dict[str, Path]:
@@ -113,13 +135,11 @@ def fetch_tagger(fetcher: Fetcher) -> dict[str, Path]:
 
 @contextmanager
 def keep_downloads(fetcher: Fetcher) -> Iterator[None]:
-    """Say where the downloads stay, also when the import fails."""
-    kept = f"the downloads are kept in {fetcher.root}"
+    """Say where the downloads stay when the import fails."""
     try:
         yield
     except (CheckpointError, OutputError) as error:
-        raise type(error)(f"{error} ({kept})") from error
-    fetcher.report(f"{kept}; delete that folder when you need the room")
+        raise type(error)(f"{error} (the downloads are kept in {fetcher.root})") from error
 
 
 def find_base(name: str, report: Callable[[str], None]) -> Path | None:
@@ -174,7 +194,9 @@ def announce_model(name: str, out: Path, fetcher: Fetcher, tagger: bool, base: P
         downloads.append(known.base)
     missing = count_missing(gigabytes, downloads, fetcher)
     scratch_gb = BASE_GB if base in installed().values() else 0  # the base is extracted from there first
-    check_room({fetcher.root: missing, out: (known.installed_gb[tagger] + scratch_gb) * 1e9})
+    is_linked = known.is_stored_as_is and share_disk(fetcher.root, out)
+    added_gb = 0 if is_linked else known.installed_gb[tagger] + scratch_gb
+    check_room({fetcher.root: missing, out: added_gb * 1e9})
     free = shutil.disk_usage(existing_folder(out)).free
     fetcher.report(
         f"{name}: {amount(missing)} are still to be downloaded into {fetcher.root}, and the model takes "
@@ -192,17 +214,19 @@ def count_missing(gigabytes: float, downloads: Sequence[Download], fetcher: Fetc
 
 def check_room(needed: dict[Path, float]) -> None:
     """Raise OutputError when the disks cannot hold so many more bytes at each place."""
-    folders = {path: existing_folder(path) for path in needed}
-    for folder in set(folders.values()):
+    for folder in set(map(existing_folder, needed)):
         # several places on one disk share its room
-        device = folder.stat().st_dev
-        total = sum(size for path, size in needed.items() if folders[path].stat().st_dev == device)
+        total = sum(size for path, size in needed.items() if share_disk(path, folder))
         free = shutil.disk_usage(folder).free
         if total > free:
             raise OutputError(
                 f"{folder}: {amount(int(total))} are needed there for the missing files and the model, but "
                 f"only {amount(free)} are free; make room, or choose another --output"
             )
+
+
+def share_disk(first: Path, second: Path) -> bool:
+    return existing_folder(first).stat().st_dev == existing_folder(second).stat().st_dev
 
 
 def existing_folder(path: Path) -> Path:

@@ -54,7 +54,7 @@ def identify_file(path: Path) -> tuple[str, str]:
     refuse_stand_ins(path)
     seedvr2.refuse_gguf(path)
     is_pickle = not is_safetensors(path)
-    loaded = load_torch(path) if is_pickle else {}
+    loaded = load_torch(path, lazy=True) if is_pickle else {}
     if seedvr2.is_text(loaded):
         return "seedvr2", "text"
     content = check_dictionary(loaded, path)
@@ -105,9 +105,11 @@ def import_files(
     merge: bool = False,
     prompts: Sequence[str] = (),
     half: bool = False,
+    link: bool = False,
 ) -> Bundle:
     """Write the bundle `out`. base: None for a model without one. extras: the optional fields of `Ingredients`.
 
+    link: the files are our own downloads, so those that need no conversion may be linked.
     Raises CheckpointError, also for an option that the model lacks, or OutputError.
     """
     refuse_options(files.name, {"base": base, **extras, "merge": merge, "prompt": prompts})
@@ -118,7 +120,7 @@ def import_files(
     kind = KNOWN[files.name].kind
     if kind == SEEDVR2:
         assert files.autoencoder is not None and files.text is not None
-        return seedvr2.make_bundle(files.weights, files.autoencoder, files.text, out, half=half)
+        return seedvr2.make_bundle(files.weights, files.autoencoder, files.text, out, half=half, link=link)
     if kind == DISTILLED:
         assert files.decoder is not None
         return adcsr.make_bundle(files.weights, files.decoder, out, half=half)

@@ -99,6 +99,7 @@ class Known:
     options: those of `models pull` and `models import` that it takes, beside the common ones.
     half: its large files are published in float16, and a pull stores them so.
     companion: holds those of its files that are published elsewhere.
+    is_stored_as_is: the bundle holds its large files unchanged, so a pull links them.
     """
 
     summary: str
@@ -115,6 +116,7 @@ class Known:
     options: tuple[str, ...] = ("base", "vae", "tokenizer", "tagger", "dape", "tiny_decoder", "merge", "prompt")
     half: bool = True
     companion: Download | None = None
+    is_stored_as_is: bool = False
 
     @property
     def downloads(self) -> list[Download]:
@@ -215,6 +217,7 @@ SEEDVR2_3B = Known(
     page="https://github.com/ByteDance-Seed/SeedVR, in float16 from https://huggingface.co/numz/SeedVR2_comfyUI",
     licence="SeedVR2 weights: Apache-2.0",
     kind=SEEDVR2,
+    is_stored_as_is=True,
     base=None,
     options=(),
     half=False,

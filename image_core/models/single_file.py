@@ -14,13 +14,12 @@ from typing import TYPE_CHECKING, Any
 import torch
 from diffusers import AutoencoderKL, UNet2DConditionModel
 from diffusers.loaders.single_file_utils import convert_ldm_unet_checkpoint, convert_ldm_vae_checkpoint
-from safetensors import safe_open
 from torch import Tensor, nn
 
 from image_core.architecture import build_vae, first_line
 from image_core.errors import CheckpointError
 from image_core.models.base import load_vae, modern_attention
-from image_core.storage.tensors import fill, is_safetensors, read_checkpoint
+from image_core.storage.tensors import TensorFile, fill, read_checkpoint
 
 if TYPE_CHECKING:
     from transformers import CLIPTextModel
@@ -135,10 +134,8 @@ def refuse_other_files(path: Path, tensors: Mapping[str, Tensor], settings: Sett
 
     Raises CheckpointError for another model, as far as names, shapes and metadata tell.
     """
-    prediction = ""
-    if is_safetensors(path):
-        with safe_open(path, "pt") as file:
-            prediction = (file.metadata() or {}).get("modelspec.prediction_type", "")
+    metadata = tensors.metadata if isinstance(tensors, TensorFile) else {}
+    prediction = metadata.get("modelspec.prediction_type", "")
     if prediction.startswith("v") or re.search(r"768|v[-_.]?pred", path.name):
         raise CheckpointError(f"{path}: by its name or metadata {VELOCITY}")
     for prefix, kind in (("conditioner.", "Stable Diffusion XL"), ("model.diffusion_model.joint_blocks.", "SD 3")):

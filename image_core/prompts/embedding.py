@@ -7,7 +7,6 @@ from pathlib import Path
 
 import platformdirs
 import torch
-from safetensors import SafetensorError, safe_open
 from safetensors.torch import save_file
 from torch import Tensor
 
@@ -106,11 +105,11 @@ def cache_folder() -> Path:
 def read_cached(path: Path) -> tuple[Tensor, int] | None:
     """Read the embedding and how many tokens of its prompt were cut; None when it is not there, or not readable."""
     try:
-        with safe_open(path, "pt") as file:
-            cut = int((file.metadata() or {})["cut"])
-        embedding = TensorFile(path)["embedding"]
+        file = TensorFile(path)
+        cut = int(file.metadata["cut"])
+        embedding = file["embedding"]
         path.touch()
-    except (OSError, KeyError, ValueError, CheckpointError, SafetensorError):
+    except (OSError, KeyError, ValueError, CheckpointError):
         return None
     return embedding, cut
 

@@ -11,7 +11,7 @@ from torch import Tensor
 from image_core.architecture import first_line
 from image_core.errors import CheckpointError
 from image_core.prompts.tagger import Tagger, TaggerConfig, build_tagger
-from image_core.storage.tensors import plain_tensors, read_torch
+from image_core.storage.tensors import check_dictionary, load_torch, plain_tensors, read_lazy, read_torch
 
 RAM_FILE = "ram_swin_large_14m.pth"
 
@@ -39,7 +39,7 @@ def read_ram(weights: Path, dape: Path | None = None) -> Tagger:
     The tag list and the thresholds must lie beside `weights`. Nothing in the files is run. Raises CheckpointError for
     missing or misshapen tensors, and for lists that do not fit.
     """
-    content = read_torch(weights)
+    content = check_dictionary(load_torch(weights, lazy=True), weights)  # of its 5.6 GB only 0.85 are needed
     tensors = plain_tensors(content.get("model", content), str(weights))
     if "reweight_scale" in tensors:
         raise CheckpointError(f"{weights}: this is RAM++; the tagger of the paper is ram_swin_large_14m.pth")
@@ -49,7 +49,7 @@ def read_ram(weights: Path, dape: Path | None = None) -> Tagger:
     for key, tensor in tensors.items():
         name = key.replace("vision_multi.", "tagging_head.", 1) if key.startswith("vision_multi.") else key
         if name.startswith(NEEDED) and not name.endswith(COMPUTED) and ".lora_" not in name:
-            needed[name] = tensor
+            needed[name] = read_lazy(weights, tensor)
     config = geometry(needed, weights)
     try:
         if dape is not None:

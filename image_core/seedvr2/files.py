@@ -4,7 +4,7 @@ from collections.abc import Collection
 from pathlib import Path
 
 from image_core.errors import CheckpointError
-from image_core.storage.tensors import TensorFile, is_safetensors
+from image_core.storage.tensors import TensorFile, is_safetensors, load_torch
 
 
 def find_role(keys: Collection[str]) -> str | None:
@@ -16,7 +16,8 @@ def find_role(keys: Collection[str]) -> str | None:
 
 def refuse_as_model(path: Path) -> None:
     """Raise CheckpointError for such a file as `--model`, before its gigabytes are read."""
-    if is_safetensors(path) and find_role(TensorFile(path).shapes):
+    content = TensorFile(path).shapes if is_safetensors(path) else load_torch(path, lazy=True)
+    if isinstance(content, dict) and find_role(content):
         raise CheckpointError(
             f"{path}: one of the files of SeedVR2; give them to osediff-video models import, each with --weights, "
             "then use --model seedvr2"

@@ -1,6 +1,7 @@
 """Read tensors from files and put them into modules.
 
-Nothing in a file is ever run, and names and shapes are checked.
+Nothing in a file is ever run, and names and shapes are checked. Files are read, not mapped: Windows charges a private
+mapping against RAM plus page file, and the process crashes when they run out (safetensors/safetensors#693).
 """
 
 import zipfile
@@ -10,6 +11,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
+import numpy as np
 import torch
 from safetensors import SafetensorError, safe_open
 from torch import Tensor, nn
@@ -21,9 +23,6 @@ from image_core.storage.placeholders import use_placeholders
 
 AT_ONCE = 1 << 22
 """Numbers that are looked at together: a sum in float32 makes a copy of them."""
-
-MAPPED_AT_ONCE = 1 << 26
-"""Bytes of a file that count as memory of this process before it is opened anew."""
 
 SCALE_SUFFIX = "/scale"
 """Names the scales of a convolution that is stored in int8, one for each output channel."""
@@ -42,9 +41,9 @@ class TensorFile(Mapping[str, Tensor]):
         refuse_stand_ins(path)
         self.path = path
         try:
-            with safe_open(path, "pt") as file:
-                self.metadata: dict[str, str] = file.metadata() or {}
-                self.shapes = {key: tuple(file.get_slice(key).get_shape()) for key in file.keys()}  # noqa: SIM118
+            self._file = file = safe_open(path, "pt", backend="pread")
+            self.metadata: dict[str, str] = file.metadata() or {}
+            self.shapes = {key: tuple(file.get_slice(key).get_shape()) for key in file.keys()}  # noqa: SIM118
         except (SafetensorError, OSError, ValueError) as error:
             raise CheckpointError(f"{path}: not a readable safetensors file: {error}") from error
         self._quantized = {key for key in self.shapes if key + SCALE_SUFFIX in self.shapes}
@@ -52,18 +51,13 @@ class TensorFile(Mapping[str, Tensor]):
             shape = self.shapes.get(key, ())
             if len(shape) != 4 or self.shapes.pop(key + SCALE_SUFFIX) != (shape[0], 1, 1, 1):
                 raise CheckpointError(f"{path}: the scales of {key} do not fit it, expected one per output channel")
-        self._file: Any = None
-        self._mapped = 0
 
     def __getitem__(self, key: str) -> Tensor:
-        """Return a copy: one that stays whole when the file is changed. What was read of it is let go of in time."""
+        """Read a tensor into memory of its own."""
         if key not in self.shapes:
             raise KeyError(key)
         try:
-            if self._file is None or self._mapped > MAPPED_AT_ONCE:
-                self._file, self._mapped = safe_open(self.path, "pt"), 0  # reads all names and shapes once more
-            tensor = self._file.get_tensor(key).clone()
-            self._mapped += tensor.nbytes
+            tensor = self._file.get_tensor(key).clone()  # aligned as torch does it, on which rounding can depend
             if key in self._quantized:
                 return tensor.float() * self._file.get_tensor(key + SCALE_SUFFIX).float()
             return tensor
@@ -103,9 +97,10 @@ def check_dictionary(content: object, path: Path) -> dict[str, Any]:
     return content
 
 
-def load_torch(path: Path) -> Any:
-    """Read the object in a file of `torch.save`, mapped rather than read where its format allows.
+def load_torch(path: Path, *, lazy: bool = False) -> Any:
+    """Read the object in a file of `torch.save`.
 
+    lazy: where the format allows, tensors have only their shapes, and `read_lazy` reads those that are needed.
     Objects of other libraries become inert placeholders. Raises CheckpointError for any other file.
     """
     refuse_stand_ins(path)
@@ -113,9 +108,9 @@ def load_torch(path: Path) -> Any:
     refuse_truncated(path)
     try:
         if zipfile.is_zipfile(path):
+            device = "meta" if lazy and not is_compressed(path) else "cpu"
             with use_placeholders(path):
-                # mapped: of the tagger's 5.6 GB only 0.85 are needed
-                content = torch.load(path, map_location="cpu", weights_only=True, mmap=True)
+                content = torch.load(path, map_location=device, weights_only=True, mmap=False)
         else:
             content = read_legacy(path)
     except Exception as error:  # a malformed pickle raises anything; the library's advice would be to run its code
@@ -123,6 +118,28 @@ def load_torch(path: Path) -> Any:
             f"{path}: not a file of weights, or damaged, or with more in it than tensors ({type(error).__name__})"
         ) from error
     return content
+
+
+def is_compressed(path: Path) -> bool:
+    with zipfile.ZipFile(path) as archive:
+        return any(member.compress_type != zipfile.ZIP_STORED for member in archive.infolist())
+
+
+def find_offset(tensor: Tensor) -> int | None:
+    """Return where the storage of a lazy tensor begins in its file; None for any other tensor."""
+    return getattr(tensor.untyped_storage(), "_checkpoint_offset", None)
+
+
+def read_lazy(path: Path, tensor: Tensor) -> Tensor:
+    """Return a tensor of `load_torch` with its values. Raises CheckpointError."""
+    offset = find_offset(tensor)
+    if offset is None:
+        return tensor
+    size = tensor.untyped_storage().nbytes()
+    if offset + size > path.stat().st_size:
+        raise CheckpointError(f"{path}: a tensor claims more numbers than the file holds")
+    data = torch.from_numpy(np.fromfile(path, np.uint8, size, offset=offset))
+    return data.view(tensor.dtype).as_strided(tensor.shape, tensor.stride(), tensor.storage_offset())
 
 
 def refuse_truncated(path: Path) -> None:
@@ -169,7 +186,7 @@ def plain_tensors(content: object, where: str, least: int = 1) -> dict[str, Tens
     tensors = {key: value for key, value in content.items() if isinstance(key, str) and isinstance(value, Tensor)}
     for key, tensor in tensors.items():
         ordinary = tensor.layout == torch.strided and not tensor.is_complex() and not tensor.is_quantized
-        if not ordinary or tensor.device.type != "cpu":
+        if not ordinary or (tensor.device.type != "cpu" and find_offset(tensor) is None):
             raise CheckpointError(f"{where}: {key} is no ordinary tensor of numbers")
         if tensor.numel() * tensor.element_size() > tensor.untyped_storage().nbytes():
             raise CheckpointError(f"{where}: {key} claims more numbers than the file holds")

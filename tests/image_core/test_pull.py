@@ -86,11 +86,18 @@ def test_adcsr_is_imported_under_any_names(models, tmp_path):
 def test_a_base_at_hand_is_not_downloaded_again(hub, models, tmp_path):
     run("pull", "sd21")
     hub.seen.clear()
-    run("import", "--weights", "pisa_sr.pkl", "--half", "-o", tmp_path / "from-downloads")
-    shutil.rmtree(tmp_path / "downloads")
+    assert not list((tmp_path / "downloads").rglob("*.safetensors"))
+    run("import", "--weights", "pisa_sr.pkl", "--half", "-o", tmp_path / "imported")
     assert str(models / "sd21") in run("pull", "pisa-sr")
     assert list_requested(hub) == {"pisa_sr.pkl"}
-    assert read_bundle(models / "pisa-sr").config.files == read_bundle(tmp_path / "from-downloads").config.files
+    assert read_bundle(models / "pisa-sr").config.files == read_bundle(tmp_path / "imported").config.files
+
+
+def test_a_base_stays_in_the_downloads_while_no_installed_model_holds_it(hub, models, tmp_path):
+    pull("sd21", tmp_path / "elsewhere")
+    hub.seen.clear()
+    pull("pisa-sr", models / "pisa-sr")
+    assert list_requested(hub) == {"pisa_sr.pkl"}
 
 
 @pytest.mark.slow
