@@ -1,8 +1,9 @@
 """Measure SeedVR2 at its published size, without its published weights.
 
-python -m benchmarks.seedvr2 plans          # the plans for 1080p, and their peaks counted on shapes alone
+python -m benchmarks.seedvr2 plans          # plans by card and free RAM, with their peaks counted on shapes alone
 python -m benchmarks.seedvr2 work           # what overlap adds, for a whole job and for --workers
 python -m benchmarks.seedvr2 run FOLDER     # write 7 GB of random weights there, import them, upscale a clip
+python -m benchmarks.seedvr2 load FOLDER    # after `run`: the memory and the file mappings of loading; Linux only
 """
 
 import argparse
@@ -10,35 +11,39 @@ import json
 import os
 import subprocess
 import sys
+import threading
 import time
 from collections import Counter
 from collections.abc import Iterator
 from contextlib import contextmanager
 from fractions import Fraction
-from functools import partial
+from functools import cache, partial
 from itertools import product
 from pathlib import Path
+from types import SimpleNamespace
 from typing import NamedTuple
 from unittest.mock import patch
 
 import numpy as np
+import psutil
 import torch
 from torch.utils.flop_counter import FlopCounterMode
 
 from benchmarks.sd21 import Peak
 from image_core.device.memory import Size, Workload
-from image_core.device.offload import place_weights
-from image_core.device.tiling import Tiling
+from image_core.device.offload import IN_FILE, Room, WeightStore, place_weights
+from image_core.device.peak_memory import peak_ram
 from image_core.images import LATENT_PX
+from image_core.models.seedvr2 import list_parts
 from image_core.options import UpscaleOptions
 from image_core.seedvr2.autoencoder import FRAMES_PER_LATENT, Autoencoder
 from image_core.seedvr2.transformer import Transformer, TransformerConfig
-from image_core.upscalers.seedvr2 import RESIDENT_SHARE
-from image_core.upscalers.seedvr2_planner import SeedVR2Planner, pad_size
+from image_core.upscalers.by_name import load_upscaler
+from image_core.upscalers.seedvr2_planner import SeedVR2Planner, list_tiles, pad_size
 from osediff_video import Format, Frame, VideoOptions
 from osediff_video.farm.board import choose_run_length
 from osediff_video.shots.overrides import SceneOverrides
-from osediff_video.stages.clips import Clips
+from osediff_video.stages.clips import ClipGrid, Clips
 from osediff_video.warmup import Driver, Link, Span
 from tests.support.seedvr2_files import list_layout, write_files
 from tests.support.toned_clips import TonedClips
@@ -46,20 +51,22 @@ from tests.support.toned_clips import TonedClips
 GB = 10**9
 SEGMENT_FRAMES = 100
 WIDTHS = (128, 256, 512, 512)
-WEIGHT_BYTES = 7_284_343_622
 OTHER_VRAM = 1.3 * GB
 """Assumed for the desktop and the CUDA context."""
 
-OTHER_RAM = 4.5 * GB
-"""Assumed for the system, torch and the encoder."""
-
+FULL_HD = (1080, 1920)
+OPTIONS = UpscaleOptions()
 META = torch.device("meta")
 Networks = tuple[Transformer, Autoencoder]
 
 
 class Plan(NamedTuple):
+    """Hold a workload, and the bytes of weights in each place."""
+
     workload: Workload
-    is_resident: bool
+    on_device: int
+    in_ram: int
+    in_file: int
 
 
 def build_networks(blocks: int = TransformerConfig.blocks) -> Networks:
@@ -68,26 +75,28 @@ def build_networks(blocks: int = TransformerConfig.blocks) -> Networks:
         return Transformer(TransformerConfig(blocks=blocks)), Autoencoder(WIDTHS)
 
 
-def make_plan(size: Size, vram: int, ram: int) -> Plan:
-    """Return what the planner chooses on a GPU, in float16. vram, ram: what the machine has."""
-    is_resident = RESIDENT_SHARE * (vram - OTHER_VRAM) >= WEIGHT_BYTES
-    free_vram = vram - OTHER_VRAM - WEIGHT_BYTES * is_resident
-    free_ram = ram - OTHER_RAM - WEIGHT_BYTES * (not is_resident)
+@cache
+def build_store(device: str) -> WeightStore:
+    """Return the parts of the published model, which cannot be read."""
+    transformer, autoencoder = build_networks()
+    weights = SimpleNamespace(dtype=torch.float16)
+    return WeightStore([*list_parts(autoencoder, weights), *list_parts(transformer, weights)], device)
+
+
+def make_plan(size: Size, free_vram: float, free_ram: float, device: str = "cuda", is_still: bool = False) -> Plan:
+    """Return what the planner chooses in half precision, with so much memory free before loading."""
     with (
-        patch("image_core.device.memory.free_bytes", lambda _: free_vram),
-        patch("image_core.upscalers.seedvr2_planner.free_ram", lambda: free_ram),
+        patch("image_core.device.memory.free_bytes", lambda _: int(free_vram)),
+        patch("image_core.upscalers.seedvr2_planner.free_ram", lambda: int(free_ram)),
     ):
-        planner = SeedVR2Planner("cuda", TransformerConfig.width, WIDTHS[0], 2)
-        return Plan(planner.plan(size, UpscaleOptions()), is_resident)
-
-
-def find_tiles(size: Size, workload: Workload) -> tuple[Size, int]:
-    """Return the size of the autoencoder's tiles in latent positions, and their number."""
-    overlap = UpscaleOptions.tile_overlap_px // LATENT_PX
-    grid = [side // LATENT_PX for side in pad_size(size)]
-    most = (workload.tile_px or max(pad_size(size))) // LATENT_PX
-    boxes = Tiling(grid[0], grid[1], most, overlap, even=True).boxes
-    return boxes[0][2:], len(boxes)
+        planner = SeedVR2Planner(device, TransformerConfig.width, WIDTHS[0], (2, 2))
+        workload = (planner.for_stills() if is_still else planner).plan(size, OPTIONS)
+        room = planner.find_room_for_weights(size, workload, OPTIONS)
+    store = build_store(device)
+    held: Counter[str] = Counter()
+    for module, home in store.choose_homes(room).items():
+        held[home] += store.parts[module].bytes
+    return Plan(workload, held[device], held["cpu"], held[IN_FILE])
 
 
 @contextmanager
@@ -97,16 +106,19 @@ def count_peak() -> Iterator[Peak]:
         yield peak
 
 
+@cache
 def count_peaks(size: Size, workload: Workload) -> dict[str, int]:
     """Return the bytes that each network takes on the device, with its weights while it computes."""
     transformer, autoencoder = build_networks(blocks=2)  # one of each kind of window; the others repeat them
     place = partial(place_weights, device=META, dtype=torch.float16)
-    (rows, columns), _ = find_tiles(size, workload)
-    frames = torch.empty(13, 3, rows * LATENT_PX, columns * LATENT_PX, device=META)
+    count = min(13, workload.batch)
+    frames = torch.empty(count, 3, *list_tiles(size, workload.encoder_px, OPTIONS)[0], device=META)
     with count_peak() as encoder, place(autoencoder.encoder):
         all(part is not None for part in autoencoder.encoder.encode_slices(frames))
+    grid = (side // LATENT_PX for side in list_tiles(size, workload.tile_px, OPTIONS)[0])
+    latents = frames.new_empty(count // FRAMES_PER_LATENT + 1, 16, *grid)
     with count_peak() as decoder, place(autoencoder.decoder):
-        all(part is not None for part in autoencoder.decoder.decode_slices(frames.new_empty(4, 16, rows, columns)))
+        all(part is not None for part in autoencoder.decoder.decode_slices(latents))
     with count_peak() as blocks:
         shape = workload.batch // FRAMES_PER_LATENT + 1, 33, *(side // LATENT_PX for side in pad_size(size))
         transformer(frames.new_empty(shape), frames.new_empty(58, 5120), place)
@@ -116,28 +128,39 @@ def count_peaks(size: Size, workload: Workload) -> dict[str, int]:
 def count_ram(size: Size, plan: Plan) -> int:
     """Return the weights that wait, a clip in float32, three copies of one tile of it, and two clips of source."""
     height, width = pad_size(size)
-    (rows, columns), _ = find_tiles(size, plan.workload)
-    frame = 12 * (height * width + 3 * rows * columns * LATENT_PX**2) + 2 * 4.5 * size[0] * size[1] / 4
-    return round(WEIGHT_BYTES * (not plan.is_resident) + plan.workload.batch * frame)
+    tile_height, tile_width = list_tiles(size, plan.workload.tile_px, OPTIONS)[0]
+    frame = 12 * (height * width + 3 * tile_height * tile_width) + 2 * 4.5 * size[0] * size[1] / 4
+    return round(plan.in_ram + plan.workload.batch * frame)
 
 
 def show(**row: object) -> None:
     sys.stdout.write(json.dumps(row) + "\n")
 
 
+def show_plan(size: Size, free_vram: float, free_ram: float, device: str = "cuda", is_still: bool = False) -> None:
+    plan = make_plan(size, free_vram, free_ram, device, is_still)
+    workload = plan.workload
+    show(
+        size=size,
+        device=device,
+        free_gb=[round(free_vram / GB, 1), free_ram / GB],
+        frames=workload.batch,
+        work=1 if is_still else round(ClipGrid(workload.batch, FRAMES_PER_LATENT, fades=True).work, 2),
+        tiles=[len(list_tiles(size, tile_px, OPTIONS)) for tile_px in (workload.encoder_px, workload.tile_px)],
+        weights_gb={place: round(getattr(plan, place) / GB, 1) for place in Plan._fields[1:]},
+        peak_gb={name: round(peak / GB, 1) for name, peak in count_peaks(size, workload).items()},
+        ram_gb=round(count_ram(size, plan) / GB, 1),
+    )
+
+
 def show_plans() -> None:
-    for size, vram, ram in [((1080, 1920), gb, 16) for gb in (8, 12, 24)] + [
-        ((2160, 3840), 8, 16),
-        ((2160, 3840), 24, 32),
-    ]:
-        plan = make_plan(size, vram << 30, ram << 30)
-        peaks = {name: round(peak / GB, 2) for name, peak in count_peaks(size, plan.workload).items()}
-        tile, tiles = find_tiles(size, plan.workload)
-        show(
-            size=size, vram_gib=vram, ram_gib=ram, clip=plan.workload.batch, tile=[LATENT_PX * side for side in tile],
-            tiles=tiles, weights="GPU" if plan.is_resident else "RAM", peak_gb=peaks,
-            ram_gb=round(count_ram(size, plan) / GB, 1),
-        )  # fmt: skip
+    sizes = FULL_HD, (2160, 3840)
+    free_vram = {card: (card << 30) - OTHER_VRAM for card in (8, 12, 24)}
+    for size, ram_gb in product(sizes, (7, 7.7, 8.8, 10, 11)):
+        show_plan(size, free_vram[12], ram_gb * GB)
+    for is_still, size, card in product((False, True), sizes, free_vram):
+        show_plan(size, free_vram[card], 8 * GB, is_still=is_still)
+    show_plan(FULL_HD, 8 * GB, 8 * GB, "mps")
 
 
 @torch.no_grad()
@@ -198,12 +221,32 @@ def run_full_size(folder: Path) -> None:
     measure_command("upscale", "samples/clip.mp4", "-o", folder / "clip.mkv", *options)
 
 
+def measure_loading(folder: Path) -> None:
+    """Load all weights into RAM, while a thread looks for mappings of their files."""
+    mappings = []
+    finished = threading.Event()
+
+    def watch() -> None:
+        while not finished.wait(0.02):
+            mappings.append(Path("/proc/self/maps").read_text().count(str(folder.resolve())))
+
+    before = psutil.Process().memory_info().rss
+    threading.Thread(target=watch, daemon=True).start()
+    weights = load_upscaler(folder / "model", device="cpu").weights
+    total = sum(part.bytes for part in weights.parts.values())
+    weights.arrange(Room(total, 0))
+    finished.set()
+    beyond = peak_ram() - before - total
+    show(weights_gb=total / GB, beyond_gb=beyond / GB, looks=len(mappings), looks_with_mapping=sum(map(bool, mappings)))
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("part", choices=("plans", "work", "run"))
+    parser.add_argument("part", choices=("plans", "work", "run", "load"))
     parser.add_argument("folder", type=Path, nargs="?")
     arguments = parser.parse_args()
     parts = {"plans": show_plans, "work": show_work, "run": partial(run_full_size, arguments.folder)}
+    parts["load"] = partial(measure_loading, arguments.folder)
     parts[arguments.part]()
 
 

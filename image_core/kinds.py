@@ -23,6 +23,7 @@ class Kind:
     has_fidelity: it weighs its restoration apart from its detail, by `--fidelity`.
     relative_cost: of a large model, its time as a share of the published OSEDiff's.
     reads_clips: its upscaler is a `ClipUpscaler`.
+    prefers_bf16: its makers run it in bf16, and so does `--precision auto` where that is native; not its autoencoder.
     max_strength: the highest `--strength`, from 1 to 2; None is 2 with `has_fidelity`, else 1.
     """
 
@@ -41,6 +42,7 @@ class Kind:
     relative_cost: float = 1.0
     reads_clips: bool = False
     max_strength: float | None = None
+    prefers_bf16: bool = False
 
     @property
     def strength_limit(self) -> float:
@@ -78,6 +80,6 @@ KINDS = {
     DISTILLED: Kind("image_core.upscalers.adcsr", "none", ("model",), is_large=True, relative_cost=0.26),
     SEEDVR2: Kind(
         "image_core.upscalers.seedvr2", "causal", ("transformer", "autoencoder"), is_large=True, relative_cost=2.8,
-        reads_clips=True,
+        reads_clips=True, prefers_bf16=True,
     ),
 }  # fmt: skip

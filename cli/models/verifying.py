@@ -149,7 +149,8 @@ def describe_cost(check: "ModelCheck") -> str:
     memory = f"{size_of(check.peak_ram_bytes or 0)} of RAM"
     if check.peak_vram_bytes:
         memory += f", {size_of(check.peak_vram_bytes)} on the GPU"
-    return f"loaded in {check.load_s:.1f} s, ran in {check.run_s:.1f} s; peak memory: {memory}"
+    clip = "" if check.frames == 1 else f" a clip of {check.frames} frames"
+    return f"loaded in {check.load_s:.1f} s, ran{clip} in {check.run_s:.1f} s; peak memory: {memory}"
 
 
 def advise_retry(name: str, check: "ModelCheck", precision: Precision) -> str:

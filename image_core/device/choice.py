@@ -21,6 +21,9 @@ AUTOENCODER_NAMES: Mapping[str, str] = {**DTYPE_NAMES, "mixed": "bfloat16"}
 UNRELIABLE_HALF = re.compile(r"\b(GTX 16\d0|T(400|5[05]0|600|1[02]00|2000)|MX ?[45]50|CMP 30HX)\b")
 """Turing GPUs without tensor cores, on which fp16 convolutions have returned NaN (pytorch/pytorch#58123)."""
 
+AMD_WITH_BF16 = re.compile(r"gfx(908|90a|9[45]\d|1[1-9]\d\d)")
+"""CDNA, and RDNA from its third generation on."""
+
 LEAST_FORGIVING = 0.25
 """The share of signal from which bf16 is good enough: see `choose_precision`."""
 
@@ -114,6 +117,19 @@ def choose_precision(precision: Precision, device: str, alpha_bar: float, is_lar
         return "fp16"
     forgiving = device == "cpu" and alpha_bar > LEAST_FORGIVING
     return "bf16" if forgiving and "avx512_bf16" in processor_features() else "fp32"
+
+
+def has_native_bf16(device: str) -> bool:
+    """Return whether a GPU multiplies in bf16 itself. An Apple GPU does not tell."""
+    if not device.startswith(("cuda", "xpu")):
+        return False
+    import torch
+
+    if device.startswith("xpu"):
+        return bool(torch.xpu.get_device_properties(device).has_subgroup_matrix_multiply_accumulate)
+    if torch.version.hip:
+        return bool(AMD_WITH_BF16.match(torch.cuda.get_device_properties(device).gcnArchName))
+    return torch.cuda.get_device_capability(device) >= (8, 0)
 
 
 def has_quick_half(device: str) -> bool:

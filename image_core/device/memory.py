@@ -32,11 +32,18 @@ class Workload:
     """Hold how much goes through the model at once. tile_px: None is whole images.
 
     in_strips: in place of tiles, and in their memory; see `StripPlanner`, the only one that decides it.
+    encoder_tile_px: where a model's encoder has other tiles than its decoder.
     """
 
     batch: int
     tile_px: int | None
     in_strips: bool | None = None
+    encoder_tile_px: int | None = None
+
+    @property
+    def encoder_px(self) -> int | None:
+        """Return the side of the encoder's tiles; None is whole images."""
+        return self.encoder_tile_px or self.tile_px
 
     @property
     def division(self) -> str:
@@ -95,6 +102,10 @@ class Planner:
                 free = free_bytes(self.device)
                 self._room_bytes = int(min(free, self.most_bytes or free) * SHARE_OF_FREE)
             return self._room_bytes
+
+    def for_stills(self) -> "Planner":
+        """Return the planner of images that are computed independently. It differs for a model that reads clips."""
+        return self
 
     def room_px(self, options: UpscaleOptions) -> int:
         """Return how many output pixels fit at once; guidance runs the UNet on twice the batch."""

@@ -47,6 +47,9 @@ class Scheduler:
     report: Callable[[str], None]
     networks: Sequence[tuple[str, object]]
 
+    def for_stills(self) -> "Scheduler":
+        return replace(self, planner=self.planner.for_stills())
+
     def workload_for(self, height: int, width: int) -> Workload:
         return self.planner.plan((height, width), self.options, self.report, self.workers.count)
 

@@ -6,7 +6,13 @@ from dataclasses import dataclass
 from image_core.bundle import Bundle
 from image_core.community.catalogue import COMPACT_ARCHITECTURE
 from image_core.community.providers import gpu_providers
-from image_core.device.choice import AUTOENCODER_NAMES, DTYPE_NAMES, choose_device_name, choose_precision
+from image_core.device.choice import (
+    AUTOENCODER_NAMES,
+    DTYPE_NAMES,
+    choose_device_name,
+    choose_precision,
+    has_native_bf16,
+)
 from image_core.device.installation import require_torch
 from image_core.engines.choice import choose_engine, find_gpu_problem, preferred_engine
 from image_core.errors import ModelNotFoundError
@@ -34,6 +40,7 @@ class Choice:
 
     engine: any but auto. gpu: the number of the GPU that onnxruntime may use; its tensors stay on the CPU.
     int16: the kernel may multiply in 16-bit integers. half: Vulkan may store features in float16.
+    autoencoder: its precision, where "auto" has chosen another than for the rest.
     """
 
     bundle: Bundle
@@ -43,6 +50,12 @@ class Choice:
     gpu: int | None = None
     int16: bool = False
     half: bool = False
+    autoencoder: Precision | None = None
+
+    @property
+    def dtypes(self) -> tuple[str, str]:
+        """Return torch's names of the types of the main network and of the autoencoder."""
+        return DTYPE_NAMES[self.precision], AUTOENCODER_NAMES[self.autoencoder or self.precision]
 
     def __str__(self) -> str:
         """Say which model runs, and where, in a sentence."""
@@ -59,11 +72,12 @@ class Choice:
             return (
                 f"{config.name} on {'cpu' if self.gpu is None else 'a GPU'} through onnxruntime. {config.description}"
             )
-        numbers = DTYPE_NAMES[self.precision]
+        dtype, autoencoder = self.dtypes
+        numbers = dtype
         if self.int16 and self.engine == "kernel":
             numbers = "int16"
-        if self.precision == "mixed":
-            numbers += f" (its autoencoder in {AUTOENCODER_NAMES[self.precision]})"
+        if autoencoder != dtype:
+            numbers += f" (its autoencoder in {autoencoder})"
         return f"{config.name} on {self.device} in {numbers}{engine}. {config.description}".strip()
 
 
@@ -144,6 +158,8 @@ def choose_without_vulkan(
     if engine == "auto" and device_name == "cpu" and covered and how == "torch" and find_kernel() is None:
         require_torch("this CPU, for which no kernel was built,")
         report("note: the kernel was not built for this CPU, so torch computes, more slowly")
+    if precision == "auto" and kind.prefers_bf16 and has_native_bf16(device_name):
+        return Choice(bundle, device_name, "bf16", how, autoencoder=chosen)
     return Choice(bundle, device_name, chosen, how, int16=int16 and how == "kernel" and has_int16())
 
 

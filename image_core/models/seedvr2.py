@@ -2,8 +2,9 @@
 
 import json
 import shutil
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import asdict, dataclass
+from functools import partial
 from pathlib import Path
 
 import torch
@@ -11,14 +12,15 @@ from safetensors.torch import save_file
 from torch import Tensor, nn
 
 from image_core.architecture import MAX_WIDTH, built
-from image_core.bundle import WITHOUT_DIFFUSION, Bundle, BundleConfig, check_presence, new_bundle, write_config
-from image_core.device.free_memory import free_ram
-from image_core.errors import CheckpointError, OutOfMemoryError
+from image_core.bundle import WITHOUT_DIFFUSION, Bundle, BundleConfig, new_bundle, write_config
+from image_core.device.offload import Part
+from image_core.errors import CheckpointError
 from image_core.kinds import SEEDVR2
 from image_core.models.published import KNOWN
 from image_core.models.write_bundle import describe_files
 from image_core.seedvr2.autoencoder import Autoencoder
 from image_core.seedvr2.transformer import TEXT_WIDTH, Transformer, TransformerConfig
+from image_core.storage.files import link_or_copy
 from image_core.storage.json_file import read_object
 from image_core.storage.json_rules import check, list_of, whole
 from image_core.storage.tensors import TensorFile, check_finite, check_shapes, fill, is_safetensors, load_torch
@@ -36,11 +38,12 @@ ADVICE = "use seedvr2_ema_3b_fp16.safetensors or its fp8 version, or run osediff
 
 @dataclass(frozen=True)
 class SeedVR2:
-    """Hold the networks, and the embedding of the fixed text, (tokens, 5120)."""
+    """Hold the networks, the embedding of the fixed text, (tokens, 5120), and the parts that read their weights."""
 
     transformer: Transformer
     autoencoder: Autoencoder
     text: Tensor
+    parts: Sequence[Part]
 
 
 class Weights(TensorFile):
@@ -123,8 +126,14 @@ def check_weights(network: nn.Module, weights: Weights) -> None:
         check_finite(tensor, tensor, f"{weights.path}: {key}")
 
 
-def make_bundle(weights: Path, autoencoder: Path, text: Path, out: Path, *, half: bool = False) -> Bundle:
-    """Write the bundle `out` with copies of the files. half: they must be so. Raises CheckpointError or OutputError."""
+def make_bundle(
+    weights: Path, autoencoder: Path, text: Path, out: Path, *, half: bool = False, link: bool = False
+) -> Bundle:
+    """Write the bundle `out` with the files as they are. Raises CheckpointError or OutputError.
+
+    half: they must be in half precision. link: make hard links instead of copies, where the disk allows.
+    """
+    store = link_or_copy if link else shutil.copyfile
     files = {"transformer": open_weights(weights), "autoencoder": open_weights(autoencoder)}
     config = infer_config(files["transformer"])
     settings = {"transformer": asdict(config), "autoencoder": {"widths": infer_widths(files["autoencoder"])}}
@@ -140,7 +149,7 @@ def make_bundle(weights: Path, autoencoder: Path, text: Path, out: Path, *, half
                 raise CheckpointError(f"{file.path}: is copied as it is, in float32; leave out --half, or {ADVICE}")
         for name, file in files.items():
             (part / f"{name}.json").write_text(json.dumps(settings[name], indent=1) + "\n", encoding="utf-8")
-            shutil.copyfile(file.path, part / f"{name}.safetensors")
+            store(file.path, part / f"{name}.safetensors")
         known = KNOWN["seedvr2"]
         described = BundleConfig(
             name=out.name,
@@ -177,26 +186,32 @@ def build_networks(bundle: Bundle) -> Mapping[str, nn.Module]:
     }
 
 
-def count_weight_bytes(bundle: Bundle) -> int:
-    """Return what the weights of a bundle take in memory. Raises CheckpointError."""
-    check_presence(bundle)
-    total = 0
-    for name, network in build_networks(bundle).items():
-        item_bytes = Weights(bundle.file(f"{name}.safetensors")).dtype.itemsize
-        total += item_bytes * sum(weight.numel() for weight in network.parameters())
-    return total
-
-
-def load_seedvr2(bundle: Bundle, device: str = "cpu") -> SeedVR2:
-    """Read a verified bundle, with its weights in their stored type. Raises CheckpointError or OutOfMemoryError."""
-    needed = count_weight_bytes(bundle)
-    if device == "cpu" and needed > (free := free_ram()):  # or the system would end the process without a word
-        raise OutOfMemoryError(
-            f"not enough memory for the model {bundle.config.name}: its weights take {needed / 1e9:.1f} GB of RAM, and "
-            f"{free / 1e9:.1f} GB are free; close other programs, or use --model best"
-        )
+def open_seedvr2(bundle: Bundle) -> SeedVR2:
+    """Open a verified bundle. No weights are read until a part is. Raises CheckpointError."""
     networks = build_networks(bundle)
-    for name, network in networks.items():
+    parts = []
+    for name in ("autoencoder", "transformer"):  # the autoencoder first, since every tile needs it
         weights = Weights(bundle.file(f"{name}.safetensors"))
-        fill(network.requires_grad_(False), weights, str(weights.path), weights.dtype, device=device)
-    return SeedVR2(**networks, text=read_text(bundle.file("text.safetensors")))  # type: ignore[arg-type]
+        check_shapes(networks[name].requires_grad_(False), weights, str(weights.path))
+        parts += list_parts(networks[name], weights)
+    return SeedVR2(**networks, text=read_text(bundle.file("text.safetensors")), parts=parts)  # type: ignore[arg-type]
+
+
+def list_parts(network: nn.Module, weights: Weights) -> list[Part]:
+    """Divide a network into its children, and a list of blocks into those."""
+    modules: dict[str, nn.Module] = {}
+    for name, child in network.named_children():
+        if isinstance(child, nn.ModuleList):
+            modules |= {f"{name}.{number}": block for number, block in enumerate(child)}
+        else:
+            modules[name] = child
+    dtype = weights.dtype
+
+    def read_part(name: str, device: str) -> None:
+        tensors = {key: weights[f"{name}.{key}"] for key in modules[name].state_dict()}
+        fill(modules[name], tensors, f"{weights.path}: {name}", dtype, device=device)
+
+    return [
+        Part(module, dtype.itemsize * sum(weight.numel() for weight in module.parameters()), partial(read_part, name))
+        for name, module in modules.items()
+    ]

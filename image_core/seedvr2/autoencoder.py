@@ -18,8 +18,11 @@ LATENT_CHANNELS = 16
 LATENT_SCALE = 0.9152
 GROUPS = 32
 
-History = dict[nn.Module, Tensor]
-"""The last input frames of each convolution, which precede the next slice. It is empty at the start of a clip."""
+History = dict[nn.Module, Tensor] | None
+"""The last input frames of each convolution, which precede the next slice.
+
+It is empty at the start of a clip, and None for a still, which has no next slice.
+"""
 
 
 class CausalConv(nn.Conv3d):
@@ -34,8 +37,9 @@ class CausalConv(nn.Conv3d):
         step = self.stride[0]
         if length == 1:
             return self.convolve(features, self.weight[:, :, 0], self.bias)
-        if self not in history:  # the first frame also stands for the two before it
-            history[self] = features.expand(length - step, -1, -1, -1)
+        if history is None or self not in history:  # the first frame also stands for the two before it
+            if history is not None:
+                history[self] = features.expand(length - step, -1, -1, -1)
             return self.convolve(features, self.weight.sum(2), self.bias)
         padded = torch.cat([history.pop(self), features])
         history[self] = padded[step - length :].clone()
@@ -46,6 +50,7 @@ class CausalConv(nn.Conv3d):
         return result
 
     def convolve(self, frames: Tensor, weight: Tensor, bias: Tensor | None = None) -> Tensor:
+        weight = weight.contiguous()  # MPS has returned garbage for a slice (pytorch/pytorch#192212)
         if self.stride[1] == 1:
             return F.conv2d(frames, weight, bias, padding=1)
         return F.conv2d(F.pad(frames, (0, 1, 0, 1)), weight, bias, stride=2)
@@ -126,7 +131,7 @@ class Upsampler(nn.Module):
         _, channels, height, width = features.shape
         features = self.upscale_conv(features).unflatten(1, (2, 2, self.factor, channels))
         features = torch.einsum("tabdcyx->tdcyaxb", features).reshape(-1, channels, 2 * height, 2 * width)
-        if self.conv not in history:  # the first latent frame stands for one frame only
+        if history is None or self.conv not in history:  # the first latent frame stands for one frame only
             features = features[:1]
         return self.conv(features, history)
 
@@ -170,7 +175,7 @@ class Encoder(nn.Module):
 
     def encode_slices(self, frames: Tensor) -> Iterator[Tensor]:
         """Yield the means and log-variances of each latent frame, for 4n + 1 frames from -1 to 1."""
-        history: History = {}
+        history: History = {} if len(frames) > 1 else None
         for part in frames.split([1] + [FRAMES_PER_LATENT] * (len(frames) // FRAMES_PER_LATENT)):
             yield self(part.to(self.conv_in.weight), history)
 
@@ -203,7 +208,7 @@ class Decoder(nn.Module):
 
     def decode_slices(self, latents: Tensor) -> Iterator[Tensor]:
         """Yield the frames of each latent frame, not clamped. The latents are not scaled by `LATENT_SCALE`."""
-        history: History = {}
+        history: History = {} if len(latents) > 1 else None
         for part in latents.split(1):
             yield self(part.to(self.conv_in.weight), history)
 

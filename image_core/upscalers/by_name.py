@@ -9,7 +9,6 @@ from typing import Any, cast
 from image_core.arguments import AnyPath, check_arguments
 from image_core.compact.upscaler import CompactUpscaler
 from image_core.controls import Controls, is_automatic
-from image_core.device.choice import AUTOENCODER_NAMES, DTYPE_NAMES
 from image_core.kernel.choice import NO_KERNEL
 from image_core.kinds import ONNX
 from image_core.models.catalogue import NO_MODEL, find_model
@@ -160,7 +159,8 @@ def load_prefilter(
 
 def load_choice(choice: Choice, options: UpscaleOptions, report: Callable[[str], None]) -> tuple[Upscaler, str]:
     """Return the model, and the line that says where it runs."""
-    bundle, dtype, other = choice.bundle, DTYPE_NAMES[choice.precision], AUTOENCODER_NAMES[choice.precision]
+    bundle = choice.bundle
+    dtype, other = choice.dtypes
     minutes = 0.0
     if bundle.kind.is_large and choice.device == "cpu":
         from image_core.device.runtime_estimate import cpu_minutes_per_megapixel

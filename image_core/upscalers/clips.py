@@ -1,8 +1,11 @@
 """Define the interface of models that read a clip: frames of one scene in, frames out. Imports no torch."""
 
+import copy
+import math
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from functools import partial
+from typing import Self
 
 import numpy as np
 
@@ -43,6 +46,19 @@ class ClipPlanner(Planner):
     def __init__(self, device: object, frames_per_latent: int = 1) -> None:
         super().__init__(device, bytes_per_pixel=1)
         self.frames_per_latent = frames_per_latent
+        self.is_for_stills = False
+        self._stills: ClipPlanner | None = None
+
+    def for_stills(self) -> "ClipPlanner":
+        """Return a twin with plans of its own, since a still needs far less memory than a clip of its size."""
+        with self.lock:
+            if self._stills is None:
+                self.room_bytes  # noqa: B018 - measured before weights take any of it, and once for both
+                self._stills = twin = copy.copy(self)
+                twin.is_for_stills = True
+                twin._fixed = {}
+                twin._stills = twin
+            return self._stills
 
     def plan(
         self,
@@ -64,6 +80,10 @@ class ClipPlanner(Planner):
         if options.batch:
             latents = -(-(options.batch - 1) // self.frames_per_latent)
         return max(1, latents) * self.frames_per_latent + 1
+
+    def count_pixels(self, size: Size, workload: Workload, options: UpscaleOptions) -> int:  # noqa: ARG002
+        """Return how many pixels are decoded for one frame, with any padding and the overlap of tiles."""
+        return math.prod(size)
 
     def layout(self, size: Size, options: UpscaleOptions, threads: int | None = None) -> WorkerLayout:  # noqa: ARG002
         return WorkerLayout(1, threads or THREADS.cores())
@@ -87,6 +107,15 @@ class ClipUpscaler(Upscaler):
     reads_clips = True
     planner: ClipPlanner
 
+    @property
+    def copying_s(self) -> float:
+        """Return the time spent so far on moving weights, which does not grow with the size of a clip."""
+        return 0.0
+
+    def for_job(self) -> Self:
+        """Return the same model, without what it has learned from other sources."""
+        return copy.copy(self)
+
     def restore_clip(self, clip: Clip, workload: Workload) -> Values:
         """Return one array of latents: one for the first frame, then one for each `frames_per_latent` frames."""
         raise NotImplementedError
@@ -99,6 +128,12 @@ class ClipUpscaler(Upscaler):
         """Apply the strength and the colour fix to a decoded frame, and round it. Raises NotFiniteError."""
         batch = Batch([request], (len(result), result.shape[1]), Workload(1, None))
         return finish_whole(self, batch, request, np.ascontiguousarray(check_finite(result).clip(-1, 1)))
+
+    def upscale_clip(self, clip: Clip) -> list[ImageArray]:
+        """Upscale one clip alone, in the steps of a video. Raises NotFiniteError or OutOfMemoryError."""
+        latents = self.scheduler.run(partial(self.restore_clip, clip), clip.size)
+        results = self.scheduler.run(partial(self.decode_latents, latents, clip.size), clip.size)
+        return [self.finish_frame(result, Request(frame)) for result, frame in zip(results, clip.frames, strict=True)]
 
     def forward(self, batch: Batch) -> list[Prediction]:
         return predict_each(batch, partial(self.upscale_image, batch))

@@ -1,32 +1,33 @@
 """Upscale with SeedVR2: encode a clip, take one step from noise, and decode it, with one network on the device."""
 
 from collections.abc import Callable, Iterable
-from contextlib import AbstractContextManager
+from contextlib import AbstractContextManager, suppress
 from functools import partial
+from typing import Self, cast
 
 import numpy as np
 import torch
 from torch import Tensor, nn
 
 from image_core.bundle import verify_bundle
-from image_core.device.free_memory import free_bytes
-from image_core.device.memory import Size, Workload
-from image_core.device.offload import place_weights
+from image_core.device.free_memory import free_ram
+from image_core.device.memory import Size, Workload, attempt, empty_cache
+from image_core.device.offload import WeightStore
 from image_core.device.precision import check_result
 from image_core.device.tiling import run_tiled
 from image_core.engines.interface import LoadSpec, open_engine
-from image_core.errors import NotFiniteError
+from image_core.errors import NotFiniteError, OutOfMemoryError
 from image_core.images import LATENT_PX, Values
 from image_core.models.identity import weights_digest
-from image_core.models.seedvr2 import count_weight_bytes, load_seedvr2
+from image_core.models.seedvr2 import SeedVR2, open_seedvr2
 from image_core.seedvr2.autoencoder import FRAMES_PER_LATENT, LATENT_CHANNELS, LATENT_SCALE
 from image_core.seedvr2.step import SeedVR2Step
 from image_core.step import Conditioning
 from image_core.upscalers.clips import Clip, ClipUpscaler
 from image_core.upscalers.seedvr2_planner import BLACK_ROWS, SeedVR2Planner, pad_size
 
-RESIDENT_SHARE = 1 / 3
-"""The weights stay on a GPU if they take at most so much of its free memory. Otherwise they wait in RAM."""
+LEAST_RAM_PARTS = 4
+"""The RAM that must be free, in multiples of the largest part: as it is read, and again in float32."""
 
 ENCODING = (0.0, 0.12)
 DENOISING = (0.12, 0.72)
@@ -35,40 +36,73 @@ DECODING = (0.72, 1.0)
 
 
 class SeedVR2Upscaler(ClipUpscaler):
-    """Raises CheckpointError or OutOfMemoryError."""
+    """Raises CheckpointError or OutOfMemoryError. overflowed: the networks that have changed to float32."""
 
     def __init__(self, spec: LoadSpec) -> None:
         bundle = spec.bundle
-        self.dtype: torch.dtype = getattr(torch, spec.dtype)
         verify_bundle(bundle)
-        is_resident = count_weight_bytes(bundle) <= RESIDENT_SHARE * free_bytes(spec.device)
-        self.model = load_seedvr2(bundle, spec.device if is_resident else "cpu")
+        self.model = open_seedvr2(bundle)
+        check_ram(self.model, bundle.config.name)
+        self.weights = WeightStore(self.model.parts, spec.device)
+        transformer, autoencoder = (getattr(torch, name) for name in (spec.dtype, spec.autoencoder_dtype))
+        self.dtypes: dict[str, torch.dtype] = {"transformer": transformer, "autoencoder": autoencoder}
+        self.overflowed: set[str] = set()
         widths = self.model.transformer.config.width, self.model.autoencoder.widths[0]
-        planner = SeedVR2Planner(spec.device, *widths, self.dtype.itemsize)
+        planner = SeedVR2Planner(spec.device, *widths, (transformer.itemsize, autoencoder.itemsize))
         super().__init__(spec.options, planner, bundle.config.name, spec.identity(weights_digest(bundle)), spec.report)
         self.default_color_fix = bundle.config.color_fix
         self.runtime = open_engine(spec, self.workers.threads_of_call)
 
+    @property
+    def copying_s(self) -> float:
+        return self.weights.copying_s
+
+    def for_job(self) -> Self:
+        model = super().for_job()
+        model.overflowed = set()
+        return model
+
     @torch.inference_mode()
     def restore_clip(self, clip: Clip, workload: Workload) -> Values:
-        latent = self.encode(read_frames(clip), workload)
-        return self.denoise(latent, draw_noise(latent.shape, clip.first)).numpy()
+        def restore() -> Tensor:
+            latent = self.encode(read_frames(clip), workload)
+            return self.denoise(latent, draw_noise(latent.shape, clip.first))
+
+        return self.run_beside_weights(restore, clip.size, workload).numpy()
 
     @torch.inference_mode()
     def decode_latents(self, latents: Values, size: Size, workload: Workload) -> Values:
-        frames = self.decode(torch.from_numpy(latents), workload)
+        frames = self.run_beside_weights(partial(self.decode, torch.from_numpy(latents), workload), size, workload)
         return frames[..., : size[0], : size[1]].permute(0, 2, 3, 1).numpy()
+
+    def run_beside_weights(self, work: Callable[[], Tensor], size: Size, workload: Workload) -> Tensor:
+        """Keep weights in the memory that the work leaves. In a shortage they go first, which changes no result."""
+
+        def arrange_and_work() -> Tensor:
+            planner = cast(SeedVR2Planner, self.planner)
+            self.weights.arrange(planner.find_room_for_weights(size, workload, self.options))
+            return work()
+
+        if not self.weights.is_released:
+            result, _ = attempt(arrange_and_work)
+            if result is not None:
+                return result
+            self.weights.release()
+            empty_cache(self.device_type)
+            self.report("out of memory: the weights are read from the disk for each clip from now on")
+        return work()
 
     def encode(self, frames: Tensor, workload: Workload) -> Tensor:
         """Return the latent of (4n + 1, 3, H, W). It is the posterior's mean, where the makers draw from it."""
         encoder = self.model.autoencoder.encoder
-        moments = self.run_autoencoder(encoder, encoder.encode_slices, frames, (LATENT_PX, 1), workload, ENCODING)
+        tile_px = workload.encoder_px
+        moments = self.run_autoencoder(encoder, encoder.encode_slices, frames, (LATENT_PX, 1), tile_px, ENCODING)
         return moments[:, :LATENT_CHANNELS] * LATENT_SCALE
 
     def decode(self, latent: Tensor, workload: Workload) -> Tensor:
         decoder = self.model.autoencoder.decoder
         scaled = latent / LATENT_SCALE
-        return self.run_autoencoder(decoder, decoder.decode_slices, scaled, (1, LATENT_PX), workload, DECODING)
+        return self.run_autoencoder(decoder, decoder.decode_slices, scaled, (1, LATENT_PX), workload.tile_px, DECODING)
 
     def denoise(self, latent: Tensor, noise: Tensor) -> Tensor:
         transformer = self.model.transformer
@@ -77,7 +111,7 @@ class SeedVR2Upscaler(ClipUpscaler):
         def place(dtype: torch.dtype, module: nn.Module) -> AbstractContextManager[None]:
             if module in numbers:
                 self.show_progress(DENOISING, numbers[module] / len(numbers))
-            return place_weights(module, self.device, dtype)
+            return self.weights.place(module, dtype)
 
         def take_step(dtype: torch.dtype) -> Tensor:
             step = SeedVR2Step(partial(transformer, place=partial(place, dtype)), noise.to(self.device))
@@ -91,7 +125,7 @@ class SeedVR2Upscaler(ClipUpscaler):
         run_slices: Callable[[Tensor], Iterable[Tensor]],
         values: Tensor,
         cell_px: tuple[int, int],
-        workload: Workload,
+        tile_px: int | None,
         span: tuple[float, float],
     ) -> Tensor:
         """Pass the whole clip through one tile after another, and stitch in RAM. cell_px: of input and output."""
@@ -103,7 +137,7 @@ class SeedVR2Upscaler(ClipUpscaler):
 
         def run_tile(tile: Tensor, dtype: torch.dtype) -> Tensor:
             results = []
-            with place_weights(network, self.device, dtype):
+            with self.weights.place(network, dtype):
                 for result in run_slices(tile):
                     results.append(result.cpu())
                     self.show_progress(span, done)
@@ -113,23 +147,33 @@ class SeedVR2Upscaler(ClipUpscaler):
             return self.compute_finite("autoencoder", partial(run_tile, tile))
 
         overlap = self.options.tile_overlap_px // LATENT_PX
-        side = workload.tile_px // LATENT_PX if workload.tile_px else max(values.shape[2:]) // cell_px[0]
+        side = tile_px // LATENT_PX if tile_px else max(values.shape[2:]) // cell_px[0]
         inputs = [(values, cell_px[0])]
         return run_tiled(run_finite, inputs, cell_px[1], max(side, 2 * overlap), overlap, note_tiles, even=True)
 
     def compute_finite(self, name: str, compute: Callable[[torch.dtype], Tensor]) -> Tensor:
-        """Compute in the chosen precision, and again in float32 after an overflow. Raises NotFiniteError."""
-        try:
-            check_result(result := compute(self.dtype))
-        except NotFiniteError:
-            if self.dtype == torch.float32:
-                raise
-            self.scheduler.report_once(f"half precision overflowed: the {name} computes such clips again in float32")
-            check_result(result := compute(torch.float32))
+        """Compute in a network's precision, and from its first overflow on in float32. Raises NotFiniteError."""
+        if name not in self.overflowed and self.dtypes[name] != torch.float32:
+            with suppress(NotFiniteError):
+                check_result(result := compute(self.dtypes[name]))
+                return result
+            self.overflowed.add(name)
+            self.report(f"half precision overflowed: the {name} continues in float32")
+        check_result(result := compute(torch.float32))
         return result
 
     def show_progress(self, span: tuple[float, float], share: float) -> None:
         self.progress(span[0] + (span[1] - span[0]) * share)
+
+
+def check_ram(model: SeedVR2, name: str) -> None:
+    """Raise OutOfMemoryError if not even one part fits, or the system would end the process without a message."""
+    needed = LEAST_RAM_PARTS * max(part.bytes for part in model.parts)
+    if needed > (free := free_ram()):
+        raise OutOfMemoryError(
+            f"not enough memory for the model {name}: it needs at least {needed / 1e9:.1f} GB of RAM, and "
+            f"{free / 1e9:.1f} GB are free; close other programs, or use --model best"
+        )
 
 
 def read_frames(clip: Clip) -> Tensor:

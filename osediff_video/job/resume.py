@@ -17,6 +17,7 @@ from image_core.models.choice import is_partner
 from image_core.options import UpscaleOptions
 from image_core.storage.sealed import read_sealed
 from image_core.upscalers.by_name import reload_upscaler
+from image_core.upscalers.clips import ClipUpscaler
 from image_core.upscalers.interface import Upscaler
 from osediff_video.job.begin import find_earlier
 from osediff_video.job.finished import Finished
@@ -26,10 +27,12 @@ from osediff_video.job.manifest import DEFAULTS, Manifest, value_before
 from osediff_video.job.other_container import resumable_folder
 from osediff_video.options import Order, VideoOptions
 from osediff_video.plan import VideoPlan, deciding_factor
+from osediff_video.stages.clips import describe_clips
 from osediff_video.suffixes import PIPE, split_pattern
 from osediff_video.types import ColorTags
 
 PRECISIONS = {"float32": "fp32", "float16": "fp16", "bfloat16": "bf16", "float32 bfloat16": "mixed"}
+"""Any other pair of types is chosen only by "auto"."""
 
 
 @contextmanager
@@ -46,7 +49,25 @@ def running_job(plan: VideoPlan, upscaler: Upscaler, job: Job) -> Iterator[tuple
         upscaler = upscaler.with_options(replace(upscaler.options, **images)) if images else upscaler
         upscaler.scheduler.use_workload(*plan.upscaled_size, Workload(**computation["workload"]))
         repair_earlier_job(plan, job)
+        report_clips(plan, upscaler)
         yield plan, upscaler
+
+
+def report_clips(plan: VideoPlan, model: Upscaler) -> None:
+    """Report the clips of a job that is starting, if its model reads clips."""
+    if isinstance(model, ClipUpscaler):
+        workload = model.scheduler.workload_for(*plan.upscaled_size)
+        for note in describe_clips(model, plan.upscaled_size, workload, plan.options):
+            model.report(f"note: {note}")
+
+
+def predict_workload(plan: VideoPlan, model: Upscaler) -> Workload:
+    """Return the workload that a job would have: that of its unfinished work, or what fits now."""
+    if not (plan.restart or plan.is_piped or plan.path == PIPE):
+        stored = read_sealed(resumable_folder(plan.target) / MANIFEST)
+        if stored and stored["settings"]["model"] == model.identity:
+            return Workload(**stored["computation"]["workload"])
+    return model.scheduler.workload_for(*plan.upscaled_size)
 
 
 def with_job_encoder(plan: VideoPlan, manifest: Manifest) -> VideoPlan:
@@ -80,7 +101,8 @@ def job_defaults(
 
 def backend_in(model: str) -> dict[str, str]:
     """Return the precision and the engine in `Upscaler.identity`; nothing for what is no such model."""
-    match = re.search(r" [0-9a-f]{16} ([a-z]+\d+(?: bfloat16)?)\b(?:.* ([a-z][\w-]*) \d+(?:\.\d+)+)?$", model)
+    main = model.partition(" after ")[0]  # without its prefilters
+    match = re.search(r" [0-9a-f]{16} ([a-z]+\d+(?: b?float\d+)?)\b(?:.* ([a-z][\w-]*) \d+(?:\.\d+)+)?$", main)
     if match is None:
         return {}
     return {"precision": PRECISIONS.get(match[1], "auto"), "engine": match[2] or "torch"}

@@ -12,12 +12,13 @@ from typing import cast
 
 import numpy as np
 
-from image_core.device.memory import Size, trim_heap
+from image_core.device.memory import Size, Workload, trim_heap
 from image_core.errors import NotFiniteError
 from image_core.images import Values
 from image_core.step import lerp
 from image_core.upscalers.clips import Clip, ClipUpscaler
 from image_core.upscalers.interface import Request
+from osediff_video.options import VideoOptions
 from osediff_video.prefetch import look_ahead, raise_if_stopped
 from osediff_video.shots.overrides import SceneOverrides
 from osediff_video.stage import Dropped, Format, Stage, describe_place
@@ -25,6 +26,56 @@ from osediff_video.types import Frame
 
 MOST_FADED = 3
 """Latents that two clips share. A difference between the clips is then spread over four steps."""
+
+
+@dataclass(frozen=True)
+class ClipGrid:
+    """Hold where clips lie. length: in frames. step: the frames of a latent. fades: clips are to be cross-faded."""
+
+    length: int
+    step: int
+    fades: bool
+
+    @property
+    def faded(self) -> int:
+        """Return how many latents are cross-faded."""
+        return min(MOST_FADED, self.length // (2 * self.step)) if self.fades else 0
+
+    @property
+    def overlap(self) -> int:
+        return self.faded * self.step + 1
+
+    @property
+    def stride(self) -> int:
+        return self.length - self.overlap
+
+    @property
+    def work(self) -> float:
+        """Return how many frames are computed for each frame of the video."""
+        return self.length / self.stride
+
+
+def plan_grid(model: ClipUpscaler, workload: Workload, options: VideoOptions) -> ClipGrid:
+    return ClipGrid(workload.batch, model.planner.frames_per_latent, options.temporal != "off")
+
+
+def describe_clips(model: ClipUpscaler, size: Size, workload: Workload, options: VideoOptions) -> list[str]:
+    """Return a sentence on the length of clips and its cost, and a warning if they are too short to cross-fade."""
+    grid = plan_grid(model, workload, options)
+    cost = f"{model.name} works in clips of {grid.length} frames; their overlap adds {grid.work - 1:.0%} to the work"
+    tiled, whole = (model.planner.count_pixels(size, one, model.options) for one in (workload, Workload(1, None)))
+    if tiled > whole:
+        cost += f", and that of the tiles {tiled / whole - 1:.0%} to the decoding"
+    if not grid.fades or grid.faded == MOST_FADED:
+        return [cost]
+    problem = "are only partly cross-faded" if grid.faded else "cannot be cross-faded"
+    needed = 2 * MOST_FADED * grid.step + (grid.step > 1)
+    advice = "raise --batch" if model.options.batch else "close other programs or use a smaller --scale"
+    return [
+        cost,
+        f"clips of {grid.length} frames {problem}, so the picture may jump every {grid.stride} frames; for the "
+        f"{needed} frames that a full cross-fade needs, {advice}, and restart the job",
+    ]
 
 
 @dataclass
@@ -50,13 +101,14 @@ class Clips(Stage):
         self.source = source
         self.size = size
         model = cast(ClipUpscaler, scenes.usual.upscaler)
-        length = model.scheduler.workload_for(*size).batch
-        self.step = model.planner.frames_per_latent
-        self.faded = 0 if scenes.usual.options.temporal == "off" else min(MOST_FADED, length // (2 * self.step))
-        self.overlap = self.faded * self.step + 1
-        self.stride = length - self.overlap
-        self.context = length - 1
-        self.lookahead = length
+        self.model = model.for_job()
+        grid = plan_grid(model, model.scheduler.workload_for(*size), scenes.usual.options)
+        self.step = grid.step
+        self.faded = grid.faded
+        self.overlap = grid.overlap
+        self.stride = grid.stride
+        self.context = grid.length - 1
+        self.lookahead = grid.length
 
     def output(self, source: Format) -> Format:
         return replace(source, height=self.size[0], width=self.size[1])
@@ -128,6 +180,7 @@ class Clips(Stage):
         return section.frames[0].index % self.step if section.continues else 0
 
     def get_model(self, section: Section) -> ClipUpscaler:
-        model = copy.copy(self.scenes.at(section.frames[0]).upscaler)
+        model = copy.copy(self.model)
+        model.options = self.scenes.at(section.frames[0]).upscaler.options
         model.progress = lambda _: raise_if_stopped()  # a clip can take minutes
-        return cast(ClipUpscaler, model)
+        return model

@@ -1,23 +1,33 @@
 """Import, plan and run SeedVR2 with seeded weights. Its numbers are compared in `tests/oracle`."""
 
 import json
+import sys
 from fractions import Fraction
+from pathlib import Path
+from types import SimpleNamespace
 
 import numpy as np
 import pytest
 import torch
 from safetensors.torch import load_file, save_file
 
-from benchmarks.seedvr2 import OTHER_RAM, OTHER_VRAM, count_peaks, count_ram, make_plan
+from benchmarks.seedvr2 import FULL_HD, OTHER_VRAM, count_peaks, count_ram, make_plan
 from image_core.device.memory import Workload
+from image_core.device.offload import Room
 from image_core.errors import NotFiniteError, OutOfMemoryError
+from image_core.models.choice import choose_model
 from image_core.models.downloads import pull
+from image_core.models.seedvr2 import read_text
 from image_core.options import UpscaleOptions
-from image_core.seedvr2.autoencoder import CausalConv
+from image_core.seedvr2.autoencoder import Autoencoder, CausalConv
 from image_core.upscalers.by_name import load_upscaler
 from image_core.upscalers.clips import Clip
+from image_core.upscalers.seedvr2 import SeedVR2Upscaler
+from image_core.upscalers.seedvr2_planner import SeedVR2Planner, list_tiles
 from osediff_video import Encoding, VideoOptions, upscale
 from osediff_video.job.folder import job_folder
+from osediff_video.job.resume import backend_in
+from osediff_video.workflow.model_check.run import check_model
 from tests.support.media_files import read, sample_image, write_video
 from tests.support.published_files import redirect_downloads
 from tests.support.recorded_calls import invoke
@@ -26,6 +36,7 @@ from tests.support.seedvr2_files import serve_files, write_files, write_seedvr2
 pytestmark = pytest.mark.integration
 
 IMAGE = sample_image(0, 9, 17)
+CLIP = Clip([sample_image(number, 9, 17) for number in range(5)], (8, 16))
 
 
 @pytest.fixture(scope="module")
@@ -129,14 +140,75 @@ def test_any_size_comes_out_uncropped_with_the_sources_colours(bundle, size):
     assert np.abs(np.median(result, (0, 1)) - image[0, 0]).max() < 25  # random weights draw noise around them
 
 
-def test_offloading_changes_nothing(files, tmp_path):
+def test_a_pull_links_its_download_and_removes_it_but_an_import_copies(files, hub, tmp_path, monkeypatch):
+    serve_files(hub.root, files)
+    redirect_downloads(monkeypatch, hub.root, hub.address, tmp_path / "downloads")
+    with monkeypatch.context() as patch:
+        patch.setattr("shutil.copyfile", pytest.fail)
+        pull("seedvr2", tmp_path / "pulled")
+    assert not list((tmp_path / "downloads").rglob("*.safetensors"))
+    import_files(files.values(), tmp_path / "imported")
+    assert not files["weights"].samefile(tmp_path / "imported" / "transformer.safetensors")
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="reads the mappings from /proc")
+def test_no_file_stays_mapped(bundle, files):
+    upscaler = load(bundle)
+    upscaler([IMAGE])
+    text = read_text(files["text"])
+    mapped = Path("/proc/self/maps").read_text()
+    assert len(text) == 58 and str(bundle.path) not in mapped and str(files["text"]) not in mapped
+
+
+def test_where_the_weights_wait_changes_nothing(files, tmp_path, monkeypatch):
     import_files(files.values(), tmp_path / "model")
     upscaler = load(tmp_path / "model")
-    [offloaded] = upscaler([IMAGE])  # stored in float16, and copied for each call
-    assert {weight.dtype for weight in upscaler.model.transformer.parameters()} == {torch.float16}
-    upscaler.model.transformer.float()
-    upscaler.model.autoencoder.float()
-    assert np.array_equal(upscaler([IMAGE])[0], offloaded)
+    parts = upscaler.model.parts
+    total = sum(part.bytes for part in parts)
+    results = []
+    for kept, homes in ((total, {"cpu"}), (total // 2, {"cpu", "meta"}), (0, {"meta"})):
+        monkeypatch.setattr(SeedVR2Planner, "find_room_for_weights", lambda *_, kept=kept: Room(kept, 0))
+        results.append(upscaler.upscale_clip(CLIP))
+        weights = [weight for part in parts for weight in part.module.parameters()]
+        assert {weight.device.type for weight in weights} == homes
+        assert {weight.dtype for weight in weights if not weight.is_meta} <= {torch.float16}
+        assert sum(weight.nbytes for weight in weights if not weight.is_meta) <= kept
+    assert np.array_equal(results[0], results[1]) and np.array_equal(results[0], results[2])
+
+
+@torch.no_grad()
+def test_a_still_keeps_no_history_and_equals_the_first_frame_of_a_clip():
+    autoencoder = Autoencoder((32,) * 4)
+    histories = []
+    for network in (autoencoder.encoder, autoencoder.decoder):
+        network.conv_out.register_forward_pre_hook(lambda _, inputs: histories.append(inputs[1]))
+    frames = torch.randn(5, 3, 16, 16)
+    [moments] = autoencoder.encoder.encode_slices(frames[:1])
+    [still] = autoencoder.decoder.decode_slices(moments[:, :16])
+    assert histories == [None, None]
+    latents = torch.cat(list(autoencoder.encoder.encode_slices(frames)))[:, :16]
+    assert torch.equal(next(autoencoder.decoder.decode_slices(latents)), still)
+
+
+@pytest.mark.parametrize("prefilter", [None, "lite-x2"])
+def test_a_still_is_not_computed_in_the_tiles_of_a_video(bundle, prefilter, monkeypatch):
+    upscaler = load(bundle, options=UpscaleOptions(2, prefilter=prefilter))
+    upscaler.scheduler.use_workload(18, 34, Workload(65, 256))
+    seen = []
+    encode = SeedVR2Upscaler.encode
+    monkeypatch.setattr(SeedVR2Upscaler, "encode", lambda *given: seen.append(given[2]) or encode(*given))
+    upscaler([IMAGE])
+    assert seen == [Workload(1, None)]
+
+
+def test_encoder_and_decoder_take_their_own_tiles(bundle):
+    upscaler = load(bundle, options=UpscaleOptions(tile_overlap_px=8))
+    widths = []
+    for network in (upscaler.model.autoencoder.encoder, upscaler.model.autoencoder.decoder):
+        network.register_forward_pre_hook(lambda _, inputs: widths.append(inputs[0].shape[-1]))
+    upscaler.scheduler.use_workload(18, 34, Workload(5, 32, encoder_tile_px=48))
+    upscaler.upscale_clip(Clip([IMAGE], (18, 34)))
+    assert widths == [48, 4, 4, 4, 4]
 
 
 def test_the_first_latents_decode_to_the_first_frames_in_tiles_too(bundle):
@@ -149,20 +221,60 @@ def test_the_first_latents_decode_to_the_first_frames_in_tiles_too(bundle):
 
 
 @pytest.mark.parametrize("name", ["transformer", "autoencoder"])
-def test_an_overflow_is_computed_again_in_float32(bundle, name):
+def test_an_overflow_is_remembered_for_one_job(bundle, name):
     def overflow(_, __, result):
-        return result if result.dtype == torch.float32 and not always else result * torch.inf
+        halves.append(result.dtype != torch.float32)
+        return result * torch.inf if halves[-1] or always else result
 
     said = []
+    halves = []
     upscaler = load(bundle, precision="bf16", report=said.append)
     layer = upscaler.model.transformer.txt_in if name == "transformer" else upscaler.model.autoencoder.decoder.conv_in
     layer.register_forward_hook(overflow)
     always = False
     upscaler([IMAGE, IMAGE])
-    assert sum(f"the {name} computes such clips again in float32" in line for line in said) == 1
+    upscaler.for_job()([IMAGE])
+    assert halves == [True, False, False, True, False]
+    assert sum(f"the {name} continues in float32" in line for line in said) == 2
     always = True
     with pytest.raises(NotFiniteError):
         upscaler([IMAGE])
+
+
+@pytest.mark.parametrize(
+    ("card", "hip", "asked", "dtypes", "resumed"),
+    [
+        ((8, 6), None, "auto", ("bfloat16", "float16"), "auto"),
+        ((8, 6), None, "fp16", ("float16", "float16"), "fp16"),
+        ((7, 5), None, "auto", ("float16", "float16"), "fp16"),
+        ("gfx1100", "7.0", "auto", ("bfloat16", "float16"), "auto"),
+        ("gfx1030", "7.0", "auto", ("float16", "float16"), "fp16"),
+    ],
+)
+def test_the_transformer_takes_bf16_where_that_is_native(bundle, monkeypatch, card, hip, asked, dtypes, resumed):
+    monkeypatch.setattr("image_core.models.choice.choose_device_name", lambda *_: "cuda:0")
+    monkeypatch.setattr("image_core.device.choice.has_quick_half", lambda _: True)
+    monkeypatch.setattr("torch.version.hip", hip)
+    monkeypatch.setattr("torch.cuda.get_device_capability", lambda _: card)
+    monkeypatch.setattr("torch.cuda.get_device_properties", lambda _: SimpleNamespace(gcnArchName=card))
+    assert choose_model(str(bundle.path), precision=asked).dtypes == dtypes
+    assert choose_model("lite", precision=asked).dtypes == ("float16", "float16")
+    identity = " ".join(("seedvr2", "0" * 16, *dict.fromkeys(dtypes)))
+    for recorded in (identity, f"{identity} after {'1' * 16} float32"):
+        assert backend_in(recorded)["precision"] == resumed
+
+
+def test_in_a_shortage_the_weights_go_first(bundle):
+    def run_out(*_):
+        if not upscaler.weights.is_released:
+            raise MemoryError
+
+    said = []
+    upscaler = load(bundle, report=said.append)
+    expected = upscaler([IMAGE])
+    upscaler.model.autoencoder.decoder.register_forward_pre_hook(run_out)
+    assert np.array_equal(upscaler([IMAGE]), expected)
+    assert "from the disk" in said[-1] and all(one.is_meta for one in upscaler.model.transformer.parameters())
 
 
 def test_a_shortage_tries_smaller_tiles_then_names_the_way_out(bundle):
@@ -178,17 +290,47 @@ def test_a_shortage_tries_smaller_tiles_then_names_the_way_out(bundle):
 
 
 def test_too_little_ram_for_the_weights_is_one_line(bundle, monkeypatch):
-    monkeypatch.setattr("image_core.models.seedvr2.free_ram", lambda: 10**6)
+    monkeypatch.setattr("image_core.upscalers.seedvr2.free_ram", lambda: 10**6)
     with pytest.raises(OutOfMemoryError, match="GB of RAM"):
         load(bundle)
 
 
+@pytest.mark.parametrize("card_gb", [8, 12])
+def test_1080p_gets_whole_clips_and_whole_stills_with_8_gb_of_free_ram(card_gb):
+    free_vram = card_gb * 1e9 - OTHER_VRAM
+    plan = make_plan(FULL_HD, free_vram, 8e9)
+    assert plan.workload.batch == 65 and plan.workload.encoder_px > plan.workload.tile_px
+    assert min(plan.on_device, plan.in_ram) > 0 and count_ram(FULL_HD, plan) < 0.8 * 8e9
+    assert make_plan(FULL_HD, free_vram, 8e9, is_still=True).workload == Workload(1, None)
+
+
+def test_a_large_card_holds_all_weights():
+    assert make_plan(FULL_HD, 22e9, 8e9)[2:] == (0, 0)
+
+
 @pytest.mark.slow
-def test_1080p_fits_8_gb_of_vram_and_16_of_ram():
-    plan = make_plan((1080, 1920), 8 * 10**9, 16 * 10**9)
-    assert plan.workload.batch >= 53  # or the overlap adds more than a third
-    assert max(count_peaks((1080, 1920), plan.workload).values()) < 0.75 * (8e9 - OTHER_VRAM)
-    assert count_ram((1080, 1920), plan) < 16e9 - OTHER_RAM
+@pytest.mark.parametrize(("device", "is_still"), [("cuda", False), ("cuda", True), ("mps", False)])
+def test_the_counted_peaks_of_1080p_fit(device, is_still):
+    free = 8e9 - OTHER_VRAM
+    plan = make_plan(FULL_HD, free, free, device, is_still)
+    peak = max(count_peaks(FULL_HD, plan.workload).values())
+    assert peak < 0.75 * free
+    assert peak + plan.on_device + (count_ram(FULL_HD, plan) if device == "mps" else 0) < 0.8 * free
+
+
+def test_verify_runs_nine_frames_in_two_tiles(bundle, monkeypatch):
+    def record(self, clip, workload):
+        seen.append(
+            (len({frame.tobytes() for frame in clip.frames}), list_tiles(clip.size, workload.tile_px, self.options))
+        )
+        return np.stack([clip.upsample(number) for number in range(len(clip.frames))])
+
+    seen = []
+    monkeypatch.setattr(SeedVR2Upscaler, "restore_clip", record)
+    monkeypatch.setattr(SeedVR2Upscaler, "decode_latents", lambda _, frames, *__: frames)
+    check = check_model(str(bundle.path), "cpu")
+    [(frames, tiles)] = seen
+    assert check.frames == frames == 9 and len(tiles) == 2
 
 
 @pytest.mark.slow

@@ -3,7 +3,6 @@
 import gzip
 import json
 import sys
-from contextlib import contextmanager
 from functools import partial
 from pathlib import Path
 
@@ -12,19 +11,19 @@ import pytest
 import torch
 
 from image_core.device.memory import Workload
+from image_core.device.offload import Room, WeightStore
 from image_core.models.downloads import pull
 from image_core.models.published import KNOWN
-from image_core.models.seedvr2 import SeedVR2
+from image_core.models.seedvr2 import SeedVR2, list_parts
 from image_core.seedvr2.autoencoder import LATENT_SCALE, Autoencoder
 from image_core.seedvr2.transformer import Transformer, TransformerConfig
 from image_core.seedvr2.windows import list_cuts
-from image_core.storage.tensors import fill
 from image_core.upscalers.by_name import load_upscaler
 from image_core.upscalers.clips import Clip
 from image_core.upscalers.interface import Request
 from tests.conftest import SHARED
 from tests.support.published_files import draw_tensor, redirect_downloads
-from tests.support.seedvr2_files import draw_normal, list_layout, serve_files, write_files, write_seedvr2
+from tests.support.seedvr2_files import draw_normal, list_layout, list_shapes, serve_files, write_files, write_seedvr2
 
 ORACLE = SHARED / "oracle" / "clip"
 TOLERANCE = 2e-4
@@ -111,6 +110,7 @@ def test_small_model(files, hub, tmp_path, monkeypatch, names):
     serve_files(hub.root, files)
     redirect_downloads(monkeypatch, hub.root, hub.address, tmp_path / "downloads")
     upscaler = load(pull("seedvr2", tmp_path / "seedvr2"))
+    upscaler.weights.arrange(Room(10**9, 0))
     model = upscaler.model
     for case in map(Case, names.split()):  # faint changes the weights, so it is last
         for start, factor in case.facts.get("multiply_tensors_starting_with", {}).items():
@@ -137,30 +137,32 @@ def compare_transformer(case, model):
         hook.remove()
 
 
+class DrawnWeights:
+    """Stand in for the file of a network."""
+
+    path = "drawn"
+    dtype = torch.float32
+
+    def __init__(self, network):
+        self.shapes = list_shapes(network)
+
+    def __getitem__(self, key):
+        return draw_tensor(key, self.shapes[key])
+
+
 @pytest.mark.slow
 @torch.no_grad()
-def test_full_model(tmp_path, monkeypatch):
+def test_full_model(tmp_path):
     """The weights are drawn for one block at a time, which takes 3 GB instead of 15."""
     with torch.device("meta"):
         transformer = Transformer(TransformerConfig())
         autoencoder = Autoencoder(PUBLISHED_WIDTHS)
-    prefixes = {module: f"{name}." for name, module in transformer.named_modules()}
-
-    def draw_weights(module, prefix=""):
-        fill(module, {key: draw_tensor(prefix + key, one.shape) for key, one in module.state_dict().items()}, prefix)
-
-    @contextmanager
-    def place_weights(module, *_):
-        if module in prefixes:
-            draw_weights(module, prefixes[module])
-        yield
-        if module in prefixes:
-            module.to("meta")
-
-    draw_weights(autoencoder)
+    parts = [part for network in (transformer, autoencoder) for part in list_parts(network, DrawnWeights(network))]
     upscaler = load(write_seedvr2(tmp_path / "seedvr2"))
-    upscaler.model = SeedVR2(transformer, autoencoder, upscaler.model.text)
-    monkeypatch.setattr("image_core.upscalers.seedvr2.place_weights", place_weights)
+    upscaler.model = SeedVR2(transformer, autoencoder, upscaler.model.text, parts)
+    upscaler.weights = WeightStore(parts, "cpu")
+    for part in parts[-2:]:  # the comparison calls the autoencoder directly
+        upscaler.weights.settle(part, "cpu")
     compare_pipeline(Case("full"), upscaler)
 
 

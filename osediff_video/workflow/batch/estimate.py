@@ -6,6 +6,7 @@ from collections.abc import Callable
 from contextlib import suppress
 from fractions import Fraction
 from pathlib import Path
+from typing import NamedTuple
 
 import numpy as np
 
@@ -13,19 +14,25 @@ from image_core.controls import Controls, is_automatic
 from image_core.device.processor import default_threads
 from image_core.errors import MediaError
 from image_core.images import factor_between, scaled_size
+from image_core.upscalers.clips import Clip, ClipUpscaler
 from image_core.upscalers.interface import Size, Upscaler
-from image_core.upscalers.restored import get_first_stage
+from image_core.upscalers.restored import RestoredUpscaler, get_first_stage
+from osediff_video.job.resume import predict_workload
 from osediff_video.media.reading.glimpse import glimpse
 from osediff_video.media.reading.reader import VideoSource
 from osediff_video.plan import VideoPlan
 from osediff_video.processes.layout import SERIAL, estimate_speedup
 from osediff_video.runner import damage
 from osediff_video.shots.overrides import choose_detail_every
+from osediff_video.stages.clips import plan_grid
 from osediff_video.stages.deinterlace import uses_network
 from osediff_video.suffixes import PIPE
 
 TRIAL_PX = 192
 LARGE_TRIAL_PX = 256  # of the output, for a generative model on a CPU, which would take minutes for the usual trial
+CLIP_TRIAL_PX = 384  # of the output, as the next
+CPU_CLIP_TRIAL_PX = 96
+TRIAL_LATENTS = 2
 START_S = 1.0
 DAMAGED = Controls(denoise=0.3)
 TYPICAL_FRAME_S = Fraction(2, 5)  # the first keyframe is cleaner, and a later place takes longer to reach
@@ -53,6 +60,13 @@ def estimate_job(plan: VideoPlan, model: Upscaler, frames: int, frame_s: float) 
     return frames * frame_s / estimate_speedup(plan, model, max(1, frames))
 
 
+class ClipCost(NamedTuple):
+    """Hold the seconds of a model that reads clips: for each pixel that it computes, and once for each call."""
+
+    pixel_s: float
+    call_s: float
+
+
 class Estimator:
     """Predict times without a sample, from one small trial of each network on this machine."""
 
@@ -60,9 +74,13 @@ class Estimator:
         self.clock = clock
         self.pixel_s: dict[object, float] = {}
         self.image_pixel_s: dict[object, float] = {}  # photographs share a few options, which are slow to apply
+        self.clip_costs: dict[object, ClipCost] = {}
 
     def estimate_image(self, source_size: Size, size: Size, model: Upscaler) -> float:
         """Return the seconds of one image. model: as `for_factor` returns it."""
+        last = model.model if isinstance(model, RestoredUpscaler) else model
+        if isinstance(last, ClipUpscaler):  # beside which a prefilter takes no time
+            return self._estimate_still(size, last)
         factor = factor_between(source_size, size)
         key = model.identity, model.options, round(factor)
         if key not in self.image_pixel_s:
@@ -75,8 +93,46 @@ class Estimator:
         """Return the seconds of a job. model: as `choose_job_model` returns it."""
         source_pixels = plan.info.height * plan.info.width
         other_s = estimate_other_stages(plan, model) * (SERIAL + (1 - SERIAL) / default_threads())
+        frames = plan.info.frame_count_estimate or 0
+        if isinstance(model, ClipUpscaler):
+            return START_S + self._estimate_clips(plan, model, frames) + frames * other_s
         frame_s = source_pixels * self._time_networks(plan, model) * VIDEO_SHARE + other_s
-        return START_S + estimate_job(plan, model, plan.info.frame_count_estimate or 0, frame_s)
+        return START_S + estimate_job(plan, model, frames, frame_s)
+
+    def _estimate_still(self, size: Size, model: ClipUpscaler) -> float:
+        cost = self._time_clip(model, latents=0)
+        pixels = model.planner.count_pixels(size, model.scheduler.for_stills().workload_for(*size), model.options)
+        return cost.call_s + pixels * cost.pixel_s + math.prod(size) * OUTPUT_S
+
+    def _estimate_clips(self, plan: VideoPlan, model: ClipUpscaler, frames: int) -> float:
+        """Return the seconds of the model for a video without scene changes."""
+        workload = predict_workload(plan, model)
+        grid = plan_grid(model, workload, plan.options)
+        clips = max(1, math.ceil((frames - grid.overlap) / grid.stride))
+        computed = frames + (clips - 1) * grid.overlap
+        cost = self._time_clip(model, TRIAL_LATENTS)
+        pixels = model.planner.count_pixels(plan.upscaled_size, workload, model.options)
+        return clips * cost.call_s + computed * pixels * cost.pixel_s
+
+    def _time_clip(self, model: ClipUpscaler, latents: int) -> ClipCost:
+        """Time a small clip with so many latents after its first frame. Moving the weights is counted apart."""
+        key = model.identity, latents
+        if key not in self.clip_costs:
+            model = model.for_job()
+            model.report = lambda _: None
+            side = CLIP_TRIAL_PX if model.is_on_gpu else CPU_CLIP_TRIAL_PX
+            count = 1 + latents * model.planner.frames_per_latent
+            frames = list(np.random.default_rng(0).integers(100, 130, (count, side, side, 3), np.uint8))
+            size = side, side
+            model.upscale_clip(Clip(frames[:1], size))  # the first call prepares the networks
+            copied_s = model.copying_s
+            started = self.clock()
+            model.upscale_clip(Clip(frames, size))
+            call_s = model.copying_s - copied_s
+            computing_s = max(0.0, self.clock() - started - call_s)
+            pixels = count * model.planner.count_pixels(size, model.scheduler.workload_for(*size), model.options)
+            self.clip_costs[key] = ClipCost(computing_s / pixels, call_s)
+        return self.clip_costs[key]
 
     def _time_networks(self, plan: VideoPlan, model: Upscaler) -> float:
         """Return the seconds of a video's networks for each source pixel."""

@@ -14,11 +14,18 @@ from image_core.images import ImageArray, resize_bicubic, scaled_size
 
 FILE = Path(__file__).with_name("coffee.jpg")
 JPEG_QUALITY = 15
+PAN_PX = 4
 
 
 def read_original() -> ImageArray:
     with Image.open(FILE) as image:
         return np.array(image)
+
+
+def pan_image(image: ImageArray, count: int) -> list[ImageArray]:
+    """Return frames in which the image moves to the left, so that a frame in the wrong place fails."""
+    wide = np.pad(image, ((0, 0), (0, PAN_PX * count), (0, 0)), "reflect")
+    return [wide[:, left : left + image.shape[1]].copy() for left in range(0, PAN_PX * count, PAN_PX)]
 
 
 def degrade_image(original: ImageArray, scale: float) -> ImageArray:

@@ -7,15 +7,23 @@ from pathlib import Path
 
 import platformdirs
 
+from image_core.device.memory import Size, Workload
 from image_core.device.peak_memory import peak_ram, peak_vram
 from image_core.errors import NotFiniteError, OseDiffError, OutputError
 from image_core.images import ImageArray, resize_bicubic
 from image_core.models.choice import choose_model
 from image_core.options import Engine, Precision
 from image_core.upscalers.by_name import load_upscaler
+from image_core.upscalers.clips import Clip, ClipUpscaler
 from osediff_video.images.image_file import ImageFile, write_image
 from osediff_video.workflow.model_check.measures import list_problems, measure_result
-from osediff_video.workflow.model_check.picture import degrade_image, read_original
+from osediff_video.workflow.model_check.picture import degrade_image, pan_image, read_original
+
+CLIP_LATENTS = 2
+"""After the first frame. The second is the first that follows a whole latent."""
+
+TILE_PX = 448
+"""Between the height and the width of the test picture."""
 
 
 @dataclass
@@ -26,6 +34,8 @@ class ModelCheck:
     run_s: of the first call, which includes the device's warm-up. peak_ram_bytes: of the whole process.
     peak_vram_bytes: None without a GPU whose backend records it. messages: what loading and running reported.
     images: "before", which is bicubic, "after" and "original", all of one size.
+    frames: how many were upscaled. A model that reads clips gets a pan; the images and measures are then those of the
+    first frame that fails, or of the last.
     """
 
     identity: str | None = None
@@ -42,6 +52,7 @@ class ModelCheck:
     problems: list[str] = field(default_factory=list)
     messages: list[str] = field(default_factory=list)
     images: dict[str, ImageArray] = field(default_factory=dict)
+    frames: int | None = None
 
 
 def check_model(
@@ -85,16 +96,28 @@ def run_model(
     check.provider = model.provider
     check.is_on_gpu = model.is_on_gpu
 
-    original = read_original()
-    source = degrade_image(original, scale)
-    size = original.shape[0], original.shape[1]
+    count = 1 + CLIP_LATENTS * model.planner.frames_per_latent if isinstance(model, ClipUpscaler) else 1
+    originals = pan_image(read_original(), count)
+    sources = [degrade_image(original, scale) for original in originals]
+    size = originals[0].shape[0], originals[0].shape[1]
     started = time.perf_counter()
-    [result] = model([source], size)
+    results = upscale_in_tiles(model, sources, size) if isinstance(model, ClipUpscaler) else model(sources, size)
     check.run_s = round(time.perf_counter() - started, 3)
+    check.frames = len(results)
     check.peak_vram_bytes = peak_vram(check.device)
-    check.images = {"before": resize_bicubic(source, *size), "after": result, "original": original}
-    check.measures = measure_result(original, source, result)
-    check.problems = list_problems(check.measures, scale)
+    for original, source, result in zip(originals, sources, results, strict=True):
+        check.images = {"before": resize_bicubic(source, *size), "after": result, "original": original}
+        check.measures = measure_result(original, source, result)
+        check.problems = list_problems(check.measures, scale)
+        if check.problems:
+            break
+
+
+def upscale_in_tiles(model: ClipUpscaler, frames: list[ImageArray], size: Size) -> list[ImageArray]:
+    """Upscale a clip in two tiles, or in more where memory is short."""
+    planned = model.scheduler.workload_for(*size)
+    model.scheduler.use_workload(*size, Workload(len(frames), min(planned.tile_px or TILE_PX, TILE_PX)))
+    return model.upscale_clip(Clip(frames, size))
 
 
 def is_check_quick(name: str) -> bool:
