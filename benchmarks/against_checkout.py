@@ -29,9 +29,16 @@ SHOWN, SHEET_PX = slice(10, 13), 480
 
 
 def measure_run(checkout: Path, words: list[str]) -> tuple[float, float, float]:
-    command, began = [sys.executable, "-m", "cli", "upscale", *words], time.perf_counter()
+    return measure_command(checkout, ["upscale", *words])
+
+
+def measure_command(checkout: Path, words: list[str]) -> tuple[float, float, float]:
+    command = [sys.executable, "-m", "cli", *words]
+    began = time.perf_counter()
     environment = os.environ | {"PYTHONPATH": str(checkout)}
-    process = subprocess.Popen(command, cwd=checkout, env=environment, stderr=subprocess.DEVNULL)
+    process = subprocess.Popen(
+        command, cwd=checkout, env=environment, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL
+    )
     _, status, usage = os.wait4(process.pid, 0)
     process.returncode = os.waitstatus_to_exitcode(status)
     if process.returncode:

@@ -1,6 +1,7 @@
 """Recognise what file managers, file servers and synchronisation programs leave in folders."""
 
-from fnmatch import fnmatchcase
+import fnmatch
+import re
 
 LITTER = (
     # macOS, and Netatalk on its behalf
@@ -20,7 +21,9 @@ LITTER = (
 )  # fmt: skip
 """Patterns of names, in lower case."""
 
+ANY_LITTER = re.compile("|".join(map(fnmatch.translate, LITTER)))
+
 
 def is_litter(name: str) -> bool:
     """Return whether a file or folder of this name was left by the system rather than by the user."""
-    return any(fnmatchcase(name.lower(), pattern) for pattern in LITTER)
+    return ANY_LITTER.match(name.lower()) is not None

@@ -14,11 +14,11 @@ MOST_PIXELS = 3840 * 2160
 MOST_SCALE = 4
 
 
-def choose_for_photo(source: Path, asked: Settings) -> Choice:
-    """Choose the largest whole factor that stays within the pixels of 4K. Raises OseDiffError."""
+def choose_for_photo(source: Path, asked: Settings, uses_best: bool) -> Choice:
+    """Choose the largest whole factor within the pixels of 4K. uses_best: from `takes_best`. Raises OseDiffError."""
     height, width = read_image_size(source)
     settings = asked.complete({"keep_date": True})
-    if takes_best(asked):
+    if uses_best:
         settings = replace(settings, model=BEST)
     if asked.video.size is None:
         scale = math.isqrt(MOST_PIXELS // (width * height))

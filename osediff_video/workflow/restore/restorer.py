@@ -4,6 +4,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from datetime import timedelta
+from functools import cached_property
 from pathlib import Path
 from typing import Any
 
@@ -23,7 +24,7 @@ from osediff_video.workflow.restore.choice import Choice, drop_decided
 from osediff_video.workflow.restore.earlier import FolderRecords, RestoreTask, find_root, suggest_for_photo
 from osediff_video.workflow.restore.files import make_absolute
 from osediff_video.workflow.restore.item import RestoreItem
-from osediff_video.workflow.restore.photos import choose_for_photo
+from osediff_video.workflow.restore.photos import choose_for_photo, takes_best
 from osediff_video.workflow.restore.settings import NO_PRESET, Settings
 from osediff_video.workflow.restore.videos import choose_for_video, list_losses
 from osediff_video.workflow.sidecars import check_sidecars, copy_sidecars
@@ -236,8 +237,12 @@ class Restorer:
 
     def _choose(self, task: Task) -> Choice | None:
         if task.is_image:
-            return choose_for_photo(task.source, self.asked)
+            return choose_for_photo(task.source, self.asked, self._uses_best)
         return choose_for_video(task.source, task.target, self.asked, self.restart)
+
+    @cached_property
+    def _uses_best(self) -> bool:
+        return takes_best(self.asked)  # which lists the installed models
 
     def _has_result(self, item: RestoreItem) -> bool:
         if item.state == "skipped" and item.target:
