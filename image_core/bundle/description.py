@@ -9,7 +9,7 @@ from image_core.compat.bundles import infer_kind
 from image_core.kinds import CONTROLS, KINDS
 from image_core.options import MAX_SCALE, MIN_SCALE, UpscaleOptions
 from image_core.step import EPSILON, RESIDUAL
-from image_core.storage.json_rules import ANY_OBJECT, Rule, list_of, number, one_of, table_of, text, whole
+from image_core.storage.json_rules import ANY_OBJECT, FLAG, Rule, list_of, number, one_of, table_of, text, whole
 
 FORMAT_VERSION = 1
 TINY_FILES = ("config.json", "diffusion_pytorch_model.safetensors")
@@ -41,6 +41,9 @@ RULES: Mapping[str, Rule] = {
     "prefilter": one_of("lite-x2", "lite-x2-faithful", "lite-x2-fast", "lite-x2-small"),
     "grain": Rule("true or false", lambda value: isinstance(value, bool)),
     "deinterlacer": one_of("network", "bwdif"),
+    "pinned": FLAG,
+    "single_frame": FLAG,
+    "source_chroma": number(0, 1),
     "precision": one_of("half", "fp32"),
     "partner": text(200),
     "fusion_head": one_of("crisp", "faithful"),
@@ -65,7 +68,7 @@ RULES: Mapping[str, Rule] = {
 
 OPTIONAL = (
     "scale", "tiny_decoder", "partner", "fusion_head", "hold", "setting_of", "defaults", "prefilter", "grain",
-    "prediction", "deinterlacer",
+    "prediction", "deinterlacer", "pinned", "single_frame", "source_chroma",
 )  # fmt: skip
 """Keys that are left out at their defaults."""
 
@@ -84,6 +87,8 @@ class BundleConfig:
     setting_of: the bundled model whose restoration network it runs. defaults: numbers for controls that are at auto.
     prefilter: the bundled model that restores the source first. grain: `--grain` is auto by default.
     prediction: what the UNet predicts; see `OneStep`. deinterlacer: what `--deinterlacer auto` stands for.
+    pinned: it was fine-tuned as a whole, so its networks' result is not corrected by rules made for the bundled ones.
+    single_frame: it was fine-tuned on images. source_chroma: the share that it keeps of chroma finer than 4:2:0.
     """
 
     name: str
@@ -112,6 +117,9 @@ class BundleConfig:
     grain: bool = False
     prediction: str = EPSILON
     deinterlacer: str = "network"
+    pinned: bool = False
+    single_frame: bool = False
+    source_chroma: float = 0.0
 
     def __post_init__(self) -> None:
         object.__setattr__(self, "kind", self.kind or infer_kind(self.autoencoder, self.files))

@@ -45,25 +45,32 @@ def double_in_strips(model: Upscaler, double: Double, reach: int, image: ImageAr
     for top in range(0, height, rows):
         above = min(top, margin)
         strip = to_code_values(image[top - above : top + rows + margin]).transpose(2, 0, 1)
-        doubled = double_strip(double, strip, model.restores)
+        doubled = double_strip(double, strip, model.restores, model.source_chroma)
         result[:, 2 * top : 2 * (top + rows)] = doubled[:, 2 * above : 2 * (above + rows)]
         model.progress(min(1.0, (top + rows) / height))
     return result
 
 
-def double_strip(double: Double, rgb: Floats, restores: bool) -> Floats:
+def double_strip(double: Double, rgb: Floats, restores: bool, source_chroma: float = 0.0) -> Floats:
     """Double (3, H, W). Chroma is bicubic unless the network restores it: it reads 4:2:0, which has less of it."""
     height, width = rgb.shape[1:]
     padded, black = np.pad(rgb, ((0, 0), (0, -height % 4), (0, -width % 4)), "edge"), np.array(BLACK, np.float32)
     planes = mix_channels(np.array(TO_YUV) / 255, padded) + black[:, None, None]
     cells = sum(planes[1:, row::2, column::2] for row in (0, 1) for column in (0, 1))
     luma, chroma = double(FrameInput(np.ascontiguousarray(planes[0]), np.ascontiguousarray(cells) / 4))
+    if source_chroma:
+        chroma = add_source_chroma(chroma, planes[1:], cells / 4, source_chroma)
     if restores:
         yuv = np.concatenate([luma[None], double_bicubic(chroma)]) - black[:, None, None]
         result = mix_channels(255 * np.linalg.inv(TO_YUV), yuv)
     else:
         result = double_bicubic(padded) + (luma - double_bicubic(planes[0])) * (255 / sum(TO_YUV[0]))
     return result[:, : 2 * height, : 2 * width].clip(0, 255)
+
+
+def add_source_chroma(restored: Floats, source: Floats, subsampled: Floats, share: float) -> Floats:
+    """Add a share of what the network has not read: the difference of the source's chroma from its 4:2:0."""
+    return restored + np.float32(share) * (source - double_bicubic(subsampled))
 
 
 def to_code_values(image: ImageArray) -> Floats:

@@ -9,6 +9,8 @@ from torch.nn import functional as F
 from image_core.compact.shape import BLACK, TO_YUV
 from image_core.compact.step import bicubic
 
+TO_RGB = torch.linalg.inv(torch.tensor(TO_YUV, dtype=torch.float64)).tolist()
+
 DoubleLuma = Callable[[Tensor, Tensor], Tensor]
 """From luma and chroma to the doubled luma."""
 
@@ -23,6 +25,17 @@ def double_rgb(double: DoubleLuma, image: Tensor) -> Tensor:
     luma = planes[:, :1]
     detail = double(luma, F.avg_pool2d(planes[:, 1:], 2)) - bicubic(luma)
     return torch.clamp(bicubic(padded) + detail / sum(TO_YUV[0]), 0, 1)[..., : 2 * height, : 2 * width]
+
+
+def compose_rgb(luma: Tensor, chroma: Tensor, source: Tensor, source_chroma: Tensor | float) -> Tensor:
+    """Return the RGB of a fine-tuned network's planes, where 1 is white, without clipping.
+
+    source: the YUV 4:4:4 that was doubled. source_chroma: see `add_source_chroma` in images.py.
+    """
+    unread = source[:, 1:] - bicubic(F.avg_pool2d(source[:, 1:], 2))
+    planes = torch.cat([luma, bicubic(chroma + source_chroma * unread)], 1)
+    centred = planes - luma.new_tensor(BLACK)[:, None, None]
+    return F.conv2d(centred, luma.new_tensor(TO_RGB)[..., None, None])
 
 
 def convert_to_yuv(image: Tensor) -> tuple[Tensor, Tensor]:

@@ -30,9 +30,12 @@ class CompactUpscaler(Upscaler):
     def __init__(self, spec: LoadSpec) -> None:
         bundle = spec.bundle
         weights, base = read_weights(bundle), bundle.restoration
-        memory = RESTORATION_BYTES_PER_PIXEL if base else BYTES_PER_PIXEL
+        memory = RESTORATION_BYTES_PER_PIXEL if base or weights.shape.restoration else BYTES_PER_PIXEL
         planner, identity = TilePlanner(spec.device, memory, shares_cores=True), spec.identity(weights_digest(bundle))
         super().__init__(spec.options, planner, bundle.config.name, identity, spec.report)
+        self.is_pinned = bundle.config.pinned
+        self.is_single_frame = bundle.config.single_frame
+        self.source_chroma = bundle.config.source_chroma
         self.estimator = read_estimator(base) if base else None
         self.restoration = read_weights(base, RESTORATION) if base else None
         shapes = [network.shape for network in (weights, self.restoration) if network]
@@ -46,12 +49,14 @@ class CompactUpscaler(Upscaler):
 
     @property
     def restores(self) -> bool:
-        """Return whether the restoration network runs; a control that is still at auto counts as 0."""
-        return self.restoration is not None and any(given_controls(self.options).values())
+        """Return whether a restoration network or a fine-tuned one runs; a control still at auto counts as 0."""
+        return self.is_pinned or (self.restoration is not None and any(given_controls(self.options).values()))
 
     @property
     def chosen_doubler(self) -> Doubler:
-        return self.get_doubler(Controls(**given_controls(self.options))) if self.restores else self.doubler
+        if self.restoration and self.restores:
+            return self.get_doubler(Controls(**given_controls(self.options)))
+        return self.doubler
 
     @property
     def networks(self) -> Networks:

@@ -15,7 +15,7 @@ from image_core.compact.shape import CONTROL_WIDTH, CompactShape
 from image_core.controls import Controls
 from image_core.errors import CheckpointError
 from image_core.storage.json_file import read_object
-from image_core.storage.json_rules import check, whole
+from image_core.storage.json_rules import FLAG, check, whole
 
 SHAPE = {"width": whole(1, 1024), "layers": whole(0, 64), "coarse_width": whole(1, 1024), "coarse_layers": whole(0, 64)}
 
@@ -45,10 +45,13 @@ def read_weights(bundle: Bundle, name: str = CLEAN) -> CompactWeights:
     """Verify the files of a bundle and read one of its networks. Raises CheckpointError."""
     verify_bundle(bundle)
     settings = read_object(bundle.file(f"{name}.json"), "settings")
-    check(settings, SHAPE, str(bundle.path / f"{name}.json"), needed=tuple(SHAPE))
-    shape = CompactShape(**settings, restoration=name == RESTORATION)
+    # a fine-tuned model may have a restoration network as its only one, with the controls folded in
+    check(settings, SHAPE | {"restoration": FLAG}, str(bundle.path / f"{name}.json"), needed=tuple(SHAPE))
+    if name == RESTORATION:
+        settings["restoration"] = True
+    shape = CompactShape(**settings)
     expected = with_biases(shape.weights)
-    if shape.restoration:
+    if name == RESTORATION:
         expected |= with_biases({"controls.hidden": (CONTROL_WIDTH, len(Controls._fields))})
         expected["controls.shifts.weight"] = sum(shape.shifted.values()), CONTROL_WIDTH
     return CompactWeights(shape, read_arrays(bundle.file(f"{name}.safetensors"), expected))

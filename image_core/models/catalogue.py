@@ -156,7 +156,7 @@ def require_torch_for_model(name: str) -> None:
 def needs_torch(bundle: Bundle) -> bool:
     """Return whether a model needs torch on a CPU too."""
     if bundle.is_cascade:
-        return bundle.restoration is None
+        return bundle.restoration is None and not bundle.config.pinned
     return bundle.kind.needs_torch and bundle.config.card.get("architecture") != COMPACT_ARCHITECTURE
 
 

@@ -21,6 +21,8 @@ def weights_digest(bundle: Bundle, *, light: bool = True) -> str:
     numbers = {name: getattr(bundle.config, name) for name in NUMBERS}
     if bundle.config.prediction != EPSILON:  # the default is left out, so that stored jobs still find their model
         numbers["prediction"] = bundle.config.prediction
+    if bundle.config.pinned:
+        numbers["pinned"] = [bundle.config.single_frame, bundle.config.source_chroma]
     if (base := bundle.restoration) and base is not bundle:
         numbers["setting_of"] = base.config.files
     tiny = PurePosixPath(bundle.config.tiny_decoder or "tiny_decoder")

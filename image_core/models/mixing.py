@@ -15,7 +15,7 @@ from image_core.bundle import LIGHT_UNET, Bundle, inherit_description, new_bundl
 from image_core.errors import CheckpointError
 from image_core.storage.tensors import read_safetensors
 
-ALIKE = ("autoencoder", "timestep", "alpha_bar", "prediction", "latent_scale", "prompts", "licence")
+ALIKE = ("autoencoder", "timestep", "alpha_bar", "prediction", "latent_scale", "prompts", "licence", "pinned")
 OF_ONE_MODEL = ("measured", "limits", "history")  # of the card: not true of a mixture
 
 

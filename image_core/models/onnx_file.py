@@ -14,7 +14,8 @@ from torch.nn import functional as F
 
 from image_core.bundle import Bundle
 from image_core.compact.export import read_compact
-from image_core.compact.rgb import add_doubled_detail, double_rgb
+from image_core.compact.network import CompactNetwork
+from image_core.compact.rgb import add_doubled_detail, compose_rgb, convert_to_yuv, double_rgb
 from image_core.compact.step import double
 from image_core.device.installation import import_complaint
 from image_core.errors import CheckpointError, ModelNotFoundError, OutputError
@@ -101,19 +102,42 @@ class Compact(nn.Module):
         return double(self.network, luma, chroma)[0]
 
 
+class Pinned(Compact):
+    """Double single images as a fine-tuned model does, whose network also restores chroma."""
+
+    def __init__(self, network: CompactNetwork, source_chroma: float) -> None:
+        super().__init__(network)
+        self.other_chroma = (None, None) if network.shape.restoration else None
+        self.source_chroma = source_chroma
+
+    def forward(self, image: Tensor) -> Tensor:
+        height, width = image.shape[-2:]
+        _, planes = convert_to_yuv(image)
+        subsampled = F.avg_pool2d(planes[:, 1:], 2)
+        luma, chroma = double(self.network, planes[:, :1], subsampled, other_chroma=self.other_chroma)
+        return compose_rgb(luma, chroma, planes, self.source_chroma).clamp(0, 1)[..., : 2 * height, : 2 * width]
+
+
 def read_plain(bundle: Bundle) -> nn.Module:
     """Return the network that is exported. Raises CheckpointError for models of other kinds."""
     if bundle.config.kind == COMPACT:
+        if bundle.config.pinned and bundle.config.scale != 2:
+            scale = f"x{bundle.config.scale:g}"
+            raise CheckpointError(f"{bundle.config.name}: was fine-tuned for {scale}, but its ONNX file would be x2")
         return read_doubler(bundle)
     if bundle.config.kind not in (LITE, CASCADE):
         raise CheckpointError(f"{bundle.config.name}: only small models such as lite and lite-x2 become ONNX")
     embedding = TensorFile(bundle.file("prompts.safetensors"))["0"].float()
     doubler = read_doubler(bundle) if bundle.is_cascade else None
-    return Plain(load_generator(bundle, light=True), embedding, doubler, bundle.restoration is not None).eval()
+    starts_doubled = bundle.restoration is not None or bundle.config.pinned
+    return Plain(load_generator(bundle, light=True), embedding, doubler, starts_doubled).eval()
 
 
 def read_doubler(bundle: Bundle) -> Compact:
-    return Compact(read_compact(bundle).to(memory_format=torch.contiguous_format)).eval()
+    network = read_compact(bundle)
+    network.to(memory_format=torch.contiguous_format)
+    doubler = Pinned(network, bundle.config.source_chroma) if bundle.config.pinned else Compact(network)
+    return doubler.eval()
 
 
 def export(bundle: Bundle, target: Path) -> None:

@@ -42,7 +42,7 @@ def find_prefilters(model: Bundle, name: str | None) -> Prefilters:
             )
         if config.kind != COMPACT:
             x1 = asked
-        elif model.restoration is None:
+        elif model.restoration is None and not model.config.pinned:
             restorer = found
         else:
             is_redundant = True

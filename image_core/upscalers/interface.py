@@ -169,6 +169,9 @@ class Upscaler:
     """Whether `for_factor` chooses among models."""
     guarded = grain = carries_detail = False
     """Whether the fidelity guard, `--grain auto` and `--detail-every auto` are its defaults."""
+    is_pinned = is_single_frame = False
+    source_chroma = 0.0
+    """What the bundle of a fine-tuned model says; see `BundleConfig`."""
     deinterlacer = "network"
     """What `--deinterlacer auto` stands for."""
     blend = BlendProfile()
@@ -245,14 +248,15 @@ class Upscaler:
 
         while len(done) < len(requests):
             try:
-                done += self.scheduler.run(next_batch, size)
+                done += self.scheduler.for_stills().run(next_batch, size)
             except NotFiniteError as error:
                 raise NotFiniteError(len(done) + error.index) from error
         return done
 
     def submit(self, request: Request, size: Size) -> Pending[Prediction]:
         """Queue one request for the CPU workers; blocks while their queue is full."""
-        return self.scheduler.submit(lambda workload: self.forward(Batch([request], size, workload))[0], size)
+        scheduler = self.scheduler.for_stills()
+        return scheduler.submit(lambda workload: self.forward(Batch([request], size, workload))[0], size)
 
     def submit_each(self, requests: Sequence[Request], size: Size) -> Callable[[], list[Prediction]]:
         pending = [self.submit(request, size) for request in requests]

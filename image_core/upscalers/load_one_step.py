@@ -65,6 +65,8 @@ def load_one_step(spec: LoadSpec) -> OneStepUpscaler:
         **text,
     )
     upscaler.name, upscaler.spec, upscaler.workers = bundle.config.name, spec, workers
+    if bundle.config.pinned:  # on the material that it has learned, bicubic is no safer
+        upscaler.protects_detail = False
     upscaler.adopt_engine(engine)
     if isinstance(network, KernelGenerator):
         upscaler.load_for_torch = cache(partial(load_one_step, replace(spec, engine="torch")))

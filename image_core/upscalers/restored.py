@@ -52,7 +52,9 @@ class RestoredUpscaler(Upscaler):
         self.has_fidelity = model.has_fidelity
         self.blend = BlendProfile(chroma=False, holds_still=is_cascade)
         if is_cascade:
-            self.can_skip_unet, self.carries_detail, self.spec = model.can_skip_unet, True, model.spec
+            self.is_pinned = compact.is_pinned
+            self.carries_detail = not compact.is_pinned  # both networks have learned to work on every frame together
+            self.can_skip_unet, self.spec = model.can_skip_unet, model.spec
             self.default_color_fix = model.default_color_fix
 
     generator = property(lambda self: self.model.generator, lambda self, new: setattr(self.model, "generator", new))
@@ -100,7 +102,7 @@ class RestoredUpscaler(Upscaler):
             guide = make_guide(request.image, cast(ImageArray, request.start), weigh_noise(request.noise))
             return replace(request, image=guide, start=None, deep=True, noise=0.0)
         keeps_grain = (self.defaults or {}).get("denoise") == 0  # such a generator has learned no perceptual loss
-        if request.is_multi_frame and not keeps_grain:
+        if request.is_multi_frame and not (keeps_grain or self.is_pinned):
             denoise = given_controls(self.options).get("denoise", 0)
             request = replace(
                 request, mix=partial(keep_contours, request.image, cast(ImageArray, request.start), denoise)

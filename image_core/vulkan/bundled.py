@@ -36,11 +36,11 @@ class StateWriter(GraphWriter):
 
 
 def write_compact(weights: CompactWeights) -> GraphWriter:
-    """Write `CompactNetwork`. A restoration network reads what `pack_controls` returns."""
+    """Write `CompactNetwork`. A network with controls reads what `pack_controls` returns."""
     graph = StateWriter(weights.arrays)
     x = graph.given(0)
     shifts = {}
-    if weights.shape.restoration:
+    if "controls.shifts.weight" in weights.arrays:
         shifts = write_shifts(graph, x, weights)
         x = graph.take_channels(x, 0, weights.shape.features)
     fine = x

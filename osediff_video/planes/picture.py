@@ -9,6 +9,7 @@ from numpy.typing import NDArray
 
 from image_core.color import fix_plane_colors, resize_bilinear
 from image_core.compact.doubler import Doubled, Floats
+from image_core.compact.images import add_source_chroma
 from image_core.controls import LEAST_DENOISE, Controls, given_controls
 from image_core.images import ImageArray, to_eight_bit
 from image_core.kernel.expression import sum_weighted
@@ -100,7 +101,7 @@ class Picture(Unrounded):
     def strength(self) -> float:
         """Return the network's share. Without upscaling it errs as much as a source that is only compressed."""
         options = self.model.options
-        if self.doubled is None or self.size != self.planes.y.shape:
+        if self.doubled is None or self.size != self.planes.y.shape or self.model.is_pinned:
             return options.strength
         damage = max(Controls(**given_controls(options))._replace(deblock=0))
         return options.strength * float(np.interp(damage, (LEAST_DENOISE, 0.2), (0.5, 1)))
@@ -160,8 +161,18 @@ class Picture(Unrounded):
         restored = [(doubled[0], make_layout(doubled[0].shape, twice))]
         # the network's chroma would lose what clean 4:2:2 and 4:4:4 have; flat chroma, as in black and white, stays so
         if (min(planes.subsampling) >= 2 or self.model.restores) and (np.ptp(planes.u) or np.ptp(planes.v)):
-            restored += [(plane, make_layout(plane.shape, twice, (2, 2), CENTER)) for plane in doubled[1]]
+            chroma = self.add_source_chroma(doubled[1])
+            restored += [(plane, make_layout(plane.shape, twice, (2, 2), CENTER)) for plane in chroma]
         return restored
+
+    def add_source_chroma(self, restored: Floats) -> Floats:
+        """Return the network's chroma with what a fine-tuned model keeps of a source that has more than 4:2:0."""
+        planes, share = self.planes, self.model.source_chroma
+        if not share or min(planes.subsampling) >= 2:
+            return restored
+        layout = make_layout(restored.shape[1:], planes.y.shape)
+        source = np.stack([resample_source(planes, index, layout) for index in (1, 2)])
+        return add_source_chroma(restored, source, convert_for_network(planes)[1], share)
 
     def list_layers(self) -> list[tuple[Floats, Layout]]:
         """Return Y, U and V in 8-bit code values, without padding: the network's, or else the source's."""

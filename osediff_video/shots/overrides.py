@@ -16,7 +16,8 @@ def is_multi_frame(options: VideoOptions, upscaler: Upscaler) -> bool:
     """Return `--fuse`: whether the compact network reads several frames. By default it does where a model has one."""
     if options.fuse is not None:
         return options.fuse
-    return options.temporal != "off" and not options.realtime and get_first_stage(upscaler) is not None
+    compact = get_first_stage(upscaler)
+    return options.temporal != "off" and not options.realtime and compact is not None and not compact.is_single_frame
 
 
 def choose_detail_every(options: VideoOptions, upscaler: Upscaler) -> int | Literal["auto"]:

@@ -68,7 +68,8 @@ class Restore(Stage):
     ) -> None:
         self.model, self.scenes, self.source, self.size, self.siting = model, scenes, source, size, siting
         options = scenes.usual.options
-        self.is_recurrent = options.temporal != "off" and options.fuse is not False
+        fuses = not model.is_single_frame if options.fuse is None else options.fuse
+        self.is_recurrent = options.temporal != "off" and fuses
         self.reuses = self.is_recurrent and options.reuse and not options.realtime
         self.context = WARMUP_FRAMES if self.is_recurrent else 0
         self.lookahead = LONGEST_HOLD if self.reuses else int(self.is_recurrent)
@@ -131,7 +132,9 @@ class Restore(Stage):
         doubled = model.double(frame, self.size)
         if options.guard is False:
             return doubled
-        return remove_patterns(frame, doubled, given_controls(model.options).get("deblur", 0))
+        # a fine-tuned network may have learned to remove any blur
+        deblur = 1 if model.is_pinned else given_controls(model.options).get("deblur", 0)
+        return remove_patterns(frame, doubled, deblur)
 
     def make_frame(self, source: Input, doubled: Doubled | None, is_repeated: bool) -> Frame:
         frame, grid = source.frame, place_on_output(source.planes, self.size, self.siting)
