@@ -2,6 +2,7 @@
 
 import atexit
 import threading
+import weakref
 from collections.abc import Callable, Sequence
 from functools import cache
 
@@ -10,6 +11,7 @@ import numpy as np
 from image_core.kernel.binding import Floats
 from image_core.vulkan.gpus import Gpu
 from image_core.vulkan.graph import GraphWriter
+from image_core.vulkan.instance import start_drivers
 from image_core.vulkan.runtime import FullMemoryError, GpuError, Graph
 
 IMAGE_TOLERANCE = 0.004
@@ -26,13 +28,20 @@ class GpuStatus:
         self.gpu = gpu
         self.lock = threading.Lock()
         self.is_lost = False
+        self.networks: weakref.WeakSet[GpuNetwork] = weakref.WeakSet()
+        start_drivers()  # first, so that the instance is destroyed after the networks
         atexit.register(self.close)
 
     def close(self) -> None:
-        """Wait for the running call, and allow no other: a thread that is inside ncnn at exit aborts the process."""
+        """Wait for the running call, allow no other, and release the networks.
+
+        A thread that is inside ncnn at exit aborts the process, and so does a network that outlives the instance.
+        """
         self.is_lost = True
         with self.lock:
-            pass
+            for network in self.networks:
+                if network.graph:
+                    network.graph.release()
 
     def give_up(self, reason: str, report: Callable[[str], None]) -> None:
         if not self.is_lost:
@@ -74,6 +83,8 @@ class GpuNetwork:
         self.graph: Graph | None = None
         self.calls = 0
         self.next_check = 1
+        with status.lock:
+            status.networks.add(self)
 
     def run(
         self, planes: Sequence[Floats], on_cpu: Callable[[], Floats], text: Floats | None = None, clamp: bool = False

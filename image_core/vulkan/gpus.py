@@ -4,7 +4,7 @@ import importlib.util
 from functools import cache
 from typing import NamedTuple
 
-from image_core.device.silence import silence
+from image_core.vulkan.instance import start_drivers
 from image_core.vulkan.probe import Probe, load_probe
 
 DISCRETE = "discrete GPU"
@@ -51,12 +51,3 @@ def free_vram(gpu: Gpu) -> int:
 
     device = ncnn.get_gpu_device(gpu.number)
     return int(device.get_heap_budget()) << 20 if device else 0
-
-
-@cache
-def start_drivers() -> None:
-    """Start the drivers in this process, without their list of features on the terminal."""
-    with silence():
-        import ncnn
-
-        ncnn.get_gpu_count()

@@ -25,3 +25,6 @@ def list_devices() -> list[dict[str, Any]]:
 
 if __name__ == "__main__":
     sys.stdout.write(f"\n{json.dumps(list_devices())}\n")
+    sys.stdout.flush()  # some drivers crash at exit
+    if "ncnn" in sys.modules:
+        sys.modules["ncnn"].destroy_gpu_instance()

@@ -5,6 +5,7 @@ import os
 import signal
 import subprocess
 import sys
+import tempfile
 from contextlib import suppress
 from pathlib import Path
 from typing import Any, NamedTuple
@@ -15,9 +16,13 @@ from image_core.device.silence import silence
 from image_core.storage.sealed import read_sealed, write_sealed
 from image_core.vulkan import list_devices
 from image_core.vulkan.drivers import describe_drivers
+from image_core.vulkan.instance import start_drivers
 
 TIMEOUT_S = 20
 """A laptop takes several seconds to wake its discrete GPU."""
+
+VERSION = 2
+"""Counts up when remembered answers may be wrong. The first version rejected a driver that crashed only at exit."""
 
 
 class Probe(NamedTuple):
@@ -41,7 +46,7 @@ def load_probe() -> Probe:
     drivers = describe_drivers()
     file = probe_file()
     stored = read_sealed(file)
-    if stored and stored.get("drivers") == drivers:
+    if stored and stored.get("version") == VERSION and stored.get("drivers") == drivers:
         return Probe(stored["devices"], stored["failure"])
     try:
         probe = run_probe()
@@ -49,35 +54,51 @@ def load_probe() -> Probe:
         return Probe([], f"could not be tried ({error})")
     with suppress(OSError):  # then the next command tries them again
         file.parent.mkdir(parents=True, exist_ok=True)
-        write_sealed(file, {"drivers": drivers, **probe._asdict()})
+        write_sealed(file, {"version": VERSION, "drivers": drivers, **probe._asdict()})
     return probe
 
 
 def run_probe() -> Probe:
     """Start the drivers. Raises OSError if no process can be started."""
     if not Path(sys.executable or "").name.lower().startswith("python"):  # a program that embeds it has no child
+        with suppress(ImportError, AttributeError):  # then there are no devices
+            start_drivers()
         with silence():
             return Probe(list_devices.list_devices())
-    child = subprocess.Popen(
-        [sys.executable, "-P", list_devices.__file__],
-        stdin=subprocess.DEVNULL,
-        stdout=subprocess.PIPE,
-        stderr=subprocess.DEVNULL,
-        env=os.environ | {"PYTHONPATH": os.pathsep.join(map(str, sys.path))},
-        creationflags=getattr(subprocess, "CREATE_NO_WINDOW", 0),
-    )
+    with tempfile.TemporaryFile() as output:  # unlike a pipe, it can be read while the child hangs
+        child = subprocess.Popen(
+            [sys.executable, "-P", list_devices.__file__],
+            stdin=subprocess.DEVNULL,
+            stdout=output,
+            stderr=subprocess.DEVNULL,
+            env=os.environ | {"PYTHONPATH": os.pathsep.join(map(str, sys.path))},
+            creationflags=getattr(subprocess, "CREATE_NO_WINDOW", 0),
+        )
+        failure = wait_for_child(child)
+        output.seek(0)
+        devices = find_answer(output.read())
+    return Probe([], failure) if devices is None else Probe(devices)
+
+
+def wait_for_child(child: "subprocess.Popen[bytes]") -> str:
+    """Wait until the child has ended, or end it. Returns what to report if it has left no answer."""
     try:
-        output, _ = child.communicate(timeout=TIMEOUT_S)
+        return f"crashed ({describe_exit(child.wait(TIMEOUT_S))})"
     except subprocess.TimeoutExpired:
-        return Probe([], f"did not answer within {TIMEOUT_S:g} s")
+        return f"did not answer within {TIMEOUT_S:g} s"
     finally:
         child.kill()
         with suppress(subprocess.TimeoutExpired):  # a process that hangs in the kernel cannot be killed
-            child.communicate(timeout=1)
-    for line in () if child.returncode else output.splitlines():
+            child.wait(1)
+
+
+def find_answer(output: bytes) -> list[dict[str, Any]] | None:
+    """Return the devices that the child has printed; None without a complete answer."""
+    for line in output.splitlines():
         if line == b"[]" or line.startswith(b'[{"number"'):  # drivers print lines of their own
-            return Probe(json.loads(line))
-    return Probe([], f"crashed ({describe_exit(child.returncode)})")
+            with suppress(ValueError):
+                return list(json.loads(line))
+    return None
 
 
 def describe_exit(code: int) -> str:

@@ -76,6 +76,10 @@ class Graph:
             raise GpuError(f"it stopped computing (error {failure})")
         return np.array(result)
 
+    def release(self) -> None:
+        """Give the GPU's memory back. The network cannot run afterwards."""
+        self.network.clear()
+
 
 def describe_version(gpu: Gpu, half: bool) -> str:
     """Return what decides how results round."""

@@ -1,12 +1,16 @@
 """Vulkan drivers are tried in a child process. A stand-in for ncnn crashes, hangs or answers."""
 
 import json
+import subprocess
+import sys
 
 import pytest
 
 from cli.doctor import check_vulkan
 from image_core.models.choice import choose_model
+from image_core.storage.sealed import write_sealed
 from image_core.vulkan import gpus, probe
+from image_core.vulkan.drivers import describe_drivers
 from image_core.vulkan.probe import load_probe
 from osediff_video import load_upscaler
 
@@ -53,6 +57,38 @@ def test_after_a_failure_the_cpu_computes_with_one_note(install, code, words, mo
     assert choose_model("lite") == choose_model("lite", "cpu", report=pytest.fail)
     check_vulkan()
     assert words in capsys.readouterr().out
+
+
+@pytest.mark.parametrize("ending", ["os.kill(os.getpid(), 9)", "time.sleep(60)"])
+def test_a_complete_answer_counts_however_the_child_ends(install, ending, monkeypatch):
+    install(f"{WORKING}import os, time\ndestroy_gpu_instance = lambda: {ending}")
+    if "sleep" in ending:
+        monkeypatch.setattr(probe, "TIMEOUT_S", 3)
+    assert gpus.find_gpu() == (0, "card", "integrated GPU") and gpus.find_driver_failure() is None
+
+
+def test_a_truncated_answer_is_a_crash(install):
+    install(f"""print('[{{"number": 0, "na', flush=True)\n{KILLED}""")
+    assert "crashed" in load_probe().failure
+
+
+def test_an_answer_of_the_first_version_is_forgotten(install):
+    install(WORKING)
+    probe.probe_file().parent.mkdir()
+    write_sealed(probe.probe_file(), {"drivers": describe_drivers(), "devices": [], "failure": "crashed"})
+    assert load_probe().devices
+
+
+def test_networks_are_released_before_the_instance(install, tmp_path):
+    install(f"{WORKING}DataReader = object\ndestroy_gpu_instance = lambda: print('instance')")
+    script = (
+        "from types import SimpleNamespace\n"
+        "from image_core.vulkan.fallback import GpuNetwork, open_gpu\n"
+        "network = GpuNetwork(None, open_gpu(None), print, False, 0)\n"
+        "network.graph = SimpleNamespace(release=lambda: print('network'))"
+    )
+    done = subprocess.run([sys.executable, "-c", script], cwd=tmp_path, capture_output=True, text=True, check=True)
+    assert done.stdout.split()[-2:] == ["network", "instance"]
 
 
 def test_the_answer_is_remembered_until_the_driver_changes(install, tmp_path, monkeypatch):
