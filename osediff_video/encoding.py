@@ -91,8 +91,8 @@ class Encoding:
     )
     tv: bool = option(
         False, help="Encode for a TV: limited range, complete colour tags, the BT.709 matrix for HD that is not HDR, "
-        "and converted audio of at most 48 kHz. The colours look the same.", label="For a TV", group=ENCODING,
-        rare=True,
+        "converted audio of at most 48 kHz, and a bitrate within the codec's level. The colours look the same.",
+        label="For a TV", group=ENCODING, rare=True,
     )
     # fmt: on
 

@@ -21,6 +21,8 @@ def encoder_for_device(plan: VideoPlan, is_on_gpu: bool) -> EncoderPlan:
     encoder = plan.encoder
     if not is_on_gpu or encoder.codec != "libx264" or "threads" in plan.encoding.options:
         return encoder
+    if "maxrate" in dict(encoder.options):  # repeatable only on one thread
+        return encoder
     return replace(encoder, options=tuple(sorted((dict(encoder.options) | {"threads": X264_THREADS_WITH_GPU}).items())))
 
 

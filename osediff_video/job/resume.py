@@ -45,6 +45,8 @@ def running_job(plan: VideoPlan, upscaler: Upscaler, job: Job) -> Iterator[tuple
     images, video = (job_defaults(options, manifest, job.of_preset) for options in (upscaler.options, plan.options))
     images = {name: value for name, value in images.items() if name not in CONTROLS or name in upscaler.controls}
     with upscaler.scheduler.running(*plan.upscaled_size, computation["threads"]):
+        if "maxrate" in dict(plan.encoder.options) and "maxrate" not in dict(manifest.settings["options"]):
+            upscaler.report("note: this job began without the bitrate cap of --tv, and stays so; --restart adds it")
         plan = replace(with_job_encoder(plan, manifest), options=replace(plan.options, **video))
         upscaler = upscaler.with_options(replace(upscaler.options, **images)) if images else upscaler
         upscaler.scheduler.use_workload(*plan.upscaled_size, Workload(**computation["workload"]))

@@ -34,6 +34,7 @@ from osediff_video.media.writing.tags import (
     light_options,
     matrix_name,
 )
+from osediff_video.media.writing.tv_limits import plan_tv_limits
 from osediff_video.media.yuv import Repacker, depth_of, has_alpha, on_grid, planar_format, sampling_of
 from osediff_video.suffixes import FRAME_NAMES
 from osediff_video.types import ColorTags, Frame, Light, Remark, VideoInfo
@@ -46,6 +47,10 @@ X265_SIDES = range(16, 8193)
 """Sizes that x265 takes, in pixels."""
 X265_CTU_PX = 64
 """Its default coding tree unit. In a narrower frame, it and CU-tree overrun buffers, which can abort the process."""
+
+X265_CAPPED = "const-vbv=1"
+"""Without it, the bits under a cap differ from run to run."""
+X265_MAIN_TIER = ":high-tier=0"
 
 EXTENDED = {"yuv4mpegpipe": {"strict": "-1"}}
 """Options of a container without which it takes less than programs read: y4m of 10 bits."""
@@ -134,7 +139,11 @@ def plan_encoder(info: VideoInfo, width: int, height: int, encoding: Encoding, s
         check_codec(codec)
         options = encoding.options_for(codec)
         options |= level_option(codec, options, width, height, info.frame_rate)
-    notes = unused_settings(encoding, suffix, codec)
+    limits = plan_tv_limits(encoding, codec, width, height, info.frame_rate)
+    options |= limits.options
+    if codec == "libx264" and "maxrate" in options and "threads" not in encoding.options:
+        options["threads"] = "1"  # under a cap, each thread goes by how far the others happen to be
+    notes = [*unused_settings(encoding, suffix, codec), *limits.notes]
     losses: list[str] = []
     alpha = info.alpha and codec in HOLDS_ALPHA
     pix_fmt = encoding.pix_fmt or choose_pix_fmt(info, codec, alpha, width, height)
@@ -225,6 +234,8 @@ def add_video(container: OutputContainer, plan: EncoderPlan) -> VideoStream:
     pixel_rate = round(plan.width * plan.height * plan.rate)
     options = native_options(plan.codec, dict(plan.options), pixel_rate)
     options = limit_threads(plan.codec, options, default_threads())
+    if plan.codec == "libx265" and "maxrate" in options:
+        options = prepend_parameter(options, "x265-params", X265_CAPPED + X265_MAIN_TIER * plan.tv)
     stream = container.add_stream(plan.codec, rate=plan.rate, options=siting | options)
     assert isinstance(stream, VideoStream)
     context = stream.codec_context

@@ -19,13 +19,18 @@ def count_blocks(width: int, height: int) -> int:
     return math.ceil(width / 16) * math.ceil(height / 16)
 
 
+def find_h264_level(blocks: int, rate: Fraction) -> str | None:
+    """Return the lowest of the players' levels that holds frames of so many macroblocks at a rate."""
+    fitting = (name for name, (size, speed) in H264_LEVELS.items() if blocks <= size and blocks * rate <= speed)
+    return next(fitting, None)
+
+
 def level_option(codec: str, options: dict[str, str], width: int, height: int, rate: Fraction) -> dict[str, str]:
     """Return the option that limits x264 to the level that the size and the frame rate need, where it would not."""
     if codec != "libx264" or options.get("preset") not in MANY_REFERENCES or options.keys() & {"level", "refs"}:
         return {}
-    blocks = count_blocks(width, height)
-    fitting = (name for name, (size, speed) in H264_LEVELS.items() if blocks <= size and blocks * rate <= speed)
-    return {"level": level} if (level := next(fitting, None)) else {}
+    level = find_h264_level(count_blocks(width, height), rate)
+    return {"level": level} if level else {}
 
 
 def playback_notes(encoding: Encoding, codec: str, pix_fmt: str, width: int, height: int, rate: Fraction) -> list[str]:
@@ -44,6 +49,11 @@ def playback_notes(encoding: Encoding, codec: str, pix_fmt: str, width: int, hei
         )
     elif codec == "libx264" and encoding.codec is None and count_blocks(width, height) * rate > H264_LEVELS["5.2"][1]:
         notes.append(f"{width} x {height} at {float(rate):g} fps is beyond most H.264 players; use --codec x265")
+    elif encoding.tv and "264" in codec and find_h264_level(count_blocks(width, height), rate) in ("5.2", None):
+        notes.append(
+            f"{width} x {height} at {float(rate):g} fps is beyond H.264 level 5.1, where many TVs end; use --codec "
+            "x265 for HEVC"
+        )
     if encoding.tv and round(rate) > TV_RATE:
         notes.append(f"{float(rate):g} fps: many TVs play at most {TV_RATE} fps, and stutter or refuse this video")
     if codec == "libsvtav1" and (encoding.preset or "").isdigit() and int(encoding.preset or 0) >= 10:
