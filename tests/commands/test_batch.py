@@ -24,6 +24,7 @@ from cli.web_ui.work import carry_out
 from osediff_video import Listener, Runner, Task, VideoOptions, find_sources, quoting, restore
 from osediff_video.images import image_file
 from osediff_video.job import identity
+from osediff_video.workflow.batch.naming import has_namesake, separate_targets
 from osediff_video.workflow.batch.walk import walk
 from osediff_video.workflow.hours import Hours
 from tests.commands.test_restore import DATE_S, invoke, plan_file, write_clip, write_photo
@@ -439,3 +440,12 @@ def test_memory_does_not_grow_with_the_files_that_a_runner_has_planned(family):
 )
 def test_a_windows_shell_reads_a_name_as_one_word(argument, quoted):
     assert quoting.quote_for_windows(argument) == quoted
+
+
+def test_names_that_are_one_file_on_macos_are_separated(tmp_path):
+    sources = [tmp_path / name for name in ("Scan.jpg", "scan.tif", "other.jpg")]
+    for source in sources:
+        source.touch()
+    pairs = separate_targets([(source, tmp_path / f"{source.stem}_x4.png") for source in sources])
+    assert [target.name for _, target in pairs] == ["Scan.jpg_x4.png", "scan.tif_x4.png", "other_x4.png"]
+    assert [has_namesake(source, lambda path: f"{path.stem}_x4.png") for source in sources] == [True, True, False]

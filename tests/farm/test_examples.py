@@ -4,6 +4,7 @@ import json
 import re
 import shutil
 import subprocess
+import tomllib
 from pathlib import Path
 
 import click
@@ -51,6 +52,15 @@ def test_the_cluster_of_ray_fits_its_schema():
     jsonschema.validate(cluster, schema)
     starts = [*cluster["head_start_ray_commands"], *cluster["worker_start_ray_commands"]]
     assert all("RAY_AUTH_MODE=token" in line for line in starts if " start " in line)
+
+
+def test_the_image_gets_only_what_pip_installs():
+    root = FOLDER.parent.parent
+    rules = (root / ".dockerignore").read_text().splitlines()
+    tools = tomllib.loads((root / "pyproject.toml").read_text())["tool"]["setuptools"]
+    needed = {"pyproject.toml", "README.md", "LICENSE", *(f"{name}.py" for name in tools["py-modules"])}
+    needed |= {name.removesuffix("*") for name in tools["packages"]["find"]["include"]}
+    assert "*" in rules and {rule[1:] for rule in rules if rule.startswith("!")} == needed
 
 
 def test_the_image_runs_the_command_as_nobody_special():

@@ -1,6 +1,6 @@
 """Give each source a result of its own where usual names clash. Imports only the standard library."""
 
-import glob
+import unicodedata
 from collections import Counter
 from collections.abc import Callable, Sequence
 from pathlib import Path
@@ -16,13 +16,23 @@ def add_source_suffix(source: Path, target: Path) -> Path:
     return target.with_name(target.name.replace(source.stem, source.name, 1))
 
 
+def fold_name(path: Path | str) -> str:
+    """Return what is equal for names that are one file on macOS or Windows."""
+    return unicodedata.normalize("NFC", str(path)).lower()
+
+
 def separate_targets(pairs: Sequence[Pair]) -> list[Pair]:
-    """Return the pairs with the source's suffix in the names that would be the same."""
-    counts = Counter(target for _, target in pairs)
-    return [(source, add_source_suffix(source, target) if counts[target] > 1 else target) for source, target in pairs]
+    """Return the pairs with the source's suffix in the names that would be one file."""
+    counts = Counter(fold_name(target) for _, target in pairs)
+    return [
+        (source, add_source_suffix(source, target) if counts[fold_name(target)] > 1 else target)
+        for source, target in pairs
+    ]
 
 
 def has_namesake(source: Path, name_result: Callable[[Path], str]) -> bool:
-    """Return whether a video or image beside the source would get the same name, as IMG_1.jpg and IMG_1.png do."""
-    beside = (path for path in source.parent.glob(f"{glob.escape(source.stem)}.*") if path != source)
-    return any(name_result(path) == name_result(source) and kind_of(path) in ("video", "image") for path in beside)
+    """Return whether a video or image beside the source would get the same name, as IMG_1.jpg and img_1.png do."""
+    start = fold_name(f"{source.stem}.")
+    beside = (path for path in source.parent.glob("*") if fold_name(path.name).startswith(start) and path != source)
+    name = fold_name(name_result(source))
+    return any(fold_name(name_result(path)) == name and kind_of(path) in ("video", "image") for path in beside)
