@@ -17,7 +17,7 @@ from osediff_video.api.loading import Backend, as_path, complete_options, load_f
 from osediff_video.encoding import Encoding
 from osediff_video.job.begin import plan_run
 from osediff_video.job.edits import keep_edits
-from osediff_video.job.resume import choose_job_model, resumed_backend
+from osediff_video.job.resume import choose_job_model, report_clips, resumed_backend
 from osediff_video.media.writing.samples import rgb_of
 from osediff_video.options import Order, VideoOptions
 from osediff_video.output_format import video_size
@@ -172,6 +172,7 @@ def upscale_frames(
     plan = plan_pipe(source, order, height, width)
     loaded = load_for_job(model, settings, video, deciding_factor(plan), Backend(device, precision, engine), report)
     upscaler = choose_job_model(plan, loaded)
+    report_clips(plan, upscaler)
     pipeline = build_pipeline(plan, upscaler)
 
     def results() -> Generator[ImageArray, None, None]:

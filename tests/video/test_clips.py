@@ -1,21 +1,27 @@
 """The stage that feeds a model with clips: joins, scene changes, work, resumption, memory and stopping."""
 
+import math
 import random
 import threading
 import tracemalloc
+from dataclasses import replace
 from fractions import Fraction
 from itertools import pairwise
+from types import SimpleNamespace
 
 import numpy as np
 import pytest
 
+from image_core.device.memory import Workload
 from image_core.errors import CheckpointError, NotFiniteError
-from osediff_video import Format, Frame, VideoOptions, upscale_frames
+from osediff_video import Format, Frame, Runner, Task, VideoOptions, probe, upscale, upscale_frames
 from osediff_video.prefetch import prefetch
 from osediff_video.resolve.job import resolve_job
 from osediff_video.shots.overrides import SceneOverrides
-from osediff_video.stages.clips import Clips
+from osediff_video.stages.clips import Clips, describe_clips
 from osediff_video.warmup import NEVER, Driver, Link, Span
+from osediff_video.workflow.batch.estimate import Estimator
+from tests.support.media_files import write_video
 from tests.support.toned_clips import TONE, HashedClips, TonedClips
 
 SOURCE = Format(4, 6, 8, Fraction(25), Fraction(1, 25))
@@ -144,3 +150,62 @@ def test_the_strength_and_the_colour_fix_apply():
 def test_options_that_need_single_frames_are_refused(option, flag):
     with pytest.raises(CheckpointError, match=f"toned .*{flag}"):
         resolve_job(TonedClips(), video=VideoOptions(**option)).accept()
+
+
+@pytest.mark.parametrize(
+    ("length", "temporal", "extra", "warning"),
+    [
+        (65, "pixel", "25%", None),
+        (25, "pixel", "108%", None),
+        (13, "pixel", "62%", "only partly"),
+        (5, "pixel", "25%", "cannot be cross-faded"),
+        (5, "off", "25%", None),
+    ],
+)
+def test_the_length_and_the_extra_work_are_named(length, temporal, extra, warning):
+    cost, *warnings = describe_clips(TonedClips(), (8, 12), Workload(length, None), VideoOptions(temporal=temporal))
+    assert f"{length} frames" in cost and extra in cost
+    assert [warning in line for line in warnings] == ([True] if warning else [])
+
+
+@pytest.mark.integration
+def test_plan_and_job_name_the_clips_that_an_unfinished_job_began_with(tmp_path, monkeypatch):
+    def stop(progress):
+        if progress.kept:
+            raise KeyboardInterrupt
+
+    source = write_video(tmp_path / "in.mkv", [2133 * n for n in range(40)], size=(16, 16), rate=Fraction(6))
+    with monkeypatch.context() as short_of_ram, pytest.raises(KeyboardInterrupt):
+        short_of_ram.setattr("image_core.upscalers.clips.USUAL_LATENTS", 1)
+        upscale(source, tmp_path / "out.mkv", model=HashedClips(), progress=stop)
+    model = HashedClips()
+    task = Task(source, tmp_path / "out.mkv", model=model, options=model.options)
+    for restart, length in ((False, 5), (True, 65)):
+        notes = Runner().plan(replace(task, restart=restart)).plan.warnings
+        assert any(f"clips of {length} frames" in note for note in notes)
+    said = []
+    model.report = said.append
+    model.clips.clear()
+    assert upscale(source, tmp_path / "out.mkv", model=model).resumed
+    assert max(len(clip.frames) for clip in model.clips) == 5
+    assert any("cannot be cross-faded" in line for line in said)
+
+
+def test_the_estimate_counts_the_overlap_and_moves_the_weights_once_a_clip(tmp_path):
+    class Timed(TonedClips):
+        """Take a microsecond for a pixel, and a minute to fetch the weights."""
+
+        copying_s = property(lambda self: 60.0 * len(self.clips))
+
+        def restore_clip(self, clip, workload):
+            pixels.append(len(clip.frames) * math.prod(clip.size))
+            return super().restore_clip(clip, workload)
+
+    pixels = []
+    model = Timed()
+    source = write_video(tmp_path / "in.mkv", [512, 1024], size=(128, 128))
+    plan = probe(source, tmp_path / "out.mkv", video=VideoOptions(size="1000x1000"))
+    plan = replace(plan, source=SimpleNamespace(info=replace(plan.info, frame_count_estimate=13 + 52 * 10)))
+    estimator = Estimator(clock=lambda: model.copying_s + sum(pixels) / 1e6)
+    assert estimator.estimate_video(plan, model) == pytest.approx(10 * (60 + 65), rel=0.05)
+    assert estimator.estimate_image((500, 500), (1000, 1000), model) == pytest.approx(60 + 1, rel=0.01)
