@@ -8,7 +8,7 @@ from dataclasses import dataclass, replace
 from itertools import count
 from pathlib import Path
 
-from osediff_video import MediaError, OutputError, model_names
+from osediff_video import MediaError, OutputError, chosen_model, model_names
 
 MODEL_FILES = (".safetensors", ".pth", ".onnx")
 """Endings of models that others trained."""
@@ -107,10 +107,12 @@ class Folders:
         return [name for name in names if not name.endswith((".osediff", *MODEL_FILES))][:MOST_NAMES]
 
     def model(self, words: str) -> str:
-        """Return the model that a user chose: a known name, or the path of a file. Raises MediaError."""
+        """Return the model that a user chose: a known name, or the path of a file. Raises OseDiffError."""
         if words in (*AUTOMATIC.values(), "none", *model_names()):
             return words
         if Path(words).suffix.lower() not in MODEL_FILES:
+            if words == Path(words).name and not os.path.lexists(words):  # a name, and no folder outside the roots
+                chosen_model(None, model=words)  # raises as the commands do, with how to download it
             raise MediaError(
                 f"{words}: no such model; expected a name of the list, or a file ({' '.join(MODEL_FILES)})"
             )

@@ -262,6 +262,10 @@ def test_bad_input_gets_one_verdict(job, model, settings, refusal):
         del verdicts[line]  # it has no such flag
     [(given, _)] = {(given, tuple(notes)) for given, notes in verdicts.values()}
     assert refusal in given
+    if settings.keys() <= {"prefilter"}:  # the web UI names no files
+        actions = Actions(Folders((job,), job, job / "uploads"), None)
+        controls = controls_from({"model": model, "size": "x2", **settings})
+        assert judge(lambda _: actions.look("in.mkv", controls))[0] == given
 
 
 def write_hdr_sources(folder):
@@ -360,6 +364,9 @@ def test_a_users_upscaler_is_judged_by_its_attributes(job):
     assert sorted(path.name for path in job.iterdir()) == ["in.mkv", "in.png"]
     with pytest.raises(CheckpointError, match="nearest takes --strength from 0 to 1"):
         model.with_options(UpscaleOptions(2, strength=1.5))
+    write_hdr_sources(job)
+    faded = model.with_options(UpscaleOptions(2, restore_color=1))
+    assert "is for SDR" in Runner().plan(Task(Path("in.mkv"), Path("out.mkv"), model=faded)).reason
     model.has_fidelity = True
     assert model.with_options(UpscaleOptions(2, strength=1.5, fidelity=0.5)).options.strength == 1.5
 

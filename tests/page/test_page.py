@@ -27,7 +27,16 @@ from cli.web_ui.serve import address_of, listening, queue_folder
 from cli.web_ui.uploads import KEPT_S, receive, remove_unneeded
 from cli.web_ui.views import Views
 from cli.web_ui.work import Outcome
-from osediff_video import MediaError, OseDiffError, OutputError, Preset, Preview, preset_names, read_preset
+from osediff_video import (
+    MediaError,
+    ModelNotFoundError,
+    OseDiffError,
+    OutputError,
+    Preset,
+    Preview,
+    preset_names,
+    read_preset,
+)
 from osediff_video.images.image_file import ImageFile, write_image
 from tests.support.media_files import sample_image, write_video
 
@@ -260,9 +269,11 @@ def test_models_of_others_are_offered_and_lie_in_the_folders_of_the_page(folders
         (tmp_path / name).touch()
     assert folders.model_files() == [("4x.pth", str(tmp_path / "films" / "4x.pth"))]
     assert folders.model("lite") == "lite" and folders.model("4x.pth") == str(tmp_path / "films" / "4x.pth")
-    for words, said in (("../secret/2x.safetensors", "outside the folders"), ("liet", "no such model")):
+    for words, said in (("../secret/2x.safetensors", "outside the folders"), ("../secret", "no such model")):
         with pytest.raises(MediaError, match=said):
             folders.model(words)
+    with pytest.raises(ModelNotFoundError, match="liet"):
+        folders.model("liet")
 
 
 @pytest.mark.parametrize("size", ["x1.5", "1.5x", "X1,5", "150%"])

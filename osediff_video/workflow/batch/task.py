@@ -24,7 +24,8 @@ MADE_EARLIER: Final = "finished"
 class Task:
     """Hold what a `Runner` is to make of one source.
 
-    source, target, model, options, encoding, overwrite, restart: as in `upscale`.
+    source, target, model, options, encoding, overwrite, restart: as in `upscale`. A loaded model has its own
+        options, and `options` gives only the scale.
     is_image: the source is one image.
     video: as in `upscale`; an image uses `size`, `record`, `strict` and `keep_date`.
     creates_folder: create the target's folder if it is missing.

@@ -24,7 +24,8 @@ class Verdicts:
     def check_source(self, task: Task, factor: float | None = None, runs_here: bool = True) -> None:
         """Do as `check`, and raise what is refused of the task's source, which concerns no other file."""
         self.check(task, factor, runs_here)
-        for refusal in judge_source(task.source, task.target, task.options, None if task.is_image else task.video):
+        options = task.options if isinstance(task.model, str) else task.model.options
+        for refusal in judge_source(task.source, task.target, options, None if task.is_image else task.video):
             raise refusal
 
     def check(self, task: Task, factor: float | None = None, runs_here: bool = True) -> None:
