@@ -51,6 +51,22 @@ def _own_priority():
 
 
 @pytest.fixture(autouse=True, scope="session")
+def _no_waiting_for_the_disk(tmp_path_factory):
+    # a job syncs dozens of times, for milliseconds each; other file systems, systems and processes still do
+    device = tmp_path_factory.getbasetemp().stat().st_dev
+    real_sync = os.fsync
+
+    def sync(file):
+        if os.fstat(file if isinstance(file, int) else file.fileno()).st_dev != device:
+            real_sync(file)
+
+    with pytest.MonkeyPatch.context() as patch:
+        if sys.platform == "linux":
+            patch.setattr(os, "fsync", sync)
+        yield
+
+
+@pytest.fixture(autouse=True, scope="session")
 def _own_cache(tmp_path_factory):
     # what users have cached, or finished, is neither read nor written
     cache, state = tmp_path_factory.mktemp("cache"), tmp_path_factory.mktemp("state")

@@ -9,6 +9,7 @@ import shutil
 import subprocess
 import sys
 import textwrap
+from collections import defaultdict
 from pathlib import Path
 
 import click
@@ -144,18 +145,21 @@ def test_every_row_of_results_is_shown_by_a_page(monkeypatch):
     named = {match[2] for path in PAGES for match in tables.MARK.finditer(read(path))}
     every = {file.stem: tables.rows(file.stem) for file in tables.RESULTS.iterdir()}
 
-    def shown(kept):
-        monkeypatch.setattr(tables, "rows", kept.get)
+    readers = defaultdict(set)
+
+    def show(table, kept):
+        monkeypatch.setattr(tables, "rows", lambda name: readers[name].add(table) or kept.get(name))
         try:
-            return [tables.TABLES[name]() for name in sorted(named)]
+            return tables.TABLES[table]()
         except (KeyError, TypeError):  # a table cannot do without this row
             return None
 
-    whole = shown(every)
-    assert whole
+    whole = {table: show(table, every) for table in named}
+    assert whole and None not in whole.values()
     for name, rows in every.items():
         for number, row in enumerate(rows):
-            assert shown({**every, name: rows[:number] + rows[number + 1 :]}) != whole, f"{name}: {row}"
+            kept = {**every, name: rows[:number] + rows[number + 1 :]}
+            assert any(show(table, kept) != whole[table] for table in sorted(readers[name])), f"{name}: {row}"
 
 
 def test_every_metric_is_defined_on_the_page_and_nothing_else_is():

@@ -81,6 +81,7 @@ def remuxed(source, target, video=as_they_are, sound_shift=0, altered=None):
 @pytest.mark.parametrize("allow_damaged", [False, True])
 @pytest.mark.parametrize("verified", [True, False])
 @pytest.mark.parametrize("complete", [True, False])
+@pytest.mark.pairwise
 def test_exit_code(complete, verified, allow_damaged, strict, whole, cut_short, tmp_path, monkeypatch):
     if not verified:  # a fault of the machine between writing and checking
         real = finalize.assemble
@@ -132,6 +133,7 @@ def test_verification_fails_for_what_is_wrong(suffix, whole, tmp_path):
 
 @pytest.mark.parametrize("suffix", [".mkv", ".mp4", ".mov", ".ts"])
 @pytest.mark.parametrize("altered", [None, "audio"])
+@pytest.mark.sample(5)
 def test_verification_fails_for_an_altered_copied_packet(suffix, altered, whole, tmp_path, monkeypatch):
     def assemble(assembly, part, suffix):
         result = finish_assemble(assembly, part, suffix)

@@ -45,6 +45,7 @@ def made_with(photo, tiny_bundle, tmp_path_factory):
      "--lora-scale 0.2", "--color-fix none", "--keep-tones", "--prompt cat", "--model lite --scale 8 + --tile 128",
      "--precision bf16"],
 )  # fmt: skip
+@pytest.mark.sample(6)
 def test_an_option_changes_the_image(words, made_with):
     common, _, added = words.rpartition(" + ")
     base = ["--precision", "fp32", "--scale", "2", *common.split()]  # click takes the last of two

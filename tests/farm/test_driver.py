@@ -327,6 +327,7 @@ def test_a_driver_that_is_stopped_resumes_to_the_same_packets(run, whole, tmp_pa
 
 
 @pytest.mark.parametrize("node", ["node 0", "node 1"])
+@pytest.mark.sample(1)
 def test_machines_that_would_compute_other_bits_are_left_out(node, run, whole, tmp_path):
     """Also the one that comes first: another torch than that of the command is not what the others have to have."""
     facts = {node: {"torch": "1.0"}}

@@ -109,7 +109,7 @@ def test_the_gates_can_renew_the_samples_and_keep_the_detail_between_them(monkey
 
 
 @pytest.mark.parametrize("size", [(1, 1), (17, 23)])
-@pytest.mark.parametrize("engine", ["kernel", "vulkan"])
+@pytest.mark.parametrize("engine", ["kernel", pytest.param("vulkan", marks=pytest.mark.integration)])
 def test_engines_give_the_images_of_torch(model, engine, size, monkeypatch):
     if engine == "vulkan" and find_gpu() is None:
         pytest.skip("no Vulkan driver")

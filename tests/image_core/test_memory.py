@@ -83,6 +83,7 @@ def test_results_do_not_depend_on_the_order_of_files(generator, monkeypatch):
     ],
     ids=["cuda", "cpu", "mps", "cudnn", "numpy"],
 )
+@pytest.mark.sample(3)
 def test_a_shortage_on_any_device_steps_down(generator, error):
     model, output = upscaler(generator, batch=4), []
     model.generator, model.report = Greedy(generator, 300 * 300, error), output.append

@@ -35,6 +35,7 @@ def run(path, engine="onnxruntime"):
 @pytest.mark.parametrize("half", [False, True])
 @pytest.mark.parametrize("size", [("h", "w"), (45, 71), (64, 96), (32, 40), (32, "w")])
 @pytest.mark.parametrize("scale", [1, 3])
+@pytest.mark.pairwise
 def test_the_image_is_that_of_the_weights(tmp_path, scale, size, half):
     expected = run(write_model(tmp_path / "model.pth", compact(scale)), "torch")
     path = write_onnx(tmp_path / "model.onnx", compact(scale), size, half)

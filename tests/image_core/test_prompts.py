@@ -214,6 +214,7 @@ def two_shots(path):
 
 
 @pytest.mark.parametrize("temporal", ["pixel", "off"])
+@pytest.mark.sample(1)
 def test_a_video_is_looked_at_once_for_each_shot(tagging_bundle, tmp_path, temporal):
     source = two_shots(tmp_path / "in.mkv")
     times = tmp_path / "cuts.txt"

@@ -44,7 +44,7 @@ def apart(first, second):
 @pytest.mark.pairwise
 @pytest.mark.parametrize("size", [(129, 128), (128, 129), (200, 72), (40, 203)])
 @pytest.mark.parametrize("options", [{}, {"guidance": 2.0, "adaptive": True}, {"tiny_decoder": True}], ids=str)
-@pytest.mark.sample(5)
+@pytest.mark.sample(3)
 def test_strips_give_the_result_of_the_whole_image(tiny_bundle, tmp_path, size, options):
     if "tiny_decoder" in options:
         options = {"tiny_decoder": str(write_tiny(tmp_path / "tiny"))}

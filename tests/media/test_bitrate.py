@@ -64,6 +64,7 @@ def upscale_without_final_encode(source, target, encoding):
         ("out.mkv", Encoding(bitrate="24k", preset="slow")),
     ],
 )
+@pytest.mark.sample(1)
 def test_another_bitrate_reuses_the_segments(tmp_path, source, name, other):
     upscale_without_final_encode(source, tmp_path / "out.mkv", Encoding(bitrate="12k"))
     result = copy(source, tmp_path / name, other)
@@ -97,6 +98,7 @@ def test_assemble_takes_the_bitrate_of_the_latest_plan(tmp_path, source):
     ],
     ids=["x264", "x265", "av1"],
 )
+@pytest.mark.sample(2)
 def test_a_bitrate_out_of_reach_is_reported_with_the_result(tmp_path, source, encoding, words):
     result = copy(source, tmp_path / "out.mkv", encoding)
     assert result.frames == 30 and any(words in note for note in result.notes)

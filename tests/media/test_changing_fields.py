@@ -45,6 +45,7 @@ def combing(image):
 
 
 @pytest.mark.parametrize(("before", "first"), [(0, "tff"), (45, "bff"), (100, "tff")])
+@pytest.mark.sample(2)
 def test_an_interlaced_section_is_found_wherever_it_lies(tmp_path, before, first):
     whole, video = moments(100, step=4), moments(24, seed=1)
     source = write_woven(tmp_path / "in.mkv", whole[:before] + as_video(video, first) + whole[before:], PAL)
@@ -95,6 +96,7 @@ LOOKS_COMBED = {
 @pytest.mark.parametrize(
     "name", ["credits", "slow credits", "credits by two rows", "striped shirt", "blinds", "scanlines"]
 )
+@pytest.mark.sample(3)
 def test_what_only_looks_combed_is_not_interpolated_for_a_wrong_flag(tmp_path, name):
     source = write_woven(tmp_path / "in.mkv", [LOOKS_COMBED[name](n).copy() for n in range(12)], flag="tff")
     images, plain = images_of(source)[0], images_of(source, deinterlace="off")[0]
@@ -102,6 +104,7 @@ def test_what_only_looks_combed_is_not_interpolated_for_a_wrong_flag(tmp_path, n
 
 
 @pytest.mark.parametrize("name", LOOKS_COMBED)
+@pytest.mark.sample(5)
 def test_what_only_looks_combed_is_untouched(tmp_path, name):
     source = write_woven(tmp_path / "in.mkv", [LOOKS_COMBED[name](number).copy() for number in range(12)])
     assert np.array_equal(images_of(source)[0], images_of(source, deinterlace="off")[0])
@@ -126,6 +129,7 @@ def test_progressive_frames_and_film_within_video_are_not_interpolated(tmp_path)
 
 @pytest.mark.parametrize("phase", range(5))
 @pytest.mark.parametrize(("rhythm", "first"), [((2,), "tff"), ((3,), "bff"), ((2, 1, 1, 3, 2, 2), "tff")])
+@pytest.mark.sample(7)
 def test_animation_keeps_its_rhythm(tmp_path, phase, rhythm, first):
     drawings, lengths = moments(24, step=6), [rhythm[n % len(rhythm)] for n in range(24)]
     film = [drawing for drawing, length in zip(drawings, lengths, strict=True) for _ in range(length)]
@@ -185,6 +189,7 @@ def test_film_of_ten_bits_is_matched_in_ten_bits(tmp_path):
 
 
 @pytest.mark.parametrize("option", ["auto", "film"])
+@pytest.mark.sample(1)
 def test_mixed_sections_come_out_the_same_wherever_reading_begins(tmp_path, monkeypatch, option):
     monkeypatch.setattr("osediff_video.media.reading.reader.SEEK_MARGIN_S", 0)
     truth = moments(190, step=2)

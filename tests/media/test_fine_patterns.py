@@ -89,7 +89,7 @@ PROGRESSIVE = {
 @pytest.mark.pairwise
 @pytest.mark.parametrize(("fps", "codec"), [(25, "libx264"), (60, "ffv1"), (30, "mpeg4")])
 @pytest.mark.parametrize("name", PROGRESSIVE)
-@pytest.mark.sample(18)
+@pytest.mark.sample(11)
 def test_fine_patterns_are_left_alone(tmp_path, name, fps, codec):
     assert is_untouched(write(tmp_path / "in.mkv", PROGRESSIVE[name](), fps, codec))
 

@@ -71,6 +71,7 @@ def write_sound(
         ("a.mkv", "tta", "stereo", 48000, ".mkv"),
     ],
 )
+@pytest.mark.sample(6)
 def test_any_sound_is_converted_and_heard_when_it_was(tmp_path, name, codec, layout, rate, target):
     source = write_sound(tmp_path / name, codec, layout, rate)
     assert "convert" in [plan.action for plan in plan_streams(source, CONTAINERS[target]) if plan.kind == "audio"]

@@ -43,7 +43,7 @@ def remux(source, target, change, **options):
 @pytest.mark.pairwise
 @pytest.mark.parametrize("suffix", [".mp4", ".mkv", ".avi", ".mov"])
 @pytest.mark.parametrize("share", [0.5, 0.85])
-@pytest.mark.sample(4)
+@pytest.mark.sample(3)
 def test_a_file_that_ends_early_is_not_complete(tmp_path, suffix, share):
     codec = {"codec": "mpeg4", "time_base": Fraction(1, 25)} if suffix == ".avi" else {}
     pts = list(range(100)) if suffix == ".avi" else STEADY

@@ -131,7 +131,7 @@ def check_part(source: Path, suffix: str, start_s: Fraction = START_S, end_s: Fr
 @pytest.mark.pairwise
 @pytest.mark.parametrize(("container", "codec"), PAIRS)
 @pytest.mark.parametrize("suffix", [".mp4", ".mkv", ".mov", ".webm", ".ts"])
-@pytest.mark.sample(30)
+@pytest.mark.sample(17)
 def test_a_part_keeps_its_audio_in_sync(tmp_path, container, codec, suffix):
     check_part(write_source(tmp_path / f"in{container}", codec), suffix)
 

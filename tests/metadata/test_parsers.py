@@ -86,6 +86,7 @@ def test_the_tags_of_any_tiff_become_a_block_without_damage():
 
 
 @pytest.mark.parametrize("suffix", [".jpg", ".png", ".tif", ".webp"])
+@pytest.mark.integration
 def test_a_photograph_is_restored_whatever_its_metadata_holds(tmp_path, suffix):
     for block, xmp in zip(mutate(make_exif("<", 6), 60, end=900), mutate(XMP % 6, 60), strict=True):
         (tmp_path / "in.jpg").write_bytes(make_photo(exif=block, xmp=xmp))

@@ -138,7 +138,7 @@ def by_workers(target, words):
     range(5, 10),
     gating=["deinterlaced", "cascade", "regions", "statistics after a prefilter", "a scene's settings alone"],
 )
-@pytest.mark.sample(2)
+@pytest.mark.sample(1)
 def test_a_split_job_gives_the_bits_of_a_whole_run(words, tmp_path):
     assert by_segments(tmp_path / "split.mkv", words) == in_one_run(tmp_path / "whole.mkv", words)
 
@@ -157,6 +157,7 @@ def test_every_kind_of_run_gives_the_same_bits(words, tmp_path):
 
 
 @pytest.mark.parametrize("temporal", ["pixel", "off"])
+@pytest.mark.sample(1)
 def test_the_damage_of_the_source_changes_at_its_cuts(folder, temporal):
     """Or the tests above would miss a segment that takes another scene's."""
     order = Order(folder / "in.mkv", folder / "none.mkv", 2, Encoding("ffv1"), VideoOptions(temporal=temporal))

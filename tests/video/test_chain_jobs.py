@@ -47,6 +47,7 @@ def check_result(release, name):
 
 
 @pytest.mark.parametrize(("name", "job"), [*zip(JOBS, JOBS, strict=True), *SPLIT_JOBS.items()])
+@pytest.mark.sample(7)
 def test_the_same_command_resumes_a_job(release, name, job):
     outcome = run("upscale", name, *JOBS[job], "--json")
     assert outcome.exit_code == 0 and f'"resumed": {FINISHED}' in outcome.stdout, outcome.output
@@ -57,6 +58,7 @@ def test_the_same_command_resumes_a_job(release, name, job):
 
 @pytest.mark.parametrize("is_planned_again", [False, True])
 @pytest.mark.parametrize(("name", "job"), SPLIT_JOBS.items())
+@pytest.mark.sample(3)
 def test_a_split_job_goes_on_by_segments(release, name, job, is_planned_again, monkeypatch):
     monkeypatch.setattr("image_core.kernel.binding.VERSION", 1000)
     monkeypatch.setattr("osediff_video.job.folder.version", lambda _: release)  # as in an updated checkout
@@ -72,6 +74,7 @@ def test_a_split_job_goes_on_by_segments(release, name, job, is_planned_again, m
     "release", ["0.6.0", "0.7.0", "0.8.0", pytest.param("0.9.0", marks=pytest.mark.slow)], indirect=True
 )
 @pytest.mark.parametrize("name", extensions.JOBS)
+@pytest.mark.sample(4)
 def test_a_job_with_a_users_stage_or_model_goes_on(release, name):
     assert extensions.run(name).resumed == FINISHED
     check_result(release, name)

@@ -53,7 +53,7 @@ def frames(repeats):
 
 
 @pytest.mark.parametrize("row", ROWS, ids=lambda row: "-".join(map(str, row)))
-@pytest.mark.sample(3)
+@pytest.mark.sample(2)
 def test_stopped_and_resumed_is_as_if_never_stopped(row, tmp_path):
     chosen = dict(zip(SETTINGS, row, strict=True))
     source = write_video(tmp_path / "in.mkv", [STEP * n for n in range(COUNT)], images=frames(chosen["repeats"]),

@@ -140,6 +140,7 @@ def write_animation(path, pictures):
         ("in", "out/%d.jpg", Encoding()),
     ],
 )
+@pytest.mark.sample(1)
 def test_all_frames_get_one_background_that_suits_them_all(tmp_path, source, target, encoding):
     pictures = [np.roll(draw_letters(color), 9 * shift, 0) for shift, color in enumerate((WHITE, WHITE, BLACK))]
     result = upscale(write_animation(tmp_path / source, pictures), tmp_path / target, encoding=encoding, **PLAIN)

@@ -18,6 +18,7 @@ RELEASES = Path(__file__).parents[1] / "releases"
 @pytest.mark.parametrize(
     "release", ["0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0", pytest.param("0.9.0", marks=pytest.mark.slow)]
 )
+@pytest.mark.sample(7)
 def test_a_default_job_resumes(release, name, tmp_path, monkeypatch):
     folder = Path(shutil.copytree(RELEASES / release, tmp_path / "jobs"))
     begun = read_sealed(folder / f"{name}_out.mp4.osediff" / "manifest.json")

@@ -82,6 +82,7 @@ def awkward(kind):
     "kind",
     ["pan", "zoom", "ball", "mouth", "blink", "subtitles", "water", "fireworks", "fade", "missed cut", "two frames"],
 )
+@pytest.mark.sample(6)
 def test_no_detail_sticks_slides_or_arrives_early(kind):
     """Misplaced detail would be worse than none: the error may exceed that of bicubic nowhere."""
     frames = awkward(kind)

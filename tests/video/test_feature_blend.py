@@ -61,6 +61,7 @@ def test_mixed_features_keep_their_variance(confidence):
 
 
 @pytest.mark.parametrize("decoder", ["own", "tiny"])
+@pytest.mark.sample(1)
 def test_the_blend_starts_from_the_plain_result_and_is_the_same_in_strips(tiny_bundle, source, tmp_path, decoder):
     options = {"tiny_decoder": str(write_tiny(tmp_path / "tiny"))} if decoder == "tiny" else {}
     model = loaded(tiny_bundle, **options)

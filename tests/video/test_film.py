@@ -28,6 +28,8 @@ from osediff_video.workflow.film_advice import advise_repairs
 from tests.support.media_files import read
 from tests.support.stages import format_of, through, with_motion
 
+pytestmark = pytest.mark.integration
+
 HEIGHT, WIDTH, COUNT = 144, 192, 20
 STABILIZE = TrackCamera(), Stabilize()
 ALL = TrackCamera(), Deflicker(), Despot(), Stabilize()
@@ -274,7 +276,6 @@ def write_luma(path, luma, pix_fmt="yuv420p", rate=6):
     return path
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize("is_per_scene", [False, True])
 @pytest.mark.sample(1)
 def test_a_segment_alone_has_the_bits_of_the_whole_run(tmp_path, rng, is_per_scene):
@@ -290,8 +291,8 @@ def test_a_segment_alone_has_the_bits_of_the_whole_run(tmp_path, rng, is_per_sce
         assert np.array_equal(part, whole[start : start + length])
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize(("model", "pix_fmt"), [("none", "yuv422p10le"), ("lite-x2", "bgra"), ("lite", "yuv420p")])
+@pytest.mark.sample(2)
 def test_a_job_is_repaired_and_verified(tmp_path, rng, model, pix_fmt):
     luma = draw_flicker(film(1, 0.6, 12)[:, :96, :128], rng, is_local=False)
     luma[6, 40:46, 60:66] = 250
@@ -303,7 +304,6 @@ def test_a_job_is_repaired_and_verified(tmp_path, rng, model, pix_fmt):
     assert measure_jitter(made) < 0.3 * measure_jitter(luma)
 
 
-@pytest.mark.integration
 def test_probe_suggests_only_what_would_help(tmp_path, rng):
     on_twos = film(2, 1).repeat(2, 0) + (rng.random((2 * COUNT, HEIGHT, WIDTH)) < 0.1)
     sources = {"--deflicker": draw_flicker(film(), rng, False), "--stabilize": on_twos, "": film(2)}

@@ -21,6 +21,8 @@ from osediff_video.types import Frame
 from tests.support.motion import pan, scene
 from tests.video.test_film import STABILIZE, draw_wall, film, make_frames, read_luma, repair, run_stages, subtract
 
+pytestmark = pytest.mark.integration
+
 SIZE = 144, 192
 
 
@@ -64,6 +66,7 @@ def test_a_subtitle_begins_no_scene():
 
 @pytest.mark.parametrize("rate", [25, 60])
 @pytest.mark.parametrize("kind", ["pulse", "dips"])
+@pytest.mark.sample(3)
 def test_recurring_changes_of_light_go(rate, kind):
     numbers = np.arange(rate * 3 // 2)
     gains = {"pulse": 1 + 0.1 * np.sin(4 * np.pi * numbers / rate), "dips": np.where(numbers % 5, 1, 0.7)}[kind]
@@ -146,7 +149,6 @@ def test_the_grey_noisy_bars_of_a_tape_stay():
     assert measure_jitter(result[:, 20:-20]) < 0.2 * measure_jitter(source[:, 20:-20])
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize(("rate", "name"), [(16, "60i"), (NTSC * 3 / 10, "60i"), (18, "50i"), (18, "60p")])
 def test_slow_film_keeps_its_pictures_and_their_timing(tmp_path, rate, name):
     carrier = CARRIERS[name]
@@ -158,9 +160,9 @@ def test_slow_film_keeps_its_pictures_and_their_timing(tmp_path, rate, name):
     assert repeats[1:] == [early == late for early, late in pairwise(shown)]
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize("option", ["stabilize", "despot", "deflicker"])
 @pytest.mark.sample(1)
+@pytest.mark.slow
 def test_a_repair_does_as_well_in_every_video_format(tmp_path, option):
     shares = measure_rates(scene(0), SIZE, option, tmp_path / "in.mkv")
     assert max(shares.values()) - min(shares.values()) <= 0.15 and max(shares.values()) < 0.4, shares

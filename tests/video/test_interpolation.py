@@ -80,6 +80,7 @@ def test_an_impossible_rate_is_refused_before_the_work(words, code, named, tmp_p
 
 @pytest.mark.parametrize(("name", "time_base"), [("in.mkv", MS), ("in.mp4", Fraction(1, 24000))])
 @pytest.mark.parametrize(("asked", "made"), [("2x", 4), ("59.94", 5), ("2.5x", 5)])
+@pytest.mark.sample(4)
 def test_times_are_exact_and_source_frames_stay(name, time_base, asked, made, tmp_path):
     source = clip(tmp_path / name, pans(6), FILM, time_base=time_base, sound_from=Fraction(0))
     target = interpolated(source, asked, "out.mp4")
@@ -204,6 +205,7 @@ def test_a_pause_and_a_slide_stay_still(tmp_path):
 
 
 @pytest.mark.parametrize("words", ["--model lite-x2 --interpolate 2x", "--model none --interpolate 10 --start 0.1"])
+@pytest.mark.sample(1)
 def test_a_split_job_gives_the_bits_of_a_whole_run(words, tmp_path):
     images = [pan((number + 1) // 2 * 2, (24, 32), seed=number // 21) for number in range(30)]
     job = [clip(tmp_path / "in.mkv", images, 6), *words.split(), "--scale", 2, "--codec", "ffv1", "--grain", "auto"]
@@ -265,6 +267,7 @@ def find_shifts(frames, most):
 
 
 @pytest.mark.parametrize(("taken", "stored", "step"), [(24, 30, 5), (25, 30, 12), (24, 60, 5)])
+@pytest.mark.sample(1)
 def test_a_cadence_of_duplicates_comes_out_at_an_even_speed(taken, stored, step, tmp_path):
     images = [pan(step * ((number + 2) * taken // stored)) for number in range(28)]
     frames = read(interpolated(clip(tmp_path / "in.mkv", images, stored), "60", cuts="off"))

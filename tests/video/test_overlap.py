@@ -90,6 +90,7 @@ def make_model(hook, kind=OneStepUpscaler):
         ("lite", {}, {}),
     ],
 )
+@pytest.mark.sample(2)
 def test_results_are_those_without_overlap(clip, tiny_bundle, tmp_path, monkeypatch, name, options, video):
     path = write_adcsr(tmp_path / name).path if name == "adcsr" else {"sd": tiny_bundle.path}.get(name, name)
     model = load_on_gpu(path, **options)

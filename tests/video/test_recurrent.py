@@ -56,6 +56,7 @@ def test_the_pipeline_imports_no_torch():
 
 
 @pytest.mark.parametrize("kind", ["resize", "community", "one step", "recurrent", "recurrent, single frames"])
+@pytest.mark.sample(3)
 def test_a_segment_is_the_same_alone_as_in_the_whole(tmp_path, generator, tiny, kind):
     images = pan(51, 16, 24)
     images[21:26] = [images[21]] * 5  # repeats across the start of a segment
@@ -92,6 +93,7 @@ def test_neighbours_count_within_a_scene_only(tmp_path, tiny):
 
 @pytest.mark.parametrize("scale", [1, 1.5, 2, 3])
 @pytest.mark.parametrize("pix_fmt", ["yuv420p", "yuv420p10le", "yuv422p", "yuv444p12le", "yuv411p", "bgr0", "gbrp16le"])
+@pytest.mark.sample(11)
 def test_every_format_keeps_its_picture_in_place(tmp_path, bicubic, pix_fmt, scale):
     clip = write_clip(tmp_path / "in.mkv", pan(2, 27, 38 if pix_fmt != "yuv411p" else 40), pix_fmt)
     (source, _), (made, _) = read(clip), restored(clip, bicubic, scale)

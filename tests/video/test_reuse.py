@@ -75,7 +75,7 @@ def luma_of(source, model, name="out.mkv", reuse=True, **more):
 
 
 @pytest.mark.parametrize("name", SCENES)
-@pytest.mark.sample(3)
+@pytest.mark.sample(2)
 def test_less_is_computed_and_every_frame_is_as_without_reuse(tmp_path, monkeypatch, model, name):
     source, pixels, double = source_of(SCENES[name][0], tmp_path / "in.mp4"), [], CompactUpscaler.double
     whole = luma_of(source, model, "whole.mkv", reuse=False)

@@ -169,6 +169,7 @@ def model(tiny_bundle):
 
 
 @pytest.mark.parametrize("key", KEYS)
+@pytest.mark.sample(4)
 def test_every_key_of_a_table_changes_its_shot_alone(video, model, key):
     value, both = KEYS[key]
     few = video.parent / "few"

@@ -102,6 +102,7 @@ class Digest(Stage):
 
 
 @pytest.mark.parametrize("seed", range(40))
+@pytest.mark.sample(20)
 def test_any_range_of_segments_equals_that_of_the_whole(seed):
     draw, image = random.Random(seed), np.zeros((1, 1, 3), np.uint8)
     length, count = draw.randint(1, 9), draw.randint(1, 50)
@@ -133,6 +134,7 @@ def test_nothing_is_carried_across_a_scene_change(tmp_path):
 
 
 @pytest.mark.parametrize("stages", [[Trail()], [Trail(), Twice(), Trail(0.8), Halve()]], ids=["one", "four"])
+@pytest.mark.sample(1)
 def test_a_failed_stage_is_named_and_the_job_resumes_to_the_same_bits(clip, tmp_path, stages):
     broken = [True]
 

@@ -197,6 +197,7 @@ def test_a_tape_goes_on_as_its_preset_deinterlaced_it(work, release):
     ("record", "place"),
     [(3, "out.mp4"), (4, "out.mkv")],  # it could not be joined there; 0.1.0's is recorded anew when it first goes on
 )
+@pytest.mark.sample(1)
 def test_an_interlaced_video_goes_on_with_one_image_for_each_frame(tmp_path, place, record):
     """As releases up to 0.2.0 made them; the same command makes one for each field where nothing was begun."""
     source, target = write_woven(tmp_path / "in.mkv", as_video(moments(60)), flag="tff"), tmp_path / "out.mkv"

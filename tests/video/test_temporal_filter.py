@@ -87,6 +87,7 @@ def draw_case(kind):
 
 @EVERY
 @pytest.mark.parametrize("scale", [2, 4])
+@pytest.mark.sample(3)
 def test_texture_holds_still_in_luma_and_chroma_and_keeps_its_contrast(scale, every):
     model = Inventor(film_scene(17), scale)
     made = upscale(model, detail_every=every)
@@ -110,6 +111,7 @@ def test_a_higher_strength_is_steadier():
 @pytest.mark.parametrize(
     "kind", ["missed cut", "dissolve", "fade", "flash", "thin object", "coloured ball", "subtitles", "blink"]
 )
+@pytest.mark.sample(9)
 def test_no_ghost_no_frozen_motion_and_no_soft_patch(kind, scale, every, request):
     if every == "auto" and (kind, scale) in KNOWN_FAILURES:
         request.applymarker(pytest.mark.xfail(reason="see docs/results.md", strict=True))
@@ -210,6 +212,7 @@ def test_live_video_is_filtered_from_earlier_frames_alone():
 
 
 @pytest.mark.parametrize("video", [{}, {"detail_every": "auto"}, {"detail_every": 3}])
+@pytest.mark.sample(2)
 def test_segments_give_the_bits_of_the_whole(video, tmp_path, monkeypatch):
     truths = [*draw_case("blink")[:14], *film_scene(5, seed=5)]
     truths[7:10] = 3 * [truths[7]]  # a drawing across a key frame

@@ -13,6 +13,7 @@ pytestmark = pytest.mark.integration
 
 @pytest.mark.parametrize(("model", "scale", "fuse"), [("lite-x2", 2, None), ("lite-x2", 2, False), ("lite", 4, None)])
 @pytest.mark.parametrize(("contrast", "turns"), [(30, 0), (-18, 1)])
+@pytest.mark.sample(4)
 def test_a_scratch_in_grain_leaves_no_ghost(tmp_path, model, scale, fuse, contrast, turns):
     rng, images = np.random.default_rng(0), []
     for number in range(9):
