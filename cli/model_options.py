@@ -27,8 +27,8 @@ device_options = together([
     option(MODEL, "--device", default="auto", show_default=True, help="Hardware: cpu, cuda, cuda:1, mps or xpu."),
     option(
         MODEL, "--precision", type=click.Choice(PRECISIONS), default="auto", show_default=True,
-        help="Arithmetic precision. auto is fp16 on a GPU that is fast at it, int16 or bf16 where the CPU and the "
-        "model support it, else fp32; mixed runs the autoencoder in bf16 and the UNet in fp32.",
+        help="Arithmetic precision. auto is fp16 on a GPU that is fast at it, int16 or bf16 where the device and the "
+        "model suit it, else fp32; mixed runs the autoencoder in bf16 and the UNet in fp32.",
     ),
     option(
         LOADING, "--engine", type=click.Choice(ENGINES), default="auto", show_default=True,

@@ -50,7 +50,8 @@ def plan_tv_limits(encoding: Encoding, codec: str, width: int, height: int, rate
     cap = round(RATE_SHARE * bitrate)
     if setting := find_conflict(encoding, codec, cap):
         return TvLimits({}, (f"with {setting}, --tv cannot keep to {cap / 1e6:g} Mbit/s, so a TV may stall",))
-    options |= {"maxrate": str(cap), "bufsize": str(round(BUFFER_S * bitrate))}
+    maxrate = read_bits(encoding.options.get("maxrate", str(cap)))
+    options |= {"maxrate": str(maxrate), "bufsize": str(min(maxrate, round(BUFFER_S * bitrate)))}
     return TvLimits({name: value for name, value in options.items() if name not in encoding.options})
 
 
@@ -65,7 +66,7 @@ def find_h264_bitrate(level: str | None) -> int:
 
 def find_hevc_bitrate(pixels: int, rate: Fraction) -> int:
     """Return the bits a second of the level that x265 will choose."""
-    speed = pixels * max(rate, 60)  # each level's largest frame plays at 60 fps
+    speed = pixels * max(float(rate), 60)  # each level's largest frame plays at 60 fps
     return 10**6 * next((mbit for most, mbit in HEVC_MBIT.items() if speed <= most), MOST_MBIT)
 
 

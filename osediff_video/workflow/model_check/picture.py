@@ -6,6 +6,7 @@ wide because the large models were trained at that size.
 
 import io
 from pathlib import Path
+from typing import cast
 
 import numpy as np
 from PIL import Image
@@ -24,7 +25,7 @@ def read_original() -> ImageArray:
 
 def pan_image(image: ImageArray, count: int) -> list[ImageArray]:
     """Return frames in which the image moves to the left, so that a frame in the wrong place fails."""
-    wide = np.pad(image, ((0, 0), (0, PAN_PX * count), (0, 0)), "reflect")
+    wide = cast(ImageArray, np.pad(image, ((0, 0), (0, PAN_PX * count), (0, 0)), "reflect"))
     return [wide[:, left : left + image.shape[1]].copy() for left in range(0, PAN_PX * count, PAN_PX)]
 
 
