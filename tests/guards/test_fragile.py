@@ -27,6 +27,7 @@ def doubled(folder, greys, controls):
 
 @pytest.mark.parametrize("speed", [0, 1])
 @pytest.mark.parametrize("controls", [Controls(), Controls(0.3, 0, 0.7, 0.4)], ids=["clean", "restoration"])
+@pytest.mark.sample(3)
 def test_a_checkerboard_gets_no_stripes_colours_or_ghosts(tmp_path, controls, speed):
     greys = np.random.default_rng(0).normal(110, 0.5, (40, SIDE, SIDE))  # equal frames would only be repeated
     for time, grey in enumerate(greys):

@@ -59,6 +59,7 @@ def awkward(kind):
 @pytest.mark.parametrize(
     "kind", ["pan", "fade", "flash", "missed scene change", "duplicates", "subtitle", "letterbox", "one frame"]
 )
+@pytest.mark.sample(17)
 def test_no_frame_is_worse_than_lanczos(tmp_path, model, kind):
     assert gains_db(tmp_path, awkward(kind), model, cuts="off").min() > 0
 
@@ -82,6 +83,7 @@ def test_neighbours_add_detail_in_a_sharp_pan(tmp_path, model):
 
 
 @pytest.mark.parametrize("count", [40, pytest.param(500, marks=pytest.mark.slow)])
+@pytest.mark.sample(3)
 def test_a_still_shot_does_not_drift(tmp_path, model, count, below):
     """With a little noise: equal frames would only be repeated."""
     noise = np.random.default_rng(0).normal(0, 1.5, (count, HEIGHT, WIDTH, 1))

@@ -96,6 +96,7 @@ def test_what_a_library_in_c_says_is_kept_from_the_terminal_if_there_is_one(capf
 
 
 @pytest.mark.integration
+@pytest.mark.slow
 def test_one_graph_serves_all_controls_with_one_upload_and_one_download(driver, monkeypatch):
     calls = Counter()
     for owner, name in ((driver.Net, "load_model"), (driver.Extractor, "input"), (driver.Extractor, "extract")):

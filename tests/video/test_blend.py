@@ -64,6 +64,7 @@ def test_a_flash_gets_nothing_of_the_darker_frames(flash, blend):
 
 @pytest.mark.integration
 @pytest.mark.parametrize("depth", [np.uint8, np.uint16])
+@pytest.mark.sample(1)
 def test_the_still_blend_keeps_a_background_that_the_model_makes_shimmer(depth):
     unit, draw = np.iinfo(depth).max // 255, np.random.default_rng(0)
     images = [np.hstack([view(scene(6), 0, 0), moving]).astype(depth) * unit for moving in pan(5, 24, step=(1, 0.4))[0]]

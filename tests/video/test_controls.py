@@ -80,6 +80,7 @@ def test_all_at_zero_is_the_network_for_clean_sources(model, clip, tmp_path):
 
 @pytest.mark.integration
 @pytest.mark.parametrize("video", [{}, {"fuse": False}], ids=str)
+@pytest.mark.sample(1)
 def test_auto_holds_for_a_steady_scene_and_changes_only_for_one_that_is_unlike_the_video(model, clip, video):
     said = []
     found = [frame.damage.denoise for frame in frames_of(clip, by_brightness(model, said.append), **video)]

@@ -165,6 +165,7 @@ def test_a_long_video_is_sampled_for_its_background(tmp_path, monkeypatch):
 
 @pytest.mark.integration
 @pytest.mark.parametrize(("color", "bitrate"), [(PQ, None), (HLG, "2M")])
+@pytest.mark.sample(1)
 def test_hdr_video_is_tone_mapped_for_eight_bits(tmp_path, color, bitrate):
     image = np.uint16(cv2.GaussianBlur(draw_photograph(), (0, 0), 3) * 170.0)
     (tmp_path / "in").mkdir()

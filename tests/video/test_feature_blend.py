@@ -77,6 +77,7 @@ def test_uncertainty_maps_change_no_frame(tiny_bundle, source, tmp_path):
 
 
 @pytest.mark.parametrize("temporal", ["pixel", "latent"])
+@pytest.mark.sample(1)
 def test_memory_that_runs_out_within_a_scene_changes_no_frame(tiny_bundle, tmp_path, temporal):
     wide = [np.tile(image[:20, :68], (1, 2, 1)) for image in pan(5, 4, noise=3)[1]]
     source, said, seen = lossless_video(tmp_path / "in.mkv", wide), [], []

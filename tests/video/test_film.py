@@ -277,7 +277,7 @@ def write_luma(path, luma, pix_fmt="yuv420p", rate=6):
 
 
 @pytest.mark.parametrize("is_per_scene", [False, True])
-@pytest.mark.sample(1)
+@pytest.mark.slow
 def test_a_segment_alone_has_the_bits_of_the_whole_run(tmp_path, rng, is_per_scene):
     luma = spoil(film(1, 0.5, 130)[:, :64, :96], rng).repeat(rng.choice([1, 1, 1, 2, 3, 5], 130), 0)
     (shots := tmp_path / "shots.toml").write_text("[[shot]]\nstart = 2\ndespot = true\nstabilize = true")

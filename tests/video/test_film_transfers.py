@@ -161,7 +161,6 @@ def test_slow_film_keeps_its_pictures_and_their_timing(tmp_path, rate, name):
 
 
 @pytest.mark.parametrize("option", ["stabilize", "despot", "deflicker"])
-@pytest.mark.sample(1)
 @pytest.mark.slow
 def test_a_repair_does_as_well_in_every_video_format(tmp_path, option):
     shares = measure_rates(scene(0), SIZE, option, tmp_path / "in.mkv")

@@ -229,6 +229,7 @@ LONG, RATE = [2048 * n for n in range(140)], Fraction(25, 4)
 """Segments of 25 frames."""
 
 
+@pytest.mark.slow
 def test_a_long_video_is_resumed_near_the_place_and_not_from_its_start(tmp_path):
     source = write_video(tmp_path / "in.mp4", LONG, options={"g": "12", "bf": "2"})
     target, whole = tmp_path / "out.mkv", tmp_path / "whole.mkv"

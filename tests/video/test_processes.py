@@ -80,7 +80,8 @@ def test_memory_and_the_user_limit_the_processes(source, monkeypatch):
 @pytest.mark.parametrize(
     ("scale", "video"),
     [
-        (4, VideoOptions()),
+        (2, VideoOptions()),
+        pytest.param(4, VideoOptions(), marks=pytest.mark.slow),
         pytest.param(2, VideoOptions(start_s=1, stabilize=True, interpolate="8"), marks=pytest.mark.slow),
     ],
 )

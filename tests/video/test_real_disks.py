@@ -230,7 +230,7 @@ def sweep(folder, *options):
     assert done.stdout.count("calls of") >= 4
 
 
-@pytest.mark.integration
+@pytest.mark.slow
 def test_a_sample_of_io_faults_loses_nothing(tmp_path):
     sweep(tmp_path, "--sample", "1")
 

@@ -223,8 +223,8 @@ def test_a_spliced_reel_has_one_correction_in_each_scene(spliced):
 
 @pytest.mark.integration
 @pytest.mark.usefixtures("spliced")
-@pytest.mark.parametrize("run", [by_segments, killed_and_resumed, pytest.param(by_workers, marks=pytest.mark.slow)])
-@pytest.mark.sample(1)
+@pytest.mark.parametrize("run", [by_segments, killed_and_resumed, by_workers])
+@pytest.mark.slow
 def test_every_kind_of_run_gives_the_same_bits(run, tmp_path):
     words = ["--restore-color", "--dedot", "--chroma-shift", "-1.5,1"]
     assert run(tmp_path / "parts.mkv", words) == in_one_run(tmp_path / "whole.mkv", words)

@@ -59,6 +59,7 @@ def go_on(folder, model=None, encoding=LOSSLESS, **options):
 
 
 @pytest.mark.parametrize(("release", "strength"), [("0.1.0", 0.6), *((f"0.{minor}.0", 0.7) for minor in range(2, 10))])
+@pytest.mark.sample(5)
 def test_unfinished_work_of_a_release_goes_on_as_it_was_begun(work, release, strength):
     folder = work(release)
     result = go_on(folder)
@@ -182,6 +183,7 @@ def test_a_younger_option_that_is_asked_for_is_not_finished_by_0_2_0():
 
 
 @pytest.mark.parametrize("release", ["0.1.0", "0.2.0"])
+@pytest.mark.sample(1)
 def test_a_tape_goes_on_as_its_preset_deinterlaced_it(work, release):
     """The presets for tapes and discs said "on" then and say "auto" now, which makes other images."""
     folder = work(release)
