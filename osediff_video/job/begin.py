@@ -17,7 +17,7 @@ from osediff_video.parsing import AUTO_ASPECT
 from osediff_video.plan import VideoPlan, plan_video
 from osediff_video.sources.animation import is_animation
 from osediff_video.sources.kept_names import resolve_frame_names
-from osediff_video.suffixes import split_pattern
+from osediff_video.suffixes import job_folder, split_pattern
 from osediff_video.target import check_not_in_use, check_target, check_video_name
 
 
@@ -66,7 +66,8 @@ def as_released(order: Order, finished: Finished | None = None) -> Order:
         options = replace(options, auto_size=options.auto_size and not options.from_preset)
     if record and "aspect" not in settings and options.from_preset and options.aspect == AUTO_ASPECT:
         options = replace(options, aspect=None)  # up to 0.5.0 no preset assumed one
-    return replace(order, options=options, began_unrotated=bool(settings.get("keep_rotation")))
+    is_own = finished is not None or job_folder(split_pattern(order.target)[0]).exists()  # not of another container
+    return replace(order, options=options, began_unrotated=is_own and bool(settings.get("keep_rotation")))
 
 
 def read_unfinished(target: Path) -> dict[str, Any]:
