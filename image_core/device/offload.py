@@ -51,7 +51,7 @@ class WeightStore:
         if not moved:
             return
         for part in moved:  # all leave first, to make room
-            part.module.to(IN_FILE)
+            drop_weights(part.module)
             part.home = IN_FILE
         empty_cache(self.device)
         trim_heap()
@@ -63,7 +63,7 @@ class WeightStore:
         try:
             part.read(home)
         except BaseException:
-            part.module.to(IN_FILE)  # what was read of it
+            drop_weights(part.module)  # what was read of it
             raise
         part.home = home
 
@@ -90,11 +90,19 @@ class WeightStore:
         started = time.monotonic()
         with ExitStack() as stack:
             if part.home == IN_FILE:
-                stack.callback(module.to, IN_FILE)
+                stack.callback(drop_weights, module)
                 part.read(self.device)
             stack.enter_context(place_weights(module, torch.device(self.device), dtype))
             self.copying_s += time.monotonic() - started
             yield
+
+
+def drop_weights(module: nn.Module) -> None:
+    """Free a module's weights, and keep their shapes."""
+    for layer in module.modules():
+        for name, weight in list(layer.named_parameters(recurse=False)):
+            shape = torch.empty(weight.shape, dtype=weight.dtype, device=IN_FILE)
+            layer._parameters[name] = nn.Parameter(shape, requires_grad=False)
 
 
 @contextmanager

@@ -5,7 +5,6 @@ import math
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from functools import partial
-from typing import Self
 
 import numpy as np
 
@@ -106,15 +105,13 @@ class ClipUpscaler(Upscaler):
     generative = True
     reads_clips = True
     planner: ClipPlanner
+    overflowed: set[str]
+    """The networks that have changed to float32, if the model does that. Each video gives it an empty set."""
 
     @property
     def copying_s(self) -> float:
         """Return the time spent so far on moving weights, which does not grow with the size of a clip."""
         return 0.0
-
-    def for_job(self) -> Self:
-        """Return the same model, without what it has learned from other sources."""
-        return copy.copy(self)
 
     def restore_clip(self, clip: Clip, workload: Workload) -> Values:
         """Return one array of latents: one for the first frame, then one for each `frames_per_latent` frames."""

@@ -3,7 +3,7 @@
 from collections.abc import Callable, Iterable
 from contextlib import AbstractContextManager, suppress
 from functools import partial
-from typing import Self, cast
+from typing import cast
 
 import numpy as np
 import torch
@@ -36,7 +36,7 @@ DECODING = (0.72, 1.0)
 
 
 class SeedVR2Upscaler(ClipUpscaler):
-    """Raises CheckpointError or OutOfMemoryError. overflowed: the networks that have changed to float32."""
+    """Raises CheckpointError or OutOfMemoryError."""
 
     def __init__(self, spec: LoadSpec) -> None:
         bundle = spec.bundle
@@ -46,7 +46,7 @@ class SeedVR2Upscaler(ClipUpscaler):
         self.weights = WeightStore(self.model.parts, spec.device)
         transformer, autoencoder = (getattr(torch, name) for name in (spec.dtype, spec.autoencoder_dtype))
         self.dtypes: dict[str, torch.dtype] = {"transformer": transformer, "autoencoder": autoencoder}
-        self.overflowed: set[str] = set()
+        self.overflowed = set()
         widths = self.model.transformer.config.width, self.model.autoencoder.widths[0]
         planner = SeedVR2Planner(spec.device, *widths, (transformer.itemsize, autoencoder.itemsize))
         super().__init__(spec.options, planner, bundle.config.name, spec.identity(weights_digest(bundle)), spec.report)
@@ -56,11 +56,6 @@ class SeedVR2Upscaler(ClipUpscaler):
     @property
     def copying_s(self) -> float:
         return self.weights.copying_s
-
-    def for_job(self) -> Self:
-        model = super().for_job()
-        model.overflowed = set()
-        return model
 
     @torch.inference_mode()
     def restore_clip(self, clip: Clip, workload: Workload) -> Values:

@@ -101,7 +101,7 @@ class Clips(Stage):
         self.source = source
         self.size = size
         model = cast(ClipUpscaler, scenes.usual.upscaler)
-        self.model = model.for_job()
+        self.overflowed: set[str] = set()
         grid = plan_grid(model, model.scheduler.workload_for(*size), scenes.usual.options)
         self.step = grid.step
         self.faded = grid.faded
@@ -180,7 +180,7 @@ class Clips(Stage):
         return section.frames[0].index % self.step if section.continues else 0
 
     def get_model(self, section: Section) -> ClipUpscaler:
-        model = copy.copy(self.model)
-        model.options = self.scenes.at(section.frames[0]).upscaler.options
+        model = cast(ClipUpscaler, copy.copy(self.scenes.at(section.frames[0]).upscaler))
+        model.overflowed = self.overflowed
         model.progress = lambda _: raise_if_stopped()  # a clip can take minutes
         return model

@@ -93,6 +93,7 @@ def test_a_base_at_hand_is_not_downloaded_again(hub, models, tmp_path):
     assert read_bundle(models / "pisa-sr").config.files == read_bundle(tmp_path / "imported").config.files
 
 
+@pytest.mark.slow
 def test_a_base_stays_in_the_downloads_while_no_installed_model_holds_it(hub, models, tmp_path):
     pull("sd21", tmp_path / "elsewhere")
     hub.seen.clear()

@@ -24,9 +24,11 @@ from image_core.upscalers.by_name import load_upscaler
 from image_core.upscalers.clips import Clip
 from image_core.upscalers.seedvr2 import SeedVR2Upscaler
 from image_core.upscalers.seedvr2_planner import SeedVR2Planner, list_tiles
-from osediff_video import Encoding, VideoOptions, upscale
+from osediff_video import Encoding, Format, Frame, VideoOptions, upscale
 from osediff_video.job.folder import job_folder
 from osediff_video.job.resume import backend_in
+from osediff_video.shots.overrides import SceneOverrides
+from osediff_video.stages.clips import Clips
 from osediff_video.workflow.model_check.run import check_model
 from tests.support.media_files import read, sample_image, write_video
 from tests.support.published_files import redirect_downloads
@@ -233,8 +235,10 @@ def test_an_overflow_is_remembered_for_one_job(bundle, name):
     layer.register_forward_hook(overflow)
     always = False
     upscaler([IMAGE, IMAGE])
-    upscaler.for_job()([IMAGE])
-    assert halves == [True, False, False, True, False]
+    scenes = [Frame(IMAGE, index, 1, cut=True, index=index) for index in range(2)]
+    source = Format(9, 17, 8, Fraction(25), Fraction(1, 25))
+    list(Clips(SceneOverrides((), VideoOptions(), upscaler), source, source.size).run(iter(scenes)))
+    assert halves == [True, False, False] * 2
     assert sum(f"the {name} continues in float32" in line for line in said) == 2
     always = True
     with pytest.raises(NotFiniteError):

@@ -28,8 +28,10 @@ from PIL import Image  # noqa: E402
 
 from cli.main import cli  # noqa: E402
 from image_core import OSEDiffPipeline  # noqa: E402
+from image_core.device.offload import Room  # noqa: E402
 from image_core.generator import Generator  # noqa: E402
 from image_core.models.catalogue import EMBEDDED  # noqa: E402
+from image_core.upscalers.seedvr2_planner import SeedVR2Planner  # noqa: E402
 from osediff_video import missing_segments  # noqa: E402
 from tests.support.community_models import compact, write_model  # noqa: E402
 from tests.support.media_files import read  # noqa: E402
@@ -250,6 +252,8 @@ def compare_one_step_models() -> dict[str, object]:
         results[f"video {words[0]}"] = differing(*(video(["--model", *words], device) for device in ("cpu", KIND)))
     words = ["--model", write_seedvr2(Path(f"seedvr2-{KIND}")).path.name, "--scale", "1"]
     results["image seedvr2"] = differing(*(image(words, device) for device in ("cpu", KIND)))
+    with patch.object(SeedVR2Planner, "find_room_for_weights", lambda *_: Room(4 << 20, 4 << 20)):
+        results["image seedvr2 offloaded"] = differing(*(image(words, device) for device in ("cpu", KIND)))
     for name in ("lite", "tiny", adcsr, pisa_sr):
         pipe = OSEDiffPipeline.from_pretrained(name)
         outputs = (pipe.to(device)(Image.open("in.png"), strength=0.5).images[0] for device in ("cpu", KIND))

@@ -1,5 +1,6 @@
 """Estimate the time and the size of a result. `benchmarks.estimates` compares them with real jobs."""
 
+import copy
 import math
 import time
 from collections.abc import Callable
@@ -118,7 +119,8 @@ class Estimator:
         """Time a small clip with so many latents after its first frame. Moving the weights is counted apart."""
         key = model.identity, latents
         if key not in self.clip_costs:
-            model = model.for_job()
+            model = copy.copy(model)
+            model.overflowed = set()  # the trial's noise says nothing about the job
             model.report = lambda _: None
             side = CLIP_TRIAL_PX if model.is_on_gpu else CPU_CLIP_TRIAL_PX
             count = 1 + latents * model.planner.frames_per_latent
