@@ -126,7 +126,9 @@ def probe_videos(tasks: list[Task], settings: ProbeSettings) -> None:
 
     def probe_one(task: Task) -> None:
         if not settings.as_json:
-            write(f"{task.source}:" if task is tasks[0] else f"\n{task.source}:")
+            if task is not tasks[0]:
+                write("")
+            write(f"{task.source}:")
         probe_video(task, settings, indent=None)
 
     failed = 0
