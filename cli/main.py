@@ -44,6 +44,7 @@ SECTIONS = {
     "Clusters and training": {
         "plan": "Split a job for several machines; for a dry run, see probe.",
         "assemble": "Join the segments of a split job.",
+        "finetune": "Adapt a model to your own images or videos.",
         "train": "Train a model from a recipe.",
     },
 }

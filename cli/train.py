@@ -2,8 +2,8 @@
 
 import logging
 import os
-from collections.abc import Callable, Sequence
-from contextlib import nullcontext
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager, nullcontext
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -12,6 +12,7 @@ import click
 from cli.activity import clear_activity, showing_activity
 from cli.help import OUTPUT, command, option
 from cli.printing import say, write
+from cli.units import clock
 
 if TYPE_CHECKING:
     from train.runs import Run
@@ -91,6 +92,7 @@ def train(
     is_first = os.environ.get("RANK", "0") == "0"  # accelerate would tell too, but takes seconds to import
     showing = showing_activity("loading torch") if is_first else nullcontext(lambda _: None)
     activity: Callable[[str], None] = click.get_current_context().with_resource(showing)
+    click.get_current_context().with_resource(stopping_with_advice())
     _print_notes()
 
     import math
@@ -116,7 +118,7 @@ def train(
             write_line(line)
         return
     finished = 0
-    for run, step in train_runs(runs, lambda values: write_line(_line(values)), minutes or math.inf, activity):
+    for run, step in train_runs(runs, lambda values: write_line(format_step(values)), minutes or math.inf, activity):
         is_finished = step >= run.recipe.loop.steps
         finished += is_finished
         if demo and is_finished:
@@ -131,6 +133,16 @@ def train(
             write_line(line)
     if export:
         write_line(f"{export_run(runs[-1].folder, runs[-1].recipe, export, commit, more)}: written")
+
+
+@contextmanager
+def stopping_with_advice() -> Iterator[None]:
+    """End an interrupted training with one line that says what is kept."""
+    try:
+        yield
+    except KeyboardInterrupt as interrupt:
+        say(f"{str(interrupt) or 'stopped'}; run the same command again to resume")
+        raise SystemExit(1) from None
 
 
 def write_line(line: str) -> None:
@@ -174,6 +186,6 @@ def _reached(folder: Path, step: int, steps: int) -> str:
     return f"{folder}: stopped at step {step} of {steps}; run the same command again to resume"
 
 
-def _line(values: dict[str, float]) -> str:
-    hours = f"  {values['eta_s'] / 3600:.2f} h left" if "eta_s" in values else ""
-    return "  ".join(f"{name} {value:.5g}" for name, value in values.items() if name != "eta_s") + hours
+def format_step(values: dict[str, float]) -> str:
+    left = f"  {clock(values['eta_s'])} left" if "eta_s" in values else ""
+    return "  ".join(f"{name} {value:.5g}" for name, value in values.items() if name != "eta_s") + left

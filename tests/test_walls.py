@@ -93,17 +93,20 @@ def test_the_page_goes_through_the_public_door_and_only_its_command_knows_it():
         assert path.name == "gui.py" or not any("web_ui" in name for name in reached_from(path)), path
 
 
-def test_train_reaches_into_video_only_for_media_flow_and_metrics():
-    for path in {*sources("train")} - {ROOT / "train/demo/video.py"}:  # which upscales a video as a user does
-        for node in ast.walk(parsed(path)):
-            if isinstance(node, ast.ImportFrom) and (node.module or "").startswith("osediff_video"):
-                assert (node.module or "").split(".")[1:2] in (
-                    ["media"],
-                    ["flow"],
-                    ["fields"],
-                    ["metrics"],
-                    ["suffixes"],
-                ) or node.module.startswith("osediff_video.stages.interpolation.")
+OPEN_TO_TRAINING = (
+    "media", "flow", "fields", "metrics", "suffixes", "litter", "quoting", "options", "images.image_file",
+    "sources.interlacing", "shots.edits", "job.awake", "stages.interpolation",
+)  # fmt: skip
+"""Training reads and judges files as upscaling does, but runs no job."""
+
+UPSCALE_AS_A_USER = ("train/demo/video.py", "train/finetune/comparison.py")
+
+
+def test_train_reaches_into_video_only_to_read_and_measure():
+    allowed = tuple(f"osediff_video.{name}." for name in OPEN_TO_TRAINING)
+    for path in {*sources("train")} - {ROOT / name for name in UPSCALE_AS_A_USER}:
+        for module in imported_modules(path):
+            assert not (module or "").startswith("osediff_video") or f"{module}.".startswith(allowed), (path, module)
 
 
 VIDEO_LAYERS = [

@@ -17,6 +17,7 @@ from train.settings.recipe import Recipe
 PATHS = (
     ("data", "folder"),
     ("data", "clips"),
+    ("data", "low"),
     ("data", "latent"),
     ("loss", "lpips_backbone"),
     ("sd21", "base"),
@@ -77,6 +78,8 @@ def describe_data(data: DataConfig) -> str:
         parts.append(f"{images} from {' and '.join(places)}")
     if data.clips:
         parts.append(f"{videos} from {Path(data.clips).resolve().name}")
-    if data.drawn:
+    if data.low:
+        parts.append(f"their sources from {Path(data.low).resolve().name}")
+    if data.drawn and not data.low:
         parts.append("generated drawings")
     return ", ".join(parts)

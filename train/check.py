@@ -12,7 +12,7 @@ from accelerate.utils import broadcast_object_list
 
 from image_core.device.peak_memory import peak_ram, peak_vram
 from image_core.errors import RecipeError
-from train.data.material import held_out, open_material
+from train.data.material import held_out_samples, open_material
 from train.data.samples import Sample
 from train.loop import run
 from train.preflight import check_weights
@@ -45,11 +45,11 @@ def check(runs: Sequence[Run], activity: ReportActivity = lambda _: None) -> Ite
 def _check_one(recipe: Recipe, out: Path, trials: Path, activity: ReportActivity) -> Iterator[str]:
     activity("preparing a training sample")
     recipe = with_start_shape(with_starts(recipe, out.parent, trials), trials / out.name)
-    samples = open_material(recipe.data, recipe.loop.seed, 1)
+    samples = open_material(recipe.data, recipe.loop.seed, 1, recipe.model, activity)
     check_weights(recipe)
     yield _describe_sample(recipe, samples[0])
     if recipe.loop.validate_every or recipe.loop.sample_every:
-        count = len(held_out(recipe.data, activity))
+        count = len(held_out_samples(recipe.data, activity, recipe.model))
         yield f"validation: {count} samples; data.holdout reserves {recipe.data.holdout} files"
     activity("loading the model")
     stage = build_stage(recipe, torch.device("cpu"))
@@ -82,7 +82,7 @@ def memory(stage: Stage, recipe: Recipe) -> tuple[int, int]:
 def _two_steps(recipe: Recipe, out: Path, trial: Path, activity: ReportActivity) -> Iterator[str]:
     vsd = dataclasses.replace(recipe.vsd, from_step=0)  # what a later step needs is needed
     short = dataclasses.replace(
-        recipe.loop, steps=2, log_every=1, sample_every=0, validate_every=0, checkpoint_every=2, keep=1
+        recipe.loop, steps=2, log_every=1, sample_every=0, validate_every=0, checkpoint_every=2, keep=1, keep_best=False
     )
     pace: list[float] = []
     if torch.cuda.is_available():

@@ -32,7 +32,8 @@ from train.settings.model import LiteShape, StartConfig
 from train.settings.read import build
 from train.settings.recipe import Recipe
 from train.start import is_run
-from train.state import averaged, load_partial, read_run, with_starts
+from train.state import BEST, averaged, load_partial, read_run, with_starts
+from train.tuned_bundle import write_tuned
 
 LITE_SUMMARY = "A small one-step model, trained with this program."
 COMPACT_SUMMARY = "A compact network for factors up to 3; one pass, not a diffusion step."
@@ -51,22 +52,25 @@ def export_run(run: Path, recipe: Recipe, out: Path, commit: str = "", card: Map
     a table of measurements. Raises RecipeError for a run that trained no generator, OutputError if `out` exists.
     """
     check_export(recipe, out)
-    content = read_run(run)
+    content = read_run(run / BEST if recipe.loop.keep_best and (run / BEST).is_file() else run)
+    scale = content.get("scale")
     weights = averaged(content)
     recipe = dataclasses.replace(recipe, lite=build(LiteShape, content["recipe"]["lite"], f"{run}: lite"))
     parent = None if recipe.model == "sd21" else find_parent(recipe, run)
     facts = provenance(recipe, content, commit, parent) | dict(card or {})
     if recipe.lora.freeze_base:
         weights = merge_adapters(weights)
+    if recipe.model == "finetune":
+        return write_tuned(recipe, weights, content["scale"], out, choose_name(recipe, out), facts).path
     if recipe.model == "compact":
         return _compact_bundle(recipe, weights, out, facts, parent).path
     if recipe.model in ("lite", "cascade"):
-        return _lite_bundle(recipe, weights, out, facts, parent).path
+        return _lite_bundle(recipe, weights, out, facts, parent, scale).path
     official = official_weights(weights)
     if out.suffix == ".pkl":
         write_official(official, out, facts)
         return out
-    return _sd21_bundle(recipe, official, out, facts)
+    return _sd21_bundle(recipe, official, out, facts, scale)
 
 
 def find_parent(recipe: Recipe, run: Path) -> Bundle | None:
@@ -94,13 +98,18 @@ def check_export(recipe: Recipe, out: Path) -> None:
         raise RecipeError(
             f"{out}: the published layout is of the full model; export the {recipe.model} one as a bundle"
         )
+    check_new_export(out)
+
+
+def check_new_export(out: Path) -> None:
+    """Raise OutputError if `out` exists, or its folder does not."""
     if out.exists():
         raise OutputError(f"{out}: exists already; remove it or choose another name")
     if not out.absolute().parent.is_dir():
         raise OutputError(f"{out.absolute().parent}: no such folder; create it first")
 
 
-def _sd21_bundle(recipe: Recipe, weights: OfficialWeights, out: Path, card: dict[str, Any]) -> Path:
+def _sd21_bundle(recipe: Recipe, weights: OfficialWeights, out: Path, card: dict[str, Any], scale: int | None) -> Path:
     """Export through the importer, so that what it checks is checked; then record in the bundle where it comes from."""
     if out.exists():
         raise OutputError(f"{out}: exists already; remove it or choose another name for the bundle")
@@ -110,7 +119,7 @@ def _sd21_bundle(recipe: Recipe, weights: OfficialWeights, out: Path, card: dict
         imported = import_official(Path(recipe.sd21.base), pickle, Path(folder) / "bundle", merge=False)
         card = {**imported.config.card, "summary": SD21_SUMMARY, **card}
         config = dataclasses.replace(imported.config, name=choose_name(recipe, out), licence=SD21_LICENCE, card=card)
-        save_config(imported.path, config)
+        save_config(imported.path, dataclasses.replace(config, scale=scale or config.scale))
         imported.path.rename(out)
     return out
 
@@ -139,7 +148,12 @@ def _compact_bundle(
 
 
 def _lite_bundle(
-    recipe: Recipe, weights: dict[str, Tensor], out: Path, card: dict[str, Any], parent: Bundle | None
+    recipe: Recipe,
+    weights: dict[str, Tensor],
+    out: Path,
+    card: dict[str, Any],
+    parent: Bundle | None,
+    scale: int | None,
 ) -> Bundle:
     generator = build_generator(recipe.lite, recipe.model == "cascade")
     load_partial(Restorer(generator), weights, "checkpoint")
@@ -156,7 +170,7 @@ def _lite_bundle(
         kind=CASCADE if recipe.model == "cascade" else LITE,
     )
     described = inherit_description(parent.config) if parent else describe_by_name(recipe.name, config.kind)
-    config = dataclasses.replace(config, **described)
+    config = dataclasses.replace(config, scale=scale or config.scale, **described)
     if recipe.data.shots.damaged:  # the generator never sees the fusion's result, so it needs no sharpened one
         config = dataclasses.replace(config, controls=CONTROLS)
     generator.half()

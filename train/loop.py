@@ -3,7 +3,7 @@
 import logging
 import math
 import time
-from collections.abc import Mapping
+from contextlib import closing
 from dataclasses import replace
 from pathlib import Path
 
@@ -11,28 +11,30 @@ import torch
 from accelerate import Accelerator
 from accelerate.state import AcceleratorState
 from accelerate.utils import DistributedType, gather_object
-from torch import Tensor
 from torch.distributed.tensor import DTensor
 
-from image_core.errors import OseDiffError
+from osediff_video.job.awake import staying_awake
 from train.batch import Batch
 from train.compat.runs import describe_update
+from train.data.identity import identify_data
 from train.data.material import held_out_samples, open_material
 from train.data.samples import training_batches
+from train.divergence import DivergedError as DivergedError  # importable from here, as in earlier releases
+from train.divergence import SkippedSteps
+from train.interrupts import TrainingInterrupted, deferring_signals
 from train.item_random import ItemRandom
-from train.preflight import check_weights, describe_holdout
+from train.preflight import check_weights, describe_data, find_scale
 from train.progress import Journal, ReportActivity, ReportStep, TrainingProgress
 from train.prompts import TrainingPrompts, check_same_prompts, choose_prompts, with_negative_prompt
 from train.schedule import learning_rate_share
+from train.settings.loop import LoopConfig
 from train.settings.recipe import Recipe
-from train.stage import build_stage
+from train.stage import Stage, build_stage
 from train.start import with_start_shape
-from train.state import TrainState, read_progress, save_checkpoint, with_starts
+from train.state import TrainState, read_progress, save_checkpoint, save_if_best, with_starts
 from train.validation import Validation
 
-
-class DivergedError(OseDiffError):
-    pass
+log = logging.getLogger(__name__)
 
 
 def run(
@@ -41,9 +43,10 @@ def run(
     """Train until `recipe.loop.steps`, going on from the newest checkpoint in `out` if there is one.
 
     report: told the mean losses, images per second and seconds left. deadline: of time.monotonic(); the first step that
-    ends after it is the last, and leaves a checkpoint. Returns the step reached; a finished run takes no time. Raises
-    RecipeError for unusable data or a foreign checkpoint, CheckpointError for unusable weights, DivergedError when a
-    loss or gradient is not finite, OutputError when a checkpoint cannot be written.
+    ends after it is the last, and leaves a checkpoint. So does one with Ctrl-C or SIGTERM, which raises
+    TrainingInterrupted. Returns the step reached; a finished run takes no time. Raises RecipeError for unusable data or
+    a foreign checkpoint, CheckpointError for unusable weights, DivergedError when losses or gradients stay not finite,
+    OutputError when a checkpoint cannot be written.
     """
     config, recipe = recipe.loop, with_start_shape(recipe, out)
     AcceleratorState._reset_state(reset_partial_state=True)  # of a run before this one, on another device or precision
@@ -59,14 +62,16 @@ def run(
     if saved and saved["step"] >= config.steps:
         return saved["step"]
     activity("loading the data and the model")
-    samples = open_material(recipe.data, config.seed, config.steps * per_step)
+    samples = open_material(recipe.data, config.seed, config.steps * per_step, recipe.model, activity)
+    identity = identify_data(recipe.data)
+    scale = find_scale(recipe)
     check_weights(recipe)
     prompts, notes = choose_prompts(recipe, device, saved.get("prompts") if saved else None)
     check_same_prompts(gather_object([prompts.sources]))
     update = describe_update(saved, recipe.data.enlarge, recipe.data.whole) if saved else []
     if accelerator.is_main_process:
-        for note in (*notes, *describe_holdout(recipe.data), *update):
-            logging.getLogger(__name__).error(note)  # the command hides the warnings of libraries
+        for note in (*notes, *describe_data(recipe), *update):
+            log.error(note)  # the command hides the warnings of libraries
     torch.manual_seed(config.seed)  # new weights are the same in every process
     # a checkpoint holds all of a lite model, whose start may have been replaced since; freeze_base requires a start
     is_complete = saved and recipe.model == "lite" and not recipe.lora.freeze_base
@@ -81,64 +86,88 @@ def run(
     if saved:
         state.restore(saved)
 
-    journal = Journal(out, report, silent=not accelerator.is_main_process)
-    progress = TrainingProgress(config.steps, per_step, state.step, lambda value: accelerator.reduce(value, "mean"))
     is_validated = config.validate_every or config.sample_every
     validation = prepare_validation(recipe, prompts, device, activity) if is_validated else None
+    journal = Journal(out, report, silent=not accelerator.is_main_process)
+    progress = TrainingProgress(config.steps, per_step, state.step, lambda value: accelerator.reduce(value, "mean"))
+    skipped = SkippedSteps(out, config.steps, silent=not accelerator.is_main_process)
     activity(f"step {state.step + 1} of {config.steps}")
     first_pass = state.step * config.accumulate
     stream = training_batches(samples, config.batch, first_pass, recipe.data.workers, rank, world)
-    for number, sample in enumerate(stream, first_pass):
-        items = range(number * per_pass + rank * config.batch, number * per_pass + (rank + 1) * config.batch)
-        low, high = (frames.flatten(0, 1).to(device, non_blocking=True) for frames in (sample.low, sample.high))
-        draws = ItemRandom(config.seed, items, device)
-        batch = Batch(low, high, prompts(sample.high, sample.caption), len(low) // config.batch, draws, state.step)
-        with accelerator.accumulate(*stage.modules.values()), accelerator.autocast():
-            for turn, module in stage.modules.items():
-                optimizer = state.optimizers[turn]
-                for group in optimizer.param_groups:
-                    group["lr"] = stage.learning_rates[turn] * learning_rate_share(state.step, config)
-                losses = stage.losses(turn, batch)
-                if not losses:
-                    continue
-                total = torch.stack(list(losses.values())).sum()
-                accelerator.backward(total)
-                if accelerator.sync_gradients:
-                    norm = accelerator.clip_grad_norm_(module.parameters(), config.clip_norm)
-                    if isinstance(norm, DTensor):  # of weights in shards
-                        norm = norm.full_tensor()
-                    if not torch.isfinite(total.detach() + norm):
-                        raise DivergedError(keep_batch(out, turn, batch, losses))
-                    progress.add({f"{turn}/gradient": norm})
-                optimizer.step()
-                optimizer.zero_grad()
-                progress.add({f"{turn}/{name}": value for name, value in losses.items()})
-        if not accelerator.sync_gradients:
-            continue
-        state.step += 1
-        state.update_average()
+    is_interrupted = False
+    with staying_awake(log.error), deferring_signals() as has_signal, closing(journal), closing(stream):
+        for number, sample in enumerate(stream, first_pass):
+            items = range(number * per_pass + rank * config.batch, number * per_pass + (rank + 1) * config.batch)
+            low, high = (frames.flatten(0, 1).to(device, non_blocking=True) for frames in (sample.low, sample.high))
+            draws = ItemRandom(config.seed, items, device)
+            batch = Batch(low, high, prompts(sample.high, sample.caption), len(low) // config.batch, draws, state.step)
+            take_turns(accelerator, stage, state, config, batch, progress, skipped)
+            if not accelerator.sync_gradients:
+                continue
+            state.step += 1
+            state.update_average()
 
-        if time.monotonic() >= deadline:
-            accelerator.set_trigger()
-        late = deadline < math.inf and accelerator.check_trigger()  # in all processes or in none: their clocks differ
-        if due(state.step, config.log_every, config.steps) or late:
-            journal.write(progress.tell(state.step))
-        if validation:
-            with state.averaged():  # in every process, though one writes it down: wrapped modules talk to each other
-                if due(state.step, config.validate_every, config.steps):
-                    journal.write({"step": state.step, **stage.scores(validation)})
-                if due(state.step, config.sample_every, config.steps):
-                    journal.show(state.step, stage.samples(validation))
-        if due(state.step, config.checkpoint_every, config.steps) or late:
-            content = state.content(recipe, prompts.sources)
-            if accelerator.is_main_process:
+            # in all processes or in none: their clocks and signals differ
+            reasons = torch.tensor([time.monotonic() >= deadline, has_signal()], dtype=torch.float32, device=device)
+            is_late, is_interrupted = map(bool, accelerator.reduce(reasons, "sum"))
+            stops = is_late or is_interrupted
+            if due(state.step, config.log_every, config.steps) or stops:
+                journal.write(progress.tell(state.step))
+            scores = {}
+            if validation and not is_interrupted:
+                with state.averaged():  # in every process, though one writes: wrapped modules talk to each other
+                    if due(state.step, config.validate_every, config.steps) or (is_late and config.keep_best):
+                        scores = stage.scores(validation)
+                        journal.write({"step": state.step, **scores})
+                    if due(state.step, config.sample_every, config.steps):
+                        journal.show(state.step, stage.samples(validation))
+            is_saved = due(state.step, config.checkpoint_every, config.steps) or stops
+            is_candidate = bool(scores) and config.keep_best
+            content = state.content(recipe, prompts.sources, identity, scale) if is_saved or is_candidate else {}
+            if is_candidate and accelerator.is_main_process:
+                save_if_best(content, out, next(iter(scores.values())))
+            if is_saved and accelerator.is_main_process:
                 save_checkpoint(content, out, config.keep)
-        if late:
-            break
-        activity(f"step {min(state.step + 1, config.steps)} of {config.steps}")
-    journal.close()
+            if stops:
+                break
+            activity(f"step {min(state.step + 1, config.steps)} of {config.steps}")
     accelerator.wait_for_everyone()  # whoever reads the checkpoint next finds it
+    if is_interrupted:
+        raise TrainingInterrupted(f"{out}: stopped at step {state.step} of {config.steps}")
     return state.step
+
+
+def take_turns(
+    accelerator: Accelerator,
+    stage: Stage,
+    state: TrainState,
+    config: LoopConfig,
+    batch: Batch,
+    progress: TrainingProgress,
+    skipped: SkippedSteps,
+) -> None:
+    """Compute the gradients of each module in turn, and in the last pass of a step update its weights."""
+    with accelerator.accumulate(*stage.modules.values()), accelerator.autocast():
+        for turn, module in stage.modules.items():
+            optimizer = state.optimizers[turn]
+            for group in optimizer.param_groups:
+                group["lr"] = stage.learning_rates[turn] * learning_rate_share(state.step, config)
+            losses = stage.losses(turn, batch)
+            if not losses:
+                continue
+            total = torch.stack(list(losses.values())).sum()
+            accelerator.backward(total)
+            if accelerator.sync_gradients:
+                norm = accelerator.clip_grad_norm_(module.parameters(), config.clip_norm)
+                if isinstance(norm, DTensor):  # of weights in shards
+                    norm = norm.full_tensor()
+                if torch.isfinite(accelerator.reduce(total.detach() + norm, "sum")):
+                    optimizer.step()
+                else:
+                    skipped.add(turn, batch, losses)
+                optimizer.zero_grad()
+                progress.add({f"{turn}/gradient": norm})
+            progress.add({f"{turn}/{name}": value for name, value in losses.items()})
 
 
 def due(step: int, every: int, last_step: int) -> bool:
@@ -149,18 +178,6 @@ def prepare_validation(
     recipe: Recipe, prompts: TrainingPrompts, device: torch.device, activity: ReportActivity
 ) -> Validation:
     """Return the held-out images, with prompts from the same source as in training."""
-    samples = held_out_samples(recipe.data, activity)
+    samples = held_out_samples(recipe.data, activity, recipe.model)
     texts = prompts([sample.high[None] for sample in samples], [sample.caption for sample in samples])
     return Validation([(sample.low, sample.high) for sample in samples], device, texts)
-
-
-def keep_batch(out: Path, turn: str, batch: Batch, losses: Mapping[str, Tensor]) -> str:
-    """Save what broke the run, and report it."""
-    path = out / f"diverged-step-{batch.step:08d}.pt"
-    values = {name: float(value.detach()) for name, value in losses.items()}
-    torch.save({"low": batch.low.cpu(), "high": batch.high.cpu(), "captions": batch.captions, "losses": values}, path)
-    text = ", ".join(f"{name} {value:.4g}" for name, value in values.items())
-    return (
-        f"step {batch.step}: the loss or gradient of the {turn} is not finite ({text}); the batch is in {path}. Lower "
-        "the learning rate, or set loop.precision = 'float32'; the last checkpoint is intact"
-    )

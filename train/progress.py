@@ -23,13 +23,14 @@ class TrainingProgress:
     def __init__(self, steps: int, images_per_step: int, first_step: int, mean: Callable[[Tensor], Tensor]) -> None:
         self.steps, self.images_per_step, self.mean = steps, images_per_step, mean
         self.sums: dict[str, Tensor] = {}
-        self.counts: dict[str, int] = {}
+        self.counts: dict[str, Tensor] = {}
         self.last_step, self.last_time = first_step, time.monotonic()
 
     def add(self, values: dict[str, Tensor]) -> None:
         for name, value in values.items():
-            self.sums[name] = self.sums.get(name, torch.zeros_like(value.detach())) + value.detach()
-            self.counts[name] = self.counts.get(name, 0) + 1
+            is_finite = value.detach().isfinite()  # that of a skipped step would spoil the mean
+            self.sums[name] = self.sums.get(name, 0) + value.detach().where(is_finite, 0)
+            self.counts[name] = self.counts.get(name, 0) + is_finite.int()
 
     def tell(self, step: int) -> dict[str, float]:
         """Return means since the last call, images per second, and seconds left; then begin anew."""

@@ -27,6 +27,7 @@ from train.stages.compact import CompactStage
 from train.stages.generator import GeneratorStage, Parts
 from train.stages.miniature import AutoencoderStage, DiffusionStage
 from train.stages.prior import PriorStage
+from train.stages.tuning import TuningStage
 from train.start import BLOCK, build_lite, build_sd21, load_prior
 from train.state import load_partial
 from train.validation import Validation
@@ -60,8 +61,10 @@ def build_stage(recipe: Recipe, device: torch.device) -> Stage:
 
     Raises CheckpointError for unusable weights, RecipeError for unusable images or runs, before any work is done.
     """
-    if recipe.model in ("compact", "cascade"):
+    if recipe.model in ("compact", "cascade", "finetune"):
         lpips = accelerated(load_perceptual(recipe.loss), device) if recipe.loss.lpips else None
+        if recipe.model == "finetune":
+            return TuningStage(recipe, device, lpips)
         if recipe.model == "compact":
             return CompactStage(recipe, device, lpips)
         teacher = load_prior(Path(recipe.start.prior)) if recipe.vsd.weight else None

@@ -1,6 +1,7 @@
 """Save and resume a run exactly: everything that a step changes, in files that appear whole or not at all."""
 
 import dataclasses
+import math
 import re
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -13,18 +14,21 @@ from torch.distributed.checkpoint.state_dict import StateDictOptions, get_state_
 
 from image_core.errors import OutputError, RecipeError
 from image_core.storage.files import replacing
-from train.compat.runs import is_older_run, list_updated_keys
+from train.compat.runs import identify_earlier_data, is_older_run, list_updated_keys
+from train.data.identity import identify_data
 from train.muon import Muon
+from train.settings.data import DataConfig
 from train.settings.loop import LoopConfig
-from train.settings.model import StartConfig
 from train.settings.read import build
 from train.settings.recipe import Recipe
 
 RUN_FORMAT = 1
+BEST = "best.pt"
 FREE = {
     "name",
     "sd21.tagger",
-    *(f"data.{name}" for name in ("folder", "latent", "licence", "workers", "pool.folder")),
+    *(f"data.{name}" for name in ("folder", "lists", "clips", "low", "latent", "licence", "pool.folder")),
+    *(f"data.{name}" for name in ("workers", "cache_mb", "most_bad")),
     *(f"data.shots.{name}" for name in ("folder", "fonts", "faces")),
     *(f"loop.{name}" for name in ("batch", "accumulate", "device", "keep")),
     *(f"loop.{name}_every" for name in ("log", "checkpoint", "sample", "validate")),
@@ -78,10 +82,11 @@ class TrainState:
             for name, weight in live.items():
                 current[name].data = weight
 
-    def content(self, recipe: Recipe, prompts: list[str]) -> dict[str, Any]:
+    def content(self, recipe: Recipe, prompts: list[str], data: str = "", scale: int | None = None) -> dict[str, Any]:
         """Return all of it on the CPU, without the names that wrappers add. In a group every process must call this.
 
         prompts: where the run's prompts come from, as `TrainingPrompts.sources`.
+        data: from `identify_data`. scale: that the user's material has.
         """
         keeps_frozen = recipe.lora.freeze_base  # that base is small, and its own run may be trained further
         options = StateDictOptions(full_state_dict=True, cpu_offload=True, ignore_frozen_params=not keeps_frozen)
@@ -97,6 +102,8 @@ class TrainState:
             "format": RUN_FORMAT,
             "recipe": dataclasses.asdict(recipe),
             "prompts": prompts,
+            "data": data,
+            "scale": scale,
             "step": self.step,
             "items_per_step": self.items_per_step,
             "modules": {name: model for name, (model, _) in states.items()},
@@ -151,18 +158,29 @@ def _plain(optimizer: torch.optim.Optimizer) -> torch.optim.Optimizer:
 
 def save_checkpoint(content: dict[str, Any], folder: Path, keep: int) -> Path:
     """Write `step-NNNNNNNN.pt` and forget all but the newest `keep`. Raises OutputError, and leaves what was there."""
-    folder.mkdir(parents=True, exist_ok=True)
     path = folder / f"step-{content['step']:08d}.pt"
+    _write_checkpoint(content, path)
+    for old in sorted(folder.glob("step-*.pt"))[:-keep]:
+        old.unlink()
+    return path
+
+
+def save_if_best(content: dict[str, Any], folder: Path, score: float) -> None:
+    """Write the weights as `BEST`, unless that has a higher score. Raises OutputError."""
+    path = folder / BEST
+    if math.isfinite(score) and (not path.is_file() or score >= read_run(path)["score"]):
+        _write_checkpoint(content | {"optimizers": {}, "score": score}, path)
+
+
+def _write_checkpoint(content: dict[str, Any], path: Path) -> None:
+    path.parent.mkdir(parents=True, exist_ok=True)
     try:
         with replacing(path) as part:  # a name without the whole content must never reach the disk
             torch.save(content, part)
     except (OSError, RuntimeError) as error:  # torch's writer turns a failed write into a RuntimeError
-        checkpoint = find_checkpoint(folder)
+        checkpoint = find_checkpoint(path.parent)
         rest = f"the checkpoint {checkpoint.name} is untouched" if checkpoint else "there is no earlier checkpoint"
         raise OutputError(f"{path}: cannot be written ({error}); {rest}; free some space and run again") from error
-    for old in sorted(folder.glob("step-*.pt"))[:-keep]:
-        old.unlink()
-    return path
 
 
 def find_checkpoint(folder: Path) -> Path | None:
@@ -203,7 +221,9 @@ def with_starts(recipe: Recipe, *folders: Path) -> Recipe:
                 return next((str(run.absolute()) for run in here), start)
         return start
 
-    start = StartConfig(located(recipe.start.generator), located(recipe.start.prior))
+    start = dataclasses.replace(
+        recipe.start, generator=located(recipe.start.generator), prior=located(recipe.start.prior)
+    )
     return dataclasses.replace(recipe, start=start)
 
 
@@ -213,6 +233,7 @@ def read_progress(folder: Path, recipe: Recipe, items_per_step: int) -> dict[str
     if file is None:
         return None
     content = read_run(file)
+    _check_same_data(content, recipe, file)
     _check_continues(content, recipe, items_per_step, file)
     return content
 
@@ -239,6 +260,24 @@ def _check_continues(content: dict[str, Any], recipe: Recipe, items_per_step: in
         changed.append(f"batch x accumulate x processes was {content['items_per_step']}, is {items_per_step}")
     if changed:
         raise RecipeError(f"{where}: made with another recipe ({'; '.join(changed[:3])}); use another --output folder")
+
+
+def _check_same_data(content: dict[str, Any], recipe: Recipe, where: Path) -> None:
+    """Raise RecipeError if the files are not those of the checkpoint. A finished run needs none to be exported."""
+    then = build(DataConfig, content["recipe"]["data"], f"{where}: data")
+    places = [(data.folder, data.lists, data.clips, data.low) for data in (then, recipe.data)]
+    try:
+        current = identify_data(recipe.data)
+    except RecipeError:
+        if content["step"] >= recipe.loop.steps and places[0] == places[1]:
+            return
+        raise
+    if (content.get("data") or identify_earlier_data(then) or current) != current:
+        folders = " and ".join(place for place in (then.folder, *then.lists, then.clips, then.low) if place)
+        raise RecipeError(
+            f"{where}: made with other data: the files differ from those that {folders} held then; "
+            "use another --output folder"
+        )
 
 
 def _flat(tables: dict[str, Any], prefix: str = "") -> dict[str, Any]:

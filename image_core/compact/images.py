@@ -57,9 +57,10 @@ def double_strip(double: Double, rgb: Floats, restores: bool, source_chroma: flo
     padded, black = np.pad(rgb, ((0, 0), (0, -height % 4), (0, -width % 4)), "edge"), np.array(BLACK, np.float32)
     planes = mix_channels(np.array(TO_YUV) / 255, padded) + black[:, None, None]
     cells = sum(planes[1:, row::2, column::2] for row in (0, 1) for column in (0, 1))
-    luma, chroma = double(FrameInput(np.ascontiguousarray(planes[0]), np.ascontiguousarray(cells) / 4))
+    subsampled = np.ascontiguousarray(cells) / 4
+    luma, chroma = double(FrameInput(np.ascontiguousarray(planes[0]), subsampled))
     if source_chroma:
-        chroma = add_source_chroma(chroma, planes[1:], cells / 4, source_chroma)
+        chroma = add_source_chroma(chroma, planes[1:], subsampled, source_chroma)
     if restores:
         yuv = np.concatenate([luma[None], double_bicubic(chroma)]) - black[:, None, None]
         result = mix_channels(255 * np.linalg.inv(TO_YUV), yuv)

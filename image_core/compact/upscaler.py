@@ -12,7 +12,7 @@ from image_core.device.processor import default_threads
 from image_core.engines.interface import LoadSpec, Networks, open_engine
 from image_core.images import ImageArray
 from image_core.models.identity import weights_digest
-from image_core.upscalers.interface import Batch, Prediction, Upscaler
+from image_core.upscalers.interface import Batch, BlendProfile, Prediction, Upscaler
 
 BYTES_PER_PIXEL, RESTORATION_BYTES_PER_PIXEL = 120, 140
 """Peak memory for each pixel that the network writes."""
@@ -36,6 +36,8 @@ class CompactUpscaler(Upscaler):
         self.is_pinned = bundle.config.pinned
         self.is_single_frame = bundle.config.single_frame
         self.source_chroma = bundle.config.source_chroma
+        if self.is_pinned:  # a network that removes strong blur amplifies a codec's flicker too
+            self.blend = BlendProfile(holds_still=True)
         self.estimator = read_estimator(base) if base else None
         self.restoration = read_weights(base, RESTORATION) if base else None
         shapes = [network.shape for network in (weights, self.restoration) if network]

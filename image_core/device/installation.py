@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 PACKAGE = "osediff-video"
 WITH_TORCH = {
     "torch", "torchvision", "diffusers", "peft", "transformers", "timm", "lpips", "accelerate", "spandrel",
-    "tensorboard", "decord",
+    "tensorboard", "tomlkit", "decord",
 }  # fmt: skip
 """What the small installation leaves out; see requirements-small.txt."""
 

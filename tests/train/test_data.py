@@ -18,7 +18,8 @@ from tests.support.training_files import save_image, write_images
 from train.data.drawings import drawing
 from train.data.encoders import transcode
 from train.data.files import find_sources, list_images, read_list
-from train.data.samples import ImageCache, held_out, open_samples, training_batches, training_images
+from train.data.reader import Reader
+from train.data.samples import held_out, open_samples, training_batches, training_images
 from train.settings.data import DataConfig
 
 pytestmark = pytest.mark.integration
@@ -141,14 +142,16 @@ def test_clean_leaves_a_image_as_it_is(folder):
 
 def test_the_cache_is_bounded_forgets_the_oldest_and_stays_at_home(folder):
     paths = list_images(folder)
-    cache = ImageCache(3 * 64 * 72 * 3)
-    first = cache.read(paths[0])
+    reader = Reader(DataConfig())
+    cache = reader.cache
+    cache.size_bytes = 3 * 64 * 72 * 3
+    first = reader.read_image(paths[0])
     for path in (*paths[1:3], paths[0], paths[3]):
-        cache.read(path)
+        reader.read_image(path)
     assert list(cache.held) == [paths[2], paths[0], paths[3]] and cache.held_bytes == 3 * first.nbytes
-    assert cache.read(paths[0]) is first and len(pickle.dumps(cache)) < 200
-    none = ImageCache(0)
-    assert np.array_equal(none.read(paths[0]), first) and not none.held
+    assert reader.read_image(paths[0]) is first and len(pickle.dumps(cache)) < 200
+    uncached = Reader(DataConfig(cache_mb=0))
+    assert np.array_equal(uncached.read_image(paths[0]), first) and not uncached.cache.held
 
 
 # --- bad input ----------------------------------------------------------------------------------------------------
@@ -167,7 +170,7 @@ def test_bad_images_are_named_and_the_next_is_drawn_from_the_same_dice(tmp_path,
     with caplog.at_level(logging.ERROR):
         items = list(samples)
     assert len(items) == 60 and same(fresh[59], items[59]) and same(fresh[7], items[7])
-    output = [record.getMessage() for record in caplog.records if record.name == "train.data.samples"]
+    output = [record.getMessage() for record in caplog.records if record.name == "train.data.reader"]
     for name, problem in [("0", "not a readable"), ("1", "not a readable"), ("3", "64 x 20 is smaller than crop_px 32"),
                           ("4", "not a readable")]:  # fmt: skip
         assert any(f"{name}.png: {problem}" in message for message in output)
@@ -179,7 +182,7 @@ def test_bad_images_are_named_and_the_next_is_drawn_from_the_same_dice(tmp_path,
 def test_a_worker_process_says_what_is_wrong_in_one_line(tmp_path):
     (tmp_path / "only.png").write_text("no image")
     samples = open_samples(DataConfig(folder=str(tmp_path), holdout=0, crop_px=32, most_bad=0), 0, 1)
-    with pytest.raises(RecipeError, match=r"unusable.*readable image.*remove") as caught:
+    with pytest.raises(RecipeError, match=r"unusable.*readable image") as caught:
         next(training_batches(samples, 1, 0, workers=1))
     assert "\n" not in str(caught.value) and not multiprocessing.active_children()
 

@@ -1,7 +1,11 @@
-"""Let runs of 0.9.0 and earlier go on, which drew files with replacement and had no tags."""
+"""Let runs of 0.9.0 and earlier go on, which drew files with replacement, and had no tags and no digest of data."""
 
 from collections.abc import Mapping
 from typing import Any
+
+from image_core.errors import RecipeError
+from train.data.identity import identify_data
+from train.settings.data import DataConfig
 
 NEW_KEYS = ("data.enlarge", "data.whole")
 FACE_KEYS = ("data.mixture.heavy", "data.mixture.face", "data.turns", "vsd.negative_prompt")
@@ -12,6 +16,14 @@ def is_older_run(content: Mapping[str, Any]) -> bool:
     return "prompts" not in content
 
 
+def identify_earlier_data(data: DataConfig) -> str | None:
+    """Return the digest of what the folders of an older run hold now; None where they have moved."""
+    try:
+        return identify_data(data)
+    except RecipeError:
+        return None
+
+
 def list_updated_keys(settings: dict[str, Any]) -> set[str]:
     """Return the keys in which an older run may differ from today's recipe. settings: that recipe, by dotted keys."""
     return {*NEW_KEYS, *(FACE_KEYS if settings["data.whole"] else ())}
@@ -19,9 +31,11 @@ def list_updated_keys(settings: dict[str, Any]) -> set[str]:
 
 def describe_update(content: dict[str, Any], enlarge: str, whole: bool) -> list[str]:
     """Return a note on what changes when the run of a checkpoint goes on. enlarge, whole: of today's [data]."""
-    if not is_older_run(content) or content["recipe"]["data"].get("shots", {}).get("count"):
+    data = content["recipe"]["data"]
+    has_shots = data.get("shots", {}).get("count")
+    if not is_older_run(content) or (has_shots and not data["clips"]):
         return []
-    changes = ["files in shuffled epochs"]
+    changes = ["shots from the whole of each video" if has_shots else "files in shuffled epochs"]
     if enlarge == "random":
         changes.append("a random upscaling filter")
     if whole:

@@ -6,21 +6,31 @@ opens one, and miscounts videos with edit lists or deep colour: it reads what is
 
 import functools
 import importlib.util
-from collections.abc import Iterator
+import itertools
+from bisect import bisect_right
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
+from operator import itemgetter
 from pathlib import Path
+from typing import NamedTuple, TypeVar
 
 import av
 import numpy as np
 from av.container import InputContainer
 from av.video.frame import VideoFrame
-from av.video.stream import VideoStream
 from numpy.typing import NDArray
 
 from image_core.errors import MediaError
+from image_core.images import ImageArray
 from osediff_video.media.color import ColorConverter
-from osediff_video.media.container import open_container, readable_packets, reason, video_stream
+from osediff_video.media.container import open_container, readable_packets, reason, refuse_missing, video_stream
 from osediff_video.media.probe import UPRIGHT, VideoInfo, probe
+from osediff_video.media.reading.fields import TALLEST_SD
+from osediff_video.options import VideoOptions
+from osediff_video.quoting import quote_argument
+from osediff_video.sources.interlacing import choose_deinterlacer
+
+T = TypeVar("T")
 
 INDEXED = ("mov,mp4", "matroska")  # FFmpeg's names: containers where decord finds the frame it is asked for
 SHORT_FRAMES = 2000
@@ -31,10 +41,9 @@ HAS_DECORD = importlib.util.find_spec("decord") is not None
 class Index:
     """List where the frames of a video are.
 
-    Where the frames of a video are. times: pts of each, ascending. keys: (pts, where to seek) of the key frames.
-
-    counted: packets carry no pts, `times` are numbers from 0 and the video is read from its beginning. alone: the file
-    holds no other video stream.
+    times: pts of each frame, ascending. keys: time and seek position of the key frames.
+    counted: packets carry no pts, so `times` are numbers from 0. A short video is then read from its beginning; in a
+    long one, frames are counted from a key frame, which may be off by a few. alone: it has no other video stream.
     """
 
     info: VideoInfo
@@ -43,22 +52,49 @@ class Index:
     counted: bool
     alone: bool
 
+    @property
+    def is_exact(self) -> bool:
+        return not (self.counted and self.keys)
+
+
+class Stamp(NamedTuple):
+    """Hold what the index needs of a packet. The packets themselves would hold the whole file in memory."""
+
+    pts: int | None
+    dts: int | None
+    is_keyframe: bool
+    is_discard: bool
+
+
+def index_video(path: Path) -> Index:
+    """Read every packet, and decode only samples. Raises MediaError, also for interlaced video."""
+    refuse_missing(path)
+    status = path.stat()
+    index = build_index(path, status.st_size, status.st_mtime_ns)
+    if index is None:
+        command = f"osediff-video upscale {quote_argument(str(path))} --model none --scale 1"
+        raise MediaError(f"{path}: is interlaced; deinterlace it before training on it: {command}")
+    return index
+
 
 @functools.lru_cache(maxsize=4096)
-def index_video(path: Path) -> Index:
-    """Read every packet, decode none but the first frame's. Raises MediaError, also for interlaced video."""
+def build_index(path: Path, size: int, changed_ns: int) -> Index | None:  # noqa: ARG001 - keys of the cache
+    """Return None for a video whose fields show that it is interlaced."""
     info = probe(path)
-    if info.interlaced:
-        raise MediaError(f"{path}: is interlaced; deinterlace it before training on it")
+    is_suspect = info.interlaced or info.height <= TALLEST_SD  # a look at the fields of HD takes a second
+    if is_suspect and choose_deinterlacer(info, VideoOptions())[0]:
+        return None
     with open_container(path) as container:
-        stream = video_stream(container, path)
-        packets = [packet for packet in readable_packets(container, [stream]) if packet.size]
+        packets = readable_packets(container, [video_stream(container, path)])
+        stamps = [Stamp(one.pts, one.dts, one.is_keyframe, one.is_discard) for one in packets if one.size]
         alone = len(container.streams.video) == 1
-    shown = [packet.pts for packet in packets if not packet.is_discard]
-    if None in shown:
-        return Index(info, tuple(range(len(shown))), (), counted=True, alone=alone)
-    keys = [(p.pts, p.pts if p.dts is None else p.dts) for p in packets if p.is_keyframe and p.pts is not None]
-    times = sorted({time for time in shown if time is not None})
+    shown = [stamp for stamp in stamps if not stamp.is_discard]
+    if any(stamp.pts is None for stamp in shown):
+        numbered = enumerate(shown) if len(shown) > SHORT_FRAMES else ()
+        keys = [(number, one.dts) for number, one in numbered if one.is_keyframe and one.dts is not None]
+        return Index(info, tuple(range(len(shown))), tuple(keys), counted=True, alone=alone)
+    keys = [(p.pts, p.pts if p.dts is None else p.dts) for p in stamps if p.is_keyframe and p.pts is not None]
+    times = sorted({stamp.pts for stamp in shown if stamp.pts is not None})
     return Index(info, tuple(times), tuple(sorted(keys)), counted=False, alone=alone)
 
 
@@ -102,44 +138,61 @@ def read_with_decord(index: Index, first: int, count: int) -> NDArray[np.uint8] 
 
 
 def read_with_av(index: Index, first: int, count: int) -> NDArray[np.uint8]:
-    """Read from the key frame before, or from the beginning where seeking does not land there."""
-    info, times = index.info, index.times[first : first + count]
-    before = [where for time, where in index.keys if time <= times[0]]
-    for seek in [before[-1], None] if before else [None]:
-        with open_container(info.path) as container:
-            stream = video_stream(container, info.path)
-            stream.codec_context.thread_count = 1  # the loader runs many of these side by side
-            frames = collect(decode_frames(container, stream, seek, info), times, index.counted)
-            if len(frames) == count:
-                convert = ColorConverter(info.color)
-                size = (info.height, info.width) if info.orientation.transpose else (info.width, info.height)
-                return np.stack([info.orientation(convert.to_rgb(f, *size, deep=False)[0]) for f in frames])
-    raise MediaError(f"{info.path}: frames {first} to {first + count - 1} cannot all be decoded")
+    return np.stack(read_converted(index, range(first, first + count), make_rgb_converter(index.info, deep=False)))
 
 
-def collect(decoded: Iterator[VideoFrame], times: tuple[int, ...], counted: bool) -> list[VideoFrame]:
-    """Return the frames of the requested times; fewer when one does not come.
+def make_rgb_converter(info: VideoInfo, deep: bool) -> Callable[[VideoFrame], ImageArray]:
+    """Return what makes upright RGB of a video's frames. deep: of 16 bits."""
+    converter = ColorConverter(info.color)
+    size = (info.height, info.width) if info.orientation.transpose else (info.width, info.height)
+    return lambda frame: info.orientation(converter.to_rgb(frame, *size, deep=deep)[0])
 
-    counted: times are numbers from the beginning.
+
+def read_converted(index: Index, numbers: range, convert: Callable[[VideoFrame], T]) -> list[T]:
+    """Return what `convert` makes of some frames. Raises MediaError.
+
+    Decoding begins at the key frame before them; where seeking misses that, at an earlier one, or at the beginning.
     """
-    frames: list[VideoFrame] = []
-    for number, frame in enumerate(decoded):
-        time = number if counted else frame.pts
-        if time is None or time > times[len(frames)]:
-            break
-        if time == times[len(frames)]:
-            frames.append(frame)
-            if len(frames) == len(times):
-                break
-    return frames
+    path = index.info.path
+    times = [index.times[number] for number in numbers]
+    before = index.keys[: bisect_right(index.keys, times[0], key=itemgetter(0))]
+    for key in (*before[-1:], *before[-3:-2], None):
+        with open_container(path) as container:
+            decoded = decode_frames(container, index, key, times[0])
+            frames = [convert(frame) for frame in select_frames(decoded, times)]
+        if len(frames) == len(times):
+            return frames
+    raise MediaError(f"{path}: frames {numbers[0]} to {numbers[-1]} cannot all be decoded")
+
+
+def select_frames(decoded: Iterator[tuple[int | None, VideoFrame]], times: Sequence[int]) -> Iterator[VideoFrame]:
+    """Yield the frames of the requested times; fewer when one does not come."""
+    found = 0
+    for time, frame in decoded:
+        if time is None or time > times[found]:
+            return
+        if time == times[found]:
+            yield frame
+            found += 1
+            if found == len(times):
+                return
 
 
 def decode_frames(
-    container: InputContainer, stream: VideoStream, seek: int | None, info: VideoInfo
-) -> Iterator[VideoFrame]:
+    container: InputContainer, index: Index, key: tuple[int, int] | None, first_time: int
+) -> Iterator[tuple[int | None, VideoFrame]]:
+    """Yield frames with their times, from a key frame or the beginning. Some before `first_time` may be left out."""
+    stream = video_stream(container, index.info.path)
+    context = stream.codec_context
+    context.thread_count = 1  # the loader runs many of these side by side
+    numbers = itertools.count(key[0] if key else 0)
     try:
-        if seek is not None:
-            container.seek(seek, stream=stream)
-        yield from container.decode(stream)
+        if key:
+            container.seek(key[1], stream=stream)
+        for packet in readable_packets(container, [stream]):
+            is_early = not index.counted and packet.pts is not None and packet.pts < first_time
+            context.skip_frame = "NONREF" if is_early else "DEFAULT"
+            for frame in stream.decode(packet):
+                yield next(numbers) if index.counted else frame.pts, frame
     except av.FFmpegError as error:
-        raise MediaError(f"{info.path}: decoding failed ({reason(error)})") from error
+        raise MediaError(f"{index.info.path}: decoding failed ({reason(error)})") from error

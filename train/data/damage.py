@@ -15,7 +15,7 @@ from PIL import Image as Pillow
 
 from train.data.degrade import PRESETS, Dsize, Image, blur, degrade
 from train.data.encoders import Clip, draw_encoder, transcode
-from train.data.kernels import Blur, Range, draw_lens
+from train.data.kernels import Blur, Lens, Range, draw_lens
 
 Image8 = NDArray[np.uint8]
 
@@ -98,6 +98,23 @@ class Speckle:
     shadows: float
 
 
+@dataclass(frozen=True)
+class Recording:
+    """Hold what is the same for all frames of a clip. inner: a size between the ground truth's and `size`."""
+
+    lens: Lens | None
+    resampler: str
+    inner: Dsize
+    size: Dsize
+    halo: tuple[float, float]
+    speckle: Speckle | None
+
+    def record(self, view: Image, rng: Generator, is_deep: bool = False) -> Image:
+        """Resize and sharpen a frame that the lens has blurred, and add fresh noise."""
+        frame = shrink(shrink(view, self.inner, self.resampler, is_deep), self.size, "bicubic", is_deep)
+        return add_speckle(sharpen(frame, *self.halo), self.speckle, rng)
+
+
 def damage(image: Image8, kind: str, scale: int, rng: Generator) -> Image8:
     """Return the low-quality image, (H / scale, W / scale, 3).
 
@@ -122,21 +139,22 @@ def small_clip(image: Image8, material: Material, scale: int, rng: Generator) ->
 
     One frame where no encoder follows. Lens, resampler and strengths hold for all, noise is fresh in each.
     """
-    small = (image.shape[1] // scale, image.shape[0] // scale)
-    lens = draw_lens(Blur(material.blur, chance=material.blurred, sinc=0), rng)
-    good = blur(image.astype(np.float32) / np.float32(255), lens)
-    how = str(rng.choice(RESAMPLERS, p=RESAMPLER_CHANCES))
-    inner = tuple(round(side * draw_factor(rng)) for side in small) if rng.random() < material.resampled else small
-    halo = (rng.uniform(0.2, 1.5), rng.uniform(0.5, 1.5)) if rng.random() < material.sharpened else (0.0, 1.0)
-    speckle = draw_speckle(material, rng) if rng.random() < material.noisy else None
+    recording = draw_recording(material, (image.shape[1] // scale, image.shape[0] // scale), rng)
+    good = blur(image.astype(np.float32) / np.float32(255), recording.lens)
     count = FRAMES if material.coded else 1
     own = int(rng.integers(count))
-    frames = []
-    for view in views(good, count, own, rng):
-        frame = shrink(shrink(view, inner, how), small, "bicubic")
-        frame = add_speckle(sharpen(frame, *halo), speckle, rng)
-        frames.append(to_levels(frame))
-    return np.stack(frames), own
+    return np.stack([to_levels(recording.record(view, rng)) for view in views(good, count, own, rng)]), own
+
+
+def draw_recording(material: Material, size: Dsize, rng: Generator) -> Recording:
+    lens = draw_lens(Blur(material.blur, chance=material.blurred, sinc=0), rng)
+    how = str(rng.choice(RESAMPLERS, p=RESAMPLER_CHANCES))
+    inner = size
+    if rng.random() < material.resampled:
+        inner = round(size[0] * draw_factor(rng)), round(size[1] * draw_factor(rng))
+    halo = (rng.uniform(0.2, 1.5), rng.uniform(0.5, 1.5)) if rng.random() < material.sharpened else (0.0, 1.0)
+    speckle = draw_speckle(material, rng) if rng.random() < material.noisy else None
+    return Recording(lens, how, inner, size, halo, speckle)
 
 
 def draw_factor(rng: Generator) -> float:
@@ -157,10 +175,16 @@ def views(good: Image, count: int, own: int, rng: Generator) -> list[Image]:
     return shown
 
 
-def shrink(image: Image, size: Dsize, how: str) -> Image:
-    """Resize to (width, height), larger ones too. how: one of RESAMPLERS; "careless" skips pixels and so aliases."""
+def shrink(image: Image, size: Dsize, how: str, is_deep: bool = False) -> Image:
+    """Resize to (width, height), larger ones too. how: one of RESAMPLERS; "careless" skips pixels and so aliases.
+
+    is_deep: nothing is rounded to 8 bits.
+    """
     if size == (image.shape[1], image.shape[0]):
         return image
+    if how in PILLOW and is_deep:
+        planes = [Pillow.fromarray(plane).resize(size, PILLOW[how]) for plane in cv2.split(image)]
+        return np.dstack([np.asarray(plane, np.float32) for plane in planes])
     if how in PILLOW:
         small = Pillow.fromarray(to_levels(image)).resize(size, PILLOW[how])
         return np.asarray(small, np.float32) / np.float32(255)

@@ -1,18 +1,22 @@
 """Find training material: folders and lists of images, folders of videos, captions beside them."""
 
+import os
 from collections import Counter
 from collections.abc import Collection
 from pathlib import Path
 from typing import NamedTuple
 
-import cv2
-import numpy as np
-from numpy.typing import NDArray
-
 from image_core.errors import RecipeError
 from image_core.storage.text import read_text
-from osediff_video.suffixes import IMAGES, VIDEOS
+from osediff_video.litter import is_litter
+from osediff_video.suffixes import IMAGES, VIDEOS, unreadable
 from train.settings.data import DataConfig
+
+RUN_SUFFIX = ".training"
+"""Ends the name of the run folder of `finetune`."""
+
+OWN_FOLDERS = (RUN_SUFFIX, ".osediff")
+"""They hold comparison pictures and unfinished jobs, which are no training material."""
 
 
 class Sources(NamedTuple):
@@ -29,6 +33,9 @@ def find_sources(config: DataConfig) -> tuple[Sources, Sources]:
     listed = Counter(path for name in config.lists for path in read_list(Path(name)))
     images = sorted({*in_folder, *listed})
     videos = list_videos(Path(config.clips)) if config.clips else []
+    low = set(find_low_files(config))  # its folder may lie within the others
+    images = [path for path in images if not low or path.absolute() not in low]
+    videos = [path for path in videos if not low or path.absolute() not in low]
     if not images and not videos:
         raise RecipeError("no training material: set data.folder, data.lists or data.clips")
     held = images or videos
@@ -39,6 +46,14 @@ def find_sources(config: DataConfig) -> tuple[Sources, Sources]:
         repeated = [path for path in images[:count] for _ in range(max(1, listed[path]))]
         return Sources(repeated, videos), Sources(images[count:], [])
     return Sources([], videos[:count]), Sources([], videos[count:])
+
+
+def find_low_files(config: DataConfig) -> list[Path]:
+    """Return the files of `data.low`, with absolute paths. Raises RecipeError when it is set, but has none."""
+    if not config.low:
+        return []
+    low = Path(config.low).absolute()
+    return list_files(low, (*IMAGES, *VIDEOS), "images or videos", "data.low")
 
 
 def list_images(folder: Path) -> list[Path]:
@@ -52,11 +67,28 @@ def list_videos(folder: Path) -> list[Path]:
 
 
 def list_files(folder: Path, suffixes: Collection[str], kind: str, key: str) -> list[Path]:
-    paths = sorted(p for p in folder.rglob("*") if p.suffix.lower() in suffixes) if folder.is_dir() else []
+    visible = list_visible(folder)
+    paths = [path for path in visible if path.suffix.lower() in suffixes]
     if not paths:
         problem = "" if folder.is_dir() else ", not even a folder"
-        raise RecipeError(f"{folder}: no {kind} here{problem} ({', '.join(sorted(suffixes))}); set {key}")
+        expected = ", ".join(sorted(suffixes))
+        raise RecipeError(f"{folder}: no {kind} here{problem} ({expected}){unreadable(visible)}; set {key}")
     return paths
+
+
+def list_visible(folder: Path) -> list[Path]:
+    """List the files below a folder that are not hidden, sorted by path. A file stands for itself."""
+    if folder.is_file():
+        return [folder]
+    paths: list[Path] = []
+    for parent, folders, names in os.walk(folder):
+        folders[:] = [name for name in folders if not (is_hidden(name) or name.endswith(OWN_FOLDERS))]
+        paths += [Path(parent, name) for name in names if not is_hidden(name)]
+    return sorted(paths)
+
+
+def is_hidden(name: str) -> bool:
+    return name.startswith(".") or is_litter(name)
 
 
 def read_list(path: Path) -> list[Path]:
@@ -72,18 +104,6 @@ def read_list(path: Path) -> list[Path]:
     if not paths:
         raise RecipeError(f"{path}: lists no images; expected one path a line")
     return paths
-
-
-def read_training_image(path: Path) -> NDArray[np.uint8]:
-    """Read (H, W, 3) RGB uint8, upright. Raises RecipeError when the file is no image, or not a whole one."""
-    try:
-        code = np.fromfile(path, np.uint8)
-    except OSError as error:
-        raise RecipeError(f"{path}: cannot be read ({error.strerror}); correct the list or folder") from error
-    image = cv2.imdecode(code, cv2.IMREAD_COLOR_RGB) if code.size else None
-    if image is None:
-        raise RecipeError(f"{path}: not a readable image; remove it from the training material")
-    return image
 
 
 def caption(path: Path) -> str:

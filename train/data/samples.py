@@ -1,8 +1,8 @@
 """Make training samples: crops of good images or videos, and what a bad camera would have made of them."""
 
 import logging
-from collections import OrderedDict
-from collections.abc import Iterator
+import signal
+from collections import abc
 from pathlib import Path
 from typing import Any, Generic, NamedTuple, TypeVar
 
@@ -15,21 +15,28 @@ from PIL import Image
 from torch import Tensor
 from torch.utils.data import DataLoader, Dataset
 
-from image_core.errors import MediaError, RecipeError
+from image_core.errors import ReadError, RecipeError
 from image_core.images import to_tensor
 from train.data.clips import index_video, read_frames
 from train.data.drawings import drawing
 from train.data.encoders import Clip
-from train.data.epochs import choose_file, interleave
-from train.data.files import Sources, caption, find_sources, read_training_image
+from train.data.epochs import choose_file, draw_positions, interleave
+from train.data.files import Sources, caption, find_sources
 from train.data.pairs import VIDEO, VIDEO_FRAMES, check_mixture, draw_kind, frames_to_take, make_pair
+from train.data.reader import (
+    Reader,
+    UnusableFileError,
+    blaming,
+    check_size,
+    count_frames,
+    draw_first_frame,
+    read_training_image,
+)
 from train.data.stills import still_clip
 from train.settings.data import DataConfig
 
 HOLDOUT_SEED = 2026
 HELD_OUT_PX = 512
-MOST_DRAWS = 100  # for one item: when fewer files exist than may be bad, and all of them are
-MOST_POSITIONS = 2**31
 Caption = TypeVar("Caption", str, list[str])
 log = logging.getLogger(__name__)
 
@@ -48,35 +55,12 @@ class Sample(NamedTuple, Generic[Caption]):
     caption: Caption
 
 
-class ImageCache:
-    """Keep the most recently used decoded images, up to `size_bytes`. Small sets stay, large ones pass through."""
-
-    def __init__(self, size_bytes: int) -> None:
-        self.size_bytes, self.held_bytes = size_bytes, 0
-        self.held: OrderedDict[Path, NDArray[np.uint8]] = OrderedDict()
-
-    def __reduce__(self) -> tuple[type, tuple[int]]:
-        return ImageCache, (self.size_bytes,)  # another process begins with an empty one
-
-    def read(self, path: Path) -> NDArray[np.uint8]:
-        if path in self.held:
-            self.held.move_to_end(path)
-            return self.held[path]
-        image = read_training_image(path)
-        self.held[path] = image
-        self.held_bytes += image.nbytes
-        while self.held_bytes > self.size_bytes:
-            self.held_bytes -= self.held.popitem(last=False)[1].nbytes
-        return image
-
-
 class Samples(Dataset[Sample[str]]):
     """Provide item n, which depends on files, seed and n alone. Raises RecipeError when too many files are unusable."""
 
     def __init__(self, sources: Sources, config: DataConfig, seed: int, length: int) -> None:
         self.sources, self.config, self.seed, self.length = sources, config, seed, length
-        self.cache = ImageCache(config.cache_mb << 20)
-        self.bad: set[Path] = set()
+        self.reader = Reader(config)
 
     def __len__(self) -> int:
         return self.length
@@ -103,36 +87,27 @@ class Samples(Dataset[Sample[str]]):
     def draw(self, position: int, frames: int, rng: Generator) -> tuple[Path, Clip]:
         """Cut a good clip of so many frames from the file at `position` of the shuffled epochs.
 
-        In place of one that cannot be used, a random one of the same `rng`: the same on every machine. Which files were
-        bad is never remembered for that: a video may be damaged in one place only, and what an item holds must not
-        depend on the items before.
+        In place of one that cannot be used, a random one of the same `rng`: the same on every machine.
         """
         images, videos = self.sources
         video_share = self.config.clip_share if images and videos else float(bool(videos))
-        for _ in range(MOST_DRAWS):
-            from_video, own_position = interleave(position, video_share)
+        positions = draw_positions(position, rng)
+
+        def cut_next() -> tuple[Path, Clip]:
+            from_video, own_position = interleave(next(positions), video_share)
             files = videos if from_video else images
             path = files[choose_file(own_position, len(files), self.seed)]
-            try:
-                return path, self.cut_clip(path, from_video, frames, rng)
-            except (RecipeError, MediaError) as error:
-                if path not in self.bad:
-                    log.error("passed over: %s", error)
-                self.bad.add(path)
-                last = error
-            if len(self.bad) > self.config.most_bad:
-                break
-            position = int(rng.integers(MOST_POSITIONS))
-        count = f"{len(self.bad)} so far; data.most_bad is {self.config.most_bad}"
-        raise RecipeError(f"too many unusable files ({count}); the last: {last}") from last
+            return path, self.cut_clip(path, from_video, frames, rng)
+
+        return self.reader.draw_usable(cut_next)
 
     def cut_clip(self, path: Path, is_video: bool, frames: int, rng: Generator) -> Clip:
-        """Cut a random clip from a file. Raises RecipeError or MediaError if it is unusable."""
+        """Cut a random clip from a file. Raises UnusableFileError."""
         crop_px = self.config.crop_px
         if is_video:
             clip = video_frames(path, frames, crop_px, rng)
             return random_crop(np.stack([fit_image(frame, self.config) for frame in clip]), crop_px, rng)
-        return image_clip(fit_image(self.cache.read(path), self.config), path, frames, crop_px, rng)
+        return image_clip(fit_image(self.reader.read_image(path), self.config), path, frames, crop_px, rng)
 
 
 def fit_image(image: NDArray[np.uint8], config: DataConfig) -> NDArray[np.uint8]:
@@ -154,18 +129,16 @@ def image_clip(image: NDArray[np.uint8], path: Path, frames: int, crop_px: int, 
 
 
 def video_frames(path: Path, frames: int, crop_px: int, rng: Generator) -> Clip:
-    """Read neighbouring frames from anywhere in a video. Raises MediaError, RecipeError if too short or small."""
-    index = index_video(path)
-    check_size(path, index.info.height, index.info.width, crop_px)
-    if len(index.times) < frames:
-        raise RecipeError(f"{path}: has {len(index.times)} frames, {frames} neighbours are wanted")
-    first = int(rng.integers(len(index.times) - frames + 1))
-    return read_frames(path, first, frames)
+    """Read neighbouring frames from anywhere in a video. Raises UnusableFileError."""
+    with blaming(path):
+        info = index_video(path).info
+        check_size(path, info.height, info.width, crop_px)
+        return read_frames(path, draw_first_frame(path, frames, rng), frames)
 
 
-def check_size(path: Path, height: int, width: int, crop_px: int) -> None:
-    if min(height, width) < crop_px:
-        raise RecipeError(f"{path}: {width} x {height} is smaller than crop_px {crop_px}")
+def read_middle_frame(path: Path) -> NDArray[np.uint8]:
+    with blaming(path):
+        return read_frames(path, count_frames(path) // 2, 1)[0]
 
 
 def random_crop(clip: Clip, size: int, rng: Generator) -> Clip:
@@ -198,7 +171,7 @@ def held_out(config: DataConfig) -> list[tuple[Tensor, Tensor]]:
 
 
 def held_out_samples(config: DataConfig) -> list[Sample[str]]:
-    """Return the last `holdout` images by name (first frames of videos, where there are no images), with captions.
+    """Return the last `holdout` images by name (middle frames of videos, where there are no images), with captions.
 
     Each (3, H, W) in [-1, 1]: the middle, sides at most 512 and multiples of 8, degraded with fixed seeds: the same on
     every call. Files that cannot be used are named and left out. Raises RecipeError when none is left.
@@ -226,14 +199,14 @@ def training_images(config: DataConfig, most: int = 256) -> list[Tensor]:
 
 
 def middles(sources: Sources, config: DataConfig) -> list[tuple[Path, NDArray[np.uint8]]]:
-    """Return each file with the middle of its (first) frame. Unusable ones are named; RecipeError if all are."""
+    """Return each file with the middle of its (middle) frame. Unusable ones are named; RecipeError if all are."""
     images = []
     for path in sources.images or sources.videos:
         try:
-            image = read_training_image(path) if sources.images else read_frames(path, 0, 1)[0]
+            image = read_training_image(path) if sources.images else read_middle_frame(path)
             check_size(path, image.shape[0], image.shape[1], config.crop_px)
-        except (RecipeError, MediaError) as error:
-            log.error("passed over: %s", error)
+        except UnusableFileError as error:
+            log.error("skipped: %s", error)
             last = error
             continue
         image = fit_image(image, config)
@@ -252,7 +225,7 @@ def collate(samples: list[Sample[str]]) -> Sample[list[str]]:
 
 def training_batches(
     samples: Dataset[Sample[str]], batch: int, first_step: int, workers: int, rank: int = 0, world: int = 1
-) -> Iterator[Sample[list[str]]]:
+) -> abc.Generator[Sample[list[str]], None, None]:
     """Yield batches from step `first_step` on, in the order of the items: a resumed run reads what it would have read.
 
     Step s takes `batch * world` items from number s * batch * world on; process `rank` of `world` gets its share of
@@ -265,19 +238,23 @@ def training_batches(
         samples,
         batch_sampler=(list(range(start, start + batch)) for start in starts),
         num_workers=workers,
-        worker_init_fn=_one_thread,
+        worker_init_fn=_prepare_worker,
         collate_fn=collate,
         pin_memory=torch.cuda.is_available(),
         **options,
     )
     try:
         yield from loader
-    except RecipeError as error:
+    except (RecipeError, ReadError) as error:
         error.__traceback__ = None  # it goes in a circle, and would keep the workers alive
-        message = str(error).rpartition("RecipeError: ")[2].strip()  # a worker sends its whole traceback as words
-        raise RecipeError(message) from None
+        # a worker sends its whole traceback as words
+        message = str(error).rpartition(f"{type(error).__name__}: ")[2].strip()
+        raise type(error)(message) from None
 
 
-def _one_thread(worker: int) -> None:  # noqa: ARG001 - the loader passes the number
+def _prepare_worker(worker: int) -> None:  # noqa: ARG001 - the loader passes the number
     cv2.setNumThreads(1)
     torch.set_num_threads(1)
+    # terminals and schedulers signal the whole group; the main process still needs its workers to finish the step
+    for number in (signal.SIGINT, signal.SIGTERM):
+        signal.signal(number, signal.SIG_IGN)

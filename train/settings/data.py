@@ -5,6 +5,9 @@ from typing import Literal
 
 from image_core.errors import RecipeError
 
+SCALES = (1, 2, 4)
+"""Of pairs, and of fine-tuning."""
+
 
 @dataclass(frozen=True)
 class PoolConfig:
@@ -123,6 +126,10 @@ class DataConfig:
     else it is measured on them. workers: loader processes; each keeps cache_mb of decoded images.
     enlarge: the filter that upscales a degraded training sample: "bicubic" as in inference, or "random", one of area,
     bilinear and bicubic as in the published code. whole: shrink each image to a shorter side of crop_px first.
+    low: folder of the sources that belong to the good files, by name; they replace every simulated degradation.
+    scale: of the sources that the model "finetune" simulates; pairs have their own.
+    holdout_frames: for pairs and that model, the first held-out frame of a video and the end, by its name.
+    reuse: for the same, how many samples are cut from each decoded image or clip.
     """
 
     folder: str = ""
@@ -146,6 +153,10 @@ class DataConfig:
     shots: ShotsConfig = ShotsConfig()
     enlarge: Literal["bicubic", "random"] = "bicubic"
     whole: bool = False
+    low: str = ""
+    scale: int = 4
+    holdout_frames: dict[str, tuple[int, int]] = field(default_factory=dict)
+    reuse: int = 1
 
     def __post_init__(self) -> None:
         chances = {"clip_share": self.clip_share, "drawn": self.drawn, "codec": self.codec}
@@ -156,8 +167,14 @@ class DataConfig:
                 raise RecipeError(f"data.{name} is a probability, a number from 0 to 1; got {chance!r}")
         if abs(sum(self.mixture.values()) - 1) > 1e-6:
             raise RecipeError(f"data.mixture must sum to 1, got {sum(self.mixture.values()):g}")
-        if self.frames < 1:
-            raise RecipeError(f"data.frames must be at least 1, got {self.frames}")
+        for name in ("frames", "reuse"):
+            if getattr(self, name) < 1:
+                raise RecipeError(f"data.{name} must be at least 1, got {getattr(self, name)}")
+        if self.scale not in SCALES:
+            raise RecipeError(f"data.scale must be 1, 2 or 4, got {self.scale}")
+        for name, (first, end) in self.holdout_frames.items():
+            if not 0 <= first < end:
+                raise RecipeError(f"data.holdout_frames: expected 0 <= first < end for {name}, got {first} and {end}")
         if self.crop_px < 8 or self.crop_px % 8:
             raise RecipeError(f"data.crop_px must be a multiple of 8, the pixels of a latent; got {self.crop_px}")
         for name in ("holdout", "most_bad", "workers", "cache_mb"):

@@ -16,6 +16,7 @@ class LoopConfig:
 
     device: "auto" or "cpu". ema: share of the average kept at each step; 0 keeps no average. keep: the last so many
     checkpoints. *_every: in steps, and after the last one; 0 is never.
+    keep_best: also keep the checkpoint with the highest held-out PSNR, as best.pt, and export that.
     """
 
     steps: int = 5000
@@ -37,6 +38,7 @@ class LoopConfig:
     validate_every: int = 0
     optimizer: Literal["adamw", "muon"] = "adamw"
     decay_from_step: int = 0
+    keep_best: bool = False
 
     def __post_init__(self) -> None:
         for name in ("steps", "batch", "accumulate", "checkpoint_every", "keep", "log_every"):
@@ -46,5 +48,7 @@ class LoopConfig:
             raise RecipeError(f"loop.ema must be in [0, 1), got {self.ema:g}")
         if self.clip_norm <= 0:
             raise RecipeError(f"loop.clip_norm must be above 0, got {self.clip_norm:g}; inf never clips")
+        if self.keep_best and not self.validate_every:
+            raise RecipeError("loop.keep_best needs loop.validate_every")
         if self.seed < 0:
             raise RecipeError(f"loop.seed must not be negative, got {self.seed}")

@@ -1,7 +1,8 @@
 """Define the tables [lite], [sd21], [lora] and [start] of a recipe: what is trained, and where it starts."""
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
+from image_core.controls import Controls
 from image_core.errors import RecipeError
 
 
@@ -71,7 +72,16 @@ class StartConfig:
     generator: what is trained on: a training run (folder or checkpoint), for lite and compact also a bundle (name or
     folder), for sd21 also weights in the published layout (osediff.pkl). prior: run of the stage "prior", for the lite
     model: the frozen base of VSD, and where the UNet starts unless `generator` brings a trained one.
+    controls: for the model "finetune", the restoration controls that are folded into the bundle's restoration network;
+    without any, its network for clean sources is trained.
     """
 
     generator: str = ""
     prior: str = ""
+    controls: dict[str, float] = field(default_factory=dict)
+
+    def __post_init__(self) -> None:
+        for name, amount in self.controls.items():
+            if name not in Controls._fields or not 0 <= amount <= 1:
+                expected = f"{', '.join(Controls._fields)}, each from 0 to 1"
+                raise RecipeError(f"start.controls: expected {expected}; got {name} = {amount:g}")

@@ -31,7 +31,9 @@ SHOT_KEYS = {
         "holdout",
         "crop_px",
         "licence",
+        "most_bad",
         "workers",
+        "cache_mb",
         "shots",
     ),
 }
@@ -50,18 +52,32 @@ CASCADE_KEYS = SHOT_KEYS | {
     "data": (*SHOT_KEYS["data"], "mixture"),
 }
 
+TUNING_KEYS = {
+    "start": ("generator", "controls"),
+    "lite": (),
+    "sd21": (),
+    "vsd": (),
+    "compact": (),
+    "loss": ("lpips", "lpips_network", "lpips_backbone", "warp", "frames"),
+    "data": (
+        *("folder", "lists", "clips", "low", "scale", "mixture", "frames", "crop_px", "reuse"),
+        *("holdout", "holdout_frames", "licence", "most_bad", "workers", "cache_mb"),
+    ),
+}
+
 
 @dataclass(frozen=True)
 class Recipe:
     """Hold all settings of one run.
 
     model: "cascade" is a small one-step generator that starts from the output of a compact model.
+    "finetune" is the bundled model in start.generator, trained as a whole on the user's material.
     "miniature" is the tiny base of the demo, in the folder sd21.base.
     stage: what is learnt; "autoencoder" and "prior" are steps on the way of the lite model.
     """
 
     name: str = "lite"
-    model: Literal["lite", "sd21", "compact", "cascade", "miniature"] = "lite"
+    model: Literal["lite", "sd21", "compact", "cascade", "miniature", "finetune"] = "lite"
     stage: Literal["generator", "autoencoder", "prior"] = "generator"
     start: StartConfig = field(default_factory=StartConfig)
     lite: LiteShape = field(default_factory=LiteShape)
@@ -74,7 +90,10 @@ class Recipe:
     lora: LoraConfig = field(default_factory=LoraConfig)
 
     def __post_init__(self) -> None:
-        if self.model == "compact":
+        self._check_own_material()
+        if self.model == "finetune":
+            self._check_tuning()
+        elif self.model == "compact":
             self._check_compact()
         elif self.model == "cascade":
             self._check_cascade()
@@ -84,7 +103,23 @@ class Recipe:
         self._check_lora()
         self._check_losses()
 
-    def _check_learns_from_shots(self, keys: Mapping[str, tuple[str, ...]]) -> None:
+    def _check_own_material(self) -> None:
+        data = self.data
+        if data.low and (self.model in ("compact", "cascade") or data.pool.shards):
+            raise RecipeError("data.low: this recipe simulates its sources; the recipe finetune trains on pairs")
+        if self.model == "finetune":
+            return
+        if self.start.controls or data.scale != DataConfig.scale:
+            raise RecipeError("start.controls and data.scale do nothing without model = 'finetune'")
+        if (data.holdout_frames or data.reuse > 1) and not data.low:
+            raise RecipeError("data.holdout_frames and data.reuse do nothing without data.low or model = 'finetune'")
+
+    def _check_tuning(self) -> None:
+        self._check_keys(TUNING_KEYS)
+        if not self.start.generator:
+            raise RecipeError("model = 'finetune' needs a model in start.generator, such as lite-x2")
+
+    def _check_keys(self, keys: Mapping[str, tuple[str, ...]]) -> None:
         for name, used in keys.items():
             table = getattr(self, name)
             for key in (key.name for key in fields(table) if key.name not in used):
@@ -92,10 +127,13 @@ class Recipe:
                     raise RecipeError(f"{name}.{key} does nothing in a recipe of the {self.model} model; remove it")
         if self.stage != "generator":
             raise RecipeError(f"stage {self.stage!r} is of the lite model; the {self.model} model has one stage")
-        if self.data.shots.count < 1:
-            raise RecipeError(f"the {self.model} model learns from shots: set data.shots.count, such as 4000")
         if self.loop.precision != "float32":
             raise RecipeError(f"the {self.model} model computes in code values, which need loop.precision = 'float32'")
+
+    def _check_learns_from_shots(self, keys: Mapping[str, tuple[str, ...]]) -> None:
+        self._check_keys(keys)
+        if self.data.shots.count < 1:
+            raise RecipeError(f"the {self.model} model learns from shots: set data.shots.count, such as 4000")
         if bool(self.data.shots.doubler) != (self.model == "cascade"):
             raise RecipeError("model = 'cascade' and data.shots.doubler, such as lite-x2, need each other")
         if self.data.shots.faces and self.model != "cascade" and not self.data.shots.damaged:
@@ -156,8 +194,10 @@ class Recipe:
             raise RecipeError("loss.reconstruction needs stage = 'autoencoder'")
         if self.model != "sd21" and self.vsd.weight and not self.start.prior:
             raise RecipeError("VSD needs a frozen base: set start.prior to a run of train/recipes/lite-prior.toml")
-        if (self.loop.validate_every or self.loop.sample_every) and not self.data.holdout:
+        if (self.loop.validate_every or self.loop.sample_every) and not (self.data.holdout or self.data.holdout_frames):
             raise RecipeError("loop.validate_every and sample_every need images kept out: set data.holdout")
+        if self.loop.keep_best and (self.stage == "prior" or self.model == "miniature"):
+            raise RecipeError("loop.keep_best needs a model that restores images, and so has a PSNR")
         for name in CASCADE_LOSSES:
             if getattr(self.loss, name) and self.model != "cascade":
                 raise RecipeError(f"loss.{name} needs model = 'cascade'")
@@ -169,7 +209,7 @@ class Recipe:
         if is_judged and (self.loss.on_features or self.model == "compact") and self.data.crop_px < MIN_JUDGED_CROP_PX:
             raise RecipeError(f"data.crop_px is {self.data.crop_px}; the discriminator needs {MIN_JUDGED_CROP_PX}")
         for name in COMPACT_LOSSES:
-            if getattr(self.loss, name) and self.model != "compact":
+            if getattr(self.loss, name) and self.model not in ("compact", "finetune"):
                 raise RecipeError(f"loss.{name} does nothing without model = 'compact'")
         if self.loss.frames and not 2 <= self.loss.frames < self.data.frames:
             raise RecipeError(f"loss.frames is {self.loss.frames}, expected 2 or more, and less than data.frames")

@@ -13,7 +13,7 @@ from PIL import ImageDraw, ImageFont
 from train.data.contours import contour_page, with_contours
 from train.data.drawings import LETTERS
 from train.data.encoders import Clip
-from train.data.files import read_training_image
+from train.data.reader import read_training_image
 
 Values = NDArray[np.float32]
 """An image or a clip in levels, not yet rounded."""

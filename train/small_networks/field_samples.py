@@ -15,7 +15,7 @@ from osediff_video.fields.alignment import Aligned, align_fields, estimate_motio
 from osediff_video.flow.estimate import halve_luma
 from osediff_video.media.interlace.frames import Interpolator
 from train.data.shots.compression import pick
-from train.data.shots.footage import Frames, draw_weights, reduced
+from train.data.shots.footage import Frames, draw_footage, draw_weights
 from train.data.shots.scenes import FRAMES
 from train.small_networks.field_shots import FORMATS, add_fast_motion, draw_shot, record_shot, stack_planes
 
@@ -42,7 +42,7 @@ def load_samples(clips: Path, photos: Path, run: Path, shots: int) -> dict[str, 
             made: list[tuple[str, Floats]] = []
             for number in numbers:
                 rng = np.random.default_rng(number)
-                clip = reduced(videos[rng.choice(len(videos), p=draw_weights(videos))], run)
+                clip = draw_footage(videos[rng.choice(len(videos), p=draw_weights(videos))], FRAMES, rng)
                 shot = draw_shot(clip, images, rng)
                 made += make_samples(shot if number < CALM_SHARE * shots else add_fast_motion(shot, rng), rng)
             for name, path in paths.items():

@@ -49,9 +49,9 @@ def draw_shot(clip: Frames, photos: Sequence[Path], rng: Generator) -> Frames:
 def draw_layer(clip: Frames, photos: Sequence[Path], rng: Generator) -> Frames:
     kind = rng.choice(["clip", "turned clip", "photo", "graphic", "slats"], p=[0.48, 0.14, 0.25, 0.1, 0.03])
     if kind == "clip":
-        return cut_shot(clip, FRAMES, HEIGHT, WIDTH, rng)
+        return cut_shot(clip, HEIGHT, WIDTH, rng)
     if kind == "turned clip":  # vertical motion is the hard case, and rare
-        return np.stack([cv2.transpose(frame) for frame in cut_shot(clip, FRAMES, WIDTH, HEIGHT, rng)])
+        return np.stack([cv2.transpose(frame) for frame in cut_shot(clip, WIDTH, HEIGHT, rng)])
     with Image.open(photos[int(rng.integers(len(photos)))]) as file:
         photo = np.asarray(file.convert("RGB"))
     if kind == "graphic":

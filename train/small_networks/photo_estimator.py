@@ -24,7 +24,8 @@ from image_core.compact.weights import ESTIMATOR, read_arrays, with_biases
 from image_core.controls import Controls
 from image_core.errors import OseDiffError, RecipeError
 from image_core.storage.files import replacing
-from train.data.files import list_images, read_training_image
+from train.data.files import list_images
+from train.data.reader import read_training_image
 from train.muon import Muon
 from train.small_networks.damage_estimator import EstimatorNetwork, errors_of, stored
 from train.small_networks.photo_samples import SOURCE_PX, Picture, Sample, draw_sample

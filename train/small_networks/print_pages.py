@@ -15,7 +15,7 @@ from train.data.contours import lattice, paint, patch, stripes
 from train.data.damage import jpeg
 from train.data.drawings import add_curve, add_shape, draw_colour
 from train.data.encoders import draw_encoder, transcode
-from train.data.files import read_training_image
+from train.data.reader import read_training_image
 from train.small_networks.backgrounds import FILTERS, in_levels
 
 SIDE_PX, FINER = 96, 4

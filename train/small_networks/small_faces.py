@@ -19,7 +19,8 @@ from torch import Tensor
 from image_core.errors import OseDiffError, RecipeError
 from image_core.local_strength.detectors import CELL_PX, FACES, extract_face_features
 from image_core.storage.files import replacing
-from train.data.files import list_images, read_training_image
+from train.data.files import list_images
+from train.data.reader import read_training_image
 from train.data.shots.faces import read_table
 from train.small_networks.backgrounds import Values
 from train.small_networks.detector import extract_batch, learn, read_arguments

@@ -32,7 +32,7 @@ from osediff_video.stages.interpolation.grids import (
     halve_image,
     sample_image,
 )
-from train.data.shots.footage import UNSAFE_TAIL
+from train.data.reader import UNSAFE_TAIL
 
 HEIGHT, WIDTH = 192, 320
 FRAMES, SHORT_SIDE, LONGEST_GAP = 48, 360, 6

@@ -102,9 +102,7 @@ class CascadeStage:
         prior: Prior | None = None,
     ) -> None:
         self.network = BlendedGenerator(generator).to(device)
-        set_rate(generator.get_parameter("autoencoder.to_patch.weight"), OUTPUT_RATE)
-        for name, weight in generator.unet.named_parameters():
-            set_rate(weight, UNET_RATE * {"conv_in.weight": UNET_GAIN, "conv_out.weight": 1 / UNET_GAIN}.get(name, 1))
+        set_generator_rates(generator)
         if device.type == "cpu":
             on_kernel(self.network)
         self.modules: dict[str, nn.Module] = {"generator": self.network}
@@ -208,6 +206,16 @@ class CascadeStage:
     def samples(self, validation: Validation) -> list[list[Tensor]]:
         pairs = validation.pairs[:SHOWN]
         return [[low[-1, :3], self.restored(low.to(validation.device))[0].cpu(), high[-1]] for low, high in pairs]
+
+
+def set_generator_rates(generator: Generator, share: float = 1.0) -> None:
+    """Set the learning rates of the hidden layers, as shares of the recipe's."""
+    for weight in generator.autoencoder.parameters():  # type: ignore[attr-defined]
+        set_rate(weight, share)
+    set_rate(generator.get_parameter("autoencoder.to_patch.weight"), share * OUTPUT_RATE)
+    gains = {"conv_in.weight": UNET_GAIN, "conv_out.weight": 1 / UNET_GAIN}
+    for name, weight in generator.unet.named_parameters():
+        set_rate(weight, share * UNET_RATE * gains.get(name, 1))
 
 
 def nonzero(tensor: Tensor) -> Tensor:

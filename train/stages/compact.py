@@ -52,7 +52,7 @@ class Unrolled(nn.Module):
 
         for time in range(low.shape[1] - 1):
             with torch.set_grad_enabled(torch.is_grad_enabled() and time >= warmup):
-                colours = None if self.controls is None else neighbours(1, chroma, time)
+                colours = neighbours(1, chroma, time) if self.network.shape.restoration else None
                 planes = luma[:, time], chroma[:, time]
                 outputs.append(double(self.network, *planes, *neighbours(0, luma, time), 0, colours))
         lumas, chromas = zip(*outputs[warmup:], strict=True)

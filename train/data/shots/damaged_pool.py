@@ -12,7 +12,7 @@ from train.data.shots import scenes
 from train.data.shots.compression import Yuv420, subsample_chroma
 from train.data.shots.damage import DIRECT_SHARE, damaged, draw_grain, each, noise, resizer
 from train.data.shots.faces import read_faces, tiled_faces
-from train.data.shots.footage import Frames, cut_shot, reduced, resized
+from train.data.shots.footage import Frames, cut_shot, resized
 from train.data.shots.graphics import SIDE, collage
 from train.data.shots.pool import LAYOUT, Shot, ShotPool, estimate_flows
 from train.data.shots.scenes import FRAMES, HEIGHT, WIDTH
@@ -71,8 +71,7 @@ class DamagedPool(ShotPool):
         """Return a scene as `scene` does, with more faces, lettering and straight edges, and sharper video."""
         kind, videos = rng.random(), self.sources.videos
         if videos and kind < self.data.clip_share:
-            video = reduced(videos[rng.choice(len(videos), p=self.weights)], self.cache / "videos")
-            return cut_shot(video, FRAMES, HEIGHT, WIDTH, rng, zoom=rng.uniform(1.1, 2.2))
+            return cut_shot(self.footage(rng), HEIGHT, WIDTH, rng, zoom=rng.uniform(1.1, 2.2))
         if kind < self.data.clip_share + self.data.drawn:
             return self.animated(True, rng)
         kind = rng.random()

@@ -70,7 +70,8 @@ class DoubledPool:
     def __getitem__(self, number: int) -> DoubledShot:
         path = self.folder / f"{number:06d}.npy"
         if not path.is_file():
-            shot = self.make(np.random.default_rng((*self.scenes.seed, number)), is_text(number))
+            rng = np.random.default_rng((*self.scenes.seed, number))
+            shot = self.scenes.reader.draw_usable(lambda: self.make(rng, is_text(number)))
             layout = [(name, array.dtype, array.shape) for name, array in shot._asdict().items()]
             self.folder.mkdir(parents=True, exist_ok=True)
             with replacing(path) as part:

@@ -10,7 +10,7 @@ from numpy.random import Generator
 from numpy.typing import NDArray
 
 from image_core.errors import RecipeError
-from train.data.files import read_training_image
+from train.data.reader import read_training_image
 
 Head = NDArray[np.uint8]
 """A square image with a face in its middle."""

@@ -14,10 +14,12 @@ from numpy.typing import NDArray
 from image_core.errors import RecipeError
 from image_core.storage.files import replacing
 from osediff_video.flow.estimate import estimate_flow, halve_luma
-from train.data.files import Sources, find_sources, list_files, read_training_image
+from train.data.files import Sources, find_sources, list_files
+from train.data.identity import identify_files
+from train.data.reader import Reader
 from train.data.shots import scenes
 from train.data.shots.compression import Yuv420, degrade_shot, subsample_chroma
-from train.data.shots.footage import Frames, cut_shot, draw_weights, reduced, resized
+from train.data.shots.footage import Frames, cut_shot, draw_footage, draw_weights, resized
 from train.data.shots.graphics import graphic, screen, square
 from train.data.shots.scenes import FRAMES, HEIGHT, WIDTH
 from train.settings.data import DataConfig
@@ -58,14 +60,16 @@ class ShotPool:
         self.fonts = list_files(Path(fonts), (".otf", ".ttf"), "fonts", "data.shots.fonts") if fonts else []
         self.seed = (0, 1) if held_out else (data.shots.seed, 0)
         self.cache = Path(data.shots.folder or platformdirs.user_cache_path("osediff-video") / "shots")
-        files = [(path.name, path.stat().st_size) for path in (*self.sources.images, *self.sources.videos, *self.fonts)]
+        self.reader = Reader(data)
+        files = identify_files([*self.sources.images, *self.sources.videos, *self.fonts])
         identity = json.dumps([self.seed, data.clip_share, data.drawn, files])
         self.folder = self.cache / hashlib.sha256(identity.encode()).hexdigest()[:12]
 
     def __getitem__(self, number: int) -> Shot:
         path = self.path(number)
         if not path.is_file():
-            shot = self.make(np.random.default_rng((*self.seed, number)))
+            rng = np.random.default_rng((*self.seed, number))
+            shot = self.reader.draw_usable(lambda: self.make(rng))
             self.folder.mkdir(parents=True, exist_ok=True)
             with replacing(path) as part:
                 np.array(shot[: len(self.layout.descr)], self.layout).tofile(part)
@@ -87,8 +91,7 @@ class ShotPool:
         """Return a piece of a video, or an animated photograph or drawing."""
         kind, videos = rng.random(), self.sources.videos
         if videos and self.data.drawn <= kind < self.data.drawn + self.data.clip_share:
-            video = videos[rng.choice(len(videos), p=self.weights)]
-            return cut_shot(reduced(video, self.cache / "videos"), FRAMES, HEIGHT, WIDTH, rng)
+            return cut_shot(self.footage(rng), HEIGHT, WIDTH, rng)
         frames = self.animated(kind < self.data.drawn, rng)
         if rng.random() < 0.3:
             frames = scenes.with_foreground(frames, self.animated(kind < self.data.drawn, rng), rng)
@@ -99,7 +102,11 @@ class ShotPool:
         return scenes.filmed(scenes.to_yuv(page), rng, still=0.35)
 
     def photo(self, rng: Generator) -> NDArray[np.uint8]:
-        return read_training_image(self.sources.images[rng.integers(len(self.sources.images))])
+        return self.reader.read_image(self.sources.images[rng.integers(len(self.sources.images))])
+
+    def footage(self, rng: Generator) -> Frames:
+        videos = self.sources.videos
+        return draw_footage(videos[rng.choice(len(videos), p=self.weights)], FRAMES, rng)
 
     def animated(self, drawn: bool, rng: Generator) -> Frames:
         photo = self.photo(rng)

@@ -1,0 +1,211 @@
+"""`finetune` writes a recipe that `train` takes, exports what it trained, and says whether that helped."""
+
+import dataclasses
+import json
+from pathlib import Path
+
+import numpy as np
+import pytest
+import torch
+from click.testing import CliRunner
+from PIL import Image
+
+from cli.main import cli
+from image_core.bundle import read_bundle
+from image_core.errors import CheckpointError, OutputError, RecipeError
+from image_core.images import to_images, to_tensor
+from image_core.models.onnx_file import read_plain
+from osediff_video import UpscaleOptions, load_upscaler, upscale_frames, upscale_image
+from tests.support.pairs import draw_picture, reduce_picture, save_picture, to_bytes, write_pairs
+from tests.support.tiny_compact import write_clip
+from tests.support.training_runs import quiet
+from train.export import export_run
+from train.finetune import finetune
+from train.loop import run
+from train.settings.read import load_recipe
+from train.stages.tuning import load_start
+from train.state import averaged, read_run
+
+pytestmark = pytest.mark.integration
+
+SMALL = ("data.holdout=1", "data.crop_px=64", "loop.batch=2", "loop.warmup_steps=0", "loop.ema=0.0")
+
+
+@pytest.fixture(autouse=True)
+def _own_folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+
+@pytest.fixture
+def steps(monkeypatch):
+    """Fix the length of the schedule, which the clock would decide."""
+
+    def set_steps(count):
+        monkeypatch.setattr("train.finetune.api.Job.fit_steps", lambda *_: count)
+
+    return set_steps
+
+
+def command(*words, code=0):
+    outcome = CliRunner().invoke(cli, [str(word) for word in words])
+    assert outcome.exit_code == code, (outcome.output, outcome.exception)
+    assert code == 0 or isinstance(outcome.exception, SystemExit)
+    return outcome.output
+
+
+def lack_extra(_):
+    raise CheckpointError("not installed")
+
+
+def load_small(*overrides):
+    return load_recipe(Path("finetune"), ("data.folder=high", "data.low=low", *SMALL, *overrides))
+
+
+def compute_psnr(result, truth):
+    return 10 * np.log10(255**2 / np.mean(np.square(np.float32(result) - truth)))
+
+
+def test_pairs_teach_a_model_what_the_default_cannot_do(tmp_path, steps):
+    write_pairs(tmp_path, count=6)
+    steps(24)
+    said = command("finetune", "high", "--low", "low", "--model", "lite-x2-fast", "-o", "mine")
+    assert all(words in said for words in ("Fine-tuning helped", "bicubic", "starting model", "PSNR"))
+    config = read_bundle(Path("mine")).config
+    assert (config.scale, config.controls, config.networks) == (2, (), ("network",))
+    assert "helped" in config.card["measured"]
+    assert config.card["held_out"]["names"] == ["5"]
+    assert Image.open("mine.training/comparison/01-5.png").width > 2 * 128
+
+    unseen = [np.roll(draw_picture(50), 2 * number, 1) for number in range(4)]
+    lows = [to_bytes(reduce_picture(picture)) for picture in unseen]
+    truths = to_bytes(np.stack(unseen))
+    before, after = ([upscale_image(low, model=model, scale=2) for low in lows] for model in ("auto", "mine"))
+    assert compute_psnr(after, truths) > compute_psnr(before, truths) + 1
+    assert compute_psnr(list(upscale_frames(lows, model="mine")), truths) > compute_psnr(after, truths) - 0.5
+
+    command("train", "mine.training/recipe.toml", "-o", "mine.training", "--export", "same")
+    assert read_bundle(Path("same")).config.files == config.files
+
+
+@pytest.mark.parametrize(
+    ("model", "scale", "controls"),
+    [("lite-x2-small", 2, "{denoise=0.2}"), ("lite-x2-fast", 1, "{}"), ("lite-x2-fast", 4, "{}"), ("lite", 4, "{}")],
+)
+def test_the_bundle_computes_what_was_trained(tmp_path, model, scale, controls):
+    write_pairs(tmp_path, count=2, scale=scale)
+    recipe = load_small(f"start.generator={model}", f"start.controls={controls}", "loop.steps=2")
+    run(recipe, Path("run"), quiet)
+    bundle = read_bundle(export_run(Path("run"), recipe, Path("mine")))
+    trained = load_start(recipe, torch.device("cpu")).requires_grad_(False)
+    trained.load_state_dict(averaged(read_run(Path("run/best.pt"))))
+    low = to_bytes(reduce_picture(draw_picture(9), scale))
+    frames = torch.nn.functional.pad(to_tensor([low, low]), (0, 0, 0, 0, 0, 3))
+    (expected,) = to_images(trained(frames[None], (96, 128))[0].clamp(-1, 1), np.uint8)
+    for engine in ("auto", "torch"):
+        assert compute_psnr(upscale_image(low, model="mine", engine=engine), expected) > 52
+    if scale == 2 or bundle.is_cascade:
+        exported = read_plain(bundle)(to_tensor([low]) / 2 + 0.5).detach()
+        assert compute_psnr(255 * exported[0].permute(1, 2, 0), expected) > 45
+    with pytest.raises(CheckpointError, match="denoise"):
+        load_upscaler("mine", UpscaleOptions(scale, denoise=0.5))
+
+
+def test_the_best_checkpoint_is_exported_and_no_gain_is_said_plainly(tmp_path, steps, monkeypatch):
+    write_pairs(tmp_path)
+    steps(4)
+    monkeypatch.setattr("train.loop.learning_rate_share", lambda *_: 300)
+    monkeypatch.setattr("train.finetune.settings.weights_path", lack_extra)
+    scores = iter([1.0, 3.0, 2.0, 2.5])
+    monkeypatch.setattr("train.stages.tuning.TuningStage.scores", lambda *_: {"held_out/psnr": next(scores)})
+    said = command("finetune", "high", "--low", "low", "--model", "lite-x2-fast", "-o", "mine")
+    assert all(words in said for words in ("did not help", "step 2 of 4", "without LPIPS", "extra `train`"))
+    card = read_bundle(Path("mine")).config.card
+    assert "did not beat lite-x2-fast" in card["summary"]
+    assert not card["held_out"]["helped"]
+
+
+def test_a_video_without_pairs_gives_a_multi_frame_model_within_the_time(tmp_path):
+    frames = [np.roll(draw_picture(number // 14), number, 1) for number in range(42)]
+    write_clip(tmp_path / "film.mkv", [to_bytes(frame) for frame in frames])
+    result = finetune("film.mkv", "mine", model="lite-x2-fast", minutes=0.001)
+    assert result.steps == 1
+    assert load_recipe(result.recipe).data.holdout_frames == {"film.mkv": (14, 28)}
+    assert result.comparison.names == ["film-14"]
+    assert not read_bundle(result.bundle).config.single_frame
+
+
+def test_a_stopped_run_resumes_only_with_its_own_data_and_model(tmp_path, steps):
+    write_pairs(tmp_path)
+    (tmp_path / "other").mkdir()
+    write_pairs(tmp_path / "other", count=5)
+    steps(3)
+
+    def stop(values):
+        if values["step"] == 2:
+            raise TimeoutError
+
+    with pytest.raises(TimeoutError):
+        finetune("high", "mine", low="low", model="lite-x2-fast", progress=stop)
+    with pytest.raises(RecipeError, match=r"other data.*remove mine\.training"):
+        finetune("other/high", "mine", low="other/low", model="lite-x2-fast")
+    with pytest.raises(OutputError, match=r"mine\.training"):
+        finetune("high", "mine", low="low", model="fast")
+    steps(50)
+    lines = []
+    Path("high").rename("moved")
+    assert finetune("moved", "mine", low="low", model="lite-x2-fast", report=lines.append).steps == 3
+    assert any("resuming at step 1" in line for line in lines)
+
+
+def test_sd21_is_fine_tuned_from_its_bundle_at_the_scale_of_the_pairs(tmp_path, tiny_bundle, steps):
+    write_pairs(tmp_path, count=2)
+    steps(1)
+    result = finetune("high", "mine", low="low", model=tiny_bundle.path)
+    recipe = load_recipe(result.recipe)
+    assert recipe.model == "sd21"
+    assert recipe.vsd.weight
+    assert "critic/gradient" in json.loads(Path("mine.training/log.jsonl").read_text().splitlines()[0])
+    low = to_bytes(reduce_picture(draw_picture(9)))
+    start = upscale_image(low, model=tiny_bundle.path, scale=2)
+    tuned = upscale_image(low, model="mine")
+    assert tuned.shape == start.shape
+    assert 30 < compute_psnr(tuned, start) < 90  # one step from the model's own adapters
+
+
+@pytest.mark.parametrize(
+    ("words", "cause"),
+    [
+        ("empty", "no images or videos"),
+        ("missing", "no such folder"),
+        ("one", "too few"),
+        ("low --low high", "swapped"),
+        ("high --low high", "themselves"),
+        ("high --low empty", "no images or videos"),
+        ("high --low low --model lite", "for x2 fine-tune lite-x2"),
+        ("high --model none", "cannot be fine-tuned"),
+        ("high -o low", "exists already"),
+        ("high -o foreign", "holds other work"),
+    ],
+)
+def test_bad_input_gets_one_line_with_its_cause(tmp_path, words, cause):
+    write_pairs(tmp_path, count=10)
+    save_picture(tmp_path / "one/a.png", draw_picture(0))
+    save_picture(tmp_path / "foreign.training/a.png", draw_picture(0))
+    (tmp_path / "empty").mkdir()
+    said = command("finetune", "-o", "mine", *words.split(), code=1)
+    assert cause in said.splitlines()[-1]
+    assert not Path("mine.training").exists()
+
+
+@pytest.mark.parametrize(("wrong", "error"), [({"minutes": 0}, ValueError), ({"low": 3}, TypeError)])
+def test_python_names_a_wrong_argument(wrong, error):
+    with pytest.raises(error, match=next(iter(wrong))):
+        finetune("high", "mine", **wrong)
+
+
+def test_keys_that_would_do_nothing_are_refused():
+    recipe = load_small()
+    with pytest.raises(RecipeError, match=r"data\.tones does nothing"):
+        dataclasses.replace(recipe, data=dataclasses.replace(recipe.data, tones=True))
+    with pytest.raises(RecipeError, match=r"data\.reuse"):
+        load_recipe(Path("lite-one-stage"), ("data.reuse=4",))

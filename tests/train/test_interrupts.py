@@ -1,0 +1,86 @@
+"""A signal or a step that is not finite costs no work."""
+
+import logging
+import os
+import signal
+import subprocess
+import sys
+from contextlib import contextmanager
+
+import pytest
+import torch
+
+from tests.support.train_recipes import ENVIRONMENT, tiny
+from tests.support.training_runs import learnt, quiet, same
+from train.loop import DivergedError, run
+from train.stages.generator import GeneratorStage
+from train.state import read_run
+
+pytestmark = pytest.mark.integration
+
+SHORT = ("loop.batch=1", "loop.checkpoint_every=100", "loop.log_every=1")
+
+
+@pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
+def test_a_signal_saves_a_checkpoint_that_resumes_to_the_same_bits(tmp_path, images, number):
+    recipe = tiny(tmp_path, images, *SHORT, "loop.steps=3")
+    handler = signal.getsignal(number)
+    with pytest.raises(KeyboardInterrupt, match="stopped at step 2 of 3"):
+        run(recipe, tmp_path / "cut", lambda values: values["step"] == 1 and signal.raise_signal(number))
+    assert signal.getsignal(number) is handler
+    assert read_run(tmp_path / "cut")["step"] == 2
+    for name in ("cut", "whole"):
+        run(recipe, tmp_path / name, quiet)
+    assert same(learnt(tmp_path / "cut"), learnt(tmp_path / "whole"))
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(os.name == "nt", reason="signals a process group")
+@pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
+def test_the_command_and_its_workers_stop_with_one_line(tmp_path, images, number):
+    tiny(tmp_path, images)
+    settings = (*SHORT, f"data.folder='{images}'", "data.workers=1", "loop.steps=100000")
+    words = [sys.executable, "-m", "osediff_video", "train", "tiny.toml", *(f"--set={one}" for one in settings)]
+    pipes = {"stdout": subprocess.PIPE, "stderr": subprocess.PIPE, "text": True}
+    with subprocess.Popen(words, cwd=tmp_path, env=ENVIRONMENT, start_new_session=True, **pipes) as process:
+        assert process.stdout.readline().startswith("step 1")
+        os.killpg(process.pid, number)
+        _, errors = process.communicate(timeout=120)
+    assert process.returncode == 1
+    assert "Traceback" not in errors
+    assert f"stopped at step {read_run(tmp_path / 'runs/tiny')['step']} of" in errors.splitlines()[-1]
+
+
+@pytest.mark.parametrize(("bad", "stops"), [({1}, False), ({0, 1, 2, 3, 5}, False), ({1, 2, 3, 4, 5}, True)])
+def test_single_steps_that_are_not_finite_are_skipped(tmp_path, images, monkeypatch, caplog, bad, stops):
+    real = GeneratorStage.losses
+
+    def spoil(stage, turn, batch):
+        return {name: loss * (torch.nan if batch.step in bad else 1) for name, loss in real(stage, turn, batch).items()}
+
+    monkeypatch.setattr(GeneratorStage, "losses", spoil)
+    recipe = tiny(tmp_path, images, "loop.batch=1", "loop.steps=7", "loop.log_every=7")
+    if stops:
+        with pytest.raises(DivergedError, match="step 6"):
+            run(recipe, tmp_path / "run", quiet)
+        return
+    lines = []
+    with caplog.at_level(logging.ERROR):
+        assert run(recipe, tmp_path / "run", lines.append) == 7
+    assert [int(message.split()[2][:-1]) - 1 for message in caplog.messages] == sorted(bad)
+    assert all(weight.isfinite().all() for weight in read_run(tmp_path / "run")["modules"]["generator"].values())
+    assert 0 < lines[0]["generator/pixel"] < 1
+
+
+def test_the_machine_stays_awake_for_every_step(tmp_path, images, monkeypatch):
+    events = []
+
+    @contextmanager
+    def staying_awake(_):
+        events.append("awake")
+        yield
+        events.append("released")
+
+    monkeypatch.setattr("train.loop.staying_awake", staying_awake)
+    run(tiny(tmp_path, images, *SHORT, "loop.steps=2"), tmp_path / "run", lambda values: events.append(values["step"]))
+    assert events == ["awake", 1, 2, "released"]

@@ -1,0 +1,116 @@
+"""Split a user's material into what is trained on and what is held out."""
+
+from collections.abc import Callable, Sequence
+from functools import lru_cache
+from pathlib import Path
+from typing import NamedTuple
+
+from image_core.errors import RecipeError
+from image_core.images import ImageArray
+from osediff_video.suffixes import is_video
+from train.data.files import find_sources
+from train.data.identity import identify_data
+from train.data.reader import Reader, UnusableFileError, count_frames, read_deep_frames, read_deep_image
+from train.data.tuning.pairing import find_pairs
+from train.settings.data import DataConfig
+
+Activity = Callable[[str], None]
+
+
+class Source(NamedTuple):
+    """Hold a good file and its partner, if it has one. frames: the part of a video; None for an image."""
+
+    high: Path
+    low: Path | None = None
+    frames: range | None = None
+
+    def read(self, path: Path, first: int, count: int) -> list[ImageArray]:
+        """Read frames of one of the two files; an image is one frame. Raises UnusableFileError."""
+        if self.frames is None:
+            return [read_deep_image(path)]
+        return read_deep_frames(path, range(first, min(first + count, self.frames.stop)))
+
+
+class Inventory(NamedTuple):
+    """Hold the usable sources, images first. scale: of the pairs; None without `data.low`."""
+
+    sources: tuple[Source, ...]
+    scale: int | None
+
+
+class Material(NamedTuple):
+    training: list[Source]
+    held_out: list[Source]
+    scale: int
+
+
+def open_sources(data: DataConfig, activity: Activity = lambda _: None) -> Material:
+    """Check the files and split them. Raises RecipeError when nothing is left to train on."""
+    sources, scale = take_inventory(data, activity)
+    images = [source for source in sources if source.frames is None]
+    held_out = list(images or sources)[::-1][: data.holdout][::-1]
+    training = []
+    unknown = set(data.holdout_frames)
+    for source in [source for source in sources if source not in held_out]:
+        name = name_video(source.high, data)
+        if source.frames is None or name not in data.holdout_frames:
+            training.append(source)
+            continue
+        unknown.discard(name)
+        first, end = data.holdout_frames[name]
+        held_out.append(source._replace(frames=source.frames[first:end]))
+        training += [source._replace(frames=part) for part in (source.frames[:first], source.frames[end:]) if part]
+    for name in sorted(unknown):
+        raise RecipeError(f"data.holdout_frames: {name} is not among the videos that are trained on")
+    if not training:
+        raise RecipeError(f"all {len(sources)} usable files are held out; lower data.holdout, or add files")
+    return Material(training, [source for source in held_out if source.frames != range(0)], scale or data.scale)
+
+
+def name_video(video: Path, data: DataConfig) -> str:
+    """Return the name of a video in `data.holdout_frames`."""
+    clips = Path(data.clips)
+    return video.relative_to(clips).as_posix() if clips in video.parents else video.name
+
+
+def take_inventory(data: DataConfig, activity: Activity = lambda _: None) -> Inventory:
+    """Check all pairs and videos, once in a process. Single images are checked when they are drawn."""
+    files = DataConfig(data.folder, data.lists, data.clips, holdout=0, most_bad=data.most_bad, low=data.low)
+    known = get_inventory_slot(repr(files), identify_data(files))
+    if not known:
+        training, _ = find_sources(files)
+        highs = list(dict.fromkeys([*training.images, *training.videos]))
+        known.append(list_pairs(files, highs, activity) if data.low else list_unpaired(files, highs, activity))
+    return known[0]
+
+
+@lru_cache(maxsize=1)
+def get_inventory_slot(settings: str, identity: str) -> list[Inventory]:  # noqa: ARG001 - keys of the cache
+    return []
+
+
+def list_pairs(data: DataConfig, highs: Sequence[Path], activity: Activity) -> Inventory:
+    pairs = find_pairs(data, highs, activity)
+    sources = []
+    for high, low, *_ in pairs:
+        frames = range(min(count_frames(high), count_frames(low))) if is_video(high) else None
+        sources.append(Source(high, low, frames))
+    return Inventory(tuple(sources), pairs[0].scale)
+
+
+def list_unpaired(data: DataConfig, highs: Sequence[Path], activity: Activity) -> Inventory:
+    sources = [Source(path) for path in highs if not is_video(path)]
+    videos = [path for path in highs if is_video(path)]
+    errors = []
+    for number, video in enumerate(videos, 1):
+        activity(f"indexing video {number} of {len(videos)}")
+        try:
+            sources.append(Source(video, frames=range(count_frames(video))))
+        except UnusableFileError as error:
+            errors.append(error)
+    if not sources:
+        raise RecipeError(f"no usable file: {errors[0]}")
+    reader = Reader(data)
+    for unusable in errors:
+        reader.skip(unusable)
+    return Inventory(tuple(sources), None)

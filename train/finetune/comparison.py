@@ -1,0 +1,164 @@
+"""Compare the starting model with the fine-tuned one on held-out material, each run as a user would run it."""
+
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+from pathlib import Path
+
+import cv2
+import numpy as np
+import torch
+
+from image_core.errors import CheckpointError
+from image_core.images import ImageArray, get_white, resize_bicubic, to_tensor
+from image_core.options import UpscaleOptions
+from image_core.perceptual import Perceptual
+from image_core.upscalers.by_name import load_upscaler
+from osediff_video.api import upscale_frames, upscale_image
+from osediff_video.images.image_file import ImageFile, write_image
+from osediff_video.metrics.image import luma, ssim
+from train.data.tuning.excerpts import DeepClip
+from train.data.tuning.samples import HeldOut, read_held_out
+from train.data.tuning.sources import open_sources
+from train.losses.shift_tolerant import load_shift_tolerant
+from train.settings.recipe import Recipe
+
+IMAGE_PX = 384
+CLIP_PX = 192
+MOST_OUTPUT_PX = 768
+"""The compared part of a source, and of its result."""
+
+CLIP_FRAMES = 12
+LEAST_GAIN_DB = 0.05
+LEAST_LPIPS_PX = 32
+
+BICUBIC, START, TUNED, TRUTH = "bicubic", "starting model", "fine-tuned", "ground truth"
+LABEL_PX = 24
+LEAST_PANEL_PX = 256
+
+Scores = dict[str, list[float]]
+"""By metric, the value of each held-out image or clip."""
+
+
+@dataclass(frozen=True)
+class Comparison:
+    """Hold the scores on held-out material.
+
+    start: the name of the starting model. names: of the held-out images and clips.
+    scores: for "bicubic", "starting model" and "fine-tuned", and then for "psnr" (RGB, in dB), "ssim" and, with the
+    extra `train`, "lpips": one value for each name. pictures: one file for each name.
+    """
+
+    start: str
+    names: list[str]
+    scores: dict[str, Scores]
+    pictures: list[Path]
+
+    @property
+    def gains_db(self) -> list[float]:
+        return np.subtract(self.scores[TUNED]["psnr"], self.scores[START]["psnr"]).tolist()
+
+    @property
+    def helped(self) -> bool:
+        """Return whether PSNR has risen, both in the median and in the mean."""
+        return bool(min(np.median(self.gains_db), np.mean(self.gains_db)) >= LEAST_GAIN_DB)
+
+    @property
+    def verdict(self) -> str:
+        gains = self.gains_db
+        better = f"better on {sum(gain > 0 for gain in gains)} of {len(gains)}"
+        figures = f"PSNR {np.median(gains):+.2f} dB in the median, {np.mean(gains):+.2f} in the mean, {better}"
+        if "lpips" in self.scores[TUNED]:
+            before, after = (np.mean(self.scores[model]["lpips"]) for model in (START, TUNED))
+            if (after < before) != self.helped:
+                figures += f"; LPIPS is {'worse' if self.helped else 'better'}, so look at the pictures"
+        if self.helped:
+            return f"Fine-tuning helped: the model beats {self.start} on held-out material ({figures})."
+        return f"Fine-tuning did not help: the model does not beat {self.start} on held-out material ({figures})."
+
+    def format_table(self) -> list[str]:
+        lines = [f"{'held out, mean (median)':<24}" + "".join(f"{name.upper():>18}" for name in self.scores[TUNED])]
+        for model, scores in self.scores.items():
+            cells = [format_cell(values, 2 if name == "psnr" else 3) for name, values in scores.items()]
+            lines.append(f"{model:<24}" + "".join(f"{cell:>18}" for cell in cells))
+        return lines
+
+
+def format_cell(values: list[float], digits: int) -> str:
+    return f"{np.mean(values):.{digits}f} ({np.median(values):.{digits}f})"
+
+
+def compare_models(
+    recipe: Recipe, start: str, tuned: Path, folder: Path, activity: Callable[[str], None]
+) -> Comparison:
+    """Upscale the held-out material with both models, and write a picture of each part into `folder`."""
+    material = open_sources(recipe.data)
+    scale = material.scale
+    frames = CLIP_FRAMES if recipe.data.frames > 1 else 1
+    parts = read_held_out(
+        material, recipe.data, frames, *(min(px, MOST_OUTPUT_PX // scale) for px in (IMAGE_PX, CLIP_PX))
+    )
+    results = {BICUBIC: [np.stack([resize_bicubic(low, *part.high.shape[1:3]) for low in part.low]) for part in parts]}
+    for label, model in ((START, start), (TUNED, str(tuned))):
+        activity(f"upscaling the held-out material with the {label.removesuffix(' model')} model")
+        results[label] = upscale_parts(parts, model, scale)
+    activity("comparing the results")
+    lpips = find_lpips() if all(min(part.high.shape[1:3]) >= LEAST_LPIPS_PX for part in parts) else None
+    scores = {label: score_results(clips, parts, lpips) for label, clips in results.items()}
+    names = [name_part(part) for part in parts]
+    folder.mkdir(exist_ok=True)
+    pictures = [folder / f"{number:02d}-{name}.png" for number, name in enumerate(names, 1)]
+    for number, (part, path) in enumerate(zip(parts, pictures, strict=True)):
+        panels = {label: clips[number][-1] for label, clips in results.items()} | {TRUTH: part.high[-1]}
+        write_image(path, ImageFile(draw_panels(panels)), overwrite=True)
+    return Comparison(Path(start).name, names, scores, pictures)
+
+
+def upscale_parts(parts: Sequence[HeldOut], model: str, scale: int) -> list[DeepClip]:
+    upscaler = load_upscaler(model, UpscaleOptions(scale))
+    results = []
+    for part in parts:
+        if len(part.low) > 1:
+            results.append(np.stack(list(upscale_frames(part.low, model=upscaler))))
+        else:
+            results.append(upscale_image(part.low[0], model=upscaler)[None])
+    return results
+
+
+def name_part(part: HeldOut) -> str:
+    stem = part.source.high.stem[:100]
+    return stem if part.source.frames is None else f"{stem}-{part.first}"
+
+
+def find_lpips() -> Perceptual | None:
+    try:
+        return load_shift_tolerant("alex")
+    except CheckpointError:
+        return None
+
+
+@torch.no_grad()
+def score_results(results: Sequence[DeepClip], parts: Sequence[HeldOut], lpips: Perceptual | None) -> Scores:
+    """Score each result: PSNR on all its frames, the others on the last."""
+    scores: Scores = {"psnr": [], "ssim": []}
+    for result, part in zip(results, parts, strict=True):
+        made, truth = (frames * np.float32(255 / get_white(frames)) for frames in (result, part.high))
+        scores["psnr"].append(float(-10 * np.log10(np.mean(np.square(made - truth)) / 255**2 + 1e-10)))
+        scores["ssim"].append(ssim(luma(made[-1]), luma(truth[-1])))
+        if lpips is not None:
+            distance = lpips(to_tensor([result[-1]]), to_tensor([part.high[-1]]))
+            scores.setdefault("lpips", []).append(float(distance))
+    return scores
+
+
+def draw_panels(panels: dict[str, ImageArray]) -> ImageArray:
+    """Return four labelled images as a square. 16-bit images, which may use little of their range, are stretched."""
+    truth = panels[TRUTH]
+    white = max(int(truth.max()), 1) / 65535 if truth.dtype == np.uint16 else 1
+    zoom = -(-LEAST_PANEL_PX // truth.shape[1])
+    labelled = []
+    for label, image in panels.items():
+        shown = np.rint(image * (255 / get_white(image) / white)).clip(0, 255).astype(np.uint8)
+        panel = np.pad(shown.repeat(zoom, 0).repeat(zoom, 1), ((LABEL_PX, 2), (2, 2), (0, 0)))
+        cv2.putText(panel, label, (6, LABEL_PX - 7), cv2.FONT_HERSHEY_SIMPLEX, 0.55, (255, 255, 255), 1, cv2.LINE_AA)
+        labelled.append(panel)
+    return np.vstack([np.hstack(labelled[:2]), np.hstack(labelled[2:])])
