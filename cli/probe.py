@@ -86,7 +86,12 @@ def probe(source: Path, output: Path | None, estimate: bool, as_json: bool, **va
     from osediff_video.workflow.batch.verdicts import Verdicts
     from osediff_video.workflow.probe import is_single_image
 
-    loading = {"model": task.model} | models.backend
+    loading = {
+        "model": task.model,
+        "device": values["device"],
+        "precision": values["precision"],
+        "engine": values["engine"],
+    }
     verdicts = Verdicts(models, cache(create_reporter()))  # each message once
     settings = ProbeSettings(task.options, loading, estimate, as_json, verdicts)
     label = task.video.size or f"x{task.options.scale:g}"

@@ -97,7 +97,7 @@ def upscale(
     plan, finished = plan_run(order)
     backend = Backend(device, precision, engine)
     upscaler = load_for_job(
-        model, settings, video, deciding_factor(plan), backend, report, source=plan.path, target=output
+        model, settings, video, deciding_factor(plan), backend, report, source=origin, target=output
     )
     if report and video.fps != VideoOptions.fps and not is_sequence(origin):
         report("note: fps: without effect, it is the rate of an image sequence; interpolate raises that of a video")

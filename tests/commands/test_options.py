@@ -343,6 +343,7 @@ def test_every_option_of_image_reaches_the_library(monkeypatch):
         class Upscaler:
             identity, progress, generative, options = "lite 0123456789abcdef", None, False, UpscaleOptions()
             prefilter, guarded, name = None, False, "lite"
+            report = print
 
             def for_factor(self, _):
                 return self

@@ -76,7 +76,7 @@ def test_a_target_is_checked_before_the_model_is_loaded(video, tmp_path, monkeyp
     def load(*_, **__):
         raise AssertionError("a model of gigabytes was loaded first")
 
-    monkeypatch.setattr(api, "load_upscaler", load)
+    monkeypatch.setattr(api.loading, "load_upscaler", load)
     (tmp_path / "out.mkv").write_text("theirs")
     with pytest.raises(OutputError, match="--overwrite"):
         upscale(video, tmp_path / "out.mkv")
@@ -84,11 +84,15 @@ def test_a_target_is_checked_before_the_model_is_loaded(video, tmp_path, monkeyp
 
 def test_what_is_given_to_upscale_reaches_the_job(video, tmp_path, monkeypatch):
     loaded, asked, done = [], [], []
-    monkeypatch.setattr(api, "load_upscaler", lambda *words, **named: loaded.append((words, named)) or "the model")
-    monkeypatch.setattr(api, "plan_run", lambda order: asked.append(order) or ("the plan", None))
-    monkeypatch.setattr(api, "deciding_factor", lambda _: 3)
-    monkeypatch.setattr(api, "resumed_backend", lambda *_: {})
-    monkeypatch.setattr(api, "upscale_planned", lambda *words, **named: done.append((words, named)) or "the result")
+    monkeypatch.setattr(
+        api.loading, "load_upscaler", lambda *words, **named: loaded.append((words, named)) or "the model"
+    )
+    monkeypatch.setattr(api.video, "plan_run", lambda order: asked.append(order) or ("the plan", None))
+    monkeypatch.setattr(api.video, "deciding_factor", lambda _: 3)
+    monkeypatch.setattr(api.video, "resumed_backend", lambda *_: {})
+    monkeypatch.setattr(
+        api.video, "upscale_planned", lambda *words, **named: done.append((words, named)) or "the result"
+    )
     images, how, options = UpscaleOptions(strength=0.4), Encoding("x265"), VideoOptions(temporal="off")
 
     def progress(_):
@@ -279,7 +283,9 @@ def test_each_frame_is_finished_as_its_shot_asks(video, tmp_path, generator, mon
     assert kept == [False] * 3 + [True] * 3  # the fourth of 25 a second is the first after 0.1 s
 
 
-def test_the_motion_is_estimated_as_asked(video, monkeypatch, generator):
+def test_the_motion_is_estimated_as_asked(video, tmp_path, monkeypatch, generator):
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "x.pth").touch()
     monkeypatch.setattr("osediff_video.flow.raft.load_raft", lambda path, *_: f"raft of {path}")
     raft, usual = (build_pipeline(plan_of(video, flow=name), upscaler(generator)) for name in ("x.pth", "dis"))
     assert stage_of(raft, Motion).estimate == "raft of x.pth"
