@@ -1,6 +1,7 @@
 """Define the command `osediff-video finetune`."""
 
 import math
+import os
 from pathlib import Path
 
 import click
@@ -43,6 +44,8 @@ def finetune(high: Path, output: Path, low: Path | None, model: str | None, minu
     """
     if math.isnan(minutes):
         raise click.BadParameter("expected a number", param_hint="'--minutes'")
+    # torch's threads would spin while they wait, which is many times slower beside any other busy program
+    os.environ.setdefault("OMP_WAIT_POLICY", "PASSIVE")
     with showing_activity("loading torch") as activity, stopping_with_advice():
         from train import finetune as api
 
