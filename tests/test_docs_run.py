@@ -22,6 +22,7 @@ from tests.image_core.test_models import published  # noqa: F401 - a fixture
 from tests.image_core.test_tiny_decoder import write_tiny
 from tests.support.community_models import compact, write_model, write_onnx
 from tests.support.media_files import sample_image, write_video
+from tests.support.pairs import write_pairs
 from tests.test_docs import PAGES, ROOT, blocks, commands_of, read
 
 SMALLER = {
@@ -33,7 +34,7 @@ SMALLER = {
 ADDED = {
     "watch": "--once --settle 0.1",
     "train": "--set loop.steps=1 --set loop.batch=2 --set data.workers=0 --set data.holdout=1 --set data.crop_px=64",
-    "lite-restoration": "--set data.shots.count=1 --set loss.lpips_px=0",
+    "finetune": "--minutes 0.01",
 }
 NOT_RUN = {
     r"^gui": "serves until it is interrupted, or writes to the desktop: see tests/page",
@@ -41,7 +42,7 @@ NOT_RUN = {
     r"^models pull (?!sd21|adcsr|pisa-sr)": "downloads from the model's author: see tests/image_core/test_catalogue.py",
     r"^bench": "takes minutes: see tests/commands/test_bench.py",
     r"^eval .*--(paper|also)": "downloads the weights of its metrics",
-    r"^train (?!.*(lite-one-stage|generator=lite ))": "needs data sets or earlier stages: see tests/train",
+    r"^train (?!lite-one-stage)": "needs data sets or earlier stages: see tests/train",
     r"--model my-osediff": "needs the fine-tuned model: see tests/train/test_guide.py",
 }
 """Commands that are only parsed, by `test_docs.py`, and why."""
@@ -78,6 +79,9 @@ def write_inputs(folder):
     (folder / "IMAGES").mkdir()
     for number in range(4):
         Image.fromarray(sample_image(number, 400, 400)).save(folder / "IMAGES" / f"{number}.png")
+    write_pairs(folder / "pairs")
+    for name in ("high", "low"):
+        (folder / "pairs" / name).rename(folder / name.upper())
     (folder / "train").symlink_to(ROOT / "train")
 
 

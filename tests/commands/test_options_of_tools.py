@@ -1,4 +1,4 @@
-"""Every option of `models`, `train` and `eval` reaches the library."""
+"""Every option of `models`, `train`, `finetune` and `eval` reaches the library."""
 
 from pathlib import Path
 
@@ -7,6 +7,7 @@ from click.testing import CliRunner
 
 from cli.eval import tell
 from cli.main import cli
+from image_core.errors import OseDiffError
 from osediff_video.metrics.table import Table
 from tests.support.recorded_calls import OPTIONS, Row, difference, invoke, recorder
 
@@ -126,6 +127,18 @@ def test_every_option_of_train_reaches_the_library(here, monkeypatch):
     assert exported["export.commit"] == "abc" and exported["export.card"] == {"limits": "none"}
     plain = call("--export", "B")
     assert plain["export.commit"] == "" and plain["export.card"] is None
+
+
+@pytest.mark.usefixtures("here")
+def test_every_option_of_finetune_reaches_the_library(monkeypatch):
+    def stop(high, output, **more):
+        raise OseDiffError(f"{high} {output} {more['low']} {more['model']} {more['minutes']}")
+
+    monkeypatch.setattr("train.finetune.finetune", stop)
+    assert OPTIONS["finetune"] == {"--output", "--low", "--model", "--minutes"}
+    assert "A B None None 10.0" in invoke("finetune", "A", "-o", "B", code=1)
+    words = ("--low", "C", "--model", "fast", "--minutes", "2.5")
+    assert "A B C fast 2.5" in invoke("finetune", "A", "-o", "B", *words, code=1)
 
 
 def test_no_option_of_eval_is_left_out():

@@ -46,7 +46,7 @@ def test_the_guides_lines_run(tiny_base, tiny_weights, caplog):
     shutil.copy(tiny_weights, "osediff.pkl")
     write_images(Path("IMAGES"), count=3, size=64)
     Image.new("RGB", (8, 8)).save("in.png")
-    (block,) = (block for block in blocks(read(DOCS / "guides.md"), "sh") if "train sd21" in block)
+    (block,) = (block for block in blocks(read(DOCS / "training.md"), "sh") if "train sd21-one-gpu" in block)
     for words in commands_of(f"```sh\n{block}```"):
         command(*words, *(f"--set={setting}" for setting in SMALL if words[0] == "train"))
     assert "prompts: tags" in caplog.text and Image.open("tuned.png").size == (32, 32)

@@ -25,7 +25,7 @@ from train.settings.recipe import Recipe
 IMAGE_PX = 384
 CLIP_PX = 192
 MOST_OUTPUT_PX = 768
-"""The compared part of a source, and of its result."""
+"""The compared part of a source, and of its result; a clip's result has half that side."""
 
 CLIP_FRAMES = 12
 LEAST_GAIN_DB = 0.05
@@ -94,12 +94,12 @@ def compare_models(
     material = open_sources(recipe.data)
     scale = material.scale
     frames = CLIP_FRAMES if recipe.data.frames > 1 else 1
-    parts = read_held_out(
-        material, recipe.data, frames, *(min(px, MOST_OUTPUT_PX // scale) for px in (IMAGE_PX, CLIP_PX))
-    )
+    image_px = min(IMAGE_PX, MOST_OUTPUT_PX // scale)
+    clip_px = min(CLIP_PX, MOST_OUTPUT_PX // 2 // scale)
+    parts = read_held_out(material, recipe.data, frames, image_px, clip_px)
     results = {BICUBIC: [np.stack([resize_bicubic(low, *part.high.shape[1:3]) for low in part.low]) for part in parts]}
     for label, model in ((START, start), (TUNED, str(tuned))):
-        activity(f"upscaling the held-out material with the {label.removesuffix(' model')} model")
+        activity(f"upscaling the held-out material with {Path(model).name}")
         results[label] = upscale_parts(parts, model, scale)
     activity("comparing the results")
     lpips = find_lpips() if all(min(part.high.shape[1:3]) >= LEAST_LPIPS_PX for part in parts) else None

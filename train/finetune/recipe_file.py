@@ -14,6 +14,7 @@ from image_core.errors import RecipeError
 from image_core.storage.files import write_whole
 from image_core.storage.text import read_text
 from train.finetune.settings import Tables
+from train.interrupts import TrainingInterrupted
 from train.loop import run
 from train.settings.read import SHIPPED, build
 from train.settings.recipe import Recipe
@@ -88,6 +89,9 @@ def time_step(recipe: Recipe, trial_s: float, activity: Callable[[str], None]) -
     def show(text: str) -> None:
         activity(f"measuring the speed: step {len(ends) + 1}" if text.startswith("step ") else text)
 
-    with tempfile.TemporaryDirectory() as folder, suppress(TrialEndedError):
-        run(dataclasses.replace(recipe, loop=loop), Path(folder), note_step, activity=show)
+    try:
+        with tempfile.TemporaryDirectory() as folder, suppress(TrialEndedError):
+            run(dataclasses.replace(recipe, loop=loop), Path(folder), note_step, activity=show)
+    except TrainingInterrupted:
+        raise KeyboardInterrupt from None  # its message names a checkpoint that is gone
     return (ends[-1] - ends[0]) / (len(ends) - 1)

@@ -28,7 +28,7 @@ def check_materials(data: DataConfig) -> None:
 
 
 def simulate_source(high: DeepClip, scale: int, data: DataConfig, rng: Generator) -> DeepClip:
-    """Return the source of frames, (T, H, W, 3), at their depth. Those of 16 bits pass through no 8-bit codec."""
+    """Return the source of frames, (T, H, W, 3). It keeps 16 bits if it is "clean"; the codecs have 8."""
     kind = draw_kind(data, rng)
     if kind in PRESETS:  # for sd21, whose recipes have the published degradation
         return degrade_clip(to_eight_bit(high), PRESETS[kind], Coding(0), rng)
@@ -36,7 +36,7 @@ def simulate_source(high: DeepClip, scale: int, data: DataConfig, rng: Generator
     material = replace(MATERIALS[kind], blur=(least, most))
     recording = draw_recording(material, (high.shape[2] // scale, high.shape[1] // scale), rng)
     frames = high / np.float32(get_white(high))
-    is_deep = high.dtype == np.uint16
+    is_deep = high.dtype == np.uint16 and kind == "clean"
     low = np.stack([recording.record(blur(frame, recording.lens), rng, is_deep) for frame in frames])
     if is_deep:
         return np.rint(low.clip(0, 1) * get_white(high)).astype(np.uint16)

@@ -1,7 +1,6 @@
 """Split a user's material into what is trained on and what is held out."""
 
 from collections.abc import Callable, Sequence
-from functools import lru_cache
 from pathlib import Path
 from typing import NamedTuple
 
@@ -38,7 +37,13 @@ class Inventory(NamedTuple):
     scale: int | None
 
 
+_LAST_INVENTORY: dict[tuple[str, str], Inventory] = {}
+"""By the settings and the content of its files: planning, training, validation and comparison all ask for it."""
+
+
 class Material(NamedTuple):
+    """Hold the sources of a run, and their scale."""
+
     training: list[Source]
     held_out: list[Source]
     scale: int
@@ -48,7 +53,7 @@ def open_sources(data: DataConfig, activity: Activity = lambda _: None) -> Mater
     """Check the files and split them. Raises RecipeError when nothing is left to train on."""
     sources, scale = take_inventory(data, activity)
     images = [source for source in sources if source.frames is None]
-    held_out = list(images or sources)[::-1][: data.holdout][::-1]
+    held_out = list(images or sources)[-data.holdout :] if data.holdout else []
     training = []
     unknown = set(data.holdout_frames)
     for source in [source for source in sources if source not in held_out]:
@@ -76,17 +81,14 @@ def name_video(video: Path, data: DataConfig) -> str:
 def take_inventory(data: DataConfig, activity: Activity = lambda _: None) -> Inventory:
     """Check all pairs and videos, once in a process. Single images are checked when they are drawn."""
     files = DataConfig(data.folder, data.lists, data.clips, holdout=0, most_bad=data.most_bad, low=data.low)
-    known = get_inventory_slot(repr(files), identify_data(files))
-    if not known:
+    key = repr(files), identify_data(files)
+    if key not in _LAST_INVENTORY:
         training, _ = find_sources(files)
         highs = list(dict.fromkeys([*training.images, *training.videos]))
-        known.append(list_pairs(files, highs, activity) if data.low else list_unpaired(files, highs, activity))
-    return known[0]
-
-
-@lru_cache(maxsize=1)
-def get_inventory_slot(settings: str, identity: str) -> list[Inventory]:  # noqa: ARG001 - keys of the cache
-    return []
+        inventory = list_pairs(files, highs, activity) if data.low else list_unpaired(files, highs, activity)
+        _LAST_INVENTORY.clear()
+        _LAST_INVENTORY[key] = inventory
+    return _LAST_INVENTORY[key]
 
 
 def list_pairs(data: DataConfig, highs: Sequence[Path], activity: Activity) -> Inventory:
