@@ -14,7 +14,7 @@ from torch.distributed.checkpoint.state_dict import StateDictOptions, get_state_
 
 from image_core.errors import OutputError, RecipeError
 from image_core.storage.files import replacing
-from train.compat.runs import identify_earlier_data, is_older_run, list_updated_keys
+from train.compat.runs import is_older_run, list_updated_keys
 from train.data.identity import identify_data
 from train.muon import Muon
 from train.settings.data import DataConfig
@@ -272,12 +272,20 @@ def _check_same_data(content: dict[str, Any], recipe: Recipe, where: Path) -> No
         if content["step"] >= recipe.loop.steps and places[0] == places[1]:
             return
         raise
-    if (content.get("data") or identify_earlier_data(then) or current) != current:
+    if (content.get("data") or _identify_earlier_data(then) or current) != current:
         folders = " and ".join(place for place in (then.folder, *then.lists, then.clips, then.low) if place)
         raise RecipeError(
             f"{where}: made with other data: the files differ from those that {folders} held then; "
             "use another --output folder"
         )
+
+
+def _identify_earlier_data(data: DataConfig) -> str | None:
+    """Return the digest of what the folders of a run without one hold now; None where they have moved."""
+    try:
+        return identify_data(data)
+    except RecipeError:
+        return None
 
 
 def _flat(tables: dict[str, Any], prefix: str = "") -> dict[str, Any]:

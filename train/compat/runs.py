@@ -1,11 +1,7 @@
-"""Let runs of 0.9.0 and earlier go on, which drew files with replacement, and had no tags and no digest of data."""
+"""Let runs of 0.9.0 and earlier go on, which drew files with replacement and had no tags."""
 
 from collections.abc import Mapping
 from typing import Any
-
-from image_core.errors import RecipeError
-from train.data.identity import identify_data
-from train.settings.data import DataConfig
 
 NEW_KEYS = ("data.enlarge", "data.whole")
 FACE_KEYS = ("data.mixture.heavy", "data.mixture.face", "data.turns", "vsd.negative_prompt")
@@ -14,14 +10,6 @@ FACE_KEYS = ("data.mixture.heavy", "data.mixture.face", "data.turns", "vsd.negat
 
 def is_older_run(content: Mapping[str, Any]) -> bool:
     return "prompts" not in content
-
-
-def identify_earlier_data(data: DataConfig) -> str | None:
-    """Return the digest of what the folders of an older run hold now; None where they have moved."""
-    try:
-        return identify_data(data)
-    except RecipeError:
-        return None
 
 
 def list_updated_keys(settings: dict[str, Any]) -> set[str]:

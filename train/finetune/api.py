@@ -32,7 +32,7 @@ from train.state import BEST, find_checkpoint, read_progress, read_run
 
 RECIPE = "recipe.toml"
 
-STEPS_SHARE = 0.88
+STEPS_SHARE = 0.9
 DEADLINE_SHARE = 0.96
 """Of the time that is left after the trial: for the steps, and until training stops if they get slower."""
 
