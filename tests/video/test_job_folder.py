@@ -268,7 +268,8 @@ def test_a_resumed_job_computes_as_the_first_run_did(video, tmp_path, monkeypatc
     path = job_folder(target) / "manifest.json"
     values = read_sealed(path)
     assert values["computation"]["threads"] == 1
-    assert values["computation"]["workload"] == {"batch": 1, "tile_px": None, "in_strips": None}
+    whole = {"batch": 1, "tile_px": None, "in_strips": None, "encoder_tile_px": None}
+    assert values["computation"]["workload"] == whole
     values["computation"] |= {"threads": 2, "workload": {"batch": 3, "tile_px": 256}}
     write_sealed(path, values)
     used = []
