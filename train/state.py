@@ -1,6 +1,7 @@
 """Save and resume a run exactly: everything that a step changes, in files that appear whole or not at all."""
 
 import dataclasses
+import logging
 import math
 import re
 from collections.abc import Iterator
@@ -265,15 +266,15 @@ def _check_continues(content: dict[str, Any], recipe: Recipe, items_per_step: in
 def _check_same_data(content: dict[str, Any], recipe: Recipe, where: Path) -> None:
     """Raise RecipeError if the files are not those of the checkpoint. A finished run needs none to be exported."""
     then = build(DataConfig, content["recipe"]["data"], f"{where}: data")
-    places = [(data.folder, data.lists, data.clips, data.low) for data in (then, recipe.data)]
+    folders = " and ".join(place for place in (then.folder, *then.lists, then.clips, then.low) if place)
     try:
         current = identify_data(recipe.data)
-    except RecipeError:
-        if content["step"] >= recipe.loop.steps and places[0] == places[1]:
-            return
-        raise
+    except RecipeError as error:
+        if content["step"] < recipe.loop.steps:
+            raise
+        logging.getLogger(__name__).error("note: %s; %s was trained on %s, and is finished", error, where, folders)
+        return
     if (content.get("data") or _identify_earlier_data(then) or current) != current:
-        folders = " and ".join(place for place in (then.folder, *then.lists, then.clips, then.low) if place)
         raise RecipeError(
             f"{where}: made with other data: the files differ from those that {folders} held then; "
             "use another --output folder"

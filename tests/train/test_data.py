@@ -214,7 +214,7 @@ def test_nothing_to_train_on_is_an_error_that_says_so(folder, tmp_path):
             open_samples(config, 0, 1)
     (tmp_path / "missing.txt").write_text("gone.png\n")
     for name, image in (("missing", r"gone\.png"), ("latin", r"été\.png")):
-        with pytest.raises(RecipeError, match=rf"{image}: cannot be read \(No such file"):
+        with pytest.raises(RecipeError, match=rf"{image}: no such file"):
             open_samples(DataConfig(lists=(str(tmp_path / f"{name}.txt"),), holdout=0), 0, 1)[0]
 
 

@@ -21,6 +21,13 @@ pytestmark = pytest.mark.integration
 SHORT = ("loop.batch=1", "loop.checkpoint_every=100", "loop.log_every=1")
 
 
+@pytest.fixture(autouse=True)
+def _as_in_a_terminal():
+    before = signal.signal(signal.SIGINT, signal.default_int_handler)  # a shell's background job ignores it
+    yield
+    signal.signal(signal.SIGINT, before)
+
+
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
 def test_a_signal_saves_a_checkpoint_that_resumes_to_the_same_bits(tmp_path, images, number):
     recipe = tiny(tmp_path, images, *SHORT, "loop.steps=3")

@@ -77,7 +77,7 @@ def test_the_lite_bundle_runs_like_the_trained_model(lite_runs, tmp_path):
     card = bundle.config.card
     assert (card["samples_seen"], card["commit"], card["table"]) == (8, "abc", [1, 2])
     assert card["data"].endswith("; CC0") and "images from" in card["data"]
-    assert card["recipe"]["start"] == {"generator": "autoencoder", "prior": "prior"}
+    assert card["recipe"]["start"] == {"generator": "autoencoder", "prior": "prior", "controls": {}}
     assert str(folder) not in json.dumps(card)  # no path of this machine
     generator, embedding = load_generator(bundle), Prompts(bundle)(None)
     trained = averaged(folder / "generator", Restorer(build_generator(recipe.lite)))

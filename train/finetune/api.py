@@ -142,6 +142,7 @@ class Job:
         name, start = find_start(model, survey.scale)
         self.report(f"fine-tuning {start.config.name} on {survey.describe()}")
         self.prepare_folder(weights_digest(start))
+        self.activity("choosing the settings and what is held out")
         if start.config.kind == STABLE_DIFFUSION:
             self.activity("unpacking the model")
             template = "sd21-one-gpu"

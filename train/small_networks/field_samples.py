@@ -34,6 +34,7 @@ def load_samples(clips: Path, photos: Path, run: Path, shots: int) -> dict[str, 
     images = sorted(path for path in photos.glob("*") if path.suffix.lower() in (".jpg", ".jpeg", ".png"))
     if not videos or not images:
         raise RecipeError(f"expected videos in {clips}, and JPEG or PNG images in {photos}")
+    run.mkdir(parents=True, exist_ok=True)
     samples: dict[str, list[np.ndarray]] = {name: [] for name in CROPS}
     for first in range(0, shots, PART_SHOTS):
         numbers = range(first, min(shots, first + PART_SHOTS))
