@@ -181,7 +181,8 @@ def _write_checkpoint(content: dict[str, Any], path: Path) -> None:
     except (OSError, RuntimeError) as error:  # torch's writer turns a failed write into a RuntimeError
         checkpoint = find_checkpoint(path.parent)
         rest = f"the checkpoint {checkpoint.name} is untouched" if checkpoint else "there is no earlier checkpoint"
-        raise OutputError(f"{path}: cannot be written ({error}); {rest}; free some space and run again") from error
+        cause = error if isinstance(error, OSError) else "the disk is full, or failing"
+        raise OutputError(f"{path}: cannot be written ({cause}); {rest}; free some space and run again") from error
 
 
 def find_checkpoint(folder: Path) -> Path | None:
