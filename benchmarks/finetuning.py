@@ -13,7 +13,7 @@ import sys
 import tempfile
 from collections.abc import Iterator, Sequence
 from fractions import Fraction
-from itertools import islice
+from itertools import islice, pairwise
 from pathlib import Path
 
 import av
@@ -23,7 +23,7 @@ from numpy.lib.stride_tricks import sliding_window_view
 from PIL import Image
 
 from image_core.images import ImageArray, resize_bicubic
-from osediff_video.metrics.video import VideoScores, dense_flow, warping_error
+from osediff_video.metrics.video import STILL_LEVELS, dense_flow, warping_error
 from train.data.reader import read_training_image
 
 TRAINING_CLIPS = (
@@ -44,11 +44,16 @@ TEST_CLIPS = {
 TO_HIGH = (("scale", "768:432:flags=lanczos:force_original_aspect_ratio=increase"), ("crop", "768:432"))
 TO_LOW = (("avgblur", "sizeX=4:sizeY=1"), ("scale", "384:216:flags=area"))
 TO_RGB = (("format", "rgb24"),)
+TO_YUV = (("scale", "out_range=tv:out_color_matrix=bt601"), ("format", "yuv420p"))
+"""As FFmpeg encodes RGB frames, and as players read such a small video."""
 
 CLIP_FRAMES = 20
 FRAME_STEP = 11
 DRAWINGS = 60
 LINEAR_REACH = 5
+
+Flows = tuple[np.ndarray, np.ndarray]
+"""Backward and forward."""
 
 
 def apply_filters(frames: Sequence[av.VideoFrame], *filters: tuple[str, str]) -> list[av.VideoFrame]:
@@ -113,8 +118,9 @@ def make_material(data: Path, folder: Path) -> None:
         frames = read_clip(data / path, CLIP_FRAMES)
         save_blurred_pairs(folder / "blur-test", name, frames[::FRAME_STEP])
         highs = apply_filters(frames, *TO_HIGH, *TO_RGB)
+        lows = apply_filters(highs, *TO_LOW, *TO_RGB, *TO_YUV)
         save_video(folder / f"blur-test/videos/high/{name}.mkv", highs, "bgr0")
-        save_video(folder / f"blur-test/videos/low/{name}.mkv", apply_filters(highs, *TO_LOW, *TO_RGB), "yuv420p")
+        save_video(folder / f"blur-test/videos/low/{name}.mkv", lows, "yuv420p")
         ordinary[name] = highs[0].to_ndarray()
     save_reduced_pairs(folder / "ordinary", ordinary)
     photographs = sorted((data / "train").glob("clic*"))[:DRAWINGS]
@@ -177,22 +183,29 @@ def score_images(test: Path, bundle: Path, training: Path | None = None) -> dict
     return scores | {"best unsharp mask": list(map(sharpen_best, results["bicubic"], truths))}
 
 
-def score_video(frames: Sequence[ImageArray], truths: Sequence[ImageArray]) -> dict[str, float]:
-    """Return PSNR, the scores of `eval` for flicker, and how the error changes along the ground truth's flow."""
-    scores = VideoScores()
-    for frame, truth in zip(frames, truths, strict=True):
-        scores.add(frame, truth)
-    errors = [
-        np.clip(128 + frame.astype(int) - truth, 0, 255).astype(np.uint8)
-        for frame, truth in zip(frames, truths, strict=True)
-    ]
-    changes = []
-    for now in range(1, len(frames)):
-        flows = dense_flow(truths[now], truths[now - 1]), dense_flow(truths[now - 1], truths[now])
-        changes.append(warping_error(errors[now - 1], errors[now], *flows))
+def measure_warping(frames: Sequence[ImageArray], flows: Sequence[Flows]) -> float:
+    """Return E_warp as `eval` does."""
+    changes = [warping_error(*pair, *flow) for pair, flow in zip(pairwise(frames), flows, strict=True)]
     total, weight = np.sum(changes, 0)
-    flicker = {name: scores.means()[name] for name in ("e_warp", "flicker", "tof")}
-    return {"psnr": compute_psnr(np.stack(frames), np.stack(truths)), "error_warp": 1e4 * total / weight, **flicker}
+    return float(1e4 * total / weight)
+
+
+def score_video(frames: Sequence[ImageArray], truths: Sequence[ImageArray], flows: Sequence[Flows]) -> dict[str, float]:
+    """Return PSNR and three measures of flicker.
+
+    e_warp: the change along the ground truth's flow, which grows with sharpness too. error_warp: the same of the
+    difference from the ground truth. still: the mean change where the ground truth does not change.
+    """
+    made = np.stack(frames).astype(np.int16)
+    true = np.stack(truths).astype(np.int16)
+    errors = list(np.clip(128 + made - true, 0, 255).astype(np.uint8))
+    is_still = np.abs(np.diff(true, axis=0)).max(-1) <= STILL_LEVELS
+    return {
+        "psnr": compute_psnr(made, true),
+        "e_warp": measure_warping(frames, flows),
+        "error_warp": measure_warping(errors, flows),
+        "still": float(np.abs(np.diff(made, axis=0)).mean(-1)[is_still].mean()),
+    }
 
 
 def score_videos(videos: Path, bundle: Path) -> dict[str, dict[str, list[float]]]:
@@ -200,16 +213,14 @@ def score_videos(videos: Path, bundle: Path) -> dict[str, dict[str, list[float]]
     scores: dict[str, dict[str, list[float]]] = {}
     for low in sorted((videos / "low").glob("*.mkv")):
         truths = [frame.to_ndarray(format="rgb24") for frame in read_clip(videos / "high" / low.name, CLIP_FRAMES)]
-        results = {"ground truth": truths}
+        flows = [(dense_flow(now, before), dense_flow(before, now)) for before, now in pairwise(truths)]
+        scores.setdefault("e_warp", {}).setdefault("ground truth", []).append(measure_warping(truths, flows))
         for name, options in (("default", ("--scale", 2)), ("fine-tuned", ("--model", bundle))):
             with tempfile.TemporaryDirectory() as folder:
                 run_command("upscale", low, "-o", Path(folder, "frames/%03d.png"), *options)
-                results[name] = read_images(Path(folder, "frames"))
-        for name, frames in results.items():
-            with np.errstate(divide="ignore"):
-                for metric, value in score_video(frames, truths).items():
-                    scores.setdefault(metric, {}).setdefault(name, []).append(value)
-    del scores["psnr"]["ground truth"]
+                frames = read_images(Path(folder, "frames"))
+            for metric, value in score_video(frames, truths, flows).items():
+                scores.setdefault(metric, {}).setdefault(name, []).append(value)
     return scores
 
 

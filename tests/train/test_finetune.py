@@ -41,7 +41,7 @@ def steps(monkeypatch):
     """Fix the length of the schedule, which the clock would decide."""
 
     def set_steps(count):
-        monkeypatch.setattr("train.finetune.api.Job.fit_steps", lambda *_: count)
+        monkeypatch.setattr("train.finetune.api.FineTuning.fit_steps", lambda *_: count)
 
     return set_steps
 

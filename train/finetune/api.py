@@ -91,9 +91,11 @@ def finetune(
         reporting_notes(tell),
         staying_awake(tell),
     ):
-        job = Job(bundle, bundle.with_name(bundle.name + RUN_SUFFIX), end, tell, show_step, show_activity)
-        start, recipe = job.plan(Path(high), None if low is None else Path(low), None if model is None else str(model))
-        return job.export(start, recipe, job.train(recipe))
+        tuning = FineTuning(bundle, bundle.with_name(bundle.name + RUN_SUFFIX), end, tell, show_step, show_activity)
+        start, recipe = tuning.plan(
+            Path(high), None if low is None else Path(low), None if model is None else str(model)
+        )
+        return tuning.export(start, recipe, tuning.train(recipe))
 
 
 def ignore(_: object) -> None:
@@ -121,7 +123,7 @@ def reporting_notes(report: Callable[[str], None]) -> Iterator[None]:
 
 
 @dataclass(frozen=True)
-class Job:
+class FineTuning:
     """Hold the places and the callbacks of one call. folder: of the run. end: of its time, by time.monotonic()."""
 
     bundle: Path

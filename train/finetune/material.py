@@ -12,7 +12,7 @@ from image_core.images import ImageArray
 from osediff_video.suffixes import is_image, is_video, unreadable
 from train.data.files import list_visible
 from train.data.reader import UnusableFileError
-from train.data.tuning.sources import Source, name_video, take_inventory
+from train.data.tuning.sources import Source, forget_inventory, name_video, take_inventory
 from train.finetune.holdout import choose_held_out_frames, count_held_out_images
 from train.settings.data import DataConfig
 
@@ -68,6 +68,7 @@ def survey_material(high: Path, low: Path | None, activity: Callable[[str], None
         places["folder"] = str(high)
     if any(map(is_video, files)):
         places["clips"] = str(high)
+    forget_inventory()
     sources, scale = take_inventory(DataConfig(**places), activity)  # type: ignore[arg-type]
     images = [source for source in sources if source.frames is None]
     videos = [source for source in sources if source.frames is not None]

@@ -86,9 +86,14 @@ def take_inventory(data: DataConfig, activity: Activity = lambda _: None) -> Inv
         training, _ = find_sources(files)
         highs = list(dict.fromkeys([*training.images, *training.videos]))
         inventory = list_pairs(files, highs, activity) if data.low else list_unpaired(files, highs, activity)
-        _LAST_INVENTORY.clear()
+        forget_inventory()
         _LAST_INVENTORY[key] = inventory
     return _LAST_INVENTORY[key]
+
+
+def forget_inventory() -> None:
+    """Let the next run in this process check its files, and name the unusable ones, again."""
+    _LAST_INVENTORY.clear()
 
 
 def list_pairs(data: DataConfig, highs: Sequence[Path], activity: Activity) -> Inventory:
