@@ -1,9 +1,10 @@
 """Measure what `finetune` gains on unseen material, and what it costs on ordinary footage.
 
 make: writes the material into FOLDER. `blur` has 40 frames of ten clips with their horizontally blurred halves. `ink`
-has 60 ink drawings, which a difference of Gaussians makes of photographs. Then run the two commands that it prints.
+has 51 ink drawings, which a difference of Gaussians makes of photographs. Then run the two commands that it prints.
 score: runs `image` and `upscale` with the default model and with a bundle, on other clips and photographs. The controls
 are bicubic, the best unsharp mask for each picture, and for pairs a linear filter that is fitted to the training pairs.
+sheet: after both scores, writes a picture of bicubic, the default, the fine-tuned model and the ground truth.
 """
 
 import argparse
@@ -49,7 +50,10 @@ TO_YUV = (("scale", "out_range=tv:out_color_matrix=bt601"), ("format", "yuv420p"
 
 CLIP_FRAMES = 20
 FRAME_STEP = 11
-DRAWINGS = 60
+SHOWN = (("blur-test", "bunny_0", 130, 60), ("ink-test", "kodim08", 150, 250), ("ordinary", "bunny", 130, 60))
+SHOWN_SIZE = 180, 280
+"""The rows of the sheet, each with the top and left of its part, and the height and width of all parts."""
+
 LINEAR_REACH = 5
 
 Flows = tuple[np.ndarray, np.ndarray]
@@ -118,12 +122,13 @@ def make_material(data: Path, folder: Path) -> None:
         frames = read_clip(data / path, CLIP_FRAMES)
         save_blurred_pairs(folder / "blur-test", name, frames[::FRAME_STEP])
         highs = apply_filters(frames, *TO_HIGH, *TO_RGB)
-        lows = apply_filters(highs, *TO_LOW, *TO_RGB, *TO_YUV)
+        lows = apply_filters(highs, *TO_LOW, *TO_RGB)
         save_video(folder / f"blur-test/videos/high/{name}.mkv", highs, "bgr0")
-        save_video(folder / f"blur-test/videos/low/{name}.mkv", lows, "yuv420p")
+        save_video(folder / f"blur-test/videos/420/{name}.mkv", apply_filters(lows, *TO_YUV), "yuv420p")
+        save_video(folder / f"blur-test/videos/rgb/{name}.mkv", lows, "bgr0")
         ordinary[name] = highs[0].to_ndarray()
     save_reduced_pairs(folder / "ordinary", ordinary)
-    photographs = sorted((data / "train").glob("clic*"))[:DRAWINGS]
+    photographs = sorted((data / "train").glob("clic*"))
     save_images(folder / "ink", {path.stem: draw_in_ink(path) for path in photographs})
     kodak = sorted((data / "val/kodak24").glob("*.png"))
     save_reduced_pairs(folder / "ink-test", {path.stem: draw_in_ink(path) for path in kodak})
@@ -208,11 +213,13 @@ def score_video(frames: Sequence[ImageArray], truths: Sequence[ImageArray], flow
     }
 
 
-def score_videos(videos: Path, bundle: Path) -> dict[str, dict[str, list[float]]]:
+def score_videos(sources: Path, bundle: Path) -> dict[str, dict[str, list[float]]]:
     """Return each score of each clip, by metric and model."""
     scores: dict[str, dict[str, list[float]]] = {}
-    for low in sorted((videos / "low").glob("*.mkv")):
-        truths = [frame.to_ndarray(format="rgb24") for frame in read_clip(videos / "high" / low.name, CLIP_FRAMES)]
+    for low in sorted(sources.glob("*.mkv")):
+        truths = [
+            frame.to_ndarray(format="rgb24") for frame in read_clip(sources.parent / "high" / low.name, CLIP_FRAMES)
+        ]
         flows = [(dense_flow(now, before), dense_flow(before, now)) for before, now in pairwise(truths)]
         scores.setdefault("e_warp", {}).setdefault("ground truth", []).append(measure_warping(truths, flows))
         for name, options in (("default", ("--scale", 2)), ("fine-tuned", ("--model", bundle))):
@@ -232,6 +239,18 @@ def print_scores(case: str, scores: dict[str, list[float]]) -> None:
         print(json.dumps({"case": case, "method": name, **rounded, "above": f"{sum(changes > 0)}/{len(changes)}"}))
 
 
+def write_sheet(folder: Path, path: Path) -> None:
+    rows = []
+    for test, name, top, left in SHOWN:
+        low, *images = (
+            read_training_image(min((folder / test / side).glob(f"{name}[._]*")))
+            for side in ("low", "default", "fine-tuned", "high")
+        )
+        images.insert(0, resize_bicubic(low, *images[0].shape[:2]))
+        rows.append(np.hstack([image[top : top + SHOWN_SIZE[0], left : left + SHOWN_SIZE[1]] for image in images]))
+    Image.fromarray(np.vstack(rows)).save(path, quality=92)
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("folder", type=Path)
@@ -240,14 +259,18 @@ def main() -> None:
     score = actions.add_parser("score")
     score.add_argument("case", choices=("blur", "ink"))
     score.add_argument("bundle", type=Path)
+    actions.add_parser("sheet").add_argument("picture", type=Path)
     given = parser.parse_args()
     folder = given.folder
     if given.action == "make":
         make_material(given.data, folder)
+    elif given.action == "sheet":
+        write_sheet(folder, given.picture)
     elif given.case == "blur":
         print_scores("blurred images", score_images(folder / "blur-test", given.bundle, folder / "blur"))
-        for metric, scores in score_videos(folder / "blur-test/videos", given.bundle).items():
-            print_scores(f"blurred videos, {metric}", scores)
+        for form in ("rgb", "420"):  # the frames of the images, and what 4:2:0 leaves of them
+            for metric, scores in score_videos(folder / "blur-test/videos" / form, given.bundle).items():
+                print_scores(f"blurred {form} videos, {metric}", scores)
     else:
         print_scores("ink drawings", score_images(folder / "ink-test", given.bundle))
         print_scores("ordinary footage", score_images(folder / "ordinary", given.bundle))
