@@ -16,7 +16,12 @@ def test_a_shipped_recipe_is_found_from_anywhere(name, tmp_path, monkeypatch):
 
 @pytest.mark.parametrize(
     ("name", "said"),
-    [("nosuch.toml", "one of finetune, lite-"), ("sd12", "did you mean 'sd21'"), ("else/sd21.toml", "no such"), (".", "no such")],
+    [
+        ("nosuch.toml", "one of finetune, lite-"),
+        ("sd12", "did you mean 'sd21'"),
+        ("else/sd21.toml", "no such"),
+        (".", "no such"),
+    ],
 )
 def test_a_missing_recipe_is_an_error_with_a_hint(name, said):
     with pytest.raises(RecipeError, match=said):
