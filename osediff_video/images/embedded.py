@@ -1,5 +1,6 @@
 """Collect the metadata blocks of an image file byte for byte, and patch them for the upright picture."""
 
+import io
 import math
 from dataclasses import replace
 from typing import Any
@@ -46,7 +47,7 @@ def read_other_format(opened: Image.Image, data: bytes) -> tuple[bytes | None, b
     resources = []
     lost: tuple[str, ...] = ()
     if opened.format == "AVIF":
-        block = source._decoder.get_info()[4]  # what Pillow offers may be rewritten, for the orientation
+        block = read_avif_exif(data)
     elif opened.format == "JPEG2000":
         boxes = [box.content for box in parse_boxes(data) if box.kind in (b"uuid", b"xml ")]
         block = next((box.removeprefix(JPEG_2000_EXIF) for box in boxes if box.startswith(JPEG_2000_EXIF)), None)
@@ -63,6 +64,12 @@ def read_other_format(opened: Image.Image, data: bytes) -> tuple[bytes | None, b
     comment = comment.encode() if isinstance(comment, str) else comment
     metadata = Metadata(xmp=xmp or None, comment=comment or None, others=lost)
     return block or None, photoshop.pack_resources(resources), metadata
+
+
+def read_avif_exif(data: bytes) -> bytes | None:
+    """Return the EXIF block as it is stored. The one in Pillow's `info` may be rewritten, for the orientation."""
+    unloaded: Any = Image.open(io.BytesIO(data))  # Pillow 13.1 drops the decoder of a loaded image
+    return unloaded._decoder.get_info()[4]
 
 
 def read_tiff_tags(file: TiffBlock, result: Decoded) -> None:
