@@ -47,7 +47,7 @@ def read_other_format(opened: Image.Image, data: bytes) -> tuple[bytes | None, b
     resources = []
     lost: tuple[str, ...] = ()
     if opened.format == "AVIF":
-        block = read_avif_exif(data)
+        block = read_avif_exif(source, data)
     elif opened.format == "JPEG2000":
         boxes = [box.content for box in parse_boxes(data) if box.kind in (b"uuid", b"xml ")]
         block = next((box.removeprefix(JPEG_2000_EXIF) for box in boxes if box.startswith(JPEG_2000_EXIF)), None)
@@ -66,10 +66,11 @@ def read_other_format(opened: Image.Image, data: bytes) -> tuple[bytes | None, b
     return block or None, photoshop.pack_resources(resources), metadata
 
 
-def read_avif_exif(data: bytes) -> bytes | None:
+def read_avif_exif(opened: Any, data: bytes) -> bytes | None:
     """Return the EXIF block as it is stored. The one in Pillow's `info` may be rewritten, for the orientation."""
-    unloaded: Any = Image.open(io.BytesIO(data))  # Pillow 13.1 drops the decoder of a loaded image
-    return unloaded._decoder.get_info()[4]
+    if not hasattr(opened, "_decoder"):  # Pillow 13.1 drops it once the image is loaded
+        opened = Image.open(io.BytesIO(data))
+    return opened._decoder.get_info()[4]
 
 
 def read_tiff_tags(file: TiffBlock, result: Decoded) -> None:
