@@ -1,5 +1,6 @@
 """One runner serves every front end: what it finds, what it takes as finished, and what it never loses."""
 
+import io
 import json
 import os
 import shlex
@@ -57,8 +58,7 @@ def list_states(*arguments, **settings):
 
 def retouch(path):
     """Paint a pixel, and keep the metadata as an editor does."""
-    with Image.open(path) as image:
-        image.load()
+    image = Image.open(io.BytesIO(Path(path).read_bytes()))  # Pillow reads a TIFF's tags only when it saves them
     image.putpixel((0, 0), (255, 0, 255))
     image.save(path, xmp=image.info.get("xmp"))
     return Path(path).read_bytes()
