@@ -62,9 +62,8 @@ def test_a_model_is_pulled_with_one_command(published, tmp_path, tiny_base, tiny
     out = tmp_path / "sd21"
     messages = command("models", "pull", "sd21", "--output", out, "--prompt", "a cat")
     assert f"{SOURCES[0]}: scheduler/scheduler_config.json: 401" in messages and f"from {SOURCES[1]}" in messages
-    assert (
-        "ready, use it with --model" in messages and f"the downloads are kept in {tmp_path / 'downloads'}" in messages
-    )
+    assert "ready, use it with --model" in messages
+    assert f"the base is kept in {tmp_path / 'downloads'}" in messages
     bundle = read_bundle(out)
     verify_bundle(bundle)
     assert bundle.config.prompts == ("", "a cat") and bundle.config.card["weights"] == "osediff.pkl"
