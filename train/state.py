@@ -270,10 +270,10 @@ def _check_same_data(content: dict[str, Any], recipe: Recipe, where: Path) -> No
     folders = " and ".join(place for place in (then.folder, *then.lists, then.clips, then.low) if place)
     try:
         current = identify_data(recipe.data)
-    except RecipeError as error:
+    except RecipeError:
         if content["step"] < recipe.loop.steps:
             raise
-        logging.getLogger(__name__).error("note: %s; %s was trained on %s, and is finished", error, where, folders)
+        logging.getLogger(__name__).error("note: the data was not found; %s was trained on %s", where.parent, folders)
         return
     if (content.get("data") or _identify_earlier_data(then) or current) != current:
         raise RecipeError(
