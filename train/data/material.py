@@ -1,7 +1,5 @@
 """Open what a recipe learns from and is checked on."""
 
-from collections.abc import Callable
-
 from torch import Tensor
 from torch.utils.data import Dataset
 
@@ -11,9 +9,8 @@ from train.data.samples import Sample, open_samples
 from train.data.shots.doubled_samples import DoubledSamples, held_out_doubled
 from train.data.shots.samples import ShotSamples, held_out_shots
 from train.data.tuning.samples import PairSamples, TuningSamples
+from train.data.tuning.sources import Activity
 from train.settings.data import DataConfig
-
-Activity = Callable[[str], None]
 
 
 def open_material(

@@ -59,7 +59,7 @@ class Excerpts:
         self.frames = frames
         self.scale = material.scale
         self.reader = Reader(data)
-        self.stretches = [(source, firsts) for source in material.training for firsts in list_firsts(source, frames)]
+        self.stretches = [(source, firsts) for source in material.training for firsts in list_stretches(source, frames)]
 
     def draw_crop(self, number: int, rng: Generator) -> tuple[Source, Excerpt]:
         """Return a square of `data.crop_px`. Raises RecipeError when too many files are unusable."""
@@ -85,11 +85,9 @@ class Excerpts:
         return source, self.reader.cache.get(position, decode)
 
 
-def list_firsts(source: Source, frames: int) -> list[range]:
+def list_stretches(source: Source, frames: int) -> list[range]:
     """Return the frames at which an excerpt may begin, in stretches."""
-    if source.frames is None:
-        return [range(1)]
-    firsts = source.frames[: max(1, len(source.frames) - frames + 1)]
+    firsts = source.list_firsts(frames)
     count = math.ceil(len(firsts) / STRETCH_FRAMES)
     return [firsts[len(firsts) * part // count : len(firsts) * (part + 1) // count] for part in range(count)]
 

@@ -163,12 +163,7 @@ def read_held_out(material: Material, data: DataConfig, frames: int, image_px: i
 def choose_held_out(sources: list[Source], frames: int) -> list[tuple[Source, int]]:
     """Return evenly spread images and clips, each with its first frame."""
     images = [(source, 0) for source in sources if source.frames is None]
-    clips = [
-        (source, first)
-        for source in sources
-        if source.frames
-        for first in source.frames[: max(1, len(source.frames) - frames + 1) : frames]
-    ]
+    clips = [(source, first) for source in sources if source.frames for first in source.list_firsts(frames)[::frames]]
     return [*take_evenly(images, MOST_HELD_OUT_IMAGES), *take_evenly(clips, HELD_OUT_CLIPS)]
 
 

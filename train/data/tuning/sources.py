@@ -23,6 +23,12 @@ class Source(NamedTuple):
     low: Path | None = None
     frames: range | None = None
 
+    def list_firsts(self, count: int) -> range:
+        """Return the frames at which `count` consecutive ones can begin; of a shorter part, its first."""
+        if self.frames is None:
+            return range(1)
+        return self.frames[: max(1, len(self.frames) - count + 1)]
+
     def read(self, path: Path, first: int, count: int) -> list[ImageArray]:
         """Read frames of one of the two files; an image is one frame. Raises UnusableFileError."""
         if self.frames is None:
