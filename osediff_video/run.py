@@ -58,6 +58,8 @@ class Progress:
     planned_s: seconds that a plan has estimated for this run; 0 without one.
     written: frames of an image sequence that are written as files, which follows the upscaling of all; 0 before.
     writing_s: seconds that those have taken.
+    activity: a few words on what is going on while `frames` does not advance, such as "clip 1 of 4: encoding";
+        empty in the report of a finished frame.
     """
 
     frames: int
@@ -72,6 +74,7 @@ class Progress:
     planned_s: float = 0.0
     written: int = 0
     writing_s: float = 0.0
+    activity: str = ""
 
     @property
     def is_starting(self) -> bool:
