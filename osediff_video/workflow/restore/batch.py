@@ -19,6 +19,7 @@ from osediff_video.workflow.batch.room import measure_free_bytes
 from osediff_video.workflow.batch.task import Task
 from osediff_video.workflow.restore.files import choose_output, find_sources, list_paths
 from osediff_video.workflow.restore.item import RestoreItem, RestoreResult
+from osediff_video.workflow.restore.records import find_output
 from osediff_video.workflow.restore.restorer import Restorer
 
 MOST_DECODED_PHOTOS = 50  # with more, the plan reads only headers
@@ -54,7 +55,7 @@ def restore(
 
     sources: files and folders, with their subfolders; never changed.
     output: folder of the results; None is NAME_restored beside a single folder, else `restored` beside the first
-        source.
+        source. With one source it may be an earlier result, to redo exactly that one.
     settings: options by the names of `option_specs`, such as `{"stabilize": False}`; they override the choices.
     preset, model: for all files, in place of the chosen ones.
     dry_run: only plan.
@@ -75,7 +76,8 @@ def restore(
     the output folder cannot be used.
     """
     paths = list_paths(sources)
-    folder = choose_output(paths, output)
+    named = choose_output(paths, output)
+    folder = find_output(named) or named
     listener = listener or Listener()
 
     def update(item: RestoreItem) -> None:
@@ -102,6 +104,8 @@ def restore(
     check_output(folder, paths)
     found = find_sources(paths, folder, root=root)
     check_found(found, paths)
+    if named != folder:
+        found = [name_target(found, named)]
     plan = plan_items(restorer, found, update)
     listener.show_plan(plan)
     if planned:
@@ -141,6 +145,14 @@ def run_plan(
             restorer.write_page(items.values())
         raise
     return replace(plan, items=tuple(items.values()), page=restorer.write_page(items.values()))
+
+
+def name_target(found: Sequence[RestoreItem], result: Path) -> RestoreItem:
+    """Return the only item with an earlier result as its target. Raises OutputError."""
+    kind = "video" if is_video(result) else "photo"
+    if len(found) > 1 or found[0].kind != kind:
+        raise OutputError(f"{result}: is the result of one {kind}; name only its source, or a folder with --output")
+    return replace(found[0], target=result, is_named=True)
 
 
 def check_output(folder: Path, sources: Sequence[Path]) -> None:

@@ -1,11 +1,8 @@
-"""Match sources with the results in an output folder by their content, so that both may be copied or renamed."""
+"""Judge the earlier results in an output folder of `restore`, and record new ones."""
 
-from collections import defaultdict
 from collections.abc import Callable
-from contextlib import suppress
 from dataclasses import dataclass
-from functools import cached_property
-from os.path import relpath
+from functools import partial
 from pathlib import Path
 
 from image_core.errors import OutputError
@@ -20,14 +17,15 @@ from osediff_video.media.probe import probe
 from osediff_video.target import check_name, keep_sources
 from osediff_video.workflow.batch.records import Earlier, Records
 from osediff_video.workflow.batch.task import MADE_EARLIER, Outcome, Task
-from osediff_video.workflow.batch.walk import walk
 from osediff_video.workflow.look_advice import suggest_look_options
 from osediff_video.workflow.probe import read_frame
 from osediff_video.workflow.restore import records
 from osediff_video.workflow.restore.choice import drop_decided
 from osediff_video.workflow.restore.files import is_result
 from osediff_video.workflow.restore.item import RestoreItem
+from osediff_video.workflow.restore.matching import Match, Matcher
 from osediff_video.workflow.restore.records import Record
+from osediff_video.workflow.restore.redo import convert_paths, make_relative
 from osediff_video.workflow.restore.settings import Settings
 from osediff_video.workflow.restore.videos import list_losses
 
@@ -43,9 +41,11 @@ class FolderRecords(Records):
     def __init__(self, output: Path, asked: Settings) -> None:
         self.output = output
         self.asked = asked
-        self.owners: dict[str, Path] = {}  # identical sources each get a result of their own
+        self.matcher = Matcher(output, self._has_settings)
+        self.fingerprints = {is_photo: asked.compute_fingerprint(is_photo) for is_photo in (False, True)}
 
     def find(self, task: Task, load: Callable[[], Upscaler]) -> Earlier | None:  # noqa: ARG002 - as in Records
+        assert isinstance(task, RestoreTask)
         check_name(task.target)
         record, target, is_of_source = self.match(task)
         if not target.exists():
@@ -58,13 +58,16 @@ class FolderRecords(Records):
             return Earlier(target, "failed", "was made from another or a changed file", is_edited)
         if target.stat().st_size != record.bytes or (is_edited and record.result_hash):
             return Earlier(target, "skipped", "was edited since it was restored", is_edited=True)
-        if record.fingerprint != self.asked.compute_fingerprint(task.is_image):
+        if not self._has_settings(record, task.item):
             model = f" (model {record.model})" if record.model else ""
             return Earlier(target, "skipped", f"was restored earlier with other options{model}", is_edited)
         return Earlier(target, "skipped" if task.overwrite and task.restart else MADE_EARLIER, is_edited=is_edited)
 
     def recognise(self, task: Task) -> Origin:
-        if record := self.match(task)[0]:
+        record, target, _ = self.match(task)
+        if target != task.target:  # another run has finished it under another name meanwhile
+            record = records.find_record(self.output, task.target)
+        if record:
             return "edited" if record.is_edited(task.target, reads_all=True) else "result"
         return super().recognise(task)
 
@@ -91,27 +94,18 @@ class FolderRecords(Records):
             result_hash=result_hash,
             result_signature="" if task.is_image else compute_signature([written]),
             model=name_model(item.model, outcome.model),
-            redo=tuple(self._make_relative(word, item) for word in item.redo),
+            redo=convert_paths(item.redo, partial(make_relative, folder=self.output)),
         )
         records.locate_part(self.output, task.target, "after.jpg").unlink(missing_ok=True)  # of a replaced result
         records.write_record(self.output, record)
 
-    def match(self, task: Task) -> tuple[Record | None, Path, bool]:
+    def match(self, task: Task) -> Match:
         """Return the record of a task, where its result is, and whether it was made of this source. Raises OSError."""
         assert isinstance(task, RestoreTask)
-        own = records.find_record(self.output, task.target)
-        if own and own.is_of(task.source):
-            self.owners[own.target] = task.source
-            return own, task.target, True
-        others = [] if task.item.is_named else self._records_by_source_size.get(str(task.source.stat().st_size), [])
-        for record in (one for one in others if Path(one.target).suffix.lower() == task.target.suffix.lower()):
-            is_free = self.owners.get(record.target, task.source) == task.source and not has_other_source(
-                record, task.item
-            )
-            if is_free and record.is_of(task.source) and (target := self._locate_result(record)):
-                self.owners[record.target] = task.source
-                return record, target, True
-        return own, task.target, False
+        return self.matcher.match(task.item, task.target)
+
+    def _has_settings(self, record: Record, item: RestoreItem) -> bool:
+        return record.fingerprint == self.fingerprints[item.kind == "photo"]
 
     def _judge_unrecorded(self, task: Task) -> Earlier | None:
         target = task.target
@@ -125,52 +119,6 @@ class FolderRecords(Records):
             return Earlier(target, "skipped") if task.overwrite else None  # its job compares the settings
         is_kept = self.recognise(task) != "result"
         return Earlier(target, "failed", "exists, but its record is missing or damaged", is_kept)
-
-    def _locate_result(self, record: Record) -> Path | None:
-        """Return the result of a record, under its name or another."""
-        if (target := self.output / record.target).exists():
-            return target if records.find_record(self.output, target) == record else None
-        paths = (path for path in self._results_by_size.get(record.bytes, ()) if path.exists())
-        unrecorded = (path for path in paths if records.find_record(self.output, path) is None)
-        return next(filter(record.describes, unrecorded), None)
-
-    @cached_property
-    def _records_by_source_size(self) -> dict[str, list[Record]]:
-        found = defaultdict(list)
-        for record in sorted(records.read_records(self.output), key=lambda one: one.target):
-            found[record.source_stamp.split()[0]].append(record)
-        return found
-
-    @cached_property
-    def _results_by_size(self) -> dict[int, list[Path]]:
-        found = defaultdict(list)
-        for file in walk(self.output):
-            if file.kind in ("image", "video"):
-                found[file.path.stat().st_size].append(file.path)
-        return found
-
-    def _make_relative(self, word: str, item: RestoreItem) -> str:
-        """Return a word of a command as seen from the output folder, so that it holds for a copy too."""
-        if word in map(str, (item.source, find_root(item), self.output)):
-            with suppress(ValueError):  # another drive
-                return relpath(word, self.output)
-        return word
-
-
-def find_root(item: RestoreItem) -> Path:
-    """Return the folder that the item's name is relative to."""
-    return item.source.parents[min(len(Path(item.name).parts), len(item.source.parents)) - 1]
-
-
-def has_other_source(record: Record, item: RestoreItem) -> bool:
-    """Return whether the recorded source is still there, so that the item is its copy and not its new name."""
-    former = find_root(item) / (record.source_path or Path(record.target).parent / record.source_name)
-    return former.is_file() and (former.parent != item.source.parent or not is_same_name(former, item.source))
-
-
-def is_same_name(first: Path, second: Path) -> bool:
-    """Return whether two names are one file, also where the file system ignores case."""
-    return first.name.casefold() == second.name.casefold() and first.samefile(second)
 
 
 def name_model(asked: str, used: str) -> str:

@@ -14,6 +14,7 @@ from osediff_video.quoting import join_arguments
 from osediff_video.sources.folder import natural_order
 from osediff_video.workflow.restore.item import RestoreItem
 from osediff_video.workflow.restore.records import FOLDER, Record, locate_part, read_records
+from osediff_video.workflow.restore.redo import aim_at_result
 
 NAME = "restore-report.html"
 MOST_UNFOLDED = 8
@@ -100,7 +101,7 @@ def format_record(output: Path, record: Record) -> Iterator[str]:
     model = f" Model: {escape(record.model)}." if record.model else ""
     yield f"<p>{escape(record.summary)}.{model}</p>\n"
     for option, reason in record.suggestions:
-        command = join_arguments([*record.redo, *option.split()])
+        command = join_arguments([*aim_at_result(record), *option.split()])
         yield f'<p class="suggestion">{escape(reason)}. Try <code>{escape(command)}</code></p>\n'
     for note in record.notes:
         yield f'<p class="note">{escape(note)}</p>\n'

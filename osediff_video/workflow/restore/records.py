@@ -60,7 +60,7 @@ class Record(NamedTuple):
         stamp = stamp_source(source)
         if stamp == self.source_stamp:
             return True
-        if stamp.split()[::2] != self.source_stamp.split()[::2]:
+        if drop_date(stamp) != drop_date(self.source_stamp):
             return False
         if self.source_hash:
             return self.source_hash == sha256(source)
@@ -94,6 +94,12 @@ def stamp_source(source: Path) -> str:
         file.seek(status.st_size // 2)
         sample = hashlib.sha256(file.read(SAMPLE_BYTES)).hexdigest()[:16]
     return f"{status.st_size} {int(status.st_mtime)} {sample}"
+
+
+def drop_date(stamp: str) -> tuple[str, str]:
+    """Return the parts of a source's stamp that its copies share."""
+    size, _, sample = stamp.split()
+    return size, sample
 
 
 def write_record(output: Path, record: Record) -> None:
@@ -132,6 +138,11 @@ def write_picture(source: Path, at_s: float, path: Path) -> None:
 def find_record(output: Path, target: Path) -> Record | None:
     """Return the record of a result that exists, edited or not."""
     return read_record(locate_part(output, target, "record.json")) if os.path.exists(target) else None  # noqa: PTH110 - never raises
+
+
+def find_output(result: Path) -> Path | None:
+    """Return the output folder that has a record of a file."""
+    return next((folder for folder in result.parents if find_record(folder, result)), None)
 
 
 def read_records(output: Path) -> Iterator[Record]:

@@ -21,10 +21,11 @@ from osediff_video.workflow.hours import Hours
 from osediff_video.workflow.presets import read_preset
 from osediff_video.workflow.restore import page, records
 from osediff_video.workflow.restore.choice import Choice, drop_decided
-from osediff_video.workflow.restore.earlier import FolderRecords, RestoreTask, find_root, suggest_for_photo
+from osediff_video.workflow.restore.earlier import FolderRecords, RestoreTask, suggest_for_photo
 from osediff_video.workflow.restore.files import make_absolute
 from osediff_video.workflow.restore.item import RestoreItem
 from osediff_video.workflow.restore.photos import choose_for_photo, takes_best
+from osediff_video.workflow.restore.redo import build_redo
 from osediff_video.workflow.restore.settings import NO_PRESET, Settings
 from osediff_video.workflow.restore.videos import choose_for_video, list_losses
 from osediff_video.workflow.sidecars import check_sidecars, copy_sidecars
@@ -201,7 +202,8 @@ class Restorer:
         if outcome.state not in (MADE_NOW, MADE_EARLIER):
             return self._apply(item, outcome)
         try:
-            if record := self.records.match(task)[0]:
+            record, target, _ = self.records.match(task)
+            if record and target == task.target:
                 item = replace(item, suggestions=record.suggestions, notes=record.notes, duration_s=record.duration_s)
                 if self.output / record.target != task.target:
                     records.move_record(self.output, record, task.target)
@@ -230,9 +232,9 @@ class Restorer:
         return []
 
     def _check(self, item: RestoreItem) -> tuple[RestoreItem, Outcome]:
-        item = replace(item, redo=self._list_redo(item))
         checked = self.runner.check(self._build_task(item, self.asked))
-        item = replace(item, target=checked.task.target)
+        target = checked.task.target
+        item = replace(item, target=target, redo=self._list_redo(item, target))
         return item if checked.state == "planned" else self._apply(item, checked), checked
 
     def _choose(self, task: Task) -> Choice | None:
@@ -282,11 +284,10 @@ class Restorer:
     def _list_backend(self) -> list[str]:
         return [f"--{name}={value}" for name, value in self.runner.models.backend.items() if value != "auto"]
 
-    def _list_redo(self, item: RestoreItem) -> tuple[str, ...]:
-        root = find_root(item)
-        words = ["osediff-video", "restore", str(item.source), "-o", str(self.output)]
-        words += ["--root", str(root)] if root != item.source.parent else []
-        return *words, *self.asked.list_given(), *self._list_backend(), "--overwrite"
+    def _list_redo(self, item: RestoreItem, target: Path) -> tuple[str, ...]:
+        has_other_name = item.is_named or target != item.target
+        output = target if has_other_name and records.find_record(self.output, target) else self.output
+        return build_redo(item, output, [*self.asked.list_given(), *self._list_backend()])
 
     def _describe(self, item: RestoreItem, choice: Choice, planned: Outcome) -> RestoreItem:
         settings = choice.settings
